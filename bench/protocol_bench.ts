@@ -54,7 +54,7 @@ const argument = new TextEncoder().encode(value);
 function buffer(): ReplyBuffer {
   return new ReplyBuffer({
     take: (sizeBytes) => createChunk(Math.max(sizeBytes, 65_536)),
-    give() {},
+    release() {},
   });
 }
 

@@ -60,17 +60,17 @@ class Filled {
 
   put(number: number): boolean {
     const { store } = this, key = this.use(number), shard = store.shardOf(key.hash);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const isStored = entries.putString(shard, key, this.value, 0, 1);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return isStored;
   }
 
   remove(number: number): void {
     const { store } = this, key = this.use(number), shard = store.shardOf(key.hash);
-    store.lockChange(shard);
-    entries.removeFound(shard, store.findForChange(shard, key, 0));
-    store.unlockChange(shard);
+    store.lockWrite(shard);
+    entries.removeFound(shard, store.findForWrite(shard, key, 0));
+    store.unlockWrite(shard);
   }
 
   /** Looks the key up without a lock, and returns whether it exists. */
@@ -78,7 +78,7 @@ class Filled {
     const { store } = this, key = this.use(number), shard = store.shardOf(key.hash);
     const begun = store.beginRead(shard);
     const ref = store.find(shard, key, 1, 1);
-    return store.confirmRead(shard, begun) && ref !== 0;
+    return store.validateRead(shard, begun) && ref !== 0;
   }
 }
 
@@ -192,20 +192,20 @@ class FilledHashes {
   set(number: number, field: number): void {
     const { store, hash, value, view } = this, key = this.#use(number);
     const shard = store.shardOf(key.hash), start = field * PADDED_BYTES;
-    store.lockChange(shard);
-    const ref = store.findForChange(shard, key, 0);
+    store.lockWrite(shard);
+    const ref = store.findForWrite(shard, key, 0);
     if (ref === 0) hash.prepare(shard, key, 8, 0, 0);
-    else hash.openForChange(shard, ref, shard.slot, key.hash, 0);
+    else hash.openForWrite(shard, ref, shard.slot, key.hash, 0);
     hash.set(view, start, start + 8, value.bytes, value.view, 0, 8, 0);
     if (ref === 0) hash.link(key, 1);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
   }
 
   find(number: number, field: number): boolean {
     const { store, hash, view } = this, key = this.#use(number), shard = store.shardOf(key.hash);
     const begun = store.beginRead(shard), start = field * PADDED_BYTES;
     hash.open(shard, store.find(shard, key, 1, 1), 1);
-    return hash.find(view, start, start + 8) && store.confirmRead(shard, begun);
+    return hash.find(view, start, start + 8) && store.validateRead(shard, begun);
   }
 
   /** Looks up all fields of one hash, in insertion order. */
@@ -217,7 +217,7 @@ class FilledHashes {
     for (let start = 0; start < this.fields * PADDED_BYTES; start += PADDED_BYTES) {
       if (!hash.find(view, start, start + 8)) isFound = false;
     }
-    return isFound && store.confirmRead(shard, begun);
+    return isFound && store.validateRead(shard, begun);
   }
 }
 

@@ -54,7 +54,7 @@ export class Clock {
   }
 
   /** The total by which the system clock has stepped back since startup. */
-  get putBackMs(): number {
+  get steppedBackMs(): number {
     return this.#state[STEPPED_BACK];
   }
 
@@ -110,6 +110,6 @@ export class Clock {
 }
 
 /** Returns a monotonic time for short timeouts. Threads agree on it to within a few ms. */
-export function steadyMs(): number {
+export function monotonicMs(): number {
   return performance.timeOrigin + performance.now();
 }

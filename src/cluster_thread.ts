@@ -24,27 +24,31 @@ import type { Config } from "./config/config.ts";
 import { clockKindOf } from "./config/eviction_policies.ts";
 import { Settings } from "./config/settings.ts";
 import { NODE_DELIVERY_MS, RESIGN_MS_MAX } from "./limits.ts";
-import { type MessagesMemory, trackerLook } from "./messages/messages_memory.ts";
+import { createTrackerCheck, type MessagesMemory } from "./messages/messages_memory.ts";
 import { EffectRecorder } from "./persistence/effect_recorder.ts";
 import type { EntryLoader } from "./persistence/entry_loader.ts";
-import { FollowedLoader } from "./persistence/replica_loader.ts";
+import { ReplicaLoader } from "./persistence/replica_loader.ts";
 import { StoreParts } from "./persistence/ring_parts.ts";
-import { ClusterBoard, hostAndPort } from "./process/cluster_board.ts";
+import { hostAndPort, SharedClusterState } from "./process/shared_cluster_state.ts";
 import { NODE_TOPIC, NodeInboxes } from "./process/node_inboxes.ts";
 import { captureConsole } from "./process/logger.ts";
 import { tellFailures } from "./process/thread_failure.ts";
-import type { LogThreadStart, MessageFromLog, MessageToKeeper } from "./process/wal_messages.ts";
+import type {
+  LogThreadStart,
+  MessageFromLog,
+  MessageToSnapshotThread,
+} from "./process/wal_messages.ts";
 import { ReplicaIndexer } from "./search/replica_indexer.ts";
 import { setCounting, type StoreMemory } from "./store/store.ts";
-import { UserBoard } from "./users/shared_users.ts";
+import { SharedUsers } from "./users/shared_users.ts";
 import { DirectoryDisk, logBytesOf } from "./wal/disk/disk.ts";
-import { ASK_STOP } from "./wal/wal_state.ts";
+import { REQUEST_STOP } from "./wal/wal_state.ts";
 import { recover } from "./wal/recovery/recovery.ts";
 import { Ring } from "./wal/ring.ts";
 import { bindLibc } from "./runtime/libc.ts";
 
 interface WorkerScope {
-  onmessage: ((event: MessageEvent<MessageToKeeper>) => void) | null;
+  onmessage: ((event: MessageEvent<MessageToSnapshotThread>) => void) | null;
   postMessage(message: MessageFromLog): void;
 }
 const scope = self as unknown as WorkerScope;
@@ -78,9 +82,9 @@ scope.onmessage = async ({ data }) => {
   if (data.type === "start") {
     const nats = await openNats(data.config);
     if (nats === null) return;
-    const board = new ClusterBoard(data.clusterMemory!);
-    while (!board.areUsersCanonical) await sleep(POLL_MS);
-    node = startNode(data, board, nats);
+    const clusterState = new SharedClusterState(data.clusterMemory!);
+    while (!clusterState.areUsersCanonical) await sleep(POLL_MS);
+    node = startNode(data, clusterState, nats);
   } else if (data.type === "request") {
     const response = node === null ? { error } : await answerRequest(node, data.request);
     scope.postMessage({ type: "response", id: data.id, response });
@@ -128,13 +132,13 @@ async function localHostTo(server: string): Promise<string> {
   return socket.localAddr.hostname;
 }
 
-function startNode(start: LogThreadStart, board: ClusterBoard, nats: Nats): Node {
+function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats: Nats): Node {
   const { config } = start, { clusterName: name, clusterGroup: group, dataDir } = config;
   const { connection, streams, address, http } = nats, { log, recordBytesMax } = streams;
   const memory = start.storeMemory as StoreMemory, store = new ReplicaStore(memory);
   const settings = new Settings(start.settingsMemory), ring = new Ring(start.ringMemory);
   const bus = new ClusterBus(connection, name, group, errors);
-  const inboxes = createInboxes(start, connection), users = new UserBoard(start.usersMemory!);
+  const inboxes = createInboxes(start, connection), users = new SharedUsers(start.usersMemory!);
   const tellUsersChanged = (disconnects: boolean) => {
     for (let worker = 0; worker < config.workerCount; worker++) {
       const message = Uint8Array.of(disconnects ? 1 : 0);
@@ -142,7 +146,7 @@ function startNode(start: LogThreadStart, board: ClusterBoard, nats: Nats): Node
     }
   };
   const { clusterReplicaReply: reply } = config;
-  board.redirectsWrites = reply === "auto" ? !streams.isLegacy : reply === "moved";
+  clusterState.redirectsWrites = reply === "auto" ? !streams.isLegacy : reply === "moved";
   const loader = createLoader(start, store, settings, inboxes);
   const disk = openScratchDirectory(`${dataDir}/cluster`), walk = createWalker(start, disk.path);
   const snapshots = new JetStreamSnapshots({
@@ -171,7 +175,7 @@ function startNode(start: LogThreadStart, board: ClusterBoard, nats: Nats): Node
     loader,
     settings,
     clock: new Clock(memory.clock),
-    board,
+    clusterState,
     users: { read: () => users.read().text, change: (edit) => void users.change(edit) },
     onUsersChanged: () => tellUsersChanged(false),
     onUsersLoaded: (names) => {
@@ -234,11 +238,11 @@ function startNode(start: LogThreadStart, board: ClusterBoard, nats: Nats): Node
 
 function stopOnRequest(ring: Ring, node: Node, connection: NatsConnection): void {
   const timer = setInterval(async () => {
-    const request = ring.asked(ASK_STOP);
+    const request = ring.pendingRequest(REQUEST_STOP);
     if (request < 0) return;
     clearInterval(timer);
     const isWhole = await node.leave(RESIGN_MS_MAX);
-    ring.done(ASK_STOP, request);
+    ring.complete(REQUEST_STOP, request);
     await connection.close();
     scope.postMessage({ type: "stopped", isWhole });
   }, POLL_MS);
@@ -264,15 +268,15 @@ function createLoader(
   store: ReplicaStore,
   settings: Settings,
   inboxes: NodeInboxes,
-): FollowedLoader {
+): ReplicaLoader {
   const { evictionPolicy, isAdmitting, lfuLogFactor, lfuDecayMinutes, compressMinBytes } = settings;
   setCounting(lfuLogFactor, lfuDecayMinutes, Date.now());
   store.accessClock.at(Date.now());
   const clockKind = clockKindOf(evictionPolicy, isAdmitting);
-  const loader = new FollowedLoader(store, start.config.keyBytesMax, clockKind, compressMinBytes);
+  const loader = new ReplicaLoader(store, start.config.keyBytesMax, clockKind, compressMinBytes);
   loader.longNames.onWarning = (text) => serverLog("warning", text);
   const invalidator = new TrackingInvalidator({
-    hasTrackingClients: trackerLook(start.messagesMemory as MessagesMemory),
+    hasTrackingClients: createTrackerCheck(start.messagesMemory as MessagesMemory),
     send: (keys) => inboxes.send(0, NODE_TOPIC.changedCopies, keys, NODE_DELIVERY_MS),
   });
   store.listeners.add({

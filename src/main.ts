@@ -8,7 +8,7 @@ import { PortClaims } from "./cli/port_claims.ts";
 import { readyLine } from "./cli/ready_line.ts";
 import { fitReservation, reservationBytes, storeOptions } from "./cli/startup_reservation.ts";
 import { readUserFile } from "./cli/user_file.ts";
-import { createUsersMemory, UserBoard } from "./users/shared_users.ts";
+import { createUsersMemory, SharedUsers } from "./users/shared_users.ts";
 import {
   configuredRules,
   digestOf,
@@ -41,10 +41,10 @@ import {
   RING_BYTES_PER_WORKER,
 } from "./limits.ts";
 import { type DirectoryLock, lockDirectory } from "./wal/disk/disk.ts";
-import { ASK_STOP, FSYNC_NAMES, ROLE_OF_WORKERS } from "./wal/wal_state.ts";
+import { FSYNC_NAMES, REQUEST_STOP, ROLE_FIRST_WORKER } from "./wal/wal_state.ts";
 import { createRingMemory, Ring } from "./wal/ring.ts";
 import { openLogOutput } from "./process/log_output.ts";
-import { createClusterMemory } from "./process/cluster_board.ts";
+import { createClusterMemory } from "./process/shared_cluster_state.ts";
 import { createNodeInboxes } from "./process/node_inboxes.ts";
 import { LogThreads } from "./process/wal_threads.ts";
 import { LogStream } from "./process/log_stream.ts";
@@ -201,7 +201,7 @@ async function serve(): Promise<void> {
     isBusy: createBusyTest(),
     ...ring === null ? {} : {
       snapshot: () => log?.snapshot() ?? Promise.resolve("starting"),
-      waitsForDisk: (workerIndex: number) => ring.role === ROLE_OF_WORKERS + workerIndex,
+      waitsForDisk: (workerIndex: number) => ring.role === ROLE_FIRST_WORKER + workerIndex,
     },
     askCluster: (request) => log?.askCluster(request),
     rewriteConfig: (values) =>
@@ -210,7 +210,7 @@ async function serve(): Promise<void> {
         values,
         settings,
         config.cluster === null ? ring : null,
-        new UserBoard(usersMemory),
+        new SharedUsers(usersMemory),
         logger,
       ),
   });
@@ -221,7 +221,7 @@ async function serve(): Promise<void> {
       ringMemory: ring.memory,
       clusterMemory,
       nodeInboxes,
-      askStop: () => ring.ask(ASK_STOP),
+      askStop: () => ring.request(REQUEST_STOP),
       settingsMemory,
       storeMemory: memory.storeMemory,
       searchMemory: memory.searchMemory,
@@ -330,7 +330,7 @@ function rewriteFile(
   values: ReadonlyMap<FlagName, string>,
   settings: Settings,
   log: Ring | null,
-  users: UserBoard,
+  users: SharedUsers,
   logger: Logger,
 ): void {
   if (config.configPath === null) {

@@ -64,7 +64,7 @@ export interface SessionTracking {
 }
 
 /** The permissions of a restricted user. `users/user_permissions.ts` declares their other members, so this file imports nothing. */
-export interface SessionRights {
+export interface SessionPermissions {
   readonly userName: string;
 }
 
@@ -101,9 +101,9 @@ export interface Session {
   /** Null while the client has not chosen: then it is the server's. */
   consistency: SessionConsistency | null;
   /** Null while its user may do everything. */
-  rights: SessionRights | null;
+  permissions: SessionPermissions | null;
   /** The version of the users that `rights` reflects. The engine renews stale rights. Infinity for internal sessions. */
-  rightsVersion: number;
+  permissionsVersion: number;
   name: string;
   libraryName: string;
   libraryVersion: string;

@@ -4,12 +4,16 @@
 import { Clock } from "./clock.ts";
 import { Settings } from "./config/settings.ts";
 import { SPARE_FILES } from "./limits.ts";
-import { LogKeeper } from "./persistence/wal_compactor.ts";
+import { WalCompactor } from "./persistence/wal_compactor.ts";
 import { tellFailures } from "./process/thread_failure.ts";
-import type { LogThreadStart, MessageFromLog, MessageToKeeper } from "./process/wal_messages.ts";
+import type {
+  LogThreadStart,
+  MessageFromLog,
+  MessageToSnapshotThread,
+} from "./process/wal_messages.ts";
 import { Store, type StoreMemory } from "./store/store.ts";
 import { DirectoryDisk } from "./wal/disk/disk.ts";
-import { diskRoomOf } from "./wal/disk/disk_space.ts";
+import { diskSpaceOf } from "./wal/disk/disk_space.ts";
 import { Ring } from "./wal/ring.ts";
 
 const LOOK_MS = 100;
@@ -22,20 +26,20 @@ const WORK_MS = 2;
 const REST_MS = 0.5;
 
 interface WorkerScope {
-  onmessage: ((event: MessageEvent<MessageToKeeper>) => void) | null;
+  onmessage: ((event: MessageEvent<MessageToSnapshotThread>) => void) | null;
   postMessage(message: MessageFromLog): void;
 }
 const scope = self as unknown as WorkerScope;
-let keeper: LogKeeper | null = null;
+let compactor: WalCompactor | null = null;
 
 tellFailures((error) => scope.postMessage({ type: "failed", error, environment: false }));
 
 scope.onmessage = ({ data }) => {
   if (data.type === "start") {
-    keeper = start(data);
+    compactor = start(data);
     scope.postMessage({ type: "started" });
   } else {
-    const error = keeper === null ? "the server is starting" : keeper.snapshot();
+    const error = compactor === null ? "the server is starting" : compactor.snapshot();
     scope.postMessage({ type: "snapshot", id: data.id, error });
   }
 };
@@ -43,9 +47,9 @@ scope.onmessage = ({ data }) => {
 function start({ config, ringMemory, storeMemory, settingsMemory, serverId }: LogThreadStart) {
   const memory = storeMemory as StoreMemory, settings = new Settings(settingsMemory);
   const ring = new Ring(ringMemory), disk = new DirectoryDisk(config.dataDir, SPARE_FILES);
-  const keeper = new LogKeeper({
+  const compactor = new WalCompactor({
     disk,
-    room: () => diskRoomOf(disk.path),
+    space: () => diskSpaceOf(disk.path),
     ring,
     store: new Store(memory),
     serverId: serverId!,
@@ -58,12 +62,12 @@ function start({ config, ringMemory, storeMemory, settingsMemory, serverId }: Lo
   });
   let tail = ring.tail, quietLooks = 0;
   setTimeout(function look(): void {
-    keeper.look();
+    compactor.check();
     quietLooks = ring.tail === tail && !ring.isFailed ? quietLooks + 1 : 0;
     tail = ring.tail;
     setTimeout(look, quietLooks < BUSY_LOOKS ? LOOK_MS : QUIET_LOOK_MS);
   }, LOOK_MS);
-  return keeper;
+  return compactor;
 }
 
 /** Rests a little whenever there was work for `WORK_MS`. */

@@ -14,10 +14,10 @@ import type { LogThreadStart, MessageFromLog } from "./process/wal_messages.ts";
 import { Evictor, Store, type StoreMemory } from "./store/store.ts";
 import { cleanUp } from "./wal/recovery/clean_up.ts";
 import { DirectoryDisk } from "./wal/disk/disk.ts";
-import { isMistake } from "./wal/disk/disk_errors.ts";
-import { diskRoomOf } from "./wal/disk/disk_space.ts";
+import { isProgramError } from "./wal/disk/disk_errors.ts";
+import { diskSpaceOf } from "./wal/disk/disk_space.ts";
 import { startupBound } from "./wal/disk/space_policy.ts";
-import { FSYNC_ALWAYS, ROLE_OF_LOG } from "./wal/wal_state.ts";
+import { FSYNC_ALWAYS, ROLE_WAL_THREAD } from "./wal/wal_state.ts";
 import { LogWriter } from "./wal/writer/log_writer.ts";
 import type { RecoveryResult } from "./wal/recovery/recovery.ts";
 import { ReservingDisk } from "./wal/disk/reserving_disk.ts";
@@ -47,7 +47,7 @@ function run({ config, ringMemory, storeMemory, settingsMemory }: LogThreadStart
     const { keyBytesMax } = config;
     const onProgress = (progress: LoadProgress) =>
       scope.postMessage({ type: "loading", ...progress });
-    loaded = load({ disk, board: ring, store, settings, keyBytesMax, clock, onProgress, log });
+    loaded = load({ disk, walState: ring, store, settings, keyBytesMax, clock, onProgress, log });
   } catch (error) {
     // A file that this user may not read, or that the disk cannot.
     return refuse(`--data-dir ${config.dataDir} cannot be read`, error);
@@ -58,7 +58,7 @@ function run({ config, ringMemory, storeMemory, settingsMemory }: LogThreadStart
   const writer = new LogWriter({ disk, ring, parts, serverId, firstSequence });
   // From the first segment on workers may write in place, to answer clients while this still loads: not before all
   // that is beyond maxmemory is written.
-  ring.waitForRole(ROLE_OF_LOG);
+  ring.waitForRole(ROLE_WAL_THREAD);
   try {
     cleanUp(disk, ok);
     reportEnd(ok, log);
@@ -71,9 +71,9 @@ function run({ config, ringMemory, storeMemory, settingsMemory }: LogThreadStart
     return refuse(`--data-dir ${config.dataDir} cannot be written`, error);
   }
   // The snapshot thread starts later, and a small disk can fill before that.
-  const boundBytes = startupBound(diskRoomOf(disk.path), store.uncompressedBytes());
+  const boundBytes = startupBound(diskSpaceOf(disk.path), store.uncompressedBytes());
   ring.setSpace(ring.number("bytes") + boundBytes);
-  ring.giveRole();
+  ring.releaseRole();
   const isNew = firstSequence === 1 && ok.snapshotName === null;
   // Under `always` the snapshot thread also fills segments ahead of the first write.
   const isEmpty = () => isNew && ring.tail === 0 && ring.fsync !== FSYNC_ALWAYS;
@@ -81,7 +81,7 @@ function run({ config, ringMemory, storeMemory, settingsMemory }: LogThreadStart
   scope.postMessage({ type: "loaded", serverId, isEmpty: isEmpty() });
   const nowMs = () => performance.now();
   const loop = new WriterLoop({ ring, writer, waiting: ring, clock, nowMs, log });
-  while (!loop.hasEnded && isEmpty()) loop.turn();
+  while (!loop.hasEnded && isEmpty()) loop.step();
   if (!loop.hasEnded) scope.postMessage({ type: "used" });
   const isWhole = loop.run();
   disk.releaseAll();
@@ -89,7 +89,7 @@ function run({ config, ringMemory, storeMemory, settingsMemory }: LogThreadStart
 }
 
 function refuse(what: string, error: unknown): void {
-  if (isMistake(error)) throw error;
+  if (isProgramError(error)) throw error;
   fail(`${what}: ${(error as Error).message}`);
 }
 

@@ -4,7 +4,7 @@ import { Bus } from "./process/bus.ts";
 import { readUserFile, writeUserFile } from "./cli/user_file.ts";
 import { Clock } from "./clock.ts";
 import { registerClientAnswers } from "./commands/connection/client_commands.ts";
-import { usualLevel } from "./commands/cluster/consistency_choice.ts";
+import { defaultLevel } from "./commands/cluster/consistency_choice.ts";
 import { clientLine } from "./commands/connection/client_line.ts";
 import { registerUserAnswers } from "./commands/connection/user_answers.ts";
 import { COMMANDS } from "./commands/table.ts";
@@ -38,7 +38,7 @@ import {
   WorkerMetrics,
 } from "./telemetry/metrics.ts";
 import { SilentWriter } from "./protocol/silent_writer.ts";
-import { PasswordBrake } from "./server/password_brake.ts";
+import { AuthThrottle } from "./server/auth_throttle.ts";
 import { ReplyChunkPool } from "./server/chunk_pool.ts";
 import { HttpServer } from "./server/http/http_server.ts";
 import { ReplyGate } from "./server/reply_gate.ts";
@@ -49,9 +49,15 @@ import { clientsAllowed } from "./process/open_files.ts";
 import { TcpServer } from "./server/tcp/tcp_server.ts";
 import type { Sessions } from "./session.ts";
 import { Searches } from "./search/searches.ts";
-import { ClusterBoard, LOG_FULL, SharedLease } from "./process/cluster_board.ts";
+import { LOG_FULL, SharedClusterState, SharedLease } from "./process/shared_cluster_state.ts";
 import { ProcessState, Settings } from "./config/settings.ts";
-import { PageRelease, setCounting, Store, type StoreMemory, whileWaiting } from "./store/store.ts";
+import {
+  PageRelease,
+  setCounting,
+  setWaitHeartbeat,
+  Store,
+  type StoreMemory,
+} from "./store/store.ts";
 import { failureText, tellFailures } from "./process/thread_failure.ts";
 import { Ticker } from "./process/ticker.ts";
 import type {
@@ -119,7 +125,7 @@ async function start(message: StartMessage): Promise<void> {
   captureConsole((text) => parts.logger.warning(text));
   bus = parts.bus;
   const log = await openLog(message, parts);
-  const trouble = parts.users.renew();
+  const trouble = parts.users.refresh();
   if (trouble !== null) {
     const [flag, path] = config.userFile === null
       ? ["--config", config.configPath]
@@ -134,8 +140,13 @@ async function start(message: StartMessage): Promise<void> {
     const { importDump } = await import(
       "./cli/transfer/dump_import.ts"
     );
-    const { signOfLife, othersTurn } = services;
-    const host = { settings, signOfLife, othersTurn, run: createLoaderClient(engine, reportError) };
+    const { reportAlive, yieldToClients } = services;
+    const host = {
+      settings,
+      reportAlive,
+      yieldToClients,
+      run: createLoaderClient(engine, reportError),
+    };
     scope.postMessage(await importDump(host, path));
   };
   warnOfEvictedQueues(parts);
@@ -198,8 +209,8 @@ function openParts(message: StartMessage, io: Backend) {
   const { workerIndex } = message;
   const settings = new Settings(message.settingsMemory);
   const memory = message.storeMemory as StoreMemory, store = new Store(memory);
-  const signOfLife = () => settings.beat(workerIndex);
-  whileWaiting(signOfLife, createBusyTest());
+  const reportAlive = () => settings.beat(workerIndex);
+  setWaitHeartbeat(reportAlive, createBusyTest());
   const clock = new Clock(memory.clock), turns: Turns = io.loop ?? new LoopTurns();
   const metricsMemory = message.metricsMemory as MetricsMemory;
   const metrics = new WorkerMetrics(metricsMemory, workerIndex);
@@ -214,7 +225,7 @@ function openParts(message: StartMessage, io: Backend) {
     io,
     settings,
     store,
-    signOfLife,
+    reportAlive,
     clock,
     turns,
     metrics,
@@ -243,7 +254,7 @@ type Log = Awaited<ReturnType<typeof openLog>>;
 async function openLog(message: StartMessage, { settings, store, io }: Parts) {
   const { config, workerIndex, ringMemory, clusterMemory } = message;
   const ring = ringMemory === null ? null : new Ring(ringMemory);
-  const cluster = clusterMemory === null ? null : new ClusterBoard(clusterMemory, ring);
+  const cluster = clusterMemory === null ? null : new SharedClusterState(clusterMemory, ring);
   const lease = cluster === null ? null : new SharedLease(cluster);
   const none = { ring: null, onDisk: null, cluster, lease, inPlace: null, recorder: null };
   if (ring === null) return { ...none, createGate: () => null, helpLoading: () => {} };
@@ -263,11 +274,11 @@ async function openLog(message: StartMessage, { settings, store, io }: Parts) {
         () => own.recorder.published,
         own.inPlace,
         lease,
-        usualLevel(config),
+        defaultLevel(config),
         io.loop && (() => io.loop!.wait()),
       ),
     helpLoading: () => {
-      if (onDisk !== null) parts.takeLoadTurns(onDisk, store, config, settings);
+      if (onDisk !== null) parts.startLoadHelper(onDisk, store, config, settings);
     },
   };
 }
@@ -276,7 +287,7 @@ async function openLog(message: StartMessage, { settings, store, io }: Parts) {
 async function linkNodes(
   { config, workerIndex, nodeInboxes }: StartMessage,
   { messages, sessions, turns, users }: Parts,
-  cluster: ClusterBoard | null,
+  cluster: SharedClusterState | null,
 ): Promise<NodeLink | null> {
   if (cluster === null) return null;
   // Any change rewrites the users in the canonical form that the cluster thread compares.
@@ -290,7 +301,7 @@ async function linkNodes(
     config,
     messages,
     sessions,
-    yieldTurn: () => turns.wait(),
+    yieldToEventLoop: () => turns.wait(),
   });
 }
 
@@ -303,7 +314,7 @@ function createServices(
 ): Services {
   const { config } = message;
   const { settings, store, clock, turns, metrics, allMetrics, sessions, bus, messages } = parts;
-  const brake = new PasswordBrake(metrics.counters);
+  const throttle = new AuthThrottle(metrics.counters);
   const services: Services = {
     config,
     relay: nodes?.relay ?? null,
@@ -338,7 +349,7 @@ function createServices(
     systemName: systemName(),
     ioBackend: parts.io.name,
     residentBytes,
-    signOfLife: parts.signOfLife,
+    reportAlive: parts.reportAlive,
     log: (level, text) => parts.logger[level](text),
     users: parts.users,
     denials: new DenialLog(
@@ -351,8 +362,8 @@ function createServices(
       read: () => readUserFile(config.userFile!),
       write: (text) => writeUserFile(config.userFile!, text),
     },
-    othersTurn: () => turns.wait(),
-    wrongPassword: () => brake.wait(),
+    yieldToClients: () => turns.wait(),
+    wrongPassword: () => throttle.wait(),
     isLocal: (address) => isLoopback(address.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1")),
     cpuSeconds,
   };
@@ -422,7 +433,7 @@ function createServers(
 
 /** Starts what a worker does by a clock: heartbeat, expiry, eviction ahead of need, measuring. Gives how to end it all. */
 function startChores(
-  { settings, store, clock, metrics, allMetrics, signOfLife }: Parts,
+  { settings, store, clock, metrics, allMetrics, reportAlive }: Parts,
   services: Services,
   { inPlace, lease }: Log,
   nodes: NodeLink | null,
@@ -436,8 +447,8 @@ function startChores(
     loopLagTask(metrics.counters, (ms) => latencyEvents.note("event-loop", ms, clock.nowMs())),
   );
   ticker.repeat(() => {
-    signOfLife();
-    inPlace?.tidy();
+    reportAlive();
+    inPlace?.closeOldSegment();
     if (settings.state === ProcessState.READY) searches.tend();
     lease?.measure();
     engine.followCluster();
@@ -475,7 +486,7 @@ function startChores(
 function notReadyReason(
   settings: Settings,
   ring: Ring | null,
-  cluster: ClusterBoard | null,
+  cluster: SharedClusterState | null,
 ): string | null {
   if (settings.state === ProcessState.READY) {
     if (cluster !== null) return cluster.logState < LOG_FULL ? null : cluster.facts!.problem;

@@ -5,7 +5,7 @@
 //
 // The server has one worker. The client shares the machine, so only server CPU time is reported.
 import { Command } from "commander";
-import { wholeNumber } from "../../src/cli/client/client_options.ts";
+import { integerParser } from "../../src/cli/client/client_options.ts";
 import { connect, encodeCommand, plain, type RespClient } from "../../tests/support/resp_client.ts";
 import { startServer } from "../../tests/support/server.ts";
 import { infoNumber } from "../../tests/support/server_numbers.ts";
@@ -125,7 +125,7 @@ async function compare(rounds: number, kinds: readonly string[]): Promise<void> 
 }
 
 const program = new Command("bench:compression")
-  .option("--rounds <count>", "rounds of plain and compressed", wholeNumber(1, ROUNDS_MAX), 3)
+  .option("--rounds <count>", "rounds of plain and compressed", integerParser(1, ROUNDS_MAX), 3)
   .option("--kind <name>", `one of: ${Object.keys(RESULTS).join("; ")}`)
   .parse(["deno", "bench:compression", ...Deno.args]);
 const { rounds, kind } = program.opts<{ rounds: number; kind?: string }>();

@@ -5,7 +5,7 @@
 // Both run one JavaScript thread. wrk shares the machine, so compare figures only within a run.
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
-import { wholeNumber } from "../../src/cli/client/client_options.ts";
+import { integerParser } from "../../src/cli/client/client_options.ts";
 import { freePort, startServer } from "../../tests/support/server.ts";
 import { findProgram } from "../../tests/support/needs.ts";
 import { V8_ARGUMENT } from "../../tools/build/runtime_flags.ts";
@@ -176,8 +176,8 @@ async function post(url: string, body: string): Promise<void> {
 
 await new Command("bench:http")
   .description("Measures HTTP beside a bare handler of the same answers.")
-  .option("--rounds <count>", "runs of each, alternating", wholeNumber(1, ROUNDS_MAX), 5)
-  .option("--seconds <count>", "length of a run", wholeNumber(1, SECONDS_MAX), 2)
+  .option("--rounds <count>", "runs of each, alternating", integerParser(1, ROUNDS_MAX), 5)
+  .option("--seconds <count>", "length of a run", integerParser(1, SECONDS_MAX), 2)
   .option("--only <text>", "only workloads with that in their name", "")
   .action((options: { rounds: number; seconds: number; only: string }) =>
     run(options.rounds, options.seconds, options.only)

@@ -8,7 +8,7 @@
 // all threads. The client shares the machine, so only the ratios within pairs are meaningful.
 import { pathToFileURL } from "node:url";
 import { Command } from "commander";
-import { wholeNumber } from "../../src/cli/client/client_options.ts";
+import { integerParser } from "../../src/cli/client/client_options.ts";
 import { ROOT, runtimeFlags } from "../../tools/build/runtime_flags.ts";
 import { SOURCE_ENTRY } from "../../tools/build/server_entry.ts";
 import { killChildren, startChild } from "../peers/servers/children.ts";
@@ -207,14 +207,14 @@ async function assertSilent(program: string, server: Server, options: Options): 
 const isToy = Deno.env.get("MAYFLY_BENCH_TOY") === "1";
 await new Command("bench:observability")
   .description("Measures what counting, timing, sampling and an open dashboard cost per operation.")
-  .option("--pairs <count>", "alternating pairs", wholeNumber(1, PAIRS_MAX), isToy ? 1 : 9)
+  .option("--pairs <count>", "alternating pairs", integerParser(1, PAIRS_MAX), isToy ? 1 : 9)
   .option(
     "--operations <count>",
     "of each run with a pipeline",
-    wholeNumber(1, OPERATIONS_MAX),
+    integerParser(1, OPERATIONS_MAX),
     isToy ? 2000 : 400_000,
   )
-  .option("--clients <count>", "connections of the load", wholeNumber(1, CLIENTS_MAX), 50)
+  .option("--clients <count>", "connections of the load", integerParser(1, CLIENTS_MAX), 50)
   .action((options: Options) => run(options))
   .parseAsync(Deno.args, { from: "user" });
 Deno.exit(0);

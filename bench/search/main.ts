@@ -3,16 +3,16 @@
 // Costs are the server's CPU time over all threads. With `--peer`, the same vectors go into
 // a vector set of the `redis-server` on PATH, which must be version 8 or later.
 import { Command, Option } from "commander";
-import { wholeNumber } from "../../src/cli/client/client_options.ts";
+import { integerParser } from "../../src/cli/client/client_options.ts";
 import { describeMachine } from "../peers/report/machine.ts";
 import { measureJson, measureText } from "./document_costs.ts";
 import { measureVectors, type VectorOptions } from "./vector_costs.ts";
 
 const options = new Command("bench:search")
   .addOption(new Option("--only <part>", "one part").choices(["vectors", "text", "json"]))
-  .option("--rows <count>", "documents", wholeNumber(10, 5_000_000), 10_000)
-  .option("--dimensions <count>", "numbers of a vector", wholeNumber(1, 32_768), 768)
-  .option("--queries <count>", "different queries", wholeNumber(10, 100_000), 100)
+  .option("--rows <count>", "documents", integerParser(10, 5_000_000), 10_000)
+  .option("--dimensions <count>", "numbers of a vector", integerParser(1, 32_768), 768)
+  .option("--queries <count>", "different queries", integerParser(10, 100_000), 100)
   .addOption(
     new Option("--shape <name>", "the vectors").choices(["clustered", "diffuse"]).default(
       "clustered",

@@ -14,7 +14,7 @@ const ESCAPED = new TextEncoder().encode('"\\/bfnrt');
  * Returns the offset of the first invalid byte, the length if the text is truncated, or −1 if it is
  * valid.
  */
-export function jsonFault(bytes: Uint8Array): number {
+export function jsonErrorOffset(bytes: Uint8Array): number {
   // The closing bracket of each open container.
   const closing = new Uint8Array(JSON_DEPTH_MAX);
   let depth = 0, at = afterBlanks(bytes, 0);

@@ -1,6 +1,6 @@
 // Lists of byte strings, each prefixed with its length as a big-endian uint32.
 
-export function listBytes(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
+export function joinLengthPrefixed(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   const list = new Uint8Array(parts.reduce((sum, { length }) => sum + 4 + length, 0));
   const view = new DataView(list.buffer);
   let at = 0;
@@ -13,7 +13,11 @@ export function listBytes(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer>
 }
 
 /** Iterates over the strings in `bytes[start..end)`, as views without copying. */
-export function* listedBytes(bytes: Uint8Array, start: number, end: number): Generator<Uint8Array> {
+export function* splitLengthPrefixed(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): Generator<Uint8Array> {
   const view = new DataView(bytes.buffer, bytes.byteOffset);
   for (let at = start; at < end;) {
     const from = at + 4;

@@ -8,10 +8,10 @@ export interface PiecewiseBytes {
    */
   piece(offset: number, bytesMax: number): Uint8Array;
   /** If all pieces are in one memory, this locates them without allocating a view for each. */
-  readonly places?: PiecePlaces;
+  readonly locator?: PieceLocator;
 }
 
-export interface PiecePlaces {
+export interface PieceLocator {
   readonly memory: Uint8Array;
   /** The offset in `memory` of the piece that `seek()` found last. */
   readonly start: number;
@@ -27,10 +27,10 @@ export function copyPiece(
   to: Uint8Array,
   at: number,
 ): number {
-  const { places } = from;
-  if (places !== undefined) {
-    const count = places.seek(offset, bytesMax);
-    copyOut(places.memory, places.start, count, to, at);
+  const { locator } = from;
+  if (locator !== undefined) {
+    const count = locator.seek(offset, bytesMax);
+    copyOut(locator.memory, locator.start, count, to, at);
     return count;
   }
   const piece = from.piece(offset, bytesMax);
@@ -40,11 +40,11 @@ export function copyPiece(
 
 /** Writes `bytes` into the value at `offset`. */
 export function fillPieces(to: PiecewiseBytes, offset: number, bytes: Uint8Array): void {
-  const { places } = to;
+  const { locator } = to;
   for (let done = 0; done < bytes.length;) {
-    if (places !== undefined) {
-      const count = places.seek(offset + done, bytes.length - done);
-      copyIn(bytes, done, count, places.memory, places.start);
+    if (locator !== undefined) {
+      const count = locator.seek(offset + done, bytes.length - done);
+      copyIn(bytes, done, count, locator.memory, locator.start);
       done += count;
       continue;
     }

@@ -112,7 +112,7 @@ function createLocalMemory(): WebAssembly.Memory {
  * memory in one step. Returns an ordinary buffer if that memory is full. The space is never freed,
  * so use this only for permanent buffers.
  */
-export function createNearBytes(count: number): Uint8Array<ArrayBuffer> {
+export function createFastCopyBytes(count: number): Uint8Array<ArrayBuffer> {
   if (localBuffer === null || localUsedBytes + count > LOCAL_BYTES) return new Uint8Array(count);
   const bytes = new Uint8Array(localBuffer, localUsedBytes, count);
   localUsedBytes += Math.ceil(count / LINE_BYTES) * LINE_BYTES;
@@ -120,7 +120,7 @@ export function createNearBytes(count: number): Uint8Array<ArrayBuffer> {
 }
 
 /** Whether the buffer is in the thread-local WebAssembly memory. */
-export function isNear(bytes: Uint8Array): boolean {
+export function isFastCopy(bytes: Uint8Array): boolean {
   return bytes.buffer === localBuffer;
 }
 

@@ -18,7 +18,7 @@ export type SlotRange = readonly [first: number, last: number];
 
 /** Returns the slot of the key `bytes[start..end)`, or of its hash tag if it has one. */
 export function slotOf(bytes: Uint8Array, start = 0, end = bytes.length): number {
-  const tag = tagIn(bytes, start, end);
+  const tag = hashTagStart(bytes, start, end);
   let from = start, to = end;
   if (tag !== 0) {
     from = to = tag;
@@ -33,7 +33,7 @@ export function slotOf(bytes: Uint8Array, start = 0, end = bytes.length): number
  * Returns the offset of the hash tag's content in `bytes[start..end)`, or 0 if there is no tag. All
  * keys with such a prefix share its slot.
  */
-export function tagIn(bytes: Uint8Array, start: number, end: number): number {
+export function hashTagStart(bytes: Uint8Array, start: number, end: number): number {
   // Avoid indexOf(), which would search past the key and possibly through the whole store.
   let open = start;
   while (open < end && bytes[open] !== OPEN_BRACE) open++;

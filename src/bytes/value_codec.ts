@@ -53,7 +53,7 @@ export function compressValue(
  * Decompresses a stored value, into `into` if that has one byte to spare. Returns null if the data
  * is corrupt. The result never exceeds COMPRESS_BYTES_MAX.
  */
-export function expandValue(
+export function decompressValue(
   stored: Uint8Array,
   into?: Uint8Array<ArrayBuffer>,
 ): Uint8Array<ArrayBuffer> | null {

@@ -1,6 +1,6 @@
 // Chooses the addresses at which a node tells clients to reach it.
 import type { Config } from "../config/config.ts";
-import { hostAndPort } from "../process/cluster_board.ts";
+import { hostAndPort } from "../process/shared_cluster_state.ts";
 
 const WILDCARD = /^(?:0\.0\.0\.0|[0:]+|\*)$/;
 

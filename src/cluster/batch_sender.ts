@@ -2,8 +2,8 @@
 // replication log, one batch at a time.
 import { type Clock, toWallMs } from "../clock.ts";
 import { BATCH_DELAY_MS, LEASE_MS, NODE_TICK_MS, REGROUP_MS_MAX, RENEW_MS } from "../limits.ts";
-import type { ClusterBoard } from "../process/cluster_board.ts";
-import { FRAME_GROUPS } from "../wal/files/frame.ts";
+import type { SharedClusterState } from "../process/shared_cluster_state.ts";
+import { FRAME_RECORDS } from "../wal/files/frame.ts";
 import type { Ring } from "../wal/ring.ts";
 import { BATCH_PART, encodeEmpty, encodeText, writeBatchHeader } from "./replication/batch.ts";
 import type { Batcher, PendingBatch } from "./replication/batcher.ts";
@@ -29,7 +29,7 @@ export interface SenderOptions {
   readonly batcher: Batcher;
   readonly ring: Ring;
   readonly clock: Clock;
-  readonly board: ClusterBoard;
+  readonly clusterState: SharedClusterState;
   /** Returns records that must be committed before the ring's current contents. */
   takeUrgent(): readonly ControlRecord[];
   /** Replicas must keep keys that expire after this time, whatever the workers' clocks say. */
@@ -85,7 +85,7 @@ export class BatchSender {
 
   /** Sends whatever arrives in the ring, until `stop()`. */
   async run(): Promise<void> {
-    const { ring, member, board, pollReplicas } = this.#options;
+    const { ring, member, clusterState, pollReplicas } = this.#options;
     while (!this.#isStopped) {
       if (!member.canSend) {
         // Woken by the commit. A timer per batch would cost a tenth of this thread's CPU.
@@ -93,7 +93,7 @@ export class BatchSender {
         continue;
       }
       if (!this.#hasChanges && this.#queued.length === 0) {
-        await ring.slept(NODE_TICK_MS, () => !ring.isEmpty || board.isEverywhereWanted);
+        await ring.sleepAsync(NODE_TICK_MS, () => !ring.isEmpty || clusterState.isEverywhereWanted);
       }
       // With changes pending, the replicas are polled after the next commit instead.
       if (!this.#hasChanges) pollReplicas();
@@ -106,14 +106,17 @@ export class BatchSender {
 
   /** Delays a small batch, since each one costs three syncs however small it is. */
   async #gather(): Promise<void> {
-    const { ring, batcher, board } = this.#options;
+    const { ring, batcher, clusterState } = this.#options;
     const isDue = () => this.#queued.length > 0 || this.#batch !== null || batcher.hasFullBatch;
     if (ring.isEmpty || isDue() || this.#awaitedTail !== null) return;
     // No reply waits, so only the loss window of consistency level ONE limits the delay.
-    await board.repliesWaited(1, this.#sentAtMs + BATCH_DELAY_MS - performance.now());
+    await clusterState.repliesWaited(1, this.#sentAtMs + BATCH_DELAY_MS - performance.now());
     if (isDue()) return;
     // The clients that were just answered are about to write again.
-    await board.repliesWaited(this.#repliesExpected, this.#gatherUntilMs - performance.now());
+    await clusterState.repliesWaited(
+      this.#repliesExpected,
+      this.#gatherUntilMs - performance.now(),
+    );
   }
 
   stop(): void {
@@ -138,7 +141,7 @@ export class BatchSender {
 
   /** Resolves to true once all current changes, and then a new record, are committed. */
   flush(): Promise<boolean> {
-    return this.append({ kind: FRAME_GROUPS, text: "" });
+    return this.append({ kind: FRAME_RECORDS, text: "" });
   }
 
   /** Passes the committed batch or record to `apply`. Both are null for a lease renewal. */
@@ -146,7 +149,7 @@ export class BatchSender {
     const batch = this.#batch, record = this.#record;
     this.#batch = this.#record = null;
     this.#committedAtMs = performance.now();
-    this.#repliesExpected = this.#repliesInFlight + this.#options.board.waitingReplies;
+    this.#repliesExpected = this.#repliesInFlight + this.#options.clusterState.waitingReplies;
     this.#gatherUntilMs = this.#committedAtMs +
       Math.min(REGROUP_MS_MAX, this.#committedAtMs - this.#sentAtMs);
     apply(batch, record);
@@ -184,7 +187,7 @@ export class BatchSender {
     this.leaseClockMs = clockMs + LEASE_MS;
     const header = {
       ...member.next,
-      kind: record?.kind ?? batch?.kind ?? FRAME_GROUPS,
+      kind: record?.kind ?? batch?.kind ?? FRAME_RECORDS,
       groups: batch?.groups ?? 0,
       oldestMs: toWallMs(Math.min(this.#oldestMs, expiryHoldMs())),
       clockMs: toWallMs(clockMs) + LEASE_MS,
@@ -200,10 +203,10 @@ export class BatchSender {
   /** An uncommitted batch or record is sent again before anything else. */
   #chooseNext(): void {
     if (this.#batch !== null || this.#record !== null) return;
-    const { ring, batcher, board, takeUrgent } = this.#options;
+    const { ring, batcher, clusterState, takeUrgent } = this.#options;
     // The order of these reads matters. A worker publishes its clock and any catalog change before
     // it appends to the ring, and registers a waiting reply afterwards.
-    const replies = board.takeWaitingReplies(), oldestMs = board.slots.oldestClockMs;
+    const replies = clusterState.takeWaitingReplies(), oldestMs = clusterState.slots.oldestClockMs;
     const end = ring.tail, awaited = replies > 0 ? end : this.#awaitedTail;
     this.#nextOldest ??= { ms: oldestMs, tail: end };
     this.#urgent.push(...takeUrgent());

@@ -1,6 +1,11 @@
 // Controls which commands a node's workers may serve, based on its role and the log's health.
 import { ProcessState } from "../config/settings.ts";
-import { LOG_FULL, LOG_NEARLY_FULL, LOG_OK, NODE_REPLICA } from "../process/cluster_board.ts";
+import {
+  LOG_FULL,
+  LOG_NEARLY_FULL,
+  LOG_OK,
+  NODE_REPLICA,
+} from "../process/shared_cluster_state.ts";
 import type { NodeOptions } from "./node_options.ts";
 
 const READ_ONLY = "READONLY You can't write against a read only replica.";
@@ -22,48 +27,48 @@ export class ClientAccess {
 
   /** Makes the node a replica. Replies that wait for the log are never sent. */
   rejectWrites(): void {
-    const { ring, board } = this.#options;
-    board.leaseEndsAtMs = -Infinity;
-    board.role = NODE_REPLICA;
+    const { ring, clusterState } = this.#options;
+    clusterState.leaseEndsAtMs = -Infinity;
+    clusterState.role = NODE_REPLICA;
     ring.setFailed(READ_ONLY);
-    board.logState = LOG_OK;
-    board.tellProgress();
+    clusterState.logState = LOG_OK;
+    clusterState.tellProgress();
   }
 
   /** Commands get -LOADING until `serve()`. */
   pause(): void {
-    const { settings, board } = this.#options;
+    const { settings, clusterState } = this.#options;
     if (settings.state !== ProcessState.READY) return;
     settings.state = ProcessState.STARTING;
-    board.isPaused = true;
+    clusterState.isPaused = true;
     this.#isPaused = true;
   }
 
   serve(): void {
-    const { settings, board, onReady } = this.#options;
+    const { settings, clusterState, onReady } = this.#options;
     if (!this.#isReady) {
       this.#isReady = true;
       onReady();
     } else if (this.#isPaused) {
       this.#isPaused = false;
-      board.isPaused = false;
+      clusterState.isPaused = false;
       if (settings.state === ProcessState.STARTING) settings.state = ProcessState.READY;
     }
   }
 
   /** Sets a primary's state, one of `LOG_*`. `problem` is the error text for rejected commands. */
   setLogState(state: number, problem: string): void {
-    const { ring, board } = this.#options;
-    if (state === board.logState) return;
+    const { ring, clusterState } = this.#options;
+    if (state === clusterState.logState) return;
     // A worker must never see a failed ring with LOG_OK, or it would skip the lease check.
     if (state === LOG_OK || state === LOG_NEARLY_FULL) {
       ring.setWorking();
-      board.logState = state;
+      clusterState.logState = state;
     } else {
-      board.logState = state;
+      clusterState.logState = state;
       ring.setFailed(`${state === LOG_FULL ? "MISCONF" : "CLUSTERDOWN"} ${problem}`);
     }
-    board.tellProgress();
+    clusterState.tellProgress();
   }
 
   /** While the log is nearly full: rejects deletions too if it has no space left for them. */

@@ -5,7 +5,7 @@
 // store for snapshots. A loading node serves nobody and may block.
 import { fromWallMs, toWallMs } from "../clock.ts";
 import { DOWN_MS, HEARTBEAT_MS, LEASE_MS, NODE_TICK_MS, RELOAD_MS, SUSPECT_MS } from "../limits.ts";
-import * as states from "../process/cluster_board.ts";
+import * as states from "../process/shared_cluster_state.ts";
 import { BackupSource } from "./backup_source.ts";
 import { BatchSender, type ControlRecord } from "./batch_sender.ts";
 import { Catalog } from "./catalog.ts";
@@ -72,7 +72,7 @@ export class Node implements StateActions {
   #onResigned: (() => void) | null = null;
 
   constructor(options: NodeOptions) {
-    const { node, group, log, ring, board } = options, driver = new LogDriver(log, nowMs);
+    const { node, group, log, ring, clusterState } = options, driver = new LogDriver(log, nowMs);
     this.#options = options;
     this.#applier = new Applier(options.store, options.loader);
     this.#clients = new ClientAccess(options);
@@ -94,11 +94,11 @@ export class Node implements StateActions {
       batcher,
       takeUrgent: () => this.#takeCatalogChanges(),
       expiryHoldMs: () => this.slots.expiryHoldMs,
-      pollReplicas: () => board.isEverywhereWanted && heartbeats.pollIfWanted(nowMs()),
+      pollReplicas: () => clusterState.isEverywhereWanted && heartbeats.pollIfWanted(nowMs()),
     });
     const slots = this.slots = new SlotManager({
       ...options,
-      board: board.slots,
+      slotRoutes: clusterState.slots,
       batcher,
       isPrimary: () => member.role === "primary",
       log: (record) => sender.append({ kind: BATCH_SLOTS, text: JSON.stringify(record) }),
@@ -197,7 +197,7 @@ export class Node implements StateActions {
   apply(_sequence: number, batch: Batch): void {
     this.#checkClean();
     if (!this.#isClean) return;
-    const { board, onBroken } = this.#options;
+    const { clusterState, onBroken } = this.#options;
     if (batch.kind === BATCH_SLOTS) this.#applySlots(decodeText(batch));
     else if (batch.kind === BATCH_CATALOG) this.#catalog.applyRecord(decodeText(batch));
     else {
@@ -207,13 +207,13 @@ export class Node implements StateActions {
       this.#applyDatabaseTable();
     }
     this.#committedAtMs = nowMs();
-    board.expiryBoundMs = fromWallMs(batch.oldestMs);
+    clusterState.expiryBoundMs = fromWallMs(batch.oldestMs);
     // Reported once the member has finished with this batch.
     if (this.#heartbeats.isPolled) queueMicrotask(() => this.#heartbeats.report());
   }
 
   accept(): void {
-    const { ring, board } = this.#options;
+    const { ring, clusterState } = this.#options;
     this.#sender.commit((batch, record) => {
       if (record?.kind === BATCH_SLOTS) this.#applySlots(record.text);
       this.#compactor.addBatch(batch?.bytes.length ?? record?.text.length ?? 0);
@@ -222,9 +222,9 @@ export class Node implements StateActions {
       this.#heartbeats.accept(batch.cursor);
     });
     this.#committedAtMs = nowMs();
-    board.leaseEndsAtMs = this.member.leaseEndsAtMs;
-    board.expiryBoundMs = Math.min(this.#sender.leaseClockMs, this.slots.expiryHoldMs);
-    board.tellProgress();
+    clusterState.leaseEndsAtMs = this.member.leaseEndsAtMs;
+    clusterState.expiryBoundMs = Math.min(this.#sender.leaseClockMs, this.slots.expiryHoldMs);
+    clusterState.tellProgress();
     this.#onResigned?.();
     // The member has to finish with this batch before it takes the next.
     queueMicrotask(() => {
@@ -234,7 +234,7 @@ export class Node implements StateActions {
   }
 
   becomePrimary(isRenewed: boolean): void {
-    const { ring, store, settings, board, clock, serverLog, onPrimary } = this.#options;
+    const { ring, store, settings, clusterState, clock, serverLog, onPrimary } = this.#options;
     const catalog = this.#catalog;
     if (isRenewed) this.#sender.reset();
     this.#isClean = false;
@@ -248,8 +248,8 @@ export class Node implements StateActions {
     }
     this.#heartbeats.becomePrimary();
     store.account.limitBytes = settings.maxmemoryBytes;
-    board.leaseEndsAtMs = this.member.leaseEndsAtMs;
-    board.role = states.NODE_PRIMARY;
+    clusterState.leaseEndsAtMs = this.member.leaseEndsAtMs;
+    clusterState.role = states.NODE_PRIMARY;
     ring.setWorking();
     onPrimary(true);
     // The member has to finish with its claim before it takes a batch.
@@ -265,13 +265,13 @@ export class Node implements StateActions {
   }
 
   stepDown(): boolean {
-    const { board, store, onPrimary } = this.#options;
+    const { clusterState, store, onPrimary } = this.#options;
     // Paused first, because a read that starts now might see uncommitted changes.
     this.#clients.pause();
     this.#publish();
     this.#clients.rejectWrites();
     // The next primary's clock may be behind this one's.
-    board.expiryBoundMs = 0;
+    clusterState.expiryBoundMs = 0;
     onPrimary(false);
     this.slots.stepDown();
     // Transient keys are in no log. If they stayed, they could reappear after another primary has
@@ -282,11 +282,11 @@ export class Node implements StateActions {
   }
 
   follow(): void {
-    const { store, board } = this.#options;
+    const { store, clusterState } = this.#options;
     this.#sender.dropInFlight();
     this.#isClean = true;
     store.account.limitBytes = REPLICA_LIMIT_BYTES;
-    board.role = states.NODE_REPLICA;
+    clusterState.role = states.NODE_REPLICA;
   }
 
   load(renewal: Renewal | null): void {
@@ -313,11 +313,11 @@ export class Node implements StateActions {
   // ---- the store --------------------------------------------------------------------------------
 
   async #load(renewal: Renewal | null): Promise<void> {
-    const { board, store, serverLog } = this.#options;
+    const { clusterState, store, serverLog } = this.#options;
     this.#clients.pause();
     this.#isClean = false;
-    board.role = states.NODE_LOADING;
-    board.expiryBoundMs = 0;
+    clusterState.role = states.NODE_LOADING;
+    clusterState.expiryBoundMs = 0;
     if (this.#loadCount++ > 0) {
       if (this.#loadedAt === null) {
         serverLog("warning", "this node cannot follow the log: reloading");
@@ -369,7 +369,7 @@ export class Node implements StateActions {
   }
 
   #takeCatalogChanges(): ControlRecord[] {
-    const { catalogVersion } = this.#options.board;
+    const { catalogVersion } = this.#options.clusterState;
     if (catalogVersion === this.#catalogVersion) return [];
     this.#catalogVersion = catalogVersion;
     return this.#catalog.takeChanges();
@@ -387,8 +387,8 @@ export class Node implements StateActions {
 
   #tick(): void {
     if (this.#hasEnded) return;
-    const { board, store } = this.#options, { member } = this;
-    board.showClock(nowMs());
+    const { clusterState, store } = this.#options, { member } = this;
+    clusterState.showClock(nowMs());
     this.#checkClean();
     // CONFIG SET maxmemory takes effect when the node becomes primary.
     if (this.#isClean) store.account.limitBytes = REPLICA_LIMIT_BYTES;

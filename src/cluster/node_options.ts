@@ -3,7 +3,7 @@ import type { Clock } from "../clock.ts";
 import type { Settings } from "../config/settings.ts";
 import type { EffectRecorder } from "../persistence/effect_recorder.ts";
 import type { EntryLoader } from "../persistence/entry_loader.ts";
-import type { ClusterBoard } from "../process/cluster_board.ts";
+import type { SharedClusterState } from "../process/shared_cluster_state.ts";
 import type { Ring } from "../wal/ring.ts";
 import type { PartSource } from "../wal/writer/log_writer.ts";
 import type { UserText } from "./catalog.ts";
@@ -35,7 +35,7 @@ export interface NodeOptions {
   readonly loader: EntryLoader;
   readonly settings: Settings;
   readonly clock: Clock;
-  readonly board: ClusterBoard;
+  readonly clusterState: SharedClusterState;
   /** Asks a worker to evict this many bytes, to make room for migrating keys. */
   readonly evictFor: (bytes: number) => void;
 

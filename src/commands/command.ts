@@ -1,6 +1,6 @@
 // A command as the engine sees it: its definition, flattened into fields that are cheap to read.
 import { COUNTED, type KeySpec, RANGE } from "../protocol/key_spec.ts";
-import type { RuledCommand } from "../users/acl_command.ts";
+import type { AclCommand } from "../users/acl_command.ts";
 import {
   type Category,
   CHANGE,
@@ -38,7 +38,7 @@ const GROUP_CATEGORIES: Partial<Record<CommandGroup, Category>> = {
 };
 const NONE: readonly never[] = [];
 
-export class Command implements RuledCommand {
+export class Command implements AclCommand {
   /** The index in `COMMANDS`, assigned when the table is built. */
   number = -1;
   readonly name: string;

@@ -1,6 +1,6 @@
 // A set of commands, numbered, with look-ups by name and by request.
 import type { RequestBatch } from "../protocol/request_batch.ts";
-import type { RuledCommands } from "../users/acl_command.ts";
+import type { AclCommands } from "../users/acl_command.ts";
 import type { Command } from "./command.ts";
 import { CATEGORIES } from "./command_definition.ts";
 import { CommandLookup } from "./command_lookup.ts";
@@ -9,7 +9,7 @@ import { CommandLookup } from "./command_lookup.ts";
 const SUBCOMMAND_BYTES_MAX = 64;
 const decoder = new TextDecoder();
 
-export class CommandTable implements RuledCommands {
+export class CommandTable implements AclCommands {
   /** Commands and subcommands by number. The top-level commands come first. */
   readonly all: readonly Command[];
   readonly categories: readonly string[] = CATEGORIES;

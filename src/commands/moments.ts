@@ -20,7 +20,7 @@ export const PX: TimeForm = { isSeconds: false, isRelative: true };
 export const EXAT: TimeForm = { isSeconds: true, isRelative: false };
 export const PXAT: TimeForm = { isSeconds: false, isRelative: false };
 
-/** The results of `readMoment()` for an argument that is not an integer, or is out of range. */
+/** The results of `readExpiryTime()` for an argument that is not an integer, or is out of range. */
 export const NO_INTEGER = NaN;
 export const OUT_OF_RANGE = Infinity;
 
@@ -29,7 +29,7 @@ export const OUT_OF_RANGE = Infinity;
  * result does not fit a signed 64-bit integer, as in Redis. Times after the year 287396 are
  * accurate to about 1 s.
  */
-export function readMoment(c: CommandContext, index: number, form: TimeForm): number {
+export function readExpiryTime(c: CommandContext, index: number, form: TimeForm): number {
   const small = c.argInteger(index), fromMs = form.isRelative ? c.nowMs : fromWallMs(0);
   if (small < EXACT_MAX && small > -EXACT_MAX) {
     return fromMs + (form.isSeconds ? small * 1000 : small);

@@ -62,9 +62,9 @@ export interface Services extends ServerFacts {
   /** Aborts the process because an invariant is broken. This worker runs nothing further. */
   abort(error: unknown): never;
   /** Sends the main thread a heartbeat during long work that blocks this worker's event loop. */
-  signOfLife(): void;
+  reportAlive(): void;
   /** Yields. Resolves once this worker has served its ready sockets. */
-  othersTurn(): Promise<void>;
+  yieldToClients(): Promise<void>;
   /** Whether a client's address belongs to this machine. */
   isLocal(address: string): boolean;
   readonly users: Users;

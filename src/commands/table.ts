@@ -44,7 +44,7 @@ import { ROLE_COMMANDS } from "./server/role_command.ts";
 import { SERVER_COMMANDS } from "./server/server_commands.ts";
 import { SLOW_LOG_COMMANDS } from "./server/slow_log_commands.ts";
 import { SET_ALGEBRA_COMMANDS } from "./sets/set_algebra.ts";
-import { SET_CHOICE_COMMANDS } from "./sets/set_sampling.ts";
+import { SET_SAMPLING_COMMANDS } from "./sets/set_sampling.ts";
 import { SET_COMMANDS } from "./sets/sets.ts";
 import { BLOCKING_SORTED_SET_COMMANDS } from "./sorted_sets/blocking_sorted_sets.ts";
 import { SORTED_SET_ALGEBRA_COMMANDS } from "./sorted_sets/sorted_set_algebra.ts";
@@ -69,7 +69,7 @@ import { BOUNDED_COUNTER_COMMANDS } from "./strings/bounded_counter.ts";
 import { CONDITION_COMMANDS } from "./strings/conditions.ts";
 import { COUNTER_COMMANDS } from "./strings/counters.ts";
 import { LCS_COMMANDS } from "./strings/lcs.ts";
-import { SEVERAL_STRINGS_COMMANDS } from "./strings/multi_key_strings.ts";
+import { MULTI_KEY_STRING_COMMANDS } from "./strings/multi_key_strings.ts";
 import { STRING_RANGE_COMMANDS } from "./strings/string_ranges.ts";
 import { STRING_COMMANDS } from "./strings/strings.ts";
 import { VECTOR_COMMANDS } from "./strings/vector_commands.ts";
@@ -77,7 +77,7 @@ import { WAIT_COMMANDS } from "./server/wait_commands.ts";
 
 export const COMMANDS: CommandTable = new CommandTable([
   ...STRING_COMMANDS,
-  ...SEVERAL_STRINGS_COMMANDS,
+  ...MULTI_KEY_STRING_COMMANDS,
   ...VECTOR_COMMANDS,
   ...CONDITION_COMMANDS,
   ...COUNTER_COMMANDS,
@@ -92,7 +92,7 @@ export const COMMANDS: CommandTable = new CommandTable([
   ...HASH_EXPIRY_COMMANDS,
   ...HASH_SCAN_COMMANDS,
   ...SET_COMMANDS,
-  ...SET_CHOICE_COMMANDS,
+  ...SET_SAMPLING_COMMANDS,
   ...SET_ALGEBRA_COMMANDS,
   ...SORTED_SET_COMMANDS,
   ...SORTED_SET_RANGE_COMMANDS,

@@ -7,9 +7,9 @@ export interface ValueKind {
   /** The name that TYPE and SCAN's TYPE option use. */
   readonly name: string;
   /** The name of the internal representation, for DEBUG OBJECT. */
-  readonly heldAs: string;
+  readonly representation: string;
   /** Returns false if all of the value's elements have expired. */
-  isThere(c: CommandContext): boolean;
+  exists(c: CommandContext): boolean;
   /** Returns the name that OBJECT ENCODING reports. */
   encoding(c: CommandContext): string;
   /**
@@ -27,7 +27,7 @@ export interface ValueKind {
    */
   restore(c: CommandContext, value: RestoredValue, live: number, expiresAtMs: number): boolean;
   /**
-   * Copies the value that `findForChange()` found for argument `fromIndex` to argument `toIndex`.
+   * Copies the value that `findForWrite()` found for argument `fromIndex` to argument `toIndex`.
    * Returns false if memory is full or the handler must be retried. The caller must not reply then.
    */
   copy(c: CommandContext, fromIndex: number, toIndex: number, expiresAtMs: number): boolean;

@@ -45,9 +45,9 @@ export function kindOf({ type }: CommandContext): ValueKind {
 export function copiedBytes(c: CommandContext, index: number, database: number): number {
   c.setTarget(index, index, database);
   const shard = c.store.shardOf(c.targetHash);
-  c.store.lockReading(shard);
+  c.store.lockRead(shard);
   const bytes = c.peek(index) === 0 ? 0 : kindOf(c).logBytes(c);
-  c.store.unlockReading(shard);
+  c.store.unlockRead(shard);
   c.targetIndex = 0;
   return bytes;
 }

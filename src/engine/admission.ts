@@ -1,7 +1,7 @@
 // Decides whether a command may run. Every way in calls `admit()`, so the checks and their order are the same for all:
 // arity, authentication, permissions, server state, limits, slot, role, memory, and space in the WAL. It takes no lock for
 // changes and runs nothing.
-import { usualLevel } from "../commands/cluster/consistency_choice.ts";
+import { defaultLevel } from "../commands/cluster/consistency_choice.ts";
 import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { KEYS, RESOURCE, Wait, WORK } from "../commands/context/wait.ts";
@@ -9,7 +9,7 @@ import * as errors from "../protocol/error_replies.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { ProcessState } from "../config/settings.ts";
 import { HLD_TEXT_BYTES_MAX } from "../limits.ts";
-import { LOG_FULL, LOG_NEARLY_FULL, LOG_OK } from "../process/cluster_board.ts";
+import { LOG_FULL, LOG_NEARLY_FULL, LOG_OK } from "../process/shared_cluster_state.ts";
 import { findArguments } from "../protocol/key_spec.ts";
 import { CONSISTENCY_ONE, CONSISTENCY_QUORUM } from "../session.ts";
 import {
@@ -83,7 +83,7 @@ export class Admission {
     this.pause = new ClientPause(context);
     this.#router = router;
     this.#keyBytesMax = config.keyBytesMax;
-    this.#defaultLevel = usualLevel(config);
+    this.#defaultLevel = defaultLevel(config);
     this.#textBytesMax = config.textDialect === "hld" ? HLD_TEXT_BYTES_MAX : 0;
   }
 
@@ -127,8 +127,8 @@ export class Admission {
     if ((path === QUEUEING || path === IN_SCRIPT) && command.has("no_multi")) {
       return errors.NOT_IN_MULTI;
     }
-    if (session.rights !== null) {
-      const denial = session.rights.denial(command, c.batch, c.first, c.argCount);
+    if (session.permissions !== null) {
+      const denial = session.permissions.denial(command, c.batch, c.first, c.argCount);
       if (denial !== null) return this.#deny(denial, path);
     }
     const isSent = path <= QUEUEING;
@@ -144,7 +144,7 @@ export class Admission {
     // EXEC was routed and given WAL space as a whole, and must not stop midway.
     if (path === IN_EXEC) return null;
     const effects = this.#effects, router = this.#router;
-    const failure = effects !== null && command.mayWrite ? effects.refusal() : null;
+    const failure = effects !== null && command.mayWrite ? effects.rejectionReason() : null;
     const mayRead = !this.#isReplica || !isSent || this.#mayReadFromReplica(command);
     if (router !== null && router.isActive) {
       // A redirection comes before the pause, as in Redis, but forwarding would get around it.
@@ -178,7 +178,7 @@ export class Admission {
     }
     if (path === UNBLOCKING) return waitForLogSpace(effects!);
     // A script that only reads still runs.
-    return command.isWrite ? errors.logFailed(failure) : null;
+    return command.isWrite ? errors.walFailed(failure) : null;
   }
 
   /**
@@ -231,8 +231,10 @@ export class Admission {
     if (commandStyle[index] !== commandStyle[index - 1]) return null;
     if (!this.#isShortKey(command, first)) return null;
     if (command.deniesOom && c.store.account.isOverdrawn) return null;
-    const rights = c.session.rights, router = this.#router;
-    if (rights !== null && rights.denial(command, batch, first, argCount) !== null) return null;
+    const permissions = c.session.permissions, router = this.#router;
+    if (permissions !== null && permissions.denial(command, batch, first, argCount) !== null) {
+      return null;
+    }
     if (router === null || !router.isActive) return command;
     return router.owns(batch, first + command.firstKey) ? command : null;
   }
@@ -316,12 +318,12 @@ export class Admission {
 
   #beginExec(): Decision {
     const hasWrites = this.#context.session.transaction?.hasWrites;
-    if (!hasWrites || this.#effects?.refusal() != null) return null;
+    if (!hasWrites || this.#effects?.rejectionReason() != null) return null;
     return this.memory.beginAtomic(this.#storageError()) ? null : this.#waitForEviction();
   }
 
   #waitForEviction(): Wait {
-    return Wait.toRetry(RESOURCE, this.#context.services.othersTurn());
+    return Wait.toRetry(RESOURCE, this.#context.services.yieldToClients());
   }
 
   #reserveLogSpace(effects: EffectLog, command: Command, path: EntryPath): Decision {

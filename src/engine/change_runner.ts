@@ -97,7 +97,7 @@ export class ChangeRunner {
       if (!this.#room.stageArguments(command)) return next;
     }
     c.retry.clear();
-    store.lockChange(shard);
+    store.lockWrite(shard);
     c.isLocked = true;
     let group = 1;
     for (let done = 1;; done++, group++) {
@@ -119,10 +119,10 @@ export class ChangeRunner {
       const nextShard = store.shardOf(c.batch.argHash[c.first + command.firstKey]);
       if (nextShard === shard) continue;
       this.#effects?.publish();
-      store.unlockChange(shard);
+      store.unlockWrite(shard);
       this.#countGroup(group);
       group = 0;
-      store.lockChange(shard = nextShard);
+      store.lockWrite(shard = nextShard);
     }
     if (this.keys.isDue) {
       this.#shards.setKeys(c, command);
@@ -130,7 +130,7 @@ export class ChangeRunner {
     }
     c.isLocked = false;
     this.#effects?.publish();
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     this.#countGroup(group);
     if (c.retry.isRequested) {
       // A staged block may be the only copy of a value, so such a command cannot be restarted.
@@ -287,7 +287,7 @@ export class ChangeRunner {
     const c = this.#context;
     this.#store.account.overdraft = NONE;
     c.staging.discard();
-    if (!c.plainValues.isEmpty) c.plainValues.forget();
+    if (!c.decompressedValues.isEmpty) c.decompressedValues.clear();
   }
 
   #countGroup(changes: number): void {
@@ -322,7 +322,7 @@ export class ChangeRunner {
   }
 
   #lock(): void {
-    this.#shards.lockChange();
+    this.#shards.lockWrite();
     this.#context.isLocked = true;
   }
 
@@ -330,7 +330,7 @@ export class ChangeRunner {
     if (this.keys.isDue) this.keys.serve(this.#shards);
     this.#context.isLocked = false;
     this.#effects?.publish();
-    this.#shards.unlockChange();
+    this.#shards.unlockWrite();
   }
 }
 

@@ -38,7 +38,7 @@ export class CommandFailures {
     c.reply.rewind();
     c.releasePins();
     c.staging.discard();
-    c.plainValues.forget();
+    c.decompressedValues.clear();
     c.retry.clear();
     c.store.account.endReserve();
     c.store.account.endLoan();
@@ -64,7 +64,7 @@ export class CommandFailures {
   /** `report()` between two batches, where a shard that is still locked means an interrupted change. */
   reportLate(error: unknown, name: string): Finish {
     const c = this.#context;
-    if (c.store.hasChangeLocks) c.store.beginUnloggedChange();
+    if (c.store.hasWriteLocks) c.store.beginUnloggedChange();
     this.report(error, name);
     c.isLocked = false;
     return (reply) => reply.error(INTERNAL_ERROR);

@@ -18,7 +18,7 @@ import { CommandContext, type Runners } from "../commands/context/context.ts";
 import { COALESCED, Wait, WORK } from "../commands/context/wait.ts";
 import type { UnblockQuestion } from "../commands/connection/client_modes.ts";
 import { selectDatabase } from "../commands/databases.ts";
-import { INTERNAL_ERROR, isElsewhere } from "../protocol/error_replies.ts";
+import { INTERNAL_ERROR, isRoutingError } from "../protocol/error_replies.ts";
 import type { Services } from "../commands/services.ts";
 import { HeldCommands } from "./held_commands.ts";
 import { HeldShards } from "./held_shards.ts";
@@ -294,9 +294,9 @@ export class Engine implements Runners {
       selectDatabase(session, settings, session.databaseNumber);
     }
     const { users } = this.services;
-    if (session.rightsVersion < users.version) {
-      session.rights = users.rightsOf(session.user);
-      session.rightsVersion = users.version;
+    if (session.permissionsVersion < users.version) {
+      session.permissions = users.permissionsOf(session.user);
+      session.permissionsVersion = users.version;
     }
     this.#ahead.pass(batch, from, session.database);
     settings.setRunning(this.services.workerIndex, true);
@@ -339,7 +339,7 @@ export class Engine implements Runners {
     c.forgetPins();
     if (this.#effects !== null) this.#effects.settle();
     if (c.compressor.count !== 0) c.compressor.run();
-    if (this.store.listeners.isWaiting) this.store.listeners.unlocked();
+    if (this.store.listeners.hasPendingEvents) this.store.listeners.unlocked();
     accounts.end(session, batch, this.#numberOf, from, next, this.clock.readWallMs);
     if (this.silent.out.position > 0 || this.silent.out.segments.length > 0) {
       accounts.countErrors(this.silent, batch, this.#numberOf);
@@ -446,7 +446,7 @@ export class Engine implements Runners {
       if (accounts.isMonitored) accounts.noteMonitored(c, next - 1, command.number);
       const isOver = this.#result.outcome !== DONE || next === c.batch.commandCount;
       if (!isOver && this.#hasHadItsTurn(reply)) {
-        this.#startWait(Wait.forReply(WORK, this.services.othersTurn()), command);
+        this.#startWait(Wait.forReply(WORK, this.services.yieldToClients()), command);
       }
     }
     return next;
@@ -479,7 +479,7 @@ export class Engine implements Runners {
     this.#failures.report(error, command?.name ?? "(unknown)");
     this.#effects?.publish();
     this.#room.endAtomic();
-    this.store.releaseChangeLocks();
+    this.store.releaseWriteLocks();
     this.waits.postpone();
     c.session = session;
     c.batch = batch;
@@ -545,7 +545,7 @@ export class Engine implements Runners {
       return;
     }
     c.reply.error(error);
-    if (command === EXEC && isElsewhere(error)) queue.end(c.session);
+    if (command === EXEC && isRoutingError(error)) queue.end(c.session);
     else if (isQueueing) queue.abort(c.session);
   }
 
@@ -565,8 +565,8 @@ export class Engine implements Runners {
     const first = batch.argCount, command = COMMANDS.resolve(batch, first, 1);
     if (command === null || !session.isAuthenticated) return null;
     if (command.kind !== CHANGE || command.firstKey !== 1 || command.appends) return null;
-    const rights = session.rights;
-    if (rights !== null && !rights.mayChange(command.name, batch, first + 1)) return null;
+    const permissions = session.permissions;
+    if (permissions !== null && !permissions.mayChange(command.name, batch, first + 1)) return null;
     if (command.valueArgument !== batch.openBulkArgument) return null;
     const keyStart = batch.argStart[first + 1], keyEnd = batch.argEnd[first + 1];
     if (keyEnd - keyStart > this.services.config.keyBytesMax) return null;
@@ -610,20 +610,20 @@ export class Engine implements Runners {
   /** Background eviction on one shard, between batches. Returns whether there is more to do. */
   makeRoomAhead(shard: Shard): boolean {
     this.#room.begin(this.clock.nowMs());
-    if (this.#effects?.refusal() != null || this.#isPaused) return false;
+    if (this.#effects?.rejectionReason() != null || this.#isPaused) return false;
     const isMore = this.#room.evictor.runAhead(shard);
     this.#effects?.settle();
-    if (this.store.listeners.isWaiting) this.store.listeners.unlocked();
+    if (this.store.listeners.hasPendingEvents) this.store.listeners.unlocked();
     return isMore;
   }
 
   /** Evicts until this many bytes are free, if the policy allows it. For keys that arrive by slot migration. */
   makeRoom(bytes: number): void {
     this.#room.begin(this.clock.nowMs());
-    if (this.#effects?.refusal() != null || !this.#room.admitsRemovals(0)) return;
+    if (this.#effects?.rejectionReason() != null || !this.#room.admitsRemovals(0)) return;
     this.#room.evictor.makeSureOf(bytes);
     this.#effects?.settle();
-    if (this.store.listeners.isWaiting) this.store.listeners.unlocked();
+    if (this.store.listeners.hasPendingEvents) this.store.listeners.unlocked();
   }
 
   #runSeveralKeys(command: Command): void {

@@ -134,7 +134,7 @@ export class ExpirySweeper {
     const rest = isIdle ? 0 : 1 / this.#part(atMs) - 1;
     const sliceMs = isIdle ? EXPIRY_SLICE_MS_MAX : this.#busyMs(beganMs, rest);
     const isLeft = this.#sweep(atMs, beganMs + sliceMs);
-    if (store.listeners.isWaiting) store.listeners.unlocked();
+    if (store.listeners.hasPendingEvents) store.listeners.unlocked();
     const endedMs = elapsedMs(), tookMs = endedMs - beganMs;
     this.#tellLateness(atMs);
     counters[COUNTER.expirySweepMs] += tookMs;

@@ -81,7 +81,7 @@ export class HeldCommands {
     const c = this.#context;
     c.staging.discard();
     c.forgetPins();
-    if (!c.plainValues.isEmpty) c.plainValues.forget();
+    if (!c.decompressedValues.isEmpty) c.decompressedValues.clear();
     c.targetIndex = 0;
   }
 

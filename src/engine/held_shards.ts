@@ -96,11 +96,11 @@ export class HeldShards {
   }
 
   /** Whether none of them has changed since `beginRead()`; counts a retry of each that has. */
-  confirmRead(): boolean {
+  validateRead(): boolean {
     const store = this.#store, roundOf = this.#roundOf, begun = this.#begun, round = this.#round;
     let isWhole = true;
     for (let i = 0; i < begun.length; i++) {
-      if (roundOf[i] !== round || store.confirmRead(store.shards[i], begun[i])) continue;
+      if (roundOf[i] !== round || store.validateRead(store.shards[i], begun[i])) continue;
       isWhole = false;
       store.noteRetry(store.shards[i]);
     }
@@ -114,32 +114,32 @@ export class HeldShards {
     const store = this.#store, kept: Shard[] = [];
     this.#each((_, shard) => {
       if (store.isHeld(shard)) return;
-      store.keep(shard);
+      store.beginReentrant(shard);
       kept.push(shard);
     });
     try {
       use();
     } finally {
-      for (const shard of kept.reverse()) store.endKeep(shard);
+      for (const shard of kept.reverse()) store.endReentrant(shard);
     }
   }
 
   /** Keeps others from changing them. */
-  lockReading(): void {
-    this.#each((store, shard) => store.lockReading(shard));
+  lockRead(): void {
+    this.#each((store, shard) => store.lockRead(shard));
   }
 
-  unlockReading(): void {
-    this.#each((store, shard) => store.unlockReading(shard));
+  unlockRead(): void {
+    this.#each((store, shard) => store.unlockRead(shard));
   }
 
   /** For one command that changes them. */
-  lockChange(): void {
-    this.#each((store, shard) => store.lockChange(shard));
+  lockWrite(): void {
+    this.#each((store, shard) => store.lockWrite(shard));
   }
 
-  unlockChange(): void {
-    this.#each((store, shard) => store.unlockChange(shard));
+  unlockWrite(): void {
+    this.#each((store, shard) => store.unlockWrite(shard));
   }
 
   /** For several commands in a row: what these call may ask for the same locks again. */

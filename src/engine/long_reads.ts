@@ -6,7 +6,7 @@ import type { Command } from "../commands/command.ts";
 import type { CommandContext, Finish, LongRead, LongReads } from "../commands/context/context.ts";
 import { readWhole } from "../commands/context/long_read.ts";
 import { withTurns } from "../commands/context/turns.ts";
-import { momentTooLarge } from "../protocol/error_replies.ts";
+import { atomicReplyTooLarge } from "../protocol/error_replies.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { LONG_READ_TRIES_MAX, LONG_READ_TURN_MS } from "../limits.ts";
 import type { DroppingWriter, ReplyWriter } from "../protocol/reply_writer.ts";
@@ -72,7 +72,7 @@ export class LongReader implements LongReads {
       return;
     }
     // Replies of other protocols cannot be moved from one buffer to another.
-    if (c.isInTransaction || c.reply.keeping === undefined) return readWhole(read, c.reply);
+    if (c.isInTransaction || c.reply.createBuffered === undefined) return readWhole(read, c.reply);
     const { batch, first, argCount, session } = c, { bytes, argStart, argEnd } = batch;
     const command = COMMANDS.resolve(batch, first, argCount)!, args: Uint8Array[] = [];
     for (let at = first; at < first + argCount; at++) {
@@ -86,7 +86,7 @@ export class LongReader implements LongReads {
 
   async #gather(reader: Reader): Promise<Finish> {
     const { session } = reader, { services } = this.#context;
-    const reply = this.#reply ??= this.#silent.keeping(), { out } = reply;
+    const reply = this.#reply ??= this.#silent.createBuffered(), { out } = reply;
     let read: LongRead | null | undefined;
     for (let tries = 1; read === undefined && !session.isClosing; tries++) {
       out.discard();
@@ -119,7 +119,7 @@ export class LongReader implements LongReads {
     isAtOnce: boolean,
   ): Promise<LongRead | null | undefined> {
     const c = this.#context, { store, services } = c, { session, command } = reader;
-    await services.othersTurn();
+    await services.yieldToClients();
     for (let wait = session.outputWait; wait; wait = session.outputWait) await wait;
     this.#load(reader, reply);
     const shard = store.shardOf(c.key(command.firstKey).hash);
@@ -127,7 +127,7 @@ export class LongReader implements LongReads {
     const course: Course = { read: null, at: 0, changes: 0, isChanged: false };
     try {
       for (;;) {
-        services.signOfLife();
+        services.reportAlive();
         const beganAtMs = performance.now();
         this.#readSome(
           course,
@@ -141,7 +141,7 @@ export class LongReader implements LongReads {
         const { read, at, isChanged } = course;
         if (isChanged) return undefined;
         if (read === null || at === read.pieces || session.isClosing) return read;
-        await services.othersTurn();
+        await services.yieldToClients();
         this.#load(reader, reply);
       }
     } finally {
@@ -162,10 +162,10 @@ export class LongReader implements LongReads {
     try {
       if (course.read === null) {
         course.read = this.#ask(command);
-        course.changes = store.changesOf(shard);
+        course.changes = store.changeCountOf(shard);
       } else {
         course.isChanged = store.isWatchBroken(watch, c.key(command.firstKey), c.nowMs) ||
-          this.#isFollowing && store.changesOf(shard) !== course.changes ||
+          this.#isFollowing && store.changeCountOf(shard) !== course.changes ||
           c.peek(command.firstKey) === 0;
       }
       const { read } = course;
@@ -204,7 +204,7 @@ export class LongReader implements LongReads {
 
   #lock(shard: Shard): void {
     const c = this.#context;
-    c.store.lockReading(shard);
+    c.store.lockRead(shard);
     c.isLocked = true;
     c.needsLock = false;
   }
@@ -212,7 +212,7 @@ export class LongReader implements LongReads {
   #unlock(shard: Shard): void {
     const c = this.#context;
     c.isLocked = false;
-    c.store.unlockReading(shard);
+    c.store.unlockRead(shard);
   }
 
   /** Changes that a replica applies from the group's log break no watch. */
@@ -224,7 +224,7 @@ export class LongReader implements LongReads {
     const { settings } = this.#context.services;
     if (reply.out.segmentBytes <= settings.momentReplyBytesMax) return false;
     reply.out.discard();
-    reply.error(momentTooLarge(settings));
+    reply.error(atomicReplyTooLarge(settings));
     return true;
   }
 }

@@ -1,7 +1,7 @@
 // Passes over a batch before any of it runs: finds rows, hashes keys, and starts loading what the keys lead to, so that
 // the cache misses overlap (8 % on pipelines, more on large data). Runs nothing and takes no lock.
 import { BATCH_COMMANDS_MAX, type RequestBatch } from "../protocol/request_batch.ts";
-import type { KeyLoader, Store } from "../store/store.ts";
+import type { KeyPrefetcher, Store } from "../store/store.ts";
 import type { Command } from "../commands/command.ts";
 import { ONE_FIELD } from "../commands/command_definition.ts";
 import { COMMANDS } from "../commands/table.ts";
@@ -23,7 +23,7 @@ export class LookAhead {
   loadedTo = 0;
 
   readonly #store: Store;
-  readonly #loader: KeyLoader;
+  readonly #loader: KeyPrefetcher;
   /** Arguments that are keys, of the batch or of a group: those that are loaded together. */
   readonly #keyArg = new Int32Array(BATCH_COMMANDS_MAX);
   /** Arguments that are keys of hashes: four times the argument, and what is loaded of the hash. */
@@ -31,7 +31,7 @@ export class LookAhead {
 
   constructor(store: Store) {
     this.#store = store;
-    this.#loader = store.createLoader(BATCH_COMMANDS_MAX);
+    this.#loader = store.createPrefetcher(BATCH_COMMANDS_MAX);
   }
 
   /** Finds each command's row and hashes its keys; and, when there are several keys, starts loading them. */
@@ -88,7 +88,7 @@ export class LookAhead {
 
   /** Starts loading index lines, then records, of the keys listed in `#keyArg`; leaves hints in `argSlot`. */
   #load({ argHash, argSlot }: RequestBatch, keys: number): void {
-    this.#loader.loadRecords(argHash, argSlot, this.#keyArg, keys);
+    this.#loader.prefetchRecords(argHash, argSlot, this.#keyArg, keys);
   }
 
   /** Loads what commands read of hashes, once their records are there; of one field it leaves a hint in `argSlot`. */
@@ -99,8 +99,10 @@ export class LookAhead {
     for (let i = 0; i < hashes; i++) {
       const key = hashArg[i] >> 2;
       if ((hashArg[i] & 3) === ONE_FIELD) hashArg[fields++] = key;
-      else loader.loadHash(argHash[key], argSlot[key]);
+      else loader.prefetchValue(argHash[key], argSlot[key]);
     }
-    if (fields > 0) loader.loadFields(argHash, argSlot, hashArg, fields, view, argStart, argEnd);
+    if (fields > 0) {
+      loader.prefetchFields(argHash, argSlot, hashArg, fields, view, argStart, argEnd);
+    }
   }
 }

@@ -98,7 +98,7 @@ export class MemoryReservation {
    */
   admitsRemovals(keptBytes: number): boolean {
     if (this.#effects === null || !this.evictor.isOn) return true;
-    return this.#effects.admitBeside(keptBytes, REMOVALS_RESERVED_BYTES, this.#context.nowMs);
+    return this.#effects.admitAdditional(keptBytes, REMOVALS_RESERVED_BYTES, this.#context.nowMs);
   }
 
   // ---- memory ---------------------------------------------------------------------------------------
@@ -239,5 +239,5 @@ export class MemoryReservation {
 
 /** The command is admitted again when the WAL may have space. */
 export function waitForLogSpace(effects: EffectLog): Wait {
-  return Wait.toRetry(RESOURCE, effects.whenRoom());
+  return Wait.toRetry(RESOURCE, effects.waitForSpace());
 }

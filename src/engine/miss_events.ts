@@ -14,9 +14,9 @@ export function tellMisses(c: CommandContext, command: Command): void {
   const { count, positions } = keysOf(c, command);
   for (const index of positions.slice(0, count)) {
     const shard = store.shardOf(batch.argHash[first + index]);
-    store.lockReading(shard);
+    store.lockRead(shard);
     const ref = c.peek(index);
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     if (ref === 0) keyEvents.missed(session.database, c.argBytes(index));
   }
 }

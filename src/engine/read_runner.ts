@@ -5,7 +5,7 @@
 import type { Command } from "../commands/command.ts";
 import * as K from "../commands/command_definition.ts";
 import type { CommandContext } from "../commands/context/context.ts";
-import { momentTooLarge } from "../protocol/error_replies.ts";
+import { atomicReplyTooLarge } from "../protocol/error_replies.ts";
 import { get } from "../commands/strings/strings.ts";
 import { COMMANDS } from "../commands/table.ts";
 import {
@@ -99,7 +99,7 @@ export class ReadRunner {
       c.argCount = batch.commandArg[++next] - c.first;
     }
     if (
-      group > 0 && !c.needsLock && !this.#isTooLarge() && store.confirmReads(shards, begun, group)
+      group > 0 && !c.needsLock && !this.#isTooLarge() && store.validateReads(shards, begun, group)
     ) {
       if (notesLookups) this.#lookups.countCommands(batch, numberOf, first, next, hits, misses);
       return next;
@@ -107,9 +107,9 @@ export class ReadRunner {
     c.reply.rewind();
     c.hits = hits;
     c.misses = misses;
-    if (c.plainValues.isAsked) {
-      if (group > 0 && store.confirmReads(shards, begun, group)) c.plainValues.expand();
-      else c.plainValues.forget();
+    if (c.decompressedValues.isRequested) {
+      if (group > 0 && store.validateReads(shards, begun, group)) c.decompressedValues.decompress();
+      else c.decompressedValues.clear();
     }
     const end = this.#runOneByOne(first, next);
     if (notesLookups) this.#lookups.countCommands(batch, numberOf, first, end, hits, misses);
@@ -130,7 +130,7 @@ export class ReadRunner {
       if (this.#notesLookups()) this.#lookups.note(index - first, c);
       index++;
     }
-    if (!c.plainValues.isEmpty) c.plainValues.forget();
+    if (!c.decompressedValues.isEmpty) c.decompressedValues.clear();
     return index;
   }
 
@@ -141,27 +141,27 @@ export class ReadRunner {
 
   /** Reads until the handler asks for no more compressed values. `from` and `to` are the keys of a READ_EACH command. */
   #readExpanding(command: Command, from: number, to: number): void {
-    const c = this.#context, values = c.plainValues, { hits, misses, count } = c;
+    const c = this.#context, values = c.decompressedValues, { hits, misses, count } = c;
     for (let rounds = 1;; rounds++) {
       if (command.kind === READ) this.#readOnce(command);
       else this.#readShards(command, from, to);
-      if (!values.isAsked) break;
-      values.expand();
+      if (!values.isRequested) break;
+      values.decompress();
       c.reply.rewind();
       c.hits = hits;
       c.misses = misses;
       c.count = count;
       // Other threads keep changing the value.
-      if (rounds >= PLAIN_ROUNDS_MAX) values.isAtOnce = true;
+      if (rounds >= PLAIN_ROUNDS_MAX) values.isImmediate = true;
     }
-    values.isAtOnce = false;
+    values.isImmediate = false;
   }
 
   #limitReply(): void {
     if (!this.#isTooLarge()) return;
     const c = this.#context;
     c.reply.rewind();
-    c.reply.error(momentTooLarge(c.services.settings));
+    c.reply.error(atomicReplyTooLarge(c.services.settings));
   }
 
   /** Torn data can make a handler throw. It then runs again under the lock, where an exception is a real fault. */
@@ -180,7 +180,7 @@ export class ReadRunner {
   }
 
   #readOnce(command: Command): void {
-    const c = this.#context, store = this.#store, values = c.plainValues;
+    const c = this.#context, store = this.#store, values = c.decompressedValues;
     const shard = store.shardOf(c.batch.argHash[c.first + command.firstKey]);
     const hits = c.hits, misses = c.misses;
     c.reply.mark();
@@ -189,11 +189,11 @@ export class ReadRunner {
       const begun = store.beginRead(shard);
       if ((begun & 1) === 0) {
         this.#runUnlocked(command);
-        if (store.confirmRead(shard, begun)) {
-          if (!c.needsLock || values.isAsked) return;
+        if (store.validateRead(shard, begun)) {
+          if (!c.needsLock || values.isRequested) return;
           break;
         }
-        if (values.isAsked) values.forgetAsked();
+        if (values.isRequested) values.clearRequested();
         this.#metrics.counters[COUNTER.readRetries]++;
         store.noteRetry(shard);
         c.reply.rewind();
@@ -207,12 +207,12 @@ export class ReadRunner {
     c.reply.rewind();
     c.hits = hits;
     c.misses = misses;
-    store.lockReading(shard);
+    store.lockRead(shard);
     c.isLocked = true;
     c.needsLock = false;
     command.run(c);
     c.isLocked = false;
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     const rest = c.afterUnlock;
     if (rest !== null) {
       c.afterUnlock = null;
@@ -222,10 +222,10 @@ export class ReadRunner {
 
   /** Runs a READ_ALL command. */
   runAll(command: Command): void {
-    const c = this.#context, values = c.plainValues, hits = c.hits, misses = c.misses;
+    const c = this.#context, values = c.decompressedValues, hits = c.hits, misses = c.misses;
     this.#shards.setKeys(c, command);
     this.#readExpanding(command, 0, 0);
-    if (!values.isEmpty) values.forget();
+    if (!values.isEmpty) values.clear();
     this.#limitReply();
     if (!this.#notesLookups()) return;
     const { count, positions } = keysOf(c, command);
@@ -235,7 +235,7 @@ export class ReadRunner {
 
   /** Runs a READ_EACH command atomically for its keys `from` to `to`. */
   runGroup(command: Command, from: number, to: number): void {
-    const c = this.#context, values = c.plainValues, hits = c.hits, misses = c.misses;
+    const c = this.#context, values = c.decompressedValues, hits = c.hits, misses = c.misses;
     // Only the first keys of the batch were prefetched. Later groups are prefetched as they run.
     if (c.first + to > this.#ahead.loadedTo) {
       this.#ahead.loadGroup(c.batch, command, c.first, from, to);
@@ -243,7 +243,7 @@ export class ReadRunner {
     this.#shards.setRange(c, command, from, to);
     this.#readExpanding(command, from, to);
     if (this.#notesLookups()) this.#lookups.countKeys(c, command, from, to, hits, misses);
-    if (!values.isEmpty) values.forget();
+    if (!values.isEmpty) values.clear();
   }
 
   /** Reads from all of `#shards` atomically: first without their locks, and then with them. */
@@ -259,10 +259,10 @@ export class ReadRunner {
           // See `#runUnlocked()`.
           c.needsLock = true;
         }
-        const isWhole = shards.confirmRead();
+        const isWhole = shards.validateRead();
         if (isWhole && !c.needsLock) return;
         // It is requested again under the lock, with all the others.
-        if (c.plainValues.isAsked) c.plainValues.forgetAsked();
+        if (c.decompressedValues.isRequested) c.decompressedValues.clearRequested();
         this.#metrics.counters[COUNTER.readRetries]++;
         c.reply.rewind();
         c.hits = hits;
@@ -274,12 +274,12 @@ export class ReadRunner {
       pause();
     }
     this.#metrics.counters[COUNTER.readLocks]++;
-    shards.lockReading();
+    shards.lockRead();
     c.isLocked = true;
     c.needsLock = false;
     this.#runKeys(command, from, to);
     c.isLocked = false;
-    shards.unlockReading();
+    shards.unlockRead();
     const rest = c.afterUnlock;
     c.afterUnlock = null;
     rest?.();

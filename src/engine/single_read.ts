@@ -111,9 +111,9 @@ export class SingleReader {
     c.readClock = accessStamp(kind, store.accessClock.at(nowMs), isAdmitting);
     const ref = c.find(1);
     const isHere = ref === 0 ||
-      record.typeOf(shard, ref) === TYPE_STRING && !record.isElsewhere(shard, ref);
+      record.typeOf(shard, ref) === TYPE_STRING && !record.isIndirect(shard, ref);
     if (ref !== 0 && isHere) this.#take(c, keyEnd + SINGLE_VALUE_GAP);
-    if (!isHere || accounts.isEach || accounts.logsAll || !store.confirmRead(shard, begun)) {
+    if (!isHere || accounts.isEach || accounts.logsAll || !store.validateRead(shard, begun)) {
       accounts.cancel();
       return UNSURE;
     }

@@ -1,6 +1,6 @@
 // Brings JSON from clients into the stored form: no blanks, no needless escapes and no duplicate names. Numbers keep
 // their digits, and members their order.
-import { JSON_DEPTH_MAX, jsonFault } from "../bytes/json_syntax.ts";
+import { JSON_DEPTH_MAX, jsonErrorOffset } from "../bytes/json_syntax.ts";
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
 import { JsonError, JsonNode, quotedName, skipString } from "./json_node.ts";
 import { JsonOutput } from "./json_output.ts";
@@ -29,7 +29,7 @@ export class CompactJson {
 
 /** Throws a JsonError if the input is not JSON. */
 export function compactJson(input: Uint8Array): CompactJson {
-  const fault = jsonFault(input);
+  const fault = jsonErrorOffset(input);
   if (fault >= 0) throw new JsonError(syntaxError(input, fault));
   const output = new Uint8Array(input.length);
   /** For each open container, the hashes of its names. */

@@ -23,7 +23,7 @@ export interface BulkDeleteOptions {
   /** Called for each key that may have been deleted, after its shard is unlocked. */
   onDeleted?(key: KeyRange): void;
   /** Yields to the thread's event loop. */
-  yieldTurn(): Promise<void>;
+  yieldToEventLoop(): Promise<void>;
   /** The deletion stops when this returns false. */
   mayContinue(): boolean;
 }
@@ -47,7 +47,7 @@ export class BulkDelete {
 
   /** Runs a deletion in time slices. It yields first. Resolves to false if the deletion stopped early. */
   async run(work: Deletion): Promise<boolean> {
-    const pause = () => this.#options.yieldTurn();
+    const pause = () => this.#options.yieldToEventLoop();
     await pause();
     return await runPaced(work, { sliceMs: SLICE_MS, pause }) === true;
   }
@@ -76,21 +76,21 @@ export class BulkDelete {
     if (keys.length === 0) return mayContinue();
     const bytes = keys.reduce((sum, { end }) => sum + end + EFFECT_BYTES, 0);
     while (effects !== null && mayContinue() && !effects.admit(bytes, clock.nowMs())) {
-      yield effects.whenRoom();
+      yield effects.waitForSpace();
     }
     if (!mayContinue()) return false;
     const nowMs = clock.nowMs();
-    store.enterChange(shard);
+    store.enterWrite(shard);
     for (const key of keys) {
-      const ref = notifies ? store.findForChange(shard, key, nowMs) : entries.findKey(shard, key);
+      const ref = notifies ? store.findForWrite(shard, key, nowMs) : entries.findKey(shard, key);
       if (ref === 0 || !isSelected(shard, ref)) continue;
       entries.removeFound(shard, ref);
       effects?.remove(shard.number, key);
-      if (notifies && store.isObserved(shard)) store.tellChange(shard, "del", key);
+      if (notifies && store.isObserved(shard)) store.notifyChange(shard, "del", key);
       this.count++;
     }
     effects?.publish();
-    store.leaveChange(shard);
+    store.leaveWrite(shard);
     settleChanges(store, effects);
     for (const key of keys) this.#options.onDeleted?.(key);
     return true;
@@ -100,7 +100,7 @@ export class BulkDelete {
 /** Wakes the WAL thread and runs deferred listeners after changes made outside a batch. */
 export function settleChanges(store: Store, effects: EffectLog | null): void {
   effects?.settle();
-  if (store.listeners.isWaiting) store.listeners.unlocked();
+  if (store.listeners.hasPendingEvents) store.listeners.unlocked();
 }
 
 /** Returns a copy of a record's key, which stays valid after the shard is unlocked. */

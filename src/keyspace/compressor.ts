@@ -22,7 +22,7 @@ import {
   slotValue,
   type Store,
 } from "../store/store.ts";
-import { compressValue, expandValue } from "../bytes/value_codec.ts";
+import { compressValue, decompressValue } from "../bytes/value_codec.ts";
 import type { Staging } from "./staging.ts";
 
 /** Padding, because keys are read in whole words. */
@@ -72,22 +72,22 @@ export class Compressor {
 
   #compress(key: KeyRange): void {
     const store = this.#store, shard = store.shardOf(key.hash);
-    store.lockReading(shard);
-    const ref = findPlain(shard, key), changes = store.changesOf(shard);
+    store.lockRead(shard);
+    const ref = findPlain(shard, key), changes = store.changeCountOf(shard);
     const plain = ref === 0
       ? null
       : joinPieces(slotValue(shard, ref), 0, record.valueBytesOf(shard, ref));
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     if (plain === null) return;
     const stored = compressValue(plain, INLINE_VALUE_BYTES_MAX);
     if (stored === null) return;
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const current = findPlain(shard, key);
-    const isSame = store.changesOf(shard) === changes ||
+    const isSame = store.changeCountOf(shard) === changes ||
       current !== 0 && record.valueBytesOf(shard, current) === plain.length &&
         startsWith(slotValue(shard, current), plain);
-    if (isSame) entries.reformString(shard, current, stored, true);
-    store.unlockChange(shard);
+    if (isSame) entries.reencodeString(shard, current, stored, true);
+    store.unlockWrite(shard);
   }
 
   /**
@@ -103,14 +103,14 @@ export class Compressor {
   #decompress(key: KeyRange, staging: Staging, nowMs: number): boolean {
     for (let tries = 0; tries < DECOMPRESS_TRIES_MAX; tries++) {
       const store = this.#store, shard = store.shardOf(key.hash);
-      store.lockReading(shard);
+      store.lockRead(shard);
       const ref = entries.findKey(shard, key);
       const stored = ref !== 0 && record.isCompressed(shard, ref)
         ? compressed.storedCopy(shard, ref)
         : null;
-      store.unlockReading(shard);
+      store.unlockRead(shard);
       if (stored === null) return true;
-      const plain = expandValue(stored);
+      const plain = decompressValue(stored);
       this.isCorrupt = plain === null;
       if (plain === null) return true;
       if (this.#putPlain(shard, key, stored, plain)) return true;
@@ -122,13 +122,13 @@ export class Compressor {
 
   #putPlain(shard: Shard, key: KeyRange, stored: Uint8Array, plain: Uint8Array): boolean {
     const store = this.#store;
-    store.enterChange(shard);
+    store.enterWrite(shard);
     const ref = entries.findKey(shard, key);
     // If the value has changed, the command will notice.
     const isSame = ref !== 0 && record.isCompressed(shard, ref) &&
-      compressed.holdsBytes(shard, ref, stored);
-    const isPut = !isSame || entries.reformString(shard, ref, plain, false);
-    store.leaveChange(shard);
+      compressed.storedEquals(shard, ref, stored);
+    const isPut = !isSame || entries.reencodeString(shard, ref, plain, false);
+    store.leaveWrite(shard);
     return isPut;
   }
 }

@@ -5,7 +5,7 @@
 // runs again and finds the values here, provided that the keys still hold the same bytes.
 import { COMPRESS_BYTES_MAX, PLAIN_BYTES_PER_COMMAND } from "../limits.ts";
 import { compressed, type Shard } from "../store/store.ts";
-import { expandValue } from "../bytes/value_codec.ts";
+import { decompressValue } from "../bytes/value_codec.ts";
 
 interface DecompressedValue {
   readonly stored: Uint8Array;
@@ -23,9 +23,9 @@ const SCRATCH_BYTES = 131_072;
 
 export class DecompressedValues {
   /** Whether the command has requested values and must run again. */
-  isAsked = false;
+  isRequested = false;
   /** Whether to decompress without a retry. Set for a command's last attempt, and in EXEC. */
-  isAtOnce = false;
+  isImmediate = false;
 
   readonly #values = new Map<RecordId, DecompressedValue>();
   #plainBytes = 0;
@@ -34,16 +34,16 @@ export class DecompressedValues {
   #scratchUsed = 0;
 
   get isEmpty(): boolean {
-    return this.#values.size === 0 && !this.isAtOnce;
+    return this.#values.size === 0 && !this.isImmediate;
   }
 
   /** Returns the decompressed value of a record, or null after requesting its decompression. */
   of(shard: Shard, ref: number): Uint8Array | null | "damaged" | "too-much" {
     const id = shard.number * SHARD_STEP + ref, found = this.#values.get(id);
-    if (found !== undefined && compressed.holdsBytes(shard, ref, found.stored)) {
+    if (found !== undefined && compressed.storedEquals(shard, ref, found.stored)) {
       if (found.plain !== null) return found.plain;
       if (found.isCorrupt) return "damaged";
-      if (!this.isAtOnce) return null;
+      if (!this.isImmediate) return null;
     }
     // A torn length may be anything.
     const plainBytes = Math.min(compressed.plainBytesOf(shard, ref), COMPRESS_BYTES_MAX);
@@ -56,32 +56,32 @@ export class DecompressedValues {
     const stored = compressed.storedCopy(shard, ref);
     const value: DecompressedValue = { stored, plainBytes, plain: null, isCorrupt: false };
     this.#values.set(id, value);
-    if (this.isAtOnce) {
+    if (this.isImmediate) {
       this.#decompress(value);
       return value.plain ?? "damaged";
     }
-    this.isAsked = true;
+    this.isRequested = true;
     return null;
   }
 
   /** Decompresses the requested values. No lock may be held. */
-  expand(): void {
+  decompress(): void {
     for (const value of this.#values.values()) {
       if (value.plain === null && !value.isCorrupt) this.#decompress(value);
     }
-    this.isAsked = false;
+    this.isRequested = false;
   }
 
   /** Drops all values. Call it when the command is done, or when its reads may have been torn. */
-  forget(): void {
-    this.isAsked = this.isAtOnce = false;
+  clear(): void {
+    this.isRequested = this.isImmediate = false;
     this.#plainBytes = this.#scratchUsed = 0;
     this.#values.clear();
   }
 
   /** Like `forget()`, but keeps the decompressed values, which are validated before each use. */
-  forgetAsked(): void {
-    this.isAsked = false;
+  clearRequested(): void {
+    this.isRequested = false;
     for (const [place, { plain, plainBytes, isCorrupt }] of this.#values) {
       if (plain !== null || isCorrupt) continue;
       this.#values.delete(place);
@@ -91,7 +91,7 @@ export class DecompressedValues {
 
   #decompress(value: DecompressedValue): void {
     const scratch = this.#scratch ??= new Uint8Array(SCRATCH_BYTES);
-    value.plain = expandValue(value.stored, scratch.subarray(this.#scratchUsed));
+    value.plain = decompressValue(value.stored, scratch.subarray(this.#scratchUsed));
     value.isCorrupt = value.plain === null;
     if (value.plain?.buffer === scratch.buffer) this.#scratchUsed += value.plain.length;
   }

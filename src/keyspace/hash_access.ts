@@ -43,7 +43,7 @@ export class HashAccess extends HashReader {
    * Like `find()`, but deletes expired keys and fields, and counts no hit or miss. A missing hash
    * is created by the first `set()`. Pass `hasValues` if the arguments end in field-value pairs.
    */
-  findForChange(keyIndex: number, hasValues = false): number {
+  findForWrite(keyIndex: number, hasValues = false): number {
     const c = this.c, hash = this.hash;
     this.exists = false;
     this.isNew = false;
@@ -53,7 +53,7 @@ export class HashAccess extends HashReader {
     if (ref < 0 || !hasLogSpaceForNames(c, hasValues)) return -1;
     if (ref === 0) return 0;
     const { hash: keyHash } = c.key(keyIndex);
-    hash.openForChange(c.shard, ref, c.shard.slot, keyHash, c.nowMs);
+    hash.openForWrite(c.shard, ref, c.shard.slot, keyHash, c.nowMs);
     if (hash.isDue) {
       mutating(() => hash.reap());
       c.ref = hash.ref;
@@ -71,7 +71,7 @@ export class HashAccess extends HashReader {
 
   /**
    * Reserves memory for `count` field-value pairs, starting at argument `from`, so that the command
-   * cannot fail midway. Call it after `findForChange()`.
+   * cannot fail midway. Call it after `findForWrite()`.
    *
    * For a large hash the memory is preallocated, and `commit()` frees what is unused. If only free
    * slots of mixed sizes remain, the check is an estimate. A command that then fails midway keeps
@@ -106,7 +106,7 @@ export class HashAccess extends HashReader {
       }
     }
     if (!this.exists) return this.#create(keyIndex, words);
-    if (hash.hasRoom(words) && !hasLong) return true;
+    if (hash.hasSpace(words) && !hasLong) return true;
     words = 0;
     for (let at = first; at < end; at += 2) {
       const valueBytes = argEnd[at + 1] - argStart[at + 1];
@@ -134,7 +134,7 @@ export class HashAccess extends HashReader {
 
   #admit(words: number, wordsEach: number, fields: number): boolean {
     if (words === 0) return true;
-    this.#hasReservation = this.hash.makeRoom(words, wordsEach, fields, this.#names.pages);
+    this.#hasReservation = this.hash.reserve(words, wordsEach, fields, this.#names.pages);
     return this.#hasReservation || this.c.requestMemory(words * 4 + this.#names.bytes);
   }
 
@@ -156,7 +156,7 @@ export class HashAccess extends HashReader {
     const { batch: { view, argStart, argEnd }, first } = this.c, index = at + 1 - first;
     if (!this.hash.isLong(argEnd[at] - argStart[at], valueBytes)) return true;
     if (this.staging.of(index) !== null) return true;
-    const allocated = this.hash.makeValue(view, argStart[at], argEnd[at], valueBytes);
+    const allocated = this.hash.allocateValue(view, argStart[at], argEnd[at], valueBytes);
     if (allocated > 0) this.#preallocated.push(index, valueBytes, allocated);
     return allocated >= 0 || this.c.requestMemory(valueBytes);
   }
@@ -191,20 +191,20 @@ export class HashAccess extends HashReader {
     if (!this.exists || this.c.fieldExpiresAtMs !== 0) return false;
     const { batch: { argStart, argEnd, view }, first } = this.c, hash = this.hash;
     const begin = first + from, end = begin + count * 2;
-    hash.seeFirst();
+    hash.resetPrediction();
     for (let at = begin; at < end; at += 2) {
       if (
-        !hash.seeNext(view, argStart[at], argEnd[at]) ||
-        !hash.fitsSeen(argEnd[at + 1] - argStart[at + 1])
+        !hash.findPredicted(view, argStart[at], argEnd[at]) ||
+        !hash.fitsCurrent(argEnd[at + 1] - argStart[at + 1])
       ) {
-        hash.seeFirst();
+        hash.resetPrediction();
         return false;
       }
     }
-    hash.seeFirst();
+    hash.resetPrediction();
     for (let at = begin; at < end; at += 2) {
-      hash.seeNext(view, argStart[at], argEnd[at]);
-      hash.overwriteSeen(view, argStart[at + 1], argEnd[at + 1]);
+      hash.findPredicted(view, argStart[at], argEnd[at]);
+      hash.overwriteCurrent(view, argStart[at + 1], argEnd[at + 1]);
       this.#recordChange(SET, at - first, at + 1 - first, 0);
     }
     return true;
@@ -282,7 +282,7 @@ export class HashAccess extends HashReader {
       if (typeof allocated === "number" && allocated !== 0) hash.freeValue(valueBytes, allocated);
       this.c.requestMemory(valueBytes + Math.max(end - start, this.#names.bytes));
       this.#discard();
-    } else this.#recordChange(SET, fieldIndex, valueIndex, hash.place.expiresAtMs);
+    } else this.#recordChange(SET, fieldIndex, valueIndex, hash.location.expiresAtMs);
     return result;
   }
 
@@ -318,7 +318,7 @@ export class HashAccess extends HashReader {
    * Replaces the key's value with a hash of the unexpired fields, logged as one effect. The handler
    * raises the event.
    */
-  putWhole(keyIndex: number, fields: HashFields, expiresAtMs: number): boolean {
+  putAll(keyIndex: number, fields: HashFields, expiresAtMs: number): boolean {
     this.c.store.beginUnloggedChange();
     const c = this.c, hash = this.hash, { name, value } = fields;
     let words = 0, longBytes = 0;
@@ -355,7 +355,7 @@ export class HashAccess extends HashReader {
     return true;
   }
 
-  /** Copies the hash that `c.findForChange()` found to the key at argument `toIndex`. */
+  /** Copies the hash that `c.findForWrite()` found to the key at argument `toIndex`. */
   putCopy(toIndex: number, expiresAtMs: number): boolean {
     this.c.store.beginUnloggedChange();
     const c = this.c, from = c.shard, ref = c.ref, bytes = this.logBytes();
@@ -385,7 +385,7 @@ export class HashAccess extends HashReader {
     }
     if (this.#hasReservation) {
       this.#hasReservation = false;
-      hash.endRoom();
+      hash.endReservation();
     }
     if (this.#changes.isEmpty) return false;
     if (hash.fieldCount === 0) {

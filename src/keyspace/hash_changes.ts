@@ -90,7 +90,7 @@ export class HashChanges {
     const { batch: { view }, effects } = this.c;
     if (hash.find(view, start, end) && hash.isBlock) {
       const { shard: { number }, lengthBytes } = hash;
-      effects!.fieldInBlock(view, start, end, expiresAtMs, number, hash.pinForLog(), lengthBytes);
+      effects!.fieldInBlock(view, start, end, expiresAtMs, number, hash.pinForWal(), lengthBytes);
     } else {
       // The command has since overwritten the field, and a later effect logs the final value. An
       // empty value will do here.
@@ -101,14 +101,14 @@ export class HashChanges {
   #logComputed(hash: Hash, start: number, end: number, expiresAtMs: number): void {
     const { view } = this.c.batch;
     hash.find(view, start, end);
-    if (hash.place.isOutside) {
+    if (hash.location.isOutside) {
       // A computed number is stored outside the segment if its field name is very long.
       const value = joinPieces(hash.outsideValue(), 0, hash.lengthBytes);
       const padded = new PaddedBytes().set(value);
       this.c.effects!.field(view, start, end, expiresAtMs, padded.view, 0, value.length);
       return;
     }
-    const at = hash.place.valueWord * 4, to = at + hash.place.valueBytes;
+    const at = hash.location.valueWord * 4, to = at + hash.location.valueBytes;
     this.c.effects!.field(view, start, end, expiresAtMs, hash.shard.view, at, to);
   }
 }

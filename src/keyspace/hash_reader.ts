@@ -76,17 +76,17 @@ export class HashReader {
 
   /** The offset of the current field's name in `bytes`, valid until the next lookup or change. */
   get nameStart(): number {
-    return this.hash.place.nameWord * 4;
+    return this.hash.location.nameWord * 4;
   }
 
   get nameBytes(): number {
-    return this.hash.place.nameBytes;
+    return this.hash.location.nameBytes;
   }
 
   /** The name if it is stored outside its segment, and therefore not in `bytes`. Otherwise null. */
   get outsideName(): LongBytes | null {
-    const { shard, place } = this.hash;
-    return isOutsideName(place.nameBytes) ? outsideName(shard, place.nameWord) : null;
+    const { shard, location } = this.hash;
+    return isOutsideName(location.nameBytes) ? outsideName(shard, location.nameWord) : null;
   }
 
   /**
@@ -94,13 +94,13 @@ export class HashReader {
    * the next call.
    */
   readName(): Uint8Array {
-    const { shard, place } = this.hash;
-    return this.names.read(shard, place.nameWord, place.nameBytes).u8;
+    const { shard, location } = this.hash;
+    return this.names.read(shard, location.nameWord, location.nameBytes).u8;
   }
 
   /** Valid only for a value that is stored inline. */
   get valueStart(): number {
-    return this.hash.place.valueWord * 4;
+    return this.hash.location.valueWord * 4;
   }
 
   get valueBytes(): number {
@@ -112,7 +112,7 @@ export class HashReader {
    * sets `needsLock` and returns an empty value.
    */
   get outsideValue(): LongBytes | null {
-    if (!this.hash.place.isOutside) return null;
+    if (!this.hash.location.isOutside) return null;
     if (this.c.isLocked) return this.hash.outsideValue();
     this.c.needsLock = true;
     return NOTHING;
@@ -120,7 +120,7 @@ export class HashReader {
 
   /** In Unix milliseconds. 0 means never. */
   get fieldExpiresAtMs(): number {
-    return this.hash.place.expiresAtMs;
+    return this.hash.location.expiresAtMs;
   }
 
   /** The memory that `nameStart` and `valueStart` refer to. May be torn without the lock. */
@@ -144,7 +144,7 @@ export class HashReader {
   }
 
   /** The number of fields, or −1 if any has a TTL. */
-  get lastingCount(): number {
+  get persistentCount(): number {
     return this.hash.earliestMs === 0 ? this.hash.fieldCount : -1;
   }
 
@@ -213,30 +213,30 @@ export class HashReader {
     return this.hash.scan(cursor, countMin, this.#onScanned);
   }
 
-  #addScanned({ place }: Hash): void {
+  #addScanned({ location }: Hash): void {
     const at = this.scannedCount * 5;
     if (at + 5 > this.#scanned.length) {
       const longer = new Int32Array(this.#scanned.length * 2);
       longer.set(this.#scanned);
       this.#scanned = longer;
     }
-    this.#scanned[at] = place.nameWord;
-    this.#scanned[at + 1] = place.nameBytes;
-    this.#scanned[at + 2] = place.valueWord;
-    this.#scanned[at + 3] = place.valueBytes;
-    this.#scanned[at + 4] = place.isOutside ? 1 : 0;
-    this.#scannedExpiry[this.scannedCount++] = place.expiresAtMs;
+    this.#scanned[at] = location.nameWord;
+    this.#scanned[at + 1] = location.nameBytes;
+    this.#scanned[at + 2] = location.valueWord;
+    this.#scanned[at + 3] = location.valueBytes;
+    this.#scanned[at + 4] = location.isOutside ? 1 : 0;
+    this.#scannedExpiry[this.scannedCount++] = location.expiresAtMs;
   }
 
   /** Moves to scanned field `i`. */
   openScanned(i: number): void {
-    const { place } = this.hash, scanned = this.#scanned;
-    place.nameWord = scanned[i * 5];
-    place.nameBytes = scanned[i * 5 + 1];
-    place.valueWord = scanned[i * 5 + 2];
-    place.valueBytes = scanned[i * 5 + 3];
-    place.isOutside = scanned[i * 5 + 4] !== 0;
-    place.expiresAtMs = this.#scannedExpiry[i];
+    const { location } = this.hash, scanned = this.#scanned;
+    location.nameWord = scanned[i * 5];
+    location.nameBytes = scanned[i * 5 + 1];
+    location.valueWord = scanned[i * 5 + 2];
+    location.valueBytes = scanned[i * 5 + 3];
+    location.isOutside = scanned[i * 5 + 4] !== 0;
+    location.expiresAtMs = this.#scannedExpiry[i];
   }
 
   /**
@@ -248,14 +248,14 @@ export class HashReader {
   }
 
   replyName(): void {
-    const { shard, place } = this.hash;
-    replyName(this.c, shard, place.nameWord, place.nameBytes);
+    const { shard, location } = this.hash;
+    replyName(this.c, shard, location.nameWord, location.nameBytes);
   }
 
   replyValue(): void {
-    const { shard, place } = this.hash;
-    if (place.isOutside) return this.#replyOutside();
-    this.c.reply.bulkWords(shard.i32, shard.u8, place.valueWord * 4, place.valueBytes);
+    const { shard, location } = this.hash;
+    if (location.isOutside) return this.#replyOutside();
+    this.c.reply.bulkWords(shard.i32, shard.u8, location.valueWord * 4, location.valueBytes);
   }
 
   /** A value in a block is sent without copying, which needs the lock. Other values are copied. */
@@ -273,8 +273,8 @@ export class HashReader {
     const { batch: { view, argStart, argEnd }, first, reply } = this.c, hash = this.hash;
     const at = first + argIndex;
     // Clients usually read fields in insertion order.
-    if (hash.seeNext(view, argStart[at], argEnd[at])) {
-      const { shard, place: { valueWord, valueBytes } } = hash;
+    if (hash.findPredicted(view, argStart[at], argEnd[at])) {
+      const { shard, location: { valueWord, valueBytes } } = hash;
       reply.bulkWords(shard.i32, shard.u8, valueWord * 4, valueBytes);
       return true;
     }
@@ -289,7 +289,7 @@ export class HashReader {
    */
   replyAll(parts: number, from?: number, end?: number): void {
     this.rewind(from, end);
-    const hash = this.hash, plain = hash.plainCount, { place, shard: { i32, u8 } } = hash;
+    const hash = this.hash, plain = hash.plainCount, { location, shard: { i32, u8 } } = hash;
     const { reply } = this.c;
     if (plain === 0) {
       while (this.next()) {
@@ -298,22 +298,22 @@ export class HashReader {
       }
     }
     for (let index = 0; index < plain; index++) {
-      hash.seeSlot(index);
+      hash.loadSlot(index);
       if ((parts & NAMES) !== 0) {
-        if (place.nameBytes > INLINE_BYTES_MAX) this.replyName();
-        else reply.bulkWords(i32, u8, place.nameWord * 4, place.nameBytes);
+        if (location.nameBytes > INLINE_BYTES_MAX) this.replyName();
+        else reply.bulkWords(i32, u8, location.nameWord * 4, location.nameBytes);
       }
       if ((parts & VALUES) === 0) continue;
-      if (place.isOutside) this.#replyOutside();
-      else reply.bulkWords(i32, u8, place.valueWord * 4, place.valueBytes);
+      if (location.isOutside) this.#replyOutside();
+      else reply.bulkWords(i32, u8, location.valueWord * 4, location.valueBytes);
     }
   }
 
   /** Returns NaN unless the current value is a safe integer. */
   valueInteger(): number {
-    const { shard, place: { valueWord }, lengthBytes: valueBytes } = this.hash;
+    const { shard, location: { valueWord }, lengthBytes: valueBytes } = this.hash;
     if (valueBytes === 0 || valueBytes > INTEGER_BYTES_MAX) return NaN;
-    if (this.hash.place.isOutside) return parseInteger(this.valueCopy(), 0, valueBytes);
+    if (this.hash.location.isOutside) return parseInteger(this.valueCopy(), 0, valueBytes);
     return parseInteger(shard.u8, valueWord * 4, valueWord * 4 + valueBytes);
   }
 
@@ -322,8 +322,8 @@ export class HashReader {
    * returns an empty array.
    */
   valueCopy(): Uint8Array<ArrayBuffer> {
-    const { shard, place } = this.hash;
-    if (!place.isOutside) return copyOf(shard.u8, place.valueWord * 4, place.valueBytes);
+    const { shard, location } = this.hash;
+    if (!location.isOutside) return copyOf(shard.u8, location.valueWord * 4, location.valueBytes);
     const value = this.hash.longValue() ?? this.outsideValue!;
     return joinPieces(value, 0, value.lengthBytes);
   }

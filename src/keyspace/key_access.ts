@@ -61,7 +61,7 @@ export class KeyAccess extends KeyReader {
   // ---- changes; the shard is locked -------------------------------------------------------------
 
   /** Like `find()`, but deletes an expired key and counts no hit or miss. */
-  findForChange(index: number): number {
+  findForWrite(index: number): number {
     if (this.targetIndex === 0) {
       const at = this.first + index, shard = this.store.shardOf(this.batch.argHash[at]);
       const ref = this.findHinted(shard, at);
@@ -72,7 +72,7 @@ export class KeyAccess extends KeyReader {
     }
     const key = this.key(index);
     this.shard = this.store.shardOf(key.hash);
-    this.ref = this.store.findForChange(this.shard, key, this.nowMs);
+    this.ref = this.store.findForWrite(this.shard, key, this.nowMs);
     return this.ref;
   }
 
@@ -100,7 +100,7 @@ export class KeyAccess extends KeyReader {
     const isTarget = this.targetIndex !== 0 && keyIndex === this.targetIndex;
     const hash = isTarget ? this.targetHash : this.batch.argHash[this.first + keyIndex];
     const shard = this.store.shardOf(hash);
-    if (this.store.isObserved(shard)) this.store.tellChange(shard, event, this.key(keyIndex));
+    if (this.store.isObserved(shard)) this.store.notifyChange(shard, event, this.key(keyIndex));
   }
 
   /**
@@ -113,14 +113,14 @@ export class KeyAccess extends KeyReader {
     // Argument 2 may be a second key. If it is a long member instead, `bytes` already includes it.
     const second = this.argLength(2) > LONG_VALUE_BYTES_MAX ? 0 : this.argLength(2);
     const keyBytes = this.argLength(1) + second + LOG_OVERHEAD_BYTES;
-    if (this.effects.hasRoomFor(bytes + keyBytes)) return true;
+    if (this.effects.hasSpaceFor(bytes + keyBytes)) return true;
     // EXEC has reserved its space beforehand, and cannot wait for more.
     if (this.isInTransaction) this.reply.error(OUT_OF_MEMORY);
     else this.retry.forLogSpace(bytes);
     return false;
   }
 
-  /** Deletes the key that `findForChange()` found. */
+  /** Deletes the key that `findForWrite()` found. */
   remove(keyIndex: number, event: ChangeEvent = "del"): void {
     this.store.beginUnloggedChange();
     entries.removeFound(this.shard, this.ref);
@@ -129,7 +129,7 @@ export class KeyAccess extends KeyReader {
     this.store.endUnloggedChange();
   }
 
-  /** Sets the expiry time of the key that `findForChange()` found. 0 means never. */
+  /** Sets the expiry time of the key that `findForWrite()` found. 0 means never. */
   setExpiry(keyIndex: number, expiresAtMs: number): boolean {
     this.store.beginUnloggedChange();
     const ref = entries.setExpiry(this.shard, this.ref, expiresAtMs);
@@ -151,9 +151,9 @@ export class KeyAccess extends KeyReader {
     return ref === 0 || this.type === type ? ref : this.#failWrongType();
   }
 
-  /** Like `findOfType()`, but based on `findForChange()`. */
+  /** Like `findOfType()`, but based on `findForWrite()`. */
   findOfTypeForChange(index: number, type: number): number {
-    const ref = this.findForChange(index);
+    const ref = this.findForWrite(index);
     return ref === 0 || this.type === type ? ref : this.#failWrongType();
   }
 
@@ -166,7 +166,7 @@ export class KeyAccess extends KeyReader {
    * Returns whether this many elements may be iterated now. If not, the handler is run again under
    * the lock.
    */
-  mayWalk(elements: number): boolean {
+  mayIterate(elements: number): boolean {
     if (this.isLocked || elements <= UNLOCKED_SCAN_MAX) return true;
     this.needsLock = true;
     return false;

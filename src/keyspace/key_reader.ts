@@ -2,7 +2,7 @@
 //
 // A read without a lock may see torn data. The engine then discards the reply and runs the handler
 // again.
-import { OUT_OF_MEMORY, VALUE_DAMAGED, WRONG_TYPE } from "../protocol/error_replies.ts";
+import { OUT_OF_MEMORY, VALUE_CORRUPT, WRONG_TYPE } from "../protocol/error_replies.ts";
 import { INTEGER_BYTES_MAX, parseInteger } from "../bytes/number_format.ts";
 import { joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
 import { COPIED_RANGE_BYTES_MAX } from "../limits.ts";
@@ -53,7 +53,7 @@ export class KeyReader extends CommandArguments {
   needsLock = false;
   readonly retry = new Retry();
   /** The decompressed values that the command reads. */
-  readonly plainValues = new DecompressedValues();
+  readonly decompressedValues = new DecompressedValues();
   /**
    * A key in another database, set by a command's `prepare()`. While `targetIndex` is not 0, that
    * argument index refers to the key named by argument `targetFrom`, in `targetDatabase`.
@@ -89,7 +89,7 @@ export class KeyReader extends CommandArguments {
     const batch = this.batch, at = this.first + index, hash = batch.argHash[at];
     const shard = this.store.shardOf(hash);
     const found = this.findHinted(shard, at);
-    const ref = this.store.accessed(shard, found, this.nowMs, this.readClock);
+    const ref = this.store.touchFound(shard, found, this.nowMs, this.readClock);
     this.shard = shard;
     this.ref = ref;
     if (ref === 0) this.misses++;
@@ -127,10 +127,10 @@ export class KeyReader extends CommandArguments {
   peekLocked(index: number, whileLocked: () => void): void {
     this.setTarget(index, index, this.session.database);
     const shard = this.store.shardOf(this.targetHash);
-    this.store.lockReading(shard);
+    this.store.lockRead(shard);
     this.peek(index);
     whileLocked();
-    this.store.unlockReading(shard);
+    this.store.unlockRead(shard);
     this.targetIndex = 0;
   }
 
@@ -170,22 +170,22 @@ export class KeyReader extends CommandArguments {
    * or an error was sent.
    */
   #decompressed(): Uint8Array | null {
-    const values = this.plainValues;
-    if (this.isInTransaction) values.isAtOnce = true;
-    else if (values.isAtOnce && !this.isLocked) {
+    const values = this.decompressedValues;
+    if (this.isInTransaction) values.isImmediate = true;
+    else if (values.isImmediate && !this.isLocked) {
       // Data read without a lock may be torn.
       this.needsLock = true;
       return null;
     }
     const found = values.of(this.shard, this.ref);
     if (typeof found === "string") {
-      this.reply.error(found === "damaged" ? VALUE_DAMAGED : OUT_OF_MEMORY);
+      this.reply.error(found === "damaged" ? VALUE_CORRUPT : OUT_OF_MEMORY);
       return null;
     }
     if (found !== null) return found;
     if (!this.isLocked) this.needsLock = true;
     this.retry.after(() => {
-      values.expand();
+      values.decompress();
       return true;
     });
     return null;
@@ -224,9 +224,9 @@ export class KeyReader extends CommandArguments {
 
   /**
    * Like `replyHinted()`, but only finds the string, so that the command can write something before
-   * it calls `replySeen()`. Also returns false for a string with a soft TTL.
+   * it calls `replyHintedString()`. Also returns false for a string with a soft TTL.
    */
-  seeHinted(index: number): boolean {
+  findHintedString(index: number): boolean {
     const { argHash, argStart, argEnd, argSlot, view } = this.batch, at = this.first + index;
     const hash = argHash[at], slot = argSlot[at], start = argStart[at], end = argEnd[at];
     const shard = this.shard = this.store.shardOf(hash), { database } = this.session;
@@ -238,7 +238,7 @@ export class KeyReader extends CommandArguments {
     return true;
   }
 
-  replySeen(): void {
+  replyHintedString(): void {
     const { shard, ref } = this;
     const bytes = Math.min(record.valueBytesOf(shard, ref), INLINE_VALUE_BYTES_MAX);
     this.reply.bulkWords(shard.i32, shard.u8, shard.valueStart, bytes, shard.view);
@@ -247,7 +247,7 @@ export class KeyReader extends CommandArguments {
   /** Replies with the value found. */
   replyValue(): void {
     const { shard, ref } = this;
-    if (record.isElsewhere(shard, ref)) {
+    if (record.isIndirect(shard, ref)) {
       if (record.isCompressed(shard, ref)) {
         const plain = this.#decompressed();
         if (plain !== null) this.reply.bulk(plain, 0, plain.length);
@@ -331,7 +331,7 @@ export class KeyReader extends CommandArguments {
       const page = record.blockPageOf(shard, ref);
       return this.store.blockAt(shard, page, offset + 1).piece(offset, 1)[0];
     }
-    if (record.isElsewhere(shard, ref)) return this.piece(offset, 1)[0];
+    if (record.isIndirect(shard, ref)) return this.piece(offset, 1)[0];
     // The offset is clamped, because the record may be torn.
     return shard.u8[record.valueStartOf(shard, ref) + Math.min(offset, INLINE_VALUE_BYTES_MAX)];
   }
@@ -363,17 +363,17 @@ export class KeyReader extends CommandArguments {
   }
 
   /** For `prepare()`: locks the key's shard for reading and looks the key up. */
-  lockReading(index: number): Shard {
+  lockRead(index: number): Shard {
     const shard = this.store.shardOf(this.key(index).hash);
-    this.store.lockReading(shard);
+    this.store.lockRead(shard);
     this.isLocked = true;
     this.peek(index);
     return shard;
   }
 
-  unlockReading(shard: Shard): void {
+  unlockRead(shard: Shard): void {
     this.isLocked = this.isInTransaction;
-    this.store.unlockReading(shard);
+    this.store.unlockRead(shard);
   }
 
   /** Replies with bytes `[from, to)` of the value, after `openPart()`. */

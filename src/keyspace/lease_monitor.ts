@@ -81,10 +81,10 @@ export class LeaseMonitor {
   /** Passes the lease on if it is free. Returns false if no client waits for it. */
   #handOver(key: LeasedKey): boolean {
     const store = this.#store, shard = store.shardOf(key.hash);
-    store.lockReading(shard);
+    store.lockRead(shard);
     const isAwaited = store.waits.isAwaited(shard, { ...key, type: 0 });
     const endsAtMs = store.leases.endsAtMs(shard, key);
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     if (!isAwaited) return false;
     if (endsAtMs > 0) this.watch(key, endsAtMs, 0);
     else this.#wake(key);
@@ -116,10 +116,10 @@ export class LeaseMonitor {
   /** Called when a client stops waiting. Keeps the lease tied only if the client was granted it. */
   settle(session: Session, key: LeasedKey, token: number): void {
     const store = this.#store, { leases } = store, shard = store.shardOf(key.hash);
-    store.lockReading(shard);
+    store.lockRead(shard);
     const isHeld = leases.heldMs(shard, key, token) >= 0;
     this.retie(session, token, isHeld ? leases.endsAtMs(shard, key) : 0);
-    store.unlockReading(shard);
+    store.unlockRead(shard);
   }
 
   /** Passes on the leases of a client that has disconnected. */
@@ -133,9 +133,9 @@ export class LeaseMonitor {
   /** Ends the lease if it still has this token, and passes it on. */
   release(key: LeasedKey, token: number): void {
     const store = this.#store, shard = store.shardOf(key.hash);
-    store.lockReading(shard);
+    store.lockRead(shard);
     const isHeld = store.leases.renew(shard, key, token, 0);
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     if (isHeld) this.#handOver(key);
   }
 }

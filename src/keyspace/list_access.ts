@@ -99,11 +99,11 @@ export class ListAccess {
   // ---- changes; the shard is locked -------------------------------------------------------------
 
   /** Like `find()`, but counts no hit or miss. */
-  findForChange(keyIndex: number): number {
+  findForWrite(keyIndex: number): number {
     const c = this.c, ref = c.findOfTypeForChange(keyIndex, TYPE_LIST);
     this.exists = ref > 0;
     if (ref > 0) {
-      this.list.openForChange(c.shard, ref, c.shard.slot, c.batch.argHash[c.first + keyIndex]);
+      this.list.openForWrite(c.shard, ref, c.shard.slot, c.batch.argHash[c.first + keyIndex]);
     }
     return ref;
   }
@@ -126,12 +126,12 @@ export class ListAccess {
     }
     if (!this.exists) {
       if (!this.#create(keyIndex, count, bytes, isFirst)) return false;
-    } else if (count > 1 && !list.makeRoom(isFirst, count, bytes)) {
+    } else if (count > 1 && !list.reserve(isFirst, count, bytes)) {
       return this.c.requestMemory(bytes);
     }
     let pushed = 0;
     do this.#setPendingElement(from + pushed); while (list.push(isFirst) && ++pushed < count);
-    if (count > 1) list.endRoom();
+    if (count > 1) list.endReservation();
     return this.#endPush(keyIndex, pushed, count, isFirst) || this.c.requestMemory(bytes);
   }
 
@@ -145,7 +145,7 @@ export class ListAccess {
     this.c.store.beginUnloggedChange();
     const { list } = this;
     if (!this.exists && !this.#create(keyIndex, 1, length, isFirst)) return false;
-    list.give(bytes, view, 0, length);
+    list.setElement(bytes, view, 0, length);
     const pushed = list.push(isFirst) ? 1 : 0;
     return this.#endPush(keyIndex, pushed, 1, isFirst) || this.c.requestMemory(length);
   }
@@ -153,7 +153,7 @@ export class ListAccess {
   #setPendingElement(index: number): void {
     const { c: { batch, first }, list } = this, at = first + index;
     const block = this.staging.of(index)?.block ?? null;
-    list.give(batch.bytes, batch.view, batch.argStart[at], batch.argEnd[at], block);
+    list.setElement(batch.bytes, batch.view, batch.argStart[at], batch.argEnd[at], block);
   }
 
   #create(keyIndex: number, count: number, bytes: number, isFirst: boolean): boolean {
@@ -172,7 +172,10 @@ export class ListAccess {
     // Undoing the push frees the blocks of the elements that were pushed, so the retry has to stage
     // again. If nothing was pushed, the blocks stay staged.
     if (!isComplete && pushed > 0 && !this.staging.isEmpty) {
-      c.store.withinChange(c.store.shardOf(c.key(keyIndex).hash), () => this.staging.discard());
+      c.store.withReentrantLock(
+        c.store.shardOf(c.key(keyIndex).hash),
+        () => this.staging.discard(),
+      );
     }
     if (!this.exists) {
       if (isComplete) this.#link(keyIndex);
@@ -224,16 +227,16 @@ export class ListAccess {
     const { c, list } = this;
     if (!isStaged(c, this.staging, index)) return false;
     list.seek(position);
-    let number = list.numberBeside(isAfter);
+    let number = list.adjacentNumber(isAfter);
     const isRenumbered = number !== number;
     if (isRenumbered) {
       if (!c.hasLogSpace(list.bytesBound(LOG_BYTES_PER_ELEMENT) + c.argLength(index))) return false;
       list.renumber();
       list.seek(position);
-      number = list.numberBeside(isAfter);
+      number = list.adjacentNumber(isAfter);
     }
     this.#setPendingElement(index);
-    const isDone = list.insertBeside(isAfter, number);
+    const isDone = list.insertAdjacent(isAfter, number);
     if (isRenumbered) {
       this.#noteChange();
       c.effects?.put(list.shard.number, c.key(keyIndex));
@@ -316,17 +319,17 @@ export class ListAccess {
    * Replaces the key's value with a list of these elements, logged as one effect. The handler
    * raises the event.
    */
-  putWhole(keyIndex: number, restored: RestoredElements, expiresAtMs: number): boolean {
+  putAll(keyIndex: number, restored: RestoredElements, expiresAtMs: number): boolean {
     const elements = restored.elements[Symbol.iterator]();
     return this.putEach(keyIndex, restored.count, restored.bytes, expiresAtMs, () => {
       const element: Uint8Array = elements.next().value, { buffer, byteOffset, length } = element;
-      this.list.give(element, new DataView(buffer, byteOffset, length), 0, length);
+      this.list.setElement(element, new DataView(buffer, byteOffset, length), 0, length);
       return this.list.push(false);
     });
   }
 
   /**
-   * Like `putWhole()`, but calls `push()` to add each element. `push()` returns false if out of
+   * Like `putAll()`, but calls `push()` to add each element. `push()` returns false if out of
    * memory.
    */
   putEach(
@@ -352,7 +355,7 @@ export class ListAccess {
     return true;
   }
 
-  /** Copies the list that `c.findForChange()` found to the key at argument `toIndex`. */
+  /** Copies the list that `c.findForWrite()` found to the key at argument `toIndex`. */
   putCopy(toIndex: number, expiresAtMs: number): boolean {
     this.c.store.beginUnloggedChange();
     const { c, list } = this, from = c.shard, { ref } = c, bytes = this.logBytes();

@@ -70,14 +70,14 @@ export class MemberRefs {
   // ---- building ---------------------------------------------------------------------------------
 
   /** Appends the current member of a sorted set. */
-  addFound({ shard, place }: SortedSet, score: number): void {
-    this.#push(shard, place.word, place.bytes, score);
+  addFound({ shard, location }: SortedSet, score: number): void {
+    this.#push(shard, location.word, location.bytes, score);
   }
 
   /** Appends the current member of a set. */
   addMember(set: MemberSet, score = 0): void {
     const bytes = set.end - set.start;
-    if (!set.areNumbers) return this.#push(set.shard, set.nameWord, bytes, score);
+    if (!set.isIntegerSet) return this.#push(set.shard, set.nameWord, bytes, score);
     const words = (bytes + 3) >>> 2, from = set.memory.i32;
     if (this.#textWords + words >= this.#text.i32.length) {
       this.#text = createWordMemory(TEXT_CHUNK_WORDS);

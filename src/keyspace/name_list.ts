@@ -28,7 +28,7 @@ interface Chunk extends WordMemory {
 export class NameList {
   count = 0;
   /** The memory used by the names and their lengths. */
-  bytesTaken = 0;
+  usedBytes = 0;
   /** The name that `next()` found: bytes `[start, end)` of `memory`. `start` is a multiple of 4. */
   memory: WordMemory = NOTHING;
   start = 0;
@@ -48,7 +48,7 @@ export class NameList {
   }
 
   /** Resets duplicate detection. Names from different shards cannot be equal. */
-  forget(): void {
+  resetDuplicates(): void {
     this.#table.fill(0);
     this.#tableCount = 0;
   }
@@ -83,7 +83,7 @@ export class NameList {
     for (let i = 0; i < words; i++) to[at + 1 + i] = i32[from + i];
     chunk.filled = at + 1 + words;
     this.count++;
-    this.bytesTaken += 4 + words * 4;
+    this.usedBytes += 4 + words * 4;
     return ((this.#chunks.length - 1) << CHUNK_BITS) + at;
   }
 

@@ -6,10 +6,10 @@ import type { RestoredMembers } from "../rdb/set.ts";
 import {
   type ChangeEvent,
   entries,
+  INTEGER_SET_MAX,
   type MemberSet,
   mutating,
   NameReservation,
-  NUMBERS_MAX,
   TYPE_SET,
 } from "../store/store.ts";
 import { ADD_MEMBERS, REMOVE_FIELDS } from "../wal/effect_kinds.ts";
@@ -60,7 +60,7 @@ export class SetAccess {
   #open(set: MemberSet): boolean {
     const c = this.c;
     set.open(c.shard, c.ref, c.nowMs);
-    if (!set.isOver) return true;
+    if (!set.isAllExpired) return true;
     c.hits--;
     c.misses++;
     return false;
@@ -75,14 +75,14 @@ export class SetAccess {
   }
 
   /** Like `find()`, but counts no hit or miss. A missing set is created by the first `add()`. */
-  findForChange(keyIndex: number): number {
+  findForWrite(keyIndex: number): number {
     const c = this.c, { set } = this;
     this.exists = false;
     this.isNew = false;
     this.#changedCount = 0;
     const ref = c.findOfTypeForChange(keyIndex, TYPE_SET);
     if (ref <= 0) return ref;
-    set.openForChange(c.shard, ref, c.shard.slot, c.key(keyIndex).hash, c.nowMs);
+    set.openForWrite(c.shard, ref, c.shard.slot, c.key(keyIndex).hash, c.nowMs);
     if (set.isDue) {
       mutating(() => set.reap());
       c.ref = set.ref;
@@ -129,8 +129,8 @@ export class SetAccess {
   }
 
   /** Whether the set may be iterated now. A set of several segments needs the lock. */
-  mayWalk(set: MemberSet = this.set): boolean {
-    return this.c.mayWalk(set.isLarge ? Infinity : 0);
+  mayIterate(set: MemberSet = this.set): boolean {
+    return this.c.mayIterate(set.isLarge ? Infinity : 0);
   }
 
   /**
@@ -203,7 +203,7 @@ export class SetAccess {
     }
     if (this.exists) {
       if (members === 0) return true;
-      this.#hasReservation = set.makeRoom(
+      this.#hasReservation = set.reserve(
         members,
         words,
         wordsEach,
@@ -215,7 +215,7 @@ export class SetAccess {
     const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     const expiresAtMs = c.defaultExpiry(keyIndex);
     // The arguments may contain duplicates, so the final size is unknown.
-    const known = areIntegers ? Math.min(members, NUMBERS_MAX) : 1;
+    const known = areIntegers ? Math.min(members, INTEGER_SET_MAX) : 1;
     this.isNew = set.prepare(shard, key, known, words, areIntegers, expiresAtMs, c.nowMs);
     return this.isNew || c.requestMemory(words * 4);
   }
@@ -243,7 +243,7 @@ export class SetAccess {
   removeListed(keyIndex: number, names: NameList, event: ChangeEvent): boolean {
     this.c.store.beginUnloggedChange();
     const c = this.c, { set } = this, { effects } = c, isAll = names.count === set.count;
-    const logBytes = names.bytesTaken + names.count * LOG_BYTES_PER_MEMBER;
+    const logBytes = names.usedBytes + names.count * LOG_BYTES_PER_MEMBER;
     if (!isAll && !c.hasLogSpace(logBytes)) return false;
     if (!isAll) {
       for (names.rewind(); names.next();) {
@@ -276,7 +276,7 @@ export class SetAccess {
     }
     if (this.#hasReservation) {
       this.#hasReservation = false;
-      set.endRoom();
+      set.endReservation();
     }
     if (this.#changedCount === 0) return false;
     const isEmptied = set.count === 0;
@@ -310,7 +310,7 @@ export class SetAccess {
    * Replaces the key's value with these members, logged as one effect. The handler raises the
    * event. A duplicate member is an error.
    */
-  putWhole(keyIndex: number, members: RestoredMembers, expiresAtMs: number): boolean {
+  putAll(keyIndex: number, members: RestoredMembers, expiresAtMs: number): boolean {
     this.c.store.beginUnloggedChange();
     const c = this.c, { set } = this;
     let words = 0, areIntegers = true;
@@ -339,7 +339,7 @@ export class SetAccess {
     return true;
   }
 
-  /** Copies the set that `c.findForChange()` found to the key at argument `toIndex`. */
+  /** Copies the set that `c.findForWrite()` found to the key at argument `toIndex`. */
   putCopy(toIndex: number, expiresAtMs: number): boolean {
     this.c.store.beginUnloggedChange();
     const c = this.c, from = c.shard, ref = c.ref, bytes = this.logBytes();

@@ -98,9 +98,9 @@ export class SortedSetAccess {
 
   /** Replies with the current member. */
   replyMember(): void {
-    const { shard, place } = this.set;
-    if (place.bytes > INLINE_BYTES_MAX) replyName(this.c, shard, place.word, place.bytes);
-    else this.c.reply.bulkWords(shard.i32, shard.u8, place.word * 4, place.bytes);
+    const { shard, location } = this.set;
+    if (location.bytes > INLINE_BYTES_MAX) replyName(this.c, shard, location.word, location.bytes);
+    else this.c.reply.bulkWords(shard.i32, shard.u8, location.word * 4, location.bytes);
   }
 
   /** Returns an upper bound on the WAL size of the sorted set at `c.ref`. Needs the lock. */
@@ -114,7 +114,7 @@ export class SortedSetAccess {
   /**
    * Like `find()`, but counts no hit or miss. A missing sorted set is created by the first `add()`.
    */
-  findForChange(keyIndex: number): number {
+  findForWrite(keyIndex: number): number {
     const c = this.c, ref = c.findOfTypeForChange(keyIndex, TYPE_SORTED_SET);
     this.exists = ref > 0;
     this.#isNew = false;
@@ -122,7 +122,7 @@ export class SortedSetAccess {
     this.#removed.clear();
     if (ref >= 0 && !hasLogSpaceForNames(c)) return -1;
     if (ref > 0) {
-      this.set.openForChange(c.shard, ref, c.shard.slot, c.batch.argHash[c.first + keyIndex]);
+      this.set.openForWrite(c.shard, ref, c.shard.slot, c.batch.argHash[c.first + keyIndex]);
     }
     return ref;
   }
@@ -145,7 +145,7 @@ export class SortedSetAccess {
     }
     words += count * width;
     if (!this.exists) return this.#create(keyIndex, words, count);
-    this.#hasReservation = set.makeRoom(words, count, width, names.pages);
+    this.#hasReservation = set.reserve(words, count, width, names.pages);
     return this.#hasReservation || this.c.requestMemory(words * 4 + names.bytes);
   }
 
@@ -237,14 +237,14 @@ export class SortedSetAccess {
       const kept = new MemberRefs(c.store, left);
       if (from > 0) this.collect(0, from, kept);
       if (from < left) this.collect(from + count, left - from, kept);
-      if (this.putWhole(keyIndex, kept, record.expiresAtMsOf(c.shard, set.ref))) {
+      if (this.putAll(keyIndex, kept, record.expiresAtMsOf(c.shard, set.ref))) {
         c.notify(event, keyIndex);
         return true;
       }
       if (!c.retry.needsMemory) return false;
       // Removing members one by one needs no memory.
       c.retry.clear();
-      this.findForChange(keyIndex);
+      this.findForWrite(keyIndex);
     }
     if (!this.removeRange(from, count)) return false;
     this.commit(event, keyIndex);
@@ -257,7 +257,7 @@ export class SortedSetAccess {
     let bytes = 0;
     set.seekRank(from);
     for (let i = 0; i < count; i++) {
-      bytes += set.place.bytes + LOG_BYTES_PER_MEMBER;
+      bytes += set.location.bytes + LOG_BYTES_PER_MEMBER;
       set.next();
     }
     return bytes;
@@ -272,7 +272,7 @@ export class SortedSetAccess {
     this.#hasChanged = false;
     if (this.#hasReservation) {
       this.#hasReservation = false;
-      set.endRoom();
+      set.endReservation();
     }
     if (this.#isNew) {
       this.#isNew = false;
@@ -323,7 +323,7 @@ export class SortedSetAccess {
    * Replaces the key's value with these members, logged as one effect. The handler raises the
    * event. Pass false for `areDistinct` if there may be duplicates.
    */
-  putWhole(
+  putAll(
     keyIndex: number,
     members: ScoredMembers | MemberRefs,
     expiresAtMs: number,
@@ -362,15 +362,15 @@ export class SortedSetAccess {
   storeResult(keyIndex: number, members: ScoredMembers | MemberRefs, event: ChangeEvent): boolean {
     const c = this.c;
     if (members.count === 0) {
-      if (c.findForChange(keyIndex) !== 0) c.remove(keyIndex);
+      if (c.findForWrite(keyIndex) !== 0) c.remove(keyIndex);
       return true;
     }
-    if (!this.putWhole(keyIndex, members, c.defaultExpiry(keyIndex))) return false;
+    if (!this.putAll(keyIndex, members, c.defaultExpiry(keyIndex))) return false;
     c.notify(event, keyIndex);
     return true;
   }
 
-  /** Copies the sorted set that `c.findForChange()` found to the key at argument `toIndex`. */
+  /** Copies the sorted set that `c.findForWrite()` found to the key at argument `toIndex`. */
   putCopy(toIndex: number, expiresAtMs: number): boolean {
     this.c.store.beginUnloggedChange();
     const c = this.c, from = c.shard, { ref } = c, bytes = this.logBytes();

@@ -57,7 +57,7 @@ export class Staging {
   }
 
   /** Restores what `take()` returned. */
-  give(staged: readonly Staged[]): void {
+  restore(staged: readonly Staged[]): void {
     for (const each of staged) this.#staged.push(each);
   }
 
@@ -102,7 +102,7 @@ export class Staging {
   }
 
   /** Moves each staged block to its key's shard, if it was allocated in another one. */
-  bringHome(batch: RequestBatch, command: ValuePositions, nowMs: number): boolean {
+  moveToKeyShards(batch: RequestBatch, command: ValuePositions, nowMs: number): boolean {
     for (let i = 0; i < this.#staged.length; i++) {
       const { argument, block } = this.#staged[i];
       const key = command.valueArgument < 0 ? argument - 1 : command.firstKey;
@@ -348,11 +348,11 @@ export class Staging {
     key: KeyRange,
     nowMs: number,
   ): { oldBytes: number; old: PinnedBlock | null } {
-    this.#store.lockReading(shard);
+    this.#store.lockRead(shard);
     const ref = this.#store.find(shard, key, nowMs, 0);
     const oldBytes = ref === 0 ? 0 : record.valueBytesOf(shard, ref);
     const old = ref !== 0 && record.isBlock(shard, ref) ? this.#store.pin(shard, ref) : null;
-    this.#store.unlockReading(shard);
+    this.#store.unlockRead(shard);
     return { oldBytes, old };
   }
 

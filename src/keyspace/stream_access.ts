@@ -79,7 +79,7 @@ export class StreamAccess {
   // ---- changes; the shard is locked -------------------------------------------------------------
 
   /** Like `find()`, but counts no hit or miss. */
-  findForChange(keyIndex: number): number {
+  findForWrite(keyIndex: number): number {
     const c = this.c, ref = c.findOfTypeForChange(keyIndex, TYPE_STREAM);
     this.exists = ref > 0;
     this.#isNew = false;
@@ -89,22 +89,22 @@ export class StreamAccess {
     if (ref > 0) {
       // Handlers change the stream directly, at any point until `end()`.
       c.store.beginUnloggedChange();
-      this.stream.openForChange(c.shard, ref, c.shard.slot, c.batch.argHash[c.first + keyIndex]);
+      this.stream.openForWrite(c.shard, ref, c.shard.slot, c.batch.argHash[c.first + keyIndex]);
     }
     return ref;
   }
 
   /** Creates a stream for a missing key. */
-  make(keyIndex: number, expiresAtMs: number = this.c.defaultExpiry(keyIndex)): boolean {
+  create(keyIndex: number, expiresAtMs: number = this.c.defaultExpiry(keyIndex)): boolean {
     this.c.store.beginUnloggedChange();
     const { c, stream } = this, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
-    if (!stream.prepare(shard, key, expiresAtMs)) return this.wantMemory(0);
+    if (!stream.prepare(shard, key, expiresAtMs)) return this.requestMemory(0);
     this.exists = this.#isNew = true;
     return true;
   }
 
   /** Discards a new stream, and requests a retry once about `bytes` of memory have been freed. */
-  wantMemory(bytes: number): false {
+  requestMemory(bytes: number): false {
     if (this.#isNew) this.stream.discard();
     return this.c.requestMemory(bytes);
   }
@@ -115,7 +115,7 @@ export class StreamAccess {
   }
 
   /** Records that the stream's metadata has changed. */
-  noteHead(): void {
+  noteMetadata(): void {
     if (this.c.effects !== null) this.#changed.push(streamRows.streamRow(this.stream));
   }
 
@@ -142,7 +142,7 @@ export class StreamAccess {
   }
 
   /** Records that an entry is no longer pending. */
-  noteSettled(group: Group, id: StreamId): void {
+  noteAcknowledged(group: Group, id: StreamId): void {
     if (this.c.effects !== null) this.noteRemoved(streamRows.pendingName(group.number, id));
   }
 
@@ -186,14 +186,14 @@ export class StreamAccess {
     return stream.rowBytes * 2 + ROW_LOG_BYTES;
   }
 
-  /** Copies the stream that `c.findForChange()` found to the key at argument `toIndex`. */
+  /** Copies the stream that `c.findForWrite()` found to the key at argument `toIndex`. */
   putCopy(toIndex: number, expiresAtMs: number): boolean {
     this.c.store.beginUnloggedChange();
     const { c, stream } = this, from = c.shard, { ref } = c, bytes = this.logBytes();
     if (!c.hasLogSpace(bytes)) return false;
     const key = c.key(toIndex), shard = c.store.shardOf(key.hash);
     this.#isNew = false;
-    if (!stream.prepareCopy(from, ref, shard, key, expiresAtMs)) return this.wantMemory(bytes);
+    if (!stream.prepareCopy(from, ref, shard, key, expiresAtMs)) return this.requestMemory(bytes);
     this.#isNew = true;
     this.end(toIndex);
     return true;

@@ -75,7 +75,7 @@ export class StreamEntryWriter {
 }
 
 /** Iterates over an entry's fields and values. It stays in bounds even during a torn read. */
-export class ContentReader {
+export class StreamEntryReader {
   /** Twice the number of fields. */
   strings = 0;
   bytes: Uint8Array = new Uint8Array(0);
@@ -115,7 +115,7 @@ export function replyId(reply: ReplyWriter, id: StreamId): void {
   reply.bulk(idBytes, 0, writeStreamId(id, idBytes, 0));
 }
 
-const reader = new ContentReader();
+const reader = new StreamEntryReader();
 
 /** Replies with the stream's current entry: its ID, fields and values. */
 export function replyEntry(reply: ReplyWriter, stream: Stream): void {

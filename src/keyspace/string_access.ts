@@ -16,7 +16,7 @@ import {
   TYPE_STRING,
   type ValueRange,
 } from "../store/store.ts";
-import { VALUE_DAMAGED } from "../protocol/error_replies.ts";
+import { VALUE_CORRUPT } from "../protocol/error_replies.ts";
 import type { KeyAccess } from "./key_access.ts";
 import type { Staged } from "./staging.ts";
 import { EMPTY_VIEW } from "./key_reader.ts";
@@ -41,7 +41,7 @@ export class StringAccess {
   /** Changes a byte of the value that `openString()` opened. */
   setByte(offset: number, byte: number): void {
     const { shard, ref } = this.c;
-    if (record.isElsewhere(shard, ref)) this.c.value.piece(offset, 1)[0] = byte;
+    if (record.isIndirect(shard, ref)) this.c.value.piece(offset, 1)[0] = byte;
     else shard.u8[record.valueStartOf(shard, ref) + offset] = byte;
   }
 
@@ -88,7 +88,8 @@ export class StringAccess {
     }
     c.store.endUnloggedChange();
     if (
-      c.onChange !== null || c.store.isObserved(shard) && c.store.isWanted(shard, argHash[keyAt])
+      c.onChange !== null ||
+      c.store.isObserved(shard) && c.store.hasInterestIn(shard, argHash[keyAt])
     ) {
       c.notify(event, keyIndex);
     }
@@ -188,7 +189,7 @@ export class StringAccess {
   }
 
   /**
-   * Returns true unless the value that `findForChange()` found is compressed. In that case it
+   * Returns true unless the value that `findForWrite()` found is compressed. In that case it
    * requests decompression and a retry.
    */
   isPlain(keyIndex: number): boolean {
@@ -197,13 +198,13 @@ export class StringAccess {
     c.compressor.isCorrupt = false;
     if (c.ref === 0 || !record.isCompressed(c.shard, c.ref)) return true;
     if (isCorrupt) {
-      c.reply.error(VALUE_DAMAGED);
+      c.reply.error(VALUE_CORRUPT);
       return false;
     }
     return c.retry.after(() => c.compressor.decompress(c.key(keyIndex), c.staging, c.nowMs));
   }
 
-  /** Stores an integer in the key that `findForChange()` looked up. */
+  /** Stores an integer in the key that `findForWrite()` looked up. */
   putInteger(keyIndex: number, number: number, expiresAtMs: number): boolean {
     return this.#putDigits(keyIndex, writeInteger(this.#digits, 0, number), expiresAtMs);
   }
@@ -214,7 +215,7 @@ export class StringAccess {
     return this.#putDigits(keyIndex, bytes.length, expiresAtMs);
   }
 
-  /** Appends argument `valueIndex` to the value that `findForChange()` found. */
+  /** Appends argument `valueIndex` to the value that `findForWrite()` found. */
   append(keyIndex: number, valueIndex: number): boolean {
     const { c } = this;
     c.store.beginUnloggedChange();
@@ -243,7 +244,7 @@ export class StringAccess {
   }
 
   /**
-   * Opens the string that `findForChange()` found for modification in place through `piece()`. It
+   * Opens the string that `findForWrite()` found for modification in place through `piece()`. It
    * is created or padded with zeros to at least `bytesMin`, which is positive. Call `changed()`
    * afterwards.
    */
@@ -273,7 +274,7 @@ export class StringAccess {
       isOpen = entries.putString(shard, key, this.#zeros(bytesMin), expiresAtMs, c.accessClock);
     } else if (growth > 0) isOpen = this.#grow(shard, key, growth);
     if (!isOpen) return this.#requestMemory(bytesMin);
-    c.findForChange(keyIndex);
+    c.findForWrite(keyIndex);
     return true;
   }
 
@@ -400,7 +401,7 @@ export class StringAccess {
   }
 
   /**
-   * Copies the value that `findForChange()` found for argument `fromIndex` to the key at `toIndex`.
+   * Copies the value that `findForWrite()` found for argument `fromIndex` to the key at `toIndex`.
    * The handler raises the event. A value in a block is first copied without the lock.
    */
   putCopy(fromIndex: number, toIndex: number, expiresAtMs: number): boolean {
@@ -429,7 +430,7 @@ export class StringAccess {
     return true;
   }
 
-  /** Overwrites or creates the key that `findForChange()` looked up. */
+  /** Overwrites or creates the key that `findForWrite()` looked up. */
   #putNumber(keyIndex: number, count: number, expiresAtMs: number): boolean {
     const { c } = this;
     const softEndsAtMs = c.ref === 0 ? 0 : record.softEndsAtMsOf(c.shard, c.ref);

@@ -314,14 +314,14 @@ export class Messages {
       this.#metrics.counters[COUNTER.messagesLeftOut]++;
       return;
     }
-    this.pass(CHANNEL, channel, data);
+    this.relay(CHANNEL, channel, data);
   }
 
   /**
    * Sends a message that no local client published: a keyspace event, or a message from another
    * node.
    */
-  pass(kind: typeof CHANNEL | typeof SHARD_CHANNEL, channel: Uint8Array, data: Uint8Array): void {
+  relay(kind: typeof CHANNEL | typeof SHARD_CHANNEL, channel: Uint8Array, data: Uint8Array): void {
     const padded = new Uint8Array(channel.length + 4), view = new DataView(padded.buffer);
     padded.set(channel);
     this.#send(kind, padded, view, 0, channel.length, data, 0, data.length);

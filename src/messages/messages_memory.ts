@@ -43,7 +43,7 @@ export const TRACKERS = 34;
  * Returns a function that checks whether any client uses tracking, for threads that have no
  * `Messages`.
  */
-export function trackerLook({ state }: MessagesMemory): () => boolean {
+export function createTrackerCheck({ state }: MessagesMemory): () => boolean {
   const words = new Int32Array(state);
   return () => Atomics.load(words, TRACKERS) > 0;
 }

@@ -45,11 +45,11 @@ export class NameTable {
     const store = this.#store, shard = this.#find(kind, view, start, end);
     for (let tries = 0; tries < READS_MAX; tries++) {
       const begun = store.beginRead(shard), sum = this.#read(shard);
-      if (store.confirmRead(shard, begun)) return sum;
+      if (store.validateRead(shard, begun)) return sum;
     }
-    store.lockReading(shard);
+    store.lockRead(shard);
     const sum = this.#read(shard);
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     return sum;
   }
 
@@ -61,9 +61,9 @@ export class NameTable {
     const store = this.#store, padded = new Uint8Array(name.length + 4);
     padded.set(name);
     const shard = this.#find(kind, new DataView(padded.buffer), 0, name.length);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const isDone = this.#change(shard, workerIndex, by);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return isDone;
   }
 
@@ -86,7 +86,7 @@ export class NameTable {
     };
     for (const shard of this.#store.shards) {
       let cursor = 0;
-      do cursor = this.#store.walkDatabase(shard, cursor, CHAINS_PER_STEP, kind, visit); while (
+      do cursor = this.#store.scanDatabase(shard, cursor, CHAINS_PER_STEP, kind, visit); while (
         cursor !== 0
       );
     }

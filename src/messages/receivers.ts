@@ -123,7 +123,7 @@ export class Receivers {
 /** Whether the key has one of the receiver's prefixes, and the client may see its name. */
 function follows({ prefixes, session }: Receiver, key: Uint8Array): boolean {
   return prefixes !== null && prefixes.some((prefix) => beginsWith(key, prefix)) &&
-    session.rights?.mayRead(key) !== false;
+    session.permissions?.mayRead(key) !== false;
 }
 
 /**

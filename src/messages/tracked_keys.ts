@@ -40,7 +40,7 @@ export class TrackedKeys {
    */
   add(view: DataView, start: number, end: number, client: number): boolean {
     const store = this.#store, shard = this.#find(view, start, end), key = this.#key;
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const numbers = this.#numbers, count = this.#read(shard, entries.findKey(shard, key));
     let isTracked = numbers.subarray(0, count).includes(client);
     if (!isTracked && count < TRACKED_CLIENTS_MAX) {
@@ -48,7 +48,7 @@ export class TrackedKeys {
       const value = { bytes: this.#bytes, view: this.#view, start: 0, end: (count + 1) * 4 };
       isTracked = entries.putString(shard, key, value, 0, NO_STAMP);
     }
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return isTracked;
   }
 
@@ -59,11 +59,11 @@ export class TrackedKeys {
   take(view: DataView, start: number, end: number): Int32Array | null {
     const store = this.#store, shard = this.#find(view, start, end);
     const begun = store.beginRead(shard), exists = entries.findKey(shard, this.#key) !== 0;
-    if (!exists && store.confirmRead(shard, begun)) return null;
-    store.lockChange(shard);
+    if (!exists && store.validateRead(shard, begun)) return null;
+    store.lockWrite(shard);
     const ref = entries.findKey(shard, this.#key), count = this.#read(shard, ref);
     if (ref !== 0) entries.removeFound(shard, ref);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return count === 0 ? null : this.#numbers.slice(0, count);
   }
 

@@ -25,7 +25,7 @@ export interface OpenValue {
   readonly slot: number;
   /** The number of elements. Absent for types that are never left empty, or that may stay empty. */
   readonly count?: number;
-  openForChange(shard: Shard, ref: number, slot: number, ownerHash: number, nowMs: number): void;
+  openForWrite(shard: Shard, ref: number, slot: number, ownerHash: number, nowMs: number): void;
   /** Links the prepared value to its key. */
   link(key: KeyRange, stamp: number): void;
   /** Frees the prepared value. */
@@ -68,7 +68,7 @@ export abstract class CollectionLoader<V extends OpenValue> {
    */
   create(reader: EffectReader, key: KeyRange, stamp: number): string | null {
     const { store, value } = this, shard = store.shardOf(key.hash);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     let ref = entries.findKey(shard, key), problem: string | null = this.noMemory;
     if (reader.kind !== PUT && ref !== 0 && record.typeOf(shard, ref) === this.type) {
       ref = entries.setExpiry(shard, ref, reader.expiresAtMs);
@@ -78,7 +78,7 @@ export abstract class CollectionLoader<V extends OpenValue> {
       if (problem === null) value.link(key, stamp);
       else value.discard();
     }
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return problem;
   }
 
@@ -91,7 +91,7 @@ export abstract class CollectionLoader<V extends OpenValue> {
     stamp: number,
   ): string | null {
     const { value } = this;
-    value.openForChange(shard, ref, shard.slot, key.hash, NO_EXPIRY);
+    value.openForWrite(shard, ref, shard.slot, key.hash, NO_EXPIRY);
     const problem = this.#applyAll(reader, key);
     this.store.noteAccess(shard, value.slot, stamp);
     if (value.count === 0) entries.noteExpiry(shard, key.hash, LONG_AGO_MS);

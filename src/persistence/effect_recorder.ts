@@ -111,7 +111,7 @@ export class EffectRecorder implements EffectLog {
     // Credit that is kept for later commands may be what exceeds the space.
     this.#keepCredit(unitsOf(Math.min(boundBytes, this.#partsBytes) + writerBytes));
     if (ring.hasSpace) return true;
-    ring.missSpace(boundBytes + referredBytes);
+    ring.reportMissingSpace(boundBytes + referredBytes);
     this.#carrier.discard();
     this.#reserve(0);
     // Other threads must not wait for credit that this one holds.
@@ -123,7 +123,7 @@ export class EffectRecorder implements EffectLog {
     const beyond = this.#creditUnits - units;
     if (beyond <= 0) return;
     this.#creditUnits -= beyond;
-    this.#ring.giveCredit(beyond);
+    this.#ring.returnCredit(beyond);
   }
 
   /** Reserves disk space for the next command, in addition to its credit. */
@@ -151,7 +151,7 @@ export class EffectRecorder implements EffectLog {
       this.#carrier.reserve(boundBytes + this.#writer.length);
   }
 
-  hasRoomFor(boundBytes: number): boolean {
+  hasSpaceFor(boundBytes: number): boolean {
     if (this.#store.isHolding) return this.#admitsGroup(boundBytes);
     const together = this.#writer.length + EFFECT_OVERHEAD_BYTES + boundBytes;
     if (together > this.#partsBytes) return this.#carrier.holds(together);
@@ -159,7 +159,7 @@ export class EffectRecorder implements EffectLog {
     return this.#takeUnits(unitsOf(together));
   }
 
-  admitBeside(keptBytes: number, boundBytes: number, nowMs: number): boolean {
+  admitAdditional(keptBytes: number, boundBytes: number, nowMs: number): boolean {
     if (this.#isLate(nowMs)) return false;
     const together = this.#writer.length + boundBytes;
     // A record that has spilled has memory only for itself.
@@ -199,7 +199,7 @@ export class EffectRecorder implements EffectLog {
       PARTS_HEAD_BYTES + (this.#writer.parts.length + 2) * PART_BYTES;
   }
 
-  gather(keptBytes: number): boolean {
+  beginAtomic(keptBytes: number): boolean {
     this.#isAtomic = true;
     this.#keptBytes = keptBytes;
     this.#askedBytes = 0;
@@ -232,7 +232,7 @@ export class EffectRecorder implements EffectLog {
   admitEviction(keptBytes: number, boundBytes: number, nowMs: number): boolean {
     return this.#isAtomic
       ? this.#admitsGroup(boundBytes)
-      : this.admitBeside(keptBytes, boundBytes, nowMs);
+      : this.admitAdditional(keptBytes, boundBytes, nowMs);
   }
 
   /** Takes credit for a record of this size, if the ring can hold it now. */
@@ -249,7 +249,7 @@ export class EffectRecorder implements EffectLog {
     return true;
   }
 
-  whenRoom(): Promise<void> {
+  waitForSpace(): Promise<void> {
     const { account } = this.#store;
     if (!account.isLogBehind) return awaitInRuntime(this.#ring.creditChanged(CREDIT_LOOK_MS));
     // The writer may not have been woken yet for this batch's records.
@@ -262,7 +262,7 @@ export class EffectRecorder implements EffectLog {
   }
 
   /** A plain load, because every write asks. */
-  refusal(): string | null {
+  rejectionReason(): string | null {
     return this.#ring.rejectsWrites ? this.#ring.reason : null;
   }
 
@@ -339,7 +339,7 @@ export class EffectRecorder implements EffectLog {
     let start = 0;
     if (isReserved) {
       start = ring.reserve(units);
-      const at = ring.placeOf(start, units);
+      const at = ring.offsetOf(start, units);
       this.#creditUnits -= units;
       this.published++;
       if (at >= 0) {
@@ -418,7 +418,7 @@ export class EffectRecorder implements EffectLog {
     const writer = this.#writer;
     writer.reserve(FIELD_OVERHEAD_BYTES + nameEnd - nameStart + valueEnd - valueStart);
     writer.bin(nameView, nameStart, nameEnd);
-    writer.moment(expiresAtMs);
+    writer.time(expiresAtMs);
     writer.bin(valueView, valueStart, valueEnd);
   }
 
@@ -434,8 +434,8 @@ export class EffectRecorder implements EffectLog {
     const writer = this.#writer;
     writer.reserve(FIELD_OVERHEAD_BYTES + nameEnd - nameStart);
     writer.bin(nameView, nameStart, nameEnd);
-    writer.moment(expiresAtMs);
-    writer.binHead(lengthBytes);
+    writer.time(expiresAtMs);
+    writer.binHeader(lengthBytes);
     this.#referPinned(shardNumber, firstPage, lengthBytes);
   }
 
@@ -475,7 +475,7 @@ export class EffectRecorder implements EffectLog {
   fieldExpiry(view: DataView, start: number, end: number, expiresAtMs: number): void {
     this.#writer.reserve(FIELD_OVERHEAD_BYTES + end - start);
     this.#writer.bin(view, start, end);
-    this.#writer.moment(expiresAtMs);
+    this.#writer.time(expiresAtMs);
   }
 
   flush(database: number): void {
@@ -570,6 +570,6 @@ export class EffectRecorder implements EffectLog {
   };
 
   #refer(shard: Shard, ref: number, offsetBytes: number, lengthBytes: number): void {
-    this.#writer.refer(shard.number, this.#store.pinForLog(shard, ref), offsetBytes, lengthBytes);
+    this.#writer.refer(shard.number, this.#store.pinForWal(shard, ref), offsetBytes, lengthBytes);
   }
 }

@@ -8,7 +8,7 @@ import { BY_RECENCY } from "../config/eviction_policies.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
 import { LOAD_GROUP } from "../limits.ts";
 import { EffectReader } from "../wal/encoding/effect_reader.ts";
-import type { GroupTarget } from "../wal/files/frame_records.ts";
+import type { RecordTarget } from "../wal/files/frame_records.ts";
 import {
   DATABASES,
   DEADLINES,
@@ -31,7 +31,7 @@ import {
   compressed,
   entries,
   INLINE_VALUE_BYTES_MAX,
-  type KeyLoader,
+  type KeyPrefetcher,
   type KeyRange,
   LONG_VALUE_BYTES_MAX,
   record,
@@ -41,7 +41,7 @@ import {
   TYPE_STRING,
   type ValueRange,
 } from "../store/store.ts";
-import { compressValue, expandValue } from "../bytes/value_codec.ts";
+import { compressValue, decompressValue } from "../bytes/value_codec.ts";
 import { LongNames } from "./long_names.ts";
 import { createDecoders } from "./value_codecs.ts";
 
@@ -53,7 +53,7 @@ const VALUE_SLACK_BYTES = 8;
 const decoder = new TextDecoder();
 const IN_ORDER = Int32Array.from({ length: LOAD_GROUP }, (_, i) => i);
 
-export class EntryLoader implements GroupTarget {
+export class EntryLoader implements RecordTarget {
   /**
    * The number of effects applied, the number skipped because their key was missing, and the last
    * database map (null if there was none).
@@ -65,7 +65,7 @@ export class EntryLoader implements GroupTarget {
 
   readonly #store: Store;
   readonly #decoders;
-  readonly #loader: KeyLoader;
+  readonly #loader: KeyPrefetcher;
   readonly #keyBytesMax: number;
   readonly #clockKind: number;
   readonly #compressMinBytes: number;
@@ -104,7 +104,7 @@ export class EntryLoader implements GroupTarget {
     this.#store = store;
     this.longNames = new LongNames(keyBytesMax);
     this.#decoders = createDecoders(store, this.longNames);
-    this.#loader = store.createLoader(LOAD_GROUP);
+    this.#loader = store.createPrefetcher(LOAD_GROUP);
     this.#keyBytesMax = keyBytesMax;
     this.#clockKind = clockKind;
   }
@@ -146,7 +146,7 @@ export class EntryLoader implements GroupTarget {
     if (count === 0) return null;
     this.#count = 0;
     this.#stamp = this.#newStamp();
-    if (count > 1) this.#loader.loadRecords(hash, this.#slot, IN_ORDER, count);
+    if (count > 1) this.#loader.prefetchRecords(hash, this.#slot, IN_ORDER, count);
     const key = this.#key, value = this.#value;
     key.view = value.view = this.#view;
     value.bytes = this.#bytes;
@@ -256,11 +256,11 @@ export class EntryLoader implements GroupTarget {
   #changeElements(reader: EffectReader, types: readonly number[]): string | null {
     const store = this.#store, key = this.keyOf(reader), shard = store.shardOf(key.hash);
     let problem: string | null = null;
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const ref = entries.findKey(shard, key), type = ref === 0 ? 0 : record.typeOf(shard, ref);
     if (!types.includes(type)) this.ignored++;
     else problem = this.#decoders[type]!.change(reader, shard, ref, key, this.#newStamp());
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return problem;
   }
 
@@ -274,17 +274,17 @@ export class EntryLoader implements GroupTarget {
     const end = offset + bytes.length;
     if (end > VALUE_BYTES_MAX) return `a value of ${end} bytes`;
     const key = this.keyOf(reader), shard = store.shardOf(key.hash);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     let ref = entries.findKey(shard, key);
     if (ref === 0 || record.typeOf(shard, ref) !== TYPE_STRING) {
       this.ignored++;
-      store.unlockChange(shard);
+      store.unlockWrite(shard);
       return null;
     }
     const isCompressed = record.isCompressed(shard, ref);
-    const old = isCompressed ? expandValue(compressed.storedCopy(shard, ref)) : null;
+    const old = isCompressed ? decompressValue(compressed.storedCopy(shard, ref)) : null;
     if (isCompressed && old === null) {
-      store.unlockChange(shard);
+      store.unlockWrite(shard);
       return "a compressed value is corrupt";
     }
     const oldBytes = old?.length ?? record.valueBytesOf(shard, ref);
@@ -295,7 +295,7 @@ export class EntryLoader implements GroupTarget {
       const softEndsAtMs = record.softEndsAtMsOf(shard, ref);
       whole.set(old ?? joinPieces(stringValue(shard, ref), 0, oldBytes));
       whole.set(bytes, offset);
-      store.unlockChange(shard);
+      store.unlockWrite(shard);
       // Leave it uncompressed, as the original command did, because more changes may follow.
       return this.#putPlain(key, valueOf(whole), expiresAtMs, TYPE_STRING, softEndsAtMs)
         ? null
@@ -307,7 +307,7 @@ export class EntryLoader implements GroupTarget {
       ref = entries.findKey(shard, key);
       fillPieces(stringValue(shard, ref), offset, bytes);
     }
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return isGrown ? null : noMemory(newBytes);
   }
 
@@ -332,7 +332,7 @@ export class EntryLoader implements GroupTarget {
   #changeFound(reader: EffectReader): string | null {
     const store = this.#store, key = this.keyOf(reader), shard = store.shardOf(key.hash);
     let problem: string | null = null;
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const ref = entries.findKey(shard, key);
     if (ref === 0) this.ignored++;
     else if (reader.kind === REMOVE) entries.removeFound(shard, ref);
@@ -340,7 +340,7 @@ export class EntryLoader implements GroupTarget {
       if (reader.ageEndsAtMs !== 0) store.ruleState.noteMarkedKey();
       if (setDeadlines(shard, ref, reader) === 0) problem = noMemory(0);
     } else if (entries.setExpiry(shard, ref, reader.expiresAtMs) === 0) problem = noMemory(0);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return problem;
   }
 
@@ -358,14 +358,14 @@ export class EntryLoader implements GroupTarget {
     const stored = compressValue(plain, INLINE_VALUE_BYTES_MAX);
     if (stored === null) return true;
     const store = this.#store, shard = store.shardOf(key.hash);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const ref = entries.findKey(shard, key);
     // Another loading thread may have stored a later version of the key, with another type. If
     // there is no memory for the compressed copy, the value stays uncompressed.
     if (ref !== 0 && record.isText(shard, ref)) {
-      entries.reformString(shard, ref, stored, true);
+      entries.reencodeString(shard, ref, stored, true);
     }
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return true;
   }
 
@@ -380,10 +380,10 @@ export class EntryLoader implements GroupTarget {
     if (value.end - value.start > LONG_VALUE_BYTES_MAX) {
       return this.#putInBlock(key, value, expiresAtMs, type, softEndsAtMs);
     }
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const isStored = entries.putString(shard, key, value, expiresAtMs, stamp, softEndsAtMs);
     if (isStored && type !== TYPE_STRING) entries.setTextType(shard, key, type);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return isStored;
   }
 
@@ -398,13 +398,13 @@ export class EntryLoader implements GroupTarget {
     const lengthBytes = value.end - value.start, block = store.stage(shard, lengthBytes);
     if (block === null) return false;
     fillPieces(block, 0, value.bytes.subarray(value.start, value.end));
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const prepared = entries.prepareStaged(shard, key, block, expiresAtMs, softEndsAtMs);
     if (prepared !== 0) {
       entries.linkPrepared(shard, key, prepared, block, this.#stamp);
       if (type !== TYPE_STRING) entries.setTextType(shard, key, type);
     }
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     if (prepared === 0) block.discard();
     return prepared !== 0;
   }

@@ -31,8 +31,8 @@ export class GroupCarrier {
       ? old.shard
       : store.shards.find(isLocked) ?? old?.shard ?? store.shards[0];
     const base = old?.shard === shard ? old : null;
-    const stage = () => void (this.#block = store.stageForLog(shard, lengthBytes, base) ?? old);
-    if (shard.isWriteLocked && !store.isHeld(shard)) store.withinChange(shard, stage);
+    const stage = () => void (this.#block = store.stageForWal(shard, lengthBytes, base) ?? old);
+    if (shard.isWriteLocked && !store.isHeld(shard)) store.withReentrantLock(shard, stage);
     else stage();
     if (this.#block === old) return false;
     if (old !== null && base === null) this.#outgrown.push(old);
@@ -64,7 +64,7 @@ export class GroupCarrier {
   /** Frees the reservation, unless this thread has locked a shard. */
   discard(): void {
     if (this.#block === null && this.#outgrown.length === 0) return;
-    if (this.#store.hasChangeLocks || this.#store.isHolding) return;
+    if (this.#store.hasWriteLocks || this.#store.isHolding) return;
     this.#block?.discard();
     this.#block = null;
     while (this.#outgrown.length > 0) this.#outgrown.pop()!.discard();

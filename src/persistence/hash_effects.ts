@@ -52,7 +52,7 @@ export class HashEffects {
   }
 
   /**
-   * Writes a merge effect for one step of `Hash.scanPart()`. Each field in a block gets its own
+   * Writes a merge effect for one step of `Hash.scanBounded()`. Each field in a block gets its own
    * effect, which is added to `pinned`. Returns the next cursor, or 0 at the end.
    */
   merge(
@@ -66,7 +66,7 @@ export class HashEffects {
     const before = this.#begin(writer, shard, ref, nowMs), hash = this.#hash;
     this.#pinned = pinned;
     const lengthAt = openMerge(writer, shard, ref, MERGE_FIELDS);
-    const next = hash.scanPart(
+    const next = hash.scanBounded(
       cursor,
       SNAPSHOT_FIELDS_PER_HOLD,
       SNAPSHOT_BYTES_PER_HOLD,
@@ -86,9 +86,9 @@ export class HashEffects {
   }
 
   #addField(hash: Hash): void {
-    const { shard: { i32 }, place } = hash;
-    if (place.isOutside) return this.#addLong(hash);
-    const writer = this.#writer, { nameWord, nameBytes, valueWord, valueBytes } = place;
+    const { shard: { i32 }, location } = hash;
+    if (location.isOutside) return this.#addLong(hash);
+    const writer = this.#writer, { nameWord, nameBytes, valueWord, valueBytes } = location;
     writer.reserve(FIELD_OVERHEAD_BYTES + nameBytes + valueBytes);
     if (isOutsideName(nameBytes)) {
       writeFieldHeader(writer, hash, valueBytes);
@@ -97,7 +97,7 @@ export class HashEffects {
         i32,
         nameWord,
         nameBytes,
-        place.expiresAtMs,
+        location.expiresAtMs,
         i32,
         valueWord,
         valueBytes,
@@ -119,7 +119,7 @@ export class HashEffects {
       return;
     }
     this.#referredBytes += lengthBytes;
-    this.#refer!(shard.number, hash.pinForLog(), lengthBytes);
+    this.#refer!(shard.number, hash.pinForWal(), lengthBytes);
   }
 
   #end(before: number): boolean {
@@ -130,11 +130,11 @@ export class HashEffects {
 
 /** Writes the current field except for its value, and reserves `moreBytes` after it. */
 function writeFieldHeader(writer: EffectWriter, hash: Hash, moreBytes: number): void {
-  const { shard, place: { nameWord, nameBytes, expiresAtMs }, lengthBytes } = hash;
+  const { shard, location: { nameWord, nameBytes, expiresAtMs }, lengthBytes } = hash;
   writer.reserve(FIELD_OVERHEAD_BYTES + nameBytes + moreBytes);
   writeName(writer, shard, nameWord, nameBytes);
-  writer.moment(expiresAtMs);
-  writer.binHead(lengthBytes);
+  writer.time(expiresAtMs);
+  writer.binHeader(lengthBytes);
 }
 
 /** Encodes a merge effect for only the current field, except for its value. */

@@ -61,10 +61,10 @@ export class ListEffects {
     writer.reserve(FIELD_OVERHEAD_BYTES + (isBlock ? 0 : lengthBytes));
     writer.number(number, implied);
     if (!list.isOutside) return writer.bin(shard.view, list.start, list.start + lengthBytes);
-    writer.binHead(lengthBytes);
+    writer.binHeader(lengthBytes);
     if (!isBlock) return writeShared(writer, list.outsideValue, 0, lengthBytes);
     this.#referredBytes += lengthBytes;
-    refer(shard.number, list.pinForLog(), lengthBytes);
+    refer(shard.number, list.pinForWal(), lengthBytes);
   }
 
   /**
@@ -116,6 +116,6 @@ function mergePrefix(list: List): Uint8Array {
   writer.endList(MERGE_ELEMENTS, openMerge(writer, shard, ref, MERGE_ELEMENTS), 1);
   writer.reserve(FIELD_OVERHEAD_BYTES);
   writer.number(list.number, NaN);
-  writer.binHead(list.lengthBytes);
+  writer.binHeader(list.lengthBytes);
   return writer.bytes.subarray(0, writer.length);
 }

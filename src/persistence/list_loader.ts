@@ -18,7 +18,7 @@ export class ListLoader extends CollectionLoader<List> {
   protected override apply(kind: number, element: ElementReader): string | null {
     const list = this.value, { number, last, nameStart, nameEnd } = element;
     if (kind === REMOVE_ELEMENTS) return list.removeNumbers(number, last) ? null : this.noMemory;
-    list.give(this.bytes, this.view, nameStart, nameEnd);
+    list.setElement(this.bytes, this.view, nameStart, nameEnd);
     return list.put(number) ? null : this.noMemory;
   }
 }

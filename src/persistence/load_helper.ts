@@ -2,7 +2,7 @@
 //
 // It yields after each frame, which takes a few milliseconds, so that the worker keeps answering
 // its clients with -LOADING.
-import { isMistake } from "../wal/disk/disk_errors.ts";
+import { isProgramError } from "../wal/disk/disk_errors.ts";
 import type { Disk } from "../wal/disk/disk_interface.ts";
 import type { ParallelLoad } from "../wal/recovery/parallel_load.ts";
 import { decodeFileHeader, FILE_HEADER_BYTES, snapshotName } from "../wal/files/segment.ts";
@@ -62,7 +62,7 @@ export async function helpLoading(options: LoadHelperOptions): Promise<void> {
     }
   } catch (error) {
     // Disk errors are left to the WAL thread, but a bug must not be hidden.
-    if (isMistake(error)) throw error;
+    if (isProgramError(error)) throw error;
     parallel.flagError();
   } finally {
     parallel.leave();

@@ -26,7 +26,7 @@ export interface LoadProgress {
 
 export interface LoadingOptions {
   readonly disk: Disk;
-  readonly board: WalState;
+  readonly walState: WalState;
   readonly store: Store;
   readonly settings: Settings;
   readonly keyBytesMax: number;
@@ -40,7 +40,7 @@ export interface LoadingOptions {
  * server cannot start. Throws on a disk error.
  */
 export function load(options: LoadingOptions): RecoveryResult {
-  const { disk, board, store, settings, clock, onProgress } = options;
+  const { disk, walState, store, settings, clock, onProgress } = options;
   const startMs = performance.now(), wallMs = clock.readWallMs();
   const { evictionPolicy, isAdmitting, lfuLogFactor, lfuDecayMinutes, compressMinBytes } = settings;
   setCounting(lfuLogFactor, lfuDecayMinutes, wallMs);
@@ -51,16 +51,16 @@ export function load(options: LoadingOptions): RecoveryResult {
   // Expiry and eviction must wait until the end, because a later effect may extend a TTL or delete
   // a key.
   store.account.limitBytes = LOAD_LIMIT_BYTES;
-  const parallel = new ParallelLoad(board.parallelLoadWords);
+  const parallel = new ParallelLoad(walState.parallelLoadWords);
   let reportedAtMs = startMs;
   const result = recover(disk, loader, (doneBytes, allBytes) => {
     const nowMs = performance.now();
     if (nowMs - reportedAtMs < PROGRESS_MS) return;
     reportedAtMs = nowMs;
-    board.setNumber("loadPercent", Math.floor((doneBytes / Math.max(1, allBytes)) * 100));
+    walState.setNumber("loadPercent", Math.floor((doneBytes / Math.max(1, allBytes)) * 100));
     const entries = loader.effects + parallel.effects;
     onProgress({ doneBytes, allBytes, entries, tookMs: nowMs - startMs });
-  }, { parallel, begin: (sequence) => board.setNumber("snapshotSequence", sequence) });
+  }, { parallel, begin: (sequence) => walState.setNumber("snapshotSequence", sequence) });
   // Release any workers that are still waiting to join.
   parallel.close();
   store.account.limitBytes = settings.maxmemoryBytes;
@@ -69,11 +69,11 @@ export function load(options: LoadingOptions): RecoveryResult {
   for (const shard of store.shards) expired += store.sweepAll(shard, clock.nowMs());
   if (loader.table !== null) settings.setDatabaseTable(loader.table);
   const { ok } = result, tookMs = performance.now() - startMs;
-  board.setNumber("loadedEntries", loader.effects + parallel.effects);
-  board.setNumber("loadMs", tookMs);
-  board.setNumber("loadPercent", 100);
-  board.setNumber("snapshotSequence", ok.snapshotSequence);
-  board.setNumber("cutBytes", ok.cut?.bytes ?? 0);
+  walState.setNumber("loadedEntries", loader.effects + parallel.effects);
+  walState.setNumber("loadMs", tookMs);
+  walState.setNumber("loadPercent", 100);
+  walState.setNumber("snapshotSequence", ok.snapshotSequence);
+  walState.setNumber("cutBytes", ok.cut?.bytes ?? 0);
   options.log(
     "info",
     `loaded: ${counted(countEntries(store), "key")} in ${(tookMs / 1000).toFixed(2)} s, from ` +

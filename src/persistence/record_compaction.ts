@@ -143,7 +143,7 @@ export class RecordCompaction {
 
   #release({ shardNumber, firstPage, lengthBytes }: RingPart): void {
     this.#buffer.referredBytes -= lengthBytes;
-    this.#store.releaseForLog(this.#store.shards[shardNumber], firstPage);
+    this.#store.releaseForWal(this.#store.shards[shardNumber], firstPage);
   }
 }
 

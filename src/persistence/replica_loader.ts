@@ -17,7 +17,7 @@ export interface KeyFollower {
   dropped?(key: KeyRange): void;
 }
 
-export class FollowedLoader extends EntryLoader {
+export class ReplicaLoader extends EntryLoader {
   /** Must be set before anything is loaded. */
   followers: readonly KeyFollower[] = [];
   /** The start and end offsets of each record applied in the current frame. */

@@ -79,7 +79,7 @@ export class StoreParts implements PartSource {
 
   release(group: Uint8Array): void {
     const { parts, carrier } = this.#decode(group), { shards } = this.#store;
-    for (const part of parts) this.#store.releaseForLog(shards[part.shardNumber], part.firstPage);
+    for (const part of parts) this.#store.releaseForWal(shards[part.shardNumber], part.firstPage);
     if (carrier !== null) this.#store.freeStaged(shards[carrier.shardNumber], carrier.firstPage);
   }
 

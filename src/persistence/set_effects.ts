@@ -66,7 +66,7 @@ export class SetEffects {
     const set = this.#set, { outside, start, end } = set;
     writer.reserve(FIELD_OVERHEAD_BYTES + end - start);
     if (outside === null) return writer.binWords(set.memory.i32, start >>> 2, end - start);
-    writer.binHead(outside.lengthBytes);
+    writer.binHeader(outside.lengthBytes);
     writeShared(writer, outside, 0, outside.lengthBytes);
   }
 }

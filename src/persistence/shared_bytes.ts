@@ -22,6 +22,6 @@ export function writeShared(
 /** Appends a stored field name or member as `bin`. The caller must have reserved the space. */
 export function writeName(writer: EffectWriter, shard: Shard, word: number, bytes: number): void {
   if (!isOutsideName(bytes)) return writer.binWords(shard.i32, word, bytes);
-  writer.binHead(bytes);
+  writer.binHeader(bytes);
   writeShared(writer, outsideName(shard, word), 0, bytes);
 }

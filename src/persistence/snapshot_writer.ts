@@ -9,18 +9,18 @@ import { mappedBytes } from "../bytes/mapped_bytes.ts";
 import { SNAPSHOT_CHAINS_PER_HOLD, SNAPSHOT_FRAME_BYTES } from "../limits.ts";
 import type { Disk, DiskFile } from "../wal/disk/disk_interface.ts";
 import {
-  FRAME_GROUPS,
   FRAME_HEADER_BYTES,
+  FRAME_RECORDS,
   FRAME_SNAPSHOT_END,
   writeFrameHeader,
 } from "../wal/files/frame.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import {
   EFFECT_OVERHEAD_BYTES,
-  GROUP_HEAD_BYTES,
-  groupFirstWord,
-  groupSecondWord,
   NIL,
+  RECORD_HEADER_BYTES,
+  recordFirstWord,
+  recordSecondWord,
 } from "../wal/record.ts";
 import {
   encodeFileHeader,
@@ -40,7 +40,7 @@ import {
   type Store,
   stringValue,
 } from "../store/store.ts";
-import { expandValue } from "../bytes/value_codec.ts";
+import { decompressValue } from "../bytes/value_codec.ts";
 import { writeShared } from "./shared_bytes.ts";
 import { createEncoders, type ValueEncoder } from "./value_codecs.ts";
 
@@ -182,7 +182,7 @@ class SnapshotWriter {
     const { store, pause } = this.#options;
     let cursor = 0;
     do {
-      cursor = store.walk(shard, cursor, SNAPSHOT_CHAINS_PER_HOLD, this.#visit);
+      cursor = store.scanShard(shard, cursor, SNAPSHOT_CHAINS_PER_HOLD, this.#visit);
       this.#endHold(shard);
       pause();
     } while (cursor !== 0);
@@ -275,10 +275,10 @@ class SnapshotWriter {
    */
   #copyLong(shard: Shard, key: KeyRange, type: number): void {
     const { store, pause } = this.#options;
-    store.lockReading(shard);
+    store.lockRead(shard);
     const ref = entries.findKey(shard, key);
     if (this.#stillHasType(shard, ref, type)) this.#copyString(shard, ref);
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     this.#writeLarge();
     if (this.#writer.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
     pause();
@@ -322,7 +322,7 @@ class SnapshotWriter {
     const { store, pause, nowMs } = this.#options, encoder = this.#encoders[type]!;
     let cursor = 0;
     do {
-      store.lockReading(shard);
+      store.lockRead(shard);
       const ref = entries.findKey(shard, key);
       if (this.#stillHasType(shard, ref, type)) {
         const suffix = this.#deadlinesOf(shard, ref);
@@ -330,7 +330,7 @@ class SnapshotWriter {
         this.#append(suffix);
         for (const block of this.#blocks) block.suffix = suffix;
       } else cursor = 0;
-      store.unlockReading(shard);
+      store.unlockRead(shard);
       this.#writeLarge();
       if (this.#writer.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
       pause();
@@ -338,20 +338,20 @@ class SnapshotWriter {
   }
 
   #begin(): void {
-    this.#writer.length = FRAME_HEADER_BYTES + GROUP_HEAD_BYTES;
+    this.#writer.length = FRAME_HEADER_BYTES + RECORD_HEADER_BYTES;
   }
 
   /** Writes the buffered effects as a frame with one record. */
   #flush(): void {
     const writer = this.#writer;
-    const bytes = writer.length - FRAME_HEADER_BYTES - GROUP_HEAD_BYTES;
+    const bytes = writer.length - FRAME_HEADER_BYTES - RECORD_HEADER_BYTES;
     if (bytes === 0) return;
     writer.reserve(8);
-    writer.view.setInt32(FRAME_HEADER_BYTES, groupFirstWord(bytes, false), true);
-    writer.view.setInt32(FRAME_HEADER_BYTES + 4, groupSecondWord(bytes), true);
+    writer.view.setInt32(FRAME_HEADER_BYTES, recordFirstWord(bytes, false), true);
+    writer.view.setInt32(FRAME_HEADER_BYTES + 4, recordSecondWord(bytes), true);
     while ((writer.length & 7) !== 0) writer.bytes[writer.length++] = NIL;
     const payload = writer.bytes.subarray(FRAME_HEADER_BYTES, writer.length);
-    writeFrameHeader(writer.bytes, this.#frame(1, 0, FRAME_GROUPS), [payload]);
+    writeFrameHeader(writer.bytes, this.#frame(1, 0, FRAME_RECORDS), [payload]);
     this.#file.write(writer.bytes.subarray(0, writer.length), this.#at);
     this.#at += writer.length;
     this.#records++;
@@ -362,7 +362,7 @@ class SnapshotWriter {
   #writeCompressed(): void {
     const writer = this.#writer;
     for (const { stored, prefix, suffix } of this.#compressed.splice(0)) {
-      const plain = expandValue(stored);
+      const plain = decompressValue(stored);
       if (plain === null) {
         throw new Error("a compressed value is corrupt: the snapshot was abandoned");
       }
@@ -385,18 +385,18 @@ class SnapshotWriter {
     while (this.#blocks.length > 0) {
       const { pin, prefix, suffix = NO_BYTES } = this.#blocks[this.#blocks.length - 1];
       const pieces = [
-        new Uint8Array(GROUP_HEAD_BYTES),
+        new Uint8Array(RECORD_HEADER_BYTES),
         prefix,
         ...piecesOf(pin, 0, pin.lengthBytes),
         suffix,
       ];
       const bytes = prefix.length + pin.lengthBytes + suffix.length;
       const view = new DataView(pieces[0].buffer);
-      view.setInt32(0, groupFirstWord(bytes, false), true);
-      view.setInt32(4, groupSecondWord(bytes), true);
+      view.setInt32(0, recordFirstWord(bytes, false), true);
+      view.setInt32(4, recordSecondWord(bytes), true);
       pieces.push(new Uint8Array(-bytes & 7).fill(NIL));
       const header = new Uint8Array(FRAME_HEADER_BYTES);
-      writeFrameHeader(header, this.#frame(1, 0, FRAME_GROUPS), pieces);
+      writeFrameHeader(header, this.#frame(1, 0, FRAME_RECORDS), pieces);
       for (const piece of [header, ...pieces]) {
         if (piece.length > 0) this.#file.write(piece, this.#at);
         this.#at += piece.length;
@@ -408,6 +408,6 @@ class SnapshotWriter {
   }
 
   #frame(records: number, firstSequence: number, kind: number) {
-    return { groups: records, firstSequence, syncedSequence: 0, segmentId: this.#segmentId, kind };
+    return { records, firstSequence, syncedSequence: 0, segmentId: this.#segmentId, kind };
   }
 }

@@ -50,7 +50,7 @@ export class SortedSetEffects {
     if (cursor === 0) {
       if (set.count === 0) return 0;
       set.seekRank(0);
-    } else if (!set.seekBehind(last, 0, last.byteLength - SLACK_BYTES, this.#lastScore)) return 0;
+    } else if (!set.seekAfter(last, 0, last.byteLength - SLACK_BYTES, this.#lastScore)) return 0;
     const lengthAt = openMerge(writer, shard, ref, MERGE_SCORES);
     const end = writer.length + SNAPSHOT_BYTES_PER_HOLD;
     let members = 0, exists = true;
@@ -70,18 +70,18 @@ export class SortedSetEffects {
    * member's bytes end.
    */
   #add(writer: EffectWriter): number {
-    const { shard, place, score } = this.set;
-    writer.reserve(FIELD_OVERHEAD_BYTES + place.bytes);
-    writeName(writer, shard, place.word, place.bytes);
+    const { shard, location, score } = this.set;
+    writer.reserve(FIELD_OVERHEAD_BYTES + location.bytes);
+    writeName(writer, shard, location.word, location.bytes);
     const memberEnd = writer.length;
     writer.score(score);
     return memberEnd;
   }
 
   #keep(writer: EffectWriter, memberEnd: number): void {
-    const { place, score } = this.set;
-    const bytes = new Uint8Array(place.bytes + SLACK_BYTES);
-    bytes.set(writer.bytes.subarray(memberEnd - place.bytes, memberEnd));
+    const { location, score } = this.set;
+    const bytes = new Uint8Array(location.bytes + SLACK_BYTES);
+    bytes.set(writer.bytes.subarray(memberEnd - location.bytes, memberEnd));
     this.#last = new DataView(bytes.buffer);
     this.#lastScore = score;
   }

@@ -26,8 +26,8 @@ const [LETTER_C, LETTER_G, LETTER_I, LETTER_P, LETTER_S] = [..."cgips"].map((eac
 );
 
 export class StreamLoader extends CollectionLoader<Stream> {
-  readonly #name = new streamRows.RowWords();
-  readonly #value = new streamRows.RowWords();
+  readonly #name = new streamRows.RowParser();
+  readonly #value = new streamRows.RowParser();
   readonly #lastId = new Id();
   readonly #longNames: LongNames;
 
@@ -44,7 +44,7 @@ export class StreamLoader extends CollectionLoader<Stream> {
     const name = this.#name.begin(this.bytes, row.nameStart, row.nameEnd);
     const value = this.#value.begin(this.bytes, row.valueStart, row.valueEnd);
     const isDone = kind === REMOVE_ROWS ? this.#remove() : this.#set(kind, row, key);
-    if (!name.isSound || !value.isSound) return MALFORMED_ROW;
+    if (!name.isValid || !value.isValid) return MALFORMED_ROW;
     return isDone ? null : this.noMemory;
   }
 
@@ -64,7 +64,7 @@ export class StreamLoader extends CollectionLoader<Stream> {
         stream.raiseNextNumber(number + 1);
         const lastId = value.id(), entriesRead = value.number();
         const groupName = this.#longNames.streamName("consumer group", value.rest(), key);
-        return value.isSound && groups.put({ number, lastId, entriesRead, name: groupName });
+        return value.isValid && groups.put({ number, lastId, entriesRead, name: groupName });
       }
       if (first === LETTER_C) {
         const consumerNumber = name.number(), seenAtMs = value.time();
@@ -80,11 +80,11 @@ export class StreamLoader extends CollectionLoader<Stream> {
       }
       const id = name.id(), consumer = value.owner(), deliveries = value.number();
       const deliveredAtMs = value.time();
-      return name.isSound && value.isSound &&
+      return name.isValid && value.isValid &&
         groups.putPending(number, { id, consumer, deliveries, deliveredAtMs });
     }
     const id = name.id();
-    return name.isSound && this.#setEntry(id, kind, row);
+    return name.isValid && this.#setEntry(id, kind, row);
   }
 
   #setDedup(): boolean {
@@ -93,13 +93,13 @@ export class StreamLoader extends CollectionLoader<Stream> {
     if (name.first < 0) {
       const durationS = value.number(), recordsMax = value.number();
       const added = value.number(), duplicates = value.number();
-      return value.isSound && dedup.putState({ durationS, recordsMax, added, duplicates });
+      return value.isValid && dedup.putState({ durationS, recordsMax, added, duplicates });
     }
     const sequence = name.number(), id = value.id(), producerBytes = value.number();
     const both = value.rest(), producer = both.subarray(0, producerBytes);
     const message = both.subarray(producerBytes);
-    if (Math.max(producer.length, message.length) > DEDUP_NAME_BYTES_MAX) value.isSound = false;
-    if (!name.isSound || !value.isSound) return false;
+    if (Math.max(producer.length, message.length) > DEDUP_NAME_BYTES_MAX) value.isValid = false;
+    if (!name.isValid || !value.isValid) return false;
     const before = dedup.at(sequence);
     if (before !== null) dedup.remove(before);
     return dedup.put({ sequence, id, producer, message });
@@ -119,7 +119,7 @@ export class StreamLoader extends CollectionLoader<Stream> {
     const stream = this.value, value = this.#value;
     const lastId = value.id(), deletedId = value.id(), added = value.number();
     const nextNumber = value.number();
-    if (!value.isSound) return;
+    if (!value.isValid) return;
     stream.raiseNextNumber(nextNumber);
     // The steps of a snapshot are loaded in any order, so ignore older metadata.
     const isOlder = lastId.compare(stream.readLastId(this.#lastId)) < 0 ||
@@ -149,7 +149,7 @@ export class StreamLoader extends CollectionLoader<Stream> {
     if (first === LETTER_I) return this.#removeDedup();
     if (first !== LETTER_G && first !== LETTER_C && first !== LETTER_P) {
       const from = name.id(), to = last.first < 0 ? from : last.id();
-      if (name.isSound && last.isSound) stream.remove(from, to);
+      if (name.isValid && last.isValid) stream.remove(from, to);
       return true;
     }
     name.skip();
@@ -164,7 +164,7 @@ export class StreamLoader extends CollectionLoader<Stream> {
         }}
     } else {
       const from = name.id();
-      if (name.isSound) groups.removePending(number, from);
+      if (name.isValid) groups.removePending(number, from);
     }
     return true;
   }

@@ -9,11 +9,11 @@ import type { Store } from "../store/store.ts";
 import { isDiskFull } from "../wal/disk/disk_errors.ts";
 import type { Disk } from "../wal/disk/disk_interface.ts";
 import {
-  ASK_SYNC,
   FSYNC_ALWAYS,
   REQUEST_RESUME,
   REQUEST_ROTATE,
   REQUEST_SPARE,
+  REQUEST_SYNC,
 } from "../wal/wal_state.ts";
 import { makeSpare } from "../wal/writer/log_writer.ts";
 import { ReservingDisk } from "../wal/disk/reserving_disk.ts";
@@ -38,7 +38,7 @@ const PREFILL_PAUSE_MS = 30_000;
 interface WalCompactorOptions {
   readonly disk: Disk;
   /** Returns the space that the file system reports. */
-  readonly room: () => DiskSpace;
+  readonly space: () => DiskSpace;
   readonly ring: Ring;
   readonly store: Store;
   readonly serverId: Uint8Array;
@@ -54,7 +54,7 @@ interface WalCompactorOptions {
   readonly log: (level: "info" | "error", text: string) => void;
 }
 
-export class LogKeeper {
+export class WalCompactor {
   readonly #options: WalCompactorOptions;
   readonly #space: SpaceManager;
   readonly #snapshots: SnapshotManager;
@@ -67,9 +67,9 @@ export class LogKeeper {
 
   constructor(options: WalCompactorOptions) {
     this.#options = options;
-    const { ring, store, clock, room, nowMs, waitDone } = options;
+    const { ring, store, clock, space, nowMs, waitDone } = options;
     const disk = new ReservingDisk(options.disk),
-      isDone = (kind: number) => waitDone(kind, ring.ask(kind));
+      isDone = (kind: number) => waitDone(kind, ring.request(kind));
     ring.setNumber("snapshotBytes", snapshotBytesOf(disk));
     this.#snapshots = new SnapshotManager({
       ...options,
@@ -77,7 +77,7 @@ export class LogKeeper {
       nowMs: () => clock.nowMs(),
       log: {
         rotate: () => isDone(REQUEST_ROTATE),
-        sync: () => isDone(ASK_SYNC),
+        sync: () => isDone(REQUEST_SYNC),
         get failures() {
           return ring.failures;
         },
@@ -95,7 +95,7 @@ export class LogKeeper {
     this.#measure();
     // This sets the WAL's limit immediately, from the sizes just measured.
     const usedBytes = () => store.uncompressedBytes();
-    this.#space = new SpaceManager({ disk, ring, space: room, usedBytes, nowMs });
+    this.#space = new SpaceManager({ disk, ring, space: space, usedBytes, nowMs });
   }
 
   /**
@@ -109,11 +109,11 @@ export class LogKeeper {
   }
 
   /** Does any work that is due. Call it several times per second. */
-  look(): void {
+  check(): void {
     const { ring, nowMs } = this.#options, isPausing = nowMs() < this.#retryAfterMs;
     if (ring.state !== LOG_WORKING) {
       if (ring.number("isReopened") === 0 || isPausing) return;
-      if (this.#snapshot() === null) ring.ask(REQUEST_RESUME);
+      if (this.#snapshot() === null) ring.request(REQUEST_RESUME);
       else this.#pause();
       return;
     }
@@ -128,12 +128,12 @@ export class LogKeeper {
   }
 
   #snapshot(): string | null {
-    const { ring, clock, nowMs, waitDone } = this.#options, { putBackMs } = clock;
+    const { ring, clock, nowMs, waitDone } = this.#options, { steppedBackMs } = clock;
     const count = ring.number("snapshots"), { failures } = ring;
     if (ring.state === LOG_WORKING) {
       // Flush the ring first, so that its records count as used space when the snapshot's space is
       // computed.
-      waitDone(ASK_SYNC, ring.ask(ASK_SYNC));
+      waitDone(REQUEST_SYNC, ring.request(REQUEST_SYNC));
       // If the WAL has just failed, a snapshot started now would not notice that records were
       // discarded.
       if (ring.state !== LOG_WORKING) return this.#failed(`the WAL has failed: ${ring.reason}`);
@@ -145,7 +145,7 @@ export class LogKeeper {
     try {
       const reason = this.#snapshots.snapshot(failures);
       if (reason !== null) return this.#failed(reason);
-      this.#setBackMs = putBackMs;
+      this.#setBackMs = steppedBackMs;
       return null;
     } catch (error) {
       const why = (error as Error).message;
@@ -212,7 +212,7 @@ export class LogKeeper {
    * restart would extend those TTLs.
    */
   #wasClockSetBack(): boolean {
-    return this.#options.clock.putBackMs - this.#setBackMs >= CLOCK_STEP_MS_MIN;
+    return this.#options.clock.steppedBackMs - this.#setBackMs >= CLOCK_STEP_MS_MIN;
   }
 
   #isWalTooLarge(): boolean {
@@ -223,14 +223,14 @@ export class LogKeeper {
   }
 
   #prefill(): void {
-    const { ring, disk, room, nowMs } = this.#options;
+    const { ring, disk, space, nowMs } = this.#options;
     if (ring.fsync !== FSYNC_ALWAYS) return;
     // Check in this order, because the WAL thread sets `hasSpare` before it completes the request.
-    if (ring.asked(REQUEST_SPARE) >= 0 || ring.number("hasSpare") !== 0) return;
+    if (ring.pendingRequest(REQUEST_SPARE) >= 0 || ring.number("hasSpare") !== 0) return;
     if (nowMs() < this.#prefillAfterMs) return;
     try {
       // Do not prefill space that the WAL itself may need soon.
-      if (room().freeBytes < PREFILL_FREE_SEGMENTS * SEGMENT_BYTES_MAX) {
+      if (space().freeBytes < PREFILL_FREE_SEGMENTS * SEGMENT_BYTES_MAX) {
         this.#prefillAfterMs = nowMs() + PREFILL_PAUSE_MS;
         return;
       }
@@ -238,7 +238,7 @@ export class LogKeeper {
       // some first.
       this.#space.prepare();
       makeSpare(disk, SEGMENT_BYTES_MAX);
-      ring.ask(REQUEST_SPARE);
+      ring.request(REQUEST_SPARE);
     } catch (error) {
       // Segments then grow as they are written. If the disk was full although it reported free
       // space, prefilling is never tried again.

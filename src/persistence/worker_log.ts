@@ -6,7 +6,7 @@ import { clockKindOf } from "../config/eviction_policies.ts";
 import type { Settings } from "../config/settings.ts";
 import type { Store } from "../store/store.ts";
 import { DirectoryDisk } from "../wal/disk/disk.ts";
-import { ROLE_OF_WORKERS } from "../wal/wal_state.ts";
+import { ROLE_FIRST_WORKER } from "../wal/wal_state.ts";
 import { ParallelLoad } from "../wal/recovery/parallel_load.ts";
 import type { Ring } from "../wal/ring.ts";
 import { InPlaceWriter } from "../wal/writer/in_place_writer.ts";
@@ -31,14 +31,19 @@ export function openWorkerLog(
   workerIndex: number,
 ): WorkerLog {
   const inPlace = isOnDisk
-    ? new InPlaceWriter(new DirectoryDisk(config.dataDir), ring, ROLE_OF_WORKERS + workerIndex)
+    ? new InPlaceWriter(new DirectoryDisk(config.dataDir), ring, ROLE_FIRST_WORKER + workerIndex)
     : null;
   const recorder = new EffectRecorder(store, ring, () => inPlace?.isFast === true);
   return { inPlace, recorder };
 }
 
 /** Starts helping the WAL thread to load the snapshot, in the background. */
-export function takeLoadTurns(ring: Ring, store: Store, config: Config, settings: Settings): void {
+export function startLoadHelper(
+  ring: Ring,
+  store: Store,
+  config: Config,
+  settings: Settings,
+): void {
   void helpLoading({
     disk: new DirectoryDisk(config.dataDir),
     parallel: new ParallelLoad(ring.parallelLoadWords),

@@ -82,19 +82,19 @@ export class Bus {
 
   /**
    * `post` sends a message to main; what comes back is handed to `receive`. `memories` are the inboxes of all workers;
-   * by default this worker is the only one. `yieldTurn`: see InboxReader.
+   * by default this worker is the only one. `yieldToEventLoop`: see InboxReader.
    */
   constructor(
     post: (message: BusAsk) => void,
     memories: readonly SharedArrayBuffer[] = [createInboxMemory()],
     workerIndex = 0,
-    yieldTurn: () => Promise<void> = () => Promise.resolve(),
+    yieldToEventLoop: () => Promise<void> = () => Promise.resolve(),
   ) {
     const inboxes = memories.map((memory) => new Inbox(memory));
     this.#post = post;
     this.#workerIndex = workerIndex;
     this.outbox = new Outbox(inboxes, workerIndex);
-    this.reader = new InboxReader(inboxes[workerIndex], yieldTurn);
+    this.reader = new InboxReader(inboxes[workerIndex], yieldToEventLoop);
     this.reader.listen(TOPIC.question, (bytes, start, end, asker) => {
       void this.#answerTo(asker, deserialize(bytes.slice(start, end)));
     });

@@ -54,7 +54,7 @@ export function readHostFacts(): HostFacts {
   return {
     coreCount: navigator.hardwareConcurrency,
     memoryBytes: grantedMemoryBytes(constrainedBytes, totalBytes),
-    isLimitUnknown: constrainedBytes === 0 && CONTAINER_SIGNS.some(isThere),
+    isLimitUnknown: constrainedBytes === 0 && CONTAINER_SIGNS.some(exists),
   };
 }
 
@@ -65,7 +65,7 @@ const CONTAINER_SIGNS = [
   "/var/run/secrets/kubernetes.io",
 ];
 
-function isThere(path: string): boolean {
+function exists(path: string): boolean {
   try {
     Deno.statSync(path);
     return true;

@@ -17,7 +17,7 @@ export type MessageListener = (
 
 export class InboxReader {
   readonly #inbox: Inbox;
-  readonly #yieldTurn: () => Promise<void>;
+  readonly #yieldToEventLoop: () => Promise<void>;
   readonly #listeners: (MessageListener | undefined)[] = [];
   /** What was taken and not handed out yet: from `#at` to `#end`. Made with the first message. */
   #taken: Uint8Array<ArrayBuffer> | null = null;
@@ -28,10 +28,10 @@ export class InboxReader {
   readonly #parts = new Map<number, Uint8Array<ArrayBuffer>[]>();
   #isClosed = false;
 
-  /** `yieldTurn` resolves once what the worker's sockets had waiting was served. */
-  constructor(inbox: Inbox, yieldTurn: () => Promise<void>) {
+  /** `yieldToEventLoop` resolves once what the worker's sockets had waiting was served. */
+  constructor(inbox: Inbox, yieldToEventLoop: () => Promise<void>) {
     this.#inbox = inbox;
-    this.#yieldTurn = yieldTurn;
+    this.#yieldToEventLoop = yieldToEventLoop;
   }
 
   /** Sets what takes messages of a topic; those without a listener are dropped. */
@@ -42,7 +42,7 @@ export class InboxReader {
   /** Hands out messages until `close()`; sleeps while there are none. */
   async run(): Promise<void> {
     while (!this.#isClosed) {
-      if (this.#handOut()) await this.#yieldTurn();
+      if (this.#handOut()) await this.#yieldToEventLoop();
       else await this.#inbox.filled();
     }
   }

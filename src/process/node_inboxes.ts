@@ -33,15 +33,15 @@ export class NodeInboxes {
   readonly cluster: number;
   readonly #outbox: Outbox;
 
-  /** `own`: the number of the worker, null for the cluster's thread. `yieldTurn`: see InboxReader. */
+  /** `own`: the number of the worker, null for the cluster's thread. `yieldToEventLoop`: see InboxReader. */
   constructor(
     memories: readonly SharedArrayBuffer[],
     own: number | null,
-    yieldTurn: () => Promise<void>,
+    yieldToEventLoop: () => Promise<void>,
   ) {
     const inboxes = memories.map((memory) => new Inbox(memory));
     this.cluster = inboxes.length - 1;
-    this.reader = new InboxReader(inboxes[own ?? this.cluster]!, yieldTurn);
+    this.reader = new InboxReader(inboxes[own ?? this.cluster]!, yieldToEventLoop);
     this.#outbox = new Outbox(inboxes, own ?? this.cluster);
   }
 

@@ -29,7 +29,7 @@ export interface SnapshotMessage {
   readonly id: number;
 }
 
-export type MessageToKeeper =
+export type MessageToSnapshotThread =
   | LogThreadStart
   | SnapshotMessage
   | { readonly type: "request"; readonly id: number; readonly request: ClusterRequest };

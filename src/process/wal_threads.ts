@@ -1,13 +1,13 @@
 // Main's side of the log's two threads: starts them, passes on what they say, ends them; knows no file.
 import { counted } from "../config/counted.ts";
 import type { Config } from "../config/config.ts";
-import type { LogThreadStart, MessageFromLog, MessageToKeeper } from "./wal_messages.ts";
+import type { LogThreadStart, MessageFromLog, MessageToSnapshotThread } from "./wal_messages.ts";
 import type { ClusterRequest, ClusterResponse } from "./cluster_requests.ts";
 import type { Logger } from "./logger.ts";
 
 /** What is needed of a Worker. */
 export interface LogThread {
-  postMessage(message: MessageToKeeper): void;
+  postMessage(message: MessageToSnapshotThread): void;
   terminate(): void;
   addEventListener(type: "message", listener: (event: MessageEvent<MessageFromLog>) => void): void;
   addEventListener(type: "error", listener: (event: ErrorEvent) => void): void;
@@ -48,8 +48,8 @@ export class LogThreads {
   readonly #options: LogThreadsOptions;
   readonly #log: LogThread;
   /** The snapshot thread. An empty server starts it with its first write or SAVE. */
-  #keeper: LogThread | null = null;
-  #isKeeperStarting = false;
+  #snapshotThread: LogThread | null = null;
+  #isSnapshotThreadStarting = false;
   /** Null while loading. */
   #serverId: Uint8Array | null = null;
   #toldAtMs = 0;
@@ -77,12 +77,12 @@ export class LogThreads {
   /** Makes a snapshot; resolves with why not, or null once it stands. */
   snapshot(): Promise<string | null> {
     if (this.#serverId === null) return Promise.resolve("the server is starting");
-    const keeper = this.#startKeeper();
-    if (keeper === null) return Promise.resolve(NO_FILES);
+    const snapshotThread = this.#startSnapshotThread();
+    if (snapshotThread === null) return Promise.resolve(NO_FILES);
     const id = ++this.#lastSnapshotId;
     return new Promise((resolve) => {
       this.#snapshots.set(id, resolve);
-      keeper.postMessage({ type: "snapshot", id });
+      snapshotThread.postMessage({ type: "snapshot", id });
     });
   }
 
@@ -98,28 +98,32 @@ export class LogThreads {
     });
   }
 
-  #needKeeper(): void {
-    if (this.#startKeeper() === null) setTimeout(() => this.#needKeeper(), SPAWN_RETRY_MS);
+  #ensureSnapshotThread(): void {
+    if (this.#startSnapshotThread() === null) {
+      setTimeout(() => this.#ensureSnapshotThread(), SPAWN_RETRY_MS);
+    }
   }
 
   /** Null while clients hold all file descriptors: the runtime aborts if it cannot create a thread's event loop. */
-  #startKeeper(): LogThread | null {
-    if (this.#keeper === null && this.#options.canSpawn()) {
-      this.#keeper = this.#spawn("keeper");
-      this.#isKeeperStarting = true;
-      this.#keeper.postMessage(this.#start(this.#serverId));
+  #startSnapshotThread(): LogThread | null {
+    if (this.#snapshotThread === null && this.#options.canSpawn()) {
+      this.#snapshotThread = this.#spawn("keeper");
+      this.#isSnapshotThreadStarting = true;
+      this.#snapshotThread.postMessage(this.#start(this.#serverId));
     }
-    return this.#keeper;
+    return this.#snapshotThread;
   }
 
   /** Whether a failure is that of a snapshot thread whose start ran out of descriptors. It is then started again later. */
-  #retryKeeper(name: string): boolean {
-    if (name !== "keeper" || !this.#isKeeperStarting || this.#options.canSpawn()) return false;
-    this.#keeper!.terminate();
-    this.#keeper = null;
+  #retrySnapshotThread(name: string): boolean {
+    if (name !== "keeper" || !this.#isSnapshotThreadStarting || this.#options.canSpawn()) {
+      return false;
+    }
+    this.#snapshotThread!.terminate();
+    this.#snapshotThread = null;
     for (const answer of this.#snapshots.values()) answer(NO_FILES);
     this.#snapshots.clear();
-    setTimeout(() => this.#needKeeper(), SPAWN_RETRY_MS);
+    setTimeout(() => this.#ensureSnapshotThread(), SPAWN_RETRY_MS);
     return true;
   }
 
@@ -143,13 +147,13 @@ export class LogThreads {
 
   #spawn(name: "log" | "keeper"): LogThread {
     const thread = this.#options.spawn(name);
-    const isDropped = () => name === "keeper" && thread !== this.#keeper;
+    const isDropped = () => name === "keeper" && thread !== this.#snapshotThread;
     thread.addEventListener("message", ({ data }) => {
       if (!isDropped()) this.#receive(name, data);
     });
     thread.addEventListener("error", (event) => {
       event.preventDefault();
-      if (isDropped() || this.#retryKeeper(name)) return;
+      if (isDropped() || this.#retrySnapshotThread(name)) return;
       this.#options.onFailed(`${name} died: ${event.message.split("\n")[0]}`, false);
     });
     return thread;
@@ -162,10 +166,10 @@ export class LogThreads {
         logger[message.level](message.text);
         return;
       case "started":
-        this.#isKeeperStarting = false;
+        this.#isSnapshotThreadStarting = false;
         return;
       case "failed":
-        if (this.#retryKeeper(name)) return;
+        if (this.#retrySnapshotThread(name)) return;
         onFailed(
           message.environment ? message.error : `${name}: ${message.error}`,
           message.environment,
@@ -177,12 +181,12 @@ export class LogThreads {
       case "loaded":
         if (this.#isShowing) this.#options.showProgress!("");
         this.#serverId = message.serverId;
-        if (this.#options.clusterMemory !== null) this.#keeper = this.#log;
-        else if (message.isEmpty !== true) this.#needKeeper();
+        if (this.#options.clusterMemory !== null) this.#snapshotThread = this.#log;
+        else if (message.isEmpty !== true) this.#ensureSnapshotThread();
         onLoaded();
         return;
       case "used":
-        this.#needKeeper();
+        this.#ensureSnapshotThread();
         return;
       case "stopped":
         this.#onStopped?.(message.isWhole);

@@ -7,10 +7,10 @@ export const CORRUPTED_SKETCH = "INVALIDOBJ Corrupted HLL object detected";
 export const NOT_AN_INTEGER = "ERR value is not an integer or out of range";
 export const NO_OVERFLOW = "ERR increment or decrement would overflow";
 export const SYNTAX = "ERR syntax error";
-export const VALUE_DAMAGED = "ERR the compressed value of this key is corrupt";
+export const VALUE_CORRUPT = "ERR the compressed value of this key is corrupt";
 export const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
 /** The error for a WAL that cannot be written, in Redis's wording for an AOF failure. */
-export function logFailed(reason: string): string {
+export function walFailed(reason: string): string {
   // A cluster node chooses the error code itself.
   if (/^(?:READONLY|CLUSTERDOWN|MISCONF) /.test(reason)) return reason;
   return `MISCONF Errors writing to the AOF file: ${reason}`;
@@ -88,7 +88,7 @@ export const VECTOR_DIMENSIONS =
   "ERR the number of dimensions must be positive and fit the maximum value size";
 export const VECTOR_IDS = "ERR IDS must be an array of little-endian 64-bit integers";
 export const TOO_MANY_LEASES = "ERR too many active leases";
-export const TOO_MANY_WAIT = "ERR too many blocked clients";
+export const TOO_MANY_BLOCKED = "ERR too many blocked clients";
 export const BAD_CLIENT_NAME =
   "ERR Client names cannot contain spaces, newlines or special characters.";
 export const FIELD_NOT_AN_INTEGER = "ERR hash value is not an integer";
@@ -143,7 +143,7 @@ export const LEX_WITH_SCORES =
 export const BAD_SCORE_RANGE = "ERR min or max is not a float";
 export const BAD_LEX_RANGE = "ERR min or max not valid string range item";
 export const NOT_SORTABLE = "ERR One or more scores can't be converted into double";
-export const SORTED_MEANWHILE =
+export const SORT_KEY_MODIFIED =
   "TRYAGAIN the key was modified repeatedly during SORT with BY or GET: nothing was stored";
 export const BAD_WEIGHT = "ERR weight value is not a float";
 export const BAD_UNIT = "ERR unsupported unit provided. please use M, KM, FT, MI";
@@ -203,7 +203,7 @@ export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot
 export const TRY_AGAIN = "TRYAGAIN Multiple keys request during rehashing of slot";
 export const SLOT_NOT_SERVED = "CLUSTERDOWN Hash slot not served";
 /** Whether the error means that this node does not serve the command's keys. */
-export function isElsewhere(refusal: string): boolean {
+export function isRoutingError(refusal: string): boolean {
   return refusal.startsWith("MOVED ") || refusal.startsWith("CLUSTERDOWN ") ||
     refusal === CROSS_SLOT;
 }
@@ -255,7 +255,7 @@ export function replyTooLarge(bytesMax: number): string {
 }
 
 /** Like `replyTooLarge()`, for an atomic reply, whose limit may be raised to half of maxmemory. */
-export function momentTooLarge(
+export function atomicReplyTooLarge(
   settings: { readonly clientOutputBytesMax: number; readonly momentReplyBytesMax: number },
 ): string {
   const { clientOutputBytesMax, momentReplyBytesMax: bytesMax } = settings;

@@ -1,7 +1,7 @@
 // The buffer that collects replies until they are sent. It is a chain of pooled chunks and of large
 // values that are sent in place, without copying.
 import { copyPiece, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
-import { createNearBytes } from "../bytes/shared_copy.ts";
+import { createFastCopyBytes } from "../bytes/shared_copy.ts";
 import {
   LARGE_CHUNK_BYTES,
   REPLY_CHUNK_BYTES,
@@ -22,7 +22,7 @@ export interface Chunk {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly view: DataView<ArrayBuffer>;
   /** The view that `headOf()` returned last. */
-  head: Uint8Array<ArrayBuffer>;
+  prefix: Uint8Array<ArrayBuffer>;
 }
 
 /**
@@ -31,23 +31,23 @@ export interface Chunk {
  */
 export function createChunk(sizeBytes: number, isNear = false): Chunk {
   const count = sizeBytes + CHUNK_SLACK_BYTES;
-  const bytes = isNear ? createNearBytes(count) : new Uint8Array(count);
-  return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, count), head: bytes };
+  const bytes = isNear ? createFastCopyBytes(count) : new Uint8Array(count);
+  return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, count), prefix: bytes };
 }
 
 /**
  * Returns a view of the first `count` bytes. The view is cached, because replies often have the
  * same length, and a new view costs 0.1 µs and garbage.
  */
-export function headOf(chunk: Chunk, count: number): Uint8Array<ArrayBuffer> {
-  if (chunk.head.length !== count) chunk.head = chunk.bytes.subarray(0, count);
-  return chunk.head;
+export function prefixOf(chunk: Chunk, count: number): Uint8Array<ArrayBuffer> {
+  if (chunk.prefix.length !== count) chunk.prefix = chunk.bytes.subarray(0, count);
+  return chunk.prefix;
 }
 
 /** A pool of chunks of a standard size, which also provides larger ones on demand. */
 export interface ChunkPool {
   take(sizeBytesMin: number): Chunk;
-  give(chunk: Chunk): void;
+  release(chunk: Chunk): void;
 }
 
 /** A value that is sent in place, piece by piece, and then released. */
@@ -154,7 +154,7 @@ export class ReplyBuffer {
         segment.source.release();
       } else {
         this.segmentBytes -= segment.chunk.bytes.length;
-        this.pool.give(this.chunk);
+        this.pool.release(this.chunk);
         this.#use(segment.chunk);
       }
     }
@@ -176,13 +176,13 @@ export class ReplyBuffer {
     this.errors.length = 0;
     if (this.segments.length > 0) {
       for (const { chunk, source } of this.takeSegments()) {
-        if (chunk !== null) this.pool.give(chunk);
+        if (chunk !== null) this.pool.release(chunk);
         else source.release();
       }
     }
     this.position = 0;
     if (this.capacity > REPLY_CHUNK_BYTES) {
-      this.pool.give(this.chunk);
+      this.pool.release(this.chunk);
       this.#use(this.pool.take(0));
     }
   }
@@ -245,7 +245,7 @@ export class ReplyBuffer {
       // little.
       taken = this.pool.take(0);
       taken.bytes.set(this.bytes.subarray(0, this.position));
-      this.pool.give(this.chunk);
+      this.pool.release(this.chunk);
     }
     this.#begin();
     return taken;
@@ -299,7 +299,7 @@ export class ReplyBuffer {
       if (chunk !== null) {
         joined.set(chunk.bytes.subarray(0, endBytes), at);
         at += endBytes;
-        this.pool.give(chunk);
+        this.pool.release(chunk);
         continue;
       }
       for (let offset = 0; offset < source.lengthBytes;) {
@@ -326,7 +326,7 @@ export class ReplyBuffer {
       this.bytes.set(bytes.subarray(0, position));
       this.position = position;
     }
-    if (isMoved || position === 0) this.pool.give(chunk);
+    if (isMoved || position === 0) this.pool.release(chunk);
   }
 
   #close(): void {

@@ -8,7 +8,7 @@ export type { ValueSource };
 export interface DroppingWriter extends ReplyWriter {
   /** Discards what was written. */
   drop(): void;
-  keeping(): ReplyWriter;
+  createBuffered(): ReplyWriter;
 }
 
 /**
@@ -27,7 +27,7 @@ export interface ReplyWriter {
    * Creates a writer of the same protocol with its own buffer, whose replies can later be moved to
    * this one. Absent if the protocol does not allow that.
    */
-  keeping?(): ReplyWriter;
+  createBuffered?(): ReplyWriter;
   /** `+OK`. */
   ok(): void;
   /** A simple string: ASCII without CR and LF. */

@@ -57,7 +57,7 @@ export class RespWriter implements ReplyWriter {
   constructor(readonly out: ReplyBuffer) {}
 
   /** Returns a plain RespWriter, even for a SilentWriter. Another class would slow all handlers. */
-  keeping(): RespWriter {
+  createBuffered(): RespWriter {
     return new RespWriter(new ReplyBuffer(this.out.pool));
   }
 

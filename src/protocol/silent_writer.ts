@@ -15,7 +15,7 @@ export class SilentWriter extends RespWriter implements DroppingWriter {
     if (out.segments.length === 0) out.position = 0;
     else {
       for (const { chunk, source } of out.takeSegments()) {
-        if (chunk !== null) out.pool.give(chunk);
+        if (chunk !== null) out.pool.release(chunk);
         else source.release();
       }
     }

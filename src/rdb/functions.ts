@@ -1,6 +1,6 @@
 // The payload of FUNCTION DUMP and FUNCTION RESTORE: the code of all libraries, with the same
 // footer as DUMP.
-import { openPayload, RDB_VERSION, sealed, WRONG_PAYLOAD } from "./payload.ts";
+import { openPayload, RDB_VERSION, withFooter, WRONG_PAYLOAD } from "./payload.ts";
 import { RdbReader } from "./reader.ts";
 import { RdbWriter } from "./writer.ts";
 import { RESTORED_LIBRARIES_BYTES_MAX, RESTORED_LIBRARIES_MAX } from "../limits.ts";
@@ -18,7 +18,7 @@ export function functionsPayload(codes: readonly Uint8Array[]): Uint8Array {
     writer.byte(LIBRARY);
     writer.string(code, 0, code.length);
   }
-  return sealed(writer, RDB_VERSION);
+  return withFooter(writer, RDB_VERSION);
 }
 
 /** Returns the code of each library, or an error message. */

@@ -30,7 +30,7 @@ export interface LongBytes extends PiecewiseBytes {
 /** An iterator over the fields of a stored hash. It refers to them in place, to avoid copies. */
 export interface FieldCursor {
   /** The number of fields if none has a TTL. Otherwise −1, and they must be counted. */
-  readonly lastingCount: number;
+  readonly persistentCount: number;
   rewind(): void;
   /** Advances to the next field, which the properties below describe. Returns false at the end. */
   next(): boolean;
@@ -89,7 +89,7 @@ export function writeHash(
   writer: RdbWriter,
   fields: FieldCursor,
 ): { count: number; earliestMs: number } {
-  let count = fields.lastingCount, earliestMs = 0;
+  let count = fields.persistentCount, earliestMs = 0;
   if (count < 0) {
     count = 0;
     for (fields.rewind(); fields.next(); count++) {

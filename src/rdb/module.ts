@@ -2,7 +2,7 @@
 // text.
 //
 //   type 7 | 0x81, 8 bytes of module type and version | parts, each after an opcode | 0
-import { jsonFault } from "../bytes/json_syntax.ts";
+import { jsonErrorOffset } from "../bytes/json_syntax.ts";
 import { LENGTH_64_BITS } from "./encoding.ts";
 import type { RdbReader } from "./reader.ts";
 import type { RdbWriter } from "./writer.ts";
@@ -45,7 +45,7 @@ export function readModule(reader: RdbReader): JsonText | UnknownType | null {
   if (reader.length() !== PART_STRING) return null;
   const text = reader.string();
   if (text === null || reader.length() !== PART_END) return null;
-  return jsonFault(text) < 0 ? new JsonText(text) : null;
+  return jsonErrorOffset(text) < 0 ? new JsonText(text) : null;
 }
 
 /** Writes a JSON document, including the type byte. */

@@ -52,7 +52,7 @@ export function stringPayload(value: Uint8Array): Uint8Array {
   if (isShort) writer.clear();
   writer.byte(TYPE_STRING);
   writer.string(value, 0, value.length);
-  return sealed(writer, RDB_VERSION);
+  return withFooter(writer, RDB_VERSION);
 }
 
 /** Starts the payload of a string of `lengthBytes`, which the caller appends. */
@@ -65,7 +65,7 @@ export function beginString(writer: RdbWriter, lengthBytes: number): void {
 export function jsonPayload(text: Uint8Array): Uint8Array {
   const writer = new RdbWriter(text.length + STRING_OVERHEAD_BYTES);
   writeJson(writer, text);
-  return sealed(writer, RDB_VERSION);
+  return withFooter(writer, RDB_VERSION);
 }
 
 /**
@@ -75,14 +75,14 @@ export function jsonPayload(text: Uint8Array): Uint8Array {
 export function hashPayload(fields: FieldCursor, initialBytes?: number): Uint8Array | null {
   const writer = new RdbWriter(initialBytes), written = writeHash(writer, fields);
   if (written.count === 0) return null;
-  return sealed(writer, written.earliestMs === 0 ? RDB_VERSION : RDB_VERSION_FIELD_TIMES);
+  return withFooter(writer, written.earliestMs === 0 ? RDB_VERSION : RDB_VERSION_FIELD_TIMES);
 }
 
 /** Returns the payload of a set. `count` is its number of members, and must be positive. */
 export function setPayload(members: MemberCursor, count: number): Uint8Array {
   const writer = new RdbWriter();
   writeSet(writer, members, count);
-  return sealed(writer, RDB_VERSION);
+  return withFooter(writer, RDB_VERSION);
 }
 
 /**
@@ -142,13 +142,13 @@ export function openPayload(payload: Uint8Array): { view: DataView; end: number 
 }
 
 /** Returns the written bytes, followed by space for the footer. */
-export function unsealed(writer: RdbWriter): Uint8Array {
+export function withFooterSpace(writer: RdbWriter): Uint8Array {
   return writer.finish(FOOTER_BYTES);
 }
 
 /** Returns the written bytes, followed by the footer. */
-export function sealed(writer: RdbWriter, version: number): Uint8Array {
-  const payload = unsealed(writer);
+export function withFooter(writer: RdbWriter, version: number): Uint8Array {
+  const payload = withFooterSpace(writer);
   writeFooter(payload, 0, payload.length - FOOTER_BYTES, version);
   return payload;
 }

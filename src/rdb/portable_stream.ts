@@ -1,6 +1,6 @@
 // Conversion of stream payloads that need Redis 8.6 or later into ones that any server since 7.0
 // can read.
-import { RDB_VERSION, readPayload, sealed } from "./payload.ts";
+import { RDB_VERSION, readPayload, withFooter } from "./payload.ts";
 import { isStreamType, RELEASED, RestoredStream, type StreamGroup, writeStream } from "./stream.ts";
 import { RdbWriter } from "./writer.ts";
 
@@ -16,7 +16,7 @@ export function portablePayload(payload: Uint8Array): Uint8Array {
     writer,
     new RestoredStream(entries, lastId, maxDeletedId, entriesAdded, groups.map(withOwners)),
   );
-  return sealed(writer, RDB_VERSION);
+  return withFooter(writer, RDB_VERSION);
 }
 
 /**

@@ -56,7 +56,7 @@ interface FunctionTables {
 /** The results of static analysis that affect how a script is run. */
 export interface ScriptTraits {
   /** It may write to shared tables in a way that bypasses their metatables. */
-  readonly mayMeddle: boolean;
+  readonly mayWriteSharedTables: boolean;
   /** It does not modify KEYS and ARGV, so the next script can reuse the tables. */
   readonly keepsArguments: boolean;
   /** It receives keys and arguments as parameters instead of globals. */
@@ -73,7 +73,7 @@ export interface ScriptArguments {
 
 export class Interpreter {
   /** Set when the interpreter must be replaced, which discards its compiled scripts. */
-  isSpent = false;
+  needsReplacement = false;
 
   readonly #lua: LuaMachine;
   readonly #host: ScriptHost;
@@ -108,7 +108,7 @@ export class Interpreter {
     const lua = this.#lua = new LuaMachine(module, () => host.memoryBytesMax);
     const { api, main } = lua;
     this.#host = host;
-    this.#toReply = new LuaToReply(lua, () => host.endReason());
+    this.#toReply = new LuaToReply(lua, () => host.stopReason());
     this.#cjson = new CjsonLibrary(lua);
     this.#hook = lua.addHook((l) => {
       if (this.#isStopping || this.#isCheckDue()) this.#checkTimeLimit(l);
@@ -159,7 +159,7 @@ export class Interpreter {
     const lua = this.#lua;
     try {
       const error = lua.compile(lua.main, text, FUNCTION_NAME);
-      if (lua.sizeBytes > SCRIPT_MEMORY_BYTES_KEPT_MAX) this.isSpent = true;
+      if (lua.sizeBytes > SCRIPT_MEMORY_BYTES_KEPT_MAX) this.needsReplacement = true;
       return error ?? lua.keep(lua.main);
     } catch (error) {
       return this.#handleFatalError(error);
@@ -168,7 +168,7 @@ export class Interpreter {
 
   /** Releases a compiled script. */
   drop(script: number): void {
-    if (this.isSpent) return;
+    if (this.needsReplacement) return;
     this.#functions?.loader.forget(script);
     this.#lua.api.luaL_unref(this.#lua.main, REGISTRY, script);
   }
@@ -236,10 +236,10 @@ export class Interpreter {
       if (failure === 0) {
         if (!this.#toReply.reply(main, to, state.version, this.#host.replyBytesMax)) {
           to.rewind();
-          to.error(this.#toReply.endReason ?? this.#host.replyTooLarge());
+          to.error(this.#toReply.stopReason ?? this.#host.replyTooLarge());
         }
       } else this.#replyError(name, to);
-      if (traits.mayMeddle) {
+      if (traits.mayWriteSharedTables) {
         api.lua_rawgeti(main, REGISTRY, this.#clean);
         api.lua_pcall(main, 0, 0, 0);
       }
@@ -251,7 +251,7 @@ export class Interpreter {
     state.isRunning = false;
     this.#cjson.reset();
     this.#resetHook();
-    if (lua.sizeBytes > SCRIPT_MEMORY_BYTES_KEPT_MAX) this.isSpent = true;
+    if (lua.sizeBytes > SCRIPT_MEMORY_BYTES_KEPT_MAX) this.needsReplacement = true;
   }
 
   // ---- execution ----
@@ -346,7 +346,7 @@ export class Interpreter {
     const isFatal = error instanceof RangeError || error instanceof WebAssembly.RuntimeError ||
       error instanceof FatalLuaError;
     if (!isFatal) throw error;
-    this.isSpent = true;
+    this.needsReplacement = true;
     return error instanceof FatalLuaError ? "not enough memory" : "stack overflow";
   }
 
@@ -376,7 +376,7 @@ export class Interpreter {
    * instructions, because the script could catch the error with `pcall()`.
    */
   #checkTimeLimit(l: LuaState, stepsToNext = 1): void {
-    const reason = this.#host.endReason();
+    const reason = this.#host.stopReason();
     if (reason === null) return;
     // Do not reset a running count, or a loop that matches a pattern each time would never reach 0.
     if (!this.#isStopping || stepsToNext === 1) this.#setHook(l, stepsToNext);

@@ -23,7 +23,7 @@ export class LuaToReply {
   #bytesMax = 0;
   #values = 0;
   /** Why the last reply was abandoned, if it was not for its size. */
-  endReason: string | null = null;
+  stopReason: string | null = null;
 
   /** `checkTime` returns an error if the script has to end. */
   constructor(lua: LuaMachine, readonly checkTime: () => string | null) {
@@ -45,16 +45,16 @@ export class LuaToReply {
       return true;
     }
     this.#depth = this.#values = 0;
-    this.endReason = null;
+    this.stopReason = null;
     this.#bytesMax = bytesMax;
     this.#value(l, to, version);
-    return to.out.segmentBytes <= bytesMax && this.endReason === null;
+    return to.out.segmentBytes <= bytesMax && this.stopReason === null;
   }
 
   #value(l: LuaState, to: ReplyWriter, version: number): void {
     const lua = this.#lua, { api } = lua;
-    if (++this.#values % VALUES_PER_TIME_CHECK === 0) this.endReason ??= this.checkTime();
-    if (to.out.segmentBytes > this.#bytesMax || this.endReason !== null) {
+    if (++this.#values % VALUES_PER_TIME_CHECK === 0) this.stopReason ??= this.checkTime();
+    if (to.out.segmentBytes > this.#bytesMax || this.stopReason !== null) {
       return api.lua_settop(l, -2);
     }
     if (this.#depth === DEPTH_MAX || api.lua_checkstack(l, STACK_SLOTS) === 0) {

@@ -46,7 +46,7 @@ export interface ScriptHost {
   readonly replyBytesMax: number;
   replyTooLarge(): string;
   /** Polled while a script runs. Returns the reason why it must stop, or null. */
-  endReason(): string | null;
+  stopReason(): string | null;
   /** `level` ranges from 0 (debug) to 3 (warning). */
   log(level: number, text: string): void;
 }

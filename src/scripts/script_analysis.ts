@@ -13,10 +13,10 @@ export interface KeyRange {
 }
 
 export interface ScriptAnalysis {
-  readonly namesDeclaredKeys: boolean;
+  readonly usesOnlyDeclaredKeys: boolean;
   /** Whether the script leaves KEYS and ARGV unmodified. */
   readonly keepsArguments: boolean;
-  readonly mayMeddle: boolean;
+  readonly mayWriteSharedTables: boolean;
 }
 
 /** Tables that all scripts share. */
@@ -40,9 +40,9 @@ const KEYWORD =
 /** Longer scripts are not analysed, and get the worst-case result. */
 const TEXT_CHARACTERS_MAX = 65_536;
 const WORST: ScriptAnalysis = {
-  namesDeclaredKeys: false,
+  usesOnlyDeclaredKeys: false,
   keepsArguments: false,
-  mayMeddle: true,
+  mayWriteSharedTables: true,
 };
 
 /**
@@ -57,14 +57,14 @@ export function analyzeScript(
   if (tokens === null) return WORST;
   const reader = new KeyReader(tokens, rangeOf);
   return {
-    namesDeclaredKeys: reader.namesDeclaredKeys(),
+    usesOnlyDeclaredKeys: reader.usesOnlyDeclaredKeys(),
     keepsArguments: reader.keepsArguments(),
-    mayMeddle: mayMeddle(tokens),
+    mayWriteSharedTables: mayWriteSharedTables(tokens),
   };
 }
 
 /** Whether a shared table is used as a value, instead of only for a field access. */
-function mayMeddle(tokens: readonly LuaToken[]): boolean {
+function mayWriteSharedTables(tokens: readonly LuaToken[]): boolean {
   return tokens.some((token, i) =>
     token.kind === "name" && SHARED.test(token.text) && !isField(tokens, i) &&
     tokens[i + 1]?.text !== "."
@@ -103,7 +103,7 @@ class KeyReader {
     });
   }
 
-  namesDeclaredKeys(): boolean {
+  usesOnlyDeclaredKeys(): boolean {
     const tokens = this.#tokens;
     this.#findKeyNames();
     return tokens.every(({ kind, text }, i) => {

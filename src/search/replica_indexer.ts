@@ -37,8 +37,8 @@ export class ReplicaIndexer {
     const key = new Uint8Array(view.buffer, view.byteOffset + start, end - start);
     if (!this.#searches.covers(database, key)) return;
     const shard = store.shardOf(store.hash(view, start, end, database));
-    store.lockChange(shard);
+    store.lockWrite(shard);
     this.#searches.changed("hset", database, key);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
   }
 }

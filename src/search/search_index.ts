@@ -162,11 +162,11 @@ export class SearchIndex {
   /** Throws a SearchError if the index is unusable. */
   read<Result>(use: () => Result): Result {
     const { memory } = this, lock = this.slot + SLOT.lock;
-    memory.lockReading(lock);
+    memory.lockRead(lock);
     try {
       if (this.isUsable) return use();
     } finally {
-      memory.unlockReading(lock);
+      memory.unlockRead(lock);
     }
     throw new SearchError(
       this.exists

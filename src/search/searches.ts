@@ -126,10 +126,10 @@ export class Searches implements ChangeListener, IndexHost {
   /**
    * Like `fill()`, for a transaction, which holds all shards and cannot wait for another worker.
    */
-  fillNow(index: SearchIndex, signOfLife: () => void): void {
+  fillNow(index: SearchIndex, reportAlive: () => void): void {
     if (index.isFilled) return;
     index.markScan(SLOT.scanning);
-    runNow(this.#scan(index), signOfLife);
+    runNow(this.#scan(index), reportAlive);
   }
 
   *#scan(index: SearchIndex): Work {

@@ -8,7 +8,7 @@ import {
   REPLY_CHUNK_BYTES,
   REPLY_CHUNKS_KEPT_MAX,
 } from "../limits.ts";
-import { isNear } from "../bytes/shared_copy.ts";
+import { isFastCopy } from "../bytes/shared_copy.ts";
 import { type Chunk, CHUNK_SLACK_BYTES, createChunk } from "../protocol/reply_buffer.ts";
 import type { QueuePool } from "./tcp/output_queue.ts";
 
@@ -50,7 +50,7 @@ export class ReplyChunkPool implements QueuePool {
   }
 
   /** Chunks of another size, and more than are worth keeping, are left to the collector. */
-  give(chunk: Chunk): void {
+  release(chunk: Chunk): void {
     if (chunk.bytes.length === QUEUED_CHUNK_BYTES_MIN + CHUNK_SLACK_BYTES) {
       if (this.#small.length < QUEUED_CHUNKS_KEPT_MAX) this.#small.push(chunk);
       return;
@@ -61,7 +61,7 @@ export class ReplyChunkPool implements QueuePool {
       return;
     }
     if (chunk.bytes.length !== REPLY_CHUNK_BYTES + CHUNK_SLACK_BYTES) return;
-    if (this.#short.length < REPLY_CHUNKS_KEPT_MAX || isNear(chunk.bytes)) {
+    if (this.#short.length < REPLY_CHUNKS_KEPT_MAX || isFastCopy(chunk.bytes)) {
       this.#short.push(chunk);
     }
   }
@@ -74,7 +74,7 @@ export class ReplyChunkPool implements QueuePool {
 
   /** At once: the collector is started by such memory, and takes longer than all else that a long reply costs. */
   #free(chunk: Chunk): void {
-    if (isNear(chunk.bytes)) this.#large.push(chunk);
+    if (isFastCopy(chunk.bytes)) this.#large.push(chunk);
     else chunk.bytes.buffer.transfer(0);
   }
 }

@@ -4,7 +4,7 @@ import {
   REPLY_ON,
   type Session,
   type SessionConsistency,
-  type SessionRights,
+  type SessionPermissions,
   type SessionSubscriptions,
   type SessionTracking,
   type SessionTransaction,
@@ -29,8 +29,8 @@ export abstract class ClientSession implements Session {
   databaseVersion = 0;
   databaseNumber = 0;
   user = "default";
-  rights: SessionRights | null = null;
-  rightsVersion = -1;
+  permissions: SessionPermissions | null = null;
+  permissionsVersion = -1;
   name = "";
   libraryName = "";
   libraryVersion = "";

@@ -192,7 +192,7 @@ export class CommandRunner {
     gate?.begin();
     while (from < commands.length && !session.isClosing) {
       if (from - begun >= HTTP_COMMANDS_PER_TURN) {
-        const turn = Wait.forReply(WORK, engine.services.othersTurn());
+        const turn = Wait.forReply(WORK, engine.services.yieldToClients());
         return this.#continueAfter(turn, () => {}, session, commands, from, writer);
       }
       this.#fill(commands, from);

@@ -10,7 +10,7 @@ import { HttpSession } from "./http/http_session.ts";
 class LoaderSession extends HttpSession {
   readonly isLoader = true;
   override readonly speaksJson = false;
-  override rightsVersion = Infinity;
+  override permissionsVersion = Infinity;
 }
 
 /** Returns a function that runs commands and resolves to their replies in RESP2. */

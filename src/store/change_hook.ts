@@ -4,15 +4,15 @@
 // it is 0. The caller holds the shard's write lock.
 import type { ChangeEvent } from "./change_listeners.ts";
 import type { KeyRange } from "./entries.ts";
-import { isWanted } from "./interests.ts";
+import { hasInterestIn } from "./interests.ts";
 import * as L from "./layout.ts";
 import { databaseOf, keyBytesOf, keyStartOf, typeOf } from "./record.ts";
 import type { Shard } from "./shard.ts";
 import { noteChange } from "./tables/watch_table.ts";
 
 /** Reports that a command changed the key. */
-export function tellChange(shard: Shard, event: ChangeEvent, key: KeyRange): void {
-  if (!isWanted(shard, key.hash)) return;
+export function notifyChange(shard: Shard, event: ChangeEvent, key: KeyRange): void {
+  if (!hasInterestIn(shard, key.hash)) return;
   noteChange(shard, key.hash);
   const { listeners } = shard, { database, view, start, end } = key;
   if (!listeners.mayWant(shard.number, key.hash)) return;
@@ -26,7 +26,7 @@ export function tellChange(shard: Shard, event: ChangeEvent, key: KeyRange): voi
  * expired must not break. A stream is always reported, because clients may be blocked on its
  * groups.
  */
-export function tellRecord(shard: Shard, event: ChangeEvent, ref: number): void {
+export function notifyRecordChange(shard: Shard, event: ChangeEvent, ref: number): void {
   if (shard.words[L.LISTENERS] === 0 && typeOf(shard, ref) !== L.TYPE_STREAM) return;
   const start = keyStartOf(shard, ref), end = start + keyBytesOf(shard, ref);
   shard.listeners.changed(event, databaseOf(shard, ref), shard.u8.subarray(start, end), null);

@@ -104,7 +104,7 @@ export interface ChangeListener {
 
 export class ChangeListeners {
   /** Whether an event has occurred since the last `unlocked()`, which must then be called. */
-  isWaiting = false;
+  hasPendingEvents = false;
   readonly #all = new Set<ChangeListener>();
   /** The same listeners as an array, which is faster to iterate on each change. */
   #list: readonly ChangeListener[] = [];
@@ -136,7 +136,7 @@ export class ChangeListeners {
   }
 
   changed(event: ChangeEvent, database: number, key: Uint8Array, hash: number | null): void {
-    this.isWaiting = true;
+    this.hasPendingEvents = true;
     for (const listener of this.#all) listener.changed(event, database, key, hash);
   }
 
@@ -146,12 +146,12 @@ export class ChangeListeners {
 
   replaced(database: number): void {
     if (this.isEmpty) return;
-    this.isWaiting = true;
+    this.hasPendingEvents = true;
     for (const listener of this.#all) listener.replaced(database);
   }
 
   unlocked(): void {
-    this.isWaiting = false;
+    this.hasPendingEvents = false;
     for (const listener of this.#all) listener.unlocked();
   }
 }

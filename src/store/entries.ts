@@ -65,7 +65,7 @@ import {
 } from "./record.ts";
 import type { Shard } from "./shard.ts";
 import { stringValue } from "./string/string_value.ts";
-import { dropOutside, freeRemnants } from "./memory/value_memory.ts";
+import { dropOutside, lazyFreeStep } from "./memory/value_memory.ts";
 import { valueTypeOf } from "./value_types.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
 
@@ -507,7 +507,7 @@ export function removeDatabase(shard: Shard, database: number): void {
  * is being evacuated. Returns the number of slots examined.
  */
 export function moveRecords(shard: Shard, k0: number, k1: number, movesMax: number): number {
-  if (shard.words[L.LAZY_FREE_HEAD] !== 0) return freeRemnants(shard, movesMax * FREED_PER_MOVE);
+  if (shard.words[L.LAZY_FREE_HEAD] !== 0) return lazyFreeStep(shard, movesMax * FREED_PER_MOVE);
   return evacuate(shard, movesMax, (owner, from, to) => {
     if (typeOf(owner, to) === L.TYPE_PART) return relinkPart(owner, from, to);
     const database = databaseOf(owner, to);
@@ -572,7 +572,7 @@ function freeRecord(shard: Shard, ref: number): void {
  * The value stays logically the same, so no listener is notified. Returns false and changes nothing
  * if out of memory.
  */
-export function reformString(
+export function reencodeString(
   shard: Shard,
   ref: number,
   bytes: Uint8Array,

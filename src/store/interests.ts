@@ -11,17 +11,17 @@ import type { Shard } from "./shard.ts";
 export function countListener({ words }: Shard, count: 1 | -1): void {
   // Update this before the total, which writers check first.
   Atomics.add(words, L.LISTENERS, count);
-  Atomics.add(words, L.WATCHES, count);
+  Atomics.add(words, L.INTERESTS, count);
 }
 
 /** Adds or removes an interest in the keys with this hash. Requires the read or write lock. */
 export function countInterest(shard: Shard, hash: number, count: 1 | -1): void {
   shard.watches[counterIndexOf(shard, hash)] += count;
-  Atomics.add(shard.words, L.WATCHES, count);
+  Atomics.add(shard.words, L.INTERESTS, count);
 }
 
 /** Returns whether anything may be interested in keys with this hash. Requires the lock. */
-export function isWanted(shard: Shard, hash: number): boolean {
+export function hasInterestIn(shard: Shard, hash: number): boolean {
   return shard.words[L.LISTENERS] !== 0 || shard.watches[counterIndexOf(shard, hash)] !== 0;
 }
 

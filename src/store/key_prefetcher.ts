@@ -19,7 +19,7 @@ const VALUE_LINES_MAX = 18;
 /** The size of a field with an 8-byte name and value, which may span two cache lines. */
 const ENTRY_WORDS = 4;
 
-export class KeyLoader {
+export class KeyPrefetcher {
   /** The result of the last loads, stored so that the compiler cannot eliminate them. */
   loaded = 0;
 
@@ -43,7 +43,7 @@ export class KeyLoader {
    * `hashes[at[i]]`. Sets `slots[at[i]]` to the index slot with that hash, or 0, for use as
    * `KeyRange.slotHint`.
    */
-  loadRecords(hashes: Int32Array, slots: Int32Array, at: Int32Array, keys: number): void {
+  prefetchRecords(hashes: Int32Array, slots: Int32Array, at: Int32Array, keys: number): void {
     const mask = this.#shardMask, shards = this.#shards, words = this.#words;
     for (let i = 0; i < keys; i++) {
       const hash = hashes[at[i]], shard = shards[hash & mask];
@@ -65,11 +65,11 @@ export class KeyLoader {
   }
 
   /**
-   * Prefetches one field of each hash that `loadRecords()` found. The field's name is the argument
+   * Prefetches one field of each hash that `prefetchRecords()` found. The field's name is the argument
    * after the key, which `starts` and `ends` locate in `view`. Stores hints for `hintedField()` in
    * `slots`, or 0.
    */
-  loadFields(
+  prefetchFields(
     hashes: Int32Array,
     slots: Int32Array,
     at: Int32Array,
@@ -94,7 +94,7 @@ export class KeyLoader {
   }
 
   /** Prefetches the rest of an inline value of any type, for a command that reads all of it. */
-  loadHash(hash: number, slot: number): void {
+  prefetchValue(hash: number, slot: number): void {
     if (slot === 0) return;
     const shard = this.#shards[hash & this.#shardMask], i32 = shard.i32;
     const word = (shard.buckets[slot + BUCKET_REFS] & shard.unitMask) * 2;

@@ -25,7 +25,7 @@ export const INDEX_UNITS = 8;
  * Number of interests in this shard's changes (see `interests.ts`). Every write checks it, so it
  * shares a cache line with the lock.
  */
-export const WATCHES = 9;
+export const INTERESTS = 9;
 /**
  * An insertion is reported when `ADDED & ADDED_MASK` is 0. The mask is 0 while the admission filter
  * is on, because the filter must see every insertion.
@@ -270,13 +270,13 @@ export const ACCOUNT_CAPACITY = 4;
  * Memory not counted as used, in a separate cache line: what only the WAL holds, the limit for
  * that, and what only clients hold.
  */
-export const ACCOUNT_LOG = 16;
-export const ACCOUNT_LOG_MAX = 17;
+export const ACCOUNT_WAL = 16;
+export const ACCOUNT_WAL_MAX = 17;
 export const ACCOUNT_CLIENTS = 18;
 /** Index memory that is resident but unused. */
 export const ACCOUNT_IDLE = 19;
 /** How much memory without a key is allowed before it counts as used, and the WAL ring's share. */
-export const ACCOUNT_BESIDE_MAX = 20;
+export const ACCOUNT_UNKEYED_MAX = 20;
 export const ACCOUNT_RING = 21;
 /** Blocks that the WAL has yet to write, whether or not a key still has them, and their limit. */
 export const ACCOUNT_UNWRITTEN = 22;

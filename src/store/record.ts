@@ -191,7 +191,7 @@ export function isLong(shard: Shard, ref: number): boolean {
 }
 
 /** Returns whether the value is in a block, in parts or compressed. */
-export function isElsewhere(shard: Shard, ref: number): boolean {
+export function isIndirect(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAGS_INDIRECT) !== 0;
 }
 
@@ -280,7 +280,7 @@ export function isTransient(shard: Shard, ref: number): boolean {
 }
 
 /** Returns whether the key is transient or has a maximum age. */
-export function isMarked(shard: Shard, ref: number): boolean {
+export function hasCacheRuleState(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAGS_CACHE_RULE) !== 0;
 }
 

@@ -37,7 +37,7 @@ export function scan(
   for (let buckets = 0; seen < countMin && buckets < countMin * 10; buckets++) {
     if (shardNumber >= shardCount) return 0;
     const shard = shards[shardNumber];
-    lock.lockReading(shard.words);
+    lock.lockRead(shard.words);
     visitCursor(shard, bucket, (slot) => {
       const ref = shard.buckets[slot + L.BUCKET_REFS];
       seen++;
@@ -48,30 +48,30 @@ export function scan(
       visit(shard.u8.slice(start, start + record.keyBytesOf(shard, ref)), shard, ref);
     });
     bucket = nextCursor(shard, bucket);
-    lock.unlockReading(shard.words);
+    lock.unlockRead(shard.words);
     if (bucket === 0 && ++shardNumber >= shardCount) return 0;
   }
   return (bucket >>> 0) * shardCount + shardNumber;
 }
 
-export function walk(
+export function scanShard(
   shard: Shard,
   cursor: number,
   chains: number,
   visit: (shard: Shard, ref: number) => void,
 ): number {
   const buckets = shard.buckets;
-  lock.lockReading(shard.words);
+  lock.lockRead(shard.words);
   for (let i = 0; i < chains; i++) {
     visitCursor(shard, cursor, (slot) => visit(shard, buckets[slot + L.BUCKET_REFS]));
     cursor = nextCursor(shard, cursor);
     if (cursor === 0) break;
   }
-  lock.unlockReading(shard.words);
+  lock.unlockRead(shard.words);
   return cursor;
 }
 
-export function walkDatabase(
+export function scanDatabase(
   shard: Shard,
   cursor: number,
   chains: number,
@@ -85,7 +85,7 @@ export function walkDatabase(
     if (record.databaseOf(shard, ref) === database) isEmpty = false;
     visit(shard, ref);
   };
-  lock.lockReading(shard.words);
+  lock.lockRead(shard.words);
   let isOver = shard.words[L.DB_ENTRIES + database] === 0;
   for (let i = 0; i < chains && !isOver; i++) {
     cursor = skipToDatabase(shard, cursor, database);
@@ -97,11 +97,11 @@ export function walkDatabase(
     isOver = cursor === 0;
     if (isEmpty && (isOver || groupOf(cursor) !== group)) clearDatabaseBit(shard, database, group);
   }
-  lock.unlockReading(shard.words);
+  lock.unlockRead(shard.words);
   return isOver ? 0 : Math.max(0, cursor);
 }
 
-export function walkExpiring(
+export function scanExpiring(
   shard: Shard,
   from: number,
   end: number,
@@ -109,7 +109,7 @@ export function walkExpiring(
   entriesMax: number,
   visit: (shard: Shard, ref: number, expiresAtMs: number) => void,
 ): number {
-  return walkBounded(shard, from, end, untilMs, entriesMax, (ref, expiresAtMs) => {
+  return scanDueBuckets(shard, from, end, untilMs, entriesMax, (ref, expiresAtMs) => {
     if (expiresAtMs !== 0 && expiresAtMs <= untilMs) visit(shard, ref, expiresAtMs);
   });
 }
@@ -121,7 +121,7 @@ export function scanTtls(
   entriesMax: number,
   visit: (database: number, expiresAtMs: number, hasFieldTtls: boolean) => void,
 ): number {
-  return walkBounded(shard, from, end, Infinity, entriesMax, (ref, expiresAtMs) => {
+  return scanDueBuckets(shard, from, end, Infinity, entriesMax, (ref, expiresAtMs) => {
     const hasFieldTtls = valueTypeOf(shard, ref).earliestElementMs(shard, ref) !== 0;
     if (expiresAtMs !== 0 || hasFieldTtls) {
       visit(record.databaseOf(shard, ref), expiresAtMs, hasFieldTtls);
@@ -130,7 +130,7 @@ export function scanTtls(
 }
 
 /** Visits all keys of the buckets in which something may expire by `untilMs`. */
-function walkBounded(
+function scanDueBuckets(
   shard: Shard,
   from: number,
   end: number,
@@ -139,7 +139,7 @@ function walkBounded(
   visit: (ref: number, expiresAtMs: number) => void,
 ): number {
   let seen = 0, bucket = from;
-  lock.lockReading(shard.words);
+  lock.lockRead(shard.words);
   while (seen < entriesMax) {
     bucket = nextBucketUntil(shard, bucket, end, untilMs);
     if (bucket === end) break;
@@ -149,7 +149,7 @@ function walkBounded(
       visit(ref, record.expiresAtMsOf(shard, ref));
     });
   }
-  lock.unlockReading(shard.words);
+  lock.unlockRead(shard.words);
   return bucket;
 }
 
@@ -164,7 +164,7 @@ export function randomKey(
   for (let tries = 0; tries < RANDOM_TRIES_MAX; tries++) {
     const shard = randomShard(shards, database, count);
     const bucket = Math.floor(Math.random() * Atomics.load(shard.words, L.BUCKETS));
-    walk(shard, bucket, 1, choice.visit);
+    scanShard(shard, bucket, 1, choice.visit);
     if (choice.key !== null) return choice.key;
   }
   // The database has few keys among many others. Scan each shard from a random group that may have
@@ -175,7 +175,7 @@ export function randomKey(
     for (const from of [groups[Math.floor(Math.random() * groups.length)] ?? 0, 0]) {
       let cursor = from;
       do {
-        cursor = walkDatabase(shard, cursor, RANDOM_CHAINS_PER_HOLD, database, choice.visit);
+        cursor = scanDatabase(shard, cursor, RANDOM_CHAINS_PER_HOLD, database, choice.visit);
         if (choice.key !== null) return choice.key;
       } while (cursor !== 0);
     }

@@ -29,8 +29,8 @@ const pause: (count?: number) => void = (Atomics as { pause?: (count?: number) =
 // an Atomics call costs 20 to 40 ns. A stale lock word only fails the compare-and-swap, and the
 // store before the read of WAITERS is a full barrier.
 
-/** Takes the write lock. Lock-free reads fail validation until `unlockChange()`. */
-export function lockChange(words: Int32Array): void {
+/** Takes the write lock. Lock-free reads fail validation until `unlockWrite()`. */
+export function lockWrite(words: Int32Array): void {
   const value = words[LOCK];
   if (
     (value & (CHANGING | READING)) !== 0 ||
@@ -39,7 +39,7 @@ export function lockChange(words: Int32Array): void {
   afterMark(words, LOCK);
 }
 
-export function unlockChange(words: Int32Array): void {
+export function unlockWrite(words: Int32Array): void {
   // Only the holder changes the word while it is held.
   Atomics.store(words, LOCK, ((words[LOCK] & ~CHANGING) + COUNT_STEP) | 0);
   if (loadAcquire(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
@@ -49,18 +49,18 @@ export function unlockChange(words: Int32Array): void {
 const readLocked: Int32Array[] = [];
 
 /** Releases all of this thread's read locks, after an exception. */
-export function unlockAllReading(): void {
-  while (readLocked.length > 0) unlockReading(readLocked.at(-1)!);
+export function unlockAllReads(): void {
+  while (readLocked.length > 0) unlockRead(readLocked.at(-1)!);
 }
 
 /** Takes the read lock, which excludes other lock holders but not lock-free readers. */
-export function lockReading(words: Int32Array): void {
+export function lockRead(words: Int32Array): void {
   if (heldShards.length > 0 && heldShards.includes(words)) return;
   acquire(words, READING);
   readLocked.push(words);
 }
 
-export function unlockReading(words: Int32Array): void {
+export function unlockRead(words: Int32Array): void {
   if (heldShards.length > 0 && heldShards.includes(words)) return;
   const last = readLocked.pop()!;
   if (last !== words) readLocked[readLocked.indexOf(words)] = last;
@@ -77,19 +77,19 @@ export function beginRead(words: Int32Array): number {
 }
 
 /** Returns a wrapping count of the shard's changes. Requires the lock. */
-export function changesOf(words: Int32Array): number {
+export function changeCountOf(words: Int32Array): number {
   return words[LOCK] & ~(CHANGING | READING);
 }
 
 /** Returns whether no write has been in progress since `begun` was read. */
-export function confirmRead(words: Int32Array, begun: number): boolean {
+export function validateRead(words: Int32Array, begun: number): boolean {
   return ((loadAfterReads(words, LOCK) ^ begun) & ~READING) === 0 && (begun & CHANGING) === 0;
 }
 
 /**
- * Like `confirmRead()`, without the barrier. A `confirmRead()` must have followed all the reads.
+ * Like `validateRead()`, without the barrier. A `validateRead()` must have followed all the reads.
  */
-export function confirmReadAfter(words: Int32Array, begun: number): boolean {
+export function validateReadAfter(words: Int32Array, begun: number): boolean {
   return ((words[LOCK] ^ begun) & ~READING) === 0;
 }
 
@@ -101,9 +101,9 @@ export function confirmReadAfter(words: Int32Array, begun: number): boolean {
  */
 const heldShards: Int32Array[] = [];
 
-/** Takes the write lock and makes it reentrant until `release()`, except for `lockChange()`. */
+/** Takes the write lock and makes it reentrant until `release()`, except for `lockWrite()`. */
 export function hold(words: Int32Array): void {
-  lockChange(words);
+  lockWrite(words);
   heldShards.push(words);
 }
 
@@ -118,14 +118,14 @@ export function tryHold(words: Int32Array): boolean {
 }
 
 /** Makes a write lock that this thread already has reentrant, as `hold()` does. */
-export function keep(words: Int32Array): void {
+export function makeReentrant(words: Int32Array): void {
   heldShards.push(words);
 }
 
 /** Calls `use()` with this thread's write lock on the shard made reentrant. */
-export function whileKept<T>(words: Int32Array, use: () => T): T {
+export function withReentrantLock<T>(words: Int32Array, use: () => T): T {
   if (heldShards.includes(words)) return use();
-  keep(words);
+  makeReentrant(words);
   try {
     return use();
   } finally {
@@ -133,7 +133,7 @@ export function whileKept<T>(words: Int32Array, use: () => T): T {
   }
 }
 
-/** Ends `keep()` or `hold()`. After `hold()`, the caller must still call `unlockChange()`. */
+/** Ends `keep()` or `hold()`. After `hold()`, the caller must still call `unlockWrite()`. */
 export function release(words: Int32Array): void {
   // Usually it is the last one.
   const last = heldShards.pop();
@@ -151,15 +151,15 @@ export function isHeld(words: Int32Array): boolean {
 }
 
 /** Takes the write lock, unless this thread already holds the shard, and begins a mutation. */
-export function enterChange(words: Int32Array): void {
-  if (!heldShards.includes(words)) lockChange(words);
+export function enterWrite(words: Int32Array): void {
+  if (!heldShards.includes(words)) lockWrite(words);
   beginMutation();
 }
 
-/** Ends what `enterChange()` began. */
-export function leaveChange(words: Int32Array): void {
+/** Ends what `enterWrite()` began. */
+export function leaveWrite(words: Int32Array): void {
   endMutation();
-  if (!heldShards.includes(words)) unlockChange(words);
+  if (!heldShards.includes(words)) unlockWrite(words);
 }
 
 let onWait = () => {}, isHolderBusy = () => true;
@@ -169,7 +169,7 @@ let onWait = () => {}, isHolderBusy = () => true;
  * The wait is a deadlock, and throws, once `isBusy()` has been false for a minute. By default a
  * thread waits for ever.
  */
-export function whileWaiting(heartbeat: () => void, isBusy: () => boolean = () => true): void {
+export function setWaitHeartbeat(heartbeat: () => void, isBusy: () => boolean = () => true): void {
   onWait = heartbeat;
   isHolderBusy = isBusy;
 }

@@ -4,9 +4,9 @@
 // arena that holds the records. A `ref` is a record's offset in the arena. Records move, so a `ref`
 // is valid only until the shard changes. A caller accesses a shard in one of three ways:
 //
-// - To write, it holds the write lock: `lockChange()` for one command, or `hold()` for a
+// - To write, it holds the write lock: `lockWrite()` for one command, or `hold()` for a
 //   transaction or script. Several shards are locked in ascending order.
-// - To read without a lock, it calls `beginRead()`, reads, and calls `confirmRead()`. The data may
+// - To read without a lock, it calls `beginRead()`, reads, and calls `validateRead()`. The data may
 //   be torn, and must not be trusted until that call returns true.
 // - To scan, or to pin a block, it holds the read lock. That excludes other lock holders, but not
 //   lock-free readers.
@@ -30,47 +30,47 @@ import {
   chargeBlock,
   isBlockPinned,
   pinBlock,
-  pinForLog,
+  pinForWal,
   PinnedBlock,
-  releaseForLog,
+  releaseForWal,
   stageBlock,
   StagedBlock,
 } from "./memory/block.ts";
 import { clearIndex, clockOf } from "./buckets/bucket_index.ts";
-import { tellChange, tellRecord } from "./change_hook.ts";
+import { notifyChange, notifyRecordChange } from "./change_hook.ts";
 import { type ChangeEvent, type ChangeListener, ChangeListeners } from "./change_listeners.ts";
 import * as compressed from "./string/compressed.ts";
 import * as entries from "./entries.ts";
 import type { KeyRange, ValueRange } from "./entries.ts";
-import { duePart, earliestExpiryMs } from "./buckets/expiry_index.ts";
+import { dueFraction, earliestExpiryMs } from "./buckets/expiry_index.ts";
 import { sweepExpired } from "./buckets/expiry_sweep.ts";
 import { Hash, KEEP_EXPIRY } from "./hash/hash.ts";
 import * as hashes from "./hash/hinted_field.ts";
-import { MemberSet, NUMBERS_MAX } from "./set/member_set.ts";
+import { INTEGER_SET_MAX, MemberSet } from "./set/member_set.ts";
 import { hashKey, hashKeyWords } from "./key_hash.ts";
-import { KeyLoader } from "./key_prefetcher.ts";
+import { KeyPrefetcher } from "./key_prefetcher.ts";
 import * as L from "./layout.ts";
 import { List } from "./list/list.ts";
 import * as record from "./record.ts";
-import { hasRemnants } from "./memory/lazy_free.ts";
-import { SearchShelf } from "./tables/search_shelf.ts";
+import { hasLazyFreeWork } from "./memory/lazy_free.ts";
+import { IndexDefinitions } from "./tables/index_definitions.ts";
 import type { Shard } from "./shard.ts";
 import * as lock from "./shard_lock.ts";
 import { SortedSet } from "./sorted_set/sorted_set.ts";
 import {
+  LongScriptTable,
   RUNNING_FUNCTION,
   RUNNING_SCRIPT,
   SCRIPT_CALL_BYTES_MAX,
-  ScriptBoard,
-} from "./tables/script_board.ts";
+} from "./tables/long_script_table.ts";
 import { createStoreMemory, openShards, type StoreMemory } from "./store_memory.ts";
-import { ShelfCursor, TextShelf } from "./tables/text_shelf.ts";
+import { StringTable, StringTableCursor } from "./tables/string_table.ts";
 import * as statistics from "./totals.ts";
-import type { ShardNumbers, StoreTotals } from "./totals.ts";
+import type { ShardStats, StoreTotals } from "./totals.ts";
 import * as scans from "./scans.ts";
 import { slotValue, type StringValue, stringValue } from "./string/string_value.ts";
 import { type LeasedKey, LeaseTable } from "./tables/lease_table.ts";
-import { entryBytes, freeRemnants } from "./memory/value_memory.ts";
+import { entryBytes, lazyFreeStep } from "./memory/value_memory.ts";
 import { EvictionState } from "./policy/eviction_state.ts";
 import { Evictor, NONE_SPARED, type VictimSink } from "./policy/evictor.ts";
 import { type AwaitedKey, type WaitEntry, WaitTable } from "./tables/wait_table.ts";
@@ -88,23 +88,32 @@ import * as streamRows from "./stream/row_text.ts";
 import type { StreamRow } from "./stream/row_text.ts";
 import { type Consumer, type Group, type Pending, UNKNOWN_READ } from "./stream/group_state.ts";
 import { addWatch, hasChanged, removeWatch, type WatchMark } from "./tables/watch_table.ts";
-import { countListener, isWanted } from "./interests.ts";
+import { countListener, hasInterestIn } from "./interests.ts";
 import * as mutation from "./mutation.ts";
 import { RuleState } from "./tables/rule_state.ts";
 
 export type { AwaitedKey, ChangeEvent, ChangeListener, LeasedKey, WaitEntry, WaitTable };
 export { ATOMIC_OVERDRAFT, DRAINING_OVERDRAFT, NO_OVERDRAFT } from "./memory/account.ts";
 export { createStoreMemory, type StoreMemory };
-export type { Block, KeyLoader, KeyRange, PinnedBlock, Shard, StagedBlock, ValueRange, VictimSink };
+export type {
+  Block,
+  KeyPrefetcher,
+  KeyRange,
+  PinnedBlock,
+  Shard,
+  StagedBlock,
+  ValueRange,
+  VictimSink,
+};
 export { slotValue, type StringValue, stringValue };
 export { accessStamp, countAt, Evictor, NONE_SPARED, NOT_NOTED, setCounting, stampWithCount };
-export { RUNNING_FUNCTION, RUNNING_SCRIPT, SCRIPT_CALL_BYTES_MAX, ShelfCursor, TextShelf };
+export { RUNNING_FUNCTION, RUNNING_SCRIPT, SCRIPT_CALL_BYTES_MAX, StringTable, StringTableCursor };
 /** A reusable handle for hashes. Each thread creates its own with `store.createHash()`. */
 export { Hash, KEEP_EXPIRY };
 /** A reusable handle for sorted sets. See `store.createSortedSet()`. */
 export { SortedSet };
 /** Reusable handles for lists and sets. See `store.createList()` and `store.createSet()`. */
-export { List, MemberSet, NUMBERS_MAX };
+export { INTEGER_SET_MAX, List, MemberSet };
 export {
   type DedupRecord,
   type DedupState,
@@ -130,7 +139,7 @@ export { mutating };
 export { setDeadlines, setTransient } from "./deadlines.ts";
 export type { Deadlines } from "./record.ts";
 export type { LeaseTable, RuleState };
-export { whileWaiting } from "./shard_lock.ts";
+export { setWaitHeartbeat } from "./shard_lock.ts";
 /** Record-level functions. The caller holds the shard's lock, or validates a lock-free read. */
 export { compressed, entries, hashes, record };
 export const INLINE_VALUE_BYTES_MAX = L.INLINE_VALUE_BYTES_MAX;
@@ -145,9 +154,9 @@ export const TYPE_LIST = L.TYPE_LIST;
 export const TYPE_STREAM = L.TYPE_STREAM;
 
 // Local copies are compiled as constants; an import is loaded at each use.
-const { EVACUATING, LAZY_FREE_HEAD, WATCHES } = L;
+const { EVACUATING, LAZY_FREE_HEAD, INTERESTS } = L;
 const { beginMutation, beginUnloggedChange, endMutation, endUnloggedChange, mutating } = mutation;
-const { beginRead, confirmRead, confirmReadAfter, lockChange, unlockChange } = lock;
+const { beginRead, validateRead, validateReadAfter, lockWrite, unlockWrite } = lock;
 
 /** Records moved at the end of each write while a page is evacuated. Few, to keep writes short. */
 const MOVES_PER_CHANGE = 8;
@@ -177,12 +186,12 @@ export class Store {
   /** The listeners for this thread's changes. See `listen()`. */
   readonly listeners = new ChangeListeners();
   /** Script sources by SHA-1. */
-  readonly scripts: TextShelf;
+  readonly scripts: StringTable;
   /** Function libraries by name. */
-  readonly functions: TextShelf;
-  readonly scriptBoard: ScriptBoard;
+  readonly functions: StringTable;
+  readonly longScripts: LongScriptTable;
   /** Definitions of search indexes. */
-  readonly searches: SearchShelf;
+  readonly searches: IndexDefinitions;
   /** Clients that are blocked on keys. */
   readonly waits: WaitTable;
   /** Leases of the clients that are computing a key's value. */
@@ -198,11 +207,11 @@ export class Store {
     this.shards = openShards(memory, this.listeners);
     // Share the shards' instance, because it tracks this thread's reservations.
     this.account = this.shards[0].account;
-    this.scripts = new TextShelf(memory.scripts);
-    this.functions = new TextShelf(memory.functions);
-    this.scriptBoard = new ScriptBoard(memory.scriptBoard);
-    const definitions = new TextShelf(memory.searches);
-    this.searches = new SearchShelf(definitions, (count) => this.countInterest(count));
+    this.scripts = new StringTable(memory.scripts);
+    this.functions = new StringTable(memory.functions);
+    this.longScripts = new LongScriptTable(memory.longScripts);
+    const definitions = new StringTable(memory.searches);
+    this.searches = new IndexDefinitions(definitions, (count) => this.countInterest(count));
     this.waits = new WaitTable(memory.waits, memory.shards.length);
     this.leases = new LeaseTable(memory.leases, this.shards, this.waits);
     this.ruleState = new RuleState(memory.ruleState);
@@ -223,8 +232,8 @@ export class Store {
   }
 
   /** Creates a prefetcher for the buckets and records of up to `keysMax` keys at once. */
-  createLoader(keysMax: number): KeyLoader {
-    return new KeyLoader(this.shards, keysMax);
+  createPrefetcher(keysMax: number): KeyPrefetcher {
+    return new KeyPrefetcher(this.shards, keysMax);
   }
 
   // ---- locking ----------------------------------------------------------------------------------
@@ -233,54 +242,54 @@ export class Store {
     return beginRead(shard.words);
   }
 
-  confirmRead(shard: Shard, begun: number): boolean {
-    return confirmRead(shard.words, begun);
+  validateRead(shard: Shard, begun: number): boolean {
+    return validateRead(shard.words, begun);
   }
 
   /** Validates `count` lock-free reads at once, given their shards and initial sequence numbers. */
-  confirmReads(shardNumbers: Int32Array, begun: Int32Array, count: number): boolean {
+  validateReads(shardNumbers: Int32Array, begun: Int32Array, count: number): boolean {
     const shards = this.shards;
-    let isValid = confirmRead(shards[shardNumbers[0]].words, begun[0]);
+    let isValid = validateRead(shards[shardNumbers[0]].words, begun[0]);
     for (let i = 1; i < count; i++) {
-      if (!confirmReadAfter(shards[shardNumbers[i]].words, begun[i])) isValid = false;
+      if (!validateReadAfter(shards[shardNumbers[i]].words, begun[i])) isValid = false;
     }
     return isValid;
   }
 
-  lockChange(shard: Shard): void {
-    lockChange(shard.words);
+  lockWrite(shard: Shard): void {
+    lockWrite(shard.words);
     shard.isWriteLocked = true;
   }
 
   /** Releases the write lock, after a small step of pending lazy freeing or compaction. */
-  unlockChange(shard: Shard): void {
+  unlockWrite(shard: Shard): void {
     if ((shard.words[EVACUATING] | shard.words[LAZY_FREE_HEAD]) !== 0) {
       this.moveRecords(shard, MOVES_PER_CHANGE);
     }
     shard.isWriteLocked = false;
-    unlockChange(shard.words);
+    unlockWrite(shard.words);
   }
 
   /** Takes the write lock, unless this thread already holds the shard, and begins a mutation. */
-  enterChange(shard: Shard): void {
-    lock.enterChange(shard.words);
+  enterWrite(shard: Shard): void {
+    lock.enterWrite(shard.words);
   }
 
-  leaveChange(shard: Shard): void {
-    lock.leaveChange(shard.words);
+  leaveWrite(shard: Shard): void {
+    lock.leaveWrite(shard.words);
   }
 
   /** Returns a number that changes with every write to the shard. Requires the shard's lock. */
-  changesOf(shard: Shard): number {
-    return lock.changesOf(shard.words);
+  changeCountOf(shard: Shard): number {
+    return lock.changeCountOf(shard.words);
   }
 
-  lockReading(shard: Shard): void {
-    lock.lockReading(shard.words);
+  lockRead(shard: Shard): void {
+    lock.lockRead(shard.words);
   }
 
-  unlockReading(shard: Shard): void {
-    lock.unlockReading(shard.words);
+  unlockRead(shard: Shard): void {
+    lock.unlockRead(shard.words);
   }
 
   /**
@@ -295,25 +304,25 @@ export class Store {
   /** Ends `hold()` and releases the write lock. */
   release(shard: Shard): void {
     lock.release(shard.words);
-    this.unlockChange(shard);
+    this.unlockWrite(shard);
   }
 
   /** Calls `use`, which may call methods that lock the shard. Requires the write lock. */
-  withinChange(shard: Shard, use: () => void): void {
-    this.keep(shard);
+  withReentrantLock(shard: Shard, use: () => void): void {
+    this.beginReentrant(shard);
     try {
       use();
     } finally {
-      this.endKeep(shard);
+      this.endReentrant(shard);
     }
   }
 
-  /** Makes the write lock reentrant, as in `withinChange()`, until `endKeep()`. */
-  keep(shard: Shard): void {
-    lock.keep(shard.words);
+  /** Makes the write lock reentrant, as in `withReentrantLock()`, until `endReentrant()`. */
+  beginReentrant(shard: Shard): void {
+    lock.makeReentrant(shard.words);
   }
 
-  endKeep(shard: Shard): void {
+  endReentrant(shard: Shard): void {
     lock.release(shard.words);
   }
 
@@ -355,20 +364,20 @@ export class Store {
     return mutation.isMutating();
   }
 
-  /** Whether this thread has a shard locked through `lockChange()` or `hold()`. */
-  get hasChangeLocks(): boolean {
+  /** Whether this thread has a shard locked through `lockWrite()` or `hold()`. */
+  get hasWriteLocks(): boolean {
     return this.shards.some((shard) => shard.isWriteLocked);
   }
 
   releaseReadLocks(): void {
-    lock.unlockAllReading();
+    lock.unlockAllReads();
   }
 
   /** Releases all of this thread's write locks. The changes' effects must have been published. */
-  releaseChangeLocks(): void {
+  releaseWriteLocks(): void {
     for (const shard of this.shards) {
       while (lock.isHeld(shard.words)) lock.release(shard.words);
-      if (shard.isWriteLocked) this.unlockChange(shard);
+      if (shard.isWriteLocked) this.unlockWrite(shard);
     }
   }
 
@@ -376,11 +385,11 @@ export class Store {
 
   /** Returns a key's record and notes the access. Returns 0 if the key is missing or expired. */
   find(shard: Shard, key: KeyRange, nowMs: number, stamp: number): number {
-    return this.accessed(shard, entries.findKey(shard, key), nowMs, stamp);
+    return this.touchFound(shard, entries.findKey(shard, key), nowMs, stamp);
   }
 
   /** Completes `find()` for the record found last: returns 0 if expired, or notes the access. */
-  accessed(shard: Shard, ref: number, nowMs: number, stamp: number): number {
+  touchFound(shard: Shard, ref: number, nowMs: number, stamp: number): number {
     if (ref === 0) return 0;
     if (record.isExpired(shard, ref, nowMs)) return 0;
     noteAccess(shard, shard.slot, stamp);
@@ -402,12 +411,12 @@ export class Store {
   /**
    * Returns a key's record or 0, and deletes the key if it has expired. Requires the write lock.
    */
-  findForChange(shard: Shard, key: KeyRange, nowMs: number): number {
+  findForWrite(shard: Shard, key: KeyRange, nowMs: number): number {
     const ref = entries.findKey(shard, key);
     if (ref === 0) return 0;
     if (!record.isExpired(shard, ref, nowMs)) return ref;
     beginMutation();
-    if (this.isObserved(shard)) tellRecord(shard, "expired", ref);
+    if (this.isObserved(shard)) notifyRecordChange(shard, "expired", ref);
     entries.removeFound(shard, ref);
     endMutation();
     shard.words[L.EXPIRED_COUNT]++;
@@ -449,10 +458,10 @@ export class Store {
     return pinBlock(shard, record.blockPageOf(shard, ref), record.valueBytesOf(shard, ref));
   }
 
-  /** Pins the record's block for the WAL until `releaseForLog()`. Returns its first page. */
-  pinForLog(shard: Shard, ref: number): number {
+  /** Pins the record's block for the WAL until `releaseForWal()`. Returns its first page. */
+  pinForWal(shard: Shard, ref: number): number {
     const firstPage = record.blockPageOf(shard, ref);
-    pinForLog(shard, firstPage);
+    pinForWal(shard, firstPage);
     return firstPage;
   }
 
@@ -462,8 +471,8 @@ export class Store {
   }
 
   /** Unpins a block that the WAL has written. Takes the shard's lock. */
-  releaseForLog(shard: Shard, firstPage: number): void {
-    releaseForLog(shard, firstPage);
+  releaseForWal(shard: Shard, firstPage: number): void {
+    releaseForWal(shard, firstPage);
   }
 
   /** Frees a block that another thread staged. Takes the shard's lock. */
@@ -473,43 +482,43 @@ export class Store {
 
   /** Starts watching a key for changes by any thread. Takes the shard's lock. */
   watch(shard: Shard, key: KeyRange, nowMs: number): KeyWatch {
-    lock.lockReading(shard.words);
-    const isThere = this.isThere(shard, key, nowMs);
+    lock.lockRead(shard.words);
+    const exists = this.exists(shard, key, nowMs);
     const mark = addWatch(shard, key.hash);
-    lock.unlockReading(shard.words);
-    return { shard, mark, isThere };
+    lock.unlockRead(shard.words);
+    return { shard, mark, existed: exists };
   }
 
   /**
    * Returns whether a watched key was changed, created, deleted or has expired. The caller holds
    * the shard.
    */
-  isWatchBroken({ shard, mark, isThere }: KeyWatch, key: KeyRange, nowMs: number): boolean {
-    return hasChanged(shard, mark) || this.isThere(shard, key, nowMs) !== isThere;
+  isWatchBroken({ shard, mark, existed }: KeyWatch, key: KeyRange, nowMs: number): boolean {
+    return hasChanged(shard, mark) || this.exists(shard, key, nowMs) !== existed;
   }
 
   /** Ends a watch. Takes the shard's lock. */
   unwatch({ shard, mark }: KeyWatch): void {
-    lock.lockReading(shard.words);
+    lock.lockRead(shard.words);
     removeWatch(shard, mark);
-    lock.unlockReading(shard.words);
+    lock.unlockRead(shard.words);
   }
 
-  /** Returns whether changes in the shard must be passed to `tellChange()`. Costs one load. */
+  /** Returns whether changes in the shard must be passed to `notifyChange()`. Costs one load. */
   isObserved(shard: Shard): boolean {
-    return shard.words[WATCHES] !== 0;
+    return shard.words[INTERESTS] !== 0;
   }
 
   /** Returns whether anything may be interested in keys with this hash, in an observed shard. */
-  isWanted(shard: Shard, hash: number): boolean {
-    return isWanted(shard, hash);
+  hasInterestIn(shard: Shard, hash: number): boolean {
+    return hasInterestIn(shard, hash);
   }
 
   /**
    * Notifies the key's watchers and this thread's listeners of a change. Requires the write lock.
    */
-  tellChange(shard: Shard, event: ChangeEvent, key: KeyRange): void {
-    tellChange(shard, event, key);
+  notifyChange(shard: Shard, event: ChangeEvent, key: KeyRange): void {
+    notifyChange(shard, event, key);
   }
 
   /** Registers a listener for all changes that this thread makes. */
@@ -533,11 +542,11 @@ export class Store {
 
   /** Returns the number of watches and listeners, over all shards and workers. */
   watchCount(): number {
-    return this.shards.reduce((sum, { words }) => sum + Atomics.load(words, L.WATCHES), 0);
+    return this.shards.reduce((sum, { words }) => sum + Atomics.load(words, L.INTERESTS), 0);
   }
 
   /** Returns whether the key exists and has not expired. Requires the lock. */
-  isThere(shard: Shard, key: KeyRange, nowMs: number): boolean {
+  exists(shard: Shard, key: KeyRange, nowMs: number): boolean {
     const ref = entries.findKey(shard, key);
     return ref !== 0 && !record.isExpired(shard, ref, nowMs);
   }
@@ -588,7 +597,7 @@ export class Store {
   }
 
   /** Stages a block for a large WAL record, or extends `base`. The WAL frees it. */
-  stageForLog(shard: Shard, lengthBytes: number, base: StagedBlock | null): StagedBlock | null {
+  stageForWal(shard: Shard, lengthBytes: number, base: StagedBlock | null): StagedBlock | null {
     return mutating(() => stageBlock(shard, lengthBytes, L.BLOCK_WAL_RECORD, base));
   }
 
@@ -609,10 +618,10 @@ export class Store {
     const before = this.account.usedBytes;
     let removed = 0;
     for (const shard of this.shards) {
-      lock.enterChange(shard.words);
+      lock.enterWrite(shard.words);
       removed += sweepExpired(shard, SWEEP_ENTRIES, nowMs);
       this.#compact(shard, MOVES_PER_RECLAIM);
-      lock.leaveChange(shard.words);
+      lock.leaveWrite(shard.words);
     }
     return removed > 0 || this.account.usedBytes < before;
   }
@@ -624,12 +633,12 @@ export class Store {
    * Compaction is skipped during mass expiry: the moved records might expire next, and most sparse
    * pages will become empty anyway.
    */
-  compactAhead(shard: Shard, nowMs: number): void {
-    if (hasRemnants(shard)) return this.#lazyFreeStep(shard);
+  compactInBackground(shard: Shard, nowMs: number): void {
+    if (hasLazyFreeWork(shard)) return this.#lazyFreeStep(shard);
     if (!isFragmented(shard) || this.isDue(shard, nowMs - MASS_EXPIRY_LAG_MS)) return;
-    lock.lockChange(shard.words);
+    lock.lockWrite(shard.words);
     this.#compact(shard, BACKGROUND_MOVES);
-    lock.unlockChange(shard.words);
+    lock.unlockWrite(shard.words);
   }
 
   /**
@@ -638,25 +647,28 @@ export class Store {
    */
   freeDeleted(shard: Shard): void {
     for (let isMore = true; isMore;) {
-      const before = shard.words[L.PAGES_USED], hadRemnants = hasRemnants(shard);
-      lock.enterChange(shard.words);
-      if (hadRemnants) freeRemnants(shard, BACKGROUND_FREES);
+      const before = shard.words[L.PAGES_USED], hadLazyFreeWork = hasLazyFreeWork(shard);
+      lock.enterWrite(shard.words);
+      if (hadLazyFreeWork) lazyFreeStep(shard, BACKGROUND_FREES);
       else this.#compact(shard, MOVES_PER_RECLAIM);
-      isMore = hadRemnants || shard.words[L.PAGES_USED] < before && this.account.overdraftBytes > 0;
-      lock.leaveChange(shard.words);
+      isMore = hadLazyFreeWork ||
+        shard.words[L.PAGES_USED] < before && this.account.overdraftBytes > 0;
+      lock.leaveWrite(shard.words);
     }
   }
 
   #lazyFreeStep(shard: Shard): void {
-    lock.lockChange(shard.words);
-    freeRemnants(shard, BACKGROUND_FREES);
-    lock.unlockChange(shard.words);
+    lock.lockWrite(shard.words);
+    lazyFreeStep(shard, BACKGROUND_FREES);
+    lock.unlockWrite(shard.words);
   }
 
   /** Evacuates sparse pages, for about `movesMax` moves. Requires the write lock. */
   #compact(shard: Shard, movesMax: number): void {
     for (let left = movesMax; left > 0;) {
-      if (!hasRemnants(shard) && shard.words[L.EVACUATING] === 0 && !beginEvacuation(shard)) return;
+      if (!hasLazyFreeWork(shard) && shard.words[L.EVACUATING] === 0 && !beginEvacuation(shard)) {
+        return;
+      }
       left -= 1 + entries.moveRecords(shard, this.#k0, this.#k1, left) / SLOTS_SEEN_PER_MOVE;
     }
   }
@@ -668,19 +680,19 @@ export class Store {
   sweep(shard: Shard, entriesMax: number, nowMs: number): number {
     shard.lateMs = 0;
     if (!this.isDue(shard, nowMs)) return 0;
-    lock.lockChange(shard.words);
+    lock.lockWrite(shard.words);
     const removed = sweepExpired(shard, entriesMax, nowMs);
-    // Bypass `this.unlockChange()`, which would compact. See `compactAhead()` for why not.
-    lock.unlockChange(shard.words);
+    // Bypass `this.unlockWrite()`, which would compact. See `compactInBackground()` for why not.
+    lock.unlockWrite(shard.words);
     return removed;
   }
 
   /** Removes the shard's leases that expired long ago. */
   cleanLeases(shard: Shard): void {
     if (this.leases.countIn(shard) === 0) return;
-    lock.lockReading(shard.words);
+    lock.lockRead(shard.words);
     this.leases.clean(shard);
-    lock.unlockReading(shard.words);
+    lock.unlockRead(shard.words);
   }
 
   /**
@@ -704,8 +716,9 @@ export class Store {
   }
 
   /** Estimates from a sample the fraction of buckets that hold an expired key. */
-  duePart(nowMs: number): number {
-    return this.shards.reduce((sum, shard) => sum + duePart(shard, nowMs), 0) / this.shards.length;
+  dueFraction(nowMs: number): number {
+    return this.shards.reduce((sum, shard) => sum + dueFraction(shard, nowMs), 0) /
+      this.shards.length;
   }
 
   /**
@@ -713,11 +726,11 @@ export class Store {
    * it unlocks the shards.
    */
   flush(database: number, whileLocked: () => void = () => {}): void {
-    for (const shard of this.shards) lock.enterChange(shard.words);
+    for (const shard of this.shards) lock.enterWrite(shard.words);
     for (const shard of this.shards) this.#flushShard(shard, database);
     this.listeners.replaced(database);
     whileLocked();
-    for (const shard of this.shards) lock.leaveChange(shard.words);
+    for (const shard of this.shards) lock.leaveWrite(shard.words);
   }
 
   /**
@@ -740,31 +753,31 @@ export class Store {
    * Visits the records of `chains` buckets under the read lock. Returns the next cursor, or 0 at
    * the end of the shard. A key that exists throughout the scan is visited at least once.
    */
-  walk(
+  scanShard(
     shard: Shard,
     cursor: number,
     chains: number,
     visit: (shard: Shard, ref: number) => void,
   ): number {
-    return scans.walk(shard, cursor, chains, visit);
+    return scans.scanShard(shard, cursor, chains, visit);
   }
 
   /**
    * Like `walk()`, but skips parts of the index that have no key of `database`. Keys of other
    * databases may still be visited.
    */
-  walkDatabase(
+  scanDatabase(
     shard: Shard,
     cursor: number,
     chains: number,
     database: number,
     visit: (shard: Shard, ref: number) => void,
   ): number {
-    return scans.walkDatabase(shard, cursor, chains, database, visit);
+    return scans.scanDatabase(shard, cursor, chains, database, visit);
   }
 
   /**
-   * Scans all shards with `walk()`, or with `walkDatabase()` if a database is given. Yields the shard after each step, with no
+   * Scans all shards with `walk()`, or with `scanDatabase()` if a database is given. Yields the shard after each step, with no
    * lock held.
    */
   *scanInSteps(
@@ -776,8 +789,8 @@ export class Store {
       let cursor = 0;
       do {
         cursor = database === null
-          ? this.walk(shard, cursor, chains, visit)
-          : this.walkDatabase(shard, cursor, chains, database, visit);
+          ? this.scanShard(shard, cursor, chains, visit)
+          : this.scanDatabase(shard, cursor, chains, database, visit);
         yield shard;
       } while (cursor !== 0);
     }
@@ -788,7 +801,7 @@ export class Store {
    * keys under the read lock. Returns the bucket at which to resume, or `end`. If the index grows
    * between steps, a key may be missed or visited twice.
    */
-  walkExpiring(
+  scanExpiring(
     shard: Shard,
     from: number,
     end: number,
@@ -796,10 +809,10 @@ export class Store {
     entriesMax: number,
     visit: (shard: Shard, ref: number, expiresAtMs: number) => void,
   ): number {
-    return scans.walkExpiring(shard, from, end, untilMs, entriesMax, visit);
+    return scans.scanExpiring(shard, from, end, untilMs, entriesMax, visit);
   }
 
-  /** Like `walkExpiring()`, for all keys that have a TTL or a field with one. */
+  /** Like `scanExpiring()`, for all keys that have a TTL or a field with one. */
   scanTtls(
     shard: Shard,
     from: number,
@@ -815,16 +828,16 @@ export class Store {
     return scans.randomKey(this.shards, database, nowMs);
   }
 
-  /** Returns the shard's number of buckets, which is the range for `walkExpiring()`. */
+  /** Returns the shard's number of buckets, which is the range for `scanExpiring()`. */
   bucketCount(shard: Shard): number {
     return Atomics.load(shard.words, L.BUCKETS);
   }
 
   /** Calls `whileLocked` with every shard write-locked. */
   withAllLocked(whileLocked: () => void): void {
-    for (const shard of this.shards) lock.enterChange(shard.words);
+    for (const shard of this.shards) lock.enterWrite(shard.words);
     whileLocked();
-    for (const shard of this.shards) lock.leaveChange(shard.words);
+    for (const shard of this.shards) lock.leaveWrite(shard.words);
   }
 
   /**
@@ -846,8 +859,8 @@ export class Store {
   /**
    * Returns each shard's keys, memory and lock contention. The contention counters wrap at 2^32.
    */
-  shardNumbers(): ShardNumbers[] {
-    return statistics.shardNumbers(this.shards);
+  shardStats(): ShardStats[] {
+    return statistics.shardStats(this.shards);
   }
 
   /** Returns the statistics summed over all shards. */
@@ -884,6 +897,6 @@ export class Store {
 export interface KeyWatch {
   readonly shard: Shard;
   readonly mark: WatchMark;
-  readonly isThere: boolean;
+  readonly existed: boolean;
 }
 export { PageRelease } from "./memory/page_release.ts";

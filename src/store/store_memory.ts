@@ -8,10 +8,10 @@ import { ChangeListeners } from "./change_listeners.ts";
 import * as L from "./layout.ts";
 import { createLeaseMemory, LEASE_TABLE_BYTES } from "./tables/lease_table.ts";
 import { createEvictionMemory } from "./policy/eviction_state.ts";
-import { createBoardMemory } from "./tables/script_board.ts";
+import { createLongScriptMemory } from "./tables/long_script_table.ts";
 import { createShardMemories, Shard, shardBytes, type ShardMemory } from "./shard.ts";
 import { keyCapacity, planStore, type StoreSizing } from "./store_plan.ts";
-import { createShelfMemory, SHELF_BYTES } from "./tables/text_shelf.ts";
+import { createStringTableMemory, STRING_TABLE_BYTES } from "./tables/string_table.ts";
 import { createWaitMemory, waitTableBytes } from "./tables/wait_table.ts";
 import { createRuleStateMemory } from "./tables/rule_state.ts";
 
@@ -26,7 +26,7 @@ export interface StoreMemory {
   readonly eviction: SharedArrayBuffer;
   readonly scripts: SharedArrayBuffer;
   readonly functions: SharedArrayBuffer;
-  readonly scriptBoard: SharedArrayBuffer;
+  readonly longScripts: SharedArrayBuffer;
   readonly searches: SharedArrayBuffer;
   /** Clients that are blocked on keys. */
   readonly waits: SharedArrayBuffer;
@@ -62,7 +62,7 @@ export function storeReservationBytes(options: StoreOptions): number {
   const { shardCount, bankBytes, bankCount, reachBytes } = planStore(options);
   const tableBytes = options.isKeysOnly === true
     ? 0
-    : SHELF_COUNT * SHELF_BYTES + waitTableBytes(shardCount) + LEASE_TABLE_BYTES;
+    : SHELF_COUNT * STRING_TABLE_BYTES + waitTableBytes(shardCount) + LEASE_TABLE_BYTES;
   return bankCount * bankBytes + shardCount * shardBytes(reachBytes) + tableBytes;
 }
 
@@ -72,7 +72,8 @@ export function storeReservationBytes(options: StoreOptions): number {
  */
 export function createStoreMemory(options: StoreOptions): StoreMemory {
   const { shardCount, bankBytes, bankCount, homeCount, reachBytes } = planStore(options);
-  const { isKeysOnly = false } = options, shelfBytes = isKeysOnly ? EMPTY_SHELF_BYTES : SHELF_BYTES;
+  const { isKeysOnly = false } = options,
+    shelfBytes = isKeysOnly ? EMPTY_SHELF_BYTES : STRING_TABLE_BYTES;
   const random = crypto.getRandomValues(new Int32Array(2));
   const memory: StoreMemory = {
     shards: createShardMemories(shardCount, reachBytes),
@@ -81,10 +82,10 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
     clock: createClockMemory(),
     accessClock: createAccessClockMemory(options.tickStart),
     eviction: createEvictionMemory(shardCount),
-    scripts: createShelfMemory(shelfBytes),
-    functions: createShelfMemory(shelfBytes),
-    scriptBoard: createBoardMemory(),
-    searches: createShelfMemory(shelfBytes),
+    scripts: createStringTableMemory(shelfBytes),
+    functions: createStringTableMemory(shelfBytes),
+    longScripts: createLongScriptMemory(),
+    searches: createStringTableMemory(shelfBytes),
     waits: createWaitMemory(
       isKeysOnly ? shardCount * EMPTY_PART_BYTES : waitTableBytes(shardCount),
     ),

@@ -8,7 +8,7 @@ import * as L from "./layout.ts";
 import type { EvictionState } from "./policy/eviction_state.ts";
 import type { Shard } from "./shard.ts";
 
-export interface ShardNumbers {
+export interface ShardStats {
   entries: number;
   pageBytes: number;
   lockWaits: number;
@@ -66,7 +66,7 @@ export function entryCounts(
   return { entries: count, expiring };
 }
 
-export function shardNumbers(shards: readonly Shard[]): ShardNumbers[] {
+export function shardStats(shards: readonly Shard[]): ShardStats[] {
   return shards.map(({ words }) => ({
     entries: Atomics.load(words, L.ENTRIES),
     pageBytes: Atomics.load(words, L.PAGES_USED) * L.PAGE_BYTES,

@@ -43,7 +43,7 @@ export function createForecastMemory(): SharedArrayBuffer {
 }
 
 /** The latest estimate. It has one writer, and a reader may see parts of two estimates. */
-export class ForecastBoard {
+export class SharedForecast {
   readonly #cells: Float64Array;
 
   constructor(memory: SharedArrayBuffer) {

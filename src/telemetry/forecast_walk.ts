@@ -23,7 +23,7 @@ function* countAll(store: Store, nowMs: number): Work<ForecastCounts> {
   for (const shard of store.shards) {
     // The shard may have grown.
     for (let bucket = 0, end = 1; bucket < end; end = store.bucketCount(shard)) {
-      bucket = store.walkExpiring(
+      bucket = store.scanExpiring(
         shard,
         bucket,
         store.bucketCount(shard),
@@ -82,9 +82,9 @@ function samplePart(
     seen.add(expiresAtMs - nowMs, store.bytesOf(of, ref), first, last);
   const most = FORECAST_ENTRIES_PER_PART;
   // Wraps around if the rest of the part has too few keys.
-  let at = store.walkExpiring(shard, start, end, untilMs, most, visit), covered = at - start;
+  let at = store.scanExpiring(shard, start, end, untilMs, most, visit), covered = at - start;
   if (at === end && start > from) {
-    at = store.walkExpiring(shard, from, start, untilMs, most, visit);
+    at = store.scanExpiring(shard, from, start, untilMs, most, visit);
     covered += at - from;
   }
   for (let i = first; i < last; i++) {

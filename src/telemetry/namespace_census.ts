@@ -1,6 +1,6 @@
 // Keys and bytes by namespace, estimated from a rotating sample of keys and published in shared
 // memory.
-import { CENSUS_BOARD_BYTES, CENSUS_NAMESPACES_MAX, NAMESPACES_TOLD_MAX } from "../limits.ts";
+import { CENSUS_NAMESPACES_MAX, NAMESPACES_TOLD_MAX, SHARED_CENSUS_BYTES } from "../limits.ts";
 import { readSequenced, writeSequenced } from "../runtime/seqlock.ts";
 
 export interface NamespaceSize {
@@ -61,11 +61,11 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 export function createCensusMemory(): SharedArrayBuffer {
-  return new SharedArrayBuffer(WORDS_BYTES + CENSUS_BOARD_BYTES);
+  return new SharedArrayBuffer(WORDS_BYTES + SHARED_CENSUS_BYTES);
 }
 
 /** One thread writes and any may read, under a seqlock. */
-export class CensusBoard {
+export class SharedCensus {
   readonly #words: Int32Array;
   readonly #text: Uint8Array;
 
@@ -77,7 +77,7 @@ export class CensusBoard {
   write(sizes: readonly NamespaceSize[]): void {
     // Names with many escapes may not fit, so the smallest namespaces are dropped.
     let told = sizes, bytes = encoder.encode(JSON.stringify(told));
-    while (bytes.length > CENSUS_BOARD_BYTES) {
+    while (bytes.length > SHARED_CENSUS_BYTES) {
       told = told.slice(0, Math.floor(told.length / 2));
       bytes = encoder.encode(JSON.stringify(told));
     }

@@ -1,7 +1,7 @@
 // The figures per namespace that INFO, /metrics and the dashboard show.
 import { NAMESPACES_TOLD_MAX } from "../limits.ts";
 import type { Store } from "../store/store.ts";
-import { CensusBoard } from "./namespace_census.ts";
+import { SharedCensus } from "./namespace_census.ts";
 import { namespaceBytes } from "./namespace_metrics.ts";
 import type { ServerFacts } from "./server_facts.ts";
 
@@ -37,7 +37,7 @@ export function namespaceNumbers(
 ): NamespaceNumbers[] {
   const lookups = new Map(metrics.namespaces.top().map((each) => [each.name, each]));
   const sizes = new Map(
-    new CensusBoard(metrics.memory.census).read().map((each) => [each.name, each]),
+    new SharedCensus(metrics.memory.census).read().map((each) => [each.name, each]),
   );
   const leases = countLeases(store), rules = settings.cacheRules;
   const names = new Set([...lookups.keys(), ...leases.keys(), ...sizes.keys()]);

@@ -1,7 +1,7 @@
 // Takes a sample for the history every second, and estimates namespace sizes and TTLs from a sample
 // of keys. One worker does this for all, in short time slices.
 import { toWallMs } from "../clock.ts";
-import { ForecastBoard } from "./expiry_forecast.ts";
+import { SharedForecast } from "./expiry_forecast.ts";
 import { bucketAbove, Latency } from "./histogram.ts";
 import {
   FAMILIES,
@@ -23,7 +23,7 @@ import { SYNC_TIME_EXPONENT_MIN } from "../wal/wal_state.ts";
 import { MetricSource } from "./metric_source.ts";
 import { valuesByName } from "./metric_table.ts";
 import { TtlCensus } from "./ttl_census.ts";
-import { CensusBoard, NamespaceEstimate } from "./namespace_census.ts";
+import { NamespaceEstimate, SharedCensus } from "./namespace_census.ts";
 import { namespaceBytes } from "./namespace_metrics.ts";
 import { type Store } from "../store/store.ts";
 import { forecastInSteps } from "./forecast_walk.ts";
@@ -43,7 +43,7 @@ export function startSampling(
   const history = new History(services.metrics.memory.history);
   const sampler = new Sampler(services, store);
   const census = new Census(services, store);
-  const forecast = new ForecastBoard(services.metrics.memory.forecast);
+  const forecast = new SharedForecast(services.metrics.memory.forecast);
   sampler.take(nowMs());
   function* estimate(): Generator<void> {
     yield* census.inSteps(nowMs());
@@ -150,11 +150,11 @@ export class Sampler {
  */
 export class Census {
   readonly #estimate = new NamespaceEstimate();
-  readonly #board: CensusBoard;
+  readonly #sharedCensus: SharedCensus;
   #cursor = 0;
 
   constructor(readonly services: ServerFacts, readonly store: Store) {
-    this.#board = new CensusBoard(services.metrics.memory.census);
+    this.#sharedCensus = new SharedCensus(services.metrics.memory.census);
   }
 
   /** Yields every few tens of microseconds. */
@@ -179,7 +179,7 @@ export class Census {
       if (this.#cursor === 0) break;
       yield;
     }
-    this.#board.write(this.#estimate.top(keys));
+    this.#sharedCensus.write(this.#estimate.top(keys));
   }
 }
 

@@ -1,6 +1,6 @@
 // The parts of the running server that telemetry reads, in addition to the store.
 import type { Settings } from "../config/settings.ts";
-import type { ClusterBoard } from "../process/cluster_board.ts";
+import type { SharedClusterState } from "../process/shared_cluster_state.ts";
 import type { Ring } from "../wal/ring.ts";
 import type { Family } from "./history.ts";
 import type { Metrics } from "./metrics.ts";
@@ -33,7 +33,7 @@ export interface ServerFacts {
   /** Null without persistence. */
   readonly ring: Ring | null;
   /** Null on a standalone server. */
-  readonly cluster: ClusterBoard | null;
+  readonly cluster: SharedClusterState | null;
   readonly metrics: Metrics;
   readonly messages: { numbers(): MessageNumbers };
   readonly searches: { numbers(): readonly SearchIndexNumbers[] };

@@ -2,8 +2,8 @@
 import type { KeySpec } from "../protocol/key_spec.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 
-export interface RuledCommand {
-  /** The index in `RuledCommands.all`. */
+export interface AclCommand {
+  /** The index in `AclCommands.all`. */
   readonly number: number;
   /** A subcommand is named `container|subcommand`. */
   readonly name: string;
@@ -16,14 +16,14 @@ export interface RuledCommand {
   readonly needsAuth: boolean;
   readonly definition: { readonly channels?: KeySpec; readonly channelPatterns?: KeySpec };
   /** Null unless the command is a container. */
-  readonly subcommands: ReadonlyMap<string, RuledCommand> | null;
+  readonly subcommands: ReadonlyMap<string, AclCommand> | null;
   hasArity(argCount: number): boolean;
 }
 
-export interface RuledCommands {
+export interface AclCommands {
   /** Commands and subcommands, by number. */
-  readonly all: readonly RuledCommand[];
+  readonly all: readonly AclCommand[];
   readonly categories: readonly string[];
   /** The command or subcommand that a request names, or null. */
-  resolve(batch: RequestBatch, first: number, argCount: number): RuledCommand | null;
+  resolve(batch: RequestBatch, first: number, argCount: number): AclCommand | null;
 }

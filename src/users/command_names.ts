@@ -1,6 +1,6 @@
 // The names that ACL rules may use: commands, subcommands and categories.
 import { FOREIGN_CATEGORIES, isForeignCommand } from "./foreign_commands.ts";
-import type { RuledCommand, RuledCommands } from "./acl_command.ts";
+import type { AclCommand, AclCommands } from "./acl_command.ts";
 
 export class CommandNames {
   /** Every command and subcommand. */
@@ -9,10 +9,10 @@ export class CommandNames {
   readonly #categories = new Map<string, string[]>();
   readonly #known: ReadonlySet<string>;
 
-  constructor(readonly commands: RuledCommands) {
+  constructor(readonly commands: AclCommands) {
     const all: string[] = [];
     for (const category of commands.categories) this.#categories.set(category, []);
-    const add = ({ name, categories }: RuledCommand) => {
+    const add = ({ name, categories }: AclCommand) => {
       all.push(name);
       for (const category of categories) this.#categories.get(category)?.push(name);
     };

@@ -52,7 +52,7 @@ export class DenialLog {
       atMs - each.atMs <= MERGE_WINDOW_MS && subjectOf(each) === subjectOf(entry)
     );
     this.count(reason);
-    this.#entries = merged(
+    this.#entries = mergeEntries(
       [
         { ...entry, id: earlier?.id ?? this.takeId(), client: this.describe(session) },
         ...this.#entries,
@@ -73,7 +73,7 @@ function subjectOf(entry: Pick<DenialEntry, "reason" | "context" | "userName" | 
 }
 
 /** Sorts entries newest first, and merges identical ones. */
-export function merged(entries: readonly DenialEntry[], entriesMax: number): DenialEntry[] {
+export function mergeEntries(entries: readonly DenialEntry[], entriesMax: number): DenialEntry[] {
   const all: DenialEntry[] = [], indexOf = new Map<string, number>();
   for (const entry of entries.toSorted((a, b) => b.atMs - a.atMs)) {
     const { atMs, count, id, createdAtMs } = entry, key = subjectOf(entry);

@@ -9,14 +9,14 @@ const TEXT_START = 64;
 /** Throws a RangeError if the initial text is too long. */
 export function createUsersMemory(text: string): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(MEMORY_BYTES);
-  if (!new UserBoard(memory).change(() => text)) {
+  if (!new SharedUsers(memory).change(() => text)) {
     throw new RangeError(`Cannot store users: their rules exceed ${MEMORY_BYTES} bytes`);
   }
   return memory;
 }
 
 /** One thread's view of the shared rules. */
-export class UserBoard extends SharedText {
+export class SharedUsers extends SharedText {
   readonly #nextDenialId: Int32Array;
 
   constructor(memory: SharedArrayBuffer) {

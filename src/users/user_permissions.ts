@@ -9,7 +9,7 @@ import {
   type KeySpec,
 } from "../protocol/key_spec.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
-import type { RuledCommand, RuledCommands } from "./acl_command.ts";
+import type { AclCommand, AclCommands } from "./acl_command.ts";
 import type { Selector } from "./selector.ts";
 import type { User } from "./user.ts";
 
@@ -49,14 +49,14 @@ interface Prefix {
   readonly mask: number;
 }
 
-export class Rights {
+export class UserPermissions {
   readonly userName: string;
   readonly #selectors: readonly Selector[];
   /** The check that each command needs, indexed by command number. */
   readonly #checks: Uint8Array;
   readonly #prefixes: readonly Prefix[];
 
-  constructor({ name, selectors }: User, commands: RuledCommands) {
+  constructor({ name, selectors }: User, commands: AclCommands) {
     this.userName = name;
     this.#selectors = selectors;
     const [root] = selectors;
@@ -77,7 +77,7 @@ export class Rights {
    * valid.
    */
   denial(
-    command: RuledCommand,
+    command: AclCommand,
     batch: RequestBatch,
     first: number,
     argCount: number,
@@ -134,7 +134,7 @@ export class Rights {
    * prefixes.
    */
   mayUsePrefixes(
-    command: RuledCommand,
+    command: AclCommand,
     invocation: Invocation,
     prefixes: readonly Uint8Array[],
     access: KeyAccess,
@@ -165,7 +165,7 @@ interface Failure {
 
 function checkSelector(
   selector: Selector,
-  command: RuledCommand,
+  command: AclCommand,
   invocation: Invocation,
 ): Failure | null {
   const { batch, first, argCount } = invocation;
@@ -255,5 +255,5 @@ function argumentAt({ bytes, argStart, argEnd }: ArgumentBytes, at: number): Uin
 }
 
 declare module "../session.ts" {
-  interface SessionRights extends Rights {}
+  interface SessionPermissions extends UserPermissions {}
 }

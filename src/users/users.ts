@@ -2,10 +2,10 @@
 // refreshes its copy.
 import { sha256Hex } from "../bytes/digest.ts";
 import { CommandNames } from "./command_names.ts";
-import { Rights } from "./user_permissions.ts";
-import type { RuledCommands } from "./acl_command.ts";
+import { UserPermissions } from "./user_permissions.ts";
+import type { AclCommands } from "./acl_command.ts";
 import { joinSelectors, SPACE, User } from "./user.ts";
-import { UserBoard } from "./shared_users.ts";
+import { SharedUsers } from "./shared_users.ts";
 import { ACL_SELECTORS_MAX } from "../limits.ts";
 
 export const DEFAULT_USER = "default";
@@ -17,19 +17,19 @@ const CHECKS_MAX = 256;
 const CHECKED_BYTES_MAX = 1024;
 
 export class Users {
-  readonly #shared: UserBoard;
-  readonly #commands: () => RuledCommands;
+  readonly #shared: SharedUsers;
+  readonly #commands: () => AclCommands;
   #names: CommandNames | null = null;
   #version = -1;
   #users: ReadonlyMap<string, User> = new Map();
   /** The users by their line of rules, so that only changed lines are parsed again. */
   #lines: ReadonlyMap<string, User> = new Map();
-  #permissions = new WeakMap<User, Rights>();
+  #permissions = new WeakMap<User, UserPermissions>();
   readonly #checks = new Map<string, (given: Uint8Array) => boolean>();
 
   /** `commands` is called lazily, for the first rule that names a command. */
-  constructor(memory: SharedArrayBuffer, commands: () => RuledCommands) {
-    this.#shared = new UserBoard(memory);
+  constructor(memory: SharedArrayBuffer, commands: () => AclCommands) {
+    this.#shared = new SharedUsers(memory);
     this.#commands = commands;
   }
 
@@ -39,7 +39,7 @@ export class Users {
    * Loads the changes that other workers have made. Returns an error message if the rules are
    * invalid, which can happen only on the first call.
    */
-  renew(): string | null {
+  refresh(): string | null {
     if (this.#version === this.#shared.version) return null;
     const { text, version } = this.#shared.read();
     const read = this.#read(text);
@@ -142,12 +142,12 @@ export class Users {
    * Returns the user's permissions, or null if it is unrestricted. A deleted user has no
    * permissions.
    */
-  rightsOf(name: string): Rights | null {
+  permissionsOf(name: string): UserPermissions | null {
     const user = this.find(name) ?? new User(name);
     if (user.isUnrestricted) return null;
     let permissions = this.#permissions.get(user);
     if (permissions === undefined) {
-      this.#permissions.set(user, permissions = new Rights(user, this.names().commands));
+      this.#permissions.set(user, permissions = new UserPermissions(user, this.names().commands));
     }
     return permissions;
   }
@@ -242,7 +242,7 @@ export class Users {
     if (!fits) return "OOM not enough memory for more users";
     // Keep the users that were just built, so that `renew()` need not parse them.
     this.#lines = lines;
-    this.renew();
+    this.refresh();
     return problem;
   }
 }

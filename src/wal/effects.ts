@@ -115,7 +115,7 @@ export interface EffectSink {
    * Returns whether there is WAL space now for a put of up to `boundBytes`, with the shard locked.
    * If not, the command must release its locks, reserve more space and retry.
    */
-  hasRoomFor(boundBytes: number): boolean;
+  hasSpaceFor(boundBytes: number): boolean;
   /**
    * Publishes the effects since the last call as one atomic record. Call it before releasing the
    * locks.
@@ -135,7 +135,7 @@ export interface EffectLog extends EffectSink {
    * Returns whether `boundBytes` can be logged now, in addition to the pending effects and to
    * `keptBytes` for a later record.
    */
-  admitBeside(keptBytes: number, boundBytes: number, nowMs: number): boolean;
+  admitAdditional(keptBytes: number, boundBytes: number, nowMs: number): boolean;
   /**
    * Like `admit()`, for callers that hold shard locks and cannot wait. It fails only if the
    * reserved memory is exhausted.
@@ -147,10 +147,10 @@ export interface EffectLog extends EffectSink {
    * what they request from `admitHeld()` and `hasRoomFor()`. Returns false if the record is full, so
    * that no further write may run.
    */
-  gather(keptBytes: number): boolean;
+  beginAtomic(keptBytes: number): boolean;
   /** Whether an eviction can be logged in addition to `keptBytes` for the running command. */
   admitEviction(keptBytes: number, boundBytes: number, nowMs: number): boolean;
-  whenRoom(): Promise<void>;
+  waitForSpace(): Promise<void>;
   /**
    * Like `admit()`, but blocks the thread until there is space. For the middle of a long command.
    */
@@ -161,7 +161,7 @@ export interface EffectLog extends EffectSink {
    */
   isTooLong(boundBytes: number): boolean;
   /** Returns the reason why writes must be rejected at the moment, or null if they are accepted. */
-  refusal(): string | null;
+  rejectionReason(): string | null;
   /** Called at the end of each batch. */
   settle(): void;
 }

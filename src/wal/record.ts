@@ -6,7 +6,7 @@
 // the little-endian length of the effects, and two nils. Its first word is never zero, so the ring
 // can publish a record by storing that word. `effect_kinds.ts` lists the effects.
 
-export const GROUP_HEAD_BYTES = 8;
+export const RECORD_HEADER_BYTES = 8;
 /** The low half of a header's first word. The high half is the low 16 bits of the length. */
 const RECORD_WORD = 0x47d6;
 /**
@@ -28,18 +28,18 @@ export const MINUS_ONE = 0xff;
 /** The weight of the upper word of a 64-bit time. */
 export const HIGH_WORD = 2 ** 32;
 
-export function groupFirstWord(lengthBytes: number, hasParts: boolean): number {
+export function recordFirstWord(lengthBytes: number, hasParts: boolean): number {
   return (hasParts ? PARTS_WORD : RECORD_WORD) | (lengthBytes << 16);
 }
 
-export function groupSecondWord(lengthBytes: number): number {
+export function recordSecondWord(lengthBytes: number): number {
   return (lengthBytes >>> 16) | (NILS << 16);
 }
 
 /**
  * Returns the length of a record's effects from its two header words, or −1 if they are invalid.
  */
-export function groupBytes(first: number, second: number): number {
+export function recordBytes(first: number, second: number): number {
   const kind = first & 0xffff;
   if (kind !== RECORD_WORD && kind !== PARTS_WORD || second >>> 16 !== NILS) return -1;
   return (first >>> 16) + (second & 0xffff) * 65_536;

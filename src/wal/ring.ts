@@ -16,7 +16,7 @@
 // The file is long because the producer's and the consumer's side of each word are best read
 // together.
 import { CONTROL_BYTES, WAKE, WalState } from "./wal_state.ts";
-import { groupBytes, groupFirstWord, groupSecondWord, hasParts } from "./record.ts";
+import { hasParts, recordBytes, recordFirstWord, recordSecondWord } from "./record.ts";
 
 const UNIT_BYTES = 8;
 const REASON_BYTES_MAX = 200;
@@ -126,7 +126,7 @@ export class Ring extends WalState {
   }
 
   /** Returns credit to the ring. */
-  giveCredit(units: number): void {
+  returnCredit(units: number): void {
     if (units === 0) return;
     Atomics.add(this.words, CREDIT, units);
     if (Atomics.load(this.words, CREDIT_WAITERS) !== 0) this.#wakeCreditWaiters();
@@ -161,7 +161,7 @@ export class Ring extends WalState {
   }
 
   /** Reports to the snapshot thread that a command is waiting for `bytes` of disk space. */
-  missSpace(bytes: number): void {
+  reportMissingSpace(bytes: number): void {
     const words = this.words, kib = Math.ceil(bytes / 1024);
     for (let seen = Atomics.load(words, MISSING); seen < kib;) {
       const found = Atomics.compareExchange(words, MISSING, seen, kib);
@@ -232,7 +232,7 @@ export class Ring extends WalState {
    * Returns the offset in `view` for the effects of the record reserved at `start`, or −1 if the
    * record wraps around the end of the ring.
    */
-  placeOf(start: number, units: number): number {
+  offsetOf(start: number, units: number): number {
     const first = (start & this.#mask) * UNIT_BYTES;
     return first + units * UNIT_BYTES <= this.bytes.length ? first + UNIT_BYTES : -1;
   }
@@ -240,8 +240,8 @@ export class Ring extends WalState {
   /** Publishes a record whose effects and padding the caller has written at `placeOf()`. */
   publish(start: number, lengthBytes: number): void {
     const first = (start & this.#mask) << 1;
-    this.data[first + 1] = groupSecondWord(lengthBytes);
-    Atomics.store(this.data, first, groupFirstWord(lengthBytes, false));
+    this.data[first + 1] = recordSecondWord(lengthBytes);
+    Atomics.store(this.data, first, recordFirstWord(lengthBytes, false));
   }
 
   /** Copies `from` into the record reserved at `start`, and publishes it. */
@@ -273,8 +273,8 @@ export class Ring extends WalState {
       data[word++ & mask] = rest;
       if (((end - word) & mask) !== 0) data[word & mask] = 0xc0c0c0c0 | 0;
     }
-    data[(first + 1) & mask] = groupSecondWord(lengthBytes);
-    Atomics.store(data, first & mask, groupFirstWord(lengthBytes, isWithParts));
+    data[(first + 1) & mask] = recordSecondWord(lengthBytes);
+    Atomics.store(data, first & mask, recordFirstWord(lengthBytes, isWithParts));
   }
 
   /**
@@ -372,11 +372,11 @@ export class Ring extends WalState {
   }
 
   /** Returns the length in bytes of the record at `cursor`, or −1 if none is published there. */
-  groupAt(cursor: number): number {
+  recordAt(cursor: number): number {
     const word = (cursor & this.#mask) << 1;
     const first = Atomics.load(this.data, word);
     if (first === 0) return -1;
-    const lengthBytes = groupBytes(first, this.data[word + 1]);
+    const lengthBytes = recordBytes(first, this.data[word + 1]);
     if (lengthBytes < 0) throw new RangeError(`no group in the ring at ${cursor}: word ${first}`);
     return lengthBytes;
   }
@@ -401,7 +401,7 @@ export class Ring extends WalState {
     this.data.fill(0, start, start + contiguous);
     if (contiguous < count) this.data.fill(0, 0, count - contiguous);
     Atomics.store(this.words, HEAD, cursor);
-    this.giveCredit(units);
+    this.returnCredit(units);
   }
 
   /** Marks everything before `cursor` as durable, and wakes the threads that wait for that. */
@@ -480,7 +480,7 @@ export class Ring extends WalState {
   }
 
   /** Like `sleep()`, for a thread with an event loop. */
-  async slept(timeoutMs: number, isNeeded: () => boolean): Promise<void> {
+  async sleepAsync(timeoutMs: number, isNeeded: () => boolean): Promise<void> {
     const wake = Atomics.load(this.words, WAKE);
     Atomics.store(this.words, SLEEPING, ASLEEP);
     if (!isNeeded()) await Atomics.waitAsync(this.words, WAKE, wake, timeoutMs).value;

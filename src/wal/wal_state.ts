@@ -37,11 +37,11 @@ export const SYNC_TIME_EXPONENT_MIN = 10;
 const SYNC_TIMES_COUNT = 23;
 
 /**
- * The holder of the writer role: nobody, the WAL thread, or ROLE_OF_WORKERS plus a worker's number.
+ * The holder of the writer role: nobody, the WAL thread, or ROLE_FIRST_WORKER plus a worker's number.
  */
 export const ROLE_FREE = 0;
-export const ROLE_OF_LOG = 1;
-export const ROLE_OF_WORKERS = 2;
+export const ROLE_WAL_THREAD = 1;
+export const ROLE_FIRST_WORKER = 2;
 /** The timeout of each wait for the role. */
 const ROLE_WAIT_MS = 1000;
 
@@ -54,9 +54,9 @@ export const FSYNC_NAMES = ["always", "interval", "never"] as const;
 export const SYNC_MEAN_WEIGHT = 1 / 8;
 
 /** The kinds of request to the WAL thread. */
-export const ASK_SYNC = 0;
+export const REQUEST_SYNC = 0;
 export const REQUEST_ROTATE = 1;
-export const ASK_STOP = 2;
+export const REQUEST_STOP = 2;
 export const REQUEST_RESUME = 3;
 /** A prefilled file is ready to become the next segment. */
 export const REQUEST_SPARE = 4;
@@ -220,7 +220,7 @@ export class WalState {
     }
   }
 
-  giveRole(): void {
+  releaseRole(): void {
     Atomics.store(this.words, ROLE, ROLE_FREE);
     Atomics.notify(this.words, ROLE);
   }
@@ -253,7 +253,7 @@ export class WalState {
   // ---- requests to the WAL thread ---------------------------------------------------------------
 
   /** Posts a request. Returns a ticket for `isDone()` or `waitDone()`. */
-  ask(kind: number): number {
+  request(kind: number): number {
     const number = Atomics.add(this.words, REQUESTS + kind, 1) + 1;
     this.forceWake();
     return number;
@@ -276,18 +276,20 @@ export class WalState {
   }
 
   /** Returns the latest ticket if it is still pending, otherwise −1. */
-  asked(kind: number): number {
+  pendingRequest(kind: number): number {
     const number = Atomics.load(this.words, REQUESTS + kind);
     return number === Atomics.load(this.words, DONE + kind) ? -1 : number;
   }
 
-  done(kind: number, number: number): void {
+  complete(kind: number, number: number): void {
     Atomics.store(this.words, DONE + kind, number);
     Atomics.notify(this.words, DONE + kind);
   }
 
   get hasRequests(): boolean {
-    for (let kind = 0; kind < REQUEST_KINDS; kind++) if (this.asked(kind) >= 0) return true;
+    for (let kind = 0; kind < REQUEST_KINDS; kind++) {
+      if (this.pendingRequest(kind) >= 0) return true;
+    }
     return false;
   }
 

@@ -53,7 +53,7 @@ function framesOf(bytes: Uint8Array, groupsBefore: number): FrameAt[] {
     if (header === null) break;
     const end = offset + 48 + header.payloadBytes;
     found.push({ offset, end, before, syncedSequence: header.syncedSequence });
-    before += header.groups;
+    before += header.records;
     offset = end;
   }
   return found;
@@ -184,7 +184,7 @@ Deno.test("recover() rejects a snapshot with any flipped byte, or truncated at a
   for (const effect of effects) {
     const gathered = new EffectWriter(256);
     writeEffect(gathered, effect);
-    writer.snapshotGroup(gathered.bytes.subarray(0, gathered.length));
+    writer.snapshotRecord(gathered.bytes.subarray(0, gathered.length));
     model.apply(effect);
   }
   writer.beginLog(9);

@@ -7,8 +7,8 @@ import {
   writeBatchHeader,
 } from "../../src/cluster/replication/batch.ts";
 import { EffectWriter } from "../../src/wal/encoding/effect_writer.ts";
-import { FRAME_GROUPS } from "../../src/wal/files/frame.ts";
-import { GROUP_HEAD_BYTES, groupFirstWord, groupSecondWord } from "../../src/wal/record.ts";
+import { FRAME_RECORDS } from "../../src/wal/files/frame.ts";
+import { RECORD_HEADER_BYTES, recordFirstWord, recordSecondWord } from "../../src/wal/record.ts";
 import { put, writeEffect } from "../support/log_maker.ts";
 import { openStreams } from "../support/nats_servers.ts";
 import { needs } from "../support/needs.ts";
@@ -25,13 +25,13 @@ async function writeStrayLog(url: string): Promise<void> {
   await using streams = await openStreams(url, CLUSTER, 2);
   const { log } = streams, effects = new EffectWriter(4096);
   for (const key of KEYS) writeEffect(effects, put(key, "stray"));
-  const { length } = effects, start = BATCH_HEADER_BYTES + GROUP_HEAD_BYTES;
+  const { length } = effects, start = BATCH_HEADER_BYTES + RECORD_HEADER_BYTES;
   const batch = new Uint8Array((start + length + 7) & ~7), view = new DataView(batch.buffer);
-  view.setInt32(BATCH_HEADER_BYTES, groupFirstWord(length, false), true);
-  view.setInt32(BATCH_HEADER_BYTES + 4, groupSecondWord(length), true);
+  view.setInt32(BATCH_HEADER_BYTES, recordFirstWord(length, false), true);
+  view.setInt32(BATCH_HEADER_BYTES + 4, recordSecondWord(length), true);
   batch.set(effects.bytes.subarray(0, length), start);
   const header = { group: 2, epoch: { number: 1, id: 1n }, oldestMs: 0, clockMs: 0 };
-  writeBatchHeader(batch, { ...header, kind: FRAME_GROUPS, number: 1, groups: 1 });
+  writeBatchHeader(batch, { ...header, kind: FRAME_RECORDS, number: 1, groups: 1 });
   await log.append(0, encodeClaim(header, { after: NO_RECORD, node: "old", snapshot: "" }));
   assert.equal(await log.append(1, batch), 2);
 }

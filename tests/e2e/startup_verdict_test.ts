@@ -32,9 +32,9 @@ function directoryOf(log: readonly object[], snapshot: readonly object[] = []) {
     assert.equal(readEffectLine(line, effects, NO_LIMITS), 1);
     return effects.bytes.subarray(0, effects.length);
   };
-  for (const effect of snapshot) writer.snapshotGroup(encoded(effect));
+  for (const effect of snapshot) writer.snapshotRecord(encoded(effect));
   writer.beginLog(snapshot.length === 0 ? 1 : 5);
-  for (const effect of log) writer.group(encoded(effect));
+  for (const effect of log) writer.record(encoded(effect));
   writer.finish();
   return { path, [Symbol.dispose]: () => Deno.removeSync(path, { recursive: true }) };
 }
@@ -149,7 +149,7 @@ Deno.test("wal verify accepts a file of a newer version that startup does not ne
   using newer = directoryOf([]);
   const writer = new DirectoryWriter({ disk: new DirectoryDisk(newer.path), serverId: SERVER_ID });
   writer.beginLog(2);
-  writer.group(Uint8Array.of(0x92, 63, 0xc0));
+  writer.record(Uint8Array.of(0x92, 63, 0xc0));
   const name = writer.finish().files.find((each) => each.startsWith("wal-"))!;
   Deno.copyFileSync(`${newer.path}/${name}`, `${directory.path}/${name}`);
   const verified = await runHere("wal", "verify", directory.path);

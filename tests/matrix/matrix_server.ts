@@ -1,7 +1,7 @@
 // The server on which the matrix runs: the primary of group 1 with a WAL and HTTP, and a proxying node of group 2.
 import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../src/bytes/slots.ts";
-import { NODE_PRIMARY, NODE_REPLICA } from "../../src/process/cluster_board.ts";
+import { NODE_PRIMARY, NODE_REPLICA } from "../../src/process/shared_cluster_state.ts";
 import { EngineClient, errorOf } from "../support/engine_client.ts";
 import { EnginePath } from "../support/engine_path.ts";
 import { HttpPath } from "../support/http_path.ts";
@@ -22,9 +22,9 @@ const FILLED_BYTES = 2 ** 22;
 const OWN_SLOT = slotOf(new TextEncoder().encode(OWN_TAG));
 
 export class MatrixServer {
-  readonly #board = createBoard(1);
+  readonly #clusterState = createBoard(1);
   readonly #owners = Uint16Array.from({ length: SLOTS }, (_, slot) => isOfFirst(slot) ? 1 : 2);
-  readonly #logged = new LoggedPath(FLAGS, 2 ** 22, undefined, this.#board);
+  readonly #logged = new LoggedPath(FLAGS, 2 ** 22, undefined, this.#clusterState);
   readonly path: EnginePath = this.#logged.path;
   readonly http: HttpPath = new HttpPath({ path: this.path });
   readonly proxy: EnginePath = new EnginePath(
@@ -49,8 +49,8 @@ export class MatrixServer {
   async reset(keys: readonly string[]): Promise<void> {
     if (this.#isChanged) {
       this.#isChanged = false;
-      this.#board.role = NODE_PRIMARY;
-      this.#board.slots.tell(1, this.#owners);
+      this.#clusterState.role = NODE_PRIMARY;
+      this.#clusterState.slots.tell(1, this.#owners);
       this.#logged.resume();
       this.#account.limitBytes = this.path.engine.services.settings.maxmemoryBytes;
       this.setRules();
@@ -78,12 +78,12 @@ export class MatrixServer {
 
   moveOwnSlotAway(): void {
     this.#isChanged = true;
-    this.#board.slots.tell(1, this.#owners.with(OWN_SLOT, 2));
+    this.#clusterState.slots.tell(1, this.#owners.with(OWN_SLOT, 2));
   }
 
   takeAllSlots(): void {
     this.#isChanged = true;
-    this.#board.slots.tell(1, new Uint16Array(SLOTS).fill(1));
+    this.#clusterState.slots.tell(1, new Uint16Array(SLOTS).fill(1));
   }
 
   /** Adds keys that a volatile policy may evict, until there are enough of them. */
@@ -154,7 +154,7 @@ export class MatrixServer {
 
   becomeReplica(): void {
     this.#isChanged = true;
-    this.#board.role = NODE_REPLICA;
+    this.#clusterState.role = NODE_REPLICA;
     this.#logged.suspend("READONLY You can't write against a read only replica.");
   }
 }

@@ -50,9 +50,9 @@ function fullStore(policy: EvictionPolicy, expiresAtMs: (key: number) => number)
   const evictor = new Evictor(store, null), number = EVICTION_POLICIES.indexOf(policy);
   const put = (key: number, isAdmitting: boolean) => {
     evictor.begin(number, 1000, isAdmitting);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const removed = shard.words[4] >= 2000 ? evictor.evict(shard, 1) : 0;
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     const clock = accessStamp(isAdmitting ? 3 : 0, store.accessClock.tick, isAdmitting);
     assert.ok(access.put(`k${key}`, new Uint8Array(10), { expiresAtMs: expiresAtMs(key), clock }));
     return removed;

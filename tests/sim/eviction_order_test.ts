@@ -38,9 +38,9 @@ class Cache {
       shard = access.shardOf(key);
     for (let tries = 0; !access.putKey(key, value, { clock: this.#stamp, expiresAtMs }); tries++) {
       assert.ok(tries < 10, `no room for ${name}`);
-      store.lockChange(shard);
+      store.lockWrite(shard);
       const isMade = value.length < 500_000 && this.#evictor.makeRoom(shard, tries);
-      store.unlockChange(shard);
+      store.unlockWrite(shard);
       if (!isMade) this.#evictor.reclaim(value.length);
     }
     for (const each of store.shards) this.#evictor.runAhead(each);

@@ -78,18 +78,18 @@ Deno.test("volatile-ttl evicts the key that expires next", () => {
   const order = [...left].sort((a, b) => a[1] - b[1]);
   let late = 0;
   for (let gone = 0; gone < 2000; gone += 100) {
-    store.lockChange(shard);
+    store.lockWrite(shard);
     assert.equal(evictor.evict(shard, 100), 100);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     for (const [name] of order.slice(gone, gone + 100)) {
       if (access.get(name, nowMs) !== null) late++;
     }
   }
   assert.ok(late <= 20, `${late} of 2000 were passed over`);
   checkInvariants(store);
-  store.lockChange(shard);
+  store.lockWrite(shard);
   assert.equal(evictor.evict(shard, 5000), order.length - 2000);
-  store.unlockChange(shard);
+  store.unlockWrite(shard);
   assert.equal(store.entryCounts(0).entries, 5000 - order.length);
 });
 
@@ -112,9 +112,9 @@ Deno.test("every policy frees memory for values of any size, and keeps the invar
           continue;
         }
         const shard = access.shardOf(key);
-        store.lockChange(shard);
+        store.lockWrite(shard);
         evictor.makeRoom(shard, tries);
-        store.unlockChange(shard);
+        store.unlockWrite(shard);
       }
       last.set(name, value);
       if (i % 3000 === 0) checkInvariants(store);
@@ -165,9 +165,9 @@ Deno.test("Evictor evicts nothing under noeviction, or for a value that can neve
   let stored = 0;
   while (access.put(`k${stored}`, new Uint8Array(1000))) stored++;
   evictor.begin(EVICTION_POLICIES.indexOf("noeviction"), 0, false);
-  store.lockChange(shard);
+  store.lockWrite(shard);
   assert.equal(evictor.makeRoom(shard, 0), false);
-  store.unlockChange(shard);
+  store.unlockWrite(shard);
   assert.equal(evictor.reclaim(1000), false);
   evictor.begin(EVICTION_POLICIES.indexOf("allkeys-lru"), 0, false);
   assert.equal(evictor.reclaim(2 ** 21), false);

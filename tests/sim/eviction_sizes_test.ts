@@ -24,9 +24,9 @@ function write(access: StoreAccess, prefix: string, bytes: number, sizeOf: () =>
         evictor.reclaim(value.length);
         continue;
       }
-      store.lockChange(shard);
+      store.lockWrite(shard);
       evictor.makeRoom(shard, tries);
-      store.unlockChange(shard);
+      store.unlockWrite(shard);
     }
     written += value.length;
   }

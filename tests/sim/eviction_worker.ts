@@ -77,9 +77,9 @@ scope.onmessage = ({ data: { memory, seed, durationMs } }) => {
         evictor.reclaim(length, true);
         continue;
       }
-      store.lockChange(shard);
+      store.lockWrite(shard);
       evictor.makeRoom(shard, tries);
-      store.unlockChange(shard);
+      store.unlockWrite(shard);
     }
     store.account.endReserve();
     if (isStored) written++;

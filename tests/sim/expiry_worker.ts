@@ -44,10 +44,10 @@ function run({ memory, durationMs, seed, thread }: ExpiryTask): ExpiryReport {
     if (offences.length < OFFENCES_MAX) offences.push(`thread ${thread}: ${what}`);
   };
   /** Another thread's sweep may use a later time than the start of this step. */
-  const check = (i: number, atMs: number, beforeMs: number, isThere: boolean) => {
+  const check = (i: number, atMs: number, beforeMs: number, exists: boolean) => {
     const afterMs = Date.now();
-    if (isThere && atMs !== 0 && atMs <= beforeMs) offend(`key ${i}: there when expired`);
-    if (!isThere && (atMs === 0 || atMs > afterMs)) {
+    if (exists && atMs !== 0 && atMs <= beforeMs) offend(`key ${i}: there when expired`);
+    if (!exists && (atMs === 0 || atMs > afterMs)) {
       offend(`key ${i}: gone with ${atMs - afterMs} ms left`);
     }
   };
@@ -68,9 +68,9 @@ function run({ memory, durationMs, seed, thread }: ExpiryTask): ExpiryReport {
         else offend("no memory");
       } else if (kind < 55) {
         const expiresAtMs = kind < 47 ? 0 : beforeMs + ttlMs();
-        const isThere = access.expire(`${thread}-${i}`, expiresAtMs, beforeMs);
-        check(i, atMs, beforeMs, isThere);
-        model[i] = isThere ? expiresAtMs : -1;
+        const exists = access.expire(`${thread}-${i}`, expiresAtMs, beforeMs);
+        check(i, atMs, beforeMs, exists);
+        model[i] = exists ? expiresAtMs : -1;
       } else if (kind < 60) {
         access.removeKey(key, beforeMs);
         model[i] = -1;
@@ -78,9 +78,9 @@ function run({ memory, durationMs, seed, thread }: ExpiryTask): ExpiryReport {
         const shard = store.shards[random.below(store.shards.length)];
         swept += store.sweep(shard, 1 + random.below(200), beforeMs);
       } else {
-        const isThere = access.getKey(key, beforeMs) !== null;
-        check(i, atMs, beforeMs, isThere);
-        if (isThere) found++;
+        const exists = access.getKey(key, beforeMs) !== null;
+        check(i, atMs, beforeMs, exists);
+        if (exists) found++;
         else gone++;
       }
     }

@@ -4,10 +4,10 @@
 import assert from "node:assert/strict";
 import { Clock } from "../../src/clock.ts";
 import { EffectRecorder } from "../../src/persistence/effect_recorder.ts";
-import { LogKeeper } from "../../src/persistence/wal_compactor.ts";
+import { WalCompactor } from "../../src/persistence/wal_compactor.ts";
 import { StoreParts } from "../../src/persistence/ring_parts.ts";
 import { INLINE_VALUE_BYTES_MAX } from "../../src/store/store.ts";
-import { FSYNC_NEVER, ROLE_OF_LOG } from "../../src/wal/wal_state.ts";
+import { FSYNC_NEVER, ROLE_WAL_THREAD } from "../../src/wal/wal_state.ts";
 import { LogWriter } from "../../src/wal/writer/log_writer.ts";
 import { createRingMemory, LOG_WORKING, Ring } from "../../src/wal/ring.ts";
 import { ReservingDisk } from "../../src/wal/disk/reserving_disk.ts";
@@ -32,7 +32,7 @@ class CrampedServer {
   readonly #access;
   readonly #workers: readonly EffectRecorder[];
   readonly #loop: WriterLoop;
-  readonly #keeper: LogKeeper;
+  readonly #compactor: WalCompactor;
   readonly #sizes: readonly number[];
   readonly #random: Random;
   /** The mean number of writes per turn of the WAL thread. */
@@ -68,9 +68,9 @@ class CrampedServer {
     ring.fsync = FSYNC_NEVER;
     const disk = new ReservingDisk(this.#disk);
     const writer = new LogWriter({ disk, ring, parts, serverId: SERVER_ID, firstSequence: 1 });
-    ring.waitForRole(ROLE_OF_LOG);
+    ring.waitForRole(ROLE_WAL_THREAD);
     writer.open();
-    ring.giveRole();
+    ring.releaseRole();
     const nowMs = () => this.#nowMs, clock = new Clock(memory.clock, nowMs);
     const log = (_level: string, text: string) => void this.lines.push(text);
     const waiting = { gather: () => {}, rest: () => {}, sleep: () => {} };
@@ -80,9 +80,9 @@ class CrampedServer {
     const syncDirectory = () => {
       for (let i = random.below(this.#keeperLag); i > 0; i--) this.#others();
     };
-    this.#keeper = new LogKeeper({
+    this.#compactor = new WalCompactor({
       disk: Object.assign(Object.create(this.#disk) as FullDisk, { syncDirectory }),
-      room: () => ({ freeBytes: this.#disk.freeBytes, totalBytes: diskBytes }),
+      space: () => ({ freeBytes: this.#disk.freeBytes, totalBytes: diskBytes }),
       ring,
       store,
       serverId: SERVER_ID,
@@ -108,11 +108,11 @@ class CrampedServer {
 
   look(): void {
     this.#nowMs += 100;
-    this.#keeper.look();
+    this.#compactor.check();
   }
 
   logTurn(): void {
-    this.#loop.turn();
+    this.#loop.step();
   }
 
   /** Runs a SET. Returns false if it is not admitted for lack of space. */

@@ -99,7 +99,7 @@ export class HashLoad {
   #writePair(number: number): void {
     const key = this.#keys[number], shard = this.#store.shardOf(key.hash), hash = this.#hash;
     const pair = this.#random.below(this.#fieldsOf(number) / 2) * 2, counter = ++this.#counter;
-    this.#store.lockChange(shard);
+    this.#store.lockWrite(shard);
     // Expire only after `nowMs`, because `remove()` does not delete a field that has expired.
     const nowMs = Date.now();
     const expiresAtMs = this.#random.below(4) === 0 ? nowMs + 1 + this.#random.below(200) : 0;
@@ -119,20 +119,20 @@ export class HashLoad {
       if (isStored) hash.link(key, 0);
       else hash.discard();
     } else if (!isNew && hash.fieldCount === 0) entries.removeAt(shard, hash.slot, hash.ref);
-    this.#store.unlockChange(shard);
+    this.#store.unlockWrite(shard);
     this.#count(isStored ? "writes" : "refused");
   }
 
   #removePair(number: number): void {
     const key = this.#keys[number], shard = this.#store.shardOf(key.hash), hash = this.#hash;
     const pair = this.#random.below(this.#fieldsOf(number) / 2) * 2;
-    this.#store.lockChange(shard);
+    this.#store.lockWrite(shard);
     if (this.#open(shard, key, Date.now())) {
       this.#removeBoth(hash, pair);
       if (hash.fieldCount === 0) entries.removeAt(shard, hash.slot, hash.ref);
       this.#count("removals");
     }
-    this.#store.unlockChange(shard);
+    this.#store.unlockWrite(shard);
   }
 
   #removeBoth(hash: Hash, pair: number): void {
@@ -144,19 +144,19 @@ export class HashLoad {
 
   #removeShared(number: number): void {
     const key = this.#keys[number], shard = this.#store.shardOf(key.hash);
-    this.#store.lockChange(shard);
-    const ref = this.#store.findForChange(shard, key, Date.now());
+    this.#store.lockWrite(shard);
+    const ref = this.#store.findForWrite(shard, key, Date.now());
     if (ref !== 0) entries.removeFound(shard, ref);
-    this.#store.unlockChange(shard);
+    this.#store.unlockWrite(shard);
   }
 
   /**
    * Opens a shared hash for writing and deletes its expired fields. Returns false if it is missing.
    */
   #open(shard: Shard, key: KeyRange, nowMs: number): boolean {
-    const hash = this.#hash, ref = this.#store.findForChange(shard, key, nowMs);
+    const hash = this.#hash, ref = this.#store.findForWrite(shard, key, nowMs);
     if (ref === 0) return false;
-    hash.openForChange(shard, ref, shard.slot, key.hash, nowMs);
+    hash.openForWrite(shard, ref, shard.slot, key.hash, nowMs);
     if (hash.reap() > 0) this.#count("reaps");
     if (hash.fieldCount > 0) return true;
     entries.removeAt(shard, hash.slot, hash.ref);
@@ -187,7 +187,7 @@ export class HashLoad {
     for (let tries = 0, at = begun; tries < READ_TRIES_MAX; tries++) {
       const first = this.#copy(shard, key, pair, this.#first);
       const second = this.#copy(shard, key, pair + 1, this.#second);
-      if (!this.task.skipsConfirm && !this.#store.confirmRead(shard, at)) {
+      if (!this.task.skipsConfirm && !this.#store.validateRead(shard, at)) {
         at = this.#store.beginRead(shard);
         this.#count("repeats");
         continue;
@@ -222,13 +222,13 @@ export class HashLoad {
   /** Scans all fields under the read lock, and checks their number and their values. */
   #walk(number: number): void {
     const key = this.#keys[number], shard = this.#store.shardOf(key.hash), hash = this.#hash;
-    this.#store.lockReading(shard);
+    this.#store.lockRead(shard);
     const ref = this.#store.find(shard, key, 1, 1);
     if (ref !== 0) {
       hash.open(shard, ref, 1);
       let met = 0;
       for (hash.rewind(); hash.next(); met++) {
-        const { nameWord, nameBytes } = hash.place;
+        const { nameWord, nameBytes } = hash.location;
         const name = String.fromCharCode(...shard.u8.slice(nameWord * 4, nameWord * 4 + nameBytes));
         const pair = Number(name.slice(6)) & ~1;
         const lengthBytes = copyValue(hash, this.#first);
@@ -238,7 +238,7 @@ export class HashLoad {
       if (met !== hash.fieldCount) this.#offence(`${met} fields met, ${hash.fieldCount} counted`);
       this.#count("walks");
     }
-    this.#store.unlockReading(shard);
+    this.#store.unlockRead(shard);
   }
 
   // ---- the thread's own hashes ------------------------------------------------------------------
@@ -257,13 +257,13 @@ export class HashLoad {
 
   #compareOwn(model: HashModel): void {
     const shard = this.#access.shardOf(this.#access.key(model.name));
-    this.#store.lockReading(shard);
+    this.#store.lockRead(shard);
     try {
       model.compare(0);
     } catch (error) {
       this.#offence(`${String(model.name)}: ${(error as Error).message}`);
     }
-    this.#store.unlockReading(shard);
+    this.#store.unlockRead(shard);
   }
 
   #count(what: string): void {
@@ -277,7 +277,7 @@ export class HashLoad {
 
 /** Copies the current value and returns its length. Without a lock, both may be torn. */
 function copyValue(hash: Hash, target: Uint8Array): number {
-  const { shard: { u8 }, place: { isOutside, valueWord, valueBytes } } = hash;
+  const { shard: { u8 }, location: { isOutside, valueWord, valueBytes } } = hash;
   const value = isOutside ? hash.longValue() : null;
   const lengthBytes = Math.min(isOutside ? value?.lengthBytes ?? 0 : valueBytes, target.length);
   target.set(

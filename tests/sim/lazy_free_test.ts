@@ -17,70 +17,70 @@ const memberOf = (i: number) => `member:${i}`.padEnd(10 + i % 23, "x");
 const KINDS: Record<string, Fill> = {
   set: (access, name) => {
     const set = access.store.createSet(), key = access.key(name), shard = access.shardOf(key);
-    access.store.lockChange(shard);
+    access.store.lockWrite(shard);
     assert.ok(set.prepare(shard, key, 1, 4, false, 0, 0));
     for (let i = 0; i < MEMBERS; i++) {
       const { view, start, end } = access.key(memberOf(i));
       assert.equal(set.add(new Uint8Array(view.buffer), view, start, end), 1);
     }
     set.link(key, 0);
-    access.store.unlockChange(shard);
+    access.store.unlockWrite(shard);
   },
   "hash with long values": (access, name) => {
     const hash = access.store.createHash(), key = access.key(name), shard = access.shardOf(key);
     const value = new Uint8Array(20_000);
-    access.store.lockChange(shard);
+    access.store.lockWrite(shard);
     assert.ok(hash.prepare(shard, key, 1, 0, 0, 1));
     for (let i = 0; i < 1500; i++) {
       const { view, start, end } = access.key(memberOf(i)), from = new DataView(value.buffer);
       assert.ok(hash.set(view, start, end, value, from, 0, i % 3 === 0 ? 19_992 : 9, 0) >= 0);
     }
     hash.link(key, 0);
-    access.store.unlockChange(shard);
+    access.store.unlockWrite(shard);
   },
   "list with long elements": (access, name) => {
     const list = access.store.createList(), key = access.key(name), shard = access.shardOf(key);
-    access.store.lockChange(shard);
+    access.store.lockWrite(shard);
     assert.ok(list.prepare(shard, key, 0, 0, false));
     for (let i = 0; i < MEMBERS; i++) {
       const { view, start, end } = access.key(i % 200 === 0 ? "x".repeat(20_000) : memberOf(i));
-      list.give(new Uint8Array(view.buffer), view, start, end);
+      list.setElement(new Uint8Array(view.buffer), view, start, end);
       assert.ok(list.push(i % 3 === 0));
     }
     list.link(key, 0);
-    access.store.unlockChange(shard);
+    access.store.unlockWrite(shard);
   },
   stream: (access, name) => {
     const stream = access.store.createStream(), key = access.key(name);
     const shard = access.shardOf(key), id = new StreamId();
-    access.store.lockChange(shard);
+    access.store.lockWrite(shard);
     assert.ok(stream.prepare(shard, key, 0));
     for (let i = 0; i < MEMBERS; i++) {
       const { view, start, end } = access.key(i % 200 === 0 ? "x".repeat(20_000) : memberOf(i));
       assert.ok(stream.add(id.setMs(i + 1), new Uint8Array(view.buffer, start), end - start));
     }
     stream.link(key, 0);
-    access.store.unlockChange(shard);
+    access.store.unlockWrite(shard);
   },
   "sorted set": (access, name) => {
     const set = access.store.createSortedSet(), key = access.key(name);
     const shard = access.shardOf(key);
-    access.store.lockChange(shard);
+    access.store.lockWrite(shard);
     assert.ok(set.prepare(shard, key, 8, 1, 0));
     for (let i = 0; i < MEMBERS; i++) {
       const { view, start, end } = access.key(memberOf(i));
       assert.ok(!set.find(view, start, end) && set.add(i * 7919 % MEMBERS));
     }
     set.link(key, 0);
-    access.store.unlockChange(shard);
+    access.store.unlockWrite(shard);
   },
 };
 
 function remove(access: StoreAccess, name: string): void {
   const key = access.key(name), shard = access.shardOf(key);
-  access.store.lockChange(shard);
+  access.store.lockWrite(shard);
   entries.removeFound(shard, entries.findKey(shard, key));
-  access.store.unlockChange(shard);
+  access.store.unlockWrite(shard);
 }
 
 for (const [kind, fill] of Object.entries(KINDS)) {
@@ -97,7 +97,7 @@ for (const [kind, fill] of Object.entries(KINDS)) {
     for (let i = 0; i < 300; i++) access.put(`key ${i}`, new Uint8Array(100));
     checkInvariants(store);
     remove(access, "large");
-    for (let i = 0; i < 10_000; i++) store.compactAhead(shard, 0);
+    for (let i = 0; i < 10_000; i++) store.compactInBackground(shard, 0);
     const left = store.account.usedBytes;
     assert.ok(left < empty + (full - empty) / 4, `${left} bytes of ${full}, ${empty} before`);
     checkInvariants(store);
@@ -110,12 +110,12 @@ Deno.test("an evicted large set is freed before any other key is evicted", () =>
   for (let i = 0; i < 1000; i++) access.put(`key ${i}`, new Uint8Array(100));
   const evictor = new Evictor(store, null), shard = store.shards[0], large = access.key("large");
   evictor.begin(ALLKEYS_LRU, 0, false);
-  store.lockChange(shard);
+  store.lockWrite(shard);
   while (entries.findKey(shard, large) !== 0) assert.equal(evictor.evict(shard, 1), 1);
-  const left = store.shardNumbers()[0].entries, wantedUnits = 16_384;
+  const left = store.shardStats()[0].entries, wantedUnits = 16_384;
   // Each call frees the requested amount from the set, and evicts no key.
   for (let i = 0; i < 2; i++) assert.equal(evictor.evict(shard, 1000, wantedUnits), 1);
-  assert.equal(store.shardNumbers()[0].entries, left);
-  store.unlockChange(shard);
+  assert.equal(store.shardStats()[0].entries, left);
+  store.unlockWrite(shard);
   checkInvariants(store);
 });

@@ -2,7 +2,7 @@
 // parts. MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";
 import { joinPieces } from "../../src/bytes/piecewise_bytes.ts";
-import { hasRemnants } from "../../src/store/memory/lazy_free.ts";
+import { hasLazyFreeWork } from "../../src/store/memory/lazy_free.ts";
 import { entries, type KeyRange, type List } from "../../src/store/store.ts";
 import {
   openStore,
@@ -31,16 +31,16 @@ class ListUnderTest {
    */
   change(change: (list: List) => void, isFirst = false): void {
     const { access: { store }, list, key } = this, shard = this.access.shardOf(key);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const ref = entries.findKey(shard, key);
-    if (ref !== 0) list.openForChange(shard, ref, shard.slot, key.hash);
+    if (ref !== 0) list.openForWrite(shard, ref, shard.slot, key.hash);
     else {
       assert.ok(list.prepare(shard, key, 8, 0, isFirst));
       list.link(key, 0);
     }
     change(list);
     if (list.count === 0) entries.removeAt(shard, list.slot, list.ref);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
   }
 
   push(text: string, isFirst: boolean): void {
@@ -70,14 +70,14 @@ class ListUnderTest {
   insert(index: number, text: string, isBehind: boolean): void {
     this.change((list) => {
       list.seek(index);
-      let number = list.numberBeside(isBehind);
+      let number = list.adjacentNumber(isBehind);
       if (number !== number) {
         list.renumber();
         list.seek(index);
-        number = list.numberBeside(isBehind);
+        number = list.adjacentNumber(isBehind);
       }
       give(list, text);
-      assert.ok(list.insertBeside(isBehind, number), LABEL);
+      assert.ok(list.insertAdjacent(isBehind, number), LABEL);
     });
     this.model.splice(isBehind ? index + 1 : index, 0, text);
   }
@@ -114,7 +114,7 @@ class ListUnderTest {
 
 function give(list: List, text: string): void {
   const { bytes, view, start, end } = valueRange(new TextEncoder().encode(text));
-  list.give(bytes, view, start, end);
+  list.setElement(bytes, view, start, end);
 }
 
 function textOf(list: List): string {
@@ -152,7 +152,7 @@ for (const [what, lengthOf] of Object.entries(LENGTHS)) {
         else if (model.length > goal) {
           list.remove(at, Math.min(1 + random.below(60), model.length - at, model.length - goal));
         }
-        if (random.below(30) === 0) access.store.compactAhead(shard, 0);
+        if (random.below(30) === 0) access.store.compactInBackground(shard, 0);
         if (random.below(600) === 0) list.compare(random);
       }
       list.compare(random);
@@ -192,11 +192,11 @@ Deno.test("a long range of a list is unlinked at once, and freed lazily", () => 
       });
       model.splice(from, count);
     } else list.remove(from, count);
-    assert.ok(hasRemnants(shard), "leaf by leaf");
+    assert.ok(hasLazyFreeWork(shard), "leaf by leaf");
     list.compare(random);
     grow(model.length + 500);
     list.compare(random);
-    while (hasRemnants(shard)) access.store.compactAhead(shard, 0);
+    while (hasLazyFreeWork(shard)) access.store.compactInBackground(shard, 0);
     list.compare(random);
   }
 });
@@ -242,10 +242,10 @@ Deno.test("a copy of a list is complete and independent", () => {
   for (const text of ["x", "x".repeat(3_000), "x".repeat(500_000)]) {
     for (let i = 0; i < 20; i++) list.push(`${i}${i === 3 ? text : ""}`, i % 2 === 0);
     const shard = access.shardOf(list.key);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     assert.ok(copy.list.prepareCopy(shard, entries.findKey(shard, list.key), shard, copy.key, 0));
     copy.list.link(copy.key, 0);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     assert.deepEqual(copy.texts(), list.model, LABEL);
     checkInvariants(store);
   }

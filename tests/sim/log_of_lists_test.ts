@@ -65,7 +65,7 @@ function listsOf(store: Store): string {
   for (const shard of store.shards) {
     let cursor = 0;
     do {
-      cursor = store.walk(shard, cursor, 32, (_, ref) => {
+      cursor = store.scanShard(shard, cursor, 32, (_, ref) => {
         if (record.typeOf(shard, ref) !== TYPE_LIST) return;
         const start = record.keyStartOf(shard, ref), elements: string[] = [];
         const key = decoder.decode(shard.u8.slice(start, start + record.keyBytesOf(shard, ref)));

@@ -41,16 +41,16 @@ export class OptimisticReader {
       if (length > PLAIN_VALUE_BYTES_MAX) this.count("longReads");
       return length;
     }
-    store.lockReading(shard);
+    store.lockRead(shard);
     const ref = store.find(shard, key, Date.now(), this.random.below(65_536));
     if (ref === 0 || !record.isBlock(shard, ref)) {
       const length = this.#copy(key, shard, target);
-      store.unlockReading(shard);
+      store.unlockRead(shard);
       this.count("lockedReads");
       return length;
     }
     const block = store.pin(shard, ref);
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     for (let done = 0; done < block.lengthBytes;) {
       const piece = block.piece(done, 1 + this.random.below(50_000));
       target.set(piece, done);
@@ -74,14 +74,14 @@ export class OptimisticReader {
         return lengths;
       }
     }
-    store.lockReading(left.shard);
-    store.lockReading(right.shard);
+    store.lockRead(left.shard);
+    store.lockRead(right.shard);
     const lengths = [
       this.#copy(left.key, left.shard, first),
       this.#copy(right.key, right.shard, second),
     ];
-    store.unlockReading(left.shard);
-    store.unlockReading(right.shard);
+    store.unlockRead(left.shard);
+    store.unlockRead(right.shard);
     this.count("lockedPairReads");
     return lengths;
   }
@@ -101,6 +101,6 @@ export class OptimisticReader {
   }
 
   #confirm(shard: Shard, begun: number): boolean {
-    return this.fault === "confirm" || this.store.confirmRead(shard, begun);
+    return this.fault === "confirm" || this.store.validateRead(shard, begun);
   }
 }

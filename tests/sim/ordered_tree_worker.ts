@@ -36,7 +36,7 @@ scope.onmessage = ({ data: { memory, seed, durationMs } }) => {
     let walked = tree.before + tree.leafCount;
     for (let i = 0; i < LEAVES_WALKED && tree.next(); i++) walked += tree.leafCount;
     const before = tree.before + tree.leafCount;
-    if (!store.confirmRead(shard, begun)) continue;
+    if (!store.validateRead(shard, begun)) continue;
     report.reads++;
     if (
       count > 0 && (rank !== index || walked !== before) && report.offences.length < OFFENCES_MAX

@@ -60,7 +60,7 @@ function takeBatch(ring: Ring, next: number[], label: string): number {
   let cursor = head, groups = 0;
   for (;;) {
     if (cursor === ring.tail) break;
-    const lengthBytes = ring.groupAt(cursor);
+    const lengthBytes = ring.recordAt(cursor);
     if (lengthBytes < 0) break;
     const units = unitsOf(lengthBytes), bytes = new Uint8Array(units * 8);
     ring.copy(cursor, (cursor + units) | 0, bytes, 0);

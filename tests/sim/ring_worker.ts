@@ -31,7 +31,7 @@ scope.onmessage = ({ data }) => {
     }
     const bytes = groupOf(producer, number, lengthBytes);
     const used = ring.append(bytes, new DataView(bytes.buffer), lengthBytes, false);
-    ring.giveCredit(bound - used);
+    ring.returnCredit(bound - used);
     ring.wake();
   }
   scope.postMessage({ waited });

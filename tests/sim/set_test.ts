@@ -23,24 +23,24 @@ class SetUnderTest {
    */
   change(change: (set: MemberSet) => void): void {
     const { access: { store }, set, key } = this, shard = this.access.shardOf(key);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const ref = entries.findKey(shard, key);
-    if (ref !== 0) set.openForChange(shard, ref, shard.slot, key.hash, 0);
+    if (ref !== 0) set.openForWrite(shard, ref, shard.slot, key.hash, 0);
     else {
       assert.ok(set.prepare(shard, key, 1, 4, true, 0, 0));
       set.link(key, 0);
     }
     change(set);
     if (set.count === 0) entries.removeAt(shard, set.slot, set.ref);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
   }
 
   add(member: string): void {
-    const { view, start, end } = this.access.key(member), isThere = this.model.has(member);
+    const { view, start, end } = this.access.key(member), exists = this.model.has(member);
     const bytes = new Uint8Array(view.buffer);
     this.change((set) => {
-      assert.equal(set.has(bytes, view, start, end), isThere, `${LABEL}: ${member}`);
-      assert.equal(set.add(bytes, view, start, end), isThere ? 0 : 1, `${LABEL}: ${member}`);
+      assert.equal(set.has(bytes, view, start, end), exists, `${LABEL}: ${member}`);
+      assert.equal(set.add(bytes, view, start, end), exists ? 0 : 1, `${LABEL}: ${member}`);
     });
     this.model.add(member);
   }
@@ -66,7 +66,7 @@ class SetUnderTest {
   compare(): void {
     checkInvariants(this.access.store);
     const found = this.list(), { set } = this;
-    if (found.length > 0 && set.areNumbers) {
+    if (found.length > 0 && set.isIntegerSet) {
       const inOrder = [...this.model].sort((a, b) => BigInt(a) < BigInt(b) ? -1 : 1);
       assert.deepEqual(found, inOrder, LABEL);
     } else assert.deepEqual(found.sort(), [...this.model].sort(), LABEL);
@@ -97,17 +97,17 @@ for (const [what, memberOf] of Object.entries(MEMBERS)) {
         if (isRemoved && size > 0) {
           set.remove([...set.model][random.below(Math.min(size, 100))]);
         } else set.add(memberOf(random));
-        if (random.below(30) === 0) store.compactAhead(shard, 0);
+        if (random.below(30) === 0) store.compactInBackground(shard, 0);
         if (step % 400 === 0) set.compare();
       }
       set.compare();
       if (goal === 0) continue;
-      store.lockChange(shard);
+      store.lockWrite(shard);
       assert.ok(
         copy.set.prepareCopy(shard, entries.findKey(shard, set.key), shard, copy.key, 0, 0),
       );
       copy.set.link(copy.key, 0);
-      store.unlockChange(shard);
+      store.unlockWrite(shard);
       assert.deepEqual(copy.list().sort(), [...set.model].sort(), LABEL);
       checkInvariants(store);
     }

@@ -143,8 +143,8 @@ export class SharedMemoryLoad {
       key = this.#key(`counter-${number}`),
       shard = store.shardOf(key.hash);
     const delta = this.#random.below(1_000) - 300;
-    store.lockChange(shard);
-    const ref = store.findForChange(shard, key, Date.now());
+    store.lockWrite(shard);
+    const ref = store.findForWrite(shard, key, Date.now());
     let before = 0;
     if (ref !== 0) {
       const start = record.valueStartOf(shard, ref);
@@ -155,7 +155,7 @@ export class SharedMemoryLoad {
       new TextEncoder().encode(`${before + delta}`.padStart(1 + delta % 7 + 7)),
     );
     const isStored = entries.putString(shard, key, after, 0, 1);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     if (isStored) this.#report.added[number] += delta;
     else this.#count("refused");
     this.#count("increments");
@@ -169,9 +169,9 @@ export class SharedMemoryLoad {
       high = right.shard;
     const random = this.#random, key = PAIR + number;
     const lengths = [16 + random.below(600), 16 + random.below(600)];
-    store.lockChange(low);
-    store.lockChange(high);
-    const ref = store.findForChange(low, left.key, 0);
+    store.lockWrite(low);
+    store.lockWrite(high);
+    const ref = store.findForWrite(low, left.key, 0);
     const counter = ref === 0 ? 0 : low.i32[(record.valueStartOf(low, ref) >> 2) + 1] + 1;
     writeValue(this.#value, key, counter, lengths[0]);
     writeValue(this.#second, key, counter, lengths[1]);
@@ -184,8 +184,8 @@ export class SharedMemoryLoad {
       entries.linkPrepared(low, left.key, madeLeft, null, 1);
       entries.linkPrepared(high, right.key, madeRight, null, 1);
     } else if (madeLeft !== 0) entries.discardPrepared(low, madeLeft);
-    store.unlockChange(low);
-    store.unlockChange(high);
+    store.unlockWrite(low);
+    store.unlockWrite(high);
     this.#count(madeRight !== 0 ? "pairs" : "refused");
   }
 
@@ -311,10 +311,10 @@ export class SharedMemoryLoad {
 
   #lengthOf(key: KeyRange): number {
     const store = this.#store, shard = store.shardOf(key.hash);
-    store.lockReading(shard);
+    store.lockRead(shard);
     const ref = store.find(shard, key, 0, 0);
     const length = ref === 0 ? 0 : record.valueBytesOf(shard, ref);
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     return length;
   }
 

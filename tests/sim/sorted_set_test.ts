@@ -30,25 +30,25 @@ class SetUnderTest {
    */
   change(change: (set: SortedSet) => void): void {
     const { access: { store }, set, key } = this, shard = this.access.shardOf(key);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const ref = entries.findKey(shard, key);
-    if (ref !== 0) set.openForChange(shard, ref, shard.slot, key.hash);
+    if (ref !== 0) set.openForWrite(shard, ref, shard.slot, key.hash);
     else {
       assert.ok(set.prepare(shard, key, 8, 1, 0));
       set.link(key, 0);
     }
     change(set);
     if (set.count === 0) entries.removeAt(shard, set.slot, set.ref);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
   }
 
   put(member: string, score: number): void {
     const bytes = this.access.key(encode(member));
     this.change((set) => {
-      const isThere = set.find(bytes.view, bytes.start, bytes.end);
-      assert.equal(isThere, this.model.has(member), `${LABEL}: ${member}`);
-      if (isThere) assert.equal(set.score, this.model.get(member), LABEL);
-      assert.ok(isThere ? set.setScore(score) : set.add(score), LABEL);
+      const exists = set.find(bytes.view, bytes.start, bytes.end);
+      assert.equal(exists, this.model.has(member), `${LABEL}: ${member}`);
+      if (exists) assert.equal(set.score, this.model.get(member), LABEL);
+      assert.ok(exists ? set.setScore(score) : set.add(score), LABEL);
     });
     // −0 is stored as 0.
     if (this.model.get(member) !== score) this.model.set(member, score + 0);
@@ -74,8 +74,8 @@ class SetUnderTest {
     set.open(shard, ref);
     set.seekRank(0);
     do {
-      const start = set.place.word * 4;
-      found.push([decode(shard.u8.slice(start, start + set.place.bytes)), set.score]);
+      const start = set.location.word * 4;
+      found.push([decode(shard.u8.slice(start, start + set.location.bytes)), set.score]);
     } while (set.next());
     return found;
   }
@@ -135,7 +135,7 @@ for (const [what, scoreOf] of Object.entries(SCORES)) {
         } else if (random.below(3) === 0 && size > 0) {
           set.put([...set.model.keys()][random.below(Math.min(size, 100))], scoreOf(random));
         } else set.put(memberOf(), scoreOf(random));
-        if (random.below(30) === 0) access.store.compactAhead(shard, 0);
+        if (random.below(30) === 0) access.store.compactInBackground(shard, 0);
         if (random.below(800) === 0) set.compare(random);
         isDone = set.model.size === goal;
       }
@@ -156,10 +156,10 @@ Deno.test("ranges are removed from sorted sets, and copies are complete", () => 
     set.compare(random);
     if (set.model.size === 0) continue;
     const shard = access.shardOf(set.key);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     assert.ok(copy.set.prepareCopy(shard, entries.findKey(shard, set.key), shard, copy.key, 0));
     copy.set.link(copy.key, 0);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     assert.deepEqual(copy.list(), set.sorted(), LABEL);
     checkInvariants(store);
   }
@@ -173,8 +173,8 @@ Deno.test("a sorted set is unchanged if a write runs out of memory", () => {
     const member = `member ${random.below(100_000)}`, score = random.below(1_000) / 8;
     const { view, start, end } = access.key(member);
     set.change((open) => {
-      const isThere = open.find(view, start, end);
-      if (isThere ? open.setScore(score) : open.add(score)) set.model.set(member, score);
+      const exists = open.find(view, start, end);
+      if (exists ? open.setScore(score) : open.add(score)) set.model.set(member, score);
       else refused++;
     });
   }

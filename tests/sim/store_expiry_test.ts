@@ -81,9 +81,9 @@ Deno.test("sweep() deletes exactly the expired keys, after any sequence of opera
           } else if (each.kind === "expire" || each.kind === "persist") {
             forget(each.key);
             const expiresAtMs = each.kind === "persist" ? 0 : nowMs + each.ttlMs;
-            const isThere = access.expire(`${each.key}`, expiresAtMs, nowMs);
-            assert.equal(isThere, model.has(each.key));
-            if (isThere) model.set(each.key, expiresAtMs);
+            const exists = access.expire(`${each.key}`, expiresAtMs, nowMs);
+            assert.equal(exists, model.has(each.key));
+            if (exists) model.set(each.key, expiresAtMs);
           } else if (each.kind === "remove") {
             forget(each.key);
             assert.equal(access.remove(`${each.key}`, nowMs), model.delete(each.key));
@@ -141,7 +141,7 @@ Deno.test("sweep() examines only the buckets that are due", () => {
   assert.ok(!access.store.isDue(shard, START_MS + 999));
   // The 50 keys are in at most 50 of 11,000 buckets, with about five keys each.
   assert.equal(access.store.sweep(shard, 500, START_MS + 1000), 50);
-  assert.ok(access.store.duePart(START_MS + 1000) === 0);
+  assert.ok(access.store.dueFraction(START_MS + 1000) === 0);
 });
 
 Deno.test("sweep() raises a bound that was too early, and does not revisit it", () => {
@@ -156,13 +156,13 @@ Deno.test("sweep() raises a bound that was too early, and does not revisit it", 
   checkInvariants(access.store);
 });
 
-Deno.test("duePart() estimates the fraction of buckets with expired keys", () => {
+Deno.test("dueFraction() estimates the fraction of buckets with expired keys", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 25 }), value = new Uint8Array(3);
   for (let i = 0; i < 60_000; i++) access.put(`${i}`, value, { expiresAtMs: START_MS + 1 });
-  assert.equal(access.store.duePart(START_MS), 0);
-  assert.ok(access.store.duePart(START_MS + 1) > 0.95);
+  assert.equal(access.store.dueFraction(START_MS), 0);
+  assert.ok(access.store.dueFraction(START_MS + 1) > 0.95);
   sweepAll(access, START_MS + 1);
-  assert.equal(access.store.duePart(START_MS + 1), 0);
+  assert.equal(access.store.dueFraction(START_MS + 1), 0);
 });
 
 Deno.test("the expiry index takes no memory without TTLs, and 2 bytes per key with them", () => {
@@ -219,7 +219,7 @@ Deno.test("a key without a TTL takes 8 bytes less than one with a TTL", () => {
   assert.ok(bytes[0] < 90, `${bytes}`);
 });
 
-Deno.test("compactAhead() pauses during mass expiry, and resumes afterwards", () => {
+Deno.test("compactInBackground() pauses during mass expiry, and resumes afterwards", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 24 }), { store } = access;
   const shard = store.shards[0], value = new Uint8Array(64), stormMs = START_MS + 1;
   const count = 12_000;
@@ -229,14 +229,14 @@ Deno.test("compactAhead() pauses during mass expiry, and resumes afterwards", ()
   }
   for (let i = 1; i < count; i += 3) access.remove(`key ${i}`);
   const moved = () => store.totals().recordsMoved, before = moved();
-  store.compactAhead(shard, stormMs + 1000);
+  store.compactInBackground(shard, stormMs + 1000);
   assert.equal(moved(), before, "a second behind");
-  store.compactAhead(shard, stormMs + 1);
+  store.compactInBackground(shard, stormMs + 1);
   assert.ok(moved() > before, "what expired just now is no storm");
   const between = moved();
   sweepAll(access, stormMs + 1000);
   assert.equal(moved(), between, "nor does the sweep move any");
-  store.compactAhead(shard, stormMs + 1000);
+  store.compactInBackground(shard, stormMs + 1000);
   assert.ok(moved() > between);
   assert.equal(entryCount(access), count / 3);
   checkInvariants(store);

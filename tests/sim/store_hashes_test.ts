@@ -192,7 +192,7 @@ Deno.test("scan() visits every lasting field while others are added and deleted"
   let cursor = 0, steps = 0;
   do {
     hash.open(shard, store.find(shard, key, 0, 0), 0);
-    cursor = hash.scan(cursor, 10, ({ shard: { u8 }, place: { nameWord, nameBytes } }) => {
+    cursor = hash.scan(cursor, 10, ({ shard: { u8 }, location: { nameWord, nameBytes } }) => {
       met.add(String.fromCharCode(...u8.subarray(nameWord * 4, nameWord * 4 + nameBytes)));
     });
     assert.ok(cursor >= 0 && cursor < 2 ** 32);
@@ -294,9 +294,9 @@ Deno.test("deletion, overwrite, flush and eviction each free a whole hash", () =
     for (let tries = 0; !fill(`hash:${i}`) && tries < 20; tries++) {
       refused++;
       for (const shard of store.shards) {
-        store.lockChange(shard);
+        store.lockWrite(shard);
         evictor.makeRoom(shard, tries);
-        store.unlockChange(shard);
+        store.unlockWrite(shard);
       }
       // The partly built hash may or may not have been evicted.
       access.remove(`hash:${i}`);
@@ -336,11 +336,11 @@ Deno.test("makeRoom() reserves memory that other threads cannot take", () => {
     const each = fields.map(({ name, value }) =>
       hash.wordsFor(name.end - name.start, value.end - value.start, false)
     );
-    store.lockChange(shard);
-    const ref = store.findForChange(shard, key, 0);
-    hash.openForChange(shard, ref, shard.slot, key.hash, 0);
+    store.lockWrite(shard);
+    const ref = store.findForWrite(shard, key, 0);
+    hash.openForWrite(shard, ref, shard.slot, key.hash, 0);
     const words = each.reduce((sum, one) => sum + one, 0);
-    assert.ok(hash.makeRoom(words, Math.max(...each), fields.length));
+    assert.ok(hash.reserve(words, Math.max(...each), fields.length));
     let taken = 0;
     while (shard.account.take(1)) taken++;
     for (const { name, value } of fields) {
@@ -356,10 +356,10 @@ Deno.test("makeRoom() reserves memory that other threads cannot take", () => {
       );
       assert.equal(result, 1, `round ${round}`);
     }
-    hash.endRoom();
+    hash.endReservation();
     shard.account.give(taken);
     assert.equal(hash.fieldCount, 2_000 + (round + 1) * fields.length);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     checkInvariants(store);
     assert.equal(shard.grantedUnits, 0);
   }

@@ -2,7 +2,7 @@
 // MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";
 import { readStreamId, StreamId } from "../../src/bytes/stream_id.ts";
-import { hasRemnants } from "../../src/store/memory/lazy_free.ts";
+import { hasLazyFreeWork } from "../../src/store/memory/lazy_free.ts";
 import { entries, type KeyRange, type Stream } from "../../src/store/store.ts";
 import { openStore, type Random, randomFrom, type StoreAccess } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
@@ -36,15 +36,15 @@ class StreamUnderTest {
 
   change<T>(change: (stream: Stream) => T): T {
     const { access: { store }, stream, key } = this, shard = this.access.shardOf(key);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const ref = entries.findKey(shard, key);
-    if (ref !== 0) stream.openForChange(shard, ref, shard.slot, key.hash);
+    if (ref !== 0) stream.openForWrite(shard, ref, shard.slot, key.hash);
     else {
       assert.ok(stream.prepare(shard, key, 0));
       stream.link(key, 0);
     }
     const result = change(stream);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return result;
   }
 
@@ -207,11 +207,11 @@ Deno.test("a long pending list is unlinked at once with its group or consumer, a
       else groups.remove(group);
       assert.equal(groups.pendingCount(group.number), 0);
     });
-    assert.ok(hasRemnants(shard), "leaf by leaf");
+    assert.ok(hasLazyFreeWork(shard), "leaf by leaf");
     if (isConsumer) each.groups.get("many")!.clear();
     else each.groups.delete("many");
     each.compare();
-    while (hasRemnants(shard)) access.store.compactAhead(shard, 0);
+    while (hasLazyFreeWork(shard)) access.store.compactInBackground(shard, 0);
     each.compare();
   }
 });

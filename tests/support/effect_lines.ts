@@ -95,7 +95,7 @@ export class EffectLines implements EffectLog {
   databases(table: Uint8Array): void {
     this.#tell(`databases ${table.join("")}`);
   }
-  hasRoomFor(): boolean {
+  hasSpaceFor(): boolean {
     return true;
   }
   publish(): void {
@@ -107,14 +107,14 @@ export class EffectLines implements EffectLog {
   admit(): boolean {
     return true;
   }
-  admitBeside(): boolean {
+  admitAdditional(): boolean {
     return true;
   }
 
-  gather(): void {}
+  beginAtomic(): void {}
 
   admitEviction(): boolean {
-    return this.admitBeside();
+    return this.admitAdditional();
   }
 
   evict(shard: number, key: EffectKey): void {
@@ -129,10 +129,10 @@ export class EffectLines implements EffectLog {
   isTooLong(): boolean {
     return false;
   }
-  refusal(): string | null {
+  rejectionReason(): string | null {
     return this.reason;
   }
-  whenRoom(): Promise<void> {
+  waitForSpace(): Promise<void> {
     return Promise.resolve();
   }
   settle(): void {}

@@ -35,7 +35,7 @@ import { JSON_HANDLERS } from "../../src/commands/json/json_commands.ts";
 import { SEARCH_HANDLERS } from "../../src/commands/search/search_commands.ts";
 import { createIndexMemory } from "../../src/search/memory/index_memory.ts";
 import { Searches } from "../../src/search/searches.ts";
-import type { ClusterBoard } from "../../src/process/cluster_board.ts";
+import type { SharedClusterState } from "../../src/process/shared_cluster_state.ts";
 import { COMMANDS } from "../../src/commands/table.ts";
 import { DenialLog } from "../../src/users/denial_log.ts";
 import { createUsersMemory } from "../../src/users/shared_users.ts";
@@ -96,7 +96,7 @@ export class EnginePath {
     effects: EffectLog | ((store: Store) => EffectLog) | null = null,
     flags: readonly string[] = [],
     shared: SharedMemories | null = null,
-    cluster: ClusterBoard | null = null,
+    cluster: SharedClusterState | null = null,
     hasIndexMemory = false,
   ) {
     const workerIndex = shared?.workerIndex ?? 0;
@@ -115,13 +115,13 @@ export class EnginePath {
       store,
       memory: hasIndexMemory ? createIndexMemory(config.maxmemoryBytes) : null,
       nowMs: () => clock.nowMs(),
-      pause: known.othersTurn,
+      pause: known.yieldToClients,
     });
     this.link = cluster === null ? null : new NodeLink({
       ...known,
       memories: this.nodeInboxes = createNodeInboxes(workerIndex + 1),
       cluster,
-      yieldTurn: known.othersTurn,
+      yieldToEventLoop: known.yieldToClients,
     });
     this.engine = new Engine(
       store,
@@ -156,14 +156,14 @@ export class EnginePath {
         `${end} of ${request.length} bytes ran, ${out.position} instead of ${replyBytes} bytes of replies`,
       );
     }
-    this.#pool.give(out.takeChunk());
+    this.#pool.release(out.takeChunk());
   }
 
   /** Runs one read batch and gives its replies, which fit one chunk. */
   replies(request: string): string {
     this.#run(new TextEncoder().encode(request));
     const text = new TextDecoder().decode(this.#out.bytes.slice(0, this.#out.position));
-    this.#pool.give(this.#out.takeChunk());
+    this.#pool.release(this.#out.takeChunk());
     return text;
   }
 
@@ -213,7 +213,7 @@ export class EnginePath {
     for (const { chunk, endBytes, source } of this.#out.takeSegments()) {
       if (chunk !== null) {
         parts.push(textOf(chunk.bytes.subarray(0, endBytes)));
-        this.#pool.give(chunk);
+        this.#pool.release(chunk);
       } else {
         for (let at = 0; at < source.lengthBytes;) {
           const piece = source.piece(at, 100_000);
@@ -275,7 +275,7 @@ function textOf(bytes: Uint8Array): string {
 
 /** Users as a worker has them that begins with this text. */
 export function createUsers(text = usersText("", null)): Users {
-  const users = new Users(createUsersMemory(text), () => COMMANDS), problem = users.renew();
+  const users = new Users(createUsersMemory(text), () => COMMANDS), problem = users.refresh();
   if (problem !== null) throw new Error(problem);
   return users;
 }
@@ -314,7 +314,7 @@ function createServices(
     systemName: "",
     ioBackend: "runtime",
     residentBytes: () => 0,
-    signOfLife: () => {},
+    reportAlive: () => {},
     // An exception in a handler fails the test.
     log: (level, text) => {
       if (level === "error") throw new Error(text);
@@ -329,7 +329,7 @@ function createServices(
     abort: (error) => {
       throw error;
     },
-    othersTurn: () => new Promise((resolve) => setTimeout(resolve, 0)),
+    yieldToClients: () => new Promise((resolve) => setTimeout(resolve, 0)),
     wrongPassword: () => Promise.resolve(),
   };
 }

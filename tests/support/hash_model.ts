@@ -23,15 +23,15 @@ export class HashModel {
   }
 
   /** Opens the hash for a change, expired fields removed, and runs `change`; then a hash without fields goes. */
-  #change(nowMs: number, change: (isThere: boolean) => void): void {
+  #change(nowMs: number, change: (exists: boolean) => void): void {
     const { store } = this.access, key = this.access.key(this.name, this.database);
     const shard = store.shardOf(key.hash), hash = this.hash;
     if (this.#expiresAtMs <= nowMs) this.#expire(nowMs);
-    store.lockChange(shard);
-    let ref = store.findForChange(shard, key, nowMs);
+    store.lockWrite(shard);
+    let ref = store.findForWrite(shard, key, nowMs);
     if (ref !== 0) {
       assert.equal(record.typeOf(shard, ref), TYPE_HASH);
-      hash.openForChange(shard, ref, shard.slot, key.hash, nowMs);
+      hash.openForWrite(shard, ref, shard.slot, key.hash, nowMs);
       hash.reap();
       ref = hash.ref;
       if (hash.fieldCount === 0) {
@@ -45,7 +45,7 @@ export class HashModel {
       else hash.discard();
     } else if (ref !== 0 && hash.fieldCount === 0) entries.removeAt(shard, hash.slot, hash.ref);
     this.#isMade = false;
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
   }
 
   #isMade = false;
@@ -66,10 +66,10 @@ export class HashModel {
   /** Whether there was memory for it; if not, nothing may have changed. */
   set(field: Uint8Array, value: Uint8Array, expiresAtMs: number, nowMs = 0): boolean {
     let result = -1;
-    this.#change(nowMs, (isThere) => {
+    this.#change(nowMs, (exists) => {
       const key = this.access.key(this.name, this.database), name = valueRange(field);
       const range = valueRange(value), shard = this.access.shardOf(key);
-      if (!isThere) {
+      if (!exists) {
         const words = this.hash.wordsFor(field.length, value.length, expiresAtMs > 0);
         this.#isMade = this.hash.prepare(shard, key, words, 0, nowMs);
         if (!this.#isMade) return;
@@ -101,18 +101,18 @@ export class HashModel {
 
   remove(field: Uint8Array, nowMs = 0): void {
     let isRemoved = false;
-    this.#change(nowMs, (isThere) => {
+    this.#change(nowMs, (exists) => {
       const name = valueRange(field);
-      if (isThere) isRemoved = this.hash.remove(name.view, name.start, name.end);
+      if (exists) isRemoved = this.hash.remove(name.view, name.start, name.end);
     });
     assert.equal(isRemoved, this.fields.delete(latin1(field)), "removed or not");
   }
 
   expire(field: Uint8Array, expiresAtMs: number, nowMs = 0): void {
     let result = 0;
-    this.#change(nowMs, (isThere) => {
+    this.#change(nowMs, (exists) => {
       const name = valueRange(field);
-      if (isThere) result = this.hash.setExpiry(name.view, name.start, name.end, expiresAtMs);
+      if (exists) result = this.hash.setExpiry(name.view, name.start, name.end, expiresAtMs);
     });
     const found = this.fields.get(latin1(field));
     if (result < 0) this.refused++;
@@ -157,14 +157,14 @@ export class HashModel {
   }
 
   #nameHere(): string {
-    const { shard, place: { nameWord, nameBytes } } = this.hash;
+    const { shard, location: { nameWord, nameBytes } } = this.hash;
     return latin1(shard.u8.subarray(nameWord * 4, nameWord * 4 + nameBytes));
   }
 
   #samePlace(text: string, value: Uint8Array, expiresAtMs: number): void {
-    const { hash } = this, { place } = hash;
+    const { hash } = this, { location } = hash;
     assert.equal(this.#nameHere(), text);
-    assert.equal(place.expiresAtMs, expiresAtMs, `expiry of ${JSON.stringify(text)}`);
+    assert.equal(location.expiresAtMs, expiresAtMs, `expiry of ${JSON.stringify(text)}`);
     const found = valueOf(hash);
     assert.ok(
       found.length === value.length && found.every((byte, i) => byte === value[i]),
@@ -175,10 +175,10 @@ export class HashModel {
 
 /** A copy of the value of the field found. */
 export function valueOf(hash: Hash): Uint8Array {
-  const { place, shard: { u8 } } = hash, start = place.valueWord * 4;
-  return place.isOutside
+  const { location, shard: { u8 } } = hash, start = location.valueWord * 4;
+  return location.isOutside
     ? joinPieces(hash.outsideValue(), 0, hash.lengthBytes)
-    : u8.slice(start, start + place.valueBytes);
+    : u8.slice(start, start + location.valueBytes);
 }
 
 export function latin1(bytes: Uint8Array): string {

@@ -94,7 +94,7 @@ export class IndexedStore {
       key = keyOf(store, name),
       shard = store.shardOf(key.hash),
       hash = store.createHash();
-    store.lockChange(shard);
+    store.lockWrite(shard);
     entries.findKey(shard, key);
     if (!hash.prepare(shard, key, 100, expiresAtMs, this.nowMs)) throw new Error("out of memory");
     for (const [field, value] of Object.entries(values)) {
@@ -111,17 +111,17 @@ export class IndexedStore {
       );
     }
     hash.link(key, 0);
-    store.tellChange(shard, "hset", key);
-    store.unlockChange(shard);
+    store.notifyChange(shard, "hset", key);
+    store.unlockWrite(shard);
   }
 
   remove(name: string): void {
     const { store } = this, key = keyOf(store, name), shard = store.shardOf(key.hash);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const ref = entries.findKey(shard, key);
     if (ref !== 0) entries.removeFound(shard, ref);
-    store.tellChange(shard, "del", key);
-    store.unlockChange(shard);
+    store.notifyChange(shard, "del", key);
+    store.unlockWrite(shard);
   }
 
   /** Does all background work. */

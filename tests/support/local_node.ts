@@ -1,5 +1,5 @@
 // Nodes of a cluster within a test: their memory, rings and engines are real, the logs are lists, and messages are calls.
-import { listedBytes } from "../../src/bytes/length_prefixed.ts";
+import { splitLengthPrefixed } from "../../src/bytes/length_prefixed.ts";
 import { TrackingInvalidator } from "../../src/cluster/replication/tracking_invalidator.ts";
 import { ReplicaStore } from "../../src/cluster/replication/replica_store.ts";
 import {
@@ -13,11 +13,11 @@ import { slotOfRecord } from "../../src/cluster/migration/stray_keys.ts";
 import { Node } from "../../src/cluster/node.ts";
 import { BlockedKeyNotifier } from "../../src/cluster/replication/blocked_key_notifier.ts";
 import { EffectRecorder } from "../../src/persistence/effect_recorder.ts";
-import { FollowedLoader } from "../../src/persistence/replica_loader.ts";
+import { ReplicaLoader } from "../../src/persistence/replica_loader.ts";
 import { writeSnapshot } from "../../src/persistence/snapshot_writer.ts";
 import { slotMask } from "../../src/bytes/slots.ts";
 import { ProcessState } from "../../src/config/settings.ts";
-import { ClusterBoard, createClusterMemory } from "../../src/process/cluster_board.ts";
+import { createClusterMemory, SharedClusterState } from "../../src/process/shared_cluster_state.ts";
 import type { Store } from "../../src/store/store.ts";
 import { createRingMemory, Ring } from "../../src/wal/ring.ts";
 import { EnginePath } from "./engine_path.ts";
@@ -102,7 +102,7 @@ export class LocalNode {
   readonly node: Node;
   readonly path: EnginePath;
   readonly store: ReplicaStore;
-  readonly board: ClusterBoard;
+  readonly clusterState: SharedClusterState;
   /** What the node has written to the server log. */
   readonly logLines: string[] = [];
   readonly #ring = new Ring(createRingMemory(RING_BYTES));
@@ -116,22 +116,22 @@ export class LocalNode {
     flags: readonly string[],
   ) {
     const ring = this.#ring;
-    const board = this.board = new ClusterBoard(createClusterMemory(), ring);
+    const clusterState = this.clusterState = new SharedClusterState(createClusterMemory(), ring);
     const record = (store: Store) => new EffectRecorder(store, ring);
-    this.path = new EnginePath(record, flags, null, board);
+    this.path = new EnginePath(record, flags, null, clusterState);
     const store = this.store = new ReplicaStore(this.path.memory);
     const { settings } = this.path.engine.services,
       { clock } = this.path.engine,
       { disk } = cluster;
     const others = () => cluster.nodes.filter(({ node }) => node !== this.node);
-    const loader = new FollowedLoader(store, KEY_BYTES_MAX), { waits } = this.path.engine;
+    const loader = new ReplicaLoader(store, KEY_BYTES_MAX), { waits } = this.path.engine;
     const { messages } = this.path.engine.services;
     loader.followers = [
       new BlockedKeyNotifier(store, (database, key) => waits.wake(key, database)),
       new TrackingInvalidator({
         hasTrackingClients: () => messages.trackerCount > 0,
         send: (keys) => {
-          for (const key of listedBytes(keys, 0, keys.length)) {
+          for (const key of splitLengthPrefixed(keys, 0, keys.length)) {
             messages.tracking.changedElsewhere(key);
           }
           return Promise.resolve(true);
@@ -154,7 +154,7 @@ export class LocalNode {
       store,
       settings,
       clock,
-      board,
+      clusterState,
       loader,
       effects: new EffectRecorder(store, ring),
       snapshots: {
@@ -193,7 +193,7 @@ export class LocalNode {
         for (const { node } of others()) node.onSlotTable(group, entries);
       },
       beat: (heartbeat) => {
-        board.slots.announceClock(0, 1, clock.nowMs());
+        clusterState.slots.announceClock(0, 1, clock.nowMs());
         for (const { node } of cluster.nodes) node.onHeartbeat(heartbeat, group);
       },
       users: { read: () => users.text, change: (edit) => void users.load(edit(users.text)) },

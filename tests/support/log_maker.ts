@@ -1,6 +1,6 @@
 // Writes small logs through the real ring and writer, and knows what state each of their groups leads to.
 import type { Disk } from "../../src/wal/disk/disk_interface.ts";
-import { ROLE_OF_LOG } from "../../src/wal/wal_state.ts";
+import { ROLE_WAL_THREAD } from "../../src/wal/wal_state.ts";
 import { LogWriter } from "../../src/wal/writer/log_writer.ts";
 import { EffectReader } from "../../src/wal/encoding/effect_reader.ts";
 import { ElementReader } from "../../src/wal/encoding/element_reader.ts";
@@ -23,7 +23,7 @@ import {
   VALUE_STRING,
 } from "../../src/wal/effect_kinds.ts";
 import { FIELD_OVERHEAD_BYTES } from "../../src/wal/record.ts";
-import type { GroupTarget } from "../../src/wal/files/frame_records.ts";
+import type { RecordTarget } from "../../src/wal/files/frame_records.ts";
 import { createRingMemory, Ring, unitsOf } from "../../src/wal/ring.ts";
 
 /** A field of a hash; its name is text. */
@@ -142,7 +142,7 @@ export function writeEffect(writer: EffectWriter, effect: Effect): void {
       writer.elements(EXPIRE_FIELDS, key, effect.fields.length);
       for (const { name, expiresAtMs } of effect.fields) {
         writeName(writer, name);
-        writer.moment(expiresAtMs);
+        writer.time(expiresAtMs);
       }
   }
 }
@@ -180,7 +180,7 @@ interface Entry {
 }
 
 /** The state that effects lead to, as text that can be compared: no clock, nothing expires. */
-export class StateModel implements GroupTarget {
+export class StateModel implements RecordTarget {
   readonly entries = new Map<string, Entry>();
   table: Uint8Array | null = null;
   readonly libraries = new Map<string, string>();
@@ -355,7 +355,7 @@ export class LogMaker {
       firstSequence,
       segmentBytesMax,
     });
-    this.ring.waitForRole(ROLE_OF_LOG);
+    this.ring.waitForRole(ROLE_WAL_THREAD);
     this.writer.open();
     this.states = [this.model.toString()];
   }

@@ -1,6 +1,6 @@
 // A worker's path with a log on a disk in memory; it knows no command.
 import { Clock } from "../../src/clock.ts";
-import { ASK_SYNC, FSYNC_NEVER, ROLE_OF_LOG } from "../../src/wal/wal_state.ts";
+import { FSYNC_NEVER, REQUEST_SYNC, ROLE_WAL_THREAD } from "../../src/wal/wal_state.ts";
 import { LogWriter } from "../../src/wal/writer/log_writer.ts";
 import { createRingMemory, Ring } from "../../src/wal/ring.ts";
 import { WriterLoop } from "../../src/wal/writer/writer_loop.ts";
@@ -11,7 +11,7 @@ import { EnginePath } from "./engine_path.ts";
 import { SERVER_ID } from "./log_maker.ts";
 import { StoreAccess } from "./store_access.ts";
 import { stateOf } from "./store_state.ts";
-import type { ClusterBoard } from "../../src/process/cluster_board.ts";
+import type { SharedClusterState } from "../../src/process/shared_cluster_state.ts";
 
 const NO_WAITING = { gather: () => {}, rest: () => {}, sleep: () => {} };
 
@@ -25,7 +25,7 @@ export class LoggedPath {
     flags: readonly string[],
     ringBytes: number,
     readonly disk = new ByteDisk(),
-    cluster: ClusterBoard | null = null,
+    cluster: SharedClusterState | null = null,
   ) {
     const ring = this.#ring = new Ring(createRingMemory(ringBytes));
     ring.fsync = FSYNC_NEVER;
@@ -37,28 +37,28 @@ export class LoggedPath {
     );
     const parts = new StoreParts(this.path.engine.store), firstSequence = 1;
     const writer = new LogWriter({ disk, ring, parts, serverId: SERVER_ID, firstSequence });
-    ring.waitForRole(ROLE_OF_LOG);
+    ring.waitForRole(ROLE_WAL_THREAD);
     writer.open();
-    ring.giveRole();
+    ring.releaseRole();
     const clock = new Clock(this.path.memory.clock), nowMs = () => 0, log = () => {};
     this.#loop = new WriterLoop({ ring, writer, waiting: NO_WAITING, clock, nowMs, log });
   }
 
   /** Brings what is in the ring into the log. */
   write(): void {
-    this.#loop.turn();
+    this.#loop.step();
   }
 
   sync(): void {
-    const asked = this.#ring.ask(ASK_SYNC);
-    this.#loop.turn();
-    if (!this.#ring.isDone(ASK_SYNC, asked)) throw new Error("the log was not synced");
+    const asked = this.#ring.request(REQUEST_SYNC);
+    this.#loop.step();
+    if (!this.#ring.isDone(REQUEST_SYNC, asked)) throw new Error("the log was not synced");
   }
 
   /** The disk fails: what is in the ring, and what comes, goes nowhere. */
   fail(reason: string): void {
     this.#ring.failInPlace(reason);
-    this.#loop.turn();
+    this.#loop.step();
   }
 
   /** Rejects writes with `error` until `resume()`, as on a replica. */
@@ -76,7 +76,7 @@ export class LoggedPath {
     this.#recorder.close();
     const ring = this.#ring, units = ring.capacityUnits - (ring.waitingBytes + freeBytes) / 8;
     if (!ring.takeCredit(units)) throw new Error("the ring's credit is not as computed");
-    return () => ring.giveCredit(units);
+    return () => ring.returnCredit(units);
   }
 
   get recordCount(): number {

@@ -3,11 +3,11 @@ import { rangesOf, SLOTS } from "../../src/bytes/slots.ts";
 import { MessageRelay } from "../../src/cluster/nats/message_relay.ts";
 import type { PubSub } from "../../src/cluster/nats/message_transport.ts";
 import {
-  ClusterBoard,
   createClusterMemory,
   type GroupOfSlots,
   NODE_PRIMARY,
-} from "../../src/process/cluster_board.ts";
+  SharedClusterState,
+} from "../../src/process/shared_cluster_state.ts";
 import { NodeInboxes } from "../../src/process/node_inboxes.ts";
 import type { EnginePath } from "./engine_path.ts";
 
@@ -29,8 +29,8 @@ export class LocalPubSub implements PubSub {
 }
 
 /** The board of the primary of group 1 or 2, whose address is `10.0.0.<group>:7001`. */
-export function createBoard(group: number): ClusterBoard {
-  const board = new ClusterBoard(createClusterMemory());
+export function createBoard(group: number): SharedClusterState {
+  const clusterState = new SharedClusterState(createClusterMemory());
   const groups: GroupOfSlots[] = [1, 2].map((number) => ({
     number,
     slots: rangesOf((slot) => isOfFirst(slot) === (number === 1)),
@@ -43,8 +43,8 @@ export function createBoard(group: number): ClusterBoard {
       epoch: 1,
     }],
   }));
-  board.role = NODE_PRIMARY;
-  board.tell({
+  clusterState.role = NODE_PRIMARY;
+  clusterState.tell({
     name: "test",
     epoch: 1,
     groups,
@@ -53,9 +53,12 @@ export function createBoard(group: number): ClusterBoard {
     loads: 0,
     problem: null,
   });
-  board.slots.tell(group, Uint16Array.from({ length: SLOTS }, (_, i) => isOfFirst(i) ? 1 : 2));
+  clusterState.slots.tell(
+    group,
+    Uint16Array.from({ length: SLOTS }, (_, i) => isOfFirst(i) ? 1 : 2),
+  );
 
-  return board;
+  return clusterState;
 }
 
 /** Connects a worker, which was created with the board of `group`, to the other node. */

@@ -81,9 +81,9 @@ export class NumberTrees implements TieBreaker {
   /** Adds an element that is not there, and makes the tree if need be; false: no memory. */
   add(key: KeyRange, [number, id]: Numbered): boolean {
     const { store } = this.access, shard = this.access.shardOf(key);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const isAdded = (this.open(key) || this.#make(key)) && this.#add(number, id);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return isAdded;
   }
 
@@ -138,9 +138,9 @@ export class NumberTrees implements TieBreaker {
   /** Removes an element; false if it is not there. An empty tree stays. */
   remove(key: KeyRange, [number, id]: Numbered): boolean {
     const { store } = this.access, shard = this.access.shardOf(key);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const isRemoved = this.open(key) && this.#seek(number, id) && this.#remove(number, id);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return isRemoved;
   }
 

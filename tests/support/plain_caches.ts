@@ -7,10 +7,10 @@ export type PlainCache = (key: number) => boolean;
 export function plainLru(capacity: number): PlainCache {
   const entries = new Map<number, true>();
   return (key) => {
-    const isThere = entries.delete(key);
-    if (!isThere && entries.size >= capacity) entries.delete(entries.keys().next().value!);
+    const exists = entries.delete(key);
+    if (!exists && entries.size >= capacity) entries.delete(entries.keys().next().value!);
     entries.set(key, true);
-    return isThere;
+    return exists;
   };
 }
 

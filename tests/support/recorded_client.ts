@@ -65,7 +65,7 @@ export class RecordedClient {
     } catch {
       return client.close();
     }
-    for (let isThere = true; isThere;) {
+    for (let exists = true; exists;) {
       const planned: Entries = new Map(this.#entries);
       const batch: Step[] = [];
       for (let left = 1 + this.random.below(BATCH_MAX); left > 0; left--) {
@@ -74,7 +74,7 @@ export class RecordedClient {
         batch.push(step);
       }
       this.#sent.push(...batch.map((step) => ({ step, answeredAtMs: Infinity })));
-      isThere = await this.#send(client, batch);
+      exists = await this.#send(client, batch);
     }
     client.close();
   }

@@ -19,7 +19,7 @@ import { beginsHistory, compareProgress } from "../../src/cluster/replication/lo
 import { LogDriver } from "../../src/cluster/replication/log_driver.ts";
 import { Membership } from "../../src/cluster/replication/membership.ts";
 import { HEARTBEAT_MS, LEASE_MS, RENEW_MS } from "../../src/limits.ts";
-import { FRAME_GROUPS } from "../../src/wal/files/frame.ts";
+import { FRAME_RECORDS } from "../../src/wal/files/frame.ts";
 import { SimulatedGroupLog, type SimulatedLogLink } from "./simulated_group_log.ts";
 import { SimulatedTime } from "./simulated_time.ts";
 import type { Random } from "./store_access.ts";
@@ -315,7 +315,7 @@ export class SimulatedNode implements StateActions {
     const sent = this.changes.slice(this.accepted, to);
     const facts = {
       ...this.member.next,
-      kind: FRAME_GROUPS,
+      kind: FRAME_RECORDS,
       oldestMs: 0,
       clockMs: this.group.time.nowMs + LEASE_MS,
     };

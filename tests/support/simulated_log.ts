@@ -11,21 +11,21 @@ import { WriterLoop } from "../../src/wal/writer/writer_loop.ts";
 import { recover, type Recovered } from "../../src/wal/recovery/recovery.ts";
 import { InPlaceWriter } from "../../src/wal/writer/in_place_writer.ts";
 import {
-  ASK_STOP,
-  ASK_SYNC,
   FSYNC_ALWAYS,
   FSYNC_INTERVAL,
   FSYNC_NEVER,
   REQUEST_SPARE,
-  ROLE_OF_LOG,
-  ROLE_OF_WORKERS,
+  REQUEST_STOP,
+  REQUEST_SYNC,
+  ROLE_FIRST_WORKER,
+  ROLE_WAL_THREAD,
 } from "../../src/wal/wal_state.ts";
 import { EXPIRE_FIELDS, REMOVE_FIELDS, SET_FIELDS } from "../../src/wal/effect_kinds.ts";
 import { createRingMemory, LOG_WORKING, Ring } from "../../src/wal/ring.ts";
 import { EffectRecorder } from "../../src/persistence/effect_recorder.ts";
 import { EntryLoader } from "../../src/persistence/entry_loader.ts";
 import { StoreParts } from "../../src/persistence/ring_parts.ts";
-import { LogKeeper } from "../../src/persistence/wal_compactor.ts";
+import { WalCompactor } from "../../src/persistence/wal_compactor.ts";
 import { Clock } from "../../src/clock.ts";
 import { record } from "../../src/store/store.ts";
 import { type SimulatedDisk, Stopped } from "./simulated_disk.ts";
@@ -65,7 +65,7 @@ export class SimulatedLog {
   readonly ring = new Ring(createRingMemory(RING_BYTES, -3000));
   readonly #writer: LogWriter;
   readonly #loop: WriterLoop;
-  readonly #keeper: LogKeeper;
+  readonly #compactor: WalCompactor;
   /** A worker's, which writes to the same segments. */
   readonly #inPlace: InPlaceWriter;
   readonly #recorder: EffectRecorder;
@@ -104,11 +104,11 @@ export class SimulatedLog {
     const clock = new Clock(memory.clock, nowMs), log = () => {};
     const waiting = { gather: () => {}, rest: pass, sleep: pass };
     this.#loop = new WriterLoop({ ring, writer, waiting, clock, nowMs, log });
-    this.#inPlace = new InPlaceWriter(disk, ring, ROLE_OF_WORKERS, SEGMENT_BYTES_MAX);
-    this.#keeper = new LogKeeper({
+    this.#inPlace = new InPlaceWriter(disk, ring, ROLE_FIRST_WORKER, SEGMENT_BYTES_MAX);
+    this.#compactor = new WalCompactor({
       disk,
       // Too little for a spare of full size: `#prefill()` makes small ones.
-      room: () => ({ freeBytes: 2 ** 27, totalBytes: 2 ** 27 }),
+      space: () => ({ freeBytes: 2 ** 27, totalBytes: 2 ** 27 }),
       ring,
       store,
       serverId: SERVER_ID,
@@ -148,21 +148,21 @@ export class SimulatedLog {
       if (roll < 20) this.#prefill();
       this.#nowMs += HEAL_MS;
       this.#turn();
-      this.#keeper.look();
+      this.#compactor.check();
       this.#turn();
     } else if (roll < 60) this.command();
     else if (roll < 75) this.#turn();
     else if (roll < 82) this.sync();
     else if (roll < 86) this.#writeInPlace();
     else if (roll < 90) ring.fsync = POLICIES[random.below(POLICIES.length)];
-    else if (roll < 96) this.#keeper.snapshot();
+    else if (roll < 96) this.#compactor.snapshot();
     else this.#prefill();
     this.#lookBack();
   }
 
   sync(): void {
     const { ring } = this;
-    this.#waitDone(ASK_SYNC, ring.ask(ASK_SYNC));
+    this.#waitDone(REQUEST_SYNC, ring.request(REQUEST_SYNC));
     assert.ok(
       ring.state !== LOG_WORKING || ring.isSynced(ring.tail),
       "what was asked for is synced",
@@ -172,7 +172,7 @@ export class SimulatedLog {
 
   /** Stops the log's thread. */
   close(): void {
-    this.#waitDone(ASK_STOP, this.ring.ask(ASK_STOP));
+    this.#waitDone(REQUEST_STOP, this.ring.request(REQUEST_STOP));
     assert.ok(this.#loop.hasEnded);
     this.#lookBack();
   }
@@ -186,7 +186,7 @@ export class SimulatedLog {
   /** One turn of the log's thread. */
   #turn(): void {
     const { ring, promises } = this, wasWorking = ring.state === LOG_WORKING;
-    this.#loop.turn();
+    this.#loop.step();
     this.noteSynced();
     this.#noting(() => {
       if (ring.state !== LOG_WORKING) {
@@ -213,7 +213,7 @@ export class SimulatedLog {
 
   /** What a worker does whose replies wait. */
   #writeInPlace(): void {
-    if (this.random.below(4) === 0) this.#inPlace.tidy();
+    if (this.random.below(4) === 0) this.#inPlace.closeOldSegment();
     const before = this.ring.head, isWritten = this.#inPlace.write();
     this.noteSynced();
     const { head } = this.ring;
@@ -328,15 +328,15 @@ export class SimulatedLog {
       if (error instanceof Stopped) throw error;
       return;
     }
-    this.#waitDone(REQUEST_SPARE, this.ring.ask(REQUEST_SPARE));
+    this.#waitDone(REQUEST_SPARE, this.ring.request(REQUEST_SPARE));
   }
 
   #inRole(run: () => void): void {
-    this.ring.waitForRole(ROLE_OF_LOG);
+    this.ring.waitForRole(ROLE_WAL_THREAD);
     try {
       run();
     } finally {
-      this.ring.giveRole();
+      this.ring.releaseRole();
     }
   }
 }

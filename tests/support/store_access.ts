@@ -2,7 +2,7 @@
 //
 // It takes locks, stages blocks and copies as the engine does, without its speed; it knows no protocol.
 import { copyPieces, fillPieces, joinPieces } from "../../src/bytes/piecewise_bytes.ts";
-import { expandValue } from "../../src/bytes/value_codec.ts";
+import { decompressValue } from "../../src/bytes/value_codec.ts";
 import {
   compressed,
   createStoreMemory,
@@ -61,18 +61,18 @@ export class StoreAccess {
     const { store } = this, shard = this.shardOf(key);
     const expiresAtMs = options.expiresAtMs ?? 0, clock = options.clock ?? 0;
     if (value.length <= LONG_VALUE_BYTES_MAX) {
-      store.lockChange(shard);
+      store.lockWrite(shard);
       const isStored = entries.putString(shard, key, valueRange(value), expiresAtMs, clock);
-      store.unlockChange(shard);
+      store.unlockWrite(shard);
       return isStored;
     }
     const block = store.stage(shard, value.length);
     if (block === null) return false;
     fillPieces(block, 0, value);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const made = entries.prepareStaged(shard, key, block, expiresAtMs);
     if (made !== 0) entries.linkPrepared(shard, key, made, block, clock);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     if (made === 0) block.discard();
     return made !== 0;
   }
@@ -84,24 +84,24 @@ export class StoreAccess {
 
   getKey(key: KeyRange, nowMs = 0, clock = 1): Uint8Array | null {
     const { store } = this, shard = this.shardOf(key);
-    store.lockReading(shard);
+    store.lockRead(shard);
     const ref = store.find(shard, key, nowMs, clock);
     if (ref === 0) {
-      store.unlockReading(shard);
+      store.unlockRead(shard);
       return null;
     }
     if (record.isCompressed(shard, ref)) {
       const stored = compressed.storedCopy(shard, ref);
-      store.unlockReading(shard);
-      return expandValue(stored);
+      store.unlockRead(shard);
+      return decompressValue(stored);
     }
     if (!record.isBlock(shard, ref)) {
       const value = joinPieces(slotValue(shard, ref), 0, record.valueBytesOf(shard, ref));
-      store.unlockReading(shard);
+      store.unlockRead(shard);
       return value;
     }
     const block = store.pin(shard, ref);
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     const value = joinPieces(block, 0, block.lengthBytes);
     block.release();
     return value;
@@ -115,8 +115,8 @@ export class StoreAccess {
   appendKey(key: KeyRange, added: Uint8Array, nowMs = 0): boolean {
     const { store } = this, shard = this.shardOf(key), range = valueRange(added);
     for (let tries = 0; tries < APPEND_TRIES_MAX; tries++) {
-      store.lockChange(shard);
-      const ref = store.findForChange(shard, key, nowMs);
+      store.lockWrite(shard);
+      const ref = store.findForWrite(shard, key, nowMs);
       const oldBytes = ref === 0 ? 0 : record.valueBytesOf(shard, ref);
       const totalBytes = oldBytes + added.length;
       const isBlock = ref !== 0 && record.isBlock(shard, ref);
@@ -124,10 +124,10 @@ export class StoreAccess {
         const isStored = ref === 0
           ? entries.putString(shard, key, range, 0, 0)
           : entries.appendString(shard, key, ref, range, null);
-        store.unlockChange(shard);
+        store.unlockWrite(shard);
         return isStored;
       }
-      store.unlockChange(shard);
+      store.unlockWrite(shard);
       const block = store.stage(shard, totalBytes);
       if (block === null) return false;
       fillPieces(block, oldBytes, added);
@@ -147,8 +147,8 @@ export class StoreAccess {
     block: StagedBlock,
   ): boolean | null {
     const { store } = this;
-    store.lockChange(shard);
-    const ref = store.findForChange(shard, key, nowMs);
+    store.lockWrite(shard);
+    const ref = store.findForWrite(shard, key, nowMs);
     const nowBytes = ref === 0 ? 0 : record.valueBytesOf(shard, ref);
     let isStored: boolean | null = null;
     if (nowBytes === oldBytes && (ref === 0 || !record.isBlock(shard, ref))) {
@@ -161,7 +161,7 @@ export class StoreAccess {
         isStored = entries.appendString(shard, key, ref, range, block);
       }
     }
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     if (isStored !== true) block.discard();
     return isStored;
   }
@@ -173,19 +173,19 @@ export class StoreAccess {
 
   removeKey(key: KeyRange, nowMs = 0): boolean {
     const { store } = this, shard = this.shardOf(key);
-    store.lockChange(shard);
-    const ref = store.findForChange(shard, key, nowMs);
+    store.lockWrite(shard);
+    const ref = store.findForWrite(shard, key, nowMs);
     if (ref !== 0) entries.removeFound(shard, ref);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return ref !== 0;
   }
 
   expire(name: Name, expiresAtMs: number, nowMs = 0, database = 0): boolean {
     const { store } = this, key = this.key(name, database), shard = this.shardOf(key);
-    store.lockChange(shard);
-    const ref = store.findForChange(shard, key, nowMs);
+    store.lockWrite(shard);
+    const ref = store.findForWrite(shard, key, nowMs);
     if (ref !== 0) entries.setExpiry(shard, ref, expiresAtMs);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return ref !== 0;
   }
 }

@@ -31,11 +31,11 @@ export function storeCache(
   const use: PlainCache = (name) => {
     const key = access.key(`key:${name}`), shard = access.shardOf(key);
     const stamp = accessStamp(kind, store.accessClock.at(NOW_MS), isAdmitting);
-    store.lockChange(shard);
-    const isThere = store.find(shard, key, NOW_MS, stamp) !== 0;
-    if (!isThere && size >= capacity) size -= evictor.evict(shard, 1);
-    store.unlockChange(shard);
-    if (isThere) return true;
+    store.lockWrite(shard);
+    const exists = store.find(shard, key, NOW_MS, stamp) !== 0;
+    if (!exists && size >= capacity) size -= evictor.evict(shard, 1);
+    store.unlockWrite(shard);
+    if (exists) return true;
     if (!access.putKey(key, VALUE, { clock: stamp, expiresAtMs: NOW_MS + 1e9 })) {
       throw new Error("no memory for what fits");
     }

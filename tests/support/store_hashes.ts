@@ -47,7 +47,7 @@ export class StoreHashes {
   /** Sets fields of a hash that is there; false: no memory for one of them. */
   set(key: KeyRange, fields: readonly HashField[]): boolean {
     return this.#changing(key, (shard) => {
-      this.#openForChange(shard, key);
+      this.#openForWrite(shard, key);
       return fields.every((field) => this.#set(field));
     });
   }
@@ -56,7 +56,7 @@ export class StoreHashes {
   remove(key: KeyRange, names: readonly string[]): number {
     return this.#changing(key, (shard) => {
       const hash = this.#hash;
-      this.#openForChange(shard, key);
+      this.#openForWrite(shard, key);
       for (const name of names) {
         const { view, start, end } = nameRange(name);
         hash.remove(view, start, end);
@@ -70,7 +70,7 @@ export class StoreHashes {
   /** Sets when a field of a hash that is there expires, 0 for never; whether there is such a field. */
   expire(key: KeyRange, name: string, expiresAtMs: number): boolean {
     return this.#changing(key, (shard) => {
-      this.#openForChange(shard, key);
+      this.#openForWrite(shard, key);
       const { view, start, end } = nameRange(name);
       return this.#hash.setExpiry(view, start, end, expiresAtMs) > 0;
     });
@@ -79,20 +79,20 @@ export class StoreHashes {
   /** All fields, with those that have expired by `nowMs` left out (0: with them); null if the key has no hash. */
   get(key: KeyRange, nowMs = 0): HashFields | null {
     const { access: { store } } = this, shard = store.shardOf(key.hash), hash = this.#hash;
-    store.lockReading(shard);
+    store.lockRead(shard);
     const ref = entries.findKey(shard, key);
     const found: HashFields = new Map();
     const isHash = ref !== 0 && record.typeOf(shard, ref) === TYPE_HASH;
     if (isHash) {
       hash.open(shard, ref, nowMs);
       for (hash.rewind(); hash.next();) {
-        const { nameWord, nameBytes, expiresAtMs } = hash.place;
+        const { nameWord, nameBytes, expiresAtMs } = hash.location;
         const names = this.#names, { u8 } = names.read(shard, nameWord, nameBytes);
         const name = u8.slice(names.start, names.end);
         found.set(new TextDecoder().decode(name), { value: valueOf(hash), expiresAtMs });
       }
     }
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     return isHash ? found : null;
   }
 
@@ -110,19 +110,19 @@ export class StoreHashes {
     ) >= 0;
   }
 
-  #openForChange(shard: Shard, key: KeyRange): void {
+  #openForWrite(shard: Shard, key: KeyRange): void {
     const ref = entries.findKey(shard, key);
     if (ref === 0 || record.typeOf(shard, ref) !== TYPE_HASH) throw new Error("no hash is there");
-    this.#hash.openForChange(shard, ref, shard.slot, key.hash, 0);
+    this.#hash.openForWrite(shard, ref, shard.slot, key.hash, 0);
   }
 
   #changing<T>(key: KeyRange, change: (shard: Shard) => T): T {
     const { store } = this.access, shard = store.shardOf(key.hash);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     try {
       return change(shard);
     } finally {
-      store.unlockChange(shard);
+      store.unlockWrite(shard);
     }
   }
 }

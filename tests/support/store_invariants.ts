@@ -8,7 +8,7 @@ import { CLASS_UNITS, classOfUnits } from "../../src/store/memory/arena.ts";
 import * as L from "../../src/store/layout.ts";
 import type { Banks } from "../../src/store/memory/bank.ts";
 import type { Shard, Store } from "../../src/store/store.ts";
-import { freeRemnants } from "../../src/store/memory/value_memory.ts";
+import { lazyFreeStep } from "../../src/store/memory/value_memory.ts";
 import { checkHash, earlier } from "./hash_invariants.ts";
 import { checkSet } from "./set_invariants.ts";
 import { checkList } from "./list_invariants.ts";
@@ -74,7 +74,7 @@ export function checkInvariants(store: Store): StoreCensus {
   };
   let units = 0;
   // What removed values have left is freed first: then no slot may be without an owner.
-  for (const shard of store.shards) while (freeRemnants(shard, 1000) > 0);
+  for (const shard of store.shards) while (lazyFreeStep(shard, 1000) > 0);
   const pages = new PageCheck(store.shards[0].banks);
   for (const shard of store.shards) {
     new ShardCheck(store, shard, census, pages).run();

@@ -47,7 +47,7 @@ const ELEMENTS: Readonly<
   [TYPE_LIST]: ({ store }, shard, ref) => {
     const list = store.createList(), elements: string[] = [];
     list.open(shard, ref);
-    for (let isThere = list.count > 0; isThere; isThere = list.next()) {
+    for (let exists = list.count > 0; exists; exists = list.next()) {
       if (elements.length === 0) list.seek(0);
       const { start, bytes, isOutside, lengthBytes } = list;
       const element = isOutside
@@ -62,7 +62,7 @@ const ELEMENTS: Readonly<
     set.open(shard, ref);
     for (let rank = 0; rank < set.count; rank++) {
       set.seekRank(rank);
-      const { u8 } = names.read(shard, set.place.word, set.place.bytes);
+      const { u8 } = names.read(shard, set.location.word, set.location.bytes);
       const member = u8.slice(names.start, names.end);
       members.push(`${member.toBase64()}=${set.score}`);
     }
@@ -79,7 +79,7 @@ export function stateOf(access: StoreAccess, table: Uint8Array | null): string {
     const found: { database: number; key: Uint8Array; expiresAtMs: number }[] = [];
     let cursor = 0;
     do {
-      cursor = store.walk(shard, cursor, 32, (_, ref) => {
+      cursor = store.scanShard(shard, cursor, 32, (_, ref) => {
         const start = record.keyStartOf(shard, ref);
         const key = shard.u8.slice(start, start + record.keyBytesOf(shard, ref));
         const expiresAtMs = record.expiresAtMsOf(shard, ref), type = record.typeOf(shard, ref);

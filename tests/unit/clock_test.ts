@@ -14,7 +14,7 @@ Deno.test("nowMs() continues in every thread when the system clock steps back", 
   assert.equal(second.nowMs(), 10 * HOUR_MS);
   wall += 5;
   assert.equal(first.nowMs(), 10 * HOUR_MS + 5);
-  assert.equal(second.putBackMs, HOUR_MS);
+  assert.equal(second.steppedBackMs, HOUR_MS);
   wall -= 2 * HOUR_MS;
   assert.equal(first.nowMs(), 10 * HOUR_MS + 5);
   wall += 3000;
@@ -27,7 +27,7 @@ Deno.test("nowMs() counts a forward jump as elapsed time", () => {
   clock.nowMs();
   wall += HOUR_MS;
   assert.equal(clock.nowMs(), 11 * HOUR_MS);
-  assert.equal(clock.putBackMs, 0);
+  assert.equal(clock.steppedBackMs, 0);
 });
 
 Deno.test("nowMs() does not mistake another thread's later reading for a step", () => {
@@ -46,7 +46,7 @@ Deno.test("nowMs() does not mistake another thread's later reading for a step", 
     return seen;
   });
   const told = late.nowMs();
-  assert.equal(clock.putBackMs, 0);
+  assert.equal(clock.steppedBackMs, 0);
   assert.equal(clock.nowMs(), 10 * HOUR_MS + 2000);
   assert.ok(told <= 10 * HOUR_MS + 2000);
 });
@@ -81,6 +81,6 @@ Deno.test("raise() advances the clock for all threads without changing reported 
   // It is put back besides.
   wall -= HOUR_MS;
   assert.equal(other.nowMs(), 10 * HOUR_MS + 705);
-  assert.equal(clock.putBackMs, HOUR_MS);
+  assert.equal(clock.steppedBackMs, HOUR_MS);
   assert.equal(clock.raise(10 * HOUR_MS + 705), 0);
 });

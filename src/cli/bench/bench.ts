@@ -7,7 +7,7 @@ import {
   addClientOptions,
   type ClientOptions,
   endpointOf,
-  wholeNumber,
+  integerParser,
 } from "../client/client_options.ts";
 import { runClosedLoop } from "../client/closed_loop.ts";
 import { Connection, type Endpoint } from "../client/connection.ts";
@@ -56,21 +56,21 @@ interface BenchResult {
 export function benchCommand(output: ToolOutput): Command {
   return addClientOptions(new Command("bench"))
     .description(SUBCOMMANDS.bench)
-    .option("--clients <count>", "concurrent connections", wholeNumber(1, 10_000), 50)
-    .option("--requests <count>", "requests per command", wholeNumber(1, 1e9), 100_000)
+    .option("--clients <count>", "concurrent connections", integerParser(1, 10_000), 50)
+    .option("--requests <count>", "requests per command", integerParser(1, 1e9), 100_000)
     .option(
       "--pipeline <count>",
       "pipeline depth",
-      wholeNumber(1, 10_000),
+      integerParser(1, 10_000),
       1,
     )
     .option(
       "--keys <count>",
       "number of distinct keys, chosen at random",
-      wholeNumber(1, 1e9),
+      integerParser(1, 1e9),
       100_000,
     )
-    .option("--value-bytes <count>", "length of values", wholeNumber(1, 512 * 1024 ** 2), 64)
+    .option("--value-bytes <count>", "length of values", integerParser(1, 512 * 1024 ** 2), 64)
     .option(
       "--command <names>",
       `comma-separated commands to measure: ${KINDS.join(", ")}`,
@@ -79,11 +79,11 @@ export function benchCommand(output: ToolOutput): Command {
     )
     .addOption(
       new Option("--seconds <count>", "run a steady load for this long, instead of --requests")
-        .argParser(wholeNumber(1, 86_400)),
+        .argParser(integerParser(1, 86_400)),
     )
-    .option("--arrivals <count>", "new clients per second", wholeNumber(1, 10_000), 500)
-    .option("--rate <count>", "requests per second per client", wholeNumber(1, 1000), 1)
-    .option("--ttl <seconds>", "TTL of written keys", wholeNumber(1, 1e9), 60)
+    .option("--arrivals <count>", "new clients per second", integerParser(1, 10_000), 500)
+    .option("--rate <count>", "requests per second per client", integerParser(1, 1000), 1)
+    .option("--ttl <seconds>", "TTL of written keys", integerParser(1, 1e9), 60)
     .option("--html <file>", "write an HTML report with charts")
     .option("--json", "print a line of JSON for each command", false)
     .action(async (options: BenchOptions) => {

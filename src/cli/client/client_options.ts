@@ -29,7 +29,7 @@ export function addClientOptions(command: Command): Command {
         "--port <number>",
         `TCP port of the server (default: MAYFLY_PORT, else ${PORT_DEFAULT})`,
       )
-        .argParser(wholeNumber(1, PORT_MAX)),
+        .argParser(integerParser(1, PORT_MAX)),
     )
     .option("--unix-socket <path>", "Unix socket to connect to, instead of address and port")
     .option("--user <name>", "user to authenticate as (default: default)")
@@ -55,7 +55,7 @@ function portOf({ port, tls }: ClientOptions): number {
 }
 
 /** An integer parser for commander, whose error states the range. */
-export function wholeNumber(min: number, max: number): (text: string) => number {
+export function integerParser(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = integerInRange(text, min, max);
     if (value !== null) return value;

@@ -75,7 +75,7 @@ async function saveGroup(
       const piece = replies.bytes.slice(replies.start, replies.end);
       for (const { type, payload } of decoder.add(piece)) {
         if (type === COPY_HEADER) manifest = payload;
-        else writer.group(payload);
+        else writer.record(payload);
       }
       bytes += piece.length;
       onBytes(piece.length);

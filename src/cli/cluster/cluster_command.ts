@@ -6,7 +6,7 @@ import {
   addClientOptions,
   type ClientOptions,
   endpointOf,
-  wholeNumber,
+  integerParser,
 } from "../client/client_options.ts";
 import { askOnce } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
@@ -23,7 +23,7 @@ export function clusterCommand(output: ToolOutput): Command {
     cluster.addCommand(command);
     return command;
   };
-  const number = wholeNumber(1, GROUPS_MAX);
+  const number = integerParser(1, GROUPS_MAX);
   add("status", "Show the shard groups, their nodes and versions, slots and migrations")
     .action(async (options: ClientOptions) =>
       output.print(await clusterStatus(endpointOf(options)))

@@ -14,13 +14,13 @@ export interface ImportHost {
   readonly settings: Settings;
   /** Runs commands and returns their replies in RESP2. */
   run(commands: readonly Uint8Array[][]): Promise<Uint8Array>;
-  signOfLife(): void;
-  othersTurn(): Promise<void>;
+  reportAlive(): void;
+  yieldToClients(): Promise<void>;
 }
 
 /** Stores all keys and function libraries of the file, or none. */
 export async function importDump(host: ImportHost, path: string): Promise<ImportedMessage> {
-  const { settings, signOfLife, othersTurn } = host;
+  const { settings, reportAlive, yieldToClients } = host;
   const { evictionPolicy } = settings;
   /** Throws for the first error reply. Each command has one line as its reply. */
   const run = async (batch: CommandBatch): Promise<void> => {
@@ -35,14 +35,14 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
   settings.evictionPolicy = EVICTION_POLICIES.indexOf("noeviction");
   let keys = 0;
   try {
-    const progress = new ProgressLine(signOfLife);
+    const progress = new ProgressLine(reportAlive);
     const source = openFile(path, { matches: null, database: null, replaces: true }, progress);
     try {
       await source.transfer(async (batch, database) => {
         await command("SELECT", String(database));
         await run(batch);
         keys += batch.count;
-        await othersTurn();
+        await yieldToClients();
       });
       for (const code of (await source.functions()).codes) await command("FUNCTION", "LOAD", code);
     } finally {

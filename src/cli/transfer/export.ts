@@ -7,7 +7,7 @@ import {
   addClientOptions,
   type ClientOptions,
   endpointOf,
-  wholeNumber,
+  integerParser,
 } from "../client/client_options.ts";
 import { READ_STRAY_KEYS, strayKeyFilter } from "../cluster/stray_keys.ts";
 import { SkippedKeys } from "./skipped_keys.ts";
@@ -39,7 +39,7 @@ export function exportCommand(output: ToolOutput): Command {
     .option("--match <pattern>", "only keys that match this glob pattern")
     .addOption(
       new Option("--db <number>", "only this database")
-        .argParser(wholeNumber(0, DATABASE_MAX)),
+        .argParser(integerParser(0, DATABASE_MAX)),
     )
     .option("--node-only", "only this node's keys, instead of those of its whole cluster")
     .option("--stray-keys", "only a cluster node's keys in slots that its group does not own")

@@ -7,7 +7,7 @@ import {
   addClientOptions,
   type ClientOptions,
   endpointOf,
-  wholeNumber,
+  integerParser,
 } from "../client/client_options.ts";
 import { ClusterMap } from "./cluster_map.ts";
 import { ClusterTarget } from "./cluster_target.ts";
@@ -42,7 +42,7 @@ export function importCommand(output: ToolOutput): Command {
     .option("--match <pattern>", "only keys that match this glob pattern")
     .addOption(
       new Option("--db <number>", "only this database")
-        .argParser(wholeNumber(0, DATABASE_MAX)),
+        .argParser(integerParser(0, DATABASE_MAX)),
     )
     .option("--replace", "replace existing keys", false)
     .action(async (from: string, options: ImportOptions) => {

@@ -1,7 +1,7 @@
 // `mayfly wal dump`: prints a data directory's effects as JSON lines, in recovery order.
 import { writeEffectLine } from "../../wal/text/effect_lines.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
-import type { GroupTarget } from "../../wal/files/frame_records.ts";
+import type { RecordTarget } from "../../wal/files/frame_records.ts";
 import { recover } from "../../wal/recovery/recovery.ts";
 import { sequenceOfName } from "../../wal/files/segment.ts";
 import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
@@ -38,7 +38,7 @@ export function walDump(path: string, { progress }: ToolOutput): void {
 }
 
 /** Prints WAL records as lines. Write errors propagate, so a partial dump cannot look complete. */
-class EffectLines implements GroupTarget {
+class EffectLines implements RecordTarget {
   isNewer = false;
   readonly #from: number;
   readonly #out: { writeSync(bytes: Uint8Array): number };

@@ -41,9 +41,9 @@ export function walLoad(source: string, path: string, output: ToolOutput): void 
     } finally {
       progress(allBytes);
     }
-    const { files, groups, snapshotGroups, nextSequence } = written;
-    const log = `${counted(groups, "WAL record")}` +
-      (snapshotGroups > 0 ? " after a snapshot" : "");
+    const { files, records, snapshotRecords, nextSequence } = written;
+    const log = `${counted(records, "WAL record")}` +
+      (snapshotRecords > 0 ? " after a snapshot" : "");
     output.print(
       `${path}: ${counted(files.length, "file")}, ${log}, next sequence ${nextSequence}\n`,
     );
@@ -109,8 +109,8 @@ class LineLoader {
     const effects = this.#effects;
     if (effects.length === 0) return;
     const bytes = effects.bytes.subarray(0, effects.length);
-    if (this.#sequence === 0) this.#writer.snapshotGroup(bytes);
-    else this.#writer.group(bytes);
+    if (this.#sequence === 0) this.#writer.snapshotRecord(bytes);
+    else this.#writer.record(bytes);
     effects.length = 0;
   }
 }

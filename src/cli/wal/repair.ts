@@ -5,7 +5,7 @@
 // results without the ones before them.
 import { counted } from "../../config/counted.ts";
 import { DirectoryWriter } from "../../wal/files/directory_writer.ts";
-import { type FileScan, type GroupVisit, scanFile } from "../../wal/files/file_scan.ts";
+import { type FileScan, type RecordVisitor, scanFile } from "../../wal/files/file_scan.ts";
 import { coveredSegments } from "../../wal/recovery/recovery.ts";
 import {
   AFTER_FAILURE,
@@ -34,11 +34,13 @@ export function walRepair(path: string, into: string, output: ToolOutput): void 
   try {
     const repair = new Repair(source, writer, progress);
     repair.run();
-    const { files, groups, snapshotGroups, nextSequence } = writer.finish();
+    const { files, records, snapshotRecords, nextSequence } = writer.finish();
     progress(allBytes);
     for (const line of repair.skipped) output.print(`skipped: ${line}\n`);
     if (repair.skipped.length === 0) output.print("nothing was skipped: the directory is intact\n");
-    const held = `${counted(snapshotGroups, "snapshot record")}, ${counted(groups, "WAL record")}`;
+    const held = `${counted(snapshotRecords, "snapshot record")}, ${
+      counted(records, "WAL record")
+    }`;
     output.print(
       `${into}: ${counted(files.length, "file")}, ${held}, next sequence ${nextSequence}\n`,
     );
@@ -79,7 +81,7 @@ class Repair {
       } else {
         const scan = this.#scan(
           snapshot,
-          (bytes, start, end) => this.#writer.snapshotGroup(bytes.subarray(start, end)),
+          (bytes, start, end) => this.#writer.snapshotRecord(bytes.subarray(start, end)),
         );
         if (scan.end === "broken") this.#skip(snapshot, scan);
       }
@@ -98,7 +100,7 @@ class Repair {
       }
       const scan = this.#copySegment(name, i === 0 ? Math.max(1, next) : 0, snapshotSequence);
       if (scan === null) return this.#skipAll(segments.slice(i + 1));
-      next = first + scan.groups;
+      next = first + scan.records;
       if (scan.end === "broken") {
         this.#skip(name, scan);
         return this.#skipAll(segments.slice(i + 1));
@@ -121,7 +123,7 @@ class Repair {
     if (beginAt > 0) this.#writer.beginLog(Math.max(first, beginAt));
     let sequence = first;
     return this.#scan(name, (bytes, start, end) => {
-      if (sequence++ >= snapshotSequence) this.#writer.group(bytes.subarray(start, end));
+      if (sequence++ >= snapshotSequence) this.#writer.record(bytes.subarray(start, end));
     });
   }
 
@@ -141,7 +143,7 @@ class Repair {
     return null;
   }
 
-  #scan(name: string, visit: GroupVisit): FileScan {
+  #scan(name: string, visit: RecordVisitor): FileScan {
     const file = this.#source.disk.openToRead(name);
     try {
       const scan = scanFile(file, visit, (bytes) => this.#progress(this.#doneBytes += bytes));

@@ -32,7 +32,7 @@ export function tryStart(
   const memory = createStoreMemory({ ...storeOptions(config, reservation), isServing: false });
   return load({
     disk,
-    board: new Ring(createRingMemory(RING_BYTES_MIN)),
+    walState: new Ring(createRingMemory(RING_BYTES_MIN)),
     store: new Store(memory),
     settings: new Settings(createSettingsMemory(config)),
     keyBytesMax: config.keyBytesMax,

@@ -3,10 +3,10 @@
 import type { Config } from "../../config/config.ts";
 import { counted } from "../../config/counted.ts";
 import type { DirectoryDisk } from "../../wal/disk/disk.ts";
-import { isMistake } from "../../wal/disk/disk_errors.ts";
+import { isProgramError } from "../../wal/disk/disk_errors.ts";
 import { type FileScan, scanFile } from "../../wal/files/file_scan.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
-import type { GroupTarget } from "../../wal/files/frame_records.ts";
+import type { RecordTarget } from "../../wal/files/frame_records.ts";
 import {
   coveredSegments,
   recover,
@@ -96,7 +96,7 @@ function describeFiles(
       return `${name}: ${describeFile(name)}${note}`;
     } catch (error) {
       // Recovery decides whether the file matters.
-      if (isMistake(error)) throw error;
+      if (isProgramError(error)) throw error;
       return `${name}: ${(error as Error).message}${note}`;
     }
   });
@@ -117,7 +117,7 @@ function checkWritable(
     disk.create(PROBE_NAME).close();
     disk.remove(PROBE_NAME);
   } catch (error) {
-    if (isMistake(error)) throw error;
+    if (isProgramError(error)) throw error;
     const why = (error as Error).message;
     if (/read-only file system/i.test(why)) {
       return output.print(
@@ -138,7 +138,7 @@ export function tornText(path: string, cut: NonNullable<Recovered["ok"]["cut"]>)
     "was never confirmed as synced, and startup truncates it";
 }
 
-class EffectCheck implements GroupTarget {
+class EffectCheck implements RecordTarget {
   #bytes: Uint8Array = new Uint8Array(0);
   #reader = new EffectReader(this.#bytes);
 
@@ -153,18 +153,18 @@ class EffectCheck implements GroupTarget {
 }
 
 function describe(scan: FileScan): string {
-  const { header, frames, groups, effects, sizeBytes, endOffset } = scan;
+  const { header, frames, records, effects, sizeBytes, endOffset } = scan;
   const restBytes = sizeBytes - endOffset;
   const size = counted(sizeBytes, "byte"), rest = counted(restBytes, "byte");
   if (header === null) return `${size}; ${scan.problem}`;
   const first = header.firstSequence;
   const range = header.isSnapshot
     ? `, as of sequence ${first}`
-    : groups > 0
-    ? groups === 1 ? `, sequence ${first}` : `, sequences ${first} to ${first + groups - 1}`
+    : records > 0
+    ? records === 1 ? `, sequence ${first}` : `, sequences ${first} to ${first + records - 1}`
     : `, from sequence ${first}`;
   const flag = (header.flags & AFTER_FAILURE) !== 0 ? ", started after a failure" : "";
-  const held = [counted(frames, "frame"), counted(groups, "record"), counted(effects, "effect")];
+  const held = [counted(frames, "frame"), counted(records, "record"), counted(effects, "effect")];
   const counts = `${held.join(", ")}${range}${flag}`;
   switch (scan.end) {
     case "marked":

@@ -5,7 +5,7 @@
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { DATABASE, EFFECT_KINDS, KEY, SEARCH_INDEX } from "../../wal/effect_kinds.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
-import { GROUP_HEAD_BYTES, groupBytes } from "../../wal/record.ts";
+import { RECORD_HEADER_BYTES, recordBytes } from "../../wal/record.ts";
 
 /** JSON: `Definitions` in a migration, and `BackupManifest` in a backup. */
 export const COPY_HEADER = 1;
@@ -87,8 +87,8 @@ export function visitRecords(
 ): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset), reader = new EffectReader(bytes);
   for (let at = start; at < end;) {
-    const first = at + GROUP_HEAD_BYTES;
-    const last = first + groupBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
+    const first = at + RECORD_HEADER_BYTES;
+    const last = first + recordBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
     visitEffects(reader, first, last, visit);
     at = start + (last - start + 7 & ~7);
   }

@@ -7,8 +7,8 @@ import { COPY_BACKLOG_BYTES_MAX } from "../../limits.ts";
 import type { DiskFile } from "../../wal/disk/disk_interface.ts";
 import { DATABASES, FLUSH } from "../../wal/effect_kinds.ts";
 import { FRAME_SNAPSHOT_END } from "../../wal/files/frame.ts";
-import { FrameFile } from "../../wal/files/frame_reader.ts";
-import { takeGroups } from "../../wal/files/frame_records.ts";
+import { FrameReader } from "../../wal/files/frame_reader.ts";
+import { applyRecords } from "../../wal/files/frame_records.ts";
 import { decodeFileHeader, FILE_HEADER_BYTES } from "../../wal/files/segment.ts";
 import { changesKey, COPY_EFFECTS, COPY_HEADER, CopyEncoder, visitRecords } from "./copy_format.ts";
 
@@ -42,7 +42,7 @@ export class KeyCopy {
   #backlog: Uint8Array[] = [];
   #backlogBytes = 0;
   #scan: Scan | null = null;
-  #frames: FrameFile | null = null;
+  #frames: FrameReader | null = null;
   #error: string | null = null;
   #isClosed = false;
 
@@ -120,14 +120,14 @@ export class KeyCopy {
     const head = new Uint8Array(FILE_HEADER_BYTES);
     const header = decodeFileHeader(head.subarray(0, scan.file.read(head, 0)));
     if ("error" in header) throw new Error(header.error);
-    this.#frames = new FrameFile(scan.file, header.ok.segmentId);
+    this.#frames = new FrameReader(scan.file, header.ok.segmentId);
   }
 
-  #readFrame(frames: FrameFile): void {
+  #readFrame(frames: FrameReader): void {
     if (!frames.next()) throw new Error("the temporary snapshot file is corrupt");
     this.isScanSent = frames.header.kind === FRAME_SNAPSHOT_END;
     if (this.isScanSent) return;
-    const problem = takeGroups(frames, {
+    const problem = applyRecords(frames, {
       take: (bytes, _view, start, end) => {
         this.#encoder.add(COPY_EFFECTS, bytes.slice(start, end));
         return null;

@@ -5,7 +5,7 @@ import { counted } from "../../config/counted.ts";
 import { BulkDelete } from "../../keyspace/bulk_delete.ts";
 import { SLOT_HOLD_MS_MAX } from "../../limits.ts";
 import type { EffectRecorder } from "../../persistence/effect_recorder.ts";
-import type { SlotBoard } from "../../process/slot_board.ts";
+import type { SlotRoutes } from "../../process/slot_routes.ts";
 import type { Ring } from "../../wal/ring.ts";
 import { sleep } from "../replication/sleep.ts";
 import { type CatalogUpdate, definitionsOf } from "./definitions.ts";
@@ -31,7 +31,7 @@ export const NOT_PRIMARY = "this node is not the primary of its shard group";
 export interface SlotManagerOptions
   extends Omit<ImportOptions, "slots" | "isNewGroup" | "hasSpace">, Pick<KeyCopyOptions, "scan"> {
   readonly group: number;
-  readonly board: SlotBoard;
+  readonly slotRoutes: SlotRoutes;
   readonly ring: Ring;
   /** Logs the cluster thread's own changes. */
   readonly effects: EffectRecorder;
@@ -60,7 +60,7 @@ export class SlotManager {
 
   constructor(options: SlotManagerOptions) {
     this.#options = options;
-    this.#owners = new SlotOwners(options.group, options.board);
+    this.#owners = new SlotOwners(options.group, options.slotRoutes);
     this.#strayKeys = new StrayKeys(options, this.#owners.table);
     options.batcher.watch = (bytes, start, end) => {
       for (const watcher of this.#watchers) watcher.watch(bytes, start, end);
@@ -107,7 +107,7 @@ export class SlotManager {
 
   /** Call several times a second while the node serves clients. */
   tick(): void {
-    if (this.#options.board.takeStrayKeyDrop()) void this.#dropStrayKeys();
+    if (this.#options.slotRoutes.takeStrayKeyDrop()) void this.#dropStrayKeys();
     this.#strayKeys.tick();
     this.#incoming?.expire();
   }
@@ -116,7 +116,7 @@ export class SlotManager {
 
   becomePrimary(): void {
     this.#term++;
-    const { group, board, clock, store, log, ask } = this.#options, owners = this.#owners;
+    const { group, slotRoutes, clock, store, log, ask } = this.#options, owners = this.#owners;
     const isPrimary = this.inTerm();
     const shared = {
       slotTable: owners.table,
@@ -138,7 +138,7 @@ export class SlotManager {
       ...shared,
       group,
       ask,
-      oldestMs: () => toWallMs(board.oldestClockMs),
+      oldestMs: () => toWallMs(slotRoutes.oldestClockMs),
       clockMs: () => toWallMs(clock.nowMs()),
       bytesPerSlot: () => store.account.usedBytes / owners.table.heldCount,
       copy: (slots) => this.#copy(slots),
@@ -225,7 +225,7 @@ export class SlotManager {
     const { table } = this.#owners, isInTerm = this.inTerm();
     // Drop only slots that were reported, so the operator has had the chance to export them.
     const isStray = (slot: number) =>
-      table.isForeign(slot) && this.#options.board.hasStrayKeys(slot);
+      table.isForeign(slot) && this.#options.slotRoutes.hasStrayKeys(slot);
     const count = await this.#deleteSlots(isInTerm, isStray);
     this.#options.serverLog("warning", `dropped ${counted(count, "stray key")} on request`);
     this.#strayKeys.scanSoon();
@@ -237,12 +237,12 @@ export class SlotManager {
     isGone: (slot: number) => boolean,
   ): Promise<number> {
     // A shorter pause would delay the commits of clients' writes.
-    const yieldTurn = () => sleep(0);
+    const yieldToEventLoop = () => sleep(0);
     const deletion = new BulkDelete({
       ...this.#options,
       notifies: false,
       onDeleted: (key) => this.#options.loader.dropped(key),
-      yieldTurn,
+      yieldToEventLoop,
       mayContinue,
     });
     await deletion.deleteAll((shard, ref) => isGone(slotOfRecord(shard, ref)));
@@ -284,14 +284,14 @@ export class SlotManager {
 
   /** The changes need not be committed yet: the `give` record commits only after them. */
   async #hold(slots: readonly SlotRange[], isPrimary: () => boolean): Promise<boolean> {
-    const { board, ring, batcher, send } = this.#options;
+    const { slotRoutes, ring, batcher, send } = this.#options;
     const endMs = performance.now() + SLOT_HOLD_MS_MAX;
     if (!isPrimary()) return false;
     this.#owners.hold(slots);
-    const runs = board.runs();
+    const runs = slotRoutes.runs();
     let tail: number | null = null;
     for (; isPrimary() && performance.now() < endMs; await sleep(1)) {
-      if (!board.hasPassed(runs)) continue;
+      if (!slotRoutes.hasPassed(runs)) continue;
       tail ??= ring.tail;
       batcher.drain();
       send();

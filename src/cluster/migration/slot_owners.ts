@@ -1,6 +1,6 @@
 // Combines the slot tables of all shard groups into the owner of each slot, for the workers.
 import { rangesOf, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
-import { HELD, NO_GROUP, type SlotBoard } from "../../process/slot_board.ts";
+import { HELD, NO_GROUP, type SlotRoutes } from "../../process/slot_routes.ts";
 import {
   SLOT_ABSENT,
   SLOT_GIVEN,
@@ -12,7 +12,7 @@ import {
 
 export class SlotOwners {
   readonly #group: number;
-  readonly #board: SlotBoard;
+  readonly #slotRoutes: SlotRoutes;
   #table!: SlotTable;
   /** The tables that other groups' primaries have announced. */
   readonly #otherTables = new Map<number, SlotTable>();
@@ -29,9 +29,9 @@ export class SlotOwners {
   /** Slots in this group's table that another group has taken in a later move. */
   #forfeited: SlotRange[] = [];
 
-  constructor(group: number, board: SlotBoard) {
+  constructor(group: number, slotRoutes: SlotRoutes) {
     this.#group = group;
-    this.#board = board;
+    this.#slotRoutes = slotRoutes;
     this.load(null);
   }
 
@@ -120,7 +120,7 @@ export class SlotOwners {
     const served = this.#owners.map((owner, slot) =>
       owner === group && isHeld(slot) ? HELD : owner
     );
-    this.#board.tell(group, served);
+    this.#slotRoutes.tell(group, served);
   }
 
   /** The other group that took the slot last, in move `moveMin` or later; null if none is known. */

@@ -5,7 +5,7 @@ import { rangesOf, rangesText, slotOf, type SlotRange, SLOTS, slotsOf } from "..
 import type { Clock } from "../../clock.ts";
 import { counted } from "../../config/counted.ts";
 import { SNAPSHOT_CHAINS_PER_HOLD } from "../../limits.ts";
-import type { SlotBoard } from "../../process/slot_board.ts";
+import type { SlotRoutes } from "../../process/slot_routes.ts";
 import { record, type Shard, type Store } from "../../store/store.ts";
 import { sleep } from "../replication/sleep.ts";
 import type { SlotTable } from "./slot_table.ts";
@@ -22,7 +22,7 @@ const RANGES_LISTED_MAX = 10;
 export interface StrayKeyOptions {
   readonly store: Store;
   readonly clock: Clock;
-  readonly board: SlotBoard;
+  readonly slotRoutes: SlotRoutes;
   serverLog(level: "info" | "warning", text: string): void;
 }
 
@@ -109,10 +109,10 @@ export class StrayKeys {
   }
 
   #publish(count: number, slots: Uint8Array<ArrayBuffer>): void {
-    const { board, serverLog } = this.#options, before = this.#count;
+    const { slotRoutes, serverLog } = this.#options, before = this.#count;
     this.#count = count;
     this.#slots = slots;
-    board.setStrayKeys(count, slots);
+    slotRoutes.setStrayKeys(count, slots);
     if (count > before) {
       serverLog(
         "warning",

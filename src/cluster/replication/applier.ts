@@ -1,7 +1,7 @@
 // Applies a primary's batches to a replica's store, one WAL record at a time, while clients read.
 import type { EntryLoader } from "../../persistence/entry_loader.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
-import { GROUP_HEAD_BYTES, groupBytes } from "../../wal/record.ts";
+import { RECORD_HEADER_BYTES, recordBytes } from "../../wal/record.ts";
 import type { ReplicaStore } from "./replica_store.ts";
 import { type Batch, BATCH_PART, type Epoch, isSameEpoch } from "./batch.ts";
 
@@ -37,10 +37,10 @@ export class Applier {
     if (kind === BATCH_PART && groups === 0) return null;
     const length = this.#fill(this.#pieces.splice(0)), view = this.#view;
     for (let at = 0; at < length;) {
-      const groupLength = groupBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
-      const groupEnd = at + GROUP_HEAD_BYTES + groupLength;
+      const groupLength = recordBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
+      const groupEnd = at + RECORD_HEADER_BYTES + groupLength;
       if (groupLength < 0 || groupEnd > length) return "a batch contains an invalid WAL record";
-      const refused = this.#applyGroup(at + GROUP_HEAD_BYTES, groupEnd);
+      const refused = this.#applyGroup(at + RECORD_HEADER_BYTES, groupEnd);
       if (refused !== null) return refused;
       at = (groupEnd + 7) & ~7;
     }

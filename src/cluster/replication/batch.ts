@@ -10,14 +10,14 @@
 //   0  u64 sequence   8  u64 number   16  u64 epoch ID   24  u32 epoch   28  u32 length
 //   32  text, zeros
 import {
-  FRAME_GROUPS,
   FRAME_HEADER_BYTES,
+  FRAME_RECORDS,
   type FrameHeader,
-  isFrameWhole,
+  isFrameValid,
   readFrameHeader,
   writeFrameHeader,
 } from "../../wal/files/frame.ts";
-import { GROUP_HEAD_BYTES } from "../../wal/record.ts";
+import { RECORD_HEADER_BYTES } from "../../wal/record.ts";
 
 /** Bytes before the payload. */
 export const BATCH_HEADER_BYTES = FRAME_HEADER_BYTES + 16;
@@ -94,7 +94,7 @@ export function writeBatchHeader(bytes: Uint8Array, fields: BatchHeader): void {
   writeFrameHeader(
     bytes,
     {
-      groups,
+      records: groups,
       firstSequence: number,
       syncedSequence: 0,
       segmentId: epoch.id,
@@ -154,7 +154,7 @@ export function decodeBatch(bytes: Uint8Array): Batch | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const header = readFrameHeader(view, 0);
   if (header === null || FRAME_HEADER_BYTES + header.payloadBytes !== bytes.length) return null;
-  if (!isFrameWhole(bytes, 0, header)) return null;
+  if (!isFrameValid(bytes, 0, header)) return null;
   const isClaim = header.kind === BATCH_CLAIM || header.kind === BATCH_RENEWED;
   const claim = isClaim ? decodeClaim(bytes, view) : null;
   if (isClaim && claim === null) return null;
@@ -171,13 +171,13 @@ export function decodeBatch(bytes: Uint8Array): Batch | null {
 
 /** Whether the batch is to be applied. That includes lease renewals, for their times. */
 export function hasEffects({ kind }: BatchHeader): boolean {
-  return kind === FRAME_GROUPS || kind === BATCH_PART || kind === BATCH_SLOTS ||
+  return kind === FRAME_RECORDS || kind === BATCH_PART || kind === BATCH_SLOTS ||
     kind === BATCH_CATALOG;
 }
 
 /** Whether the batch changes keys or slots. Empty WAL records only confirm the primary. */
 export function changesData({ kind, groups, start, end }: Batch): boolean {
-  if (kind === FRAME_GROUPS) return end - start > groups * GROUP_HEAD_BYTES;
+  if (kind === FRAME_RECORDS) return end - start > groups * RECORD_HEADER_BYTES;
   return kind === BATCH_PART || kind === BATCH_SLOTS;
 }
 
@@ -200,7 +200,7 @@ function fieldsOf(header: FrameHeader): Omit<BatchHeader, "oldestMs" | "clockMs"
     group: header.origin,
     epoch: { number: header.epoch, id: header.segmentId },
     number: header.firstSequence,
-    groups: header.groups,
+    groups: header.records,
   };
 }
 

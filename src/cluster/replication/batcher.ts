@@ -1,7 +1,7 @@
 // Cuts the WAL records in a primary's ring into batches that fit the replication log.
-import { FRAME_GROUPS } from "../../wal/files/frame.ts";
+import { FRAME_RECORDS } from "../../wal/files/frame.ts";
 import type { PartSource } from "../../wal/writer/log_writer.ts";
-import { GROUP_HEAD_BYTES, groupFirstWord, groupSecondWord, NIL } from "../../wal/record.ts";
+import { NIL, RECORD_HEADER_BYTES, recordFirstWord, recordSecondWord } from "../../wal/record.ts";
 import { type Ring, unitsOf } from "../../wal/ring.ts";
 import { BATCH_HEADER_BYTES, BATCH_PART } from "./batch.ts";
 
@@ -61,7 +61,7 @@ export class Batcher {
    * store, lock all shards, then call `drain()`, then this.
    */
   insert(effects: Uint8Array): void {
-    this.#push({ bytes: wrap([effects]), kind: FRAME_GROUPS, groups: 1, cursor: null });
+    this.#push({ bytes: wrap([effects]), kind: FRAME_RECORDS, groups: 1, cursor: null });
   }
 
   /** Takes as many records as fit a batch, from the ring up to `end`. Null if there are none. */
@@ -95,7 +95,7 @@ export class Batcher {
     const ring = this.#ring, { head } = ring;
     let cursor = head, groups = 0, length = 0, hasParts = false;
     while (((end - cursor) | 0) > 0 && !hasParts) {
-      const lengthBytes = ring.groupAt(cursor);
+      const lengthBytes = ring.recordAt(cursor);
       if (lengthBytes < 0) break;
       const units = unitsOf(lengthBytes), isAlone = ring.hasParts(cursor);
       if (groups > 0 && (isAlone || length + units * 8 > this.#payloadBytesMax)) break;
@@ -105,16 +105,16 @@ export class Batcher {
       groups++;
     }
     if (groups === 0) return false;
-    const referenceBytes = ring.groupAt(head);
+    const referenceBytes = ring.recordAt(head);
     let bytes = new Uint8Array(BATCH_HEADER_BYTES + length);
     ring.copy(head, cursor, bytes, BATCH_HEADER_BYTES);
     ring.consume(cursor);
     if (hasParts) {
-      const start = BATCH_HEADER_BYTES + GROUP_HEAD_BYTES;
+      const start = BATCH_HEADER_BYTES + RECORD_HEADER_BYTES;
       bytes = this.#inlineBlocks(bytes.subarray(start, start + referenceBytes));
     }
     this.watch?.(bytes, BATCH_HEADER_BYTES, bytes.length);
-    this.#push({ bytes, kind: FRAME_GROUPS, groups, cursor });
+    this.#push({ bytes, kind: FRAME_RECORDS, groups, cursor });
     return true;
   }
 
@@ -149,9 +149,9 @@ function wrap(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
   const bytes = new Uint8Array(BATCH_HEADER_BYTES + unitsOf(length) * 8);
   const view = new DataView(bytes.buffer, BATCH_HEADER_BYTES);
-  view.setInt32(0, groupFirstWord(length, false), true);
-  view.setInt32(4, groupSecondWord(length), true);
-  let at = BATCH_HEADER_BYTES + GROUP_HEAD_BYTES;
+  view.setInt32(0, recordFirstWord(length, false), true);
+  view.setInt32(4, recordSecondWord(length), true);
+  let at = BATCH_HEADER_BYTES + RECORD_HEADER_BYTES;
   for (const piece of pieces) {
     bytes.set(piece, at);
     at += piece.length;
@@ -169,5 +169,5 @@ function merge(items: readonly PendingBatch[], length: number): PendingBatch {
     groups += item.groups;
     cursor = item.cursor ?? cursor;
   }
-  return { bytes, kind: FRAME_GROUPS, groups, cursor };
+  return { bytes, kind: FRAME_RECORDS, groups, cursor };
 }

@@ -1,10 +1,10 @@
 // Sends this node's heartbeats, and tracks the other nodes' health, roles and replication progress.
 import {
-  type ClusterBoard,
   type GroupFacts,
   type GroupOfSlots,
   type MemberFacts,
-} from "../../process/cluster_board.ts";
+  type SharedClusterState,
+} from "../../process/shared_cluster_state.ts";
 import type { Ring } from "../../wal/ring.ts";
 import { ReplicaProgress } from "./replica_progress.ts";
 import { isSameEpoch } from "./batch.ts";
@@ -22,7 +22,7 @@ export interface HeartbeatOptions {
   readonly name: string;
   readonly group: number;
   readonly ring: Ring;
-  readonly board: ClusterBoard;
+  readonly clusterState: SharedClusterState;
   readonly beat: (heartbeat: Heartbeat) => void;
 }
 
@@ -87,10 +87,10 @@ export class Heartbeats {
 
   /** Called when this node becomes primary. */
   becomePrimary(): void {
-    const { ring, board } = this.#options, cursor = ring.synced;
+    const { ring, clusterState } = this.#options, cursor = ring.synced;
     this.#progress.becomePrimary({ sequence: this.#status().last.sequence, cursor });
-    board.everywhere = (cursor - 1) | 0;
-    board.setReplicaCursors([]);
+    clusterState.everywhere = (cursor - 1) | 0;
+    clusterState.setReplicaCursors([]);
   }
 
   /** The last committed record covers the ring up to `cursor`. */
@@ -100,9 +100,9 @@ export class Heartbeats {
 
   /** Polls the replicas if a reply waits for them. */
   pollIfWanted(nowMs: number): void {
-    const { board, ring } = this.#options;
+    const { clusterState, ring } = this.#options;
     // A waiting reply's cursor is at or before the current tail.
-    if (board.takeEverywhereWanted()) this.#pollUntil = ring.tail;
+    if (clusterState.takeEverywhereWanted()) this.#pollUntil = ring.tail;
     if (this.#pollUntil === null) return;
     if (ring.isSynced(this.#pollUntil)) this.#pollUntil = null;
     this.poll();
@@ -129,14 +129,14 @@ export class Heartbeats {
 
   /** Publishes the cursor of each replica, and the one that all have applied. */
   #updateReplicaProgress(nowMs: number): void {
-    const { role, last: { epoch } } = this.#status(), { board } = this.#options;
+    const { role, last: { epoch } } = this.#status(), { clusterState } = this.#options;
     if (role !== "primary") return;
     // A replica in another epoch has none of this primary's changes.
     const sequences = this.peers(nowMs).filter(({ role }) => role !== "loading")
       .map(({ last }) => isSameEpoch(last.epoch, epoch) ? last.sequence : 0);
-    board.everywhere = this.#progress.appliedByAll(sequences);
-    board.setReplicaCursors(sequences.map((sequence) => this.#progress.cursorAt(sequence)));
-    board.tellProgress();
+    clusterState.everywhere = this.#progress.appliedByAll(sequences);
+    clusterState.setReplicaCursors(sequences.map((sequence) => this.#progress.cursorAt(sequence)));
+    clusterState.tellProgress();
   }
 
   // ---- topology ---------------------------------------------------------------------------------
@@ -152,14 +152,14 @@ export class Heartbeats {
     status: Pick<GroupFacts, "loads" | "problem">,
     nowMs: number,
   ): void {
-    const { node, address, name, board } = this.#options, { last, skipped } = this.#status();
+    const { node, address, name, clusterState } = this.#options, { last, skipped } = this.#status();
     const own = { ...this.#heartbeat(), firstSeenAtMs: nowMs, lastSeenAtMs: nowMs };
     const others = this.members.current.filter((peer) =>
       peer.node !== node && (peer.address !== address || healthOf(peer, nowMs) === "alive")
     );
     const members = factsOf([own, ...others], nowMs);
     const groups = this.#groups(slotsByGroup, members, nowMs);
-    board.tell({ name, epoch: last.epoch.number, groups, members, skipped, ...status });
+    clusterState.tell({ name, epoch: last.epoch.number, groups, members, skipped, ...status });
   }
 
   /** All shard groups that have nodes or slots. */

@@ -2,12 +2,12 @@
 import { type Shard, Store } from "../../store/store.ts";
 
 export class ReplicaStore extends Store {
-  override lockChange(shard: Shard): void {
-    if (!this.isHeld(shard)) super.lockChange(shard);
+  override lockWrite(shard: Shard): void {
+    if (!this.isHeld(shard)) super.lockWrite(shard);
   }
 
-  override unlockChange(shard: Shard): void {
-    if (!this.isHeld(shard)) super.unlockChange(shard);
+  override unlockWrite(shard: Shard): void {
+    if (!this.isHeld(shard)) super.unlockWrite(shard);
   }
 
   /** Runs `change` with all shards locked. */

@@ -1,5 +1,5 @@
 // Sends a replica's workers the keys that the log changes, for client-side caching.
-import { listBytes } from "../../bytes/length_prefixed.ts";
+import { joinLengthPrefixed } from "../../bytes/length_prefixed.ts";
 
 /** A longer backlog is replaced by an invalidation of all keys. */
 const WAITING_BYTES_MAX = 2 ** 20;
@@ -48,7 +48,7 @@ export class TrackingInvalidator {
     // Batches the changes of this turn of the event loop.
     await Promise.resolve();
     while (this.#invalidatesAll || this.#keys.length > 0) {
-      const message = this.#invalidatesAll ? ALL : listBytes(this.#keys);
+      const message = this.#invalidatesAll ? ALL : joinLengthPrefixed(this.#keys);
       this.#invalidatesAll = false;
       this.#keys = [];
       this.#waitingBytes = 0;

@@ -20,7 +20,7 @@ class NodeSession extends HttpSession {
   override readonly speaksJson = false;
   readonly isNode = true;
   override protocolVersion = 3;
-  override rightsVersion = Infinity;
+  override permissionsVersion = Infinity;
   holders?: LeaseHolders;
   #signal: AbortSignal | null = null;
 

@@ -6,13 +6,13 @@ import type { CommandContext } from "../../commands/context/context.ts";
 import type { ShardGroups } from "../../commands/services.ts";
 import { holdersOf } from "../../engine/rules/stale_keys.ts";
 import type { LeaseHolders, Session } from "../../session.ts";
-import { usualLevel } from "../../commands/cluster/consistency_choice.ts";
+import { defaultLevel } from "../../commands/cluster/consistency_choice.ts";
 import { SLOT_NOT_SERVED, wrongArity } from "../../protocol/error_replies.ts";
 import { Wait, WORK } from "../../commands/context/wait.ts";
 import type { Config } from "../../config/config.ts";
 import { copyReply } from "../../engine/blocking/copied_reply.ts";
 import { FORWARD_ANSWER_MS, FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
-import { type ClusterBoard, isLeading } from "../../process/cluster_board.ts";
+import { isLeading, type SharedClusterState } from "../../process/shared_cluster_state.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { joinPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { errorReply } from "./command_server.ts";
@@ -44,18 +44,18 @@ export class Forwarder implements ShardGroups {
   /** Whether `--cluster-forward` is on. Commands for all groups are proxied regardless. */
   readonly isEnabled: boolean;
   readonly #questions: NodeQuestions;
-  readonly #cluster: ClusterBoard;
+  readonly #cluster: SharedClusterState;
   readonly #usualLevel: number;
 
   constructor(
     questions: NodeQuestions,
-    cluster: ClusterBoard,
+    cluster: SharedClusterState,
     config: Pick<Config, "clusterForward" | "consistency">,
   ) {
     this.#questions = questions;
     this.#cluster = cluster;
     this.isEnabled = config.clusterForward;
-    this.#usualLevel = usualLevel(config);
+    this.#usualLevel = defaultLevel(config);
   }
 
   /** Proxies the loaded command to the owner of `slot`, or to this group's primary. Null if it must not be proxied. */
@@ -103,7 +103,7 @@ export class Forwarder implements ShardGroups {
     if (!this.isEnabled || session.isNode === true || session.tracking !== null) return false;
     if (command.has("blocking") || command.has("no_forward")) return false;
     // The other node does not know the user, so all permissions must have been checked here.
-    return session.rights === null || !command.needsLua && !command.has("undeclared_keys");
+    return session.permissions === null || !command.needsLua && !command.has("undeclared_keys");
   }
 
   #question({ session }: { session: Session }, isRead: boolean): Question {

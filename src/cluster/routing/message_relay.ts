@@ -19,7 +19,7 @@ export class MessageRelay {
       for (const reader = new MessageReader(bytes, start, end); reader.read();) {
         const channel = bytes.slice(reader.channelStart, reader.dataStart);
         const kind = reader.kind === SHARD_CHANNEL ? SHARD_CHANNEL : CHANNEL;
-        messages.pass(kind, channel, bytes.slice(reader.dataStart, reader.dataEnd));
+        messages.relay(kind, channel, bytes.slice(reader.dataStart, reader.dataEnd));
       }
     };
     inboxes.reader.listen(NODE_TOPIC.messages, take);

@@ -3,18 +3,18 @@
 import { slotOf } from "../../bytes/slots.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { type Messages, SHARD_CHANNEL } from "../../messages/messages.ts";
-import { HELD, type SlotBoard } from "../../process/slot_board.ts";
+import { HELD, type SlotRoutes } from "../../process/slot_routes.ts";
 import type { Session, Sessions } from "../../session.ts";
 
 const encoder = new TextEncoder();
 
 export class MovedChannels {
-  readonly #slots: SlotBoard;
+  readonly #slots: SlotRoutes;
   readonly #messages: Messages;
   readonly #sessions: Sessions;
   #version = 0;
 
-  constructor(slots: SlotBoard, messages: Messages, sessions: Sessions) {
+  constructor(slots: SlotRoutes, messages: Messages, sessions: Sessions) {
     this.#slots = slots;
     this.#messages = messages;
     this.#sessions = sessions;

@@ -2,15 +2,15 @@
 // clients.
 import { SLOTS } from "../../bytes/slots.ts";
 import type { Tracking } from "../../messages/tracking.ts";
-import { HELD, type SlotBoard } from "../../process/slot_board.ts";
+import { HELD, type SlotRoutes } from "../../process/slot_routes.ts";
 
 export class MovedCopies {
-  readonly #slots: SlotBoard;
+  readonly #slots: SlotRoutes;
   readonly #tracking: Pick<Tracking, "replaced">;
   readonly #isOwn = new Uint8Array(SLOTS);
   #version = 0;
 
-  constructor(slots: SlotBoard, tracking: Pick<Tracking, "replaced">) {
+  constructor(slots: SlotRoutes, tracking: Pick<Tracking, "replaced">) {
     this.#slots = slots;
     this.#tracking = tracking;
   }

@@ -1,11 +1,11 @@
 // Connects a worker to the other nodes. Loaded only in a cluster.
-import { listedBytes } from "../../bytes/length_prefixed.ts";
+import { splitLengthPrefixed } from "../../bytes/length_prefixed.ts";
 import { renewSessions } from "../../commands/connection/user_answers.ts";
 import type { Config } from "../../config/config.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { CLOCK_ANNOUNCE_MS } from "../../limits.ts";
 import type { Messages } from "../../messages/messages.ts";
-import type { ClusterBoard } from "../../process/cluster_board.ts";
+import type { SharedClusterState } from "../../process/shared_cluster_state.ts";
 import { NODE_TOPIC, NodeInboxes } from "../../process/node_inboxes.ts";
 import type { Sessions } from "../../session.ts";
 import type { AnswerGate } from "../../server/command_runner.ts";
@@ -21,12 +21,12 @@ import { SlotRouter } from "./slot_router.ts";
 export interface LinkOptions {
   readonly memories: readonly SharedArrayBuffer[];
   readonly workerIndex: number;
-  readonly cluster: ClusterBoard;
+  readonly cluster: SharedClusterState;
   readonly config: Config;
   readonly messages: Messages;
   readonly sessions: Sessions;
   /** Resolves after the worker's ready sockets have been served. */
-  yieldTurn(): Promise<void>;
+  yieldToEventLoop(): Promise<void>;
 }
 
 export class NodeLink {
@@ -35,7 +35,7 @@ export class NodeLink {
   readonly forwarder: Forwarder;
   readonly #inboxes: NodeInboxes;
   readonly #messages: Messages;
-  readonly #slots: ClusterBoard["slots"];
+  readonly #slots: SharedClusterState["slots"];
   readonly #channels: MovedChannels;
   /** Null except on one worker, which notifies the clients of all. */
   readonly #copies: MovedCopies | null;
@@ -43,12 +43,12 @@ export class NodeLink {
   readonly #announceClock: (nowMs: number) => void;
 
   constructor(
-    { memories, workerIndex, cluster, config, messages, sessions, yieldTurn }: LinkOptions,
+    { memories, workerIndex, cluster, config, messages, sessions, yieldToEventLoop }: LinkOptions,
   ) {
     this.#inboxes = new NodeInboxes(memories, workerIndex, async () => {
       // Backpressure: messages from other nodes also wait for slow subscribers.
       if (messages.isFull) await messages.sent();
-      await yieldTurn();
+      await yieldToEventLoop();
     });
     this.#messages = messages;
     this.#slots = cluster.slots;
@@ -67,7 +67,7 @@ export class NodeLink {
   #forgetCopies(bytes: Uint8Array, start: number, end: number): void {
     const { tracking } = this.#messages;
     if (start === end) tracking.replaced();
-    for (const key of listedBytes(bytes, start, end)) tracking.changedElsewhere(key);
+    for (const key of splitLengthPrefixed(bytes, start, end)) tracking.changedElsewhere(key);
   }
 
   /** Starts serving other nodes. */

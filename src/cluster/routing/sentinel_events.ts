@@ -1,18 +1,22 @@
 // Publishes `+switch-master` to this node's subscribers after a failover, as Redis Sentinel does.
 import { masterNameOf } from "../../commands/cluster/sentinel_commands.ts";
 import { CHANNEL, type Messages } from "../../messages/messages.ts";
-import { type ClusterBoard, hostAndPort, isLeading } from "../../process/cluster_board.ts";
+import {
+  hostAndPort,
+  isLeading,
+  type SharedClusterState,
+} from "../../process/shared_cluster_state.ts";
 
 const encoder = new TextEncoder();
 const SWITCH_MASTER = encoder.encode("+switch-master");
 
 export class SentinelEvents {
-  readonly #cluster: Pick<ClusterBoard, "facts">;
-  readonly #messages: Pick<Messages, "pass">;
+  readonly #cluster: Pick<SharedClusterState, "facts">;
+  readonly #messages: Pick<Messages, "relay">;
   /** The address of each group's last known primary. */
   readonly #primaries = new Map<number, string>();
 
-  constructor(cluster: Pick<ClusterBoard, "facts">, messages: Pick<Messages, "pass">) {
+  constructor(cluster: Pick<SharedClusterState, "facts">, messages: Pick<Messages, "relay">) {
     this.#cluster = cluster;
     this.#messages = messages;
   }
@@ -27,7 +31,7 @@ export class SentinelEvents {
       this.#primaries.set(group.number, now);
       if (before === undefined) continue;
       const words = [masterNameOf(facts!, group), ...hostAndPort(before), ...hostAndPort(now)];
-      this.#messages.pass(CHANNEL, SWITCH_MASTER, encoder.encode(words.join(" ")));
+      this.#messages.relay(CHANNEL, SWITCH_MASTER, encoder.encode(words.join(" ")));
     }
   }
 }

@@ -14,8 +14,8 @@ import {
   UNBLOCKING,
 } from "../../engine/entry_path.ts";
 import type { Access, BlockedClientList, Decision, Router } from "../../engine/router.ts";
-import { type ClusterBoard, NODE_PRIMARY } from "../../process/cluster_board.ts";
-import { HELD, type SlotBoard } from "../../process/slot_board.ts";
+import { NODE_PRIMARY, type SharedClusterState } from "../../process/shared_cluster_state.ts";
+import { HELD, type SlotRoutes } from "../../process/slot_routes.ts";
 import { findArguments, type Invocation } from "../../protocol/key_spec.ts";
 import { RequestBatch } from "../../protocol/request_batch.ts";
 import type { Sessions } from "../../session.ts";
@@ -31,8 +31,8 @@ const NON_LOCAL_KEY = "ERR Script attempted to access a non local key in a clust
 export class SlotRouter implements Router {
   isActive = false;
 
-  readonly #cluster: ClusterBoard;
-  readonly #slots: SlotBoard;
+  readonly #cluster: SharedClusterState;
+  readonly #slots: SlotRoutes;
   readonly #worker: number;
   readonly #sessions: Sessions;
   readonly #forwarder: Forwarder;
@@ -47,7 +47,12 @@ export class SlotRouter implements Router {
   #redirectedVersion = 0;
   #queuedBatch: RequestBatch | null = null;
 
-  constructor(cluster: ClusterBoard, worker: number, sessions: Sessions, forwarder: Forwarder) {
+  constructor(
+    cluster: SharedClusterState,
+    worker: number,
+    sessions: Sessions,
+    forwarder: Forwarder,
+  ) {
     this.#cluster = cluster;
     this.#slots = cluster.slots;
     this.#worker = worker;

@@ -1,6 +1,6 @@
 // CLUSTER and its subcommands, READONLY, READWRITE and ASKING.
 import { slotOf } from "../../bytes/slots.ts";
-import type { GroupFacts } from "../../process/cluster_board.ts";
+import type { GroupFacts } from "../../process/shared_cluster_state.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
   type Command,

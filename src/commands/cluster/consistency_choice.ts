@@ -23,7 +23,7 @@ export function levelNamed(name: string): number | null {
 }
 
 /** Returns the default level, for clients that have not chosen one. */
-export function usualLevel({ consistency }: Pick<Config, "consistency">): number {
+export function defaultLevel({ consistency }: Pick<Config, "consistency">): number {
   return LEVELS[consistency];
 }
 

@@ -81,7 +81,7 @@ export function slotStates(c: CommandContext): void {
 export function backup(c: CommandContext): void {
   if (c.argCount > 3) return c.reply.error(SYNTAX);
   // A backup has all keys, and the password hashes of users.
-  if (c.session.rights !== null) {
+  if (c.session.permissions !== null) {
     return c.reply.error("NOPERM a backup needs a user with access to all keys and commands");
   }
   if (c.argCount === 2) {

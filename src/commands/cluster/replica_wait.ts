@@ -1,5 +1,5 @@
 // WAIT on a cluster node.
-import { type ClusterBoard, NODE_PRIMARY } from "../../process/cluster_board.ts";
+import { NODE_PRIMARY, type SharedClusterState } from "../../process/shared_cluster_state.ts";
 import type { CommandContext } from "../context/context.ts";
 import { SYNC, Wait } from "../context/wait.ts";
 
@@ -11,26 +11,27 @@ const LISTEN_MS_MAX = 1000;
 /** Waits until `wanted` replicas have applied all earlier writes. The timeout may be Infinity. */
 export function waitForReplicas(
   c: CommandContext,
-  board: ClusterBoard,
+  clusterState: SharedClusterState,
   wanted: number,
   timeoutMs: number,
 ): void {
-  if (board.role !== NODE_PRIMARY) return c.reply.error(ON_REPLICA);
-  const ring = board.ring!, { tail } = ring;
-  if (board.replicasAt(tail) >= wanted || c.isInTransaction) {
-    return c.reply.integer(board.replicasAt(tail));
+  if (clusterState.role !== NODE_PRIMARY) return c.reply.error(ON_REPLICA);
+  const ring = clusterState.ring!, { tail } = ring;
+  if (clusterState.replicasAt(tail) >= wanted || c.isInTransaction) {
+    return c.reply.integer(clusterState.replicasAt(tail));
   }
-  board.wantEverywhere();
-  if (!ring.isSynced(tail)) board.noteWaitingReply();
+  clusterState.wantEverywhere();
+  if (!ring.isSynced(tail)) clusterState.noteWaitingReply();
   ring.wake();
   const wait = c.wait = Wait.forReply(SYNC);
-  wait.onTimeout = (reply) => reply.integer(board.replicasAt(tail));
+  wait.onTimeout = (reply) => reply.integer(clusterState.replicasAt(tail));
   wait.limit(timeoutMs);
   queueMicrotask(async () => {
     while (!wait.isOver) {
-      const { progress } = board, count = board.replicasAt(tail);
-      if (count >= wanted || board.role !== NODE_PRIMARY) wait.end((reply) => reply.integer(count));
-      else await board.progressed(progress, LISTEN_MS_MAX);
+      const { progress } = clusterState, count = clusterState.replicasAt(tail);
+      if (count >= wanted || clusterState.role !== NODE_PRIMARY) {
+        wait.end((reply) => reply.integer(count));
+      } else await clusterState.progressed(progress, LISTEN_MS_MAX);
     }
   });
 }

@@ -1,17 +1,17 @@
 // The Replication section of INFO on a cluster node. Offsets are sequences of the replication log.
 import {
-  type ClusterBoard,
   type GroupFacts,
   hostAndPort,
   isLeading,
+  type SharedClusterState,
   STARTING_FACTS,
-} from "../../process/cluster_board.ts";
+} from "../../process/shared_cluster_state.ts";
 import { shardIdOf } from "./topology_replies.ts";
 
 type InfoLine = readonly [name: string, value: string | number];
 
-export function nodeReplicationLines(board: ClusterBoard): InfoLine[] {
-  const { slots } = board, facts = board.facts ?? STARTING_FACTS;
+export function nodeReplicationLines(clusterState: SharedClusterState): InfoLine[] {
+  const { slots } = clusterState, facts = clusterState.facts ?? STARTING_FACTS;
   const { name, epoch, members: [own, ...others], skipped, loads, problem } = facts;
   return [
     ...own!.role === "primary" ? primaryLines(facts) : replicaLines(facts),

@@ -6,7 +6,7 @@ import {
   hostAndPort,
   isLeading,
   type MemberFacts,
-} from "../../process/cluster_board.ts";
+} from "../../process/shared_cluster_state.ts";
 import { CLAIM_MS } from "../../limits.ts";
 import { CLUSTER_DISABLED, LOADING } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";

@@ -1,7 +1,7 @@
 // The slot of a key prefix, and the redirections for slots of other shard groups.
-import { slotOf, tagIn } from "../../bytes/slots.ts";
-import { type ClusterBoard, isLeading } from "../../process/cluster_board.ts";
-import { HELD, NO_GROUP } from "../../process/slot_board.ts";
+import { hashTagStart, slotOf } from "../../bytes/slots.ts";
+import { isLeading, type SharedClusterState } from "../../process/shared_cluster_state.ts";
+import { HELD, NO_GROUP } from "../../process/slot_routes.ts";
 import { CROSS_SLOT, SLOT_NOT_SERVED } from "../../protocol/error_replies.ts";
 
 /** The keys are in more than one slot. */
@@ -9,11 +9,11 @@ export const SEVERAL_SLOTS = -2;
 
 /** Returns the slot of all keys with this prefix, or SEVERAL_SLOTS if it has no hash tag. */
 export function slotOfPrefix(bytes: Uint8Array, start = 0, end = bytes.length): number {
-  return tagIn(bytes, start, end) === 0 ? SEVERAL_SLOTS : slotOf(bytes, start, end);
+  return hashTagStart(bytes, start, end) === 0 ? SEVERAL_SLOTS : slotOf(bytes, start, end);
 }
 
 /** The error for a slot of another shard group. */
-export function redirection({ facts }: ClusterBoard, slot: number, owner: number): string {
+export function redirection({ facts }: SharedClusterState, slot: number, owner: number): string {
   const group = facts?.groups.find(({ number }) => number === owner);
   const primary = group?.members.find(isLeading);
   return owner === NO_GROUP || primary === undefined
@@ -22,7 +22,7 @@ export function redirection({ facts }: ClusterBoard, slot: number, owner: number
 }
 
 /** For a command that yields: returns an error if its slot has since moved away, or else null. */
-export function departure(cluster: ClusterBoard | null, slot: number): string | null {
+export function movedAwayError(cluster: SharedClusterState | null, slot: number): string | null {
   if (cluster === null || !cluster.slots.isShared) return null;
   if (slot === SEVERAL_SLOTS) return CROSS_SLOT;
   const owner = cluster.slots.ownerOf(slot);

@@ -1,6 +1,6 @@
 // CLUSTER STRAYKEYS: access to the keys that a node holds in slots of other shard groups.
 import { rangesOf, rangesText } from "../../bytes/slots.ts";
-import { NODE_PRIMARY } from "../../process/cluster_board.ts";
+import { NODE_PRIMARY } from "../../process/shared_cluster_state.ts";
 import type { CommandContext } from "../context/context.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 

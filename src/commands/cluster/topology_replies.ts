@@ -7,7 +7,7 @@ import {
   hostAndPort,
   isLeading,
   type MemberFacts,
-} from "../../process/cluster_board.ts";
+} from "../../process/shared_cluster_state.ts";
 import type { CommandContext } from "../context/context.ts";
 
 /** As in Redis, an ID has 40 hexadecimal digits. */

@@ -3,7 +3,7 @@ import { NO_SUCH_LEVEL, SYNTAX, wrongSubcommand } from "../../protocol/error_rep
 import { REPLY_OFF, REPLY_ON, REPLY_SKIP } from "../../session.ts";
 import { NOT_NOTED } from "../../store/store.ts";
 import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
-import { ConsistencyChoice, levelNamed, usualLevel } from "../cluster/consistency_choice.ts";
+import { ConsistencyChoice, defaultLevel, levelNamed } from "../cluster/consistency_choice.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 
 /** CLIENT REPLY ON | OFF | SKIP; only ON is answered. */
@@ -90,7 +90,7 @@ function consistency(c: CommandContext): void {
   // A server by itself has the newest value and no replica: what its replies wait for is up to its log.
   if (services.cluster !== null) {
     if (!(session.consistency instanceof ConsistencyChoice)) {
-      const usual = usualLevel(services.config);
+      const usual = defaultLevel(services.config);
       session.consistency = new ConsistencyChoice(usual, c.loudReply.out.isEmpty ? null : usual);
     }
     (session.consistency as ConsistencyChoice).choose(level, isForNext);

@@ -59,7 +59,7 @@ function tracking(c: CommandContext): void {
   } else {
     c.park(
       messages.tracking.redirect(session, options, redirectId).then(
-        (isThere) => (later) => isThere ? later.ok() : later.error(NO_SUCH_TARGET),
+        (exists) => (later) => exists ? later.ok() : later.error(NO_SUCH_TARGET),
         (error: Error) => (later) => later.error(`ERR ${error.message}`),
       ),
     );

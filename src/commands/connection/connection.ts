@@ -10,8 +10,8 @@ import {
   isWord,
 } from "../define_command.ts";
 import { isClientName } from "./client_line.ts";
-import { NODE_PRIMARY } from "../../process/cluster_board.ts";
-import { ConsistencyChoice, usualLevel } from "../cluster/consistency_choice.ts";
+import { NODE_PRIMARY } from "../../process/shared_cluster_state.ts";
+import { ConsistencyChoice, defaultLevel } from "../cluster/consistency_choice.ts";
 import type { CommandContext } from "../context/context.ts";
 import { readDatabase, selectDatabase } from "../databases.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
@@ -81,7 +81,7 @@ function authenticate(c: CommandContext, userIndex: number, passwordIndex: numbe
   }
   session.isAuthenticated = true;
   session.user = user;
-  session.rights = users.rightsOf(user);
+  session.permissions = users.permissionsOf(user);
   return true;
 }
 
@@ -149,7 +149,7 @@ function reset(c: CommandContext): void {
   useVersion(c, 2);
   session.replyMode = REPLY_ON;
   if (session.consistency instanceof ConsistencyChoice) {
-    session.consistency.choose(usualLevel(c.services.config), false);
+    session.consistency.choose(defaultLevel(c.services.config), false);
   }
   session.isNoTouch = false;
   session.isNoEvict = false;
@@ -159,7 +159,7 @@ function reset(c: CommandContext): void {
   c.runners.transactions.end(session);
   session.user = DEFAULT_USER;
   session.isAuthenticated = c.services.users.isOpen;
-  session.rights = c.services.users.rightsOf(DEFAULT_USER);
+  session.permissions = c.services.users.permissionsOf(DEFAULT_USER);
   c.reply.status("RESET");
 }
 

@@ -1,7 +1,7 @@
 // What a worker does when users have changed, and tells of what it refused them, as other workers ask over the bus.
 import { CHANNEL, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
 import type { Session } from "../../session.ts";
-import type { Rights } from "../../users/user_permissions.ts";
+import type { UserPermissions } from "../../users/user_permissions.ts";
 import type { Services } from "../services.ts";
 
 /** Has a worker answer for its own clients. */
@@ -17,14 +17,14 @@ export function registerUserAnswers(services: Services): void {
  */
 export function renewSessions(services: Services, askerId: number): boolean {
   const { users, sessions } = services;
-  users.renew();
+  users.refresh();
   let isAskerGone = false;
   for (const session of sessions.values()) {
     if (!session.isAuthenticated) continue;
-    const rights = users.rightsOf(session.user);
-    session.rights = rights;
+    const permissions = users.permissionsOf(session.user);
+    session.permissions = permissions;
     const mayStay = users.find(session.user) !== undefined &&
-      (rights === null || mayListenOn(services, session, rights));
+      (permissions === null || mayListenOn(services, session, permissions));
     if (mayStay) continue;
     if (session.id === askerId) isAskerGone = true;
     else session.kill();
@@ -39,11 +39,17 @@ const SUBSCRIBE_COMMANDS = [
 ] as const;
 
 /** Whether the client may still run the commands that started its MONITOR feed and its subscriptions. */
-function mayListenOn({ messages }: Services, session: Session, rights: Rights): boolean {
-  if (session.isMonitor && !rights.mayRun("monitor")) return false;
+function mayListenOn(
+  { messages }: Services,
+  session: Session,
+  permissions: UserPermissions,
+): boolean {
+  if (session.isMonitor && !permissions.mayRun("monitor")) return false;
   return session.subscriptions === null ||
     SUBSCRIBE_COMMANDS.every(([kind, command]) =>
       messages.namesOf(session, kind)
-        .every((name) => rights.mayRun(command) && rights.mayUseChannel(name, kind === PATTERN))
+        .every((name) =>
+          permissions.mayRun(command) && permissions.mayUseChannel(name, kind === PATTERN)
+        )
     );
 }

@@ -11,15 +11,15 @@ export function createBulkDelete(c: CommandContext): BulkDelete {
     effects: c.effects as EffectLog | null,
     clock,
     notifies: true,
-    async yieldTurn() {
-      await services.othersTurn();
+    async yieldToEventLoop() {
+      await services.yieldToClients();
       await runners.whenWritable();
-      services.signOfLife();
+      services.reportAlive();
     },
     mayContinue: () => writeFailure(c) === null,
   });
 }
 
 export function writeFailure({ effects }: CommandContext): string | null {
-  return (effects as EffectLog | null)?.refusal() ?? null;
+  return (effects as EffectLog | null)?.rejectionReason() ?? null;
 }

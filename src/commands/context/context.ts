@@ -17,7 +17,7 @@ import { SortedSetAccess } from "../../keyspace/sorted_set_access.ts";
 import { KeyAccess } from "../../keyspace/key_access.ts";
 import { StringAccess } from "../../keyspace/string_access.ts";
 import { TtlPolicy } from "../../keyspace/ttl_policy.ts";
-import type { RuledCommand } from "../../users/acl_command.ts";
+import type { AclCommand } from "../../users/acl_command.ts";
 import type { Invocation } from "../../protocol/key_spec.ts";
 import { type Finish, Wait, WORK } from "./wait.ts";
 
@@ -157,7 +157,7 @@ export interface Runners {
 
 export class CommandContext extends KeyAccess {
   /** The command that was admitted last. */
-  command!: RuledCommand;
+  command!: AclCommand;
   /** For replies that are sent even after CLIENT REPLY OFF. */
   loudReply!: ReplyWriter;
   /** For the kinds `*_EACH`: a sum over the keys. It is restored when a group is read again. */

@@ -3,9 +3,9 @@ import type { CommandContext } from "./context.ts";
 
 /** Runs `read` from `prepare()` with the shard of argument 1 locked for reading, then any `afterUnlock` work. */
 export function runReading<T>(c: CommandContext, read: () => T): T {
-  const shard = c.lockReading(1);
+  const shard = c.lockRead(1);
   const result = read();
-  c.unlockReading(shard);
+  c.unlockRead(shard);
   const rest = c.afterUnlock;
   c.afterUnlock = null;
   rest?.();

@@ -1,6 +1,6 @@
 // What DUMP replies with, and how the payload of a long value is made in pieces; knows no type of value.
 import { LongFooter } from "../../rdb/footer.ts";
-import { RDB_VERSION, unsealed } from "../../rdb/payload.ts";
+import { RDB_VERSION, withFooterSpace } from "../../rdb/payload.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "./context.ts";
@@ -28,7 +28,7 @@ export function dumpLong(
   let writer: RdbWriter | null = null, footer: LongFooter | null = null;
   const read = (from: number, end: number) => write(writer ??= new RdbWriter(bytes), from, end);
   const end = (reply: ReplyWriter) => {
-    footer ??= new LongFooter(unsealed(writer!), RDB_VERSION);
+    footer ??= new LongFooter(withFooterSpace(writer!), RDB_VERSION);
     if (!footer.step()) return false;
     replyPayload(reply, footer.payload);
     return true;

@@ -1,6 +1,6 @@
 // The reply limit, for handlers whose arguments can repeat a value any number of times. The engine
 // checks a reply only when it is complete, which is too late for those.
-import { momentTooLarge } from "../../protocol/error_replies.ts";
+import { atomicReplyTooLarge } from "../../protocol/error_replies.ts";
 import type { CommandContext } from "./context.ts";
 
 export function isReplyTooLarge({ reply: { out }, services }: CommandContext): boolean {
@@ -13,7 +13,7 @@ export function isReplyTooLarge({ reply: { out }, services }: CommandContext): b
  */
 export function failReplyTooLarge({ reply, services }: CommandContext): void {
   reply.rewind();
-  reply.error(momentTooLarge(services.settings));
+  reply.error(atomicReplyTooLarge(services.settings));
 }
 
 /**

@@ -53,9 +53,9 @@ function begin<Result>(
   work: Work<Result>,
   sliceMs: number,
 ): IteratorResult<unknown, Result> {
-  services.signOfLife();
+  services.reportAlive();
   return isInTransaction
-    ? { done: true, value: runNow(work, services.signOfLife) }
+    ? { done: true, value: runNow(work, services.reportAlive) }
     : runSlice(work, sliceMs);
 }
 
@@ -66,11 +66,11 @@ function ownTurn(services: Services): Promise<void> {
   return turn;
 }
 
-async function serveQueue({ othersTurn, signOfLife }: Services): Promise<void> {
+async function serveQueue({ yieldToClients, reportAlive }: Services): Promise<void> {
   isServingQueue = true;
   while (queue.length > 0) {
-    await othersTurn();
-    signOfLife();
+    await yieldToClients();
+    reportAlive();
     queue.shift()!();
   }
   isServingQueue = false;

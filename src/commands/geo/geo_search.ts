@@ -35,7 +35,7 @@ function gather(c: CommandContext, area: SearchArea, request: SearchRequest): Ge
     if (i > 0) last = cell;
     const from = set.countTo(scoreOf(cell), false);
     const count = set.countTo(scoreEndOf(cell), false) - from;
-    if (!c.mayWalk(count)) return null;
+    if (!c.mayIterate(count)) return null;
     if (count <= 0) continue;
     set.seekRank(from);
     for (let more = count; more > 0; more--) {
@@ -77,7 +77,7 @@ function* replyInTurns(found: GeoResults, bytesMax: number): Work<Finish> {
 
 function store(c: CommandContext, storeIndex: number, found: GeoResults | null): void {
   const event = isSearchStore(c) ? "geosearchstore" : "georadiusstore";
-  if (found !== null) runNow(found.filterAndSort(), c.services.signOfLife);
+  if (found !== null) runNow(found.filterAndSort(), c.services.reportAlive);
   const stored = found?.chosen() ?? new ScoredMembers();
   if (c.sortedSet.storeResult(storeIndex, stored, event)) c.reply.integer(stored.count);
 }

@@ -35,7 +35,7 @@ function hincrby(c: CommandContext): void {
     ? null
     : parseBigInteger(c.bytes, c.argStart(3), c.argEnd(3));
   if (increment !== increment && given === null) return c.failNotInteger();
-  const { hash } = c, found = hash.findForChange(1);
+  const { hash } = c, found = hash.findForWrite(1);
   if (found < 0) return;
   const exists = found !== 0 && hash.findField(2);
   const sum = (exists ? hash.valueInteger() : 0) + increment;
@@ -61,7 +61,7 @@ function hincrbyfloat(c: CommandContext): void {
   const increment = parseLongDoubleBytes(c.argBytes(3));
   if (increment === null) return c.reply.error(NOT_A_FLOAT);
   if (increment === INFINITE) return c.reply.error(INFINITE_INCREMENT);
-  const { hash } = c, found = hash.findForChange(1);
+  const { hash } = c, found = hash.findForWrite(1);
   if (found < 0) return;
   const exists = found !== 0 && hash.findField(2);
   const old = exists ? parseLongDoubleBytes(hash.valueCopy()) : LONG_DOUBLE_ZERO;

@@ -3,7 +3,7 @@ import { fromWallMs } from "../../clock.ts";
 import { FIELD_EXPIRES_AT_MS_MAX } from "../../limits.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { isMet } from "../keys/keys.ts";
+import { meetsExpiryCondition } from "../keys/keys.ts";
 import { EX, EXAT, PX, PXAT, type TimeForm } from "../moments.ts";
 import {
   readAccessOptions,
@@ -11,7 +11,7 @@ import {
   readFieldExpiry,
   readFields,
 } from "./field_options.ts";
-import { momentTooLarge } from "../../protocol/error_replies.ts";
+import { atomicReplyTooLarge } from "../../protocol/error_replies.ts";
 import { LONG_VALUE_BYTES_MAX } from "../../store/store.ts";
 
 /** Per-field reply codes. */
@@ -24,7 +24,7 @@ const DELETED = 2;
 /** HEXPIRE key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...], and its variants. */
 function hexpire(name: string, form: TimeForm): (c: CommandContext) => void {
   return (c) => {
-    const { hash, reply } = c, found = hash.findForChange(1);
+    const { hash, reply } = c, found = hash.findForWrite(1);
     if (found < 0) return;
     const atMs = readFieldExpiry(c, 2, form, name);
     const options = atMs === atMs ? readExpireOptions(c) : null;
@@ -35,8 +35,9 @@ function hexpire(name: string, form: TimeForm): (c: CommandContext) => void {
     reply.array(end - from);
     for (let i = from; i < end; i++) {
       if (!hash.findField(i)) reply.integer(NO_FIELD);
-      else if (!isMet(condition, atMs, hash.fieldExpiresAtMs)) reply.integer(UNCHANGED);
-      else if (isDue) {
+      else if (!meetsExpiryCondition(condition, atMs, hash.fieldExpiresAtMs)) {
+        reply.integer(UNCHANGED);
+      } else if (isDue) {
         hash.remove(i);
         reply.integer(DELETED);
       } else if (hash.setFieldExpiry(i, atMs)) reply.integer(CHANGED);
@@ -88,7 +89,7 @@ function hashTimes(msPerUnit: number, isRelative: boolean): (c: CommandContext) 
 
 /** HPERSIST key FIELDS numfields field [field ...] */
 function hpersist(c: CommandContext): void {
-  const { hash, reply } = c, found = hash.findForChange(1);
+  const { hash, reply } = c, found = hash.findForWrite(1);
   if (found < 0) return;
   const from = beginFieldReplies(c, found);
   if (from === 0) return;
@@ -103,7 +104,7 @@ function hpersist(c: CommandContext): void {
 
 /** HGETDEL key FIELDS numfields field [field ...] */
 function hgetdel(c: CommandContext): void {
-  const { hash, reply } = c, found = hash.findForChange(1);
+  const { hash, reply } = c, found = hash.findForWrite(1);
   if (found < 0) return;
   const from = readFields(c);
   if (from === 0) return;
@@ -119,13 +120,13 @@ function hgetdel(c: CommandContext): void {
 
 /** HGETEX key [EX s | PX ms | EXAT s | PXAT ms | PERSIST] FIELDS numfields field [field ...] */
 function hgetex(c: CommandContext): void {
-  const { hash, reply } = c, found = hash.findForChange(1);
+  const { hash, reply } = c, found = hash.findForWrite(1);
   if (found < 0) return;
   const options = readAccessOptions(c, "hgetex");
   if (options === null) return;
   const { expiresAtMs: atMs, hasExpiryOption: isChanging, from, end } = options;
   const isPersist = isChanging && atMs === 0, isDue = atMs > 0 && atMs <= c.nowMs;
-  if (!fitsReply(c, from, end)) return reply.error(momentTooLarge(c.services.settings));
+  if (!fitsReply(c, from, end)) return reply.error(atomicReplyTooLarge(c.services.settings));
   reply.array(end - from);
   for (let i = from; i < end; i++) {
     if (found === 0 || !hash.findField(i)) {
@@ -163,7 +164,7 @@ function hsetex(c: CommandContext): void {
   const options = readAccessOptions(c, "hsetex");
   if (options === null) return;
   const { needsKey, needsFields, expiresAtMs, from, end } = options;
-  const { hash, reply } = c, found = hash.findForChange(1, true);
+  const { hash, reply } = c, found = hash.findForWrite(1, true);
   if (found < 0) return;
   if (needsKey !== null && (found !== 0) !== needsKey) return reply.integer(0);
   for (let i = from; i < end && needsFields !== null; i += 2) {

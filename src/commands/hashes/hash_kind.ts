@@ -16,8 +16,8 @@ const PAYLOAD_BYTES = 64;
 
 export const HASH_KIND: ValueKind = {
   name: "hash",
-  heldAs: "hash",
-  isThere,
+  representation: "hash",
+  exists,
   encoding,
   dump,
   restores: isHashFields,
@@ -31,7 +31,7 @@ export const HASH_KIND: ValueKind = {
  * Whether the hash has an unexpired field. A large hash is assumed to have one, because checking
  * would take as long as HLEN.
  */
-function isThere({ hash }: CommandContext): boolean {
+function exists({ hash }: CommandContext): boolean {
   hash.openPeeked();
   return !hash.isSmall || hash.count() > 0;
 }
@@ -61,7 +61,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   // A hash with a few long fields is also a long read: one piece, whose checksum takes most of the
   // time.
   const pieces = hash.pieces || (bytes !== undefined && bytes > LONG_READ_BYTES ? 1 : 0);
-  if (pieces > 0 && hash.lastingCount >= 0) {
+  if (pieces > 0 && hash.persistentCount >= 0) {
     dumpLong(c, bytes!, pieces, (writer, from, end) => writePieces(c, writer, from, end));
     return undefined;
   }
@@ -75,7 +75,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
  */
 function writePieces({ hash }: CommandContext, to: RdbWriter, from: number, end: number): boolean {
   if (!hash.resume()) return false;
-  if (from === 0) beginHash(to, hash.lastingCount, 0);
+  if (from === 0) beginHash(to, hash.persistentCount, 0);
   hash.rewind(from, end);
   writeFields(to, hash, 0);
   return true;
@@ -87,7 +87,7 @@ function restore(
   _live: number,
   expiresAtMs: number,
 ): boolean {
-  return hash.putWhole(1, value as HashFields, expiresAtMs);
+  return hash.putAll(1, value as HashFields, expiresAtMs);
 }
 
 function countLive({ nowMs }: CommandContext, value: RestoredValue): number {

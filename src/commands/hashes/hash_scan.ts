@@ -9,7 +9,12 @@ import { INT64_MIN, parseBigInteger } from "../../bytes/number_format.ts";
 import { RANDOM_FIELDS_MAX } from "../../limits.ts";
 import { type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { isAskedFor, LOOKS_MAX, readScanOptions, replyStep } from "../keys/element_scan.ts";
+import {
+  matchesPattern,
+  readScanOptions,
+  replyScanHeader,
+  SCANNED_ELEMENTS_MAX,
+} from "../keys/element_scan.ts";
 import { readCursor } from "../keys/scan.ts";
 import { failReadTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 
@@ -27,7 +32,7 @@ function hscan(c: CommandContext): void {
   if (cursor !== cursor) return c.reply.error("ERR invalid cursor");
   const { hash } = c, found = hash.find(1);
   if (found < 0) return;
-  if (found === 0) return replyStep(c, 0, 0);
+  if (found === 0) return replyScanHeader(c, 0, 0);
   const options = readScanOptions(c, "HSCAN");
   if (options === null) return;
   const { countMin, hasValues } = options;
@@ -40,13 +45,13 @@ function hscan(c: CommandContext): void {
     for (let i = 0; i < hash.scannedCount; i++) {
       hash.openScanned(i);
       const isMatch = options.pattern === null ||
-        isAskedFor(options, hash.readName(), hash.names.start, hash.names.end);
+        matchesPattern(options, hash.readName(), hash.names.start, hash.names.end);
       if (!isMatch) continue;
       if (fields === chosen.length) chosen = grown(chosen);
       chosen[fields++] = i;
     }
-  } while (fields === 0 && next !== 0 && scanned < LOOKS_MAX);
-  replyStep(c, next, hasValues ? fields * 2 : fields);
+  } while (fields === 0 && next !== 0 && scanned < SCANNED_ELEMENTS_MAX);
+  replyScanHeader(c, next, hasValues ? fields * 2 : fields);
   for (let i = 0; i < fields; i++) {
     hash.openScanned(chosen[i]);
     hash.replyName();

@@ -32,7 +32,7 @@ function setPairs(c: CommandContext, name: string): number {
   }
   if (c.argCount === 4 && overwriteHintedField(c, 1, 2, 3)) return 0;
   const { hash } = c;
-  if (hash.findForChange(1, true) < 0) return -1;
+  if (hash.findForWrite(1, true) < 0) return -1;
   const pairs = (c.argCount - 2) >> 1;
   if (pairs > 1 && hash.overwritePairs(2, pairs)) {
     hash.commit("hset", 1);
@@ -65,7 +65,7 @@ function hmset(c: CommandContext): void {
 
 /** HSETNX key field value */
 function hsetnx(c: CommandContext): void {
-  const { hash } = c, found = hash.findForChange(1, true);
+  const { hash } = c, found = hash.findForWrite(1, true);
   if (found < 0) return;
   if (found !== 0 && hash.findField(2)) return c.reply.integer(0);
   const created = hash.set(1, 2, 3, KEEP_EXPIRY);
@@ -127,7 +127,7 @@ function replyHeader({ reply }: CommandContext, what: number, count: number): vo
 
 /** HDEL key field [field ...] */
 function hdel(c: CommandContext): void {
-  const { hash } = c, found = hash.findForChange(1);
+  const { hash } = c, found = hash.findForWrite(1);
   if (found < 0) return;
   let removed = 0;
   if (found !== 0) {

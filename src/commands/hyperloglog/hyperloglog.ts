@@ -49,8 +49,8 @@ function readSketch(c: CommandContext): Uint8Array | null {
  */
 function store(c: CommandContext, sketch: Sketch, before: Uint8Array | null): boolean {
   if (before !== null && isDense(before)) return storeRegisters(c, sketch);
-  const isThere = c.ref !== 0, expiresAtMs = isThere ? c.expiresAtMs : c.defaultExpiry(1);
-  const softEndsAtMs = isThere ? record.softEndsAtMsOf(c.shard, c.ref) : 0;
+  const exists = c.ref !== 0, expiresAtMs = exists ? c.expiresAtMs : c.defaultExpiry(1);
+  const softEndsAtMs = exists ? record.softEndsAtMsOf(c.shard, c.ref) : 0;
   sketch.invalidateCount();
   if (!c.string.putBytes(1, sketch.bytes, expiresAtMs, undefined, softEndsAtMs)) return false;
   c.notify("pfadd", 1);
@@ -77,11 +77,11 @@ function storeRegisters(c: CommandContext, sketch: Sketch): boolean {
 
 /** PFADD key [element ...] */
 function pfadd(c: CommandContext): void {
-  const { batch: { view, argStart, argEnd }, first } = c, isThere = c.findForChange(1) !== 0;
-  const before = isThere ? readSketch(c) : null;
-  if (isThere && before === null) return;
+  const { batch: { view, argStart, argEnd }, first } = c, exists = c.findForWrite(1) !== 0;
+  const before = exists ? readSketch(c) : null;
+  if (exists && before === null) return;
   const sketch = new Sketch(before, c.services.settings.sparseSketchBytesMax);
-  let isChanged = !isThere;
+  let isChanged = !exists;
   for (let i = 2; i < c.argCount; i++) {
     hash.of(view, argStart[first + i], argEnd[first + i]);
     const result = sketch.set(hash.index, hash.run);
@@ -119,7 +119,7 @@ function pfmerge(c: CommandContext): void {
     if (!mergeRegisters(registers, bytes)) return c.reply.error(CORRUPTED_SKETCH);
     if (i === 1) before = bytes;
   }
-  c.findForChange(1);
+  c.findForWrite(1);
   const sketch = new Sketch(before, c.services.settings.sparseSketchBytesMax);
   if (isAnyDense) sketch.toDense();
   for (let i = 0; i < REGISTERS; i++) if (registers[i] !== 0) sketch.set(i, registers[i]);

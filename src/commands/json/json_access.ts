@@ -6,7 +6,7 @@ import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { record } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { SizeLimit } from "../../json/json_output.ts";
-import { momentTooLarge } from "../../protocol/error_replies.ts";
+import { atomicReplyTooLarge } from "../../protocol/error_replies.ts";
 
 export const NO_KEY = "ERR could not perform this operation on a key that doesn't exist";
 /** Documents up to this size share a buffer, because page faults cost more than scanning does. */
@@ -59,7 +59,7 @@ export function orError<Result>(c: CommandContext, run: () => Result): Result | 
 export function replyLimit({ services: { settings } }: CommandContext): SizeLimit {
   const { valueBytesMax: bytesMax, momentReplyBytesMax } = settings;
   return momentReplyBytesMax < bytesMax
-    ? { bytesMax: momentReplyBytesMax, error: momentTooLarge(settings) }
+    ? { bytesMax: momentReplyBytesMax, error: atomicReplyTooLarge(settings) }
     : {
       bytesMax,
       error: `ERR the reply would be longer than ${bytesMax} bytes (proto-max-bulk-len)`,

@@ -6,7 +6,7 @@ import { JsonOutput, type SizeLimit } from "../../json/json_output.ts";
 import { createPathParser, type ParsedPath, parsePath } from "../../json/path_parser.ts";
 import { isEqual, StepCounter } from "../../json/path_selection.ts";
 import { JSON_COMMAND_STEPS_MAX } from "../../limits.ts";
-import { momentTooLarge, SYNTAX } from "../../protocol/error_replies.ts";
+import { atomicReplyTooLarge, SYNTAX } from "../../protocol/error_replies.ts";
 import type { ReplyWriter, ValueSource } from "../../protocol/reply_writer.ts";
 import { type PinnedBlock, TYPE_JSON } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -118,7 +118,7 @@ export function mgetOne(c: CommandContext, index: number): void {
   if (c.find(index) === 0 || c.type !== TYPE_JSON) return c.reply.nil();
   const path = parsePath(c.argText(c.argCount - 1));
   // The engine checks the limit only between groups of keys.
-  if (isReplyTooLarge(c)) return c.reply.error(momentTooLarge(c.services.settings));
+  if (isReplyTooLarge(c)) return c.reply.error(atomicReplyTooLarge(c.services.settings));
   if (path.isRoot) return replyWhole(c, path);
   const text = json.readDocument(c);
   if (text === null) return;

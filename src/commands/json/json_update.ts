@@ -89,7 +89,7 @@ export function runUpdate(c: CommandContext): void {
  * takes two attempts, and comparing it is ten times faster than scanning it again.
  */
 function repeatedOutcome(c: CommandContext, [{ keyIndex }]: readonly Change[]): Outcome | null {
-  if (attempt === null || c.findForChange(keyIndex) === 0 || c.type !== TYPE_JSON) return null;
+  if (attempt === null || c.findForWrite(keyIndex) === 0 || c.type !== TYPE_JSON) return null;
   const { outcome, text } = attempt;
   if (!record.isBlock(c.shard, c.ref) || c.valueBytes !== text.length) return null;
   if (outcome.documents[0]?.expiresAtMs !== c.expiresAtMs) return null;

@@ -12,7 +12,7 @@ import { readPayload, TOO_LONG, WRONG_FORMAT, WRONG_PAYLOAD } from "../../rdb/pa
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { replyPayload } from "../context/long_dump.ts";
-import { stampBefore } from "./key_access.ts";
+import { accessStampFor } from "./key_access.ts";
 import { kindOf, VALUE_KINDS } from "../value_kinds.ts";
 import { PayloadOverLimit } from "../../rdb/reader.ts";
 
@@ -47,8 +47,8 @@ function restore(c: CommandContext): void {
       useCount = frequency;
     } else return c.reply.error(SYNTAX);
   }
-  const isThere = c.findForChange(1) !== 0;
-  if (isThere && !replaces) return c.reply.error(BUSY_KEY);
+  const exists = c.findForWrite(1) !== 0;
+  if (exists && !replaces) return c.reply.error(BUSY_KEY);
   const ttlMs = c.argInteger(2);
   if (ttlMs !== ttlMs) return c.reply.error(NOT_AN_INTEGER);
   if (ttlMs < 0) return c.reply.error("ERR Invalid TTL value, must be >= 0");
@@ -73,11 +73,11 @@ function restore(c: CommandContext): void {
   const expiresAtMs = ttlMs === 0 ? 0 : ttlMs + (isAbsolute ? fromWallMs(0) : Math.floor(c.nowMs));
   const isExpired = expiresAtMs !== 0 && expiresAtMs <= c.nowMs;
   if (isExpired || live === 0) {
-    if (isThere) c.remove(1);
+    if (exists) c.remove(1);
     return c.reply.ok();
   }
   const { accessClock } = c;
-  if (idleS > 0 || useCount >= 0) c.accessClock = stampBefore(c, Math.max(0, idleS), useCount);
+  if (idleS > 0 || useCount >= 0) c.accessClock = accessStampFor(c, Math.max(0, idleS), useCount);
   if (kind.restore(c, value, live, expiresAtMs)) {
     c.notify("restore", 1);
     c.reply.ok();

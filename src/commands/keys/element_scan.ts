@@ -7,7 +7,7 @@ import { COUNT_DEFAULT, COUNT_MAX, PATTERN_TOO_LONG } from "./scan.ts";
 
 const STAR = 42;
 /** The most elements that one call examines, whatever COUNT is: about a millisecond of work. */
-export const LOOKS_MAX = 10_000;
+export const SCANNED_ELEMENTS_MAX = 10_000;
 
 export interface ScanOptions {
   readonly countMin: number;
@@ -53,7 +53,7 @@ export function readScanOptions(
 }
 
 /** Whether the name `bytes[start..end)` matches the MATCH pattern. */
-export function isAskedFor(
+export function matchesPattern(
   { pattern }: ScanOptions,
   bytes: Uint8Array,
   start: number,
@@ -63,7 +63,7 @@ export function isAskedFor(
 }
 
 /** Writes the next cursor and the header of an array of `replies` elements. */
-export function replyStep({ reply }: CommandContext, next: number, replies: number): void {
+export function replyScanHeader({ reply }: CommandContext, next: number, replies: number): void {
   reply.array(2);
   reply.bulkText(String(next));
   reply.array(replies);

@@ -24,7 +24,7 @@ export function clockKind({ services: { settings } }: CommandContext): number {
 /**
  * Returns the access stamp for an idle time and an LFU counter (0 to 255, or −1 for a new key's).
  */
-export function stampBefore(c: CommandContext, idleS: number, useCount: number): number {
+export function accessStampFor(c: CommandContext, idleS: number, useCount: number): number {
   const tick = c.store.accessClock.tickBefore(idleS, c.nowMs);
   const stamp = accessStamp(clockKind(c), tick, false);
   return useCount < 0 ? stamp : stampWithCount(stamp, useCount);

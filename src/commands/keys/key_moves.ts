@@ -18,9 +18,9 @@ const TARGET = 64;
 /** RENAME key newkey, RENAMENX key newkey */
 function rename(onlyAbsent: boolean): (c: CommandContext) => void {
   return (c) => {
-    if (c.findForChange(1) === 0) return c.reply.error(NO_SUCH_KEY);
+    if (c.findForWrite(1) === 0) return c.reply.error(NO_SUCH_KEY);
     if (isSameKey(c, 1, 2)) return onlyAbsent ? c.reply.integer(0) : c.reply.ok();
-    if (onlyAbsent && c.findForChange(2) !== 0) return c.reply.integer(0);
+    if (onlyAbsent && c.findForWrite(2) !== 0) return c.reply.integer(0);
     if (!moveTo(c, 2, "rename_from", "rename_to")) return;
     if (onlyAbsent) c.reply.integer(1);
     else c.reply.ok();
@@ -34,9 +34,9 @@ function moveTo(
   fromEvent: ChangeEvent,
   toEvent: ChangeEvent,
 ): boolean {
-  c.findForChange(1);
+  c.findForWrite(1);
   if (!kindOf(c).copy(c, 1, toIndex, c.expiresAtMs)) return false;
-  c.findForChange(1);
+  c.findForWrite(1);
   c.remove(1, fromEvent);
   c.notify(toEvent, toIndex);
   return true;
@@ -61,7 +61,7 @@ function prepareMove(c: CommandContext): boolean {
 }
 
 function move(c: CommandContext): void {
-  if (c.findForChange(1) === 0 || c.findForChange(TARGET) !== 0) return c.reply.integer(0);
+  if (c.findForWrite(1) === 0 || c.findForWrite(TARGET) !== 0) return c.reply.integer(0);
   if (moveTo(c, TARGET, "move_from", "move_to")) c.reply.integer(1);
 }
 
@@ -90,9 +90,9 @@ function prepareCopy(c: CommandContext): boolean {
 }
 
 function copy(c: CommandContext): void {
-  if (c.findForChange(1) === 0) return c.reply.integer(0);
-  if (c.findForChange(TARGET) !== 0 && !replaces) return c.reply.integer(0);
-  c.findForChange(1);
+  if (c.findForWrite(1) === 0) return c.reply.integer(0);
+  if (c.findForWrite(TARGET) !== 0 && !replaces) return c.reply.integer(0);
+  c.findForWrite(1);
   if (!kindOf(c).copy(c, 1, TARGET, c.expiresAtMs)) return;
   c.notify("copy_to", TARGET);
   c.reply.integer(1);

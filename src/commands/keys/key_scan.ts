@@ -55,10 +55,10 @@ export class KeyScan {
   step(keysMax: number): void {
     const { shards } = this.#store, shard = shards[this.#shard], database = this.#database;
     const chains = Math.min(CHAINS_PER_STEP, Math.ceil(keysMax / KEYS_PER_CHAIN));
-    this.#bucket = this.#store.walkDatabase(shard, this.#bucket, chains, database, this.#visit);
+    this.#bucket = this.#store.scanDatabase(shard, this.#bucket, chains, database, this.#visit);
     this.chains += chains;
     if (this.#bucket !== 0) return;
-    this.found.forget();
+    this.found.resetDuplicates();
     this.isOver = ++this.#shard === shards.length;
   }
 

@@ -13,10 +13,10 @@ import {
   READ_EACH,
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { EX, EXAT, OUT_OF_RANGE, PX, PXAT, readMoment, type TimeForm } from "../moments.ts";
+import { EX, EXAT, OUT_OF_RANGE, PX, PXAT, readExpiryTime, type TimeForm } from "../moments.ts";
 import { endLease } from "../leases/lease_end.ts";
 import { kindOf } from "../value_kinds.ts";
-import { replyTtl, replyWhole } from "./time_to_live.ts";
+import { replyTime, replyTtl } from "./time_to_live.ts";
 
 /** Resets the counter for DEL, EXISTS and TOUCH. */
 function beginCount(c: CommandContext): void {
@@ -24,7 +24,7 @@ function beginCount(c: CommandContext): void {
 }
 
 function delOne(c: CommandContext, index: number): void {
-  if (c.findForChange(index) === 0) return endLease(c, index);
+  if (c.findForWrite(index) === 0) return endLease(c, index);
   c.remove(index);
   c.count++;
 }
@@ -37,16 +37,16 @@ function replyDeleted(c: CommandContext): void {
 
 /** EXISTS key [key ...]; a key given twice counts twice. */
 function existsOne(c: CommandContext, index: number): void {
-  if (isThere(c, index)) c.count++;
+  if (exists(c, index)) c.count++;
 }
 
 /**
  * Like `find()`, but a hash whose fields have all expired counts as missing, even though it has not
  * been removed yet.
  */
-function isThere(c: CommandContext, index: number): boolean {
+function exists(c: CommandContext, index: number): boolean {
   if (c.find(index) === 0) return false;
-  if (kindOf(c).isThere(c)) return true;
+  if (kindOf(c).exists(c)) return true;
   c.hits--;
   c.misses++;
   return false;
@@ -61,11 +61,11 @@ function expire(name: string, form: TimeForm): (c: CommandContext) => void {
   return (c) => {
     const condition = readCondition(c);
     if (condition === null) return;
-    const given = readMoment(c, 2, form);
+    const given = readExpiryTime(c, 2, form);
     if (given !== given) return c.reply.error(NOT_AN_INTEGER);
     if (given === OUT_OF_RANGE) return c.reply.error(invalidExpire(name));
     const moment = form.isRelative ? c.jitteredExpiry(given) : given;
-    if (c.findForChange(1) === 0 || !isMet(condition, moment, c.expiresAtMs)) {
+    if (c.findForWrite(1) === 0 || !meetsExpiryCondition(condition, moment, c.expiresAtMs)) {
       return c.reply.integer(0);
     }
     if (moment <= c.nowMs) c.remove(1);
@@ -107,7 +107,7 @@ function readCondition(c: CommandContext): Condition | null {
 }
 
 /** `currentExpiry` is the current expiry time. 0 means none, which counts as infinitely late. */
-export function isMet(
+export function meetsExpiryCondition(
   { nx, xx, gt, lt }: Condition,
   moment: number,
   currentExpiry: number,
@@ -132,20 +132,20 @@ function expireTime(msPerUnit: number): (c: CommandContext) => void {
     if (c.find(1) === 0) return c.reply.integer(-2);
     const expiresAtMs = c.expiresAtMs;
     if (expiresAtMs === 0) return c.reply.integer(-1);
-    replyWhole(c, Math.floor((toWallMs(expiresAtMs) + msPerUnit / 2) / msPerUnit));
+    replyTime(c, Math.floor((toWallMs(expiresAtMs) + msPerUnit / 2) / msPerUnit));
   };
 }
 
 /** PERSIST key */
 function persist(c: CommandContext): void {
-  if (c.findForChange(1) === 0 || c.expiresAtMs === 0) return c.reply.integer(0);
+  if (c.findForWrite(1) === 0 || c.expiresAtMs === 0) return c.reply.integer(0);
   c.setExpiry(1, 0);
   c.reply.integer(1);
 }
 
 /** TYPE key */
 function type(c: CommandContext): void {
-  c.reply.status(isThere(c, 1) ? kindOf(c).name : "none");
+  c.reply.status(exists(c, 1) ? kindOf(c).name : "none");
 }
 
 export const KEY_COMMANDS: readonly Command[] = [

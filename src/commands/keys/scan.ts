@@ -58,7 +58,7 @@ function scan(c: CommandContext): void {
 
 function* scanSome(walk: KeyScan, count: number): Work<Finish> {
   const { found } = walk;
-  for (; !walk.isOver && found.bytesTaken <= SCAN_BYTES_MAX; yield null) {
+  for (; !walk.isOver && found.usedBytes <= SCAN_BYTES_MAX; yield null) {
     const work = walk.examined + walk.chains;
     // Many clients take an empty reply for the end, so one is sent only after much was examined.
     if (found.count === 0 ? work >= Math.max(count, EMPTY_PAGE_WORK_MIN) : walk.examined >= count) {
@@ -90,7 +90,7 @@ function* listKeys(walk: KeyScan, bytesMax: number): Work<Finish> {
   for (;; yield null) {
     walk.step(KEYS_STEP);
     if (walk.isOver) return (reply) => replyKeys(reply, walk.found);
-    if (walk.found.bytesTaken > bytesMax) return (reply) => reply.error(keysTooLarge(bytesMax));
+    if (walk.found.usedBytes > bytesMax) return (reply) => reply.error(keysTooLarge(bytesMax));
   }
 }
 

@@ -7,11 +7,11 @@ export function replyTtl(c: CommandContext, msPerUnit: number): void {
   const { expiresAtMs } = c;
   if (expiresAtMs === 0) return c.reply.integer(-1);
   const leftMs = Math.max(0, expiresAtMs - c.nowMs);
-  replyWhole(c, Math.floor((leftMs + msPerUnit / 2) / msPerUnit));
+  replyTime(c, Math.floor((leftMs + msPerUnit / 2) / msPerUnit));
 }
 
 /** Replies with a time as an integer, which may exceed 2^53. */
-export function replyWhole(c: CommandContext, number: number): void {
+export function replyTime(c: CommandContext, number: number): void {
   if (Number.isSafeInteger(number)) c.reply.integer(number);
   // NaN can only come from a torn lock-free read, whose reply is discarded.
   else c.reply.bigInteger(number >= 2 ** 63 ? INT64_MAX : number > 0 ? BigInt(number) : 0n);

@@ -33,9 +33,9 @@ function getlease(c: CommandContext): void {
 }
 
 function answer(c: CommandContext): void {
-  if (c.seeHinted(1)) return replyFresh(c);
-  const isThere = c.find(1) !== 0;
-  if (isThere) {
+  if (c.findHintedString(1)) return replyFresh(c);
+  const exists = c.find(1) !== 0;
+  if (exists) {
     if (!c.requireString()) return;
     const softEndsAtMs = record.softEndsAtMsOf(c.shard, c.ref);
     if (softEndsAtMs === 0 || softEndsAtMs > c.nowMs) return replyFound(c, HIT, 0);
@@ -46,8 +46,8 @@ function answer(c: CommandContext): void {
     return;
   }
   const { leases } = c.store, key = leasedKey(c), endsAtMs = leases.endsAtMs(c.shard, key);
-  if (endsAtMs === 0) return takeLease(c, key, isThere);
-  if (isThere) {
+  if (endsAtMs === 0) return takeLease(c, key, exists);
+  if (exists) {
     replyFound(c, STALE, 0);
     if (!c.retry.isRequested) c.leases.noteStaleHit(key.bytes);
     return;
@@ -91,14 +91,14 @@ function leasedKey(c: CommandContext): LeasedKey {
   return { hash, database, bytes: c.argBytes(1).slice() };
 }
 
-function takeLease(c: CommandContext, key: LeasedKey, isThere: boolean): void {
+function takeLease(c: CommandContext, key: LeasedKey, exists: boolean): void {
   // A replica could not store the value.
   if (c.runners.isReplica) return c.reply.error(READ_ONLY_REPLICA);
   // A compressed value is not there yet: the command runs again.
-  if (isThere && c.openRead() < 0) return;
+  if (exists && c.openRead() < 0) return;
   const { leases } = c.store, token = options.token || leases.takeToken(), { leaseMs } = options;
   if (!leases.take(c.shard, key, token, leaseMs)) return c.reply.error(TOO_MANY_LEASES);
-  if (isThere) replyFound(c, LEASE, token);
+  if (exists) replyFound(c, LEASE, token);
   else replyState(c.reply, LEASE, token);
   const endsAtMs = leases.nowMs() + leaseMs;
   if (options.token === 0 && options.isTied) c.leases.tie(c.session, key, token, endsAtMs);
@@ -111,7 +111,7 @@ function replyFresh(c: CommandContext): void {
   const { reply, expiresAtMs } = c;
   reply.array(4);
   reply.bulk(HIT, 0, HIT.length);
-  c.replySeen();
+  c.replyHintedString();
   reply.integer(0);
   if (expiresAtMs === 0) reply.integer(-1);
   else replyTtl(c, 1);

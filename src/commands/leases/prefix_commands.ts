@@ -1,7 +1,7 @@
 // DELPREFIX: a new version of a model makes all that the old one has answered worthless.
 import { type Command, defineCommand, keyPrefixes, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { EMPTY_PREFIX, logFailed } from "../../protocol/error_replies.ts";
+import { EMPTY_PREFIX, walFailed } from "../../protocol/error_replies.ts";
 import { record, type Shard } from "../../store/store.ts";
 import { createBulkDelete, writeFailure } from "../context/bulk_deletion.ts";
 
@@ -21,7 +21,7 @@ function delprefix(c: CommandContext): void {
   };
   c.park(
     deletion.deleteAll(hasPrefix, database).then((isComplete): Finish => {
-      const error = isComplete ? null : logFailed(writeFailure(c) ?? "");
+      const error = isComplete ? null : walFailed(writeFailure(c) ?? "");
       return (reply) => error === null ? reply.integer(deletion.count) : reply.error(error);
     }),
   );
@@ -33,9 +33,9 @@ function endLeases(
 ): void {
   for (const shard of store.shards) {
     if (store.leases.countIn(shard) === 0) continue;
-    store.lockReading(shard);
+    store.lockRead(shard);
     for (const prefix of prefixes) store.leases.endPrefix(shard, session.database, prefix);
-    store.unlockReading(shard);
+    store.unlockRead(shard);
   }
   runners.waits.wakeAll();
 }

@@ -26,7 +26,7 @@ function popCommand(isHead: boolean) {
     const last = c.argCount - 1, timeoutMs = readTimeout(c, last);
     if (timeoutMs < 0) return;
     for (let key = 1; key < last; key++) {
-      const found = c.list.findForChange(key);
+      const found = c.list.findForWrite(key);
       if (found < 0) return;
       if (found === 0) continue;
       c.reply.array(2);

@@ -1,7 +1,7 @@
 // The list type's implementation of generic key commands such as DUMP, RESTORE and COPY.
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
 import { RestoredElements, TYPE_LIST } from "../../rdb/list.ts";
-import { RDB_VERSION, sealed } from "../../rdb/payload.ts";
+import { RDB_VERSION, withFooter } from "../../rdb/payload.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
 import type { List } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -10,8 +10,8 @@ import type { ValueKind } from "../value_kind.ts";
 
 export const LIST_KIND: ValueKind = {
   name: "list",
-  heldAs: "list",
-  isThere: () => true,
+  representation: "list",
+  exists: () => true,
   encoding: ({ list: access }) => {
     access.openFound();
     return access.list.isLarge ? "quicklist" : "listpack";
@@ -20,7 +20,7 @@ export const LIST_KIND: ValueKind = {
   restores: (value) => value instanceof RestoredElements,
   countLive: (_c, value) => (value as RestoredElements).count,
   restore: ({ list }, value, _live, expiresAtMs) =>
-    list.putWhole(1, value as RestoredElements, expiresAtMs),
+    list.putAll(1, value as RestoredElements, expiresAtMs),
   copy: (c, _fromIndex, toIndex, expiresAtMs) => c.list.putCopy(toIndex, expiresAtMs),
   logBytes: (c) => c.list.logBytes(),
 };
@@ -30,7 +30,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   access.openFound();
   const { list } = access, { count } = list;
   // Elements of a large list may be stored in blocks, which can only be read under the lock.
-  if (!c.mayWalk(c.isLocked || !list.isLarge ? count : Infinity)) return undefined;
+  if (!c.mayIterate(c.isLocked || !list.isLarge ? count : Infinity)) return undefined;
   if (count > LONG_READ_ELEMENTS && c.isLocked) {
     dumpElements(c, access.logBytes(), count, (writer, from, end) => {
       if (from > 0) access.openFound();
@@ -40,7 +40,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   }
   const writer = new RdbWriter();
   writeElements(writer, list, 0, count);
-  return sealed(writer, RDB_VERSION);
+  return withFooter(writer, RDB_VERSION);
 }
 
 /** Writes the elements `[from, end)`, preceded by the type and length if `from` is 0. */

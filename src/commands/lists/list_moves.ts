@@ -24,15 +24,15 @@ export function readListEnd(c: CommandContext, index: number): number {
 
 /** Moves an element from the list at argument 1 to the list at argument 2, and replies with it. */
 export function moveElement(c: CommandContext, fromHead: boolean, toHead: boolean): number {
-  const { list } = c, found = list.findForChange(1);
+  const { list } = c, found = list.findForWrite(1);
   if (found <= 0) return found === 0 ? NOTHING : STOPPED;
   list.list.seekEnd(fromHead);
   const element = list.copyElement();
-  if (list.findForChange(2) < 0) return STOPPED;
+  if (list.findForWrite(2) < 0) return STOPPED;
   if (element.length > RESERVED_ELEMENT_BYTES_MAX && !c.hasLogSpace(element.length)) return STOPPED;
   // Push before popping, so that rotating a one-element list keeps the key and its TTL.
   if (!list.pushCopy(2, element, toHead)) return STOPPED;
-  list.findForChange(1);
+  list.findForWrite(1);
   list.list.seekEnd(fromHead);
   list.removeEnd(1, fromHead ? "lpop" : "rpop");
   c.reply.bulk(element.bytes, 0, element.length);
@@ -84,7 +84,7 @@ export function readPop(c: CommandContext, index: number): Pop | null {
  */
 export function popFirstList(c: CommandContext, first: number, pop: Pop): number {
   for (let key = first; key < pop.where; key++) {
-    const found = c.list.findForChange(key);
+    const found = c.list.findForWrite(key);
     if (found < 0) return STOPPED;
     if (found === 0) continue;
     c.reply.array(2);

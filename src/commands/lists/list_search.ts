@@ -14,7 +14,7 @@ import { argPosition } from "../strings/string_ranges.ts";
 function linsert(c: CommandContext): void {
   const { list, reply } = c, isAfter = c.argIs(2, "AFTER");
   if (!isAfter && !c.argIs(2, "BEFORE")) return reply.error(SYNTAX);
-  const found = list.findForChange(1);
+  const found = list.findForWrite(1);
   if (found < 0) return;
   if (found === 0) return reply.integer(0);
   const position = findElement(c, 3, list.list.count);
@@ -82,7 +82,7 @@ function lpos(c: CommandContext): void {
   if (found < 0) return;
   const elements = list.list, length = found === 0 ? 0 : elements.count;
   const most = scanMax === 0 ? length : Math.min(scanMax, length), positions: number[] = [];
-  if (!c.mayWalk(most)) return;
+  if (!c.mayIterate(most)) return;
   const isForward = rank > 0, wanted = isOne ? 1 : count === 0 ? Infinity : count;
   if (most > 0) elements.seek(isForward ? 0 : length - 1);
   for (let i = 0, left = Math.abs(rank) - 1; i < most && positions.length < wanted; i++) {
@@ -100,7 +100,7 @@ function lrem(c: CommandContext): void {
   const { list, reply } = c, given = argPosition(c, 2);
   if (given !== given) return c.failNotInteger();
   if (given < 0 && c.argText(2) === INT64_MIN) return reply.error(NOT_NEGATABLE);
-  const found = list.findForChange(1);
+  const found = list.findForWrite(1);
   if (found < 0) return;
   if (found === 0) return reply.integer(0);
   const { count } = list.list,

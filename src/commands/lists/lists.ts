@@ -14,7 +14,7 @@ import { argPosition } from "../strings/string_ranges.ts";
 /** LPUSH key element [element ...], RPUSH, and LPUSHX and RPUSHX, which do not create the key. */
 function pushCommand(isHead: boolean, createsKey: boolean) {
   return (c: CommandContext): void => {
-    const { list } = c, found = list.findForChange(1);
+    const { list } = c, found = list.findForWrite(1);
     if (found < 0) return;
     if (found === 0 && !createsKey) return c.reply.integer(0);
     if (list.push(1, 2, isHead)) c.reply.integer(list.list.count);
@@ -29,7 +29,7 @@ function popCommand(isHead: boolean) {
     if (argCount > 3) return reply.error(wrongArity(name));
     const wanted = hasCount ? argPosition(c, 2) : 1;
     if (!(wanted >= 0)) return reply.error(OUT_OF_RANGE_POSITIVE);
-    const found = list.findForChange(1);
+    const found = list.findForWrite(1);
     if (found < 0) return;
     if (found === 0) return hasCount ? reply.nilArray() : reply.nil();
     if (wanted === 0) return reply.array(0);
@@ -38,7 +38,7 @@ function popCommand(isHead: boolean) {
 }
 
 /**
- * Pops up to `wanted` elements from the list that `findForChange()` found, and replies with them.
+ * Pops up to `wanted` elements from the list that `findForWrite()` found, and replies with them.
  * Without `isArray`, the reply is a single element.
  */
 export function popElements(
@@ -83,7 +83,7 @@ function lindex(c: CommandContext): void {
 
 /** LSET key index element */
 function lset(c: CommandContext): void {
-  const { list, reply } = c, found = list.findForChange(1);
+  const { list, reply } = c, found = list.findForWrite(1);
   if (found < 0) return;
   if (found === 0) return reply.error(NO_SUCH_KEY);
   const index = argPosition(c, 2), { count } = list.list;
@@ -104,7 +104,7 @@ function lrange(c: CommandContext): void {
   const end = Math.min(count, stop < 0 ? stop + count + 1 : stop + 1);
   if (from >= end) return reply.array(0);
   const length = end - from;
-  if (!c.mayWalk(length)) return;
+  if (!c.mayIterate(length)) return;
   if (length > LONG_READ_ELEMENTS) {
     return readElements(c, length, (first, last) => replyPart(c, from, length, first, last));
   }
@@ -135,7 +135,7 @@ function replyPart(
 function ltrim(c: CommandContext): void {
   const { list, reply } = c, start = argPosition(c, 2), stop = argPosition(c, 3);
   if (start !== start || stop !== stop) return c.failNotInteger();
-  const found = list.findForChange(1);
+  const found = list.findForWrite(1);
   if (found < 0) return;
   if (found === 0) return reply.ok();
   const { count } = list.list, { ranges } = list;

@@ -37,7 +37,7 @@ function isFlushMode(c: CommandContext): boolean {
  * written.
  */
 export function killScripts(c: CommandContext, wanted: number): void {
-  const { scriptBoard } = c.store, running = scriptBoard.list();
+  const { longScripts } = c.store, running = longScripts.list();
   if (running.length === 0) return c.reply.error(errors.NOT_BUSY);
   const all = running.filter(({ kind }) => kind === wanted);
   if (all.length === 0) {
@@ -45,7 +45,7 @@ export function killScripts(c: CommandContext, wanted: number): void {
   }
   const killable = all.filter(({ hasWritten }) => !hasWritten);
   if (killable.length === 0) return c.reply.error(errors.SCRIPT_HAS_WRITTEN);
-  for (const each of killable) scriptBoard.end(each);
+  for (const each of killable) longScripts.end(each);
   c.reply.ok();
 }
 

@@ -114,7 +114,8 @@ export class ClusterSearch {
       await new Promise((resolve) => setTimeout(resolve, FORWARD_RETRY_MS));
       index = searches.find(session.database, name);
       if (
-        session.rights !== null && index !== null && index.definition.id !== checked?.definition.id
+        session.permissions !== null && index !== null &&
+        index.definition.id !== checked?.definition.id
       ) {
         fail("TRYAGAIN the index has changed since the permissions were checked");
       }

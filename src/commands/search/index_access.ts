@@ -5,7 +5,7 @@ import { type IndexDefinition, SearchError } from "../../search/definition.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import type { KeyAccess } from "../../users/user_permissions.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { EVERY_KEY } from "../prefix_rights.ts";
+import { EVERY_KEY } from "../prefix_permissions.ts";
 import { fail } from "./argument_reader.ts";
 
 const encoder = new TextEncoder();
@@ -18,21 +18,21 @@ export function noSuchIndex(name: string): string {
 /** Returns the index with that name or alias. Throws unless the user has `access` to its keys. */
 export function openIndex(c: CommandContext, name: string, access: KeyAccess): SearchIndex {
   const index = c.services.searches.find(c.session.database, name) ?? fail(noSuchIndex(name));
-  checkRights(c, index.definition, access);
+  checkPermissions(c, index.definition, access);
   return index;
 }
 
-export function checkRights(
+export function checkPermissions(
   c: CommandContext,
   { prefixes }: IndexDefinition,
   access: KeyAccess,
 ): void {
-  const rights = c.session.rights;
-  if (rights === null) return;
+  const permissions = c.session.permissions;
+  if (permissions === null) return;
   const covered = prefixes.length === 0
     ? EVERY_KEY
     : prefixes.map((prefix) => encoder.encode(prefix));
-  if (!rights.mayUsePrefixes(c.command, c, covered, access)) fail(INDEX_DENIED);
+  if (!permissions.mayUsePrefixes(c.command, c, covered, access)) fail(INDEX_DENIED);
 }
 
 /** Returns the reply for an expected error, and rethrows any other. */

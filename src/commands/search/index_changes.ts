@@ -7,7 +7,7 @@ import {
   settleChanges,
 } from "../../keyspace/bulk_delete.ts";
 import { SEARCH_INDEXES_MAX } from "../../limits.ts";
-import { logFailed, OUT_OF_MEMORY, SYNTAX } from "../../protocol/error_replies.ts";
+import { OUT_OF_MEMORY, SYNTAX, walFailed } from "../../protocol/error_replies.ts";
 import { encodeDefinition, type IndexDefinition } from "../../search/definition.ts";
 import { viewOfKey } from "../../search/documents/document_source.ts";
 import { HASH } from "../../search/documents/document_view.ts";
@@ -17,9 +17,9 @@ import { record, type Shard, type Store, TYPE_HASH, TYPE_JSON } from "../../stor
 import type { EffectLog } from "../../wal/effects.ts";
 import { createBulkDelete, writeFailure } from "../context/bulk_deletion.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { CHANGES, READS } from "../prefix_rights.ts";
+import { CHANGES, READS } from "../prefix_permissions.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
-import { checkRights, noSuchIndex, openIndex } from "./index_access.ts";
+import { checkPermissions, noSuchIndex, openIndex } from "./index_access.ts";
 import { readAlteration, readDefinition } from "./schema_arguments.ts";
 
 /**
@@ -59,7 +59,7 @@ export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
     const { definition, skipsScan } = readDefinition(new ArgumentReader(args)),
       name = textOf(args[1]);
     const find = finder(c);
-    checkRights(c, definition, READS);
+    checkPermissions(c, definition, READS);
     const definitions = () =>
       find(name)?.name === name ? fail("Index already exists") : new Map([[name, definition]]);
     return { definitions, skipsScan };
@@ -112,7 +112,7 @@ function moveAlias(
 ): IndexChange {
   const find = finder(c), target = to === null ? null : openIndex(c, to, CHANGES).name;
   const getTarget = target === null ? null : getter(c, target), owner = find(alias);
-  if (owner !== null && mayExist) checkRights(c, owner.definition, CHANGES);
+  if (owner !== null && mayExist) checkPermissions(c, owner.definition, CHANGES);
   return {
     definitions() {
       const changed = new Map<string, IndexDefinition>(), old = find(alias);
@@ -169,17 +169,17 @@ export function applyChange(c: CommandContext, change: IndexChange): Outcome {
   };
   const bytes = logBytes(), { emptiedIndex } = change;
   if (emptiedIndex === undefined) {
-    if (effects === null || effects.hasRoomFor(bytes)) return commit();
+    if (effects === null || effects.hasSpaceFor(bytes)) return commit();
     if (isInTransaction) return effects.admitHeld(bytes) ? commit() : fail(OUT_OF_MEMORY);
   }
   const deletion = emptiedIndex === undefined ? true : deleteDocuments(c, emptiedIndex);
   return (async () => {
     // Drop the index last, so that the command can be repeated if the server stops midway.
-    if (!await deletion) fail(logFailed(writeFailure(c) ?? ""));
+    if (!await deletion) fail(walFailed(writeFailure(c) ?? ""));
     while (effects?.admit(logBytes(), searches.nowMs()) === false) {
       const failure = writeFailure(c);
-      if (failure !== null) fail(logFailed(failure));
-      await effects.whenRoom();
+      if (failure !== null) fail(walFailed(failure));
+      await effects.waitForSpace();
     }
     try {
       return commit();
@@ -254,10 +254,10 @@ function* deleteEach(store: Store, index: SearchIndex, deletion: BulkDelete): De
     });
     if (found === null) continue;
     const { key, hash } = found, shard = store.shardOf(hash);
-    store.lockReading(shard);
+    store.lockRead(shard);
     const ref = record.findHinted(shard, hash, database, viewOfKey(key), 0, key.length, 0);
     const doomed = ref === 0 ? [] : [copyKey(store, shard, ref)];
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     if (!(yield* deletion.deleteKeys(shard, doomed, isDocument))) return false;
   }
   return true;

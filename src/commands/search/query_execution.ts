@@ -86,7 +86,7 @@ export function runWork(
 ): void {
   const { services, session } = c, { searches } = services;
   const query = answer(work, timeoutMs, isInfo ? null : index);
-  if (!isInfo && c.isInTransaction) searches.fillNow(index, services.signOfLife);
+  if (!isInfo && c.isInTransaction) searches.fillNow(index, services.reportAlive);
   if (isInfo || index.isFilled || c.isInTransaction) return inTurns(c, query, QUERY_TURN_MS);
   // A result from a partly scanned index would look complete.
   c.park(

@@ -5,11 +5,11 @@ import { CursorStore } from "../../search/cursor_store.ts";
 import type { IndexDefinition } from "../../search/definition.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { READS } from "../prefix_rights.ts";
+import { READS } from "../prefix_permissions.ts";
 import { replyRows } from "./aggregate_plan.ts";
 import { ArgumentReader, copyArguments, fail, textOf } from "./argument_reader.ts";
 import { ClusterSearch } from "./cluster_search.ts";
-import { checkRights, isResp3, openIndex } from "./index_access.ts";
+import { checkPermissions, isResp3, openIndex } from "./index_access.ts";
 import { applyChange, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
 import type { NamedRow } from "./pipeline_arguments.ts";
 import { RESULTS_MAX } from "./query_arguments.ts";
@@ -47,7 +47,7 @@ export const handlers = {
       return runLocally(c, index, planner(args, index.definition));
     }
     const index = c.services.searches.find(c.session.database, c.argText(1));
-    if (index !== null) checkRights(c, index.definition, READS);
+    if (index !== null) checkPermissions(c, index.definition, READS);
     return cluster.query(args, planner, index);
   },
 
@@ -56,7 +56,7 @@ export const handlers = {
     const args = copyArguments(c), name = commandName(args), cluster = ClusterSearch.of(c);
     if (cluster === null) return applyChange(c, INDEX_CHANGES[name](c, args));
     // Check permissions here, because the other nodes do not know the user.
-    if (c.session.rights !== null) INDEX_CHANGES[name](c, args);
+    if (c.session.permissions !== null) INDEX_CHANGES[name](c, args);
     return cluster.change(args, name === "ft.dropindex" && args.length > 2);
   },
 

@@ -3,7 +3,7 @@ import { argumentsFrom, type Command, defineCommand, defineContainer } from "../
 import type { CommandContext } from "../context/context.ts";
 import { NOT_AN_INTEGER, wrongArity, wrongSubcommand } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { type DenialEntry, merged } from "../../users/denial_log.ts";
+import { type DenialEntry, mergeEntries } from "../../users/denial_log.ts";
 import { denialMessage } from "../../users/denial_text.ts";
 import type { Selector } from "../../users/selector.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
@@ -139,7 +139,7 @@ function dryRun(c: CommandContext): void {
     command = users.names().commands.resolve(batch, c.first + 3, argCount);
   if (command === null) return reply.error(`ERR Command '${c.argExcerpt(3)}' not found`);
   if (!command.hasArity(argCount)) return reply.error(wrongArity(command.name));
-  const denial = users.rightsOf(name)?.denial(command, batch, c.first + 3, argCount) ?? null;
+  const denial = users.permissionsOf(name)?.denial(command, batch, c.first + 3, argCount) ?? null;
   if (denial === null) reply.ok();
   else reply.bulkText(denialMessage(denial, name, true));
 }
@@ -155,7 +155,10 @@ function log(c: CommandContext): void {
     bus.ask<readonly DenialEntry[]>("denials", resets).then(
       (answers) => (reply) => {
         if (resets) return reply.ok();
-        const entries = merged(answers.flat(), denials.entriesMax()).slice(0, Math.max(0, count));
+        const entries = mergeEntries(answers.flat(), denials.entriesMax()).slice(
+          0,
+          Math.max(0, count),
+        );
         reply.array(entries.length);
         for (const entry of entries) writeEntry(reply, entry);
       },

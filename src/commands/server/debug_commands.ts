@@ -32,7 +32,7 @@ function debugObject(c: CommandContext): void {
     if (c.ref === 0) return c.reply.error("ERR no such key");
     c.reply.status(
       `Value at:0x${(c.ref * 8).toString(16)} refcount:1 encoding:${
-        kindOf(c).heldAs
+        kindOf(c).representation
       } serializedlength:${c.valueBytes} ` +
         `lru:${c.store.accessClockOf(c.shard)} lru_seconds_idle:${idleS(c)} ` +
         `shard:${c.shard.number} bytes:${c.store.bytesOf(c.shard, c.ref)}`,

@@ -4,7 +4,7 @@ import {
   hostAndPort,
   isLeading,
   STARTING_FACTS,
-} from "../../process/cluster_board.ts";
+} from "../../process/shared_cluster_state.ts";
 import type { CommandContext } from "../context/context.ts";
 import { type Command, defineCommand } from "../define_command.ts";
 

@@ -1,6 +1,6 @@
 // WAIT and WAITAOF, which wait until a connection's writes are replicated or on disk.
 import { TIMEOUT_NEGATIVE } from "../../protocol/error_replies.ts";
-import { ASK_SYNC } from "../../wal/wal_state.ts";
+import { REQUEST_SYNC } from "../../wal/wal_state.ts";
 import type { Ring } from "../../wal/ring.ts";
 import { waitForReplicas } from "../cluster/replica_wait.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
@@ -64,7 +64,7 @@ function replySynced(isSynced: boolean): Finish {
 /** Replies whether everything written so far is on disk. If `isWanted`, requests an fsync and waits for it. */
 async function endWhenSynced(wait: Wait, ring: Ring, isWanted: boolean): Promise<void> {
   const { tail, failures } = ring, isIntact = () => !ring.isFailed && ring.failures === failures;
-  if (isWanted && !ring.isSynced(tail)) ring.ask(ASK_SYNC);
+  if (isWanted && !ring.isSynced(tail)) ring.request(REQUEST_SYNC);
   for (let seen = ring.synced; isIntact() && !ring.isSynced(tail); seen = ring.synced) {
     if (!isWanted || wait.isOver) return wait.end(replySynced(false));
     await ring.syncedChanged(seen, LOOK_MS);

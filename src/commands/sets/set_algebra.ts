@@ -39,7 +39,7 @@ function eachCommon(
   if (sets.length < sources.length) return true;
   sets.sort((a, b) => a.count - b.count);
   const [smallest, ...others] = sets;
-  if (!c.members.mayWalk(smallest)) return false;
+  if (!c.members.mayIterate(smallest)) return false;
   for (smallest.rewind(); smallest.next();) {
     if (isInAll(smallest, others) && !use(smallest)) break;
   }
@@ -63,7 +63,7 @@ function intersection(c: CommandContext, sources: Sources): MemberRefs | null {
 
 function union(c: CommandContext, sources: Sources): MemberRefs | null {
   const sets = sources.filter((set) => set !== null);
-  if (!sets.every((set) => c.members.mayWalk(set))) return null;
+  if (!sets.every((set) => c.members.mayIterate(set))) return null;
   // Without the lock a count may be torn, but a small set's count is still bounded.
   const found = new MemberRefs(c.store, sets.reduce((most, set) => Math.max(most, set.count), 0));
   for (const set of sets) {
@@ -77,7 +77,7 @@ function union(c: CommandContext, sources: Sources): MemberRefs | null {
 
 function difference(c: CommandContext, [first, ...others]: Sources): MemberRefs | null {
   if (first === null) return new MemberRefs(c.store, 0);
-  if (!c.members.mayWalk(first)) return null;
+  if (!c.members.mayIterate(first)) return null;
   const found = new MemberRefs(c.store, first.count);
   for (first.rewind(); first.next();) {
     const { bytes, view, start, end } = first;
@@ -108,7 +108,7 @@ function storeLargeUnion(c: CommandContext, sources: Sources, event: ChangeEvent
   if (c.isInTransaction || sets.length === 0 || !sets[0].isLarge || sets[0].hasExpiring) {
     return false;
   }
-  c.findForChange(1);
+  c.findForWrite(1);
   if (c.members.putUnion(1, sets)) {
     c.notify(event, 1);
     c.reply.integer(c.members.set.count);
@@ -124,11 +124,11 @@ function storeResult(operation: Operation, event: ChangeEvent): (c: CommandConte
     if (operation === union && storeLargeUnion(c, sources, event)) return;
     const found = operation(c, sources);
     if (found === null) return;
-    const isThere = c.findForChange(1) !== 0;
+    const exists = c.findForWrite(1) !== 0;
     if (found.count > 0) {
-      if (!c.members.putWhole(1, found, c.defaultExpiry(1))) return;
+      if (!c.members.putAll(1, found, c.defaultExpiry(1))) return;
       c.notify(event, 1);
-    } else if (isThere) c.remove(1);
+    } else if (exists) c.remove(1);
     c.reply.integer(found.count);
   };
 }

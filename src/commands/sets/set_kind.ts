@@ -8,21 +8,20 @@ import type { ValueKind } from "../value_kind.ts";
 
 export const SET_KIND: ValueKind = {
   name: "set",
-  heldAs: "set",
-  isThere,
+  representation: "set",
+  exists,
   encoding,
   dump,
   restores: (value) => value instanceof SetMembers,
   countLive: (_c, value) => (value as SetMembers).count,
-  restore: (c, value, _live, expiresAtMs) =>
-    c.members.putWhole(1, value as SetMembers, expiresAtMs),
+  restore: (c, value, _live, expiresAtMs) => c.members.putAll(1, value as SetMembers, expiresAtMs),
   copy: (c, _fromIndex, toIndex, expiresAtMs) => c.members.putCopy(toIndex, expiresAtMs),
   logBytes: (c) => c.members.logBytes(),
 };
 
-function isThere({ members }: CommandContext): boolean {
+function exists({ members }: CommandContext): boolean {
   members.openPeeked();
-  return !members.set.isOver;
+  return !members.set.isAllExpired;
 }
 
 /**
@@ -32,7 +31,7 @@ function isThere({ members }: CommandContext): boolean {
 function encoding({ members, services: { settings } }: CommandContext): string {
   members.openPeeked();
   const { set } = members, { count } = set;
-  if (set.areNumbers && count <= settings.setNumbersMax) return "intset";
+  if (set.isIntegerSet && count <= settings.setNumbersMax) return "intset";
   if (count > settings.setListpackMembersMax) return "hashtable";
   for (set.rewind(); set.next();) {
     if (set.end - set.start > settings.setListpackBytesMax) return "hashtable";
@@ -43,8 +42,8 @@ function encoding({ members, services: { settings } }: CommandContext): string {
 function dump(c: CommandContext): Uint8Array | null | undefined {
   const { members } = c;
   members.openPeeked();
-  if (members.set.isOver) return null;
-  if (!members.mayWalk()) return undefined;
+  if (members.set.isAllExpired) return null;
+  if (!members.mayIterate()) return undefined;
   const { pieces } = members;
   if (pieces === 0) return setPayload(members.set, members.set.count);
   dumpLong(c, members.logBytes(), pieces, (writer, from, end) => writePieces(c, writer, from, end));

@@ -11,7 +11,12 @@ import { RANDOM_FIELDS_MAX } from "../../limits.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { NameList } from "../../keyspace/name_list.ts";
-import { isAskedFor, LOOKS_MAX, readScanOptions, replyStep } from "../keys/element_scan.ts";
+import {
+  matchesPattern,
+  readScanOptions,
+  replyScanHeader,
+  SCANNED_ELEMENTS_MAX,
+} from "../keys/element_scan.ts";
 import { readCursor } from "../keys/scan.ts";
 import { replyMember } from "../../keyspace/set_access.ts";
 import { failReadTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
@@ -55,7 +60,7 @@ function spop(c: CommandContext): void {
   if (c.argCount > 3) return c.reply.error(SYNTAX);
   const hasCount = c.argCount === 3, count = hasCount ? readPopCount(c) : 1;
   if (count !== count) return;
-  const { members } = c, found = members.findForChange(1);
+  const { members } = c, found = members.findForWrite(1);
   if (found < 0) return;
   if (found === 0 || count === 0) return hasCount ? c.reply.set(0) : c.reply.nil();
   const chosen = sample(c, count);
@@ -80,7 +85,7 @@ function srandmember(c: CommandContext): void {
   const found = members.find(1);
   if (found < 0) return;
   if (found === 0 || count === 0) return hasCount ? reply.array(0) : reply.nil();
-  if (!members.mayWalk()) return;
+  if (!members.mayIterate()) return;
   if (count < 0) return replyWithRepeats(c, -count);
   const chosen = sample(c, count);
   if (hasCount) reply.array(chosen.count);
@@ -116,25 +121,25 @@ function sscan(c: CommandContext): void {
   if (cursor !== cursor) return c.reply.error("ERR invalid cursor");
   const { members, members: { set } } = c, found = members.find(1);
   if (found < 0) return;
-  if (found === 0) return replyStep(c, 0, 0);
+  if (found === 0) return replyScanHeader(c, 0, 0);
   const options = readScanOptions(c, "SSCAN");
-  if (options === null || !members.mayWalk()) return;
+  if (options === null || !members.mayIterate()) return;
   const matches = new NameList(c.store);
   const collect = () => {
     const { memory, start, end } = set;
-    if (isAskedFor(options, memory.u8, start, end)) matches.push(memory, start, end - start);
+    if (matchesPattern(options, memory.u8, start, end)) matches.push(memory, start, end - start);
   };
   let next = Math.min(cursor, Number.MAX_SAFE_INTEGER), scanned = 0;
   // Many clients treat an empty reply as the end, so continue until a match or LOOKS_MAX.
   do {
     next = set.scan(next, options.countMin, collect);
     scanned += options.countMin;
-  } while (matches.count === 0 && next !== 0 && scanned < LOOKS_MAX);
-  replyStep(c, next, matches.count);
+  } while (matches.count === 0 && next !== 0 && scanned < SCANNED_ELEMENTS_MAX);
+  replyScanHeader(c, next, matches.count);
   replyChosen(c, matches);
 }
 
-export const SET_CHOICE_COMMANDS: readonly Command[] = [
+export const SET_SAMPLING_COMMANDS: readonly Command[] = [
   defineCommand({
     name: "spop",
     syntax: "key [count:integer]@3.2.0",

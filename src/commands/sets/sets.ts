@@ -10,7 +10,7 @@ import { replyMember } from "../../keyspace/set_access.ts";
 /** SADD key member [member ...] */
 function sadd(c: CommandContext): void {
   const { members } = c;
-  if (members.findForChange(1) < 0 || !hasLogSpaceForNames(c)) return;
+  if (members.findForWrite(1) < 0 || !hasLogSpaceForNames(c)) return;
   const added = members.add(1, 2, c.argCount);
   members.commit("sadd", 1);
   if (added >= 0) c.reply.integer(added);
@@ -18,7 +18,7 @@ function sadd(c: CommandContext): void {
 
 /** SREM key member [member ...] */
 function srem(c: CommandContext): void {
-  const { members } = c, found = members.findForChange(1);
+  const { members } = c, found = members.findForWrite(1);
   if (found < 0 || !hasLogSpaceForNames(c)) return;
   let removed = 0;
   for (let i = 2; found !== 0 && i < c.argCount; i++) if (members.remove(i)) removed++;
@@ -28,19 +28,19 @@ function srem(c: CommandContext): void {
 
 /** SMOVE source destination member */
 function smove(c: CommandContext): void {
-  const { members } = c, found = members.findForChange(1);
+  const { members } = c, found = members.findForWrite(1);
   if (found < 0) return;
   if (found === 0) return c.reply.integer(0);
   const isMember = members.has(3);
   if (c.peek(2) !== 0 && c.type !== TYPE_SET) return c.reply.error(WRONG_TYPE);
   if (!isMember || isSameKey(c, 1, 2)) return c.reply.integer(isMember ? 1 : 0);
   if (!hasLogSpaceForMove(c, 3)) return;
-  members.findForChange(2);
+  members.findForWrite(2);
   // Add before removing, because only adding can run out of memory.
   const added = members.add(2, 3, 4);
   members.commit(null, 2);
   if (added < 0) return;
-  members.findForChange(1);
+  members.findForWrite(1);
   members.remove(3);
   members.commit("srem", 1);
   if (added > 0) c.notify("sadd", 2);
@@ -72,7 +72,7 @@ function smembers(c: CommandContext): void {
   const { members, members: { set } } = c, found = members.find(1);
   if (found < 0) return;
   if (found === 0) return c.reply.set(0);
-  if (!members.mayWalk()) return;
+  if (!members.mayIterate()) return;
   const { pieces } = members;
   if (pieces > 0) {
     return c.runners.longReads.run(c, { pieces, read: (from, end) => replyPieces(c, from, end) });

@@ -24,7 +24,7 @@ function popCommand(isMax: boolean) {
     const last = c.argCount - 1, timeoutMs = readTimeout(c, last);
     if (timeoutMs < 0) return;
     for (let key = 1; key < last; key++) {
-      const found = c.sortedSet.findForChange(key), members = new ScoredMembers();
+      const found = c.sortedSet.findForWrite(key), members = new ScoredMembers();
       if (found < 0) return;
       if (found === 0) continue;
       if (!popMembers(c, key, 1, isMax, members)) return;

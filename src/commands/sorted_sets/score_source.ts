@@ -61,8 +61,8 @@ class SortedSource implements ScoreSource {
   }
 
   scoreIn(other: ScoreSource): number {
-    const { shard, place } = this.set, names = this.#names;
-    return other.scoreOf(names.read(shard, place.word, place.bytes), names.start, names.end);
+    const { shard, location } = this.set, names = this.#names;
+    return other.scoreOf(names.read(shard, location.word, location.bytes), names.start, names.end);
   }
 
   scoreOf({ view }: Memory, start: number, end: number): number {

@@ -1,6 +1,6 @@
 // The sorted set type's implementation of generic key commands such as DUMP, RESTORE and COPY.
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
-import { RDB_VERSION, type RestoredValue, sealed } from "../../rdb/payload.ts";
+import { RDB_VERSION, type RestoredValue, withFooter } from "../../rdb/payload.ts";
 import { beginSortedSet, RestoredScores, writeScored } from "../../rdb/sorted_set.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
 import { NameReader, type SortedSet } from "../../store/store.ts";
@@ -13,8 +13,8 @@ const names = new NameReader();
 
 export const SORTED_SET_KIND: ValueKind = {
   name: "zset",
-  heldAs: "zset",
-  isThere: () => true,
+  representation: "zset",
+  exists: () => true,
   encoding,
   dump,
   restores: (value) => value instanceof RestoredScores,
@@ -33,9 +33,9 @@ function encoding(c: CommandContext): string {
   sortedSet.openFound();
   const { set } = sortedSet, { count } = set;
   if (count > settings.zsetListpackMembersMax || count === 0) return "skiplist";
-  if (!c.mayWalk(count)) return "skiplist";
+  if (!c.mayIterate(count)) return "skiplist";
   set.seekRank(0);
-  do if (set.place.bytes > settings.zsetListpackBytesMax) return "skiplist"; while (set.next());
+  do if (set.location.bytes > settings.zsetListpackBytesMax) return "skiplist"; while (set.next());
   return "listpack";
 }
 
@@ -43,7 +43,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   const { sortedSet } = c;
   sortedSet.openFound();
   const { set } = sortedSet, { count } = set;
-  if (!c.mayWalk(count)) return undefined;
+  if (!c.mayIterate(count)) return undefined;
   if (count > LONG_READ_ELEMENTS) {
     dumpElements(c, sortedSet.logBytes(), count, (writer, from, end) => {
       if (from > 0) sortedSet.openFound();
@@ -53,7 +53,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   }
   const writer = new RdbWriter();
   writeMembers(writer, set, 0, count);
-  return sealed(writer, RDB_VERSION);
+  return withFooter(writer, RDB_VERSION);
 }
 
 /** Writes the members with ranks `[from, end)`, preceded by the header if `from` is 0. */
@@ -61,7 +61,7 @@ function writeMembers(writer: RdbWriter, set: SortedSet, from: number, end: numb
   if (from === 0) beginSortedSet(writer, set.count);
   if (end > from) set.seekRank(from);
   for (let left = end - from; left > 0; left--) {
-    const { u8 } = names.read(set.shard, set.place.word, set.place.bytes);
+    const { u8 } = names.read(set.shard, set.location.word, set.location.bytes);
     writeScored(writer, u8, names.start, names.end, set.score);
     set.next();
   }
@@ -77,5 +77,5 @@ function restore(
   for (scores.rewind(); scores.next();) {
     members.add(member.bytes, member.start, member.end, scores.score);
   }
-  return sortedSet.putWhole(1, members, expiresAtMs, false);
+  return sortedSet.putAll(1, members, expiresAtMs, false);
 }

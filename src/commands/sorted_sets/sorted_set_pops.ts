@@ -17,7 +17,12 @@ import {
   SYNTAX,
 } from "../../protocol/error_replies.ts";
 import { readCount } from "../hashes/hash_scan.ts";
-import { isAskedFor, LOOKS_MAX, readScanOptions, replyStep } from "../keys/element_scan.ts";
+import {
+  matchesPattern,
+  readScanOptions,
+  replyScanHeader,
+  SCANNED_ELEMENTS_MAX,
+} from "../keys/element_scan.ts";
 import { readCursor } from "../keys/scan.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { ScoredMembers } from "../../keyspace/scored_members.ts";
@@ -33,7 +38,7 @@ function popCommand(isMax: boolean) {
     if (c.argCount > 3) return reply.error(SYNTAX);
     const wanted = hasCount ? argPosition(c, 2) : 1;
     if (!(wanted >= 0)) return reply.error(OUT_OF_RANGE_POSITIVE);
-    const found = sortedSet.findForChange(1);
+    const found = sortedSet.findForWrite(1);
     if (found < 0) return;
     const members = new ScoredMembers();
     if (found !== 0 && !popMembers(c, 1, wanted, isMax, members)) return;
@@ -44,7 +49,7 @@ function popCommand(isMax: boolean) {
 }
 
 /**
- * Pops up to `wanted` members into `members` from the sorted set that `findForChange()` found. If
+ * Pops up to `wanted` members into `members` from the sorted set that `findForWrite()` found. If
  * this returns false, the handler must not reply.
  */
 export function popMembers(
@@ -114,7 +119,7 @@ export function readMemberPop(c: CommandContext, index: number): MemberPop | nul
 export function popFirstSet(c: CommandContext, first: number, pop: MemberPop): boolean {
   const members = new ScoredMembers(), { sortedSet, reply } = c;
   for (let key = first; key < pop.where; key++) {
-    const found = sortedSet.findForChange(key);
+    const found = sortedSet.findForWrite(key);
     if (found < 0) return true;
     if (found === 0) continue;
     if (!popMembers(c, key, pop.count, pop.isMax, members)) return true;
@@ -157,7 +162,7 @@ function zrandmember(c: CommandContext): void {
   }
   if (found === 0 || wanted === 0) return reply.array(0);
   const { count } = set, replies = wanted < 0 ? -wanted : Math.min(wanted, count);
-  if (!c.mayWalk(wanted > 0 && wanted * FULL_SCAN_RATIO >= count ? count : replies)) return;
+  if (!c.mayIterate(wanted > 0 && wanted * FULL_SCAN_RATIO >= count ? count : replies)) return;
   if (hasScores) reply.pairs(replies);
   else reply.array(replies);
   const replyAt = (rank: number) => {
@@ -195,12 +200,12 @@ function zscan(c: CommandContext): void {
   if (cursor !== cursor) return reply.error("ERR invalid cursor");
   const found = sortedSet.find(1);
   if (found < 0) return;
-  if (found === 0) return replyStep(c, 0, 0);
+  if (found === 0) return replyScanHeader(c, 0, 0);
   const scan = readScanOptions(c, "ZSCAN"), members = new ScoredMembers();
-  if (scan === null || !c.mayWalk(set.isLarge ? Infinity : 0)) return;
+  if (scan === null || !c.mayIterate(set.isLarge ? Infinity : 0)) return;
   const collect = () => {
-    const { u8 } = names.read(set.shard, set.place.word, set.place.bytes);
-    if (isAskedFor(scan, u8, names.start, names.end)) {
+    const { u8 } = names.read(set.shard, set.location.word, set.location.bytes);
+    if (matchesPattern(scan, u8, names.start, names.end)) {
       members.add(u8, names.start, names.end, set.score);
     }
   };
@@ -209,8 +214,8 @@ function zscan(c: CommandContext): void {
   do {
     next = sortedSet.scan(next, scan.countMin, collect);
     scanned += scan.countMin;
-  } while (members.count === 0 && next !== 0 && scanned < LOOKS_MAX);
-  replyStep(c, next, members.count * (scan.hasValues ? 2 : 1));
+  } while (members.count === 0 && next !== 0 && scanned < SCANNED_ELEMENTS_MAX);
+  replyScanHeader(c, next, members.count * (scan.hasValues ? 2 : 1));
   for (let i = 0; i < members.count; i++) {
     reply.bulk(members.bytes, members.startOf(i), members.endOf(i));
     if (scan.hasValues) reply.bulkText(formatDouble(members.scoreOf(i)));

@@ -97,7 +97,7 @@ function replyRange(c: CommandContext): void {
   const { sortedSet } = c, { isReverse, hasScores } = options, found = sortedSet.find(1);
   if (found < 0) return;
   const count = found === 0 ? 0 : resolveRange(c);
-  if (!c.mayWalk(count)) return;
+  if (!c.mayIterate(count)) return;
   const start = isReverse ? range.from + count - 1 : range.from;
   if (count > LONG_READ_ELEMENTS) {
     return readElements(
@@ -146,7 +146,7 @@ function rangeCommand(kind: RangeKind | null, isReverse: boolean | null) {
 /** ZRANGESTORE destination source min max [BYSCORE | BYLEX] [REV] [LIMIT offset count] */
 function zrangestore(c: CommandContext): void {
   if (!readRange(c, 3, null, null, false)) return;
-  const { sortedSet } = c, found = sortedSet.findForChange(2);
+  const { sortedSet } = c, found = sortedSet.findForWrite(2);
   if (found < 0) return;
   const count = found === 0 ? 0 : resolveRange(c), members = new MemberRefs(c.store, count);
   if (count > 0) sortedSet.collect(range.from, count, members);
@@ -172,7 +172,7 @@ function removeCommand(
 ) {
   return (c: CommandContext): void => {
     if (!range.read(c, kind, 2, 3)) return;
-    const { sortedSet } = c, found = sortedSet.findForChange(1);
+    const { sortedSet } = c, found = sortedSet.findForWrite(1);
     if (found < 0) return;
     if (found === 0) return c.reply.integer(0);
     range.resolve(c, sortedSet.set, false);

@@ -80,7 +80,7 @@ export function changeScores(
   first: number,
   step: number,
 ): void {
-  const { sortedSet } = c, found = sortedSet.findForChange(1);
+  const { sortedSet } = c, found = sortedSet.findForWrite(1);
   if (found < 0) return;
   const increments = (options & INCREMENTS) !== 0;
   if (found === 0 && (options & XX) !== 0) {
@@ -119,7 +119,7 @@ export function changeScores(
 
 /** ZREM key member [member ...] */
 function zrem(c: CommandContext): void {
-  const { sortedSet } = c, found = sortedSet.findForChange(1);
+  const { sortedSet } = c, found = sortedSet.findForWrite(1);
   if (found < 0) return;
   let removed = 0;
   if (found !== 0) {

@@ -117,10 +117,10 @@ export class SortReader {
       this.#isAtOnce = this.#isHeld || tries > TRIES_MAX;
       // The first slice is often short, and the only one.
       if (this.#elements.count > 0) this.#elements.reserve(ELEMENTS_PER_SLICE, RESERVED_BYTES);
-      store.lockReading(shard);
+      store.lockRead(shard);
       const isUnchanged = this.#isAtOnce || this.isCurrent();
       const result = isUnchanged ? this.#readSlice() : null;
-      store.unlockReading(shard);
+      store.unlockRead(shard);
       if (result !== null) return result;
       if (isUnchanged && this.#watch !== null) continue;
       // The key needs several slices, or has changed. Start again, and watch it.
@@ -193,11 +193,15 @@ export class SortReader {
   }
 
   #copyMembers(set: SortedSet, at: number, end: number, isBackwards: boolean): void {
-    const elements = this.#elements, { place } = set;
+    const elements = this.#elements, { location } = set;
     const bytesMax = this.#isAtOnce ? SORTED_BYTES_MAX : elements.lengthBytes + BYTES_PER_SLICE;
     set.seekRank(at);
     for (;;) {
-      elements.append(names.read(set.shard, place.word, place.bytes).u8, names.start, names.end);
+      elements.append(
+        names.read(set.shard, location.word, location.bytes).u8,
+        names.start,
+        names.end,
+      );
       if (elements.count === end || elements.lengthBytes > bytesMax) return;
       if (isBackwards) set.previous();
       else set.next();

@@ -8,7 +8,7 @@ import {
   patternInOtherSlots,
   SYNTAX,
 } from "../../protocol/error_replies.ts";
-import { EVERY_KEY, mayUsePrefixes, READS } from "../prefix_rights.ts";
+import { EVERY_KEY, mayUsePrefixes, READS } from "../prefix_permissions.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { type KeyPattern, parseKeyPattern } from "./key_pattern.ts";
 

@@ -12,7 +12,7 @@ import {
 } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { inTurns, inTurnsBefore } from "../context/turns.ts";
-import { replyTooLarge, SORTED_MEANWHILE, WRONG_TYPE } from "../../protocol/error_replies.ts";
+import { replyTooLarge, SORT_KEY_MODIFIED, WRONG_TYPE } from "../../protocol/error_replies.ts";
 import { isSameKey } from "../keys/key_moves.ts";
 import { runReading } from "../context/locked_read.ts";
 import { keepSorted, takeSorted } from "./kept_jobs.ts";
@@ -103,12 +103,12 @@ function storeSorted(c: CommandContext): void {
       const index = sorted.indexAt(i), start = texts.startOf(index), end = texts.endOf(index);
       const { bytes, view } = texts;
       if (i > 0 && list.list.append(false, bytes, view, start, end)) return true;
-      list.list.give(bytes, view, start, end);
+      list.list.setElement(bytes, view, start, end);
       return list.list.push(false);
     });
     if (!isStored) return;
     c.notify("sortstore", storeIndex);
-  } else if (c.findForChange(storeIndex) !== 0) c.remove(storeIndex);
+  } else if (c.findForWrite(storeIndex) !== 0) c.remove(storeIndex);
   c.reply.integer(count);
 }
 
@@ -123,7 +123,7 @@ function sortAnew(c: CommandContext): boolean {
       const job = stored = new SortJob(c, request);
       job.reader.watch();
       queueMicrotask(() => job.reader.release());
-      runNow(job.work, c.services.signOfLife);
+      runNow(job.work, c.services.reportAlive);
       return true;
     });
   }
@@ -132,8 +132,8 @@ function sortAnew(c: CommandContext): boolean {
   // Keys of other shards cannot be read while this one is locked.
   const needsOthers = by?.key != null || gets.some(({ key }) => key !== null);
   const shard = c.store.shardOf(c.key(1).hash);
-  if (needsOthers) job.result = SORTED_MEANWHILE;
-  else c.store.withinChange(shard, () => runNow(job.work, c.services.signOfLife));
+  if (needsOthers) job.result = SORT_KEY_MODIFIED;
+  else c.store.withReentrantLock(shard, () => runNow(job.work, c.services.reportAlive));
   return true;
 }
 

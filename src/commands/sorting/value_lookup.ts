@@ -1,5 +1,5 @@
 // Looks up the values that patterns of SORT name, each with its shard locked for reading for that moment.
-import { expandValue } from "../../bytes/value_codec.ts";
+import { decompressValue } from "../../bytes/value_codec.ts";
 import {
   compressed,
   type Hash,
@@ -63,7 +63,7 @@ export class ValueLookup {
     const hash = store.hash(view, 0, keyEnd, database), shard = store.shardOf(hash);
     const key: KeyRange = { hash, database, view, start: 0, end: keyEnd, slotHint: 0 };
     let stored: Uint8Array | null = null;
-    store.lockReading(shard);
+    store.lockRead(shard);
     const ref = store.find(shard, key, nowMs, this.stamp);
     if (ref === 0) this.misses++;
     else this.hits++;
@@ -72,9 +72,10 @@ export class ValueLookup {
       const values = this.#hash;
       if (type === TYPE_HASH) values.open(shard, ref, nowMs);
       if (type !== TYPE_HASH || !values.find(view, fieldAt, fieldEnd)) found.addAbsent();
-      else if (values.place.isOutside) found.addPieces(values.outsideValue(), values.lengthBytes);
-      else {
-        const start = values.place.valueWord * 4;
+      else if (values.location.isOutside) {
+        found.addPieces(values.outsideValue(), values.lengthBytes);
+      } else {
+        const start = values.location.valueWord * 4;
         found.append(shard.u8, start, start + values.lengthBytes);
       }
     } else if (ref === 0 || type !== TYPE_STRING) found.addAbsent();
@@ -83,9 +84,9 @@ export class ValueLookup {
       const value = stringValue(shard, ref);
       found.addPieces(value, value.lengthBytes);
     }
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     if (stored === null) return;
-    const plain = expandValue(stored);
+    const plain = decompressValue(stored);
     if (plain === null) found.addAbsent();
     else found.append(plain, 0, plain.length);
   }

@@ -30,7 +30,7 @@ const COUNT_TOO_SMALL = "ERR COUNT must be > 0";
  * replying with an error.
  */
 function findGroup(c: CommandContext): Group | null {
-  if (c.stream.findForChange(1) < 0) return null;
+  if (c.stream.findForWrite(1) < 0) return null;
   const group = c.stream.group(2);
   if (group === null) c.reply.error(errors.noGroup(c.argText(1), c.argText(2)));
   return group;
@@ -271,7 +271,7 @@ function xnack(c: CommandContext): void {
     const pending = { id, consumer: NO_CONSUMER, deliveries, deliveredAtMs: nowMs };
     // Only FORCE needs memory.
     if (!stream.groups.putPending(group.number, pending)) {
-      if (released === 0) return void access.wantMemory(0);
+      if (released === 0) return void access.requestMemory(0);
       break;
     }
     access.notePending(group, pending);

@@ -36,7 +36,7 @@ export function addConsumer(
   const activeAtMs = isActive ? nowMs : NEVER_ACTIVE;
   const created: Consumer = { number: stream.nextNumber, name, seenAtMs: nowMs, activeAtMs };
   if (!stream.groups.putConsumer(group.number, created)) {
-    access.wantMemory(name.length);
+    access.requestMemory(name.length);
     return null;
   }
   stream.takeNumber();

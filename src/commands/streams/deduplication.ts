@@ -148,7 +148,7 @@ export function restoreProducers(c: CommandContext, producers: StreamProducers):
 }
 
 function findStream(c: CommandContext): boolean {
-  const found = c.stream.findForChange(1);
+  const found = c.stream.findForWrite(1);
   if (found === 0) c.reply.error(NO_SUCH_KEY);
   return found > 0;
 }
@@ -174,7 +174,7 @@ function xcfgset(c: CommandContext): void {
   if (OPTIONS.every(({ field }) => (given[field] ?? before[field]) === before[field])) {
     return reply.ok();
   }
-  if (!putState(c, { ...dedup.state, ...given })) return void access.wantMemory(0);
+  if (!putState(c, { ...dedup.state, ...given })) return void access.requestMemory(0);
   // As in Redis, a new setting clears the records.
   dedup.removeThrough(before.added);
   access.noteRemoved(streamRows.dedupRecordName(0), String(before.added));
@@ -198,7 +198,7 @@ function xidmprecord(c: CommandContext): void {
     return reply.error("ERR IID already exists for this producer with a different stream ID");
   }
   if (!c.hasLogSpace(recordLogBytes(name))) return;
-  if (!recordMessage(c, name, id)) return void access.wantMemory(recordLogBytes(name));
+  if (!recordMessage(c, name, id)) return void access.requestMemory(recordLogBytes(name));
   access.end(1);
   reply.ok();
 }

@@ -57,7 +57,7 @@ export function acknowledge(
   id: StreamId,
 ): boolean {
   if (!access.stream.groups.removePending(group.number, id)) return false;
-  access.noteSettled(group, id);
+  access.noteAcknowledged(group, id);
   return true;
 }
 
@@ -71,14 +71,14 @@ function deleteEntry({ stream: access }: CommandContext, id: StreamId): boolean 
 }
 
 function endDeletion(c: CommandContext, deleted: number): void {
-  if (deleted > 0) c.stream.noteHead();
+  if (deleted > 0) c.stream.noteMetadata();
   c.stream.end(1);
   if (deleted > 0) c.notify("xdel", 1);
 }
 
 /** XDEL key id [id ...] */
 function xdel(c: CommandContext): void {
-  const found = c.stream.findForChange(1);
+  const found = c.stream.findForWrite(1);
   if (found < 0) return;
   if (found === 0) return c.reply.integer(0);
   const ids = readIds(c, 2);
@@ -95,7 +95,7 @@ function xdel(c: CommandContext): void {
 function deleteCommand(acknowledges: boolean): (c: CommandContext) => void {
   return (c) => {
     const { stream: access, reply } = c, { stream } = access;
-    if (access.findForChange(1) < 0) return;
+    if (access.findForWrite(1) < 0) return;
     const given = readDeletion(c, acknowledges ? 3 : 2);
     if (given === null) return;
     const { policy, first, end } = given, group = acknowledges ? access.group(2) : null;

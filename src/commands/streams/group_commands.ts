@@ -53,7 +53,7 @@ function readOptions(c: CommandContext, subcommand: string): GroupOptions | null
 
 /** Opens the stream, which must exist. Returns false after replying with an error. */
 function findStream(c: CommandContext): boolean {
-  const found = c.stream.findForChange(KEY);
+  const found = c.stream.findForWrite(KEY);
   if (found === 0) c.reply.error(errors.NO_KEY_FOR_GROUP);
   return found > 0;
 }
@@ -69,7 +69,7 @@ function findGroup(c: CommandContext): Group | null {
 /** XGROUP CREATE key group id | $ [MKSTREAM] [ENTRIESREAD entries-read] */
 function create(c: CommandContext): void {
   const options = readOptions(c, "CREATE"), { stream: access, reply } = c, { stream } = access;
-  const found = options === null ? -1 : access.findForChange(KEY), lastId = new StreamId();
+  const found = options === null ? -1 : access.findForWrite(KEY), lastId = new StreamId();
   if (options === null || found < 0) return;
   if (found === 0 && !options.createsStream) return reply.error(errors.NO_KEY_FOR_GROUP);
   if (c.argCount > CREATE_ARGUMENTS_MAX) {
@@ -79,11 +79,11 @@ function create(c: CommandContext): void {
     if (found !== 0) stream.readLastId(lastId);
   } else if (!readId(c, ID, lastId)) return;
   if (access.group(GROUP) !== null) return reply.error(errors.BUSY_GROUP);
-  if (found === 0 && !access.make(KEY)) return;
+  if (found === 0 && !access.create(KEY)) return;
   const entriesRead = Math.min(options.entriesRead, stream.entriesAdded),
     name = c.argBytes(GROUP).slice();
   const group = { number: stream.takeNumber(), name, lastId, entriesRead };
-  if (!stream.groups.put(group)) return void access.wantMemory(name.length);
+  if (!stream.groups.put(group)) return void access.requestMemory(name.length);
   access.noteGroup(group);
   access.end(KEY);
   c.notify("xgroup-create", KEY);

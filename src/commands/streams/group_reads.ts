@@ -60,7 +60,7 @@ interface StreamRead {
 
 /** Opens the stream and returns the group. Returns null after replying with an error. */
 function findGroup(c: CommandContext, keyIndex: number, groupIndex: number): Group | null {
-  if (c.stream.findForChange(keyIndex) < 0) return null;
+  if (c.stream.findForWrite(keyIndex) < 0) return null;
   const group = c.stream.group(groupIndex);
   if (group === null) {
     c.reply.error(errors.noGroupToRead(c.argText(keyIndex), c.argText(groupIndex)));
@@ -164,7 +164,7 @@ function xreadgroup(c: CommandContext): void {
     if (seen !== null && isReplyTooLarge(c)) return failReplyTooLarge(c);
     let { group } = read;
     if (all.length > 1) {
-      c.stream.findForChange(keyIndex);
+      c.stream.findForWrite(keyIndex);
       // Reload the group, which has changed if the same key came earlier in this command.
       group = c.stream.group(groupIndex)!;
     }
@@ -181,7 +181,7 @@ function xreadgroup(c: CommandContext): void {
       else if (seen !== null) replyPending(c, group, consumer, seen, given);
       else if (deliver(c, group, consumer, read, given) === 0 && !hasChanged) {
         c.stream.end(keyIndex);
-        return void c.stream.wantMemory(0);
+        return void c.stream.requestMemory(0);
       }
       hasChanged = true;
     }
@@ -309,7 +309,7 @@ function wait(c: CommandContext, given: ReadArguments): void {
 function hasEntries(c: CommandContext): boolean {
   const { argCount, stream: access } = c;
   // Check the type directly, because this function must not reply with WRONGTYPE.
-  if (c.findForChange(argCount - 2) === 0 || c.type !== TYPE_STREAM) return true;
+  if (c.findForWrite(argCount - 2) === 0 || c.type !== TYPE_STREAM) return true;
   access.openFound();
   const group = access.group(GROUP_ARGUMENT);
   if (group === null) return true;

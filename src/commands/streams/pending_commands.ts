@@ -13,7 +13,7 @@ import * as errors from "./stream_errors.ts";
 
 /** XACK key group id [id ...] */
 function xack(c: CommandContext): void {
-  const { stream: access, reply } = c, found = access.findForChange(1);
+  const { stream: access, reply } = c, found = access.findForWrite(1);
   if (found < 0) return;
   const group = access.group(2);
   if (group === null) return reply.integer(0);
@@ -61,7 +61,7 @@ function xpending(c: CommandContext): void {
   if (asked === null && argCount !== 3) return;
   if (access.find(1) < 0) return;
   // Always take the lock, because names and counts are read from many parts of the stream.
-  if (!c.mayWalk(Infinity)) return;
+  if (!c.mayIterate(Infinity)) return;
   const group = access.group(2);
   if (group === null) return reply.error(errors.noGroup(c.argText(1), c.argText(2)));
   if (asked === null) replySummary(c, group);

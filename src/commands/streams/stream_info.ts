@@ -35,7 +35,7 @@ const NODE_ENTRIES = 100;
 function findStream(c: CommandContext): boolean {
   const found = c.stream.find(KEY);
   if (found === 0) c.reply.error(NO_SUCH_KEY);
-  return found > 0 && c.mayWalk(Infinity);
+  return found > 0 && c.mayIterate(Infinity);
 }
 
 /** XINFO STREAM key [FULL [COUNT count]] */

@@ -1,7 +1,7 @@
 // The stream type's implementation of generic key commands such as DUMP, RESTORE and COPY.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { fromWallMs, toWallMs } from "../../clock.ts";
-import { RDB_VERSION, sealed } from "../../rdb/payload.ts";
+import { RDB_VERSION, withFooter } from "../../rdb/payload.ts";
 import { RELEASED, RestoredStream, type StreamEntry, writeStream } from "../../rdb/stream.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
 import {
@@ -12,7 +12,7 @@ import {
 } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { ValueKind } from "../value_kind.ts";
-import { ContentReader } from "../../keyspace/stream_entry.ts";
+import { StreamEntryReader } from "../../keyspace/stream_entry.ts";
 import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
 import { dumpProducers, restoreProducers } from "./deduplication.ts";
 import { nameTooLong } from "../../protocol/error_replies.ts";
@@ -21,8 +21,8 @@ const START = new StreamId();
 
 export const STREAM_KIND: ValueKind = {
   name: "stream",
-  heldAs: "stream",
-  isThere: () => true,
+  representation: "stream",
+  exists: () => true,
   encoding: () => "stream",
   dump,
   restores: (value) => value instanceof RestoredStream,
@@ -36,13 +36,13 @@ export const STREAM_KIND: ValueKind = {
 function dump(c: CommandContext): Uint8Array | undefined {
   const access = c.stream;
   access.openFound();
-  if (!c.mayWalk(Infinity)) return undefined;
+  if (!c.mayIterate(Infinity)) return undefined;
   const writer = new RdbWriter();
-  return sealed(writer, writeStream(writer, recordOf(c, access.stream)) || RDB_VERSION);
+  return withFooter(writer, writeStream(writer, recordOf(c, access.stream)) || RDB_VERSION);
 }
 
 function* entriesOf(stream: Stream): Generator<StreamEntry, void> {
-  const reader = new ContentReader();
+  const reader = new StreamEntryReader();
   for (let hasEntry = stream.length > 0 && stream.seek(START); hasEntry; hasEntry = stream.next()) {
     const strings: Uint8Array[] = [], id = stream.id.clone();
     stream.readEntry();
@@ -107,11 +107,11 @@ function restore(c: CommandContext, value: RestoredStream, expiresAtMs: number):
     bytes += producer.length + message.length + ROW_LOG_BYTES;
   }
   bytes += (rows + 1) * ROW_LOG_BYTES;
-  if (!c.hasLogSpace(bytes) || !access.make(1, expiresAtMs)) return false;
+  if (!c.hasLogSpace(bytes) || !access.create(1, expiresAtMs)) return false;
   for (const { id, strings } of value.entries) {
     content.begin(strings.length, strings.reduce((sum, { length }) => sum + length, 0));
     for (const each of strings) content.add(each, 0, each.length);
-    if (!stream.add(id, content.bytes, content.end)) return access.wantMemory(bytes);
+    if (!stream.add(id, content.bytes, content.end)) return access.requestMemory(bytes);
   }
   stream.setLastId(value.lastId);
   stream.setMaxDeletedId(value.maxDeletedId);
@@ -134,10 +134,10 @@ function restore(c: CommandContext, value: RestoredStream, expiresAtMs: number):
           deliveredAtMs: fromWallMs(each.deliveredAtMs),
         })
       );
-    if (!isStored) return access.wantMemory(bytes);
+    if (!isStored) return access.requestMemory(bytes);
   }
   if (value.producers !== null && !restoreProducers(c, value.producers)) {
-    return access.wantMemory(bytes);
+    return access.requestMemory(bytes);
   }
   access.end(1);
   return true;

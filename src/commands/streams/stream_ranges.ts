@@ -63,7 +63,7 @@ function rangeCommand(isBackwards: boolean) {
     if (found === 0) return reply.array(0);
     if (countMax === 0) return reply.nilArray();
     const count = Math.min(countMax, access.countRange(first, last, countMax));
-    if (!c.mayWalk(count)) return;
+    if (!c.mayIterate(count)) return;
     let next = isBackwards ? last : first;
     if (count <= LONG_READ_ELEMENTS) return replyEntries(c, stream, next, count, isBackwards);
     readElements(c, count, (from, end) => {

@@ -62,7 +62,7 @@ function xread(c: CommandContext): void {
   const served = counts.filter((count) => count > 0).length;
   if (served > 0) {
     // Math.max(...counts) would overflow the stack for a command with very many keys.
-    if (!c.mayWalk(counts.reduce((most, count) => count > most ? count : most))) return;
+    if (!c.mayIterate(counts.reduce((most, count) => count > most ? count : most))) return;
     replyStreams(c, served);
     for (const [i, count] of counts.entries()) {
       if (count === 0) continue;
@@ -110,7 +110,7 @@ function wait(
 function hasEntries(c: CommandContext): boolean {
   const { argCount, stream: access } = c, seen = new StreamId(), first = new StreamId();
   // Check the type directly, because this function must not reply with WRONGTYPE.
-  if (c.findForChange(argCount - 2) === 0 || c.type !== TYPE_STREAM) return false;
+  if (c.findForWrite(argCount - 2) === 0 || c.type !== TYPE_STREAM) return false;
   access.openFound();
   return readId(c, argCount - 1, seen) && countAfter(c, seen, first, 1) > 0;
 }

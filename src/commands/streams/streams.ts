@@ -58,7 +58,7 @@ function xadd(c: CommandContext): void {
     return reply.error(wrongArity("xadd"));
   }
   if (idKind !== 0 && idKind !== ANY_SEQ && id.isZero) return reply.error(errors.ID_ZERO);
-  const found = access.findForChange(1), { stream, content } = access;
+  const found = access.findForWrite(1), { stream, content } = access;
   if (found < 0) return;
   if (found === 0 && noMkStream) return reply.nil();
   let name: MessageName | null = null;
@@ -75,13 +75,13 @@ function xadd(c: CommandContext): void {
     logBytes = name === null ? end : end + recordLogBytes(name);
   // The engine reserves WAL space only for short arguments.
   if ((end > PLAIN_VALUE_BYTES_MAX || name !== null) && !c.hasLogSpace(logBytes)) return;
-  if (found === 0 && !access.make(1)) return;
-  if (!stream.add(next, bytes, end, words)) return void access.wantMemory(end);
+  if (found === 0 && !access.create(1)) return;
+  if (!stream.add(next, bytes, end, words)) return void access.requestMemory(end);
   const plan = trimming === null ? null : planTrim(stream, trimming, stream.entriesAdded + 1);
   if (plan !== null && !hasLogSpaceFor(c, plan, logBytes)) return void stream.remove(next, next);
   if (name !== null && !recordMessage(c, name, next)) {
     stream.remove(next, next);
-    return void access.wantMemory(logBytes);
+    return void access.requestMemory(logBytes);
   }
   stream.setLastId(next);
   stream.entriesAdded++;
@@ -109,7 +109,7 @@ const LAST = new StreamId().setMax();
 /** XTRIM key MAXLEN | MINID [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED] */
 function xtrim(c: CommandContext): void {
   const given = readAddOrTrimArguments(c, false), { stream: access, reply } = c;
-  const found = given === null ? -1 : access.findForChange(1);
+  const found = given === null ? -1 : access.findForWrite(1);
   if (found < 0) return;
   const { stream } = access;
   const plan = found === 0 ? null : planTrim(stream, given!.trimming!, stream.entriesAdded);
@@ -145,7 +145,7 @@ function xsetid(c: CommandContext): void {
       if (id.compare(deletedId) < 0) return reply.error(errors.SETID_BELOW_DELETED);
     } else return reply.error(SYNTAX);
   }
-  const found = access.findForChange(1);
+  const found = access.findForWrite(1);
   if (found < 0) return;
   if (found === 0) return reply.error(NO_SUCH_KEY);
   if (id.compare(stream.readMaxDeletedId(new StreamId())) < 0) {
@@ -158,7 +158,7 @@ function xsetid(c: CommandContext): void {
   stream.setLastId(id);
   if (added !== -1) stream.entriesAdded = added;
   if (!deletedId.isZero) stream.setMaxDeletedId(deletedId);
-  access.noteHead();
+  access.noteMetadata();
   access.end(1);
   c.notify("xsetid", 1);
   reply.ok();

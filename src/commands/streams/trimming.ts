@@ -44,7 +44,7 @@ export function planTrim(
   if (policy === "ACKED" && groups.length > 0) {
     return { runs: acknowledgedRuns(stream, groups, trimming, count), references: [] };
   }
-  if (!stream.seekPlace(count - 1)) return null;
+  if (!stream.seekRank(count - 1)) return null;
   const last = stream.id.clone();
   const references = groups.flatMap((group) =>
     stream.groups.pending(group.number, 0, { last }).filter(({ id }) => stream.has(id))

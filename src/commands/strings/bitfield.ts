@@ -46,7 +46,7 @@ const FIELD_BYTES_MAX = 9;
 function bitfield(c: CommandContext): void {
   const operations = readOperations(c, false);
   if (operations === null) return;
-  const exists = c.findForChange(1) !== 0;
+  const exists = c.findForWrite(1) !== 0;
   if (exists && !c.requireString()) return;
   let bytesMin = 0, from = Infinity;
   for (const { name, offset, bits } of operations) {

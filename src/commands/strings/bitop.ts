@@ -55,7 +55,7 @@ function bitop(c: CommandContext): void {
   }
   const sources: Source[] = [];
   for (let index = FIRST_SOURCE; index < c.argCount; index++) {
-    if (c.findForChange(index) !== 0 && (!c.requireString() || c.openRead() < 0)) return;
+    if (c.findForWrite(index) !== 0 && (!c.requireString() || c.openRead() < 0)) return;
     sources.push(currentSource(c));
   }
   const totalBytes = sources.reduce((sum, { value }) => sum + value.lengthBytes, 0);
@@ -65,7 +65,7 @@ function bitop(c: CommandContext): void {
   ) {
     return c.reply.error(`ERR repeated source keys have more than ${REPEATED_BYTES_MAX} bytes`);
   }
-  c.findForChange(DESTINATION);
+  c.findForWrite(DESTINATION);
   const lengthBytes = longest(sources), staged = c.staging.of(DESTINATION);
   if (lengthBytes === 0) {
     if (c.ref !== 0) c.remove(DESTINATION);
@@ -87,7 +87,7 @@ function bitop(c: CommandContext): void {
   c.reply.integer(lengthBytes);
 }
 
-/** Returns the string that `findForChange()` found. It is valid only while the lock is held. */
+/** Returns the string that `findForWrite()` found. It is valid only while the lock is held. */
 function currentSource(c: CommandContext): Source {
   if (c.ref === 0) return ABSENT;
   const { shard, ref } = c;
@@ -108,14 +108,14 @@ function stageResult(c: CommandContext, operation: Operation): boolean {
       sources.push(earlier);
       continue;
     }
-    const shard = c.lockReading(index), pin = c.pinFound();
+    const shard = c.lockRead(index), pin = c.pinFound();
     if (pin !== null) {
       pins.push(pin);
       sources.push({ value: pin, page: pin.firstPage });
     } else {
       sources.push(c.ref === 0 ? ABSENT : { value: new FlatBytes(c.valueCopy()), page: -1 });
     }
-    c.unlockReading(shard);
+    c.unlockRead(shard);
     byKey.set(key, sources.at(-1)!);
   }
   const lengthBytes = longest(sources);
@@ -166,7 +166,7 @@ function combine(
   for (let n = first + 1; n < sources.length; n++) {
     const { value } = sources[n];
     // Keep up the heartbeat: a thousand sources of 64 MiB take a minute.
-    c.services.signOfLife();
+    c.services.reportAlive();
     if (operation === "ONE") {
       shared.set(into);
       apply("AND", value, shared);

@@ -27,7 +27,7 @@ function setbit(c: CommandContext): void {
   if (offset < 0) return;
   const bit = c.argInteger(3);
   if (bit !== 0 && bit !== 1) return c.reply.error(BIT_VALUE);
-  const exists = c.findForChange(1) !== 0;
+  const exists = c.findForWrite(1) !== 0;
   if (exists && !c.requireString()) return;
   const at = Math.floor(offset / 8), mask = 128 >> offset % 8;
   const grows = !exists || at >= c.valueBytes;

@@ -140,7 +140,7 @@ function addInteger(c: CommandContext, expiresAtMs: number): void {
   const increment = by === 0 ? 1 : c.argInteger(by);
   const min = lower === 0 ? -Infinity : c.argInteger(lower);
   const max = upper === 0 ? Infinity : c.argInteger(upper);
-  const exists = c.findForChange(1) !== 0;
+  const exists = c.findForWrite(1) !== 0;
   if (exists && !c.requireString()) return;
   const old = exists ? c.valueInteger() : 0;
   let sum = old + increment;
@@ -214,7 +214,7 @@ function addFloat(c: CommandContext, expiresAtMs: number): void {
   const { by, lower, upper } = options;
   const increment = parseLongDoubleBytes(c.argBytes(by)) as LongDouble;
   const min = floatBound(c, lower), max = floatBound(c, upper);
-  const exists = c.findForChange(1) !== 0;
+  const exists = c.findForWrite(1) !== 0;
   if (exists && (!c.requireString() || c.openRead() < 0)) return;
   const old = exists ? parseLongDoubleBytes(c.valueCopy()) : LONG_DOUBLE_ZERO;
   if (old === null) return c.reply.error(NOT_A_FLOAT);
@@ -278,7 +278,7 @@ function replyFloats(c: CommandContext, value: LongDouble, applied: LongDouble):
 
 // ---- expiry ----
 
-/** Returns the counter's new expiry time, or 0 for none. Call it after `findForChange()`. */
+/** Returns the counter's new expiry time, or 0 for none. Call it after `findForWrite()`. */
 function expiryFor(c: CommandContext, exists: boolean, givenMs: number): number {
   const oldMs = exists ? c.expiresAtMs : 0;
   if (givenMs !== 0 && options.onlyWithoutTtl && oldMs !== 0) options.form = null;

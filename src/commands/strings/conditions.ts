@@ -70,7 +70,7 @@ function deleteIf(c: CommandContext, condition: ValueCondition, index: number): 
 /** DELEX key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] */
 function delex(c: CommandContext): void {
   if (c.argCount !== 2 && c.argCount !== 4) return c.reply.error(wrongArity("delex"));
-  if (c.findForChange(1) === 0) {
+  if (c.findForWrite(1) === 0) {
     if (c.argCount === 2) endLease(c, 1);
     return c.reply.integer(0);
   }
@@ -88,7 +88,7 @@ function delex(c: CommandContext): void {
 
 /** DELIFEQ key value */
 function delifeq(c: CommandContext): void {
-  if (c.findForChange(1) === 0) c.reply.integer(0);
+  if (c.findForWrite(1) === 0) c.reply.integer(0);
   else if (c.requireString()) deleteIf(c, CONDITIONS[0], 2);
 }
 

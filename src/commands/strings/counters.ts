@@ -24,14 +24,14 @@ function addArgument(sign: 1 | -1): (c: CommandContext) => void {
     const given = parseBigInteger(c.bytes, c.argStart(2), c.argEnd(2));
     if (given === null) c.failNotInteger();
     else if (sign === -1 && given === INT64_MIN) c.reply.error(DECREMENT_OVERFLOW);
-    else if (c.findForChange(1) === 0 || c.requireString()) addBig(c, sign === 1 ? given : -given);
+    else if (c.findForWrite(1) === 0 || c.requireString()) addBig(c, sign === 1 ? given : -given);
   };
 }
 
 /** Adds `delta` to the key. Does not allocate while the sum is within ±2^53. */
 function add(c: CommandContext, delta: number): void {
   let old = 0, expiresAtMs = 0;
-  if (c.findForChange(1) !== 0) {
+  if (c.findForWrite(1) !== 0) {
     if (!c.requireString()) return;
     old = c.valueInteger();
     expiresAtMs = c.expiresAtMs;
@@ -41,7 +41,7 @@ function add(c: CommandContext, delta: number): void {
   else if (c.string.putInteger(1, sum, expiresAtMs)) c.reply.integer(sum);
 }
 
-/** Adds `delta` with BigInt arithmetic. `findForChange()` must have found a string or no key. */
+/** Adds `delta` with BigInt arithmetic. `findForWrite()` must have found a string or no key. */
 function addBig(c: CommandContext, delta: bigint): void {
   let old: bigint | null = 0n, expiresAtMs = 0;
   if (c.ref !== 0) {

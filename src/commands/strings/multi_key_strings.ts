@@ -35,7 +35,7 @@ function msetex(c: CommandContext): void {
   const { onlyAbsent, onlyPresent, keepsExpiry, expiresAtMs } = options;
   const expiries: number[] = [];
   for (let i = FIRST_KEY; i < end; i += 2) {
-    const exists = (onlyAbsent || onlyPresent || keepsExpiry) && c.findForChange(i) !== 0;
+    const exists = (onlyAbsent || onlyPresent || keepsExpiry) && c.findForWrite(i) !== 0;
     if (exists ? onlyAbsent : onlyPresent) return c.reply.integer(0);
     // Apply the jitter per key, so that the keys expire at different times.
     if (form !== null) expiries.push(form.isRelative ? c.jitteredExpiry(expiresAtMs) : expiresAtMs);
@@ -85,8 +85,8 @@ function beginMgetx(c: CommandContext, keys: number): void {
 
 function mgetxOne(c: CommandContext, index: number): void {
   // Fast path: a short value whose key the look-ahead has already located.
-  if (c.seeHinted(index)) {
-    c.replySeen();
+  if (c.findHintedString(index)) {
+    c.replyHintedString();
     return replyTtl(c, 1);
   }
   if (c.find(index) !== 0 && c.type === TYPE_STRING) {
@@ -98,7 +98,7 @@ function mgetxOne(c: CommandContext, index: number): void {
   c.reply.integer(-2);
 }
 
-export const SEVERAL_STRINGS_COMMANDS: readonly Command[] = [
+export const MULTI_KEY_STRING_COMMANDS: readonly Command[] = [
   defineCommand({
     name: "msetex",
     syntax: "numkeys:integer data(key value)... [condition(NX | XX)] " +

@@ -8,7 +8,7 @@ import {
   SYNTAX,
 } from "../../protocol/error_replies.ts";
 import type { CommandContext } from "../context/context.ts";
-import { EX, EXAT, OUT_OF_RANGE, PX, PXAT, readMoment, type TimeForm } from "../moments.ts";
+import { EX, EXAT, OUT_OF_RANGE, PX, PXAT, readExpiryTime, type TimeForm } from "../moments.ts";
 import { type ValueCondition, valueCondition } from "./conditions.ts";
 
 /** Filled by `readSetOptions()`. Each worker reuses one, so that SET allocates nothing. */
@@ -130,7 +130,7 @@ export function readExactExpiry(
   form: TimeForm,
   name: string,
 ): number {
-  const atMs = readMoment(c, index, form);
+  const atMs = readExpiryTime(c, index, form);
   const given = atMs - (form.isRelative ? c.nowMs : fromWallMs(0));
   if (atMs > 0 && given > 0 && atMs !== OUT_OF_RANGE) return atMs;
   c.reply.error(atMs !== atMs ? NOT_AN_INTEGER : invalidExpire(name));

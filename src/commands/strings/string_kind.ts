@@ -16,8 +16,8 @@ const EMPTY = new Uint8Array();
 
 export const STRING_KIND: ValueKind = {
   name: "string",
-  heldAs: "raw",
-  isThere: () => true,
+  representation: "raw",
+  exists: () => true,
   encoding,
   dump,
   restores: (value) => value instanceof Uint8Array,

@@ -51,7 +51,7 @@ function setrange(c: CommandContext): void {
   const offset = argPosition(c, 2), added = c.argLength(3);
   if (offset !== offset) return c.failNotInteger();
   if (offset < 0) return c.reply.error(OFFSET_OUT_OF_RANGE);
-  const exists = c.findForChange(1) !== 0;
+  const exists = c.findForWrite(1) !== 0;
   if (exists && !c.requireString()) return;
   if (added === 0) return c.reply.integer(exists ? c.valueBytes : 0);
   if (offset + added > c.services.settings.valueBytesMax) return c.reply.error(STRING_TOO_LONG);
@@ -65,7 +65,7 @@ function setrange(c: CommandContext): void {
 /** INCRBYFLOAT key increment. Uses x86-64 long double arithmetic, so the digits match Redis's. */
 function incrbyfloat(c: CommandContext): void {
   let old = LONG_DOUBLE_ZERO, expiresAtMs = 0;
-  if (c.findForChange(1) !== 0) {
+  if (c.findForWrite(1) !== 0) {
     if (!c.requireString() || c.openRead() < 0) return;
     const read = c.valueBytes < FLOAT_BYTES_MAX ? parseLongDoubleBytes(c.valueCopy()) : null;
     if (read === null) return c.reply.error(NOT_A_FLOAT);

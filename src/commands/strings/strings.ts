@@ -64,7 +64,7 @@ function setWithOptions(c: CommandContext): void {
     options;
   let expiresAtMs = options.expiresAtMs === 0 ? c.defaultExpiry(1) : options.expiresAtMs;
   if (onlyAbsent || onlyPresent || keepsExpiry || repliesOld || condition !== null) {
-    const exists = c.findForChange(1) !== 0;
+    const exists = c.findForWrite(1) !== 0;
     if (exists && condition !== null) {
       if (!isReadable(c)) return;
       const error = operandError(c, condition, operandIndex);
@@ -85,7 +85,7 @@ function setWithOptions(c: CommandContext): void {
     return;
   }
   if (expiresAtMs !== 0 && expiresAtMs <= c.nowMs) {
-    if (c.findForChange(1) !== 0) c.remove(1);
+    if (c.findForWrite(1) !== 0) c.remove(1);
   } else if (options.softEndsAtMs !== 0) {
     if (!c.string.putSoft(1, 2, expiresAtMs, options.softEndsAtMs)) return;
     if (options.expiresAtMs !== 0) c.notify("expire", 1);
@@ -116,7 +116,7 @@ function leaseHeldMs(c: CommandContext, index: number): number {
 export function putExpired(c: CommandContext, index: number): void {
   c.notify("set", index);
   c.notify("expire", index);
-  if (c.findForChange(index) !== 0) c.remove(index, "expired");
+  if (c.findForWrite(index) !== 0) c.remove(index, "expired");
   else c.notify("expired", index);
 }
 
@@ -126,7 +126,7 @@ function isReadable(c: CommandContext): boolean {
 }
 
 /**
- * Replies with the value that `findForChange()` found, or with nil. Returns false if it is not a
+ * Replies with the value that `findForWrite()` found, or with nil. Returns false if it is not a
  * string or cannot be read yet.
  */
 function replyOld(c: CommandContext): boolean {
@@ -150,7 +150,7 @@ function put(c: CommandContext): void {
 
 /** SETNX key value */
 function setnx(c: CommandContext): void {
-  if (c.findForChange(1) !== 0) c.reply.integer(0);
+  if (c.findForWrite(1) !== 0) c.reply.integer(0);
   else if (c.string.put(1, 2, c.defaultExpiry(1))) c.reply.integer(1);
 }
 
@@ -166,13 +166,13 @@ function setWithTtl(name: string, form: TimeForm): (c: CommandContext) => void {
 
 /** GETSET key value */
 function getset(c: CommandContext): void {
-  c.findForChange(1);
+  c.findForWrite(1);
   if (replyOld(c)) c.string.put(1, 2, c.defaultExpiry(1));
 }
 
 /** GETDEL key */
 function getdel(c: CommandContext): void {
-  const exists = c.findForChange(1) !== 0;
+  const exists = c.findForWrite(1) !== 0;
   if (replyOld(c) && exists) c.remove(1);
 }
 
@@ -186,7 +186,7 @@ function mset(c: CommandContext): void {
 function msetnx(c: CommandContext): void {
   if ((c.argCount & 1) === 0) return c.reply.error(wrongArity("msetnx"));
   for (let i = 1; i < c.argCount; i += 2) {
-    if (c.findForChange(i) !== 0) return c.reply.integer(0);
+    if (c.findForWrite(i) !== 0) return c.reply.integer(0);
   }
   if (c.string.putPairs(1)) c.reply.integer(1);
 }
@@ -203,7 +203,7 @@ function getex(c: CommandContext): void {
     } else if (c.argIs(i, "PERSIST") && form === null) isPersist = true;
     else return c.reply.error(SYNTAX);
   }
-  const exists = c.findForChange(1) !== 0;
+  const exists = c.findForWrite(1) !== 0;
   if (exists && !isReadable(c)) return;
   const expiresAtMs = form === null || !exists ? 0 : readExpiry(c, timeIndex, form, "getex");
   if (form !== null && exists && expiresAtMs === 0) return;
@@ -217,7 +217,7 @@ function getex(c: CommandContext): void {
 /** APPEND key value */
 function append(c: CommandContext): void {
   const added = c.argLength(2), bytesMax = c.services.settings.valueBytesMax;
-  if (c.findForChange(1) === 0) {
+  if (c.findForWrite(1) === 0) {
     if (added > bytesMax) c.reply.error(STRING_TOO_LONG);
     else if (c.string.put(1, 2, c.defaultExpiry(1), "append")) c.reply.integer(added);
     return;

@@ -10,7 +10,7 @@ import {
 import { type Command, defineCommand, keyPrefixes, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { inTurns } from "../context/turns.ts";
-import { departure, slotOfPrefix } from "../cluster/slot_owner.ts";
+import { movedAwayError, slotOfPrefix } from "../cluster/slot_owner.ts";
 import { ID_BYTES, VectorReader } from "./vector_reader.ts";
 import type { Work } from "../../runtime/pacing.ts";
 
@@ -54,7 +54,7 @@ function* readVectors(
   for (;; yield null) {
     const isDone = reader.step();
     // Check after reading, because a migrating slot's keys are deleted only after it has moved.
-    const rejection = departure(services.cluster, slot);
+    const rejection = movedAwayError(services.cluster, slot);
     if (rejection !== null) return (reply) => reply.error(rejection);
     if (isDone) break;
   }

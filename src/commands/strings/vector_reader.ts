@@ -1,11 +1,11 @@
 // Incremental read of the vectors of many numbered keys into one buffer.
 import { writeBigInteger } from "../../bytes/number_format.ts";
 import { joinPieces } from "../../bytes/piecewise_bytes.ts";
-import { expandValue } from "../../bytes/value_codec.ts";
+import { decompressValue } from "../../bytes/value_codec.ts";
 import {
   compressed,
   entries,
-  type KeyLoader,
+  type KeyPrefetcher,
   type KeyRange,
   record,
   type Shard,
@@ -36,7 +36,7 @@ export class VectorReader {
   hits = 0;
 
   readonly #store: Store;
-  readonly #loader: KeyLoader;
+  readonly #loader: KeyPrefetcher;
   readonly #ids: DataView;
   readonly #vectorBytes: number;
   readonly #database: number;
@@ -66,7 +66,7 @@ export class VectorReader {
     stamp: number,
   ) {
     this.#store = store;
-    this.#loader = store.createLoader(GROUP_KEYS);
+    this.#loader = store.createPrefetcher(GROUP_KEYS);
     this.#ids = new DataView(ids.slice().buffer);
     this.#vectorBytes = vectorBytes;
     this.#database = database;
@@ -93,7 +93,7 @@ export class VectorReader {
       const end = this.#ends[i] = writeBigInteger(keys, start + prefixBytes, id);
       this.#hashes[i] = this.#store.hash(key.view, start, end, this.#database);
     }
-    this.#loader.loadRecords(this.#hashes, this.#slots, IN_ORDER, count);
+    this.#loader.prefetchRecords(this.#hashes, this.#slots, IN_ORDER, count);
     for (let i = 0; i < count; i++) {
       key.hash = this.#hashes[i];
       key.slotHint = this.#slots[i];
@@ -121,7 +121,7 @@ export class VectorReader {
       const ref = store.find(shard, this.#key, this.#nowMs, this.#stamp);
       let state = MISSING;
       if (ref !== 0 && record.typeOf(shard, ref) === TYPE_STRING) {
-        if (record.isElsewhere(shard, ref)) break;
+        if (record.isIndirect(shard, ref)) break;
         const hasVectorLength = record.valueBytesOf(shard, ref) === vectorBytes;
         state = hasVectorLength ? FOUND : WRONG_LENGTH;
         if (hasVectorLength) {
@@ -129,14 +129,14 @@ export class VectorReader {
           this.vectors.set(shard.u8.subarray(start, start + vectorBytes), to);
         }
       }
-      if (store.confirmRead(shard, begun)) return state;
+      if (store.validateRead(shard, begun)) return state;
       this.vectors.fill(0, to, to + vectorBytes);
     }
-    store.lockReading(shard);
+    store.lockRead(shard);
     const value = this.#lockedValue(shard);
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     if (value === null) return MISSING;
-    const plain = value.isCompressed ? expandValue(value.bytes) : value.bytes;
+    const plain = value.isCompressed ? decompressValue(value.bytes) : value.bytes;
     if (plain?.length !== vectorBytes) return WRONG_LENGTH;
     this.vectors.set(plain, to);
     return FOUND;

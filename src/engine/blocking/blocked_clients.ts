@@ -2,7 +2,7 @@
 // on the worker that changes the key.
 import type { CommandContext, WaitRequest } from "../../commands/context/context.ts";
 import { COALESCED, KEYS, Wait } from "../../commands/context/wait.ts";
-import { TOO_MANY_WAIT } from "../../protocol/error_replies.ts";
+import { TOO_MANY_BLOCKED } from "../../protocol/error_replies.ts";
 import { COMMANDS } from "../../commands/table.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { Session } from "../../session.ts";
@@ -174,13 +174,13 @@ export class BlockedClients {
       // The ticket is claimed while the client is moved, and released afterwards.
       if (!wait.claim!()) continue;
       this.#leave(client);
-      for (const shard of inOrder) this.#store.lockReading(shard);
+      for (const shard of inOrder) this.#store.lockRead(shard);
       client.database = database;
       const places = this.#enter(session, request, keys, ticket);
       client.places = places ?? [];
-      for (const shard of inOrder) this.#store.unlockReading(shard);
+      for (const shard of inOrder) this.#store.unlockRead(shard);
       if (places !== null) { for (const key of keys) moved.push(key); }
-      else wait.end(wait.isRetry ? null : (reply) => reply.error(TOO_MANY_WAIT));
+      else wait.end(wait.isRetry ? null : (reply) => reply.error(TOO_MANY_BLOCKED));
     }
     return moved;
   }
@@ -206,9 +206,9 @@ export class BlockedClients {
   #leave({ places }: BlockedClient): void {
     const store = this.#store;
     for (const { shard, entry } of [...places].reverse()) {
-      store.lockReading(shard);
+      store.lockRead(shard);
       store.waits.free(shard, entry);
-      store.unlockReading(shard);
+      store.unlockRead(shard);
     }
   }
 }

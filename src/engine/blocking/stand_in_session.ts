@@ -1,5 +1,5 @@
 // The session in which a blocked client's command runs on the worker that unblocks it.
-import { READ_PLAIN, REPLY_ON, type Session, type SessionRights } from "../../session.ts";
+import { READ_PLAIN, REPLY_ON, type Session, type SessionPermissions } from "../../session.ts";
 
 export class StandInSession implements Session {
   readonly id = 0;
@@ -16,8 +16,8 @@ export class StandInSession implements Session {
   databaseNumber = 0;
   isAuthenticated = true;
   user = "default";
-  rights: SessionRights | null = null;
-  rightsVersion = -1;
+  permissions: SessionPermissions | null = null;
+  permissionsVersion = -1;
   name = "";
   libraryName = "";
   libraryVersion = "";

@@ -6,7 +6,7 @@
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext, WaitRequest, Waits } from "../../commands/context/context.ts";
 import { Wait, WORK } from "../../commands/context/wait.ts";
-import { TOO_MANY_WAIT } from "../../protocol/error_replies.ts";
+import { TOO_MANY_BLOCKED } from "../../protocol/error_replies.ts";
 import { COMMANDS } from "../../commands/table.ts";
 import { TOPIC } from "../../process/topics.ts";
 import type { DroppingWriter, ReplyWriter } from "../../protocol/reply_writer.ts";
@@ -132,7 +132,7 @@ export class Unblocker implements ChangeListener, Waits {
 
   begin(c: CommandContext, request: WaitRequest): void {
     c.wait = this.clients.add(c, request);
-    if (c.wait === null) c.reply.error(TOO_MANY_WAIT);
+    if (c.wait === null) c.reply.error(TOO_MANY_BLOCKED);
     else if (request.isPolled === true) this.#poll();
   }
 
@@ -236,13 +236,13 @@ export class Unblocker implements ChangeListener, Waits {
     this.isDue = false;
     this.#releaseOthers();
     if (evictionLog !== null) evictionLog.keptBytes = keptBytes;
-    c.staging.give(staged);
+    c.staging.restore(staged);
     this.#outer.restore(c);
     c.retry.clear();
     if (this.#late.length === lateBefore || shards === this.#allShards) return;
     this.#serveLate([]);
     // The writer's next commands must not overtake the postponed clients.
-    c.wait ??= Wait.forReply(WORK, c.services.othersTurn());
+    c.wait ??= Wait.forReply(WORK, c.services.yieldToClients());
   }
 
   postpone(): void {
@@ -260,7 +260,7 @@ export class Unblocker implements ChangeListener, Waits {
     const foundAtMs = this.#isFollowing ? 0 : nowMs;
     /** The type of the key's value, or 0 if it is missing. */
     const findType = () => {
-      const ref = store.findForChange(shard, range, foundAtMs);
+      const ref = store.findForWrite(shard, range, foundAtMs);
       return ref === 0 ? 0 : record.typeOf(shard, ref);
     };
     this.#wakeReadsOfOtherTypes(shard, key, findType());
@@ -305,12 +305,12 @@ export class Unblocker implements ChangeListener, Waits {
   }
 
   /** Wakes a coalesced read if its key exists, or if the lease is free. In that case the read gets the lease. */
-  #wakeRead(shard: Shard, entry: number, key: AwaitedKey, isThere: boolean): Outcome {
+  #wakeRead(shard: Shard, entry: number, key: AwaitedKey, exists: boolean): Outcome {
     const c = this.#context, { waits, leases } = c.store, ticket = waits.ticketOf(entry);
-    if (!isThere && leases.findRunning(shard, key) !== 0) return NOTHING;
+    if (!exists && leases.findRunning(shard, key) !== 0) return NOTHING;
     if (waits.claim(entry, ticket)) {
       const [token, leaseMs] = new Float64Array(waits.argsOf(entry)[2].buffer);
-      if (!isThere && leaseMs > 0 && leases.takeImplicit(shard, key, token, leaseMs) !== 0) {
+      if (!exists && leaseMs > 0 && leases.takeImplicit(shard, key, token, leaseMs) !== 0) {
         c.leases.watch(key, leases.nowMs() + leaseMs, 0);
       }
       this.#deliver(ticket, waits.workerOf(entry), new Uint8Array(0));
@@ -330,15 +330,15 @@ export class Unblocker implements ChangeListener, Waits {
     shard: Shard,
     entry: number,
     key: AwaitedKey,
-    isThere: boolean,
+    exists: boolean,
     shards: HeldShards,
   ): Outcome {
     const c = this.#context, { waits } = c.store, args = waits.argsOf(entry);
     const command = COMMANDS.all[waits.rowOf(entry)], session = this.#session;
-    if (!isThere && command.hasReply === undefined) return NOTHING;
+    if (!exists && command.hasReply === undefined) return NOTHING;
     if (command.isWrite && this.#isFollowing) return NOTHING;
     session.user = decoder.decode(args.at(-1)!.slice());
-    session.rights = c.services.users.rightsOf(session.user);
+    session.permissions = c.services.users.permissionsOf(session.user);
     session.database = key.database;
     loadArguments(c, this.#batch, args.slice(0, -1));
     hashKeys(c, command, key.database);
@@ -381,7 +381,7 @@ export class Unblocker implements ChangeListener, Waits {
   /** Runs the command for the client, or replies with the error that rejects it. */
   #run(command: Command, rejection: string | null, ticket: number, worker: number): void {
     const c = this.#context;
-    const reply = c.reply = this.#replies ??= this.#silent.keeping();
+    const reply = c.reply = this.#replies ??= this.#silent.createBuffered();
     reply.useVersion(3);
     if (rejection === null) this.#held.run(command, null, Infinity);
     else reply.error(rejection);
@@ -397,7 +397,7 @@ export class Unblocker implements ChangeListener, Waits {
     message.set(bytes, HEAD_BYTES);
     this.#served.push({ worker, message });
     // Set explicitly, because the command may have changed no key: it may only have released a lease.
-    c.store.listeners.isWaiting = true;
+    c.store.listeners.hasPendingEvents = true;
   }
 
   // ---- postponed keys -------------------------------------------------------------------------------
@@ -412,14 +412,15 @@ export class Unblocker implements ChangeListener, Waits {
 
   async #goOn(): Promise<void> {
     const c = this.#context, { store } = c, effects = this.#effects, shards = this.#allShards;
-    await c.services.othersTurn();
+    await c.services.yieldToClients();
     while (this.#late.length > 0) {
       this.#prepare();
       if (
         effects !== null && !this.#isFollowing &&
-        (effects.refusal() !== null || !effects.admit(this.#admission.unblockingLogBytes, c.nowMs))
+        (effects.rejectionReason() !== null ||
+          !effects.admit(this.#admission.unblockingLogBytes, c.nowMs))
       ) {
-        await effects.whenRoom();
+        await effects.waitForSpace();
         continue;
       }
       this.#admission.begin();
@@ -432,9 +433,9 @@ export class Unblocker implements ChangeListener, Waits {
       shards.release();
       this.#admission.end();
       effects?.settle();
-      if (store.listeners.isWaiting || this.#served.length > 0) store.listeners.unlocked();
+      if (store.listeners.hasPendingEvents || this.#served.length > 0) store.listeners.unlocked();
       // Wait for the resource that was missing.
-      if (this.#late.length > 0) await Promise.all([this.#lateTask, c.services.othersTurn()]);
+      if (this.#late.length > 0) await Promise.all([this.#lateTask, c.services.yieldToClients()]);
     }
     this.#isServingLate = false;
   }

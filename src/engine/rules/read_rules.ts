@@ -90,14 +90,14 @@ export class ReadRules {
     }
     const read = READ_OF[command.number]!, shard = store.shardOf(c.batch.argHash[c.first + 1]);
     const begun = store.beginRead(shard);
-    if ((begun & 1) === 0 && !this.#needsLease(rule, read) && store.confirmRead(shard, begun)) {
+    if ((begun & 1) === 0 && !this.#needsLease(rule, read) && store.validateRead(shard, begun)) {
       return null;
     }
     // On a replica, or while the WAL is failing, nobody could store the value.
-    if (c.runners.isReplica || this.#effects?.refusal() != null) return null;
-    store.lockReading(shard);
+    if (c.runners.isReplica || this.#effects?.rejectionReason() != null) return null;
+    store.lockRead(shard);
     const wait = this.#needsLease(rule, read) ? this.#useLease(rule, read, index) : null;
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     return wait;
   }
 
@@ -145,8 +145,9 @@ export class ReadRules {
   }
 
   #mayStore({ writers }: PlainRead): boolean {
-    const { session, batch, first } = this.#context, rights = session.rights;
-    return rights === null || writers.some((name) => rights.mayChange(name, batch, first + 1));
+    const { session, batch, first } = this.#context, permissions = session.permissions;
+    return permissions === null ||
+      writers.some((name) => permissions.mayChange(name, batch, first + 1));
   }
 
   #wait(rule: CacheRule, read: PlainRead, index: number, leaseEndsAtMs: number): Wait | null {
@@ -186,9 +187,9 @@ export class ReadRules {
 
   #exists({ hash, database, bytes }: LeasedKey): boolean {
     const { store } = this.#context, shard = store.shardOf(hash), view = new DataView(bytes.buffer);
-    store.lockReading(shard);
+    store.lockRead(shard);
     const ref = entries.findKey(shard, { hash, database, view, start: 0, end: bytes.length });
-    store.unlockReading(shard);
+    store.unlockRead(shard);
     return ref !== 0;
   }
 

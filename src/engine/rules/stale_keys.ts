@@ -64,7 +64,7 @@ export class HiddenKey {
       return false;
     }
     entries.toggleHidden(shard, this.#hidden);
-    if (hasSucceeded && this.deletes && c.findForChange(this.index) !== 0) c.remove(this.index);
+    if (hasSucceeded && this.deletes && c.findForWrite(this.index) !== 0) c.remove(this.index);
     return true;
   }
 }

@@ -139,7 +139,7 @@ export class WriteRules {
     const c = this.#context, { start, end } = c.key(index);
     const rule = this.rules.find(c.batch.bytes, start, end), ref = c.peek(index);
     const isRuled = (rule !== null && affectsWrites(rule)) ||
-      (ref !== 0 && record.isMarked(c.shard, ref));
+      (ref !== 0 && record.hasCacheRuleState(c.shard, ref));
     const isRefreshed = ref !== 0 && rule !== null && !access.startsWith("RO") &&
       isMissingForClient(c, index, rule);
     return {

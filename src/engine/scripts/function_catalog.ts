@@ -3,7 +3,7 @@
 import type { FunctionLibrary } from "../../commands/context/context.ts";
 import type { Interpreter } from "../../scripts/interpreter.ts";
 import type { RegisteredFunction } from "../../scripts/function_loader.ts";
-import { ShelfCursor, type TextShelf } from "../../store/store.ts";
+import { type StringTable, StringTableCursor } from "../../store/store.ts";
 import { SHEBANG_BYTES_MAX } from "../../limits.ts";
 
 const NEWLINE = 10;
@@ -17,17 +17,17 @@ export interface LoadedLibrary extends FunctionLibrary {
 }
 
 export class FunctionCatalog {
-  readonly #shelf: TextShelf;
+  readonly #table: StringTable;
   readonly #libraries = new Map<string, LoadedLibrary>();
   readonly #functions = new Map<string, { registered: RegisteredFunction; library: string }>();
   /** Libraries that could not be loaded. They are retried with the next change. */
   readonly #failed: string[] = [];
-  #cursor = new ShelfCursor();
+  #cursor = new StringTableCursor();
   #interpreter: Interpreter | null = null;
   #changes = 0;
 
-  constructor(shelf: TextShelf) {
-    this.#shelf = shelf;
+  constructor(table: StringTable) {
+    this.#table = table;
   }
 
   get libraries(): readonly LoadedLibrary[] {
@@ -41,16 +41,16 @@ export class FunctionCatalog {
 
   /** Before a look-up. */
   begin(interpreter: Interpreter): void {
-    const { changes } = this.#shelf;
+    const { changes } = this.#table;
     if (this.#interpreter === interpreter && this.#changes === changes) return;
     if (this.#interpreter !== interpreter) this.reset(interpreter);
     this.#changes = changes;
-    const { names, isComplete } = this.#shelf.changedNames(this.#cursor);
+    const { names, isComplete } = this.#table.changedNames(this.#cursor);
     for (const name of this.#failed.splice(0)) names.add(name);
     // Unload first: a function may have moved from one library to another.
     for (const name of isComplete ? [...this.#libraries.keys()] : names) this.#unload(name);
     for (const name of names) {
-      const code = this.#shelf.find(name);
+      const code = this.#table.find(name);
       if (code === null) continue;
       const library = this.load(code);
       // It was loaded before it was put there; only memory can be missing now, and then its functions are not found.
@@ -68,7 +68,7 @@ export class FunctionCatalog {
   /** Forgets the libraries of the previous interpreter. */
   reset(interpreter: Interpreter | null): void {
     this.#interpreter = interpreter;
-    this.#cursor = new ShelfCursor();
+    this.#cursor = new StringTableCursor();
     this.#libraries.clear();
     this.#functions.clear();
   }

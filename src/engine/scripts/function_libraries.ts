@@ -86,8 +86,8 @@ export class FunctionLibraries {
   #tell({ isInTransaction }: CommandContext, changes: readonly Change[]): string | null {
     const effects = this.#effects;
     if (effects === null) return null;
-    const refusal = effects.refusal();
-    if (refusal !== null) return errors.logFailed(refusal);
+    const refusal = effects.rejectionReason();
+    if (refusal !== null) return errors.walFailed(refusal);
     let bytes = 0;
     for (const [name, code] of changes) bytes += OVERHEAD_BYTES + name.length + code.length;
     if (!effects.admitHeld(bytes)) return errors.OUT_OF_MEMORY;

@@ -10,7 +10,7 @@ import {
   type KeyRange,
   type ScriptAnalysis,
 } from "../../scripts/script_analysis.ts";
-import type { TextShelf } from "../../store/store.ts";
+import type { StringTable } from "../../store/store.ts";
 
 const SHA1_CHARACTERS = 40;
 /** Turns ASCII capitals into small letters, in each of four bytes, and leaves digits as they are. */
@@ -32,7 +32,7 @@ export interface CachedScript {
 }
 
 export class ScriptCache {
-  readonly #shelf: TextShelf;
+  readonly #table: StringTable;
   readonly #rangeOf: (command: string) => KeyRange | null;
   readonly #bySha1 = new Map<number, CachedScript[]>();
   readonly #byText = new Map<number, CachedScript[]>();
@@ -42,14 +42,14 @@ export class ScriptCache {
   #interpreter: Interpreter | null = null;
 
   /** `rangeOf`: see `analyzeScript()`. */
-  constructor(shelf: TextShelf, rangeOf: (command: string) => KeyRange | null) {
-    this.#shelf = shelf;
+  constructor(table: StringTable, rangeOf: (command: string) => KeyRange | null) {
+    this.#table = table;
     this.#rangeOf = rangeOf;
   }
 
   /** Before a look-up: forgets what belongs to another interpreter, or is on the shelf no more. */
   begin(interpreter: Interpreter): void {
-    const { generation } = this.#shelf;
+    const { generation } = this.#table;
     if (this.#interpreter === interpreter && this.#generation === generation) return;
     this.reset(interpreter);
     this.#generation = generation;
@@ -64,9 +64,9 @@ export class ScriptCache {
       for (const each of among) if (isNamed(each, view, start)) return this.#used(each);
     }
     const sha1 = decoder.decode(batch.bytes.slice(start, batch.argEnd[at])).toLowerCase();
-    const text = this.#shelf.find(sha1);
+    const text = this.#table.find(sha1);
     if (text === null) return null;
-    this.#shelf.touch(sha1);
+    this.#table.touch(sha1);
     return this.#compile(sha1, text);
   }
 
@@ -81,17 +81,17 @@ export class ScriptCache {
     }
     const text = batch.bytes.slice(start, end), script = this.#compile(sha1Hex(text), text);
     // A shelf that is full keeps nobody from running what is at hand.
-    if (typeof script !== "string" && !this.#shelf.touch(script.sha1)) {
-      this.#shelf.put(script.sha1, text, true);
+    if (typeof script !== "string" && !this.#table.touch(script.sha1)) {
+      this.#table.put(script.sha1, text, true);
     }
     return script;
   }
 
   #used(script: CachedScript): CachedScript {
-    const { changes } = this.#shelf;
+    const { changes } = this.#table;
     if ((changes - script.touchedAt) >>> 0 >= CHANGES_PER_TOUCH) {
       script.touchedAt = changes;
-      this.#shelf.touch(script.sha1);
+      this.#table.touch(script.sha1);
     }
     return script;
   }
@@ -119,7 +119,7 @@ export class ScriptCache {
       flags,
       analysis,
       compiled,
-      touchedAt: this.#shelf.changes,
+      touchedAt: this.#table.changes,
     };
     add(this.#bySha1, sha1Words[0], script);
     const view = new DataView(new ArrayBuffer(text.length + 4));

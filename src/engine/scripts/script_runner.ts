@@ -51,7 +51,7 @@ const LONG_MS = 10;
 const CALLS_PER_LOOK = 16;
 /** A call whose arguments and reply exceed this size is not fast. */
 const LONG_CALL_BYTES = 1_048_576;
-const FUNCTION_TRAITS = { mayMeddle: true, keepsArguments: false, isFunction: true };
+const FUNCTION_TRAITS = { mayWriteSharedTables: true, keepsArguments: false, isFunction: true };
 const decoder = new TextDecoder();
 
 export class ScriptRunner implements Scripts, ScriptHost {
@@ -82,7 +82,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   #beganAtMs = 0;
   #callCount = 0;
   #errorsBefore = 0;
-  #isOnBoard = false;
+  #isListedAsLong = false;
   #isInterrupted = false;
   /** It ended before the first check of the time. */
   #isShort = false;
@@ -150,7 +150,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (!this.#admit(c, flags.isDeclared, flags.allowsOom)) return;
     const args = { batch: c.batch, first: c.first + 3, keyCount, count };
     const { reply } = c, { analysis } = script;
-    this.#holdShards(c, analysis.namesDeclaredKeys ? keyCount : -1);
+    this.#holdShards(c, analysis.usesOnlyDeclaredKeys ? keyCount : -1);
     this.#begin(c, args);
     reply.mark();
     try {
@@ -280,8 +280,8 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   #open(): Interpreter {
-    if (this.#interpreter === null || this.#interpreter.isSpent) {
-      this.#replies ??= this.#silent.keeping();
+    if (this.#interpreter === null || this.#interpreter.needsReplacement) {
+      this.#replies ??= this.#silent.createBuffered();
       this.#interpreter = this.#create!();
     }
     this.#cache.begin(this.#interpreter);
@@ -290,7 +290,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
 
   /** Frees an interpreter that has grown large, without waiting for the next script. */
   #releaseSpent(): void {
-    if (this.#interpreter?.isSpent !== true) return;
+    if (this.#interpreter?.needsReplacement !== true) return;
     this.#interpreter = null;
     this.#cache.reset(null);
     this.#catalog.reset(null);
@@ -336,7 +336,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#beganAtMs = 0;
     c.isInTransaction = c.isLocked = true;
     if (!this.#isNested) {
-      this.#effects?.gather(0);
+      this.#effects?.beginAtomic(0);
       this.#room.beginAtomic();
     }
     c.isText = false;
@@ -355,9 +355,9 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (session.databaseNumber !== this.#databaseNumber) {
       selectDatabase(session, c.services.settings, this.#databaseNumber);
     }
-    if (this.#isOnBoard) {
-      this.#isOnBoard = false;
-      c.store.scriptBoard.clear(c.services.workerIndex);
+    if (this.#isListedAsLong) {
+      this.#isListedAsLong = false;
+      c.store.longScripts.clear(c.services.workerIndex);
     }
     if (this.#isNested) return;
     this.#held.serveKeys(this.#shards);
@@ -382,9 +382,9 @@ export class ScriptRunner implements Scripts, ScriptHost {
 
   isAllowed(batch: RequestBatch): boolean {
     const { argCount } = batch, command = COMMANDS.resolve(batch, 0, argCount)!;
-    const rights = this.#context.session.rights;
-    return rights === null || !command.hasArity(argCount) ||
-      rights.denial(command, batch, 0, argCount) === null;
+    const permissions = this.#context.session.permissions;
+    return permissions === null || !command.hasArity(argCount) ||
+      permissions.denial(command, batch, 0, argCount) === null;
   }
 
   call(batch: RequestBatch): string | null {
@@ -402,7 +402,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (rejection !== null) return this.#accounts.rejectNested(command, rejection);
     if (command.isSlow || ++this.#callCount % CALLS_PER_LOOK === 0) {
       // The interpreter only counts Lua instructions, and one call may take as long as a million of them.
-      const reason = this.endReason();
+      const reason = this.stopReason();
       if (reason !== null) return reason;
     }
     if (!this.#holdsAll && !this.#holdsKeys(command)) return UNDECLARED;
@@ -419,7 +419,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (!this.#held.run(command, null, bytesMax)) this.#isStarved = true;
     this.#held.end();
     this.#accounts.endNested(c, command, sinceMs, errorsBefore, true);
-    if (command.isSlow) c.services.signOfLife();
+    if (command.isSlow) c.services.reportAlive();
     const { out } = reply, replyBytes = out.segmentBytes + out.valueBytes;
     // Makes the next call check the time.
     if (batch.argEnd[batch.argCount - 1] + replyBytes > LONG_CALL_BYTES) this.#callCount = -1;
@@ -445,9 +445,9 @@ export class ScriptRunner implements Scripts, ScriptHost {
     return errors.replyTooLarge(this.replyBytesMax);
   }
 
-  endReason(): string | null {
+  stopReason(): string | null {
     const { services, store } = this.#context, nowMs = performance.now();
-    services.signOfLife();
+    services.reportAlive();
     if (this.#beganAtMs === 0) {
       this.#beganAtMs = nowMs;
       // The hook counts instructions across scripts, so it may fire in a short one. Timing starts here.
@@ -457,12 +457,12 @@ export class ScriptRunner implements Scripts, ScriptHost {
       return nowMs - this.#beganAtMs < LIBRARY_MS_MAX ? null : "ERR FUNCTION LOAD timeout";
     }
     if (nowMs - this.#beganAtMs < LONG_MS) return null;
-    if (!this.#isOnBoard) {
-      this.#isOnBoard = true;
+    if (!this.#isListedAsLong) {
+      this.#isListedAsLong = true;
       const call = wordsOf(this.#args!);
-      store.scriptBoard.begin(services.workerIndex, this.#kind, Date.now(), call);
+      store.longScripts.begin(services.workerIndex, this.#kind, Date.now(), call);
     }
-    const isToEnd = store.scriptBoard.note(services.workerIndex, this.#hasWritten);
+    const isToEnd = store.longScripts.note(services.workerIndex, this.#hasWritten);
     if (isToEnd && !this.#hasWritten) return "ERR Script killed by user with SCRIPT KILL...";
     const { scriptMsMax } = services.settings;
     const msMax = scriptMsMax === 0 || this.#hasWritten

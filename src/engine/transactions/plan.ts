@@ -139,7 +139,7 @@ export class TransactionPlan {
       this.shards.clear();
       if (isMoved || !this.#addShards(c, transaction)) this.shards.addAll();
       this.shards.hold();
-      if (isMoved ? this.#bringHome(c, transaction) : version === settings.databaseVersion) {
+      if (isMoved ? this.#moveToKeyShards(c, transaction) : version === settings.databaseVersion) {
         return true;
       }
       this.release();
@@ -148,14 +148,14 @@ export class TransactionPlan {
   }
 
   /** With all shards held: moves staged blocks to their keys' shards. Returns false if out of memory. */
-  #bringHome(c: CommandContext, transaction: Transaction): boolean {
+  #moveToKeyShards(c: CommandContext, transaction: Transaction): boolean {
     const walk = new DatabaseWalk(c);
     for (const queued of transaction.commands) {
       this.load(c, transaction, queued);
       if (queued.blocks.length > 0) {
         hashKeys(c, queued.command, walk.database);
-        c.staging.give(queued.blocks.splice(0));
-        const isHome = c.staging.bringHome(c.batch, queued.command, c.nowMs);
+        c.staging.restore(queued.blocks.splice(0));
+        const isHome = c.staging.moveToKeyShards(c.batch, queued.command, c.nowMs);
         queued.blocks = c.staging.take();
         if (!isHome) return false;
       }
@@ -198,7 +198,7 @@ export class TransactionPlan {
     const database = c.services.settings.databaseAt(databaseNumber);
     if (database === key.database) return false;
     const other = { ...key, hash: this.#hashIn(key, database), database };
-    return watch.isThere || this.#store.isThere(this.#store.shardOf(other.hash), other, c.nowMs);
+    return watch.existed || this.#store.exists(this.#store.shardOf(other.hash), other, c.nowMs);
   }
 
   #hashIn({ view, start, end }: KeyRange, database: number): number {

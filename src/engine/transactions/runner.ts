@@ -73,7 +73,9 @@ export class TransactionRunner implements Transactions {
       const answers = this.#plan.ask(c, transaction);
       if (answers !== null) return Wait.toRetry(WORK, answers);
     }
-    if (effects === null || !transaction.hasWrites || effects.refusal() !== null) return null;
+    if (effects === null || !transaction.hasWrites || effects.rejectionReason() !== null) {
+      return null;
+    }
     const boundBytes = transaction.effectBytes + (transaction.mayGrow ? GROWTH_LOG_BYTES : 0);
     const isAdmitted = effects.admit(boundBytes, c.nowMs, transaction.referredBytes) &&
       this.room.admitsRemovals(boundBytes);
@@ -103,8 +105,8 @@ export class TransactionRunner implements Transactions {
     const { effects } = this;
     if (transaction.isAborted) return errors.EXEC_ABORTED;
     if (!transaction.hasWrites) return null;
-    const failure = effects?.refusal() ?? null;
-    if (failure !== null) return errors.execAborted(errors.logFailed(failure));
+    const failure = effects?.rejectionReason() ?? null;
+    if (failure !== null) return errors.execAborted(errors.walFailed(failure));
     const error = effects?.isTooLong(transaction.effectBytes)
       ? errors.OUT_OF_MEMORY
       : this.admission.memory.checkTransaction(transaction.storedBytes);
@@ -143,11 +145,11 @@ export class TransactionRunner implements Transactions {
     reply.array(transaction.commandCount);
     let keptBytes = transaction.effectBytes;
     for (const queued of transaction.commands) {
-      const isRecordFull = this.effects?.gather(keptBytes) === false;
+      const isRecordFull = this.effects?.beginAtomic(keptBytes) === false;
       keptBytes -= queued.effectBytes;
       this.#plan.load(c, transaction, queued);
       hashKeys(c, queued.command, c.session.database);
-      c.staging.give(queued.blocks.splice(0));
+      c.staging.restore(queued.blocks.splice(0));
       const errorsBefore = reply.out.errors.length, { command, finish } = queued;
       reply.mark();
       const error = isRecordFull && command.isWrite
@@ -158,10 +160,10 @@ export class TransactionRunner implements Transactions {
       else if (!this.held.run(command, finish, this.#outputBytesMax)) this.#isStarved = true;
       if (reply.out.segmentBytes > this.#outputBytesMax) {
         reply.rewind();
-        reply.error(errors.momentTooLarge(c.services.settings));
+        reply.error(errors.atomicReplyTooLarge(c.services.settings));
       }
       if (command.isWrite) this.admission.memory.noteWrite();
-      if (command.isSlow) c.services.signOfLife();
+      if (command.isSlow) c.services.reportAlive();
       this.held.end();
       if (error === null) accounts.endNested(c, command, sinceMs, errorsBefore, false);
       else reply.out.errors.length = errorsBefore;

@@ -83,7 +83,7 @@ export class ClientPause {
   }
 
   #takeTurn(): void {
-    const { services: { settings, othersTurn }, runners } = this.#context;
+    const { services: { settings, yieldToClients }, runners } = this.#context;
     const first = settings.pauseTurn;
     let turn = first;
     for (; this.#queue.has(turn); turn = (turn + 1) | 0) {
@@ -91,7 +91,7 @@ export class ClientPause {
       this.#queue.delete(turn);
     }
     if (turn === first) return;
-    void othersTurn().then(() => {
+    void yieldToClients().then(() => {
       if (settings.passPauseTurn(turn)) runners.announceSettings();
     });
   }

@@ -1,7 +1,7 @@
 // Reads one hash or JSON document after another from the store. Its shard must be locked.
 import { copyPiece } from "../../bytes/piecewise_bytes.ts";
 import { copyFromShared } from "../../bytes/shared_copy.ts";
-import { expandValue } from "../../bytes/value_codec.ts";
+import { decompressValue } from "../../bytes/value_codec.ts";
 import { JsonError, JsonNode } from "../../json/json_node.ts";
 import { type PatternMatcher, select } from "../../json/path_selection.ts";
 import {
@@ -68,7 +68,7 @@ export class DocumentSource {
   #text(): Uint8Array {
     const shard = this.#shard, ref = this.#ref;
     if (record.isCompressed(shard, ref)) {
-      const text = expandValue(compressed.storedCopy(shard, ref));
+      const text = decompressValue(compressed.storedCopy(shard, ref));
       if (text === null) throw new JsonError("ERR the stored document is corrupt");
       return text;
     }
@@ -83,15 +83,15 @@ export class DocumentSource {
   peek({ name }: Attribute): Uint8Array | null {
     const hash = this.#hash, view = paddedName(name);
     if (!hash.find(view, 0, view.byteLength - SLACK_BYTES)) return null;
-    this.fieldExpiresAtMs = Math.min(this.fieldExpiresAtMs, hash.place.expiresAtMs || Infinity);
+    this.fieldExpiresAtMs = Math.min(this.fieldExpiresAtMs, hash.location.expiresAtMs || Infinity);
     return this.#copyValue(this.#scratch(hash.lengthBytes));
   }
 
   /** Copies of all names and values, alternating. */
   allFields(): Uint8Array[] {
-    const found: Uint8Array[] = [], hash = this.#hash, { place } = hash;
+    const found: Uint8Array[] = [], hash = this.#hash, { location } = hash;
     for (hash.rewind(); hash.next();) {
-      const { u8 } = nameReader.read(this.#shard, place.nameWord, place.nameBytes);
+      const { u8 } = nameReader.read(this.#shard, location.nameWord, location.nameBytes);
       found.push(u8.slice(nameReader.start, nameReader.end));
       found.push(this.#copyValue(new Uint8Array(hash.lengthBytes)));
     }
@@ -99,12 +99,12 @@ export class DocumentSource {
   }
 
   #copyValue(into: Uint8Array): Uint8Array {
-    const { place } = this.#hash, { length } = into;
-    if (place.isOutside) {
+    const { location } = this.#hash, { length } = into;
+    if (location.isOutside) {
       const value = this.#hash.outsideValue();
       for (let at = 0; at < length;) at += copyPiece(value, at, length - at, into, at);
     } else {
-      const start = place.valueWord * 4;
+      const start = location.valueWord * 4;
       copyFromShared(this.#shard.u8.subarray(start, start + length), into, 0);
     }
     return into;

@@ -146,12 +146,12 @@ export class IndexMemory {
   /** The slots that are in use. */
   slots(): { slot: number; id: number; epoch: number }[] {
     const { words } = this, found = [];
-    this.lockReading(LOCK);
+    this.lockRead(LOCK);
     for (let slot = SLOTS_AT; slot < TABLE_AT; slot += SLOT_WORDS) {
       const id = Atomics.load(words, slot + SLOT.id);
       if (id !== 0) found.push({ slot, id, epoch: words[slot + SLOT.epoch] });
     }
-    this.unlockReading(LOCK);
+    this.unlockRead(LOCK);
     return found;
   }
 
@@ -205,7 +205,7 @@ export class IndexMemory {
   // A readers-writer lock is two words: its state, and the number of sleeping threads. Writers have
   // priority. It is not reentrant, and a thread that holds one never waits for a shard.
 
-  lockReading(lock: number): void {
+  lockRead(lock: number): void {
     for (let spins = 0;; spins++) {
       const state = Atomics.load(this.words, lock);
       if (state >= WRITER_WAITS) this.#wait(lock, state, spins);
@@ -213,7 +213,7 @@ export class IndexMemory {
     }
   }
 
-  unlockReading(lock: number): void {
+  unlockRead(lock: number): void {
     Atomics.sub(this.words, lock, 1);
     this.#wake(lock);
   }

@@ -82,7 +82,7 @@ export class IndexSnapshot implements Corpus {
     });
     if (found === null) return null;
     const { key, hash, isStale } = found, shard = store.shardOf(hash);
-    store.lockReading(shard);
+    store.lockRead(shard);
     try {
       const source = searches.open(index.database, key, hash);
       if (isStale) searches.current(index).update(key, hash, source);
@@ -91,7 +91,7 @@ export class IndexSnapshot implements Corpus {
         return document === null ? null : use(document, source, key);
       });
     } finally {
-      store.unlockReading(shard);
+      store.unlockRead(shard);
     }
   }
 

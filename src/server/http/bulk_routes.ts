@@ -60,7 +60,7 @@ export async function mset(c: RequestContext, text: string): Promise<Response> {
 export async function command(c: RequestContext, text: string): Promise<Response> {
   const refusal = reserveParsing(c, text);
   if (refusal !== null) return refusal;
-  const body = await commandsOf(text, () => c.tools.services.othersTurn());
+  const body = await commandsOf(text, () => c.tools.services.yieldToClients());
   if (typeof body === "string") return problem("bad-request", body);
   return reply(c, body.commands, RESULT_FRAME, body.isList);
 }
@@ -122,7 +122,7 @@ async function parse<Schema extends z.ZodObject>(
   } catch (error) {
     return problem("bad-request", `the body is not valid JSON: ${(error as Error).message}`);
   }
-  for (const steps = firstIssue(schema, value);; await c.tools.services.othersTurn()) {
+  for (const steps = firstIssue(schema, value);; await c.tools.services.yieldToClients()) {
     const { done, value: issue } = steps.next();
     if (done) return issue === null ? value : problem("bad-request", issue);
   }

@@ -4,8 +4,8 @@ import { denialText } from "../../users/denial_text.ts";
 import { DENIED_COMMAND } from "../../users/user_permissions.ts";
 
 /** Returns the error that `command`, named in lower case, would get; null if the session may run it. */
-export function commandDenial({ rights, user }: Session, command: string): string | null {
-  return rights === null || rights.mayRun(command)
+export function commandDenial({ permissions, user }: Session, command: string): string | null {
+  return permissions === null || permissions.mayRun(command)
     ? null
     : denialText({ reason: DENIED_COMMAND, command, object: command }, user);
 }

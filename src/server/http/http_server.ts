@@ -2,7 +2,7 @@
 // request, so that a server with only TCP clients does not pay for it.
 import { CONNECTION_SWEEP_MS, HTTP_STOP_MS_MAX, LOG_LINES_PER_SWEEP_MAX } from "../../limits.ts";
 import { platform } from "../../runtime/platform.ts";
-import type { TlsTexts } from "../tls/tls_files.ts";
+import type { TlsPem } from "../tls/tls_files.ts";
 import { problem } from "./problem.ts";
 import type { RequestService, RequestServiceOptions } from "./request_service.ts";
 import { type Service, SteadyServer } from "./steady_server.ts";
@@ -51,7 +51,7 @@ export class HttpServer {
    * Listens on one host. With `tls` it serves HTTPS, and replaces the listener that has an older certificate. Throws if it
    * cannot.
    */
-  listen(hostname: string, port: number, tls: TlsTexts | null = null): void {
+  listen(hostname: string, port: number, tls: TlsPem | null = null): void {
     const serve = (service: Service) =>
       Deno.serve({
         hostname,

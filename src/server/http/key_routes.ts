@@ -214,14 +214,14 @@ async function store(
     const refused = await changeLong(c, key, isWanted, ["SET", key, body, ...args]);
     return refused ?? new Response(null, { status: 204, headers });
   }
-  const [isThere, stored] = await run(c, [
+  const [exists, stored] = await run(c, [
     // Unlike EXISTS it counts neither a hit nor a miss.
     ["OBJECT", "REFCOUNT", key],
     ["SET", key, body, ...args, ...condition],
   ]);
   if (stored instanceof ErrorValue) return commandProblem(stored.text);
   if (stored === null) return problem("condition-failed", CONDITION_FAILED);
-  return new Response(null, { status: isThere === 1 ? 204 : 201, headers });
+  return new Response(null, { status: exists === 1 ? 204 : 201, headers });
 }
 
 /** Returns the SET option that ties a change to the current value, or LONG, or the refusal. */
@@ -282,8 +282,8 @@ export async function deleteKey(c: RequestContext): Promise<Response> {
     ifNoneMatch = headerOf(c.request, "if-none-match");
   const isAny = ifMatch === null || ifMatch.trim() === "*";
   if (!isAny || ifNoneMatch !== null) {
-    const [isThere] = await run(c, [["OBJECT", "REFCOUNT", key]]);
-    if (isThere === null && ifMatch === null) return problem("key-not-found", NO_SUCH_KEY);
+    const [exists] = await run(c, [["OBJECT", "REFCOUNT", key]]);
+    if (exists === null && ifMatch === null) return problem("key-not-found", NO_SUCH_KEY);
     return await deleteIf(c, key, (tag) =>
       (isAny || tagListHas(ifMatch, tag, false)) &&
       (ifNoneMatch === null || !tagListHas(ifNoneMatch, tag, true)));

@@ -1,12 +1,12 @@
 // Redirects a request for another cluster node's key to that node's HTTP address.
-import { type ClusterBoard, isLeading } from "../../process/cluster_board.ts";
+import { isLeading, type SharedClusterState } from "../../process/shared_cluster_state.ts";
 import { OWNER_HEADER, problem } from "./problem.ts";
 
 /** Adds the Location header to a redirect, and returns other responses unchanged. */
 export function withOwnerLocation(
   response: Response,
   url: string,
-  cluster: Pick<ClusterBoard, "facts">,
+  cluster: Pick<SharedClusterState, "facts">,
 ): Response {
   if (response.status !== 307) return response;
   const owner = response.headers.get(OWNER_HEADER), { facts } = cluster;

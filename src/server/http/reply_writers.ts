@@ -25,7 +25,7 @@ export class ReplyWriters {
   giveJson(writer: JsonWriter): void {
     writer.discard();
     if (this.#json.length < HTTP_WRITERS_KEPT_MAX) this.#json.push(writer);
-    else this.#pool.give(writer.out.takeChunk());
+    else this.#pool.release(writer.out.takeChunk());
   }
 
   takeRaw(): RawWriter {
@@ -37,7 +37,7 @@ export class ReplyWriters {
   giveRaw(writer: RawWriter): void {
     writer.discard();
     if (this.#raw.length < HTTP_WRITERS_KEPT_MAX) this.#raw.push(writer);
-    else this.#pool.give(writer.out.takeChunk());
+    else this.#pool.release(writer.out.takeChunk());
   }
 
   takeValues(): ValueWriter {
@@ -46,6 +46,6 @@ export class ReplyWriters {
 
   giveValues(writer: ValueWriter): void {
     if (this.#values.length < HTTP_WRITERS_KEPT_MAX) this.#values.push(writer);
-    else this.#pool.give(writer.out.takeChunk());
+    else this.#pool.release(writer.out.takeChunk());
   }
 }

@@ -82,10 +82,10 @@ export class RequestContext implements BodyHolder {
   #logIn(session: HttpSession): HttpSession {
     const { users } = this.tools.services, user = this.userName ?? DEFAULT_USER;
     session.isAuthenticated = this.userName !== null;
-    if (session.user !== user || session.rightsVersion !== users.version) {
+    if (session.user !== user || session.permissionsVersion !== users.version) {
       session.user = user;
-      session.rights = users.rightsOf(user);
-      session.rightsVersion = users.version;
+      session.permissions = users.permissionsOf(user);
+      session.permissionsVersion = users.version;
     }
     return session.select(0);
   }

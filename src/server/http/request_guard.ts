@@ -132,7 +132,7 @@ export class RequestGuard {
     this.#isProtected = isProtected;
     this.#usersVersion = users.version;
     this.#isForAll = users.isOpen && users.all.length === 1 &&
-      users.rightsOf(DEFAULT_USER) === null;
+      users.permissionsOf(DEFAULT_USER) === null;
     this.#isLocalOnly = isProtected && users.isOpen;
     this.#acceptedStart = NO_URL;
   }

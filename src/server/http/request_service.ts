@@ -2,7 +2,11 @@
 //
 // A request passes the guard, gets a `RequestContext`, and goes to its row of the route table. Its response then gets
 // cluster redirects and CORS headers.
-import { LEVEL_NAMES, levelNamed, usualLevel } from "../../commands/cluster/consistency_choice.ts";
+import {
+  defaultLevel,
+  LEVEL_NAMES,
+  levelNamed,
+} from "../../commands/cluster/consistency_choice.ts";
 import type { Services } from "../../commands/services.ts";
 import type { Engine } from "../../engine/engine.ts";
 import {
@@ -75,8 +79,8 @@ export class RequestService {
     const replyBytesMax = () => settings.clientOutputBytesMax;
     this.#options = options;
     this.#guard = new RequestGuard(config, services);
-    const isStrict = services.cluster !== null && usualLevel(config) > CONSISTENCY_QUORUM;
-    this.#usualLevel = isStrict ? usualLevel(config) : null;
+    const isStrict = services.cluster !== null && defaultLevel(config) > CONSISTENCY_QUORUM;
+    this.#usualLevel = isStrict ? defaultLevel(config) : null;
     this.#tools = {
       services,
       engine,

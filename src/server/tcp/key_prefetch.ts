@@ -1,6 +1,6 @@
 // Loads the keys of requests that arrived together on different connections, so that their cache misses overlap as those
 // of a pipeline do. It only warms the CPU cache: whatever it misreads costs a useless load and nothing else.
-import type { KeyLoader, Store } from "../../store/store.ts";
+import type { KeyPrefetcher, Store } from "../../store/store.ts";
 import type { ReadBuffer } from "./read_buffer.ts";
 
 /** More records than this would push each other out of the cache before they are used. */
@@ -15,7 +15,7 @@ type Input = Pick<ReadBuffer, "bytes" | "view">;
 
 export class KeyPrefetch {
   readonly #store: Pick<Store, "hash">;
-  readonly #loader: Pick<KeyLoader, "loadRecords">;
+  readonly #loader: Pick<KeyPrefetcher, "prefetchRecords">;
   readonly #inputs = new Array<Input | null>(REQUESTS_MAX).fill(null);
   readonly #lengths = new Int32Array(REQUESTS_MAX);
   readonly #databases = new Int32Array(REQUESTS_MAX);
@@ -28,7 +28,7 @@ export class KeyPrefetch {
 
   constructor(store: Store) {
     this.#store = store;
-    this.#loader = store.createLoader(REQUESTS_MAX);
+    this.#loader = store.createPrefetcher(REQUESTS_MAX);
   }
 
   /** Notes input that starts with a request and is about to run. */
@@ -52,7 +52,7 @@ export class KeyPrefetch {
       this.#hashes[keys++] = this.#store.hash(input.view, start, end, this.#databases[i]);
     }
     this.#count = 0;
-    if (keys > 1) this.#loader.loadRecords(this.#hashes, this.#slots, this.#order, keys);
+    if (keys > 1) this.#loader.prefetchRecords(this.#hashes, this.#slots, this.#order, keys);
   }
 
   /** Where the argument after the command name starts, with its length in `#number`; −1 if there is no short one. */

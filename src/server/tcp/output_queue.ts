@@ -17,7 +17,7 @@ import {
   CHUNK_SLACK_BYTES,
   type ChunkPool,
   createChunk,
-  headOf,
+  prefixOf,
   type ReplyBuffer,
   type ValueSource,
 } from "../../protocol/reply_buffer.ts";
@@ -176,7 +176,7 @@ export class OutputQueue implements Sender {
         if (chunk !== null && endBytes <= QUEUED_CHUNK_BYTES_MIN) {
           // Nothing joins what stands before a value: no room to grow, or each header would take a whole chunk.
           if (endBytes > 0) this.#enqueueCopy(chunk.bytes, endBytes, 0, heldTo);
-          this.#shared.pool.give(chunk);
+          this.#shared.pool.release(chunk);
         } else {
           this.#push({ heldTo, chunk, source, endBytes });
         }
@@ -251,7 +251,7 @@ export class OutputQueue implements Sender {
     this.isWriting = false;
     this.#letGo();
     for (const { chunk, source } of this.#queue ?? []) {
-      if (chunk !== null) this.#shared.pool.give(chunk);
+      if (chunk !== null) this.#shared.pool.release(chunk);
       source?.release();
     }
     this.#queue = null;
@@ -331,7 +331,7 @@ export class OutputQueue implements Sender {
   #piece(): Uint8Array {
     if (this.#chunk !== null) {
       return this.#at === 0
-        ? headOf(this.#chunk, this.#end)
+        ? prefixOf(this.#chunk, this.#end)
         : this.#chunk.bytes.subarray(this.#at, this.#end);
     }
     if (this.#source !== null) return this.#source.piece(this.#at, LARGE_PIECE_BYTES);
@@ -377,7 +377,7 @@ export class OutputQueue implements Sender {
     const smaller = createChunk(rest);
     smaller.bytes.set(chunk.bytes.subarray(this.#at, this.#end));
     this.bytes += smaller.bytes.length - chunk.bytes.length;
-    this.#shared.pool.give(chunk);
+    this.#shared.pool.release(chunk);
     this.#chunk = smaller;
     this.#at = 0;
     this.#end = rest;
@@ -422,7 +422,7 @@ export class OutputQueue implements Sender {
   #letGo(): void {
     if (this.#chunk !== null) {
       this.bytes -= this.#chunk.bytes.length;
-      this.#shared.pool.give(this.#chunk);
+      this.#shared.pool.release(this.#chunk);
       this.#chunk = null;
     } else if (this.#source !== null) {
       this.bytes -= SENT_VALUE_BYTES;

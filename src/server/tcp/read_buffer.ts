@@ -1,6 +1,6 @@
 // The bytes of one client that were read and not yet used up: small at first, as large as its requests need.
 import { mappedBytes } from "../../bytes/mapped_bytes.ts";
-import { createNearBytes, isNear } from "../../bytes/shared_copy.ts";
+import { createFastCopyBytes, isFastCopy } from "../../bytes/shared_copy.ts";
 import {
   LONG_REQUEST_BYTES_MIN,
   READ_BUFFER_BYTES_FULL_MAX,
@@ -31,7 +31,9 @@ export class LargeBuffers {
   takeNear(): Uint8Array<ArrayBuffer> {
     const bytes = this.#near.pop(), length = READ_BUFFER_BYTES_LONG_MAX + SLACK_BYTES;
     if (bytes !== undefined) return bytes;
-    return this.#nearMade++ < READ_BUFFERS_NEAR ? createNearBytes(length) : new Uint8Array(length);
+    return this.#nearMade++ < READ_BUFFERS_NEAR
+      ? createFastCopyBytes(length)
+      : new Uint8Array(length);
   }
 
   giveNear(bytes: Uint8Array<ArrayBuffer>): void {
@@ -165,6 +167,6 @@ export class ReadBuffer {
     // The collector would let hundreds of MB wait. Shorter ones are left to it: V8 checks each access to a buffer from the
     // moment on when the first one is detached.
     if (oldCapacity > READ_BUFFER_BYTES_LARGE_MAX) this.#large.give(old.buffer, oldCapacity);
-    else if (oldCapacity > 0 && isNear(old)) this.#large.giveNear(old);
+    else if (oldCapacity > 0 && isFastCopy(old)) this.#large.giveNear(old);
   }
 }

@@ -8,7 +8,7 @@ type TlsConfig = Pick<
 >;
 
 /** The files' contents, in PEM. */
-export interface TlsTexts {
+export interface TlsPem {
   readonly cert: string;
   readonly key: string;
   /** The CAs for client certificates, or null if clients are not asked for one. */
@@ -52,7 +52,7 @@ export class TlsFiles {
   }
 
   /** Reads all the files. An error is one line that names the file. */
-  read(): TlsTexts | { readonly error: string } {
+  read(): TlsPem | { readonly error: string } {
     const texts: (string | null)[] = [];
     this.#state = this.#fingerprint();
     for (const [flag, path] of this.#files) {

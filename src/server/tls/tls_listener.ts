@@ -7,7 +7,7 @@ import { SECONDS_MAX } from "../../runtime/keepalive.ts";
 import { platform } from "../../runtime/platform.ts";
 import type { Acceptor } from "./renewed_listener.ts";
 import { SocketConn } from "./socket_conn.ts";
-import type { TlsTexts } from "./tls_files.ts";
+import type { TlsPem } from "./tls_files.ts";
 
 /**
  * Throws or rejects if the certificate and key do not match, or the port is in use. `keepaliveS`
@@ -16,7 +16,7 @@ import type { TlsTexts } from "./tls_files.ts";
 export function listenTls(
   hostname: string,
   port: number,
-  texts: TlsTexts,
+  texts: TlsPem,
   authClients: Config["tlsAuthClients"],
   keepaliveS: () => number,
 ): Promise<Acceptor> {
@@ -66,7 +66,7 @@ function parsed<T>(flag: string, parse: () => T): T {
 function listenMutualTls(
   host: string,
   port: number,
-  { cert, key, ca }: TlsTexts,
+  { cert, key, ca }: TlsPem,
   rejectUnauthorized: boolean,
   keepaliveS: () => number,
 ): Promise<Acceptor> {

@@ -3,7 +3,7 @@ import type { Config } from "../../config/config.ts";
 import { TLS_LOOK_MS } from "../../limits.ts";
 import { platform } from "../../runtime/platform.ts";
 import { type Acceptor, RenewedListener } from "./renewed_listener.ts";
-import type { TlsFiles, TlsTexts } from "./tls_files.ts";
+import type { TlsFiles, TlsPem } from "./tls_files.ts";
 import { listenTls } from "./tls_listener.ts";
 
 /** The runtime releases a closed listener's port a few turns of the event loop later. */
@@ -18,7 +18,7 @@ interface TlsPortsOptions {
   /** Serves the connections that the listener accepts. */
   serve(listener: Acceptor): void;
   /** Serves HTTPS on one host with this certificate, replacing any earlier server. May throw. */
-  serveHttps(host: string, port: number, texts: TlsTexts): void;
+  serveHttps(host: string, port: number, texts: TlsPem): void;
   /** Stops listening for HTTPS on one host. */
   closeHttps(host: string): void;
   log(level: "info" | "warning", text: string): void;
@@ -72,7 +72,7 @@ export class TlsPorts {
   /**
    * Closes the listeners, once a trial on a free port has shown that the new certificate is usable.
    */
-  async #vacate(texts: TlsTexts): Promise<void> {
+  async #vacate(texts: TlsPem): Promise<void> {
     const { config: { hosts, tlsAuthClients }, closeHttps } = this.#options;
     (await listenTls(hosts[0], 0, texts, tlsAuthClients, () => 0)).close();
     this.#isVacant = true;
@@ -82,7 +82,7 @@ export class TlsPorts {
     }
   }
 
-  async #listen(texts: TlsTexts): Promise<void> {
+  async #listen(texts: TlsPem): Promise<void> {
     const { config, keepaliveS, serve, serveHttps } = this.#options;
     const { hosts, tlsPort, httpsPort, tlsAuthClients } = config;
     for (const host of hosts) {

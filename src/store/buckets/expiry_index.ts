@@ -128,7 +128,7 @@ export function nextBucketUntil(
 /**
  * Estimates the fraction of buckets whose bound has passed, from about 64 groups. Needs no lock.
  */
-export function duePart(shard: Shard, nowMs: number): number {
+export function dueFraction(shard: Shard, nowMs: number): number {
   const { bounds, boundsFirst } = shard, groups = nodesAbove(shard.words[L.BOUNDS_USED], 1);
   if (groups === 0) return 0;
   const step = Math.max(1, Math.floor(groups / FAN_OUT));

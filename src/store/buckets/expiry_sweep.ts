@@ -3,7 +3,7 @@
 // These deletions are not written to the WAL. A key that is created again is logged whole, and
 // recovery drops the keys that have expired by then.
 import { bucketNumber, nextBucketWord, slotOfRef } from "./bucket_index.ts";
-import { tellRecord } from "../change_hook.ts";
+import { notifyRecordChange } from "../change_hook.ts";
 import { removeAt } from "../entries.ts";
 import { lowerBound, takeDueBucket } from "./expiry_index.ts";
 import * as L from "../layout.ts";
@@ -49,11 +49,11 @@ export function sweepExpired(shard: Shard, entriesMax: number, nowMs: number): n
     dueHash[due] = hash;
     dueRef[due++] = ref;
   }
-  const isObserved = shard.words[L.WATCHES] !== 0;
+  const isObserved = shard.words[L.INTERESTS] !== 0;
   for (let i = 0; i < due; i++) {
     // A key whose last field has expired is reported as deleted, not as expired.
     if (isObserved) {
-      tellRecord(shard, isExpired(shard, dueRef[i], nowMs) ? "expired" : "del", dueRef[i]);
+      notifyRecordChange(shard, isExpired(shard, dueRef[i], nowMs) ? "expired" : "del", dueRef[i]);
     }
     removeAt(shard, slotOfRef(shard, dueHash[i] >>> shard.addressShift, dueRef[i]), dueRef[i]);
   }
@@ -75,9 +75,9 @@ function sweepElements(
   const removed = type.sweepElements(shard, ref, hash, nowMs);
   const earliestMs = type.earliestElementMs(shard, ref);
   if (earliestMs !== 0) restoreBound(shard, hash, earliestMs);
-  if (removed > 0 && shard.words[L.WATCHES] !== 0) {
+  if (removed > 0 && shard.words[L.INTERESTS] !== 0) {
     noteChange(shard, hash);
-    tellRecord(shard, "hexpired", ref);
+    notifyRecordChange(shard, "hexpired", ref);
   }
   return removed;
 }

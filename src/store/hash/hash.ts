@@ -21,7 +21,13 @@ import { convertToLarge, convertToSmall } from "./hash_forms.ts";
 import { HashReader } from "./hash_reader.ts";
 import * as large from "./large_hash.ts";
 import { hasFreeParts } from "../memory/part.ts";
-import { fitsInPlace, freeValue, makeValue, valueAt, valueUnits } from "../memory/outside_value.ts";
+import {
+  allocateValue,
+  fitsInPlace,
+  freeValue,
+  valueAt,
+  valueUnits,
+} from "../memory/outside_value.ts";
 import { isOutsideName, storeName } from "../memory/outside_name.ts";
 import { dropField } from "./outside_fields.ts";
 import * as S from "./segment.ts";
@@ -69,7 +75,7 @@ export class Hash extends HashReader {
   // ---- opening ----------------------------------------------------------------------------------
 
   /** Opens a hash for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
-  openForChange(shard: Shard, ref: number, slot: number, ownerHash: number, nowMs: number): void {
+  openForWrite(shard: Shard, ref: number, slot: number, ownerHash: number, nowMs: number): void {
     this.slot = slot;
     this.#partWords = 0;
     this.#ownerHash = ownerHash;
@@ -96,7 +102,7 @@ export class Hash extends HashReader {
     const created = entries.prepareRecord(shard, key, this.type, bytes, expiresAtMs);
     if (created === 0) return false;
     S.clearSegment(shard.i32, valueStartOf(shard, created) >>> 2);
-    this.openForChange(shard, created, 0, key.hash, nowMs);
+    this.openForWrite(shard, created, 0, key.hash, nowMs);
     return true;
   }
 
@@ -121,7 +127,7 @@ export class Hash extends HashReader {
       entries.discardPrepared(shard, created);
       return false;
     }
-    this.openForChange(shard, created, 0, key.hash, nowMs);
+    this.openForWrite(shard, created, 0, key.hash, nowMs);
     this.#partWords = Math.ceil(words / segments);
     return true;
   }
@@ -136,7 +142,7 @@ export class Hash extends HashReader {
     nowMs: number,
   ): boolean {
     const created = prepareCopy(from, ref, shard, key, expiresAtMs);
-    if (created !== 0) this.openForChange(shard, created, 0, key.hash, nowMs);
+    if (created !== 0) this.openForWrite(shard, created, 0, key.hash, nowMs);
     return created !== 0;
   }
 
@@ -165,7 +171,7 @@ export class Hash extends HashReader {
    * new, 0 if it existed, and −1 if out of memory, with nothing changed.
    *
    * Views must be readable for 3 bytes past the end, and `bytes` and `valueView` cover the same
-   * buffer. `created` is the value's memory from `makeValue()`, or a block that holds the value.
+   * buffer. `created` is the value's memory from `allocateValue()`, or a block that holds the value.
    * The caller owns it until the call succeeds.
    */
   set(
@@ -179,17 +185,17 @@ export class Hash extends HashReader {
     expiresAtMs: number,
     created: number | StagedBlock = 0,
   ): number {
-    const { shard, place } = this, i32 = shard.i32, valueBytes = valueEnd - valueStart;
+    const { shard, location } = this, i32 = shard.i32, valueBytes = valueEnd - valueStart;
     this.name.set(view, start, end);
     const exists = this.locate();
-    if (expiresAtMs === KEEP_EXPIRY) expiresAtMs = exists ? place.expiresAtMs : 0;
-    const oldWord = exists && place.isOutside ? place.valueWord : 0;
+    if (expiresAtMs === KEEP_EXPIRY) expiresAtMs = exists ? location.expiresAtMs : 0;
+    const oldWord = exists && location.isOutside ? location.valueWord : 0;
     if (oldWord !== 0 || S.isOutside(end - start, valueBytes)) {
       const value = bytes.subarray(valueStart, valueEnd);
       if (!this.#setOutside(exists, oldWord, value, expiresAtMs, created)) return -1;
     } else {
       if (!this.#makeEntry(exists, valueBytes, expiresAtMs)) return -1;
-      let word = place.valueWord;
+      let word = location.valueWord;
       if (valueBytes > WORD_COPY_BYTES_MAX) {
         shard.u8.set(bytes.subarray(valueStart, valueEnd), word * 4);
       } else {
@@ -220,13 +226,13 @@ export class Hash extends HashReader {
    * changes nothing if out of memory.
    */
   #makeEntry(exists: boolean, valueBytes: number, expiresAtMs: number): boolean {
-    const { shard, place } = this, i32 = shard.i32;
+    const { shard, location } = this, i32 = shard.i32;
     if (exists) {
-      const before = place.entryWords;
-      if (!S.rewriteInPlace(i32, this.base, this.index, valueBytes, expiresAtMs, place)) {
+      const before = location.entryWords;
+      if (!S.rewriteInPlace(i32, this.base, this.index, valueBytes, expiresAtMs, location)) {
         if (!this.#replace(valueBytes, expiresAtMs)) return false;
       }
-      if (this.isInParts) i32[this.header + D.WORDS] += place.entryWords - before;
+      if (this.isInParts) i32[this.header + D.WORDS] += location.entryWords - before;
     } else {
       const isAdded = isOutsideName(this.name.bytes)
         ? this.#addOutsideName(valueBytes, expiresAtMs)
@@ -234,7 +240,7 @@ export class Hash extends HashReader {
       if (!isAdded) return false;
       if (this.isInParts) {
         i32[this.header + D.FIELDS]++;
-        i32[this.header + D.WORDS] += place.entryWords + 1;
+        i32[this.header + D.WORDS] += location.entryWords + 1;
       }
     }
     return true;
@@ -251,19 +257,21 @@ export class Hash extends HashReader {
     expiresAtMs: number,
     given: number | StagedBlock,
   ): boolean {
-    const { shard, name, place } = this, i32 = shard.i32, lengthBytes = value.length;
+    const { shard, name, location } = this, i32 = shard.i32, lengthBytes = value.length;
     const oldBytes = oldWord === 0 ? 0 : i32[oldWord], old = oldWord === 0 ? 0 : i32[oldWord + 1];
     const isOutside = S.isOutside(name.bytes, lengthBytes);
     const isKept = isOutside && old !== 0 && given === 0 && fitsInPlace(oldBytes, lengthBytes);
     let created = 0;
     if (typeof given !== "number") created = given.firstPage + 1;
-    else if (isOutside) created = isKept ? old : given !== 0 ? given : this.#makeValue(lengthBytes);
+    else if (isOutside) {
+      created = isKept ? old : given !== 0 ? given : this.#allocateValue(lengthBytes);
+    }
     if (isOutside && created === 0) return false;
     if (!this.#makeEntry(exists, lengthBytes, expiresAtMs)) {
       if (isOutside && !isKept && given === 0) freeValue(shard, lengthBytes, created);
       return false;
     }
-    const word = place.valueWord;
+    const word = location.valueWord;
     if (!isOutside) shard.u8.set(value, word * 4);
     else {
       i32[word] = lengthBytes;
@@ -278,9 +286,9 @@ export class Hash extends HashReader {
     return true;
   }
 
-  #makeValue(lengthBytes: number): number {
+  #allocateValue(lengthBytes: number): number {
     const { name } = this, hash = hashKey(name.view, name.start, name.bytes, this.k0, this.k1, 0);
-    return makeValue(this.shard, this.#ownerHash, hash, lengthBytes);
+    return allocateValue(this.shard, this.#ownerHash, hash, lengthBytes);
   }
 
   #countOutside(units: number): void {
@@ -291,13 +299,13 @@ export class Hash extends HashReader {
    * Preallocates the outside memory for a field's new value, to be passed to `set()`. Returns 0 if
    * the value is inline or can overwrite the old one, and −1 if out of memory.
    */
-  makeValue(view: DataView, start: number, end: number, lengthBytes: number): number {
+  allocateValue(view: DataView, start: number, end: number, lengthBytes: number): number {
     if (!S.isOutside(end - start, lengthBytes)) return 0;
-    if (this.find(view, start, end) && this.place.isOutside) {
+    if (this.find(view, start, end) && this.location.isOutside) {
       if (fitsInPlace(this.lengthBytes, lengthBytes)) return 0;
     }
     this.name.set(view, start, end);
-    const created = this.#makeValue(lengthBytes);
+    const created = this.#allocateValue(lengthBytes);
     return created === 0 ? -1 : created;
   }
 
@@ -306,25 +314,25 @@ export class Hash extends HashReader {
     return S.isOutside(nameBytes, lengthBytes);
   }
 
-  /** Frees a result of `makeValue()` that `set()` did not use. */
+  /** Frees a result of `allocateValue()` that `set()` did not use. */
   freeValue(lengthBytes: number, created: number): void {
     freeValue(this.shard, lengthBytes, created);
   }
 
-  /** Returns whether a value of this length can overwrite the one that `seeNext()` found. */
-  fitsSeen(valueBytes: number): boolean {
-    return (valueBytes + 3) >>> 2 === (this.place.valueBytes + 3) >>> 2 &&
+  /** Returns whether a value of this length can overwrite the one that `findPredicted()` found. */
+  fitsCurrent(valueBytes: number): boolean {
+    return (valueBytes + 3) >>> 2 === (this.location.valueBytes + 3) >>> 2 &&
       valueBytes <= S.SHORT_VALUE_MAX;
   }
 
   /**
-   * Overwrites the value that `seeNext()` found. `fitsSeen()` must have returned true, and `view`
+   * Overwrites the value that `findPredicted()` found. `fitsCurrent()` must have returned true, and `view`
    * must be readable for 3 bytes past `end`.
    */
-  overwriteSeen(view: DataView, start: number, end: number): void {
+  overwriteCurrent(view: DataView, start: number, end: number): void {
     const i32 = this.shard.i32, at = this.base + S.HEADER_WORDS + this.predicted - 1;
     i32[at] = S.withValueBytes(i32[at], end - start);
-    let word = this.place.valueWord;
+    let word = this.location.valueWord;
     for (let from = start; from < end; from += 4) i32[word++] = view.getInt32(from, true);
   }
 
@@ -334,11 +342,11 @@ export class Hash extends HashReader {
    */
   setExpiry(view: DataView, start: number, end: number, expiresAtMs: number): number {
     if (!this.find(view, start, end)) return 0;
-    const { shard, place } = this, { valueWord, valueBytes } = place;
-    if (expiresAtMs === 0 && place.expiresAtMs === 0) return 1;
-    if (place.isOutside) return this.#expireOutside(expiresAtMs);
-    if (place.hasExpiry) {
-      S.rewriteInPlace(shard.i32, this.base, this.index, valueBytes, expiresAtMs, place);
+    const { shard, location } = this, { valueWord, valueBytes } = location;
+    if (expiresAtMs === 0 && location.expiresAtMs === 0) return 1;
+    if (location.isOutside) return this.#expireOutside(expiresAtMs);
+    if (location.hasExpiry) {
+      S.rewriteInPlace(shard.i32, this.base, this.index, valueBytes, expiresAtMs, location);
       if (expiresAtMs !== 0) this.#noteExpiry(expiresAtMs);
       return 1;
     }
@@ -349,11 +357,11 @@ export class Hash extends HashReader {
   }
 
   #expireOutside(expiresAtMs: number): number {
-    const { shard: { i32 }, place } = this, lengthBytes = i32[place.valueWord];
-    const value = i32[place.valueWord + 1];
+    const { shard: { i32 }, location } = this, lengthBytes = i32[location.valueWord];
+    const value = i32[location.valueWord + 1];
     if (!this.#makeEntry(true, lengthBytes, expiresAtMs)) return -1;
-    i32[place.valueWord] = lengthBytes;
-    i32[place.valueWord + 1] = value;
+    i32[location.valueWord] = lengthBytes;
+    i32[location.valueWord + 1] = value;
     if (expiresAtMs !== 0) this.#noteExpiry(expiresAtMs);
     if (this.isInParts) this.#grow();
     return 1;
@@ -362,12 +370,12 @@ export class Hash extends HashReader {
   /** Deletes a field, or returns false if it is missing. The caller deletes an emptied hash. */
   remove(view: DataView, start: number, end: number): boolean {
     if (!this.find(view, start, end)) return false;
-    const { shard, place } = this, i32 = shard.i32;
-    if (place.isLong) this.#countOutside(-dropField(shard, place));
-    S.removeField(i32, this.base, this.capacity, this.index, place);
+    const { shard, location } = this, i32 = shard.i32;
+    if (location.isLong) this.#countOutside(-dropField(shard, location));
+    S.removeField(i32, this.base, this.capacity, this.index, location);
     if (this.isInParts) {
       i32[this.header + D.FIELDS]--;
-      i32[this.header + D.WORDS] -= place.entryWords + 1;
+      i32[this.header + D.WORDS] -= location.entryWords + 1;
       if (S.countOf(i32, this.base) === 0) {
         D.replacePart(shard, this.header, this.number, this.part, 0);
       }
@@ -404,10 +412,12 @@ export class Hash extends HashReader {
   ): number {
     const words = this.wordsFor(end - start, valueBytes, expires);
     if (!this.find(view, start, end)) return words;
-    const { place } = this;
-    if (!expires || place.hasExpiry) {
+    const { location } = this;
+    if (!expires || location.hasExpiry) {
       const inside = S.inlineValueBytes(end - start, valueBytes);
-      if ((inside + 3) >>> 2 <= (place.valueBytes + 3) >>> 2 && (place.isLong || inside < 128)) {
+      if (
+        (inside + 3) >>> 2 <= (location.valueBytes + 3) >>> 2 && (location.isLong || inside < 128)
+      ) {
         return 0;
       }
     }
@@ -415,7 +425,7 @@ export class Hash extends HashReader {
   }
 
   /** Returns whether this is a small hash with `words` of free space. */
-  hasRoom(words: number): boolean {
+  hasSpace(words: number): boolean {
     return !this.isInParts &&
       S.freeWords(this.shard.i32, this.base, this.capacity) >= words + 2;
   }
@@ -426,9 +436,9 @@ export class Hash extends HashReader {
    * out of memory.
    *
    * For a large hash it reserves pages, or else checks that the shard has a free slot for every
-   * field. `endRoom()` releases the unused pages.
+   * field. `endReservation()` releases the unused pages.
    */
-  makeRoom(words: number, wordsEach: number, fields: number, namePages = 0): boolean {
+  reserve(words: number, wordsEach: number, fields: number, namePages = 0): boolean {
     const { shard } = this, i32 = shard.i32;
     if (!this.isInParts && namePages === 0) {
       const need = words + S.EXPIRY_WORDS, free = S.freeWords(i32, this.base, this.capacity);
@@ -446,7 +456,7 @@ export class Hash extends HashReader {
   }
 
   /** Releases what is left of the reservation of `makeRoom()`. */
-  endRoom(): void {
+  endReservation(): void {
     endGrant(this.shard);
   }
 
@@ -484,7 +494,7 @@ export class Hash extends HashReader {
 
   /** Adds the entry for a new field, after `seek()` has failed to find it. */
   #add(valueBytes: number, expiresAtMs: number): boolean {
-    const { shard, name, place, isInParts } = this, i32 = shard.i32, expires = expiresAtMs !== 0;
+    const { shard, name, location, isInParts } = this, i32 = shard.i32, expires = expiresAtMs !== 0;
     const words = S.entryWordsFor(name.bytes, valueBytes, expires) + 1;
     if (!this.isInParts) {
       const need = words + S.extraHeaderWords(i32, this.base, expires);
@@ -509,7 +519,7 @@ export class Hash extends HashReader {
       if (part === 0) return false;
       this.enter(number, part);
     } else if (expires) S.addExpiryWords(i32, this.base);
-    S.addField(i32, this.base, this.capacity, name, valueBytes, expiresAtMs, place);
+    S.addField(i32, this.base, this.capacity, name, valueBytes, expiresAtMs, location);
     this.index = S.countOf(i32, this.base) - 1;
     this.predicted = this.index + 1;
     return true;
@@ -517,11 +527,11 @@ export class Hash extends HashReader {
 
   /** Replaces the current field's entry with a new one. */
   #replace(valueBytes: number, expiresAtMs: number): boolean {
-    const { shard, name, place } = this, i32 = shard.i32, expires = expiresAtMs !== 0;
+    const { shard, name, location } = this, i32 = shard.i32, expires = expiresAtMs !== 0;
     const words = S.entryWordsFor(name.bytes, valueBytes, expires);
     const need = words + S.extraHeaderWords(i32, this.base, expires);
     if (S.freeWords(i32, this.base, this.capacity) >= need) {
-      S.dropEntry(i32, this.base, place);
+      S.dropEntry(i32, this.base, location);
     } else if (!this.isInParts) {
       if (!this.#ensureSmallSpace(need, this.index)) return false;
       // The hash has become large, so the field has moved.
@@ -538,7 +548,7 @@ export class Hash extends HashReader {
       name,
       valueBytes,
       expiresAtMs,
-      place,
+      location,
     );
     return true;
   }
@@ -548,9 +558,9 @@ export class Hash extends HashReader {
    * false and changes nothing if it cannot.
    */
   #ensurePartSpace(words: number, need: number, expires: boolean): boolean {
-    const { shard, place } = this, i32 = shard.i32;
+    const { shard, location } = this, i32 = shard.i32;
     const free = S.freeWords(i32, this.base, this.capacity);
-    if (free + S.deadWords(i32, this.base) + place.entryWords >= need) {
+    if (free + S.deadWords(i32, this.base) + location.entryWords >= need) {
       compactSegment(i32, this.base, this.capacity, this.base, this.capacity, this.index);
       return true;
     }
@@ -573,7 +583,7 @@ export class Hash extends HashReader {
 
   /** Moves the current field to a new part of its segment, because its own part is full. */
   #moveToNewPart(valueBytes: number, expiresAtMs: number): boolean {
-    const { shard, name, place } = this, i32 = shard.i32;
+    const { shard, name, location } = this, i32 = shard.i32;
     const part = this.part, index = this.index, expires = expiresAtMs !== 0;
     const words = S.entryWordsFor(name.bytes, valueBytes, expires) + 1;
     const created = large.prependPart(
@@ -586,10 +596,10 @@ export class Hash extends HashReader {
     );
     if (created === 0) return false;
     const base = this.base, capacity = this.capacity;
-    S.removeField(i32, base, capacity, index, place);
+    S.removeField(i32, base, capacity, index, location);
     if (S.countOf(i32, base) === 0) D.replacePart(shard, this.header, this.number, part, 0);
     this.enter(this.number, created);
-    S.addField(i32, this.base, this.capacity, name, valueBytes, expiresAtMs, place);
+    S.addField(i32, this.base, this.capacity, name, valueBytes, expiresAtMs, location);
     this.index = S.countOf(i32, this.base) - 1;
     return true;
   }
@@ -599,10 +609,10 @@ export class Hash extends HashReader {
    * `omitSlot` (−1 for none) may be dropped. Returns false and changes nothing if out of memory.
    */
   #ensureSmallSpace(need: number, omitSlot: number): boolean {
-    const { shard, place } = this, i32 = shard.i32;
+    const { shard, location } = this, i32 = shard.i32;
     const free = S.freeWords(i32, this.base, this.capacity);
     if (free >= need) return true;
-    const droppedWords = omitSlot < 0 ? 0 : place.entryWords;
+    const droppedWords = omitSlot < 0 ? 0 : location.entryWords;
     if (free + S.deadWords(i32, this.base) + droppedWords >= need) {
       compactSegment(i32, this.base, this.capacity, this.base, this.capacity, omitSlot);
       return true;

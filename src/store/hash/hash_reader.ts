@@ -3,7 +3,7 @@
 // It may run without a lock. Torn offsets and lengths are then clamped to the view, and the caller
 // validates the seqlock. Iterating over a large hash requires the lock. A position is valid until
 // the next lookup or change.
-import { pinForLog, type PinnedBlock } from "../memory/block.ts";
+import { pinForWal, type PinnedBlock } from "../memory/block.ts";
 import { cursorAfter } from "../buckets/bucket_index.ts";
 import { hashKey } from "../key_hash.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
@@ -37,7 +37,7 @@ export class HashReader {
   ref = 0;
   shard!: Shard;
   /** The current field. */
-  readonly place = new S.FieldLocation();
+  readonly location = new S.FieldLocation();
   readonly name = new FieldName();
 
   protected nowMs = 0;
@@ -132,18 +132,18 @@ export class HashReader {
 
   /** The length of the current field's value, wherever it is stored. */
   get lengthBytes(): number {
-    const { place } = this;
-    return place.isOutside ? lengthAt(this.shard, place.valueWord) : place.valueBytes;
+    const { location } = this;
+    return location.isOutside ? lengthAt(this.shard, location.valueWord) : location.valueBytes;
   }
 
   /** Whether the current value is a block, which must be read or pinned under the lock. */
   get isBlock(): boolean {
-    return this.place.isOutside && isBlockLength(this.lengthBytes);
+    return this.location.isOutside && isBlockLength(this.lengthBytes);
   }
 
   /** Returns the current outside value, valid until the next change. Requires the lock. */
   outsideValue(): OutsideValue {
-    return valueAt(this.shard, this.place.valueWord);
+    return valueAt(this.shard, this.location.valueWord);
   }
 
   /**
@@ -151,7 +151,7 @@ export class HashReader {
    * block.
    */
   longValue(): OutsideValue | null {
-    const { shard, place: { valueWord } } = this, lengthBytes = lengthAt(shard, valueWord);
+    const { shard, location: { valueWord } } = this, lengthBytes = lengthAt(shard, valueWord);
     return isBlockLength(lengthBytes)
       ? null
       : valueOf(shard, lengthBytes, shard.i32[valueWord + 1]);
@@ -159,13 +159,13 @@ export class HashReader {
 
   /** Pins the current value, which must be a block. */
   pinValue(): PinnedBlock {
-    return pinAt(this.shard, this.place.valueWord);
+    return pinAt(this.shard, this.location.valueWord);
   }
 
   /** Pins the current value's block for the WAL, and returns its first page. */
-  pinForLog(): number {
-    const firstPage = blockPageAt(this.shard, this.place.valueWord);
-    pinForLog(this.shard, firstPage);
+  pinForWal(): number {
+    const firstPage = blockPageAt(this.shard, this.location.valueWord);
+    pinForWal(this.shard, firstPage);
     return firstPage;
   }
 
@@ -173,7 +173,7 @@ export class HashReader {
   find(view: DataView, start: number, end: number): boolean {
     this.name.set(view, start, end);
     if (!this.locate()) return false;
-    const { expiresAtMs } = this.place;
+    const { expiresAtMs } = this.location;
     return expiresAtMs === 0 || expiresAtMs > this.nowMs;
   }
 
@@ -181,10 +181,10 @@ export class HashReader {
   has(view: DataView, start: number, end: number): boolean {
     this.name.set(view, start, end);
     if (!this.seek()) return false;
-    const { shard: { i32 }, base, capacity, index, place } = this;
+    const { shard: { i32 }, base, capacity, index, location } = this;
     if (S.isShortSlot(i32, base, index)) return true;
-    S.readEntry(i32, base, capacity, index, place);
-    return place.expiresAtMs === 0 || place.expiresAtMs > this.nowMs;
+    S.readEntry(i32, base, capacity, index, location);
+    return location.expiresAtMs === 0 || location.expiresAtMs > this.nowMs;
   }
 
   /**
@@ -192,20 +192,20 @@ export class HashReader {
    * name and a short entry. If so, sets only the value's position in `place`. If it returns false,
    * the caller must use `find()`.
    */
-  seeNext(view: DataView, start: number, end: number): boolean {
+  findPredicted(view: DataView, start: number, end: number): boolean {
     if (this.isInParts) return false;
     const { i32 } = this.shard, base = this.base, index = this.predicted;
     const word = plain.plainValueWord(i32, base, this.capacity, index, view, start, end);
     if (word === 0) return false;
     this.predicted = index + 1;
     this.#isFirst = false;
-    this.place.valueWord = word;
-    this.place.valueBytes = plain.shortValueBytes(i32[base + S.HEADER_WORDS + index]);
+    this.location.valueWord = word;
+    this.location.valueBytes = plain.shortValueBytes(i32[base + S.HEADER_WORDS + index]);
     return true;
   }
 
-  /** Restarts `seeNext()` at the slot of the first field requested from the previous hash. */
-  seeFirst(): void {
+  /** Restarts `findPredicted()` at the slot of the first field requested from the previous hash. */
+  resetPrediction(): void {
     this.predicted = this.#predictedFirst;
   }
 
@@ -215,28 +215,28 @@ export class HashReader {
   }
 
   /** Sets only the name and value in `place`, for field `index`, which is below `plainCount`. */
-  seeSlot(index: number): void {
-    const { shard: { i32 }, place, base, capacity } = this;
+  loadSlot(index: number): void {
+    const { shard: { i32 }, location, base, capacity } = this;
     const slot = i32[base + S.HEADER_WORDS + index];
     const word = plain.entryWord(i32, base, capacity, index);
     if (plain.isLong(slot)) {
       const header = i32[word];
-      place.valueWord = S.readLongName(i32, header, word + 1, place);
-      place.valueBytes = plain.longValueBytes(header);
-      place.isOutside = plain.isOutside(header);
+      location.valueWord = S.readLongName(i32, header, word + 1, location);
+      location.valueBytes = plain.longValueBytes(header);
+      location.isOutside = plain.isOutside(header);
     } else {
-      place.nameWord = word;
-      place.nameBytes = plain.shortNameBytes(slot);
-      place.valueWord = word + ((place.nameBytes + 3) >>> 2);
-      place.valueBytes = plain.shortValueBytes(slot);
-      place.isOutside = false;
+      location.nameWord = word;
+      location.nameBytes = plain.shortNameBytes(slot);
+      location.valueWord = word + ((location.nameBytes + 3) >>> 2);
+      location.valueBytes = plain.shortValueBytes(slot);
+      location.isOutside = false;
     }
   }
 
   /** Moves to the field `name`, even if expired, and reads its entry. Returns false if missing. */
   protected locate(): boolean {
     if (!this.seek()) return false;
-    S.readEntry(this.shard.i32, this.base, this.capacity, this.index, this.place);
+    S.readEntry(this.shard.i32, this.base, this.capacity, this.index, this.location);
     return true;
   }
 
@@ -300,14 +300,14 @@ export class HashReader {
    * insertion order.
    */
   next(): boolean {
-    const { shard, place } = this, i32 = shard.i32;
+    const { shard, location } = this, i32 = shard.i32;
     for (;;) {
       const count = this.part === 0 && this.isInParts
         ? 0
         : Math.min(S.countOf(i32, this.base), this.capacity);
       while (++this.index < count) {
-        S.readEntry(i32, this.base, this.capacity, this.index, place);
-        if (place.expiresAtMs === 0 || place.expiresAtMs > this.nowMs) return true;
+        S.readEntry(i32, this.base, this.capacity, this.index, location);
+        if (location.expiresAtMs === 0 || location.expiresAtMs > this.nowMs) return true;
       }
       if (!this.isInParts || !this.#nextPart()) return false;
     }
@@ -365,19 +365,25 @@ export class HashReader {
    * segments are larger than that, a step visits only the fields whose hashes have the same low
    * bits.
    */
-  scanPart(
+  scanBounded(
     cursor: number,
     countMin: number,
     bytesMax: number,
     visit: (hash: this) => void,
   ): number {
-    const { shard, place } = this,
+    const { shard, location } = this,
       segments = this.isInParts ? shard.i32[this.header + D.SEGMENTS] : 1;
     const steps = Math.ceil(this.bytesBound(0) / bytesMax);
     if (steps <= segments) return this.scan(cursor, countMin, visit);
     const mask = 2 ** Math.ceil(Math.log2(steps)) - 1, part = cursor & mask;
     const visitPart = (hash: this) => {
-      const nameHash = storedNameHash(shard.i32, place.nameWord, place.nameBytes, this.k0, this.k1);
+      const nameHash = storedNameHash(
+        shard.i32,
+        location.nameWord,
+        location.nameBytes,
+        this.k0,
+        this.k1,
+      );
       if ((nameHash & mask) === part) visit(hash);
     };
     if (this.isInParts) this.#visitSegment(D.segmentNumber(part, segments), visitPart);
@@ -386,15 +392,15 @@ export class HashReader {
   }
 
   #visitSegment(number: number, visit: (hash: this) => void): number {
-    const { shard, place } = this, i32 = shard.i32;
+    const { shard, location } = this, i32 = shard.i32;
     let visited = 0;
     for (let part = D.firstPart(shard, this.header, number); part !== 0;) {
       this.enter(number, part);
       const count = S.countOf(i32, this.base);
       for (let index = 0; index < count; index++, visited++) {
         this.index = index;
-        S.readEntry(i32, this.base, this.capacity, index, place);
-        if (place.expiresAtMs === 0 || place.expiresAtMs > this.nowMs) visit(this);
+        S.readEntry(i32, this.base, this.capacity, index, location);
+        if (location.expiresAtMs === 0 || location.expiresAtMs > this.nowMs) visit(this);
       }
       part = nextPart(shard, part);
     }
@@ -406,7 +412,7 @@ export class HashReader {
    * lock.
    */
   random(): boolean {
-    const { shard, place } = this, i32 = shard.i32, count = this.fieldCount;
+    const { shard, location } = this, i32 = shard.i32, count = this.fieldCount;
     this.openRecord();
     for (let tries = 0; count > 0 && tries < RANDOM_TRIES_MAX; tries++) {
       let index = Math.floor(Math.random() * (this.isInParts ? RANDOM_SLOTS : count));
@@ -421,8 +427,8 @@ export class HashReader {
         this.enter(number, part);
       }
       this.index = index;
-      S.readEntry(i32, this.base, this.capacity, index, place);
-      if (place.expiresAtMs === 0 || place.expiresAtMs > this.nowMs) return true;
+      S.readEntry(i32, this.base, this.capacity, index, location);
+      if (location.expiresAtMs === 0 || location.expiresAtMs > this.nowMs) return true;
     }
     // Almost all fields have expired, or the read is torn.
     this.rewind();

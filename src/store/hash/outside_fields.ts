@@ -5,10 +5,10 @@
 import { copyPieces } from "../../bytes/piecewise_bytes.ts";
 import { isOutsideName } from "../memory/outside_name.ts";
 import {
+  allocateValue,
   freeValue,
   isBlockLength,
   lengthAt,
-  makeValue,
   valueOf,
   valueUnits,
 } from "../memory/outside_value.ts";
@@ -89,7 +89,7 @@ export function copyValues(
   for (let i = 0; i < words.length; i++) {
     const word = words[i], lengthBytes = i32[word], old = i32[word + 1];
     const nameHash = isBlockLength(lengthBytes) ? 0 : partNumber(from, old);
-    const value = makeValue(shard, ownerHash, nameHash, lengthBytes);
+    const value = allocateValue(shard, ownerHash, nameHash, lengthBytes);
     if (value === 0) {
       for (const copied of words.slice(0, i)) dropAt(shard, copied);
       S.clearSegment(i32, base);

@@ -7,9 +7,9 @@ import { slotOfRef } from "../buckets/bucket_index.ts";
 import * as entries from "../entries.ts";
 import type { KeyRange } from "../entries.ts";
 import {
+  allocateValue,
   freeValue,
   isBlockLength,
-  makeValue,
   valueOf,
   valueUnits,
 } from "../memory/outside_value.ts";
@@ -61,7 +61,7 @@ export class List extends ListLayout {
     const segment = this.segment;
     segment.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
     segment.clear(isFirst);
-    this.openForChange(shard, record, 0, key.hash);
+    this.openForWrite(shard, record, 0, key.hash);
     return true;
   }
 
@@ -74,7 +74,7 @@ export class List extends ListLayout {
     if (record === 0) return false;
     copied.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
     copied.copyFrom(this.segment, 0, this.segment.count, this.segment.isNumbered);
-    this.openForChange(shard, record, 0, key.hash);
+    this.openForWrite(shard, record, 0, key.hash);
     return true;
   }
 
@@ -89,7 +89,7 @@ export class List extends ListLayout {
       entries.discardPrepared(shard, record);
       return false;
     }
-    this.openForChange(shard, record, 0, key.hash);
+    this.openForWrite(shard, record, 0, key.hash);
     return true;
   }
 
@@ -111,7 +111,7 @@ export class List extends ListLayout {
    * Sets the element that the next write stores. `bytes` and `view` cover the same buffer. An
    * element above LONG_VALUE_BYTES_MAX may be passed as a block, which that write takes over.
    */
-  give(
+  setElement(
     bytes: Uint8Array,
     view: DataView,
     start: number,
@@ -157,9 +157,9 @@ export class List extends ListLayout {
 
   /**
    * Inserts the element from `give()` before or after the current one. `number` comes from
-   * `numberBeside()`. Returns false if out of memory.
+   * `adjacentNumber()`. Returns false if out of memory.
    */
-  insertBeside(isAfter: boolean, number: number): boolean {
+  insertAdjacent(isAfter: boolean, number: number): boolean {
     if (isAfter) this.index++;
     return this.#store(number);
   }
@@ -227,7 +227,7 @@ export class List extends ListLayout {
   #makeOutside(lengthBytes: number): number {
     const { shard } = this, block = this.#elementBlock;
     if (block !== null && isBlockLength(lengthBytes)) return block.firstPage + 1;
-    const value = makeValue(shard, this.ownerHash, 0, lengthBytes);
+    const value = allocateValue(shard, this.ownerHash, 0, lengthBytes);
     if (value === 0) return 0;
     const to = valueOf(shard, lengthBytes, value);
     fillPieces(to, 0, this.#element.subarray(this.#elementStart, this.#elementEnd));

@@ -42,9 +42,9 @@ const target = new ListSegment();
 export class ListLayout extends ListReader {
   /**
    * Reserves memory so that pushing `elements` elements, of `bytes` in all, cannot fail midway.
-   * Returns false if out of memory. `endRoom()` releases what was not used.
+   * Returns false if out of memory. `endReservation()` releases what was not used.
    */
-  makeRoom(isFirst: boolean, elements: number, bytes: number): boolean {
+  reserve(isFirst: boolean, elements: number, bytes: number): boolean {
     const { shard } = this, segment = this.segment;
     if (!this.isLarge && segment.isBackwards === isFirst && bytes <= SMALL_BYTES_MAX) {
       if (segment.hasSpaceAtEnd(elements, bytes)) return true;
@@ -57,7 +57,7 @@ export class ListLayout extends ListReader {
     return hasFreeParts(shard, LEAF_BYTES_MAX >>> 2, Math.ceil(all / LEAF_BYTES_MAX) + 2);
   }
 
-  endRoom(): void {
+  endReservation(): void {
     endGrant(this.shard);
   }
 

@@ -6,9 +6,9 @@
 // otherwise.
 import { copyPieces } from "../../bytes/piecewise_bytes.ts";
 import {
+  allocateValue,
   freeValue,
   isBlockLength,
-  makeValue,
   valueOf,
   valueUnits,
 } from "../memory/outside_value.ts";
@@ -175,7 +175,7 @@ export function copyLeaf(shard: Shard, leaf: number, target: Shard, created: num
   for (let index = 0; index < segment.count; index++) {
     if (!segment.isOutside(index)) continue;
     const lengthBytes = lengthAt(segment, index);
-    const value = makeValue(target, ownerHashOf(target, created), created, lengthBytes);
+    const value = allocateValue(target, ownerHashOf(target, created), created, lengthBytes);
     if (value === 0) {
       freeOutside(target, copied, 0, index);
       copied.clear(false);

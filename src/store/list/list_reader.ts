@@ -15,7 +15,7 @@
 // validates the seqlock.
 import { isBlockLength, type OutsideValue, valueOf } from "../memory/outside_value.ts";
 import * as L from "../layout.ts";
-import { pinBlock, pinForLog, type PinnedBlock } from "../memory/block.ts";
+import { pinBlock, pinForWal, type PinnedBlock } from "../memory/block.ts";
 import { AFTER, OrderedTree } from "../ordered/tree.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
@@ -62,7 +62,7 @@ export class ListReader {
   }
 
   /** Opens a list for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
-  openForChange(shard: Shard, ref: number, slot: number, ownerHash: number): void {
+  openForWrite(shard: Shard, ref: number, slot: number, ownerHash: number): void {
     this.slot = slot;
     this.ownerHash = ownerHash;
     this.open(shard, ref);
@@ -160,7 +160,7 @@ export class ListReader {
    * Returns the number for a new element before or after the current one. Returns NaN if no number
    * is left between the two neighbours, so that `renumber()` is needed.
    */
-  numberBeside(isAfter: boolean): number {
+  adjacentNumber(isAfter: boolean): number {
     const index = this.index, { number } = this;
     const hasOther = isAfter ? this.next() : this.previous();
     if (!hasOther) return isAfter ? number + 1 : number - 1;
@@ -198,8 +198,8 @@ export class ListReader {
   }
 
   /** Pins the current element's block for the WAL, and returns its first page. */
-  pinForLog(): number {
-    pinForLog(this.shard, this.#blockPage);
+  pinForWal(): number {
+    pinForWal(this.shard, this.#blockPage);
     return this.#blockPage;
   }
 

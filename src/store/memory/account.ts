@@ -14,20 +14,20 @@ import {
   LOG_UNWRITTEN_PART,
 } from "../../limits.ts";
 import {
-  ACCOUNT_BESIDE_MAX,
   ACCOUNT_CAPACITY,
   ACCOUNT_CLIENTS,
   ACCOUNT_IDLE,
   ACCOUNT_LENT,
   ACCOUNT_LIMIT,
-  ACCOUNT_LOG,
-  ACCOUNT_LOG_MAX,
   ACCOUNT_PLANNED,
   ACCOUNT_RING,
   ACCOUNT_UNIT_BYTES,
+  ACCOUNT_UNKEYED_MAX,
   ACCOUNT_UNWRITTEN,
   ACCOUNT_UNWRITTEN_MAX,
   ACCOUNT_USED,
+  ACCOUNT_WAL,
+  ACCOUNT_WAL_MAX,
 } from "../layout.ts";
 
 /**
@@ -130,9 +130,9 @@ export class Account {
     const unwrittenBytesMax = Math.max(LOG_HELD_BYTES_MIN, bytes * LOG_UNWRITTEN_PART);
     const set = (word: number, to: number) =>
       Atomics.store(this.#words, word, Math.floor(to / ACCOUNT_UNIT_BYTES));
-    set(ACCOUNT_LOG_MAX, logBytesMax);
+    set(ACCOUNT_WAL_MAX, logBytesMax);
     set(ACCOUNT_UNWRITTEN_MAX, unwrittenBytesMax);
-    set(ACCOUNT_BESIDE_MAX, Math.max(0, bytes * BESIDE_PART - this.#ringBytes));
+    set(ACCOUNT_UNKEYED_MAX, Math.max(0, bytes * BESIDE_PART - this.#ringBytes));
     set(ACCOUNT_LIMIT, bytes);
   }
 
@@ -216,7 +216,7 @@ export class Account {
 
   /** Adjusts the units that only the WAL needs, and wakes waiting writers. */
   addForLog(units: number): void {
-    this.#addBounded(ACCOUNT_LOG, ACCOUNT_LOG_MAX, units);
+    this.#addBounded(ACCOUNT_WAL, ACCOUNT_WAL_MAX, units);
   }
 
   /** The same for units that the WAL has not yet written, whether or not a key needs them. */
@@ -236,7 +236,7 @@ export class Account {
    */
   get isLogBehind(): boolean {
     const words = this.#words;
-    return words[ACCOUNT_LOG] >= words[ACCOUNT_LOG_MAX] ||
+    return words[ACCOUNT_WAL] >= words[ACCOUNT_WAL_MAX] ||
       words[ACCOUNT_UNWRITTEN] >= words[ACCOUNT_UNWRITTEN_MAX];
   }
 
@@ -244,7 +244,7 @@ export class Account {
   async logCaughtUp(timeoutMs: number): Promise<void> {
     const words = this.#words;
     for (
-      const [word, bound] of [[ACCOUNT_LOG, ACCOUNT_LOG_MAX], [
+      const [word, bound] of [[ACCOUNT_WAL, ACCOUNT_WAL_MAX], [
         ACCOUNT_UNWRITTEN,
         ACCOUNT_UNWRITTEN_MAX,
       ]]
@@ -257,7 +257,7 @@ export class Account {
   }
 
   get logBytes(): number {
-    return Atomics.load(this.#words, ACCOUNT_LOG) * ACCOUNT_UNIT_BYTES;
+    return Atomics.load(this.#words, ACCOUNT_WAL) * ACCOUNT_UNIT_BYTES;
   }
 
   get unwrittenBytes(): number {
@@ -265,7 +265,7 @@ export class Account {
   }
 
   get logBytesMax(): number {
-    return Atomics.load(this.#words, ACCOUNT_LOG_MAX) * ACCOUNT_UNIT_BYTES;
+    return Atomics.load(this.#words, ACCOUNT_WAL_MAX) * ACCOUNT_UNIT_BYTES;
   }
 
   // ---- memory held for clients ----------------------------------------------------------------------
@@ -293,7 +293,7 @@ export class Account {
    */
   get hasRoomForClients(): boolean {
     const limit = Atomics.load(this.#words, ACCOUNT_LIMIT);
-    return this.#beside() - Atomics.load(this.#words, ACCOUNT_BESIDE_MAX) < limit >>> BEYOND_SHIFT;
+    return this.#beside() - Atomics.load(this.#words, ACCOUNT_UNKEYED_MAX) < limit >>> BEYOND_SHIFT;
   }
 
   /**
@@ -301,14 +301,14 @@ export class Account {
    * less than otherwise. Memory held for the WAL counts too, but causes no rejection, because it is soon free.
    */
   takenByClients(units: number): number {
-    const more = units + Atomics.load(this.#words, ACCOUNT_LOG);
+    const more = units + Atomics.load(this.#words, ACCOUNT_WAL);
     return this.#limit() - this.#limit(more, BEYOND_SENT_SHIFT);
   }
 
   /** The units that keys may use if clients held `more` than they do. */
   #limit(more = 0, keptShift = BEYOND_SHIFT): number {
     const limit = Atomics.load(this.#words, ACCOUNT_LIMIT), beside = this.#beside() + more;
-    const beyond = beside - Atomics.load(this.#words, ACCOUNT_BESIDE_MAX);
+    const beyond = beside - Atomics.load(this.#words, ACCOUNT_UNKEYED_MAX);
     if (beyond <= 0) return limit;
     const half = limit >>> BEYOND_SHIFT;
     return Math.max(limit - beyond, Math.min(limit >>> keptShift, limit + half - beside));

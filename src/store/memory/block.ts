@@ -11,7 +11,7 @@ import { fillPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts"
 import { evacuateIfFragmented } from "./arena.ts";
 import * as L from "../layout.ts";
 import { addOwnPage, freeBlockPages, takeBlockPage, takeUnkeyedPage } from "./page.ts";
-import { lockReading, unlockReading } from "../shard_lock.ts";
+import { lockRead, unlockRead } from "../shard_lock.ts";
 import type { Shard } from "../shard.ts";
 
 /** Pages allocated per lock acquisition. */
@@ -78,19 +78,19 @@ export class PinnedBlock extends Block {
     if (this.#isReleased) return;
     this.#isReleased = true;
     const { words, pages } = this.shard, meta = this.firstPage * L.PAGE_WORDS;
-    lockReading(words);
+    lockRead(words);
     words[L.PINNED]--;
     if (--pages[meta + L.PAGE_PINS] === 0 && pages[meta + L.PAGE_SLOTS] === L.BLOCK_DEAD) {
       freeBlockPages(this.shard, this.firstPage);
     }
-    unlockReading(words);
+    unlockRead(words);
   }
 }
 
 /** Releases one of the WAL's pins, as `release()` does for a reader. Takes the shard's lock. */
-export function releaseForLog(shard: Shard, firstPage: number): void {
+export function releaseForWal(shard: Shard, firstPage: number): void {
   const { words, pages, account } = shard, meta = firstPage * L.PAGE_WORDS;
-  lockReading(words);
+  lockRead(words);
   words[L.PINNED]--;
   const pins = --pages[meta + L.PAGE_PINS], walPins = --pages[meta + L.PAGE_WAL_PINS];
   if (walPins === 0) account.addUnwritten(-pages[meta + L.PAGE_LIVE] * L.PAGE_ACCOUNT_UNITS);
@@ -105,7 +105,7 @@ export function releaseForLog(shard: Shard, firstPage: number): void {
       account.addForLog(-units);
     }
   }
-  unlockReading(words);
+  unlockRead(words);
 }
 
 /** A block that is being filled. The holder of this object owns it until a record refers to it. */
@@ -123,9 +123,9 @@ export class StagedBlock extends Block {
   discard(): void {
     if (this.isLinked) return;
     this.isLinked = true;
-    lockReading(this.shard.words);
+    lockRead(this.shard.words);
     freeBlockPages(this.shard, this.firstPage);
-    unlockReading(this.shard.words);
+    unlockRead(this.shard.words);
   }
 }
 
@@ -153,13 +153,13 @@ export function stageBlock(
   }
   while (taken < count) {
     const bank = shard.banks.bankForBlock();
-    lockReading(words);
+    lockRead(words);
     if (!isUnkeyed) evacuateIfFragmented(shard);
     for (let i = 0; i < PAGES_PER_HOLD && taken < count; i++, taken++) {
       const page = isUnkeyed ? takeUnkeyedPage(shard, bank) : takeBlockPage(shard, bank);
       if (page < 0) {
         if (first >= 0 && base === null) freeBlockPages(shard, first);
-        unlockReading(words);
+        unlockRead(words);
         return null;
       }
       if (state === L.BLOCK_WAL_RECORD) account.addForLog(L.PAGE_ACCOUNT_UNITS);
@@ -168,7 +168,7 @@ export function stageBlock(
       else addToChain(shard, first, last, page);
       last = page;
     }
-    unlockReading(words);
+    unlockRead(words);
   }
   return new StagedBlock(shard, first, lengthBytes);
 }
@@ -189,11 +189,11 @@ export function chargeBlock({ shard, firstPage }: StagedBlock, makeRoom: () => b
     account.addForClients(units);
     return false;
   }
-  lockReading(words);
+  lockRead(words);
   pages[meta + L.PAGE_SLOTS] = L.BLOCK_STAGED;
   words[L.PAGES_UNKEYED] -= count;
   words[L.PAGES_USED] += count;
-  unlockReading(words);
+  unlockRead(words);
   return true;
 }
 
@@ -204,8 +204,8 @@ export function pinBlock(shard: Shard, firstPage: number, lengthBytes: number): 
   return new PinnedBlock(shard, firstPage, lengthBytes);
 }
 
-/** Pins a block for the WAL, until `releaseForLog()`. Requires the lock. */
-export function pinForLog(shard: Shard, firstPage: number): void {
+/** Pins a block for the WAL, until `releaseForWal()`. Requires the lock. */
+export function pinForWal(shard: Shard, firstPage: number): void {
   const { pages, account } = shard, meta = firstPage * L.PAGE_WORDS;
   pages[meta + L.PAGE_PINS]++;
   if (pages[meta + L.PAGE_WAL_PINS]++ === 0) {

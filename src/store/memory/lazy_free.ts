@@ -44,6 +44,6 @@ export function queuedTypeOf(shard: Shard, part: number): number {
   return (shard.i32[part * 2] & TYPE_BITS) >>> L.DATABASE_SHIFT;
 }
 
-export function hasRemnants(shard: Shard): boolean {
+export function hasLazyFreeWork(shard: Shard): boolean {
   return shard.words[L.LAZY_FREE_HEAD] !== 0;
 }

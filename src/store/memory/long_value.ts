@@ -4,7 +4,7 @@
 // eighth of the memory, and needs no dedicated pages. The owner stores the length and the first
 // part's reference. Parts can move, so they are copied and never sent in place. A lock-free copy
 // may be torn, and the caller validates the seqlock. Changes require the shard's write lock.
-import type { PiecePlaces, PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
+import type { PieceLocator, PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { CLASS_UNITS, classOfUnits, freeSlot, slotUnits } from "./arena.ts";
 import * as L from "../layout.ts";
 import {
@@ -28,7 +28,7 @@ export const PART_VALUE_BYTES = PART_SLOT_BYTES - HEADER_BYTES;
  * A cursor over a long value's bytes, for which sequential access is cheap. Even in a torn read,
  * each piece is nonempty and within the view.
  */
-export class LongValue implements PiecewiseBytes, PiecePlaces {
+export class LongValue implements PiecewiseBytes, PieceLocator {
   start = 0;
   #part: number;
   #partStart = 0;
@@ -37,7 +37,7 @@ export class LongValue implements PiecewiseBytes, PiecePlaces {
     this.#part = firstPart;
   }
 
-  get places(): PiecePlaces {
+  get locator(): PieceLocator {
     return this;
   }
 

@@ -15,10 +15,10 @@ import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 import { CLASS_UNITS } from "./arena.ts";
 import {
+  allocateValue,
   freeValue,
   isBlockLength,
   lengthAt,
-  makeValue,
   type OutsideValue,
   valueOf,
   valueUnits,
@@ -47,7 +47,7 @@ export function storeName(
   start: number,
   end: number,
 ): number {
-  const length = end - start, reference = makeValue(shard, ownerHash, number, length);
+  const length = end - start, reference = allocateValue(shard, ownerHash, number, length);
   if (reference === 0) return 0;
   const bytes = new Uint8Array(view.buffer, view.byteOffset + start, length);
   fillPieces(valueOf(shard, length, reference), 0, bytes);

@@ -10,7 +10,7 @@ import { Block, linkBlock, pinBlock, type PinnedBlock, stageBlock } from "./bloc
 import * as L from "../layout.ts";
 import { allocateLong, dropLong, longBytes, LongValue, PART_VALUE_BYTES } from "./long_value.ts";
 import type { Shard } from "../shard.ts";
-import { whileKept } from "../shard_lock.ts";
+import { withReentrantLock } from "../shard_lock.ts";
 
 export interface OutsideValue extends PiecewiseBytes {
   readonly lengthBytes: number;
@@ -28,14 +28,14 @@ export function isBlockLength(lengthBytes: number): boolean {
  * Allocates a value of `lengthBytes` (above 0) for the caller to fill. Returns its reference, or 0
  * if out of memory.
  */
-export function makeValue(
+export function allocateValue(
   shard: Shard,
   ownerHash: number,
   number: number,
   lengthBytes: number,
 ): number {
   if (!isBlockLength(lengthBytes)) return allocateLong(shard, ownerHash, number, lengthBytes);
-  const block = whileKept(shard.words, () => stageBlock(shard, lengthBytes));
+  const block = withReentrantLock(shard.words, () => stageBlock(shard, lengthBytes));
   if (block === null) return 0;
   linkBlock(block);
   return block.firstPage + 1;

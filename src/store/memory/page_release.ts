@@ -7,7 +7,7 @@
 // more kind of torn read.
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
-import { lockReading, unlockReading } from "../shard_lock.ts";
+import { lockRead, unlockRead } from "../shard_lock.ts";
 import type { Banks } from "./bank.ts";
 
 /** See `MemoryAdvice`. */
@@ -156,10 +156,10 @@ export class PageRelease {
       bounds,
       () => [words[L.BOUNDS_USED] * 8, shard.boundsFirst * 8],
     );
-    lockReading(words);
+    lockRead(words);
     shard.account.addIdle(words[L.INDEX_UNITS] - words[L.INDEX_UNITS_PEAK]);
     words[L.INDEX_UNITS_PEAK] = words[L.INDEX_UNITS];
-    unlockReading(words);
+    unlockRead(words);
   }
 
   /**
@@ -173,11 +173,11 @@ export class PageRelease {
   ): Generator<void> {
     const bytes = new Uint8Array(region.buffer, region.byteOffset, region.byteLength);
     for (let at = 0; at < bytes.length; at += STEP_BYTES) {
-      lockReading(words);
+      lockRead(words);
       const [start, end] = unused();
       const from = Math.max(start, at), to = Math.min(end, at + STEP_BYTES + L.PAGE_BYTES);
       if (from < to) this.#advice.release(bytes.subarray(from, to));
-      unlockReading(words);
+      unlockRead(words);
       yield;
     }
   }

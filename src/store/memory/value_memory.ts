@@ -9,7 +9,7 @@ import {
   hasExpiry,
   inlineBytesOf,
   isBlock,
-  isElsewhere,
+  isIndirect,
   keyBytesOf,
   mayHaveParts,
   recordUnits,
@@ -25,7 +25,7 @@ import { VALUE_TYPES, valueTypeOf } from "../value_types.ts";
  */
 export function dropOutside(shard: Shard, ref: number): void {
   if (mayHaveParts(shard, ref)) dropParts(shard, ref);
-  else if (!isElsewhere(shard, ref)) return;
+  else if (!isIndirect(shard, ref)) return;
   else if (isBlock(shard, ref)) dropBlock(shard, blockPageOf(shard, ref));
   else countCompressed(shard, ref, -1);
 }
@@ -39,7 +39,7 @@ function dropParts(shard: Shard, ref: number): void {
 }
 
 /** Lazily frees about `partsMax` parts, and returns how many. Requires the write lock. */
-export function freeRemnants(shard: Shard, partsMax: number): number {
+export function lazyFreeStep(shard: Shard, partsMax: number): number {
   const { words } = shard;
   let freed = 0;
   while (words[L.LAZY_FREE_HEAD] !== 0 && freed < partsMax) {

@@ -22,7 +22,7 @@ import {
   startOfPage,
 } from "../memory/arena.ts";
 import { nextBucketWord, slotOfHash, slotOfRef } from "../buckets/bucket_index.ts";
-import { tellRecord } from "../change_hook.ts";
+import { notifyRecordChange } from "../change_hook.ts";
 import { removeAt } from "../entries.ts";
 import * as L from "../layout.ts";
 import { ownerSlot } from "../memory/part_owner.ts";
@@ -35,13 +35,13 @@ import {
   mayHaveParts,
   typeOf,
 } from "../record.ts";
-import { hasRemnants } from "../memory/lazy_free.ts";
+import { hasLazyFreeWork } from "../memory/lazy_free.ts";
 import type { Shard } from "../shard.ts";
 import { isHeld, isHolding } from "../shard_lock.ts";
 import type { AccessClock } from "./access_clock.ts";
 import type { Account } from "../memory/account.ts";
 import { contest, isAdmissionDue, isAdmitting, setAdmitting, tendAdmission } from "./admission.ts";
-import { freeRemnants } from "../memory/value_memory.ts";
+import { lazyFreeStep } from "../memory/value_memory.ts";
 import { valueTypeOf } from "../value_types.ts";
 import { rejuvenateClocks } from "./clock_walk.ts";
 import { CLOCK_MEANING, type EvictionState } from "./eviction_state.ts";
@@ -125,11 +125,11 @@ interface EvictableStore {
   readonly accessClock: AccessClock;
   readonly ruleState: RuleState;
   readonly eviction: readonly EvictionState[];
-  lockChange(shard: Shard): void;
-  unlockChange(shard: Shard): void;
+  lockWrite(shard: Shard): void;
+  unlockWrite(shard: Shard): void;
   tryHold(shard: Shard): boolean;
   release(shard: Shard): void;
-  compactAhead(shard: Shard, nowMs: number): void;
+  compactInBackground(shard: Shard, nowMs: number): void;
   moveRecords(shard: Shard, movesMax: number): void;
   hashOfRecord(shard: Shard, ref: number): number;
 }
@@ -200,9 +200,9 @@ export class Evictor {
   #finishLazyFreeing(): boolean {
     const { shards } = this.#store, isWithin = isHolding();
     if (isWithin ? !this.#holdsBeside : shards.some((shard) => shard.isWriteLocked)) return false;
-    const pending = shards.filter(hasRemnants);
+    const pending = shards.filter(hasLazyFreeWork);
     for (const shard of pending) {
-      mutating(() => this.#freePages(shard, () => !hasRemnants(shard), isWithin));
+      mutating(() => this.#freePages(shard, () => !hasLazyFreeWork(shard), isWithin));
     }
     return pending.length > 0;
   }
@@ -221,7 +221,7 @@ export class Evictor {
   }
 
   #makeRoom(shard: Shard, tries: number): boolean {
-    if (freeRemnants(shard, PARTS_PER_HOLD) > 0) return true;
+    if (lazyFreeStep(shard, PARTS_PER_HOLD) > 0) return true;
     if (this.#by.policy === NO_EVICTION) return false;
     if (hasFewCandidates(this.#store.shards, this.#by.policy)) return false;
     const victims = tries === 0 ? this.#atOnce(shard, VICTIMS_PER_WRITE) : VICTIMS_PER_TRY;
@@ -310,7 +310,7 @@ export class Evictor {
         pool.add(shard);
         return true;
       });
-      if (hasRemnants(shard) && this.#freePages(shard, hasRoom, isWithin)) isFreed = true;
+      if (hasLazyFreeWork(shard) && this.#freePages(shard, hasRoom, isWithin)) isFreed = true;
     }
     const { size } = pool;
     while (removed < victimsMax && !this.isStarved && !(isFreed && hasRoom())) {
@@ -343,7 +343,7 @@ export class Evictor {
   #freePages(shard: Shard, hasRoom: () => boolean, isWithin: boolean): boolean {
     let compactions = 0, steps = 0;
     const step = () =>
-      freeRemnants(shard, PARTS_PER_HOLD) > 0 ||
+      lazyFreeStep(shard, PARTS_PER_HOLD) > 0 ||
       (compactions++ < COMPACTIONS_PER_VICTIM && this.#compact(shard, MOVES_PER_HOLD) > 0);
     while (!hasRoom() && this.#withLock(shard, isWithin, step)) steps++;
     return steps > 0;
@@ -352,10 +352,10 @@ export class Evictor {
   /** Returns `change()`, called with the shard locked, or false if a transaction cannot get the lock. */
   #withLock(shard: Shard, isWithin: boolean, change: () => boolean): boolean {
     if (isWithin) return this.#holdBeside(shard) && change();
-    this.#store.lockChange(shard);
+    this.#store.lockWrite(shard);
     const result = change();
     this.#sink?.publish();
-    this.#store.unlockChange(shard);
+    this.#store.unlockWrite(shard);
     return result;
   }
 
@@ -371,7 +371,7 @@ export class Evictor {
       for (let i = 0; i < shards.length; i++) {
         const shard = shards[this.#next++ & this.#store.shardMask];
         candidates += candidateCount(shard, this.#by.policy);
-        if (!isWithin) this.#store.lockChange(shard);
+        if (!isWithin) this.#store.lockWrite(shard);
         else if (!this.#holdBeside(shard)) continue;
         const used = usedUnits(shard.words);
         const share = Math.max(1, candidateCount(shard, this.#by.policy) >>> SHARE_PER_HOLD_SHIFT);
@@ -384,7 +384,7 @@ export class Evictor {
         if (round > 1 && isOrderSpent && !account.hasRoom(units)) removed += this.#emptyPage(shard);
         if (!isWithin) {
           this.#sink?.publish();
-          this.#store.unlockChange(shard);
+          this.#store.unlockWrite(shard);
         }
         if (round > 0 || left <= 0) {
           if (isReserved ? account.reserve(units) : account.hasRoom(units)) return true;
@@ -416,8 +416,8 @@ export class Evictor {
 
   /** One turn of the work ahead of need, for one shard; gives whether there is more to do. */
   runAhead(shard: Shard): boolean {
-    if (hasRemnants(shard)) {
-      this.#store.compactAhead(shard, this.#by.nowMs);
+    if (hasLazyFreeWork(shard)) {
+      this.#store.compactInBackground(shard, this.#by.nowMs);
       return true;
     }
     this.#adoptClocks(shard);
@@ -425,7 +425,7 @@ export class Evictor {
     this.#tendAhead(shard);
     const state = this.#store.eviction[shard.number].words;
     rejuvenateClocks(shard, state, this.#store.accessClock.tick);
-    this.#store.compactAhead(shard, this.#by.nowMs);
+    this.#store.compactInBackground(shard, this.#by.nowMs);
     if (this.#by.policy === NO_EVICTION) return false;
     const words = shard.words, { account } = this.#store;
     const isShort = () =>
@@ -444,13 +444,13 @@ export class Evictor {
     for (let holds = 0; holds < HOLDS_PER_TURN && isShort(); holds++) {
       // Freed pages go to any shard, so the one that is visited first could otherwise lose all its keys.
       if (isBelowShare(shard, this.#store.shards, this.#by.policy)) return holds > 0;
-      this.#store.lockChange(shard);
+      this.#store.lockWrite(shard);
       const count = this.#atOnce(shard, VICTIMS_PER_HOLD);
       let removed = this.evict(shard, count, FREED_PER_HOLD_UNITS);
       // Too much is in use, not too little free: pages have to go back.
       if (!account.hasRoom(0)) removed += this.#compact(shard, MOVES_PER_HOLD);
       this.#sink?.publish();
-      this.#store.unlockChange(shard);
+      this.#store.unlockWrite(shard);
       if (removed === 0) return false;
     }
     return isShort();
@@ -480,7 +480,7 @@ export class Evictor {
     this.isStarved = false;
     const state = this.#store.eviction[shard.number], usedMin = usedUnits(shard.words) - unitsMax;
     // What was removed before comes first.
-    if (freeRemnants(shard, PARTS_PER_HOLD) > 0 && usedUnits(shard.words) <= usedMin) return 1;
+    if (lazyFreeStep(shard, PARTS_PER_HOLD) > 0 && usedUnits(shard.words) <= usedMin) return 1;
     this.#adoptPolicy(shard);
     const kind = clockKindOf(this.#by.policy, this.#by.isAdmitting);
     this.#by.tick = this.#store.accessClock.tick;
@@ -514,12 +514,12 @@ export class Evictor {
   #tendAhead(shard: Shard): void {
     const isChanged = this.#by.isAdmitting !== isAdmitting(shard);
     if (!isChanged && !(this.#by.isAdmitting && isAdmissionDue(shard))) return;
-    this.#store.lockChange(shard);
+    this.#store.lockWrite(shard);
     if (isChanged) setAdmitting(shard, this.#by.isAdmitting);
     for (let i = 0; this.#by.isAdmitting && i < TENDED_PER_TURN && isAdmissionDue(shard); i++) {
       tendAdmission(shard);
     }
-    this.#store.unlockChange(shard);
+    this.#store.unlockWrite(shard);
   }
 
   /**
@@ -573,16 +573,18 @@ export class Evictor {
         type === L.TYPE_SORTED_SET;
       if (mayBeQueue && expiresAtMsOf(shard, ref) === 0) this.#store.onQueueEvicted?.();
     }
-    if (shard.words[L.WATCHES] !== 0) tellRecord(shard, isGone ? "expired" : "evicted", ref);
+    if (shard.words[L.INTERESTS] !== 0) {
+      notifyRecordChange(shard, isGone ? "expired" : "evicted", ref);
+    }
     removeAt(shard, slot, ref);
     // A large value is more than is wanted: what goes next depends on what is free by now.
-    if (hasRemnants(shard)) freeRemnants(shard, PARTS_PER_HOLD);
+    if (hasLazyFreeWork(shard)) lazyFreeStep(shard, PARTS_PER_HOLD);
     return true;
   }
 
   /** Moves records together, so that a page may become free; gives 1 if one is on its way. */
   #compact(shard: Shard, movesMax: number): number {
-    const isBegun = hasRemnants(shard) || shard.words[L.EVACUATING] !== 0;
+    const isBegun = hasLazyFreeWork(shard) || shard.words[L.EVACUATING] !== 0;
     // Keys that must stay keep pages nearly full, however many others are evicted.
     const isAnyPage = this.#isRestricted && shard.words[L.FREE_SLOT_UNITS] >= 2 * L.PAGE_UNITS;
     if (!isBegun && !beginEvacuation(shard, isAnyPage ? 1 : undefined)) return 0;
@@ -598,7 +600,7 @@ export class Evictor {
     // Some of the page's keys may have to stay.
     if (this.#isRestricted || this.isStarved) return 0;
     // Parts of what was removed may be on any page, and no entry refers to them.
-    if (hasRemnants(shard)) return freeRemnants(shard, PARTS_PER_HOLD) > 0 ? 1 : 0;
+    if (hasLazyFreeWork(shard)) return lazyFreeStep(shard, PARTS_PER_HOLD) > 0 ? 1 : 0;
     const { pages, i32 } = shard;
     const page = emptiestPage(shard);
     if (page < 0) return 0;
@@ -617,7 +619,7 @@ export class Evictor {
       if (slot === 0) continue;
       if (this.#remove(shard, slot)) removed++;
       else if (this.isStarved) break;
-      if (hasRemnants(shard)) break;
+      if (hasLazyFreeWork(shard)) break;
     }
     return removed;
   }

@@ -52,7 +52,7 @@ export class Int64 {
 }
 
 /** Returns whether the words at `base` are an integer set and not a hash segment. */
-export function areNumbers(i32: Int32Array, base: number): boolean {
+export function isIntegerSet(i32: Int32Array, base: number): boolean {
   return (i32[base + 1] & FLAG_INTEGERS) !== 0;
 }
 

@@ -16,7 +16,7 @@ import type { Shard } from "../shard.ts";
 import * as N from "./integer_set.ts";
 
 /** Redis's default for `set-max-intset-entries`. */
-export const NUMBERS_MAX = 512;
+export const INTEGER_SET_MAX = 512;
 /** The buffer size for an integer as text, including the slack that is read past its end. */
 const INTEGER_TEXT_WORDS = 7;
 /** The size of a hash entry and its slot for a short integer as text. */
@@ -39,7 +39,7 @@ export class MemberSet {
    */
   outside: OutsideValue | null = null;
   /** Whether the set is stored as a sorted array of integers. */
-  areNumbers = false;
+  isIntegerSet = false;
 
   readonly #hash: Hash;
   readonly #text: WordMemory = createWordMemory(INTEGER_TEXT_WORDS);
@@ -82,7 +82,7 @@ export class MemberSet {
 
   /** The word index of the current member, or of its stub. Not valid for an integer array. */
   get nameWord(): number {
-    return this.#hash.place.nameWord;
+    return this.#hash.location.nameWord;
   }
 
   // ---- opening ----------------------------------------------------------------------------------
@@ -93,22 +93,22 @@ export class MemberSet {
   }
 
   /** Opens a set for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
-  openForChange(shard: Shard, ref: number, slot: number, ownerHash: number, nowMs: number): void {
+  openForWrite(shard: Shard, ref: number, slot: number, ownerHash: number, nowMs: number): void {
     this.#ownerHash = ownerHash;
     this.#nowMs = nowMs;
-    this.#hash.openForChange(shard, ref, slot, ownerHash, nowMs);
+    this.#hash.openForWrite(shard, ref, slot, ownerHash, nowMs);
     this.#detectForm();
   }
 
   #detectForm(): void {
     const { shard, ref, isLarge } = this.#hash;
-    this.areNumbers = false;
+    this.isIntegerSet = false;
     if (isLarge) return;
     const base = valueStartOf(shard, ref) >>> 2;
     this.#base = base;
     this.#capacity = Math.min(valueBytesOf(shard, ref) >>> 2, SEGMENT_WORDS_MAX);
     this.#index = -1;
-    this.areNumbers = N.areNumbers(shard.i32, base);
+    this.isIntegerSet = N.isIntegerSet(shard.i32, base);
   }
 
   /**
@@ -125,14 +125,14 @@ export class MemberSet {
     expiresAtMs: number,
     nowMs: number,
   ): boolean {
-    if (!areNumbers || members > NUMBERS_MAX) {
+    if (!areNumbers || members > INTEGER_SET_MAX) {
       if (!this.#hash.prepare(shard, key, words, expiresAtMs, nowMs, members)) return false;
     } else {
       const bytes = N.wordsFor(members, false) * 4;
       const created = entries.prepareRecord(shard, key, L.TYPE_SET, bytes, expiresAtMs);
       if (created === 0) return false;
       N.clearIntegers(shard.i32, valueStartOf(shard, created) >>> 2);
-      this.#hash.openForChange(shard, created, 0, key.hash, nowMs);
+      this.#hash.openForWrite(shard, created, 0, key.hash, nowMs);
     }
     this.#ownerHash = key.hash;
     this.#nowMs = nowMs;
@@ -197,16 +197,16 @@ export class MemberSet {
   }
 
   get isDue(): boolean {
-    return !this.areNumbers && this.#hash.isDue;
+    return !this.isIntegerSet && this.#hash.isDue;
   }
 
   /** Whether any member has an expiry time. */
   get hasExpiring(): boolean {
-    return !this.areNumbers && this.#hash.earliestMs !== 0;
+    return !this.isIntegerSet && this.#hash.earliestMs !== 0;
   }
 
   /** Whether all members have expired. Always false for a large set. */
-  get isOver(): boolean {
+  get isAllExpired(): boolean {
     return this.isDue && !this.isLarge && this.#hash.liveCount() === 0;
   }
 
@@ -218,7 +218,7 @@ export class MemberSet {
 
   /** Returns an upper bound of the size of all members, plus `overhead` for each. */
   bytesBound(overhead: number): number {
-    return this.areNumbers
+    return this.isIntegerSet
       ? this.count * (INTEGER_TEXT_WORDS * 4 + overhead)
       : this.#hash.bytesBound(overhead);
   }
@@ -228,7 +228,7 @@ export class MemberSet {
    * readable for 3 bytes past `end`.
    */
   has(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
-    if (!this.areNumbers) return this.#hash.has(view, start, end);
+    if (!this.isIntegerSet) return this.#hash.has(view, start, end);
     return this.#number.parse(bytes, start, end) && this.#find() >= 0;
   }
 
@@ -238,13 +238,13 @@ export class MemberSet {
 
   /** Moves before the first member, for `next()`. A large set requires the lock. */
   rewind(from?: number, end?: number): void {
-    if (this.areNumbers) this.#index = -1;
+    if (this.isIntegerSet) this.#index = -1;
     else this.#hash.rewind(from, end);
   }
 
   /** Moves to the next member, or returns false at the end. */
   next(): boolean {
-    if (!this.areNumbers) {
+    if (!this.isIntegerSet) {
       if (!this.#hash.next()) return false;
       this.#loadName();
       return true;
@@ -259,7 +259,7 @@ export class MemberSet {
    * lock.
    */
   random(): boolean {
-    if (!this.areNumbers) {
+    if (!this.isIntegerSet) {
       if (!this.#hash.random()) return false;
       this.#loadName();
       return true;
@@ -275,20 +275,20 @@ export class MemberSet {
    * `bytesMax` approximately limits the size of a step.
    */
   scan(cursor: number, countMin: number, visit: () => void, bytesMax = Infinity): number {
-    if (this.areNumbers) {
+    if (this.isIntegerSet) {
       for (this.rewind(); this.next();) visit();
       return 0;
     }
     this.#visit = visit;
     return bytesMax === Infinity
       ? this.#hash.scan(cursor, countMin, this.#visitName)
-      : this.#hash.scanPart(cursor, countMin, bytesMax, this.#visitName);
+      : this.#hash.scanBounded(cursor, countMin, bytesMax, this.#visitName);
   }
 
   #loadName(): void {
-    const { shard, place } = this.#hash;
-    if (isOutsideName(place.nameBytes)) {
-      this.outside = outsideName(shard, place.nameWord);
+    const { shard, location } = this.#hash;
+    if (isOutsideName(location.nameBytes)) {
+      this.outside = outsideName(shard, location.nameWord);
       this.#memory = null;
       this.start = 0;
       this.end = this.outside.lengthBytes;
@@ -296,8 +296,8 @@ export class MemberSet {
     }
     this.outside = null;
     this.#memory = shard;
-    this.start = place.nameWord * 4;
-    this.end = this.start + place.nameBytes;
+    this.start = location.nameWord * 4;
+    this.end = this.start + location.nameBytes;
   }
 
   #loadInteger(index: number): void {
@@ -312,11 +312,11 @@ export class MemberSet {
 
   /** Adds a member. Returns 1 if it is new, 0 if it existed, and −1 if out of memory. */
   add(bytes: Uint8Array, view: DataView, start: number, end: number): number {
-    if (this.areNumbers) {
+    if (this.isIntegerSet) {
       if (this.#number.parse(bytes, start, end)) {
         const index = this.#find();
         if (index >= 0) return 0;
-        if (this.count < NUMBERS_MAX) return this.#insert(-1 - index) ? 1 : -1;
+        if (this.count < INTEGER_SET_MAX) return this.#insert(-1 - index) ? 1 : -1;
       }
       if (!this.#convertToHash()) return -1;
     }
@@ -325,7 +325,7 @@ export class MemberSet {
 
   /** Deletes a member, or returns false if it is missing. The caller deletes an emptied set. */
   remove(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
-    if (!this.areNumbers) return this.#hash.remove(view, start, end);
+    if (!this.isIntegerSet) return this.#hash.remove(view, start, end);
     const index = this.#number.parse(bytes, start, end) ? this.#find() : -1;
     if (index < 0) return false;
     N.removeInteger(this.shard.i32, this.#base, this.#capacity, index);
@@ -338,7 +338,7 @@ export class MemberSet {
 
   /** Sets the expiry time of an existing member. Returns false if out of memory. */
   expire(view: DataView, start: number, end: number, expiresAtMs: number): boolean {
-    if (this.areNumbers && !this.#convertToHash()) return false;
+    if (this.isIntegerSet && !this.#convertToHash()) return false;
     return this.#hash.setExpiry(view, start, end, expiresAtMs) >= 0;
   }
 
@@ -349,29 +349,29 @@ export class MemberSet {
 
   /**
    * Reserves memory so that adding `members` members cannot fail midway. Returns false if out of
-   * memory. The other arguments, and `endRoom()`, are as for `Hash.makeRoom()`.
+   * memory. The other arguments, and `endReservation()`, are as for `Hash.makeRoom()`.
    */
-  makeRoom(
+  reserve(
     members: number,
     words: number,
     wordsEach: number,
     areNumbers: boolean,
     namePages = 0,
   ): boolean {
-    if (this.areNumbers) {
+    if (this.isIntegerSet) {
       const wanted = this.count + members;
-      if (areNumbers && wanted <= NUMBERS_MAX) {
+      if (areNumbers && wanted <= INTEGER_SET_MAX) {
         const least = N.wordsFor(wanted, true);
         return least <= this.#capacity || this.#resize(least);
       }
       if (!this.#convertToHash()) return false;
     }
-    if (namePages === 0 && this.#hash.hasRoom(words)) return true;
-    return this.#hash.makeRoom(words, wordsEach, members, namePages);
+    if (namePages === 0 && this.#hash.hasSpace(words)) return true;
+    return this.#hash.reserve(words, wordsEach, members, namePages);
   }
 
-  endRoom(): void {
-    this.#hash.endRoom();
+  endReservation(): void {
+    this.#hash.endReservation();
   }
 
   /** Inserts the last parsed integer at `index`. Returns false if out of memory. */
@@ -391,7 +391,7 @@ export class MemberSet {
     const to = valueStartOf(shard, created) >>> 2, toCapacity = valueBytesOf(shard, created) >>> 2;
     N.copyIntegers(shard.i32, this.#base, this.#capacity, to, toCapacity);
     entries.replaceRecord(shard, slot, ref, created);
-    this.#hash.openForChange(shard, created, slot, this.#ownerHash, this.#nowMs);
+    this.#hash.openForWrite(shard, created, slot, this.#ownerHash, this.#nowMs);
     this.#detectForm();
     return true;
   }
@@ -403,13 +403,13 @@ export class MemberSet {
     const created = entries.reallocateRecord(shard, ref, 0, words * 4);
     if (created === 0) return false;
     clearSegment(shard.i32, valueStartOf(shard, created) >>> 2);
-    hash.openForChange(shard, created, 0, this.#ownerHash, this.#nowMs);
+    hash.openForWrite(shard, created, 0, this.#ownerHash, this.#nowMs);
     const { view } = this.#text, { low, high } = this.#number;
     for (let index = 0; index < count; index++) {
       this.#loadInteger(index);
       if (hash.setName(view, 0, this.end) >= 0) continue;
       entries.discardPrepared(shard, hash.ref);
-      hash.openForChange(shard, ref, slot, this.#ownerHash, this.#nowMs);
+      hash.openForWrite(shard, ref, slot, this.#ownerHash, this.#nowMs);
       return false;
     }
     entries.replaceRecord(shard, slot, ref, hash.ref);

@@ -39,14 +39,14 @@ export class SortedSet extends SortedSetLayout {
     const created = entries.prepareRecord(shard, key, L.TYPE_SORTED_SET, bytes, expiresAtMs);
     if (created === 0) return false;
     S.clearSegment(shard.i32, valueStartOf(shard, created) >>> 2);
-    this.openForChange(shard, created, 0, key.hash);
+    this.openForWrite(shard, created, 0, key.hash);
     return true;
   }
 
   /** Like `prepare()`, but copies the set `ref` of shard `from`, which may be the same shard. */
   prepareCopy(from: Shard, ref: number, shard: Shard, key: KeyRange, expiresAtMs: number): boolean {
     const created = prepareCopy(from, ref, shard, key, expiresAtMs);
-    if (created !== 0) this.openForChange(shard, created, 0, key.hash);
+    if (created !== 0) this.openForWrite(shard, created, 0, key.hash);
     return created !== 0;
   }
 
@@ -231,10 +231,10 @@ export class SortedSet extends SortedSetLayout {
 
   /** Removes the leaf's members `[from, end)` from the score table, and frees an outside member. */
   #removeScores(from: number, end: number): void {
-    const { i32 } = this.shard, { place } = this;
+    const { i32 } = this.shard, { location } = this;
     for (let index = from; index < end; index++) {
-      S.readMember(i32, this.base, this.capacity, index, place);
-      const hash = storedNameHash(i32, place.word, place.bytes, this.k0, this.k1);
+      S.readMember(i32, this.base, this.capacity, index, location);
+      const hash = storedNameHash(i32, location.word, location.bytes, this.k0, this.k1);
       this.table.remove(hash, S.scoreAt(i32, this.base, index));
     }
     this.#dropOutside();

@@ -4,7 +4,7 @@ import { discardPrepared, type KeyRange, prepareRecord } from "../entries.ts";
 import * as L from "../layout.ts";
 import * as T from "../ordered/tree_parts.ts";
 import { outsideName, setReference } from "../memory/outside_name.ts";
-import { makeValue, valueOf } from "../memory/outside_value.ts";
+import { allocateValue, valueOf } from "../memory/outside_value.ts";
 import { ownerHashOf, partBase, partWords } from "../memory/part.ts";
 import { hasParts, valueBytesOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
@@ -49,7 +49,7 @@ function copyMembers(shard: Shard, leaf: number, target: Shard, created: number)
   const stub = S.stubOf(target.i32, to);
   if (stub === 0) return true;
   const name = outsideName(shard, S.stubOf(shard.i32, base)), { lengthBytes } = name;
-  const reference = makeValue(target, ownerHashOf(target, created), created, lengthBytes);
+  const reference = allocateValue(target, ownerHashOf(target, created), created, lengthBytes);
   if (reference === 0) {
     S.clearSegment(target.i32, to);
     return false;

@@ -40,9 +40,9 @@ export class SortedSetLayout extends SortedSetReader {
   /**
    * Reserves memory so that adding `members` members cannot fail midway. They take `words` at this
    * score width, and their outside names take `namePages`. Returns false if out of memory.
-   * `endRoom()` releases what was not used.
+   * `endReservation()` releases what was not used.
    */
-  makeRoom(words: number, members: number, width: number, namePages = 0): boolean {
+  reserve(words: number, members: number, width: number, namePages = 0): boolean {
     const { shard } = this, { i32 } = shard;
     if (!this.isLarge && namePages === 0) {
       const wanted = S.usedWordsAtWidth(i32, this.base, width) + words;
@@ -54,7 +54,7 @@ export class SortedSetLayout extends SortedSetReader {
     return grantPages(shard, pages + RESERVE_EXTRA_PAGES) || grantPages(shard, pages);
   }
 
-  endRoom(): void {
+  endReservation(): void {
     endGrant(this.shard);
   }
 
@@ -202,8 +202,8 @@ export class SortedSetLayout extends SortedSetReader {
     const words = S.usedWordsAtWidth(i32, left, width) + S.usedWordsAtWidth(i32, right, width);
     if (words > MERGED_WORDS_MAX || !this.#remakeLeaf(words, words, width)) return;
     for (let index = 0; index < count; index++) {
-      S.readMember(i32, right, rightWords, index, this.place);
-      moved.copy(i32, this.place.word, this.place.bytes);
+      S.readMember(i32, right, rightWords, index, this.location);
+      moved.copy(i32, this.location.word, this.location.bytes);
       const score = S.scoreAt(i32, right, index), at = S.countOf(i32, this.base);
       S.insertAt(i32, this.base, this.capacity, at, moved, score);
     }
@@ -243,8 +243,8 @@ export class SortedSetLayout extends SortedSetReader {
         tree.addLeaf(leaf, S.scoreAt(i32, base, 0), count);
       }
       for (let index = 0; index < count && isComplete; index++) {
-        S.readMember(i32, base, capacity, index, this.place);
-        const { word, bytes } = this.place;
+        S.readMember(i32, base, capacity, index, this.location);
+        const { word, bytes } = this.location;
         const hash = hashKeyWords(i32, word, bytes, this.k0, this.k1, 0);
         isComplete = table.add(hash, S.scoreAt(i32, base, index));
       }
@@ -274,8 +274,8 @@ export class SortedSetLayout extends SortedSetReader {
     for (let exists = tree.seekEnd(false); exists; exists = tree.next()) {
       this.enterLeaf();
       for (let index = 0; index < S.countOf(i32, this.base); index++) {
-        S.readMember(i32, this.base, this.capacity, index, this.place);
-        moved.copy(i32, this.place.word, this.place.bytes);
+        S.readMember(i32, this.base, this.capacity, index, this.location);
+        moved.copy(i32, this.location.word, this.location.bytes);
         const score = S.scoreAt(i32, this.base, index);
         S.insertAt(i32, to, toCapacity, count++, moved, score);
       }

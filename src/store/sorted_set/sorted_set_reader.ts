@@ -25,7 +25,7 @@ export class SortedSetReader implements TieBreaker {
   /** The index slot that refers to the record, or 0 if the record is not linked. */
   slot = 0;
   /** The current member's location and score. */
-  readonly place = new S.MemberLocation();
+  readonly location = new S.MemberLocation();
   score = 0;
 
   /** Whether the members are in a tree. */
@@ -66,7 +66,7 @@ export class SortedSetReader implements TieBreaker {
   }
 
   /** Opens a set for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
-  openForChange(shard: Shard, ref: number, slot: number, ownerHash: number): void {
+  openForWrite(shard: Shard, ref: number, slot: number, ownerHash: number): void {
     this.slot = slot;
     this.ownerHash = ownerHash;
     this.open(shard, ref);
@@ -201,7 +201,7 @@ export class SortedSetReader implements TieBreaker {
    * Moves to the first member after this score and member, which need not exist. Returns false if
    * there is none.
    */
-  seekBehind(view: DataView, start: number, end: number, score: number): boolean {
+  seekAfter(view: DataView, start: number, end: number, score: number): boolean {
     this.member.set(view, start, end);
     if (!this.seekScore(score)) return false;
     if (!this.#isAtMember(score)) this.index--;
@@ -235,7 +235,7 @@ export class SortedSetReader implements TieBreaker {
 
   #read(): void {
     const { i32 } = this.shard;
-    S.readMember(i32, this.base, this.capacity, this.index, this.place);
+    S.readMember(i32, this.base, this.capacity, this.index, this.location);
     this.score = S.scoreAt(i32, this.base, this.index);
   }
 
@@ -279,7 +279,8 @@ export class SortedSetReader implements TieBreaker {
     const wanted = new Set(hashes);
     this.seekRank(from);
     for (let left = hashes.length; left > 0 && this.score === score;) {
-      const hash = storedNameHash(i32, this.place.word, this.place.bytes, this.k0, this.k1) >>> 0;
+      const hash =
+        storedNameHash(i32, this.location.word, this.location.bytes, this.k0, this.k1) >>> 0;
       if (wanted.has(hash)) {
         visit();
         left--;

@@ -102,8 +102,8 @@ function row(name: string, text: string, rest: Uint8Array = NO_BYTES): StreamRow
 }
 
 /** A parser for a row's space-separated fields. A missing or malformed field clears `isSound`. */
-export class RowWords {
-  isSound = true;
+export class RowParser {
+  isValid = true;
   #bytes = NO_BYTES;
   #at = 0;
   #end = 0;
@@ -112,7 +112,7 @@ export class RowWords {
     this.#bytes = bytes;
     this.#at = start;
     this.#end = end;
-    this.isSound = true;
+    this.isValid = true;
     return this;
   }
 
@@ -125,7 +125,7 @@ export class RowWords {
     const start = this.#at;
     let at = start;
     while (at < this.#end && this.#bytes[at] !== BLANK) at++;
-    if (at === start) this.isSound = false;
+    if (at === start) this.isValid = false;
     this.#at = Math.min(this.#end, at + 1);
     return at;
   }
@@ -140,7 +140,7 @@ export class RowWords {
       text += String.fromCharCode(this.#bytes[at]);
     }
     const number = Number(text);
-    if (number !== number) this.isSound = false;
+    if (number !== number) this.isValid = false;
     return number;
   }
 
@@ -163,7 +163,7 @@ export class RowWords {
 
   id(): StreamId {
     const id = new StreamId(), start = this.#at;
-    if (readStreamId(id, this.#bytes, start, this.#word()) !== -1) this.isSound = false;
+    if (readStreamId(id, this.#bytes, start, this.#word()) !== -1) this.isValid = false;
     return id;
   }
 

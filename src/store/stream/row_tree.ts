@@ -146,7 +146,7 @@ export class RowTree implements TieBreaker {
   }
 
   /** Moves to the row with this rank, which must be below the number of rows. */
-  seekPlace(rank: number): void {
+  seekRank(rank: number): void {
     const index = this.#tree.seekIndex(rank);
     this.#enterLeaf();
     this.#loadRow(index);

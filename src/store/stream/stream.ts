@@ -74,7 +74,7 @@ export class Stream {
   }
 
   /** Opens a stream for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
-  openForChange(shard: Shard, ref: number, slot: number, ownerHash: number): void {
+  openForWrite(shard: Shard, ref: number, slot: number, ownerHash: number): void {
     this.slot = slot;
     this.#open(shard, ref, ownerHash);
   }
@@ -90,7 +90,7 @@ export class Stream {
     clearTree(shard, header);
     shard.i32.fill(0, header + TREE_WORDS, header + RECORD_WORDS);
     shard.i32[header + NEXT_NUMBER] = 1;
-    this.openForChange(shard, record, 0, key.hash);
+    this.openForWrite(shard, record, 0, key.hash);
     return true;
   }
 
@@ -262,10 +262,10 @@ export class Stream {
   }
 
   /** Moves to the entry with this rank, starting at 0. Returns false if there is none. */
-  seekPlace(rank: number): boolean {
+  seekRank(rank: number): boolean {
     const rows = this.#rows;
     if (rank >= MANY_ENTRIES && rank < this.length && this.#isOneRowPerEntry) {
-      rows.seekPlace(rank);
+      rows.seekRank(rank);
       return true;
     }
     let exists = this.seek(START);

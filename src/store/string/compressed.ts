@@ -27,7 +27,7 @@ function copyWords(shard: Shard, start: number, into: Int32Array, at: number, co
 }
 
 /** Returns whether the stored form equals `bytes`, whose offset must be a multiple of 4. */
-export function holdsBytes(shard: Shard, ref: number, bytes: Uint8Array): boolean {
+export function storedEquals(shard: Shard, ref: number, bytes: Uint8Array): boolean {
   const count = bytes.length;
   if (valueBytesOf(shard, ref) !== count) return false;
   const start = valueStartOf(shard, ref), words = count >>> 2;

@@ -9,7 +9,7 @@
 //   part    end · free leases · leases · list of each bucket
 //   lease   32 words: see below; of a long key its beginning stands for all of it
 import { LEASE_KEPT_MS } from "../../limits.ts";
-import { steadyMs } from "../../clock.ts";
+import { monotonicMs } from "../../clock.ts";
 import type { ChangeEvent, ChangeListener } from "../change_listeners.ts";
 import { countInterest } from "../interests.ts";
 import type { Shard } from "../shard.ts";
@@ -77,7 +77,7 @@ export function createLeaseMemory(tableBytes: number): SharedArrayBuffer {
 /** One thread's view; a number stands for a lease, 0 for none. */
 export class LeaseTable implements ChangeListener {
   /** The time by which leases end; tests set their own. */
-  nowMs: () => number = steadyMs;
+  nowMs: () => number = monotonicMs;
   /** Called under the lock when this thread stores the key of an implicit lease, with the lease's age. */
   onFilled: ((key: Uint8Array, ageMs: number) => void) | null = null;
   readonly #waits: WaitTable;

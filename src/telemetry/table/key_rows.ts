@@ -1,12 +1,12 @@
 // The metrics of keys: databases, expiry, namespaces and search indexes.
-import { ForecastBoard } from "../expiry_forecast.ts";
+import { SharedForecast } from "../expiry_forecast.ts";
 import type { MetricSource } from "../metric_source.ts";
 import { namespaceNumbers } from "../namespace_numbers.ts";
 import { TtlCensus } from "../ttl_census.ts";
 import { group, type MetricGroup, section, sumOf } from "./metric_group.ts";
 import { fixed, quoted } from "./metric_names.ts";
 
-const forecast = (s: MetricSource) => new ForecastBoard(s.services.metrics.memory.forecast).read();
+const forecast = (s: MetricSource) => new SharedForecast(s.services.metrics.memory.forecast).read();
 const ttls = (s: MetricSource) => new TtlCensus(s.services.metrics.memory.ttls);
 
 /** The longest delay of a deletion in the last second, or of an expired key that still exists. */
@@ -41,7 +41,7 @@ export const KEY_GROUPS: readonly MetricGroup[] = [
     { read: (s) => s.totals.expiredFieldsActively, info: "expired_subkeys_active" },
     { help: "Longest delay between a key's expiry and its deletion.", read: expiryLagMs,
       info: { expiry_lag_ms: Math.round }, stats: "expiry_lag_ms", prometheus: "mayfly_expiry_lag_seconds", unit: "ms" },
-    { help: "Fraction of keys that have expired and await deletion.", read: (s) => s.store.duePart(s.nowMs),
+    { help: "Fraction of keys that have expired and await deletion.", read: (s) => s.store.dueFraction(s.nowMs),
       info: { expired_stale_perc: (part) => (part * 100).toFixed(2) }, stats: { expired_stale_percent: (part) => part * 100 },
       prometheus: "mayfly_expired_stale_ratio" },
     { read: (s) => Object.fromEntries(forecast(s).map(({ horizon, keys, bytes }) => [horizon, { keys, bytes }])), stats: "expiry_forecast" },

@@ -96,7 +96,7 @@ export const MEMORY_GROUPS: readonly MetricGroup[] = [
     { help: "New keys that the admission filter accepted.", read: (s) => s.totals.admitted,
       info: "admission_admitted_keys", stats: "admission_admitted_keys", prometheus: "mayfly_admission_admitted_keys_total" },
   ]),
-  group({ items: (s) => s.store.shardNumbers(), labels: { shard: (_, i) => i }, dashboard: "shards", rows: [
+  group({ items: (s) => s.store.shardStats(), labels: { shard: (_, i) => i }, dashboard: "shards", rows: [
     { help: "Contended lock acquisitions, by shard.", read: (it) => it.lockWaits, prometheus: "mayfly_shard_lock_waits_total" },
     { help: "Lock-free reads that were retried, by shard.", read: (it) => it.readRetries, prometheus: "mayfly_shard_read_retries_total" },
     { help: "Keys by shard.", read: (it) => it.entries, prometheus: "mayfly_shard_keys" },

@@ -92,7 +92,7 @@ export const SERVER_GROUPS: readonly MetricGroup[] = [
     { read: (s) => messages(s).trackedKeys, info: "tracking_total_keys" },
     { read: (s) => messages(s).trackedPrefixes, info: "tracking_total_prefixes" },
     { help: "Connections in MONITOR mode.", read: (s) => s.services.metrics.monitors, info: "monitors", prometheus: "mayfly_monitors" },
-    { help: "Contended lock acquisitions.", read: (s) => sumOf(s.store.shardNumbers(), (shard) => shard.lockWaits), info: "lock_waits" },
+    { help: "Contended lock acquisitions.", read: (s) => sumOf(s.store.shardStats(), (shard) => shard.lockWaits), info: "lock_waits" },
     ...zeros(`total_net_repl_input_bytes total_net_repl_output_bytes instantaneous_input_repl_kbps
       instantaneous_output_repl_kbps sync_full sync_partial_ok sync_partial_err evicted_clients
       total_eviction_exceeded_time current_eviction_exceeded_time latest_fork_usec total_forks migrate_cached_sockets

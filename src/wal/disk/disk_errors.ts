@@ -34,6 +34,6 @@ export function isDirectoryUnwritable(error: unknown): boolean {
  * Whether the error is a bug in this program rather than a disk error. The runtime also throws a
  * TypeError for EINVAL, hence the check of the code.
  */
-export function isMistake(error: unknown): boolean {
+export function isProgramError(error: unknown): boolean {
   return (error instanceof TypeError || error instanceof RangeError) && codeOf(error) === "";
 }

@@ -3,7 +3,7 @@ import { statfsSync } from "node:fs";
 import type { DiskSpace } from "./space_policy.ts";
 
 /** Returns the space of the file system that holds `path`, or Infinity if it is unknown. */
-export function diskRoomOf(path: string): DiskSpace {
+export function diskSpaceOf(path: string): DiskSpace {
   try {
     const { bavail, blocks, bsize } = statfsSync(path);
     if (blocks > 0) return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };

@@ -83,9 +83,9 @@ export class EffectWriter {
     const isSoft = softEndsAtMs !== 0, array = isSoft ? ARRAY_7 : ARRAY_6;
     this.#wordKeyHeader(array, isSoft ? PUT_SOFT : PUT, database, from, keyWord, keyBytes);
     this.bytes[this.length++] = type;
-    this.moment(expiresAtMs);
-    if (isSoft) this.moment(softEndsAtMs);
-    this.binHead(valueBytes);
+    this.time(expiresAtMs);
+    if (isSoft) this.time(softEndsAtMs);
+    this.binHeader(valueBytes);
   }
 
   /** Writes a complete put of a string. */
@@ -102,7 +102,7 @@ export class EffectWriter {
     this.#header(ARRAY_6, PUT, database);
     this.bin(keyView, keyStart, keyEnd);
     this.bytes[this.length++] = VALUE_STRING;
-    this.moment(expiresAtMs);
+    this.time(expiresAtMs);
     this.bin(valueView, valueStart, valueEnd);
   }
 
@@ -120,7 +120,7 @@ export class EffectWriter {
   ): number {
     this.#wordKeyHeader(ARRAY_6, PUT, database, from, keyWord, keyBytes);
     this.bytes[this.length++] = type;
-    this.moment(expiresAtMs);
+    this.time(expiresAtMs);
     return this.#openLength(BIN_32);
   }
 
@@ -145,7 +145,7 @@ export class EffectWriter {
     expiresAtMs: number,
   ): number {
     this.#wordKeyHeader(ARRAY_5, kind, database, from, keyWord, keyBytes);
-    this.moment(expiresAtMs);
+    this.time(expiresAtMs);
     return this.#openLength(ARRAY_32);
   }
 
@@ -164,7 +164,7 @@ export class EffectWriter {
     valueBytes: number,
   ): void {
     this.binWords(from, nameWord, nameBytes);
-    this.moment(expiresAtMs);
+    this.time(expiresAtMs);
     this.binWords(values, valueWord, valueBytes);
   }
 
@@ -179,7 +179,7 @@ export class EffectWriter {
     valueEnd: number,
   ): void {
     this.bin(nameView, nameStart, nameEnd);
-    this.moment(expiresAtMs);
+    this.time(expiresAtMs);
     this.bin(valueView, valueStart, valueEnd);
   }
 
@@ -189,7 +189,7 @@ export class EffectWriter {
     this.bytes[this.length] = UINT_32;
     this.view.setUint32(this.length + 1, offset);
     this.length += 5;
-    this.binHead(count);
+    this.binHeader(count);
   }
 
   remove(key: KeyBytes): void {
@@ -198,16 +198,16 @@ export class EffectWriter {
 
   expire(key: KeyBytes, expiresAtMs: number): void {
     this.#keyHeader(ARRAY_4, EXPIRE, key);
-    this.moment(expiresAtMs);
+    this.time(expiresAtMs);
   }
 
   /** Reserves its own space. */
   deadlines(key: KeyBytes, { expiresAtMs, softEndsAtMs, ageEndsAtMs }: EffectDeadlines): void {
     this.reserve(2 * EFFECT_OVERHEAD_BYTES + key.end - key.start);
     this.#keyHeader(ARRAY_6, DEADLINES, key);
-    this.moment(expiresAtMs);
-    this.moment(softEndsAtMs);
-    this.moment(ageEndsAtMs);
+    this.time(expiresAtMs);
+    this.time(softEndsAtMs);
+    this.time(ageEndsAtMs);
   }
 
   /** Starts an effect on `count` elements, which the caller appends. */
@@ -224,7 +224,7 @@ export class EffectWriter {
   databases(table: Uint8Array): void {
     this.bytes[this.length++] = ARRAY_2;
     this.bytes[this.length++] = DATABASES;
-    this.binHead(table.length);
+    this.binHeader(table.length);
     this.bytes.set(table, this.length);
     this.length += table.length;
   }
@@ -233,18 +233,18 @@ export class EffectWriter {
   library(name: Uint8Array, code: Uint8Array): void {
     this.bytes[this.length++] = ARRAY_3;
     this.bytes[this.length++] = LIBRARY;
-    this.binHead(name.length);
+    this.binHeader(name.length);
     this.raw(name);
-    this.binHead(code.length);
+    this.binHeader(code.length);
     this.raw(code);
   }
 
   /** An empty definition drops the index. */
   searchIndex(database: number, name: Uint8Array, definition: Uint8Array): void {
     this.#header(ARRAY_4, SEARCH_INDEX, database);
-    this.binHead(name.length);
+    this.binHeader(name.length);
     this.raw(name);
-    this.binHead(definition.length);
+    this.binHeader(definition.length);
     this.raw(definition);
   }
 
@@ -258,7 +258,7 @@ export class EffectWriter {
   }
 
   binWords(from: Int32Array, word: number, count: number): void {
-    this.binHead(count);
+    this.binHeader(count);
     this.words(from, word, count);
   }
 
@@ -267,7 +267,7 @@ export class EffectWriter {
     this.length += bytes.length;
   }
 
-  binHead(count: number): void {
+  binHeader(count: number): void {
     const { bytes } = this;
     let at = this.length;
     if (count < 256) {
@@ -335,7 +335,7 @@ export class EffectWriter {
 
   /** Writes a `bin` from a view, which must be readable up to 3 bytes past `end`. */
   bin(from: DataView, start: number, end: number): void {
-    this.binHead(end - start);
+    this.binHeader(end - start);
     const view = this.view;
     let at = this.length;
     for (let from4 = start; from4 < end; from4 += 4, at += 4) {
@@ -363,7 +363,7 @@ export class EffectWriter {
    */
   streamRow(name: string, bytes: Uint8Array, end: number): void {
     this.reserve(FIELD_OVERHEAD_BYTES + name.length + end);
-    this.binHead(name.length);
+    this.binHeader(name.length);
     for (let i = 0; i < name.length; i++) this.bytes[this.length++] = name.charCodeAt(i);
     this.#content(bytes, end);
   }
@@ -376,7 +376,7 @@ export class EffectWriter {
   }
 
   #content(from: Uint8Array, end: number): void {
-    this.binHead(end);
+    this.binHeader(end);
     const { bytes, length } = this;
     if (end > BYTE_LOOP_MAX) bytes.set(from.subarray(0, end), length);
     else for (let i = 0; i < end; i++) bytes[length + i] = from[i];
@@ -393,7 +393,7 @@ export class EffectWriter {
    * Writes a time in Unix milliseconds, converted from the server's clock to wall-clock time. 0
    * means never.
    */
-  moment(expiresAtMs: number): void {
+  time(expiresAtMs: number): void {
     if (expiresAtMs === 0) {
       this.bytes[this.length++] = 0;
       return;

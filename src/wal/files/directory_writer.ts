@@ -7,12 +7,12 @@ import { FRAME_PAYLOAD_BYTES_MAX, SEGMENT_BYTES_MAX, SNAPSHOT_FRAME_BYTES } from
 import type { Disk, DiskFile } from "../disk/disk_interface.ts";
 import {
   FRAME_CLOSED,
-  FRAME_GROUPS,
   FRAME_HEADER_BYTES,
+  FRAME_RECORDS,
   FRAME_SNAPSHOT_END,
   writeFrameHeader,
 } from "./frame.ts";
-import { GROUP_HEAD_BYTES, groupFirstWord, groupSecondWord, NIL } from "../record.ts";
+import { NIL, RECORD_HEADER_BYTES, recordFirstWord, recordSecondWord } from "../record.ts";
 import {
   encodeFileHeader,
   FILE_HEADER_BYTES,
@@ -23,8 +23,8 @@ import {
 
 export interface DirectoryWritten {
   readonly files: readonly string[];
-  readonly snapshotGroups: number;
-  readonly groups: number;
+  readonly snapshotRecords: number;
+  readonly records: number;
   /** The sequence number of the next WAL record. */
   readonly nextSequence: number;
 }
@@ -64,7 +64,7 @@ class FramedFile {
 
   add(effects: Uint8Array): void {
     const bytesMax = this.isSnapshot ? SNAPSHOT_FRAME_BYTES : FRAME_PAYLOAD_BYTES_MAX;
-    const bytes = (GROUP_HEAD_BYTES + effects.length + 7) & ~7;
+    const bytes = (RECORD_HEADER_BYTES + effects.length + 7) & ~7;
     if (this.#length > 0 && this.#length + bytes > bytesMax) this.flush();
     if (this.#length + bytes > this.#payload.length) {
       const grown = new Uint8Array(Math.max(this.#length + bytes, this.#payload.length * 2));
@@ -72,17 +72,17 @@ class FramedFile {
       this.#payload = grown;
     }
     const view = new DataView(this.#payload.buffer), at = this.#length;
-    view.setInt32(at, groupFirstWord(effects.length, false), true);
-    view.setInt32(at + 4, groupSecondWord(effects.length), true);
-    this.#payload.set(effects, at + GROUP_HEAD_BYTES);
+    view.setInt32(at, recordFirstWord(effects.length, false), true);
+    view.setInt32(at + 4, recordSecondWord(effects.length), true);
+    this.#payload.set(effects, at + RECORD_HEADER_BYTES);
     this.#length += bytes;
-    this.#payload.fill(NIL, at + GROUP_HEAD_BYTES + effects.length, this.#length);
+    this.#payload.fill(NIL, at + RECORD_HEADER_BYTES + effects.length, this.#length);
     this.#pendingRecords++;
   }
 
   flush(): void {
     if (this.#pendingRecords === 0) return;
-    this.#frame(FRAME_GROUPS, this.#payload.subarray(0, this.#length));
+    this.#frame(FRAME_RECORDS, this.#payload.subarray(0, this.#length));
     this.records += this.#pendingRecords;
     this.#pendingRecords = this.#length = 0;
   }
@@ -107,7 +107,7 @@ class FramedFile {
     const header = new Uint8Array(FRAME_HEADER_BYTES), isEnd = kind === FRAME_SNAPSHOT_END;
     const firstSequence = this.firstSequence + this.records;
     writeFrameHeader(header, {
-      groups: this.#pendingRecords,
+      records: this.#pendingRecords,
       firstSequence: isEnd ? this.records : this.isSnapshot ? 0 : firstSequence,
       // The file gets its name only once it is fully synced, so any later error in it is corruption
       // and never a torn write.
@@ -154,7 +154,7 @@ export class DirectoryWriter {
   }
 
   /** Adds a record to the snapshot. Its effects stay together in one frame. */
-  snapshotGroup(effects: Uint8Array): void {
+  snapshotRecord(effects: Uint8Array): void {
     this.beginSnapshot();
     this.#snapshot!.add(effects);
   }
@@ -169,7 +169,7 @@ export class DirectoryWriter {
   }
 
   /** Appends a record to the WAL. */
-  group(effects: Uint8Array): void {
+  record(effects: Uint8Array): void {
     const segment = this.#segment;
     if (segment !== null && segment.bytes + effects.length + 8 > this.#segmentBytesMax) {
       this.#endSegment(false);
@@ -199,8 +199,8 @@ export class DirectoryWriter {
     this.#temporaries.length = 0;
     return {
       files,
-      snapshotGroups: Math.max(0, snapshotRecords),
-      groups: Math.max(0, this.#sequence - firstSequence),
+      snapshotRecords: Math.max(0, snapshotRecords),
+      records: Math.max(0, this.#sequence - firstSequence),
       nextSequence: Math.max(firstSequence, this.#sequence),
     };
   }

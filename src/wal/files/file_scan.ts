@@ -3,14 +3,14 @@
 // Recovery (recovery.ts) decides which data is valid. This only reports what a file contains, up to
 // its first error, so it also reads files that recovery would reject or ignore.
 import type { DiskFile } from "../disk/disk_interface.ts";
-import { FRAME_CLOSED, FRAME_GROUPS, FRAME_HEADER_BYTES, FRAME_SNAPSHOT_END } from "./frame.ts";
-import { FrameFile } from "./frame_reader.ts";
+import { FRAME_CLOSED, FRAME_HEADER_BYTES, FRAME_RECORDS, FRAME_SNAPSHOT_END } from "./frame.ts";
+import { FrameReader } from "./frame_reader.ts";
 import { EffectReader } from "../encoding/effect_reader.ts";
-import { groupBytes } from "../record.ts";
+import { recordBytes } from "../record.ts";
 import { decodeFileHeader, FILE_HEADER_BYTES, type FileHeader } from "./segment.ts";
 
 /** Called for each intact record, whose effects are `bytes[start..end)`. */
-export type GroupVisit = (bytes: Uint8Array, start: number, end: number) => void;
+export type RecordVisitor = (bytes: Uint8Array, start: number, end: number) => void;
 
 /**
  * How a file ends: with an end marker, with a complete frame, with prefilled zeros, or with an
@@ -23,7 +23,7 @@ export interface FileScan {
   readonly header: FileHeader | null;
   readonly sizeBytes: number;
   readonly frames: number;
-  readonly groups: number;
+  readonly records: number;
   readonly effects: number;
   /** The end of the intact data. */
   readonly endOffset: number;
@@ -42,7 +42,7 @@ const PIECE_BYTES = 1024 * 1024;
 /** Scans the file from its start. `progress` is called with the size of each frame. */
 export function scanFile(
   file: DiskFile,
-  visit: GroupVisit,
+  visit: RecordVisitor,
   progress: (bytes: number) => void = () => {},
 ): FileScan {
   const sizeBytes = file.sizeBytes(), headerBytes = new Uint8Array(FILE_HEADER_BYTES);
@@ -52,7 +52,7 @@ export function scanFile(
       header: null,
       sizeBytes,
       frames: 0,
-      groups: 0,
+      records: 0,
       effects: 0,
       endOffset: 0,
       end: "broken",
@@ -66,7 +66,7 @@ export function scanFile(
 class Scan {
   readonly #file: DiskFile;
   readonly #header: FileHeader;
-  readonly #visit: GroupVisit;
+  readonly #visit: RecordVisitor;
   readonly #progress: (bytes: number) => void;
   #frames = 0;
   #records = 0;
@@ -78,7 +78,7 @@ class Scan {
   constructor(
     file: DiskFile,
     header: FileHeader,
-    visit: GroupVisit,
+    visit: RecordVisitor,
     progress: (bytes: number) => void,
   ) {
     this.#file = file;
@@ -88,10 +88,10 @@ class Scan {
   }
 
   run(): FileScan {
-    const frames = new FrameFile(this.#file, this.#header.segmentId);
+    const frames = new FrameReader(this.#file, this.#header.segmentId);
     while (frames.next()) {
       if (!this.#isInOrder(frames)) return this.#result(frames.offset, "broken", frames.sizeBytes);
-      if (frames.header.kind !== FRAME_GROUPS) {
+      if (frames.header.kind !== FRAME_RECORDS) {
         this.#frames++;
         return this.#result(frames.nextOffset, "marked", frames.sizeBytes);
       }
@@ -112,10 +112,10 @@ class Scan {
   }
 
   /** Checks the frame's kind and sequence number, and sets `#problem` if they are unexpected. */
-  #isInOrder({ header }: FrameFile): boolean {
+  #isInOrder({ header }: FrameReader): boolean {
     const { isSnapshot, firstSequence } = this.#header;
     const endKind = isSnapshot ? FRAME_SNAPSHOT_END : FRAME_CLOSED;
-    if (header.kind !== FRAME_GROUPS && header.kind !== endKind) {
+    if (header.kind !== FRAME_RECORDS && header.kind !== endKind) {
       this.#problem = `a frame of unknown kind ${header.kind}`;
       this.#isNewer = header.kind > FRAME_SNAPSHOT_END;
     } else if (!isSnapshot && header.firstSequence !== firstSequence + this.#records) {
@@ -129,12 +129,12 @@ class Scan {
   }
 
   /** Validates all records of the frame, and only then visits them. */
-  #takeFrame(frames: FrameFile): boolean {
+  #takeFrame(frames: FrameReader): boolean {
     const { bytes, view, payloadStart, payloadEnd, header } = frames;
     const reader = new EffectReader(bytes), starts: number[] = [], ends: number[] = [];
     let effects = 0;
     for (let at = payloadStart; at < payloadEnd;) {
-      const length = groupBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
+      const length = recordBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
       const end = at + 8 + length;
       this.#problemOffset = frames.offset + FRAME_HEADER_BYTES + at - payloadStart;
       if (length < 0 || end > payloadEnd) {
@@ -154,8 +154,8 @@ class Scan {
       at = payloadStart + ((end - payloadStart + 7) & ~7);
     }
     this.#problemOffset = frames.offset;
-    if (starts.length !== header.groups) {
-      this.#problem = `${starts.length} records, but the frame header says ${header.groups}`;
+    if (starts.length !== header.records) {
+      this.#problem = `${starts.length} records, but the frame header says ${header.records}`;
       return false;
     }
     for (let i = 0; i < starts.length; i++) this.#visit(bytes, starts[i], ends[i]);
@@ -180,7 +180,7 @@ class Scan {
       header: this.#header,
       sizeBytes,
       frames: this.#frames,
-      groups: this.#records,
+      records: this.#records,
       effects: this.#effects,
       endOffset,
       end,

@@ -13,7 +13,7 @@ const FRAME_MAGIC = 0x5246464d;
 /**
  * The kinds of frame: records, the marker of a clean shutdown, and the end marker of a snapshot.
  */
-export const FRAME_GROUPS = 0;
+export const FRAME_RECORDS = 0;
 export const FRAME_CLOSED = 1;
 export const FRAME_SNAPSHOT_END = 2;
 const CRC_AT = 8;
@@ -22,7 +22,7 @@ const CRC_END = 12;
 export interface FrameHeader {
   payloadBytes: number;
   crc: number;
-  groups: number;
+  records: number;
   /** The sequence number of the first record. Records are numbered from 1. */
   firstSequence: number;
   /** All records up to this number were known to be synced when the frame was written. */
@@ -52,7 +52,7 @@ export function writeFrameHeader(
   for (const piece of pieces) payloadBytes += piece.length;
   view.setUint32(0, FRAME_MAGIC, true);
   view.setUint32(4, payloadBytes, true);
-  view.setUint32(12, header.groups, true);
+  view.setUint32(12, header.records, true);
   view.setBigUint64(16, BigInt(header.firstSequence), true);
   view.setBigUint64(24, BigInt(header.syncedSequence), true);
   view.setBigUint64(32, header.segmentId, true);
@@ -80,7 +80,7 @@ export function readFrameHeader(view: DataView, at: number): FrameHeader | null 
   return {
     payloadBytes,
     crc: view.getUint32(at + CRC_AT, true),
-    groups: records,
+    records: records,
     firstSequence,
     syncedSequence,
     segmentId: view.getBigUint64(at + 32, true),
@@ -91,7 +91,7 @@ export function readFrameHeader(view: DataView, at: number): FrameHeader | null 
 }
 
 /** Verifies the checksum of the frame at `at`, which must be completely in `bytes`. */
-export function isFrameWhole(bytes: Uint8Array, at: number, header: FrameHeader): boolean {
+export function isFrameValid(bytes: Uint8Array, at: number, header: FrameHeader): boolean {
   const end = at + FRAME_HEADER_BYTES + header.payloadBytes;
   let crc = headerCrc(bytes.subarray(at, at + FRAME_HEADER_BYTES));
   crc = crc32(bytes.subarray(at + FRAME_HEADER_BYTES, end), crc);

@@ -1,14 +1,14 @@
 // A sequential reader for the frames of a file. It uses a bounded buffer, and verifies each
 // checksum.
 import type { DiskFile } from "../disk/disk_interface.ts";
-import { FRAME_HEADER_BYTES, type FrameHeader, isFrameWhole, readFrameHeader } from "./frame.ts";
+import { FRAME_HEADER_BYTES, type FrameHeader, isFrameValid, readFrameHeader } from "./frame.ts";
 import { FILE_HEADER_BYTES } from "./segment.ts";
 
 const WINDOW_BYTES = 4 * 1024 * 1024;
 /** Padding, because payloads are read in whole words. */
 const SLACK_BYTES = 8;
 
-export class FrameFile {
+export class FrameReader {
   /** The frame that `next()` read. Its payload is `bytes[payloadStart..payloadEnd)`. */
   header!: FrameHeader;
   payloadStart = 0;
@@ -51,7 +51,7 @@ export class FrameFile {
     const bytes = FRAME_HEADER_BYTES + header.payloadBytes;
     if (at + bytes > this.sizeBytes || !this.#load(at, bytes)) return false;
     const start = at - this.#windowAt;
-    if (!isFrameWhole(this.bytes, start, header)) return false;
+    if (!isFrameValid(this.bytes, start, header)) return false;
     this.header = header;
     this.payloadStart = start + FRAME_HEADER_BYTES;
     this.payloadEnd = start + bytes;

@@ -1,10 +1,10 @@
 // Iteration over the records of one valid frame.
 import { FRAME_HEADER_BYTES } from "./frame.ts";
-import type { FrameFile } from "./frame_reader.ts";
-import { groupBytes } from "../record.ts";
+import type { FrameReader } from "./frame_reader.ts";
+import { recordBytes } from "../record.ts";
 
 /** A consumer of records. Its methods return an error message, or null on success. */
-export interface GroupTarget {
+export interface RecordTarget {
   /**
    * Applies the effects in `bytes[start..end)`. `sequence` is the record's number, or 0 in a
    * snapshot.
@@ -37,9 +37,9 @@ interface FrameProblem {
  * Passes all records of the current frame to `target`. `sequence` is the number of the first, or 0
  * in a snapshot.
  */
-export function takeGroups(
-  frames: FrameFile,
-  target: GroupTarget,
+export function applyRecords(
+  frames: FrameReader,
+  target: RecordTarget,
   sequence: number,
 ): FrameProblem | null {
   const { bytes, view, payloadStart, payloadEnd, header } = frames;
@@ -51,7 +51,7 @@ export function takeGroups(
     isCorruption,
   });
   while (at < payloadEnd) {
-    const length = groupBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
+    const length = recordBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
     const end = at + 8 + length;
     if (length < 0 || end > payloadEnd) return problem("invalid record header", true);
     const number = sequence === 0 ? 0 : sequence + records;
@@ -60,8 +60,8 @@ export function takeGroups(
     records++;
     at = payloadStart + ((end - payloadStart + 7) & ~7);
   }
-  if (records !== header.groups) {
-    const what = `${records} records, but the frame header says ${header.groups}`;
+  if (records !== header.records) {
+    const what = `${records} records, but the frame header says ${header.records}`;
     return problem(what, true, payloadStart - FRAME_HEADER_BYTES);
   }
   const refused = target.endFrame?.() ?? null;

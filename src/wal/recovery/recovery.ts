@@ -6,12 +6,12 @@
 import type { Disk, DiskFile } from "../disk/disk_interface.ts";
 import {
   FRAME_CLOSED,
-  FRAME_GROUPS,
   FRAME_HEADER_BYTES,
+  FRAME_RECORDS,
   FRAME_SNAPSHOT_END,
 } from "../files/frame.ts";
-import { FrameFile } from "../files/frame_reader.ts";
-import { type GroupTarget, takeGroups } from "../files/frame_records.ts";
+import { FrameReader } from "../files/frame_reader.ts";
+import { applyRecords, type RecordTarget } from "../files/frame_records.ts";
 import type { ParallelLoad } from "./parallel_load.ts";
 import { SnapshotShare } from "./snapshot_share.ts";
 import {
@@ -80,7 +80,7 @@ const SHARED_BYTES_MIN = 4 * 1024 * 1024;
  */
 export function recover(
   disk: Disk,
-  target: GroupTarget,
+  target: RecordTarget,
   progress: Progress = () => {},
   helpers: Helpers | null = null,
 ): RecoveryResult {
@@ -94,14 +94,14 @@ export function recover(
 
 class Recovery {
   readonly #disk: Disk;
-  readonly #target: GroupTarget;
+  readonly #target: RecordTarget;
   readonly #progress: Progress;
   readonly #helpers: Helpers | null;
   #doneBytes = 0;
   #allBytes = 0;
   #records = 0;
 
-  constructor(disk: Disk, target: GroupTarget, progress: Progress, helpers: Helpers | null) {
+  constructor(disk: Disk, target: RecordTarget, progress: Progress, helpers: Helpers | null) {
     this.#disk = disk;
     this.#target = target;
     this.#progress = progress;
@@ -228,13 +228,13 @@ class Recovery {
   #readSnapshot({ name, header }: Segment): void {
     const file = this.#disk.openToRead(name);
     try {
-      const frames = new FrameFile(file, header.segmentId);
+      const frames = new FrameReader(file, header.segmentId);
       for (;;) {
         if (!frames.next()) {
           throw this.#corruption(name, frames.offset, "a frame is incomplete or corrupt");
         }
         if (frames.header.kind === FRAME_SNAPSHOT_END) break;
-        if (frames.header.kind !== FRAME_GROUPS) {
+        if (frames.header.kind !== FRAME_RECORDS) {
           throw this.#corruption(
             name,
             frames.offset,
@@ -263,10 +263,10 @@ class Recovery {
     const { name, header } = segment;
     const file = this.#disk.openToRead(name);
     try {
-      const frames = new FrameFile(file, header.segmentId);
+      const frames = new FrameReader(file, header.segmentId);
       let next = header.firstSequence;
       while (frames.next()) {
-        const { kind, groups, firstSequence } = frames.header;
+        const { kind, records, firstSequence } = frames.header;
         if (firstSequence !== next) {
           throw this.#corruption(
             name,
@@ -275,11 +275,11 @@ class Recovery {
           );
         }
         if (kind === FRAME_CLOSED) return { next, cut: null, isClosed: true };
-        if (kind !== FRAME_GROUPS) {
+        if (kind !== FRAME_RECORDS) {
           throw this.#corruption(name, frames.offset, `a frame of unknown kind ${kind}`);
         }
         this.#takeFrame(name, frames, next);
-        next += groups;
+        next += records;
       }
       const end = frames.offset;
       if (!isLast) {
@@ -306,15 +306,15 @@ class Recovery {
     }
   }
 
-  #takeFrame(name: string, frames: FrameFile, sequence: number): void {
-    const problem = takeGroups(frames, this.#target, sequence);
+  #takeFrame(name: string, frames: FrameReader, sequence: number): void {
+    const problem = applyRecords(frames, this.#target, sequence);
     if (problem !== null) {
       const { offset, what, isCorruption } = problem;
       if (isCorruption) throw this.#corruption(name, offset, what);
       const where = `at offset ${offset}, record ${problem.sequence}`;
       throw new RecoveryError(`${this.#path(name)} cannot be loaded ${where}: ${what}`);
     }
-    this.#records += frames.header.groups;
+    this.#records += frames.header.records;
     this.#doneBytes += FRAME_HEADER_BYTES + frames.payloadEnd - frames.payloadStart;
     this.#progress(this.#doneBytes, this.#allBytes);
   }

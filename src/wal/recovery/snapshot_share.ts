@@ -4,9 +4,9 @@
 // Frames may be loaded in any order, because the WAL corrects every key that changed during the
 // snapshot.
 import type { DiskFile } from "../disk/disk_interface.ts";
-import { FRAME_GROUPS, FRAME_SNAPSHOT_END } from "../files/frame.ts";
-import { FrameFile } from "../files/frame_reader.ts";
-import { type GroupTarget, takeGroups } from "../files/frame_records.ts";
+import { FRAME_RECORDS, FRAME_SNAPSHOT_END } from "../files/frame.ts";
+import { FrameReader } from "../files/frame_reader.ts";
+import { applyRecords, type RecordTarget } from "../files/frame_records.ts";
 import type { ParallelLoad } from "./parallel_load.ts";
 import { SNAPSHOT_FRAME_BYTES } from "../../limits.ts";
 
@@ -19,16 +19,16 @@ export class SnapshotShare {
   /** The number of records that this thread has loaded. */
   records = 0;
 
-  readonly #frames: FrameFile;
-  readonly #target: GroupTarget;
+  readonly #frames: FrameReader;
+  readonly #target: RecordTarget;
   readonly #parallel: ParallelLoad;
   /** The index of the next frame in the file, and of the first frame after the current turn. */
   #index = 0;
   #turnEnd = 0;
   #declaredRecords = -1;
 
-  constructor(file: DiskFile, segmentId: bigint, target: GroupTarget, parallel: ParallelLoad) {
-    this.#frames = new FrameFile(file, segmentId, WINDOW_BYTES);
+  constructor(file: DiskFile, segmentId: bigint, target: RecordTarget, parallel: ParallelLoad) {
+    this.#frames = new FrameReader(file, segmentId, WINDOW_BYTES);
     this.#target = target;
     this.#parallel = parallel;
   }
@@ -52,11 +52,11 @@ export class SnapshotShare {
       this.#declaredRecords = frames.header.firstSequence;
       return false;
     }
-    const isTaken = frames.header.kind === FRAME_GROUPS &&
-      takeGroups(frames, this.#target, 0) === null;
+    const isTaken = frames.header.kind === FRAME_RECORDS &&
+      applyRecords(frames, this.#target, 0) === null;
     if (!isTaken) return this.#fail();
     this.#index++;
-    this.records += frames.header.groups;
+    this.records += frames.header.records;
     return true;
   }
 

@@ -108,12 +108,12 @@ function readElement(
     if (!isKnown) return `a ${singular} has no ${JSON.stringify(each)}`;
   }
   writer.reserve(FIELD_OVERHEAD_BYTES + name.length + value.length);
-  writer.binHead(name.length);
+  writer.binHeader(name.length);
   writer.raw(name);
-  if (hasExpiry) writer.moment(expiresAtMs);
+  if (hasExpiry) writer.time(expiresAtMs);
   if (hasScore) writer.score(score);
   if (hasValue) {
-    writer.binHead(value.length);
+    writer.binHeader(value.length);
     writer.raw(value);
   }
   return null;

@@ -55,7 +55,7 @@ export function readNumbered(
   }
   writer.reserve(FIELD_OVERHEAD_BYTES + value.length);
   writer.number(parts.number as number, NaN);
-  writer.binHead(value.length);
+  writer.binHeader(value.length);
   writer.raw(value);
   return null;
 }

@@ -53,7 +53,7 @@ export function entryOf(json: unknown): Uint8Array | null {
     const bytes = bytesOf(each);
     if (bytes === null) return null;
     writer.reserve(FIELD_OVERHEAD_BYTES + bytes.length);
-    writer.binHead(bytes.length);
+    writer.binHeader(bytes.length);
     writer.raw(bytes);
   }
   return writer.bytes.subarray(0, writer.length);

@@ -5,7 +5,7 @@
 // next holder of the role needs is kept in shared memory. Subclasses open the files.
 import { FRAME_PAYLOAD_BYTES_MAX, SEGMENT_BYTES_MAX } from "../../limits.ts";
 import type { DiskFile } from "../disk/disk_interface.ts";
-import { FRAME_GROUPS, FRAME_HEADER_BYTES, writeFrameHeader } from "../files/frame.ts";
+import { FRAME_HEADER_BYTES, FRAME_RECORDS, writeFrameHeader } from "../files/frame.ts";
 import { SYNC_MEAN_WEIGHT } from "../wal_state.ts";
 import { type Ring, unitsOf } from "../ring.ts";
 
@@ -67,7 +67,7 @@ export class FrameAppender {
       const head = ring.head;
       let cursor = head, records = 0, bytes = 0;
       while (bytes < FRAME_PAYLOAD_BYTES_MAX) {
-        const lengthBytes = ring.groupAt(cursor);
+        const lengthBytes = ring.recordAt(cursor);
         if (lengthBytes < 0 || ring.hasParts(cursor)) break;
         const units = unitsOf(lengthBytes);
         cursor = (cursor + units) | 0;
@@ -78,7 +78,7 @@ export class FrameAppender {
       if (records === 0) {
         // An ordinary record may have been published since the loop above, so check again that this
         // one has parts.
-        if (ring.isEmpty || ring.groupAt(head) < 0 || !ring.hasParts(head)) break;
+        if (ring.isEmpty || ring.recordAt(head) < 0 || !ring.hasParts(head)) break;
         if (!this.writeParts(head)) break;
       } else {
         if (!this.ensureSegmentSpace(FRAME_HEADER_BYTES + bytes)) break;
@@ -130,13 +130,13 @@ export class FrameAppender {
     return this.at + bytes <= this.segmentBytesMax;
   }
 
-  protected writeFrame(records: number, pieces: readonly Uint8Array[], kind = FRAME_GROUPS): void {
+  protected writeFrame(records: number, pieces: readonly Uint8Array[], kind = FRAME_RECORDS): void {
     let bytes = FRAME_HEADER_BYTES;
     for (const piece of pieces) bytes += piece.length;
     writeFrameHeader(
       this.buffer,
       {
-        groups: records,
+        records: records,
         firstSequence: this.nextSequence,
         syncedSequence: this.syncedSequence,
         segmentId: this.segmentId,

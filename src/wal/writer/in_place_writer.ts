@@ -6,10 +6,10 @@
 // so far. Anything beyond an ordinary frame is left to the WAL thread: large values, segment
 // rotation, and disk failures.
 import { IN_PLACE_SYNC_MS_MAX } from "../../limits.ts";
-import { isDiskFull, isMistake, isOutOfDescriptors } from "../disk/disk_errors.ts";
+import { isDiskFull, isOutOfDescriptors, isProgramError } from "../disk/disk_errors.ts";
 import type { Disk } from "../disk/disk_interface.ts";
 import { FrameAppender } from "./frame_appender.ts";
-import { FSYNC_ALWAYS, ROLE_FREE, ROLE_OF_LOG } from "../wal_state.ts";
+import { FSYNC_ALWAYS, ROLE_FREE, ROLE_WAL_THREAD } from "../wal_state.ts";
 import { LOG_WORKING, type Ring } from "../ring.ts";
 import { segmentName } from "../files/segment.ts";
 
@@ -38,7 +38,7 @@ export class InPlaceWriter extends FrameAppender {
     const ring = this.ring;
     if (!this.isFast || !ring.takeRole(this.role)) {
       // A worker that holds the role will sync and notify us. Otherwise wake the WAL thread.
-      if (ring.role === ROLE_OF_LOG || ring.role === ROLE_FREE) ring.wake();
+      if (ring.role === ROLE_WAL_THREAD || ring.role === ROLE_FREE) ring.wake();
       return false;
     }
     let isDone = false;
@@ -49,19 +49,19 @@ export class InPlaceWriter extends FrameAppender {
         isDone = true;
       }
     } catch (error) {
-      if (isMistake(error)) throw error;
+      if (isProgramError(error)) throw error;
       // The WAL thread will start a new segment. Waiting clients learn that the write has failed.
       this.#closeSegment();
       ring.failInPlace((error as Error).message);
     } finally {
-      ring.giveRole();
+      ring.releaseRole();
     }
     if (!isDone) ring.wake();
     return isDone;
   }
 
   /** Closes a segment that is no longer current, so that deleting it frees its disk space. */
-  tidy(): void {
+  closeOldSegment(): void {
     if (this.#segment !== this.ring.segmentSerial) this.#closeSegment();
   }
 

@@ -5,8 +5,8 @@
 import type { Disk } from "../disk/disk_interface.ts";
 import { FRAME_CLOSED, FRAME_HEADER_BYTES } from "../files/frame.ts";
 import { FrameAppender } from "./frame_appender.ts";
-import { ROLE_OF_LOG } from "../wal_state.ts";
-import { GROUP_HEAD_BYTES, groupFirstWord, groupSecondWord, NIL } from "../record.ts";
+import { ROLE_WAL_THREAD } from "../wal_state.ts";
+import { NIL, RECORD_HEADER_BYTES, recordFirstWord, recordSecondWord } from "../record.ts";
 import { LOG_WORKING, type Ring, unitsOf } from "../ring.ts";
 import {
   AFTER_FAILURE,
@@ -50,7 +50,7 @@ export class LogWriter extends FrameAppender {
   #hasSpare = false;
 
   constructor(options: LogWriterOptions) {
-    super(options.ring, ROLE_OF_LOG, options.segmentBytesMax);
+    super(options.ring, ROLE_WAL_THREAD, options.segmentBytesMax);
     this.#disk = options.disk;
     this.#parts = options.parts;
     this.#serverId = options.serverId;
@@ -178,7 +178,7 @@ export class LogWriter extends FrameAppender {
     this.assertRole();
     const ring = this.ring;
     while (!ring.isEmpty) {
-      const lengthBytes = ring.groupAt(ring.head);
+      const lengthBytes = ring.recordAt(ring.head);
       if (lengthBytes < 0) return;
       const cursor = (ring.head + unitsOf(lengthBytes)) | 0;
       if (ring.hasParts(ring.head)) {
@@ -272,14 +272,14 @@ export class LogWriter extends FrameAppender {
 
   /** Writes a record that refers to large values as its own frame, piece by piece. */
   protected override writeParts(cursor: number): boolean {
-    const ring = this.ring, lengthBytes = ring.groupAt(cursor);
+    const ring = this.ring, lengthBytes = ring.recordAt(cursor);
     const record = this.#copyRecord(cursor, lengthBytes);
     const pieces = this.#parts.pieces(record), bytes = bytesOf(pieces);
-    const header = new Uint8Array(GROUP_HEAD_BYTES), view = new DataView(header.buffer);
-    view.setInt32(0, groupFirstWord(bytes, false), true);
-    view.setInt32(4, groupSecondWord(bytes), true);
+    const header = new Uint8Array(RECORD_HEADER_BYTES), view = new DataView(header.buffer);
+    view.setInt32(0, recordFirstWord(bytes, false), true);
+    view.setInt32(4, recordSecondWord(bytes), true);
     const padding = new Uint8Array(-bytes & 7).fill(NIL);
-    this.ensureSegmentSpace(FRAME_HEADER_BYTES + GROUP_HEAD_BYTES + bytes + padding.length);
+    this.ensureSegmentSpace(FRAME_HEADER_BYTES + RECORD_HEADER_BYTES + bytes + padding.length);
     this.writeFrame(1, [header, ...pieces, padding]);
     ring.consume((cursor + unitsOf(lengthBytes)) | 0);
     ring.addReferred(-bytes);
@@ -296,7 +296,7 @@ export class LogWriter extends FrameAppender {
   #copyRecord(cursor: number, lengthBytes: number): Uint8Array {
     const units = unitsOf(lengthBytes), bytes = new Uint8Array(units * 8);
     this.ring.copy(cursor, (cursor + units) | 0, bytes, 0);
-    return bytes.subarray(GROUP_HEAD_BYTES, GROUP_HEAD_BYTES + lengthBytes);
+    return bytes.subarray(RECORD_HEADER_BYTES, RECORD_HEADER_BYTES + lengthBytes);
   }
 }
 

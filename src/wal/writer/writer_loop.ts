@@ -10,16 +10,16 @@ import {
   LOG_IDLE_ROUNDS,
   LOG_POLL_MS,
 } from "../../limits.ts";
-import { isMistake } from "../disk/disk_errors.ts";
+import { isProgramError } from "../disk/disk_errors.ts";
 import {
-  ASK_STOP,
-  ASK_SYNC,
   FSYNC_ALWAYS,
   FSYNC_INTERVAL,
   REQUEST_RESUME,
   REQUEST_ROTATE,
   REQUEST_SPARE,
-  ROLE_OF_LOG,
+  REQUEST_STOP,
+  REQUEST_SYNC,
+  ROLE_WAL_THREAD,
 } from "../wal_state.ts";
 import type { LogWriter } from "./log_writer.ts";
 import { LOG_WORKING, type Ring } from "../ring.ts";
@@ -63,15 +63,15 @@ export class WriterLoop {
   }
 
   /**
-   * Runs until ASK_STOP, and returns whether the WAL was closed cleanly. It throws only for bugs,
+   * Runs until REQUEST_STOP, and returns whether the WAL was closed cleanly. It throws only for bugs,
    * never for disk errors.
    */
   run(): boolean {
-    while (!this.#hasEnded) this.turn();
+    while (!this.#hasEnded) this.step();
     return this.#options.ring.state === LOG_WORKING;
   }
 
-  /** Whether the loop has stopped after ASK_STOP. */
+  /** Whether the loop has stopped after REQUEST_STOP. */
   get hasEnded(): boolean {
     return this.#hasEnded;
   }
@@ -79,23 +79,23 @@ export class WriterLoop {
   /**
    * Runs one iteration: writes the pending records, syncs and serves requests if due, and waits.
    */
-  turn(): void {
+  step(): void {
     const { ring, writer, waiting } = this.#options;
     if (ring.state !== LOG_WORKING && !writer.isOpen) return this.#recover();
     if (ring.fsync === FSYNC_ALWAYS && !ring.isEmpty) {
       waiting.gather(Math.floor(this.#inFlightUnits * GATHER_PART), GATHER_MS_MAX);
     }
-    ring.waitForRole(ROLE_OF_LOG);
+    ring.waitForRole(ROLE_WAL_THREAD);
     try {
       if (!writer.takeOver()) return this.#logFailure();
       this.#serve();
     } catch (error) {
-      if (isMistake(error)) throw error;
+      if (isProgramError(error)) throw error;
       writer.abandon();
       ring.setFailed((error as Error).message);
       return this.#logFailure();
     } finally {
-      ring.giveRole();
+      ring.releaseRole();
     }
     if (!this.#hasEnded) this.#wait();
   }
@@ -112,7 +112,7 @@ export class WriterLoop {
     if (wrote && ring.number("unsyncedSinceMs") === 0) {
       ring.setNumber("unsyncedSinceMs", clock.nowMs());
     }
-    const stop = ring.asked(ASK_STOP);
+    const stop = ring.pendingRequest(REQUEST_STOP);
     if (stop >= 0) {
       if (writer.drain() || writer.hasUnsynced) writer.sync();
       writer.close();
@@ -134,32 +134,32 @@ export class WriterLoop {
   #serveRequests(): boolean {
     const { ring, writer, log } = this.#options;
     let hadRequests = false;
-    const spare = ring.asked(REQUEST_SPARE);
+    const spare = ring.pendingRequest(REQUEST_SPARE);
     if (spare >= 0) {
       hadRequests = true;
       writer.spareIsReady();
-      ring.done(REQUEST_SPARE, spare);
+      ring.complete(REQUEST_SPARE, spare);
       // The first segment after startup is created before a prefilled file exists.
       if (!writer.isPrefilled) writer.adoptSpare();
     }
-    const rotate = ring.asked(REQUEST_ROTATE);
+    const rotate = ring.pendingRequest(REQUEST_ROTATE);
     if (rotate >= 0) {
       hadRequests = true;
       writer.drain();
       writer.rotate();
-      ring.done(REQUEST_ROTATE, rotate);
+      ring.complete(REQUEST_ROTATE, rotate);
     }
-    const sync = ring.asked(ASK_SYNC);
+    const sync = ring.pendingRequest(REQUEST_SYNC);
     if (sync >= 0) {
       hadRequests = true;
       // A change that the caller has seen in memory may come after a record that is not yet
       // published. The next iteration then answers.
       if (writer.drainAll()) {
         if (writer.hasUnsynced) writer.sync();
-        ring.done(ASK_SYNC, sync);
+        ring.complete(REQUEST_SYNC, sync);
       }
     }
-    const resume = ring.asked(REQUEST_RESUME);
+    const resume = ring.pendingRequest(REQUEST_RESUME);
     if (resume >= 0) {
       hadRequests = true;
       // If the newest snapshot predates the last failure, another one is needed.
@@ -171,7 +171,7 @@ export class WriterLoop {
           "the disk is writable again: a new snapshot was saved, and writes are accepted",
         );
       }
-      ring.done(REQUEST_RESUME, resume);
+      ring.complete(REQUEST_RESUME, resume);
     }
     return hadRequests;
   }
@@ -196,29 +196,29 @@ export class WriterLoop {
   #recover(): void {
     const { ring, writer, waiting, nowMs } = this.#options;
     // With no open segment, other threads hold the role only briefly.
-    ring.waitForRole(ROLE_OF_LOG);
+    ring.waitForRole(ROLE_WAL_THREAD);
     try {
       writer.discard();
-      const stop = ring.asked(ASK_STOP);
+      const stop = ring.pendingRequest(REQUEST_STOP);
       if (stop >= 0) return this.#end(stop);
-      for (const what of [ASK_SYNC, REQUEST_ROTATE, REQUEST_SPARE, REQUEST_RESUME]) {
-        const asked = ring.asked(what);
-        if (asked >= 0) ring.done(what, asked);
+      for (const what of [REQUEST_SYNC, REQUEST_ROTATE, REQUEST_SPARE, REQUEST_RESUME]) {
+        const asked = ring.pendingRequest(what);
+        if (asked >= 0) ring.complete(what, asked);
       }
       if (nowMs() >= this.#reopenAfterMs) return writer.reopen();
     } catch (error) {
-      if (isMistake(error)) throw error;
+      if (isProgramError(error)) throw error;
       // The disk is still failing. The first failure has already been logged.
       this.#reopenAfterMs = nowMs() + HEAL_TRY_MS;
     } finally {
-      ring.giveRole();
+      ring.releaseRole();
     }
     waiting.rest(DISCARD_MS);
   }
 
   #end(stop: number): void {
     this.#hasEnded = true;
-    this.#options.ring.done(ASK_STOP, stop);
+    this.#options.ring.complete(REQUEST_STOP, stop);
   }
 
   #logFailure(): void {

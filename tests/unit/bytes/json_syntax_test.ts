@@ -1,7 +1,7 @@
-// jsonFault() must accept the same texts as JSON.parse() with a strict UTF-8 decoder.
+// jsonErrorOffset() must accept the same texts as JSON.parse() with a strict UTF-8 decoder.
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { JSON_DEPTH_MAX, jsonFault } from "../../../src/bytes/json_syntax.ts";
+import { JSON_DEPTH_MAX, jsonErrorOffset } from "../../../src/bytes/json_syntax.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -15,7 +15,7 @@ function isParsed(bytes: Uint8Array): boolean {
   }
 }
 
-Deno.test("jsonFault() returns the offset of the first invalid byte", () => {
+Deno.test("jsonErrorOffset() returns the offset of the first invalid byte", () => {
   const cases: readonly (readonly [text: string, fault: number])[] = [
     ["{}", -1],
     [' {"a" : [1, -0.5e+3, "\\u00e9é😀", true, false, null, {}, []]} ', -1],
@@ -43,15 +43,15 @@ Deno.test("jsonFault() returns the offset of the first invalid byte", () => {
     ["\ufeff1", 0],
   ];
   for (const [text, fault] of cases) {
-    assert.equal(jsonFault(encoder.encode(text)), fault, JSON.stringify(text));
+    assert.equal(jsonErrorOffset(encoder.encode(text)), fault, JSON.stringify(text));
     assert.equal(isParsed(encoder.encode(text)), fault < 0, JSON.stringify(text));
   }
   const deep = (depth: number) => encoder.encode("[".repeat(depth) + "]".repeat(depth));
-  assert.equal(jsonFault(deep(JSON_DEPTH_MAX)), -1);
-  assert.equal(jsonFault(deep(JSON_DEPTH_MAX + 1)), JSON_DEPTH_MAX);
+  assert.equal(jsonErrorOffset(deep(JSON_DEPTH_MAX)), -1);
+  assert.equal(jsonErrorOffset(deep(JSON_DEPTH_MAX + 1)), JSON_DEPTH_MAX);
 });
 
-Deno.test("jsonFault() agrees with JSON.parse() after any one byte is changed", () => {
+Deno.test("jsonErrorOffset() agrees with JSON.parse() after any one byte is changed", () => {
   fc.assert(
     fc.property(
       fc.json({ maxDepth: 4 }),
@@ -67,9 +67,13 @@ Deno.test("jsonFault() agrees with JSON.parse() after any one byte is changed", 
       ),
       (text, place, byte) => {
         const bytes = encoder.encode(text);
-        assert.equal(jsonFault(bytes), -1, text);
+        assert.equal(jsonErrorOffset(bytes), -1, text);
         bytes[place % bytes.length] = byte;
-        assert.equal(jsonFault(bytes) < 0, isParsed(bytes), decoder.decode(encoder.encode(text)));
+        assert.equal(
+          jsonErrorOffset(bytes) < 0,
+          isParsed(bytes),
+          decoder.decode(encoder.encode(text)),
+        );
       },
     ),
     { numRuns: 3000 },

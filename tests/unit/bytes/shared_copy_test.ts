@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import {
   copyFromShared,
   copyToShared,
-  createNearBytes,
+  createFastCopyBytes,
   createSharedBytes,
-  isNear,
+  isFastCopy,
   openSharedMemory,
 } from "../../../src/bytes/shared_copy.ts";
 
@@ -20,8 +20,8 @@ for (const isQuick of [true, false]) {
     const [, piece] = createSharedBytes(2, 2 * ROOM_BYTES, isQuick);
     const buffer = openSharedMemory(piece.memory);
     const shared = new Uint8Array(buffer, piece.start, piece.length);
-    const near = createNearBytes(ROOM_BYTES), far = new Uint8Array(ROOM_BYTES);
-    assert.deepEqual([isNear(near), isNear(far)], [true, false]);
+    const near = createFastCopyBytes(ROOM_BYTES), far = new Uint8Array(ROOM_BYTES);
+    assert.deepEqual([isFastCopy(near), isFastCopy(far)], [true, false]);
     for (const own of [near, far]) {
       for (const [i, length] of LENGTHS.entries()) {
         const at = 3 + i, start = 100 + (i * 5) % 8;
@@ -46,16 +46,16 @@ for (const isQuick of [true, false]) {
 Deno.test("a copy that is too long is rejected, and the bytes after its buffer are unchanged", () => {
   const [piece] = createSharedBytes(1, ROOM_BYTES, true), buffer = openSharedMemory(piece.memory);
   const shared = new Uint8Array(buffer, piece.start, piece.length).fill(1);
-  const first = createNearBytes(1024), behind = createNearBytes(1024);
+  const first = createFastCopyBytes(1024), behind = createFastCopyBytes(1024);
   assert.throws(() => copyFromShared(shared.subarray(0, 1000), first, 100), RangeError);
   assert.ok(behind.every((byte) => byte === 0));
   assert.throws(() => copyToShared(first, shared.subarray(0, 1000)), RangeError);
   assert.ok(shared.every((byte) => byte === 1));
 });
 
-Deno.test("createNearBytes() returns an ordinary buffer once its memory is full", () => {
-  const buffers = Array.from({ length: 200 }, () => createNearBytes(ROOM_BYTES));
-  const count = buffers.filter(isNear).length;
+Deno.test("createFastCopyBytes() returns an ordinary buffer once its memory is full", () => {
+  const buffers = Array.from({ length: 200 }, () => createFastCopyBytes(ROOM_BYTES));
+  const count = buffers.filter(isFastCopy).length;
   assert.ok(count > 50 && count < 200, `${count}`);
   for (const [i, each] of buffers.entries()) each.fill(i);
   for (const [i, each] of buffers.entries()) assert.ok(each.every((byte) => byte === i));

@@ -1,7 +1,7 @@
 // Value compression: which values it accepts, and that corrupt data is detected.
 import assert from "node:assert/strict";
 import { COMPRESS_BYTES_MAX, COMPRESS_BYTES_MIN } from "../../../src/limits.ts";
-import { compressValue, expandValue } from "../../../src/bytes/value_codec.ts";
+import { compressValue, decompressValue } from "../../../src/bytes/value_codec.ts";
 import {
   compressByFunction,
   decompressByFunction,
@@ -18,14 +18,14 @@ function text(bytes: number, seed = SEED): Uint8Array<ArrayBuffer> {
   return new TextEncoder().encode(sentence(randomFrom(seed), bytes));
 }
 
-Deno.test("expandValue() inverts compressValue() at every supported length", () => {
+Deno.test("decompressValue() inverts compressValue() at every supported length", () => {
   for (const bytes of [COMPRESS_BYTES_MIN, 513, 1000, 4096, 16_384, 16_385, 30_000]) {
     const plain = text(bytes), stored = compressValue(plain, STORED_MAX);
     assert.ok(stored !== null && stored.length <= bytes * 7 / 8, `${bytes} bytes`);
-    assert.deepEqual(new Uint8Array(expandValue(stored)!), plain, `${bytes} bytes`);
+    assert.deepEqual(new Uint8Array(decompressValue(stored)!), plain, `${bytes} bytes`);
   }
   const zeros = new Uint8Array(COMPRESS_BYTES_MAX);
-  assert.deepEqual(new Uint8Array(expandValue(compressValue(zeros, STORED_MAX)!)!), zeros);
+  assert.deepEqual(new Uint8Array(decompressValue(compressValue(zeros, STORED_MAX)!)!), zeros);
 });
 
 Deno.test("compressValue() rejects values that are too short, too long or not compressible enough", () => {
@@ -39,22 +39,22 @@ Deno.test("compressValue() rejects values that are too short, too long or not co
   assert.equal(compressValue(long, STORED_MAX), null);
 });
 
-Deno.test("expandValue() returns null for corrupt data, and never more than the declared length", () => {
+Deno.test("decompressValue() returns null for corrupt data, and never more than the declared length", () => {
   const plain = text(3000), stored = compressValue(plain, STORED_MAX)!;
   const view = new DataView(stored.buffer);
   for (const declared of [0, 511, 2999, 3001, COMPRESS_BYTES_MAX + 1, 2 ** 32 - 1]) {
     view.setUint32(0, declared, true);
-    assert.equal(expandValue(stored), null, `declared as ${declared}`);
+    assert.equal(decompressValue(stored), null, `declared as ${declared}`);
   }
   view.setUint32(0, 3000, true);
   for (let length = 0; length < stored.length; length++) {
-    assert.equal(expandValue(stored.slice(0, length)), null, `cut to ${length}`);
+    assert.equal(decompressValue(stored.slice(0, length)), null, `cut to ${length}`);
   }
   const random = randomFrom(SEED);
   for (let i = 0; i < 300; i++) {
     const damaged = stored.slice();
     damaged[random.below(damaged.length)] ^= 1 << random.below(8);
-    const found = expandValue(damaged);
+    const found = decompressValue(damaged);
     assert.ok(found === null || found.length === 3000, `MAYFLY_TEST_SEED=${SEED}`);
   }
 });

@@ -2,7 +2,10 @@
 // What a node answers before it has started, and when it sends the batches that replies wait for.
 import assert from "node:assert/strict";
 import { SUSPECT_MS } from "../../../src/limits.ts";
-import { ClusterBoard, createClusterMemory } from "../../../src/process/cluster_board.ts";
+import {
+  createClusterMemory,
+  SharedClusterState,
+} from "../../../src/process/shared_cluster_state.ts";
 import { EnginePath } from "../../support/engine_path.ts";
 import { LocalCluster, until } from "../../support/local_node.ts";
 
@@ -10,7 +13,7 @@ import { LocalCluster, until } from "../../support/local_node.ts";
 const OPTIONS = { sanitizeOps: false, sanitizeResources: false };
 
 Deno.test("a node that has not reached NATS yet does not pass for a standalone primary", () => {
-  const path = new EnginePath(null, [], null, new ClusterBoard(createClusterMemory()));
+  const path = new EnginePath(null, [], null, new SharedClusterState(createClusterMemory()));
   assert.match(path.replies("role\r\n"), /^\*5\r\n\$5\r\nslave\r\n/);
   assert.match(path.replies("info replication\r\n"), /role:slave[^]*master_link_status:down/);
   assert.match(path.replies("cluster slots\r\n"), /^-LOADING /);
@@ -25,28 +28,28 @@ Deno.test("a primary's batches", OPTIONS, async (test) => {
   assert.ok(waitedMs >= SUSPECT_MS, "an empty node serves before it can hear of others' data");
   const findPrimary = () => nodes.find(({ node }) => node.member.role === "primary");
   await until("one is primary", () => findPrimary() !== undefined);
-  const primary = findPrimary()!, { board } = primary;
+  const primary = findPrimary()!, { clusterState } = primary;
 
   await test.step("WAIT polls the replicas without appending a record", async () => {
     for (let i = 0; i < 5; i++) {
       primary.run(`set a ${i}`);
       await primary.committed();
-      const { tail } = board.ring!;
+      const { tail } = clusterState.ring!;
       assert.equal(await primary.path.lateReplies("wait 1 10000\r\n"), ":1\r\n");
-      assert.equal(board.ring!.tail, tail);
+      assert.equal(clusterState.ring!.tail, tail);
     }
-    assert.equal(board.isEverywhereWanted, false);
+    assert.equal(clusterState.isEverywhereWanted, false);
   });
 
   await test.step("a reply that waits for several batches ends the delay of each", async () => {
     // Makes the delay endless.
-    const repliesWaited = board.repliesWaited.bind(board);
-    board.repliesWaited = (count, timeoutMs) =>
-      count === 1 && board.waitingReplies === 0
+    const repliesWaited = clusterState.repliesWaited.bind(clusterState);
+    clusterState.repliesWaited = (count, timeoutMs) =>
+      count === 1 && clusterState.waitingReplies === 0
         ? new Promise(() => {})
         : repliesWaited(count, timeoutMs);
     for (let i = 0; i < 130; i++) primary.run(`set ${i} ${"x".repeat(1000)}`);
-    board.noteWaitingReply();
+    clusterState.noteWaitingReply();
     await primary.committed();
   });
 });

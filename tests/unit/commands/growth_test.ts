@@ -84,10 +84,10 @@ Deno.test("PUBSUB SHARDCHANNELS skips the channels of the other kind", async () 
   await run(new EngineClient(engine), ["SUBSCRIBE", ...times(5000, (i) => `c${i}`)]);
   await run(new EngineClient(engine), ["SSUBSCRIBE", "s"]);
   const list = (name: string) => run(client, ["PUBSUB", name]) as Promise<string[]>;
-  const few = await countCalls(Store.prototype, "walkDatabase", async () => {
+  const few = await countCalls(Store.prototype, "scanDatabase", async () => {
     assert.deepEqual(await list("SHARDCHANNELS"), ["s"]);
   });
-  const all = await countCalls(Store.prototype, "walkDatabase", async () => {
+  const all = await countCalls(Store.prototype, "scanDatabase", async () => {
     assert.equal((await list("CHANNELS")).length, 5000);
   });
   assert.ok(few * 2 < all, `${few} steps for one channel, ${all} for all`);

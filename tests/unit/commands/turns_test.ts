@@ -8,8 +8,8 @@ import type { Session } from "../../../src/session.ts";
 Deno.test("withTurns() resumes one of several commands each time other clients have been served", async () => {
   const log: string[] = [];
   const services = {
-    signOfLife: () => {},
-    othersTurn: () => Promise.resolve().then(() => void log.push("others")),
+    reportAlive: () => {},
+    yieldToClients: () => Promise.resolve().then(() => void log.push("others")),
   } as Partial<Services> as Services;
   const gone = { isClosing: true } as Session, there = { isClosing: false } as Session;
   const run = (name: string, steps: number, session = there) => {

@@ -1,7 +1,7 @@
 // What a listener hears of keys that go by themselves, of what redis-server 7.0 does not know, and when it may pass it on.
 import assert from "node:assert/strict";
 import type { ChangeListener } from "../../../src/store/store.ts";
-import { LOCK, WATCHES } from "../../../src/store/layout.ts";
+import { INTERESTS, LOCK } from "../../../src/store/layout.ts";
 import { EnginePath } from "../../support/engine_path.ts";
 import { pathAt } from "../../support/timed_path.ts";
 
@@ -146,7 +146,7 @@ Deno.test("a listener that has ended leaves no interest, and a watch beside it s
   path.replies("WATCH a\r\n");
   store.unlisten(listener);
   store.unlisten(listener);
-  assert.equal(store.shards.reduce((sum, { words }) => sum + words[WATCHES], 0), 1);
+  assert.equal(store.shards.reduce((sum, { words }) => sum + words[INTERESTS], 0), 1);
   assert.deepEqual(listener.after("SET a 1"), []);
   assert.equal(path.replies("MULTI\r\nEXEC\r\n"), "+OK\r\n*-1\r\n");
   assert.equal(store.watchCount(), 0);

@@ -7,7 +7,7 @@ import { latin1 } from "../../../src/bytes/latin1.ts";
 import { StreamId } from "../../../src/bytes/stream_id.ts";
 import * as limits from "../../../src/limits.ts";
 import { RestoredElements } from "../../../src/rdb/list.ts";
-import { RDB_VERSION, readPayload, sealed } from "../../../src/rdb/payload.ts";
+import { RDB_VERSION, readPayload, withFooter } from "../../../src/rdb/payload.ts";
 import { RestoredStream, type StreamGroup, writeStream } from "../../../src/rdb/stream.ts";
 import { RdbWriter } from "../../../src/rdb/writer.ts";
 import { encodeCommands, EngineClient } from "../../support/engine_client.ts";
@@ -34,7 +34,7 @@ function start(): () => Run {
 function payloadOf(write: (writer: RdbWriter) => void): Uint8Array {
   const writer = new RdbWriter();
   write(writer);
-  return sealed(writer, RDB_VERSION);
+  return withFooter(writer, RDB_VERSION);
 }
 
 /** Runs `use`, and asserts that RSS has grown by less than this. */

@@ -35,7 +35,7 @@ async function createServer() {
     const [info, ...changes] = await run("INFO stats", "SET a 2", "DEL large");
     assert.match(String(info), /^handler_exceptions:1\r$/m);
     assert.deepEqual(changes, ["+OK", 1]);
-    assert.equal(engine.store.hasChangeLocks, false);
+    assert.equal(engine.store.hasWriteLocks, false);
     checkInvariants(engine.store);
     assert.equal(replayed.replayed(1), replayed.state);
     const used = /^used_memory:(\d+)/m.exec(String(await run("INFO memory")))![1];

@@ -129,7 +129,7 @@ Deno.test("EXEC and scripts store fields and elements of megabytes in a cache th
 class FullLog extends EffectLines {
   isFull = false;
 
-  override admitBeside(): boolean {
+  override admitAdditional(): boolean {
     return !this.isFull;
   }
 

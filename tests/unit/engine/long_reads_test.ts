@@ -14,14 +14,14 @@ async function workerWithHash(inTurn: (other: ParkingClient, turn: number) => Pr
   let nowMs = performance.now();
   performance.now = () => nowMs += 0.1;
   const { engine } = new EnginePath(), client = new ParkingClient(engine, 1);
-  const other = new ParkingClient(engine, 2), { othersTurn } = engine.services;
+  const other = new ParkingClient(engine, 2), { yieldToClients } = engine.services;
   const words: string[] = [];
   for (let i = 0; i < FIELDS; i++) words.push(`field ${i}`, `value ${i}`);
   await client.send(["HSET", "h", ...words]);
   let turns = 0;
   Object.assign(engine.services, {
-    othersTurn: async () => {
-      await othersTurn();
+    yieldToClients: async () => {
+      await yieldToClients();
       await inTurn(other, ++turns);
     },
   });

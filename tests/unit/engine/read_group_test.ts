@@ -50,7 +50,7 @@ Deno.test("Engine replies to a group of reads as it does one by one", () => {
 Deno.test("Engine runs each read again that was not confirmed with its group, and counts it once", () => {
   let asked = 0;
   const refusing = (path: EnginePath) => {
-    path.engine.store.confirmReads = () => (asked++, false);
+    path.engine.store.validateReads = () => (asked++, false);
   };
   assert.deepEqual(run([ONE_BY_ONE.join("")], refusing), run(ONE_BY_ONE));
   assert.ok(asked > 0);
@@ -78,8 +78,8 @@ Deno.test("Engine notices a change of a shard that was read early in a group", (
     if (begun++ === 0) shardOfA = shard;
     else if (begun === 3) {
       // Another worker changes the first read's shard while the third read begins.
-      store.lockChange(shardOfA!);
-      store.unlockChange(shardOfA!);
+      store.lockWrite(shardOfA!);
+      store.unlockWrite(shardOfA!);
     }
     return beginRead(shard);
   };

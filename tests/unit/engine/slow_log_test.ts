@@ -103,10 +103,10 @@ Deno.test("a client that slowly reads every large value of a full cache does not
   const pins = [];
   for (let i = 0; i < 80; i++) {
     const key = access.key(`old:${i}`), shard = store.shardOf(key.hash);
-    store.lockReading(shard);
+    store.lockRead(shard);
     const ref = store.find(shard, key, 0, 0);
     if (ref !== 0) pins.push(store.pin(shard, ref));
-    store.unlockReading(shard);
+    store.unlockRead(shard);
   }
   assert.ok(pins.length > 40, `${pins.length} values`);
   for (let i = 0; i < 160; i++) {

@@ -62,13 +62,13 @@ Deno.test("admit() makes memory for a group that is longer than the one it was a
 
 Deno.test("hasRoomFor() says whether a put finds room with what was admitted, and takes credit where there is", () => {
   const { access, ring, recorder } = open();
-  assert.ok(recorder.hasRoomFor(RING_BYTES / 8), "credit is taken at once");
-  assert.ok(!recorder.hasRoomFor(LONG_BYTES), "memory is not");
+  assert.ok(recorder.hasSpaceFor(RING_BYTES / 8), "credit is taken at once");
+  assert.ok(!recorder.hasSpaceFor(LONG_BYTES), "memory is not");
   assert.ok(recorder.admit(LONG_BYTES + 1000, 0));
-  assert.ok(recorder.hasRoomFor(LONG_BYTES));
-  assert.ok(!recorder.hasRoomFor(LONG_BYTES + 2000));
+  assert.ok(recorder.hasSpaceFor(LONG_BYTES));
+  assert.ok(!recorder.hasSpaceFor(LONG_BYTES + 2000));
   recorder.settle();
-  assert.ok(!recorder.hasRoomFor(LONG_BYTES), "it was given back at the end of the batch");
+  assert.ok(!recorder.hasSpaceFor(LONG_BYTES), "it was given back at the end of the batch");
   assert.equal(
     access.store.account.logBytes,
     0,
@@ -77,7 +77,7 @@ Deno.test("hasRoomFor() says whether a put finds room with what was admitted, an
   recorder.close();
   let units = ring.capacityUnits;
   while (units > 0) if (!ring.takeCredit(units)) units >>= 1;
-  assert.ok(!recorder.hasRoomFor(1000));
+  assert.ok(!recorder.hasSpaceFor(1000));
 });
 
 /** A view of the bytes with what lies behind them in a request. */
@@ -123,7 +123,7 @@ Deno.test("putString() leaves in the ring what a group of EffectWriter's bytes w
     );
     usual.append(writer.bytes, writer.view, writer.length, false);
     assert.equal(direct.tail, usual.tail, `${key.length} and ${value.length} bytes`);
-    assert.equal(direct.groupAt(direct.head), writer.length);
+    assert.equal(direct.recordAt(direct.head), writer.length);
     const units = (direct.tail - direct.head) | 0, found = new Uint8Array(units * 8);
     const expected = found.slice();
     direct.copy(direct.head, direct.tail, found, 0);

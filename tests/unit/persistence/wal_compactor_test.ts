@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { Clock } from "../../../src/clock.ts";
 import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
-import { LogKeeper } from "../../../src/persistence/wal_compactor.ts";
+import { WalCompactor } from "../../../src/persistence/wal_compactor.ts";
 import { StoreParts } from "../../../src/persistence/ring_parts.ts";
-import { FSYNC_NEVER, ROLE_OF_LOG } from "../../../src/wal/wal_state.ts";
+import { FSYNC_NEVER, ROLE_WAL_THREAD } from "../../../src/wal/wal_state.ts";
 import { LogWriter } from "../../../src/wal/writer/log_writer.ts";
 import { createRingMemory, LOG_WORKING, Ring } from "../../../src/wal/ring.ts";
 import { sequenceOfName } from "../../../src/wal/files/segment.ts";
@@ -19,7 +19,7 @@ const TABLE = Uint8Array.from({ length: 16 }, (_, i) => i);
 class KeptLog {
   readonly ring = new Ring(createRingMemory(2 ** 20));
   readonly lines: string[] = [];
-  readonly keeper: LogKeeper;
+  readonly compactor: WalCompactor;
   readonly #access = openStore({
     shardCount: 2,
     maxmemoryBytes: 2 ** 22,
@@ -34,16 +34,16 @@ class KeptLog {
     const { ring } = this, { store, memory } = this.#access, parts = new StoreParts(store);
     ring.fsync = FSYNC_NEVER;
     const writer = new LogWriter({ disk, ring, parts, serverId: SERVER_ID, firstSequence });
-    ring.waitForRole(ROLE_OF_LOG);
+    ring.waitForRole(ROLE_WAL_THREAD);
     writer.open();
-    ring.giveRole();
+    ring.releaseRole();
     const nowMs = () => this.nowMs, clock = new Clock(memory.clock, nowMs);
     const log = (_level: string, text: string) => void this.lines.push(text);
     const waiting = { gather: () => {}, rest: () => {}, sleep: () => {} };
     this.#loop = new WriterLoop({ ring, writer, waiting, clock, nowMs, log });
-    this.keeper = new LogKeeper({
+    this.compactor = new WalCompactor({
       disk,
-      room: () => ({ freeBytes: Infinity, totalBytes: Infinity }),
+      space: () => ({ freeBytes: Infinity, totalBytes: Infinity }),
       ring,
       store,
       serverId: SERVER_ID,
@@ -73,7 +73,7 @@ class KeptLog {
   }
 
   turn(): void {
-    this.#loop.turn();
+    this.#loop.step();
   }
 
   files(kind: "wal" | "snapshot"): string[] {
@@ -86,52 +86,52 @@ Deno.test("a snapshot succeeds even if an obsolete file cannot be removed, and t
   log.set("a");
   disk.fault = (operation) =>
     operation === "remove" ? { error: new Error("Operation not permitted") } : null;
-  assert.equal(log.keeper.snapshot(), null);
+  assert.equal(log.compactor.snapshot(), null);
   assert.deepEqual([log.ring.number("snapshots"), log.ring.number("snapshotOk")], [1, 1]);
   assert.deepEqual([log.files("snapshot").length, log.files("wal").length], [1, 2]);
   assert.match(log.lines.at(-1)!, /^cannot remove obsolete files after a snapshot: Operation not/);
   assert.ok(log.ring.number("sizeBytes") > 0, "the file that is left counts");
   disk.fault = () => null;
   log.set("b");
-  assert.equal(log.keeper.snapshot(), null);
+  assert.equal(log.compactor.snapshot(), null);
   assert.deepEqual([log.files("snapshot").length, log.files("wal").length], [1, 1]);
 });
 
 Deno.test("after a restart, the WAL's size is compared with the loaded snapshot's", () => {
   const disk = new SimulatedDisk(), before = new KeptLog(disk);
   for (let i = 0; i < 100; i++) before.set(`key:${i}`);
-  assert.equal(before.keeper.snapshot(), null);
-  const bytes = before.ring.number("snapshotBytes"), { ring, keeper } = new KeptLog(disk, 101);
+  assert.equal(before.compactor.snapshot(), null);
+  const bytes = before.ring.number("snapshotBytes"), { ring, compactor } = new KeptLog(disk, 101);
   assert.ok(bytes > 1000);
   assert.equal(ring.number("snapshotBytes"), bytes);
   ring.compactBytesMin = 1;
   ring.compactPercent = 100;
   ring.setNumber("segmentBytes", bytes);
-  keeper.look();
+  compactor.check();
   assert.equal(ring.number("snapshots"), 0, "the log is no longer than the snapshot");
   ring.setNumber("segmentBytes", bytes * 2);
-  keeper.look();
+  compactor.check();
   assert.equal(ring.number("snapshots"), 1);
 });
 
 Deno.test("a snapshot that cannot start is counted, and reports why", () => {
-  const log = new KeptLog(new SimulatedDisk()), { ring, keeper } = log;
+  const log = new KeptLog(new SimulatedDisk()), { ring, compactor } = log;
   const told = () => [ring.number("snapshotFailures"), ring.number("snapshotOk")];
   log.isAnswering = false;
-  assert.equal(keeper.snapshot(), "the WAL is stalled");
+  assert.equal(compactor.snapshot(), "the WAL is stalled");
   assert.deepEqual(told(), [1, -1]);
   log.isAnswering = true;
   log.turn();
-  assert.equal(keeper.snapshot(), null);
+  assert.equal(compactor.snapshot(), null);
   assert.deepEqual(told(), [1, 1]);
   ring.failInPlace("no space left");
-  assert.equal(keeper.snapshot(), "the WAL has failed: no space left");
+  assert.equal(compactor.snapshot(), "the WAL has failed: no space left");
   assert.deepEqual(told(), [2, -1]);
   assert.deepEqual(log.files("snapshot").length, 1);
   // The WAL and snapshot threads recover automatically.
   for (let i = 0; i < 4; i++, log.nowMs += 5000) {
     log.turn();
-    keeper.look();
+    compactor.check();
   }
   assert.equal(ring.state, LOG_WORKING);
   assert.deepEqual(told(), [2, 1]);
@@ -145,6 +145,6 @@ Deno.test("a command waits if the remaining space is kept for a snapshot, but ad
   log.turn();
   assert.ok(ring.isEmpty, "what was admitted before is written");
   assert.equal(ring.waitingBytes, 0, "who waits holds nothing");
-  log.keeper.look();
+  log.compactor.check();
   assert.ok(log.admits(), "the keeper has found space");
 });

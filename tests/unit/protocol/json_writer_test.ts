@@ -19,7 +19,7 @@ const CHUNK_SIZES = [1, 3, 17, 64, 1000, 16_384];
 function buffer(sizeBytes: number): ReplyBuffer {
   return new ReplyBuffer({
     take: (sizeBytesMin) => createChunk(Math.max(sizeBytesMin, sizeBytes)),
-    give: () => {},
+    release: () => {},
   });
 }
 

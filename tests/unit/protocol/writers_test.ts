@@ -33,7 +33,7 @@ class TestPool implements ChunkPool {
     return chunk;
   }
 
-  give(): void {
+  release(): void {
     this.given++;
   }
 }

@@ -2,7 +2,7 @@
 // are reported by name.
 import assert from "node:assert/strict";
 import { JsonText, UnknownType } from "../../../src/rdb/module.ts";
-import { jsonPayload, readPayload, sealed, WRONG_FORMAT } from "../../../src/rdb/payload.ts";
+import { jsonPayload, readPayload, withFooter, WRONG_FORMAT } from "../../../src/rdb/payload.ts";
 import { RdbWriter } from "../../../src/rdb/writer.ts";
 
 const UNPACKED_BYTES_MAX = 100_000;
@@ -13,7 +13,7 @@ const bytes = (text: string) => [...new TextEncoder().encode(text)];
 function payload(body: readonly number[]): Uint8Array {
   const writer = new RdbWriter();
   for (const byte of body) writer.byte(byte);
-  return sealed(writer, 10).slice();
+  return withFooter(writer, 10).slice();
 }
 
 const read = (body: readonly number[]) => readPayload(payload(body), UNPACKED_BYTES_MAX);

@@ -72,7 +72,7 @@ function cursor(fields: readonly HashField[]): FieldCursor {
   let at = -1;
   const isLasting = fields.every(({ expiresAtMs }) => expiresAtMs === 0);
   return {
-    lastingCount: isLasting ? fields.length : -1,
+    persistentCount: isLasting ? fields.length : -1,
     rewind: () => void (at = -1),
     next: () => ++at < fields.length,
     get bytes() {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { crc64 } from "../../../src/rdb/crc64.ts";
-import { RDB_VERSION, readPayload, sealed, WRONG_FORMAT } from "../../../src/rdb/payload.ts";
+import { RDB_VERSION, readPayload, withFooter, WRONG_FORMAT } from "../../../src/rdb/payload.ts";
 import { beginSortedSet, RestoredScores, writeScored } from "../../../src/rdb/sorted_set.ts";
 import { RdbWriter } from "../../../src/rdb/writer.ts";
 
@@ -53,7 +53,7 @@ Deno.test("readPayload() returns the members and scores that were written", () =
     for (const [member, score] of all) {
       writeScored(writer, bytesOf(member), 0, member.length, score);
     }
-    assert.deepEqual(read(sealed(writer, RDB_VERSION)), all);
+    assert.deepEqual(read(withFooter(writer, RDB_VERSION)), all);
   }));
 });
 

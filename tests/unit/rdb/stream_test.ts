@@ -1,7 +1,7 @@
 // Stream payloads: round trips, and payloads that redis-server wrote.
 import assert from "node:assert/strict";
 import { StreamId } from "../../../src/bytes/stream_id.ts";
-import { RDB_VERSION, readPayload, sealed, WRONG_FORMAT } from "../../../src/rdb/payload.ts";
+import { RDB_VERSION, readPayload, withFooter, WRONG_FORMAT } from "../../../src/rdb/payload.ts";
 import {
   RELEASED,
   RestoredStream,
@@ -23,7 +23,7 @@ function id(ms: number, seq: number): StreamId {
 function written(stream: RestoredStream): Uint8Array {
   const writer = new RdbWriter();
   writeStream(writer, stream);
-  return sealed(writer, RDB_VERSION);
+  return withFooter(writer, RDB_VERSION);
 }
 
 function readBack(stream: RestoredStream): object {
@@ -69,14 +69,18 @@ Deno.test("readPayload() rejects truncated streams, and never throws for altered
   for (let end = 1; end < body.length; end++) {
     const writer = new RdbWriter();
     for (const byte of body.subarray(0, end)) writer.byte(byte);
-    assert.equal(readPayload(sealed(writer, RDB_VERSION), 1_000), WRONG_FORMAT, `cut at ${end}`);
+    assert.equal(
+      readPayload(withFooter(writer, RDB_VERSION), 1_000),
+      WRONG_FORMAT,
+      `cut at ${end}`,
+    );
   }
   for (let at = 1; at < body.length; at++) {
     for (const change of [1, 0x40, 0x80, 0xff]) {
       const writer = new RdbWriter();
       body.forEach((byte, i) => writer.byte(i === at ? byte ^ change : byte));
       // Some changes produce another valid stream, but none may throw.
-      readPayload(sealed(writer, RDB_VERSION), 1_000);
+      readPayload(withFooter(writer, RDB_VERSION), 1_000);
     }
   }
 });
@@ -114,7 +118,7 @@ Deno.test("readPayload() reads streams of Redis 8.6, with their producers", () =
   const read = (...producers: number[]) => {
     const writer = new RdbWriter();
     for (const byte of [26, ...body, ...producers]) writer.byte(byte);
-    return readPayload(sealed(writer, 13), 1_000);
+    return readPayload(withFooter(writer, 13), 1_000);
   };
   assert.deepEqual([...(read(9, 9, 0, 0, 0) as RestoredStream).entries], entries);
   const { producers } = read(9, 8, 1, 1, 97, 2, 1, 98, 1, 1, 1, 99, 1, 1, 5, 4) as RestoredStream;

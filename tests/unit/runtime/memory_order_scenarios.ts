@@ -5,7 +5,10 @@ import { findScratch, label, trace, type TracedAccess } from "../../support/memo
 import { Clock, createClockMemory } from "../../../src/clock.ts";
 import { parseConfig } from "../../../src/config/config.ts";
 import { createSettingsMemory, Settings } from "../../../src/config/settings.ts";
-import { ClusterBoard, createClusterMemory } from "../../../src/process/cluster_board.ts";
+import {
+  createClusterMemory,
+  SharedClusterState,
+} from "../../../src/process/shared_cluster_state.ts";
 import { loadFloat } from "../../../src/runtime/seqlock.ts";
 import { LOCK, WAITERS } from "../../../src/store/layout.ts";
 import * as lock from "../../../src/store/shard_lock.ts";
@@ -37,24 +40,24 @@ function shardLock(): void {
   const write = (begin: (words: Int32Array) => unknown) => () => {
     begin(sequence);
     data[0] = 1;
-    lock.unlockChange(sequence);
+    lock.unlockWrite(sequence);
   };
   const read = () => {
     const begun = lock.beginRead(sequence);
-    return [data[0], lock.confirmRead(sequence, begun)];
+    return [data[0], lock.validateRead(sequence, begun)];
   };
-  add("a read during lockChange()", "seqlock", write(lock.lockChange), read);
+  add("a read during lockWrite()", "seqlock", write(lock.lockWrite), read);
   add("a read during tryHold()", "seqlock", write(lock.tryHold), read);
-  add("the second read of a group", "seqlock", write(lock.lockChange), () => {
+  add("the second read of a group", "seqlock", write(lock.lockWrite), () => {
     const otherBegun = lock.beginRead(other), begun = lock.beginRead(sequence);
-    return [data[0], lock.confirmRead(other, otherBegun), lock.confirmReadAfter(sequence, begun)];
+    return [data[0], lock.validateRead(other, otherBegun), lock.validateReadAfter(sequence, begun)];
   });
 
   label("waiters", () => sequence[WAITERS]);
-  lock.lockChange(sequence);
+  lock.lockWrite(sequence);
   // Its last two accesses: it counts itself as a waiter and checks the lock once more.
-  const waiter = trace(1, () => lock.lockChange(sequence)).slice(-2);
-  const holder = trace(0, () => lock.unlockChange(sequence));
+  const waiter = trace(1, () => lock.lockWrite(sequence)).slice(-2);
+  const holder = trace(0, () => lock.unlockWrite(sequence));
   scenarios.push({ name: "a waiter going to sleep", kind: "wake-up", threads: [holder, waiter] });
 }
 
@@ -63,16 +66,16 @@ function clientTracking(): void {
   const key = words("sequence"), value = words("data");
   const table = words("table sequence"), registration = words("registration");
   add("client tracking", "invalidation", () => {
-    lock.lockChange(key);
+    lock.lockWrite(key);
     value[0] = 1;
     const begun = lock.beginRead(table);
-    return [registration[0], lock.confirmRead(table, begun), lock.unlockChange(key)];
+    return [registration[0], lock.validateRead(table, begun), lock.unlockWrite(key)];
   }, () => {
-    lock.lockChange(table);
+    lock.lockWrite(table);
     registration[0] = 1;
-    lock.unlockChange(table);
+    lock.unlockWrite(table);
     const begun = lock.beginRead(key);
-    return [value[0], lock.confirmRead(key, begun)];
+    return [value[0], lock.validateRead(key, begun)];
   });
 }
 
@@ -83,10 +86,10 @@ function smallSeqlock(name: string, write: () => void, read: () => unknown): voi
 }
 
 function smallSeqlocks(): void {
-  const board = new census.CensusBoard(census.createCensusMemory());
-  smallSeqlock("the namespace census", () => board.write([]), () => board.read());
+  const sharedCensus = new census.SharedCensus(census.createCensusMemory());
+  smallSeqlock("the namespace census", () => sharedCensus.write([]), () => sharedCensus.read());
 
-  const cluster = new ClusterBoard(createClusterMemory());
+  const cluster = new SharedClusterState(createClusterMemory());
   const facts = {
     name: "a",
     groups: [],
@@ -149,9 +152,10 @@ function floatCell(name: string, write: () => unknown, read: () => unknown): voi
 }
 
 function floatCells(): void {
-  const board = new ClusterBoard(createClusterMemory()), ring = new Ring(createRingMemory(4096));
+  const clusterState = new SharedClusterState(createClusterMemory()),
+    ring = new Ring(createRingMemory(4096));
   for (const name of ["leaseEndsAtMs", "expiryBoundMs"] as const) {
-    floatCell(name, () => board[name] = 1, () => board[name]);
+    floatCell(name, () => clusterState[name] = 1, () => clusterState[name]);
   }
   floatCell(
     "the WAL's disk bound",

@@ -15,7 +15,7 @@ const MS_MAX = 50;
 /** The time limit for scripts that another limit should stop. */
 const LONG_MS_MAX = 20_000;
 const REPLY_BYTES_MAX = 1_000_000;
-const TRAITS = { mayMeddle: true, keepsArguments: false };
+const TRAITS = { mayWriteSharedTables: true, keepsArguments: false };
 const encoder = new TextEncoder(), decoder = new TextDecoder("latin1");
 
 /** Runs scripts without a server, and replaces the interpreter when it is spent. */
@@ -37,7 +37,7 @@ class Scripts {
       memoryBytesMax: SCRIPT_MEMORY_BYTES_MIN,
       replyBytesMax: REPLY_BYTES_MAX,
       replyTooLarge: () => "TOOLARGE",
-      endReason: () => performance.now() < this.#endsAtMs ? null : "ERR it took too long",
+      stopReason: () => performance.now() < this.#endsAtMs ? null : "ERR it took too long",
       log: () => {},
     };
     this.#interpreter = new Interpreter(module, this.#host);
@@ -60,7 +60,9 @@ class Scripts {
   }
 
   #begin(msMax: number): Interpreter {
-    if (this.#interpreter.isSpent) this.#interpreter = new Interpreter(this.#module, this.#host);
+    if (this.#interpreter.needsReplacement) {
+      this.#interpreter = new Interpreter(this.#module, this.#host);
+    }
     this.#endsAtMs = performance.now() + msMax;
     return this.#interpreter;
   }

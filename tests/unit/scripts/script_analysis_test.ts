@@ -14,7 +14,7 @@ const RANGES: Readonly<Record<string, KeyRange>> = {
 };
 
 function isDeclared(text: string): boolean {
-  return analyzeScript(text, (name) => RANGES[name] ?? null).namesDeclaredKeys;
+  return analyzeScript(text, (name) => RANGES[name] ?? null).usesOnlyDeclaredKeys;
 }
 
 Deno.test("a script whose keys all come from KEYS needs no other shards", () => {
@@ -101,7 +101,8 @@ Deno.test("a script that only reads KEYS and ARGV lets the next one reuse them",
 });
 
 Deno.test("only a script that uses a shared table as a value can write to it", () => {
-  const mayMeddle = (text: string) => analyzeScript(text, () => null).mayMeddle;
+  const mayWriteSharedTables = (text: string) =>
+    analyzeScript(text, () => null).mayWriteSharedTables;
   for (
     const text of [
       `return redis.call('get', KEYS[1])`,
@@ -109,11 +110,11 @@ Deno.test("only a script that uses a shared table as a value can write to it", (
       `return t.string`,
     ]
   ) {
-    assert.equal(mayMeddle(text), false, text);
+    assert.equal(mayWriteSharedTables(text), false, text);
   }
   for (
     const text of [`table.insert(string, 1)`, `rawset(_G, 'x', 1)`, `local s = string`, `load(f)`]
   ) {
-    assert.equal(mayMeddle(text), true, text);
+    assert.equal(mayWriteSharedTables(text), true, text);
   }
 });

@@ -146,9 +146,9 @@ Deno.test("documents that are evicted or swept leave the index", () => {
   const evictor = new Evictor(store, null);
   evictor.begin(ALLKEYS_RANDOM, 2000, false);
   for (const shard of store.shards) {
-    store.lockChange(shard);
+    store.lockWrite(shard);
     evictor.evict(shard, 1);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
   }
   const left = store.entryCounts(0).entries;
   assert.ok(left < 50, `${left} keys`);

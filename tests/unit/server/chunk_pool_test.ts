@@ -8,11 +8,11 @@ Deno.test("trim() frees the long chunks that were not needed since the last time
   const chunks = Array.from({ length: 5 }, () => pool.take(LARGE_CHUNK_BYTES));
   const buffers = chunks.map((chunk) => chunk.bytes.buffer);
   const kept = () => buffers.filter((buffer) => buffer.byteLength > 0).length;
-  for (const chunk of chunks) pool.give(chunk);
+  for (const chunk of chunks) pool.release(chunk);
   pool.trim();
   assert.equal(kept(), 5, "they were in use");
   const again = [pool.take(LARGE_CHUNK_BYTES), pool.take(LARGE_CHUNK_BYTES)];
-  for (const chunk of again) pool.give(chunk);
+  for (const chunk of again) pool.release(chunk);
   pool.trim();
   assert.equal(kept(), 2);
   pool.trim();

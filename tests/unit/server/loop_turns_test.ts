@@ -24,16 +24,16 @@ Deno.test("a turn looks at the other sockets, also while the loop always has som
   keepBusy();
   let missed = 0;
   for (let i = 0; i < ROUNDS; i++) {
-    let isThere = false;
-    const read = server.read(new Uint8Array(1)).then(() => isThere = true);
+    let exists = false;
+    const read = server.read(new Uint8Array(1)).then(() => exists = true);
     await client.write(new Uint8Array(1));
     await turns.wait();
     // Both sockets are found ready by one look; in which order they are told of is the runtime's business.
     const before = rounds;
-    while (!isThere && rounds < before + 3) {
+    while (!exists && rounds < before + 3) {
       await new Promise((resolve) => setImmediate(resolve));
     }
-    if (!isThere) missed++;
+    if (!exists) missed++;
     await read;
   }
   isBusy = false;

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { ConsistencyChoice } from "../../../src/commands/cluster/consistency_choice.ts";
 import {
-  ClusterBoard,
   createClusterMemory,
+  SharedClusterState,
   SharedLease,
-} from "../../../src/process/cluster_board.ts";
+} from "../../../src/process/shared_cluster_state.ts";
 import { ReplyGate } from "../../../src/server/reply_gate.ts";
 import {
   CONSISTENCY_ALL,
@@ -20,12 +20,13 @@ const SOME_BYTES = new Uint8Array(8), SOME_VIEW = new DataView(SOME_BYTES.buffer
 /** A primary whose lease holds, and whose places in the ring are about to wrap. */
 function createNode(usualLevel = CONSISTENCY_QUORUM) {
   const ring = new Ring(createRingMemory(4096, 2 ** 31 - 2));
-  const board = new ClusterBoard(createClusterMemory()), lease = new SharedLease(board, () => 0);
-  board.everywhere = ring.synced;
+  const clusterState = new SharedClusterState(createClusterMemory()),
+    lease = new SharedLease(clusterState, () => 0);
+  clusterState.everywhere = ring.synced;
   lease.measure();
-  board.showClock(0);
+  clusterState.showClock(0);
   lease.measure();
-  board.leaseEndsAtMs = 1;
+  clusterState.leaseEndsAtMs = 1;
   assert.ok(lease.isHeld);
   let published = 0;
   const gate = new ReplyGate(ring, () => published, null, lease, usualLevel);
@@ -34,14 +35,14 @@ function createNode(usualLevel = CONSISTENCY_QUORUM) {
     ring.append(SOME_BYTES, SOME_VIEW, 8, false);
     published++;
   };
-  return { ring, board, gate, write };
+  return { ring, clusterState, gate, write };
 }
 
 const asking = (level: number) => ({ consistency: new ConsistencyChoice(level) });
 const USUAL = { consistency: null };
 
 Deno.test("ReplyGate holds a reply until the group's log has what the level asks for", () => {
-  const { ring, board, gate, write } = createNode();
+  const { ring, clusterState, gate, write } = createNode();
   gate.begin();
   for (const level of [CONSISTENCY_ONE, CONSISTENCY_QUORUM, CONSISTENCY_ALL]) {
     assert.equal(gate.judge(asking(level)), null, "nothing is on its way");
@@ -52,7 +53,7 @@ Deno.test("ReplyGate holds a reply until the group's log has what the level asks
   assert.equal(gate.judge(asking(CONSISTENCY_QUORUM)), tail);
   assert.equal(gate.judge(USUAL), tail);
   const forAll = gate.judge(asking(CONSISTENCY_ALL))!;
-  assert.ok(board.takeEverywhereWanted(), "the replicas are asked");
+  assert.ok(clusterState.takeEverywhereWanted(), "the replicas are asked");
   assert.equal(ring.tail, tail, "the record that is on its way asks them");
   ring.setSynced(tail);
   assert.ok(gate.isReached(tail));
@@ -60,12 +61,12 @@ Deno.test("ReplyGate holds a reply until the group's log has what the level asks
   assert.equal(gate.judge(USUAL), null);
   const again = gate.judge(asking(CONSISTENCY_ALL))!;
   assert.notEqual(ring.tail, tail, "a record of its own asks them");
-  board.everywhere = tail;
+  clusterState.everywhere = tail;
   assert.ok(gate.isReached(forAll) && gate.isReached(again));
 });
 
 Deno.test("ReplyGate has the log asked at STRONG, and where the lease is over", () => {
-  const { ring, board, gate } = createNode();
+  const { ring, clusterState, gate } = createNode();
   const before = ring.tail;
   gate.begin();
   const heldTo = gate.judge(asking(CONSISTENCY_STRONG))!;
@@ -73,7 +74,7 @@ Deno.test("ReplyGate has the log asked at STRONG, and where the lease is over", 
   assert.equal(gate.isReached(heldTo), false);
   ring.setSynced(heldTo);
   assert.equal(gate.judge(USUAL), null);
-  board.leaseEndsAtMs = -1;
+  clusterState.leaseEndsAtMs = -1;
   assert.equal(gate.judge(USUAL), (heldTo + 1) | 0);
   assert.equal(gate.judge(asking(CONSISTENCY_ONE)), null);
 });
@@ -90,7 +91,7 @@ Deno.test("ReplyGate tells nothing of a node that has stopped to lead, but at ON
 });
 
 Deno.test("ReplyGate lets replies go once the replicas have come to their place", async () => {
-  const { ring, board, gate, write } = createNode();
+  const { ring, clusterState, gate, write } = createNode();
   // What waits on shared memory alone keeps no event loop.
   const alive = setInterval(() => {}, 1000);
   gate.begin();
@@ -98,10 +99,10 @@ Deno.test("ReplyGate lets replies go once the replicas have come to their place"
   const forAll = gate.until(gate.judge(asking(CONSISTENCY_ALL))!);
   const forLog = gate.until(gate.judge(USUAL)!);
   ring.setSynced(ring.tail);
-  board.tellProgress();
+  clusterState.tellProgress();
   assert.equal(await forLog, true);
-  board.everywhere = ring.tail;
-  board.tellProgress();
+  clusterState.everywhere = ring.tail;
+  clusterState.tellProgress();
   assert.equal(await forAll, true);
   clearInterval(alive);
 });

@@ -1,6 +1,6 @@
 // The mutual TLS listener: TCP keepalive and certificate checks.
 import assert from "node:assert/strict";
-import type { TlsTexts } from "../../../src/server/tls/tls_files.ts";
+import type { TlsPem } from "../../../src/server/tls/tls_files.ts";
 import { listenTls } from "../../../src/server/tls/tls_listener.ts";
 import { makeCertificates } from "../../support/certificates.ts";
 import { freePort } from "../../support/free_port.ts";
@@ -50,7 +50,7 @@ Deno.test({
       await makeCertificates(folder);
       const [ca, cert, key, otherKey] = ["ca.pem", "cert.pem", "key.pem", "ca.key"]
         .map((name) => Deno.readTextFileSync(`${folder}/${name}`));
-      const listen = async (changed: Partial<TlsTexts>, asks: "yes" | "optional" | "no") =>
+      const listen = async (changed: Partial<TlsPem>, asks: "yes" | "optional" | "no") =>
         (await listenTls("127.0.0.1", 0, { ca, cert, key, ...changed }, asks, () => 0)).close();
       await assert.rejects(listen({ key: otherKey }, "no"));
       await assert.rejects(listen({ key: otherKey }, "yes"), /does not match the key/);

@@ -35,9 +35,9 @@ Deno.test("listen() reports expired and evicted keys until unlisten()", () => {
 
   const evictor = new Evictor(store, null);
   evictor.begin(ALLKEYS_RANDOM, 20, false);
-  store.lockChange(shard);
+  store.lockWrite(shard);
   evictor.evict(shard, 1);
-  store.unlockChange(shard);
+  store.unlockWrite(shard);
   store.flush(-1);
   assert.deepEqual(take(), ["evicted 0 some", "replaced -1"]);
 
@@ -49,7 +49,7 @@ Deno.test("listen() reports expired and evicted keys until unlisten()", () => {
   assert.deepEqual(take(), []);
 });
 
-Deno.test("tellChange() reports keys with a blocked client, lease or watch, and few others", () => {
+Deno.test("notifyChange() reports keys with a blocked client, lease or watch, and few others", () => {
   const access = openStore({ shardCount: 1 }), { store } = access, [shard] = store.shards;
   const own = access.key("own"), { hash, database } = own, bytes = new TextEncoder().encode("own");
   const heard: string[] = [];
@@ -78,16 +78,16 @@ Deno.test("tellChange() reports keys with a blocked client, lease or watch, and 
     const end = begin();
     assert.equal(store.isObserved(shard), true, name);
     // Change the other keys first, because a change of the key itself ends the lease.
-    for (let i = 0; i < 1000; i++) store.tellChange(shard, "set", access.key(`other${i}`));
+    for (let i = 0; i < 1000; i++) store.notifyChange(shard, "set", access.key(`other${i}`));
     assert.ok(heard.splice(0).length < 30, name);
     access.put("gone", new Uint8Array(1), { expiresAtMs: 10 });
     store.sweep(shard, 100, 20);
     assert.deepEqual(heard, [], `${name}: what expires is not of the key`);
-    store.tellChange(shard, "set", access.key("own"));
+    store.notifyChange(shard, "set", access.key("own"));
     assert.deepEqual(heard.splice(0), ["set own"], name);
     end();
     assert.equal(store.isObserved(shard), false, name);
-    store.tellChange(shard, "set", access.key("own"));
+    store.notifyChange(shard, "set", access.key("own"));
     assert.deepEqual(heard, [], name);
   }
 });

@@ -203,7 +203,7 @@ Deno.test("Store keeps equal keys of different databases apart", () => {
   assert.equal(pair.access.store.totals().expired, 8);
 });
 
-Deno.test("findForChange() deletes a key and find() hides it, exactly at its expiry time", () => {
+Deno.test("findForWrite() deletes a key and find() hides it, exactly at its expiry time", () => {
   const { access } = new Pair(openStore({ shardCount: 1 }), "moment");
   access.put("k", new Uint8Array(10), { expiresAtMs: 500 });
   assert.equal(access.get("k", 499)?.length, 10);

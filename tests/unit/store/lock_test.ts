@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";
 import {
   beginRead,
-  confirmRead,
-  lockChange,
-  lockReading,
-  unlockChange,
-  unlockReading,
+  lockRead,
+  lockWrite,
+  unlockRead,
+  unlockWrite,
+  validateRead,
 } from "../../../src/store/shard_lock.ts";
 import { openStore } from "../../support/store_access.ts";
 import { checkInvariants } from "../../support/store_invariants.ts";
@@ -51,37 +51,40 @@ async function runThreads(threads: number, task: LockTask): Promise<number> {
 /** Initial lock words just before, at and after each wraparound of the count. */
 const STARTS = [0, -4, -8, 2 ** 31 - 4, 2 ** 31 - 8, -(2 ** 31)];
 
-Deno.test("confirmRead() detects changes across wraparounds of the count", () => {
+Deno.test("validateRead() detects changes across wraparounds of the count", () => {
   for (const start of STARTS) {
     const words = header(start);
     for (let change = 1; change <= 5; change++) {
       const begun = beginRead(words);
-      assert.ok(confirmRead(words, begun));
-      lockChange(words);
-      assert.equal(confirmRead(words, begun), false, "while changing");
+      assert.ok(validateRead(words, begun));
+      lockWrite(words);
+      assert.equal(validateRead(words, begun), false, "while changing");
       const within = beginRead(words);
-      assert.equal(confirmRead(words, within), false, "begun while changing");
-      unlockChange(words);
-      assert.equal(confirmRead(words, begun), false, "after the change");
-      assert.equal(confirmRead(words, within), false, "begun while changing, ended after");
+      assert.equal(validateRead(words, within), false, "begun while changing");
+      unlockWrite(words);
+      assert.equal(validateRead(words, begun), false, "after the change");
+      assert.equal(validateRead(words, within), false, "begun while changing, ended after");
       assert.equal(words[L.LOCK], (start + 4 * change) | 0);
     }
   }
 });
 
-Deno.test("lockReading() does not invalidate lock-free reads", () => {
+Deno.test("lockRead() does not invalidate lock-free reads", () => {
   for (const start of STARTS) {
     const words = header(start), before = beginRead(words);
-    lockReading(words);
-    assert.ok(confirmRead(words, before), "taken during the read");
+    lockRead(words);
+    assert.ok(validateRead(words, before), "taken during the read");
     const within = beginRead(words);
-    assert.ok(confirmRead(words, within), "held all the time");
-    unlockReading(words);
-    assert.ok(confirmRead(words, before) && confirmRead(words, within), "released during the read");
+    assert.ok(validateRead(words, within), "held all the time");
+    unlockRead(words);
+    assert.ok(
+      validateRead(words, before) && validateRead(words, within),
+      "released during the read",
+    );
     assert.equal(words[L.LOCK], start);
-    lockChange(words);
-    unlockChange(words);
-    assert.ok(!confirmRead(words, before) && !confirmRead(words, within));
+    lockWrite(words);
+    unlockWrite(words);
+    assert.ok(!validateRead(words, before) && !validateRead(words, within));
   }
 });
 
@@ -94,7 +97,7 @@ Deno.test("a store works the same when its locks start just below a wrap", () =>
   }
 });
 
-Deno.test("lockChange() and lockReading() of four threads keep a plain counter exact", async () => {
+Deno.test("lockWrite() and lockRead() of four threads keep a plain counter exact", async () => {
   const words = header(-400), counter = new SharedArrayBuffer(64), rounds = 200_000;
   const disturbed = await runThreads(4, {
     words: words.buffer,
@@ -110,8 +113,8 @@ Deno.test("lockChange() and lockReading() of four threads keep a plain counter e
 
 for (
   const [what, lock, unlock] of [
-    ["unlockChange", lockChange, unlockChange],
-    ["unlockReading", lockReading, unlockReading],
+    ["unlockWrite", lockWrite, unlockWrite],
+    ["unlockRead", lockRead, unlockRead],
   ] as const
 ) {
   Deno.test(`${what}() wakes a thread that sleeps on the lock`, async () => {
@@ -144,25 +147,25 @@ for (
   });
 }
 
-Deno.test("lockChange() serves all of several waiters in turn", async () => {
+Deno.test("lockWrite() serves all of several waiters in turn", async () => {
   const words = header(0), counter = new SharedArrayBuffer(64);
-  lockChange(words);
+  lockWrite(words);
   const isDone = runThreads(3, { words: words.buffer, counter, rounds: 2_000, readingEvery: 2 });
   for (let polls = 0; Atomics.load(words, L.WAITERS) < 3; polls++) {
     assert.ok(polls < 10_000, `${words[L.WAITERS]} wait`);
     await new Promise((resolve) => setTimeout(resolve, 1));
   }
   assert.equal(new Int32Array(counter)[0], 0, "nobody came in");
-  unlockChange(words);
+  unlockWrite(words);
   assert.equal(await isDone, 0);
   assert.equal(new Int32Array(counter)[0], 6_000);
   assert.equal(words[L.WAITERS], 0);
 });
 
-Deno.test("lockChange() tolerates any number of spurious wake-ups", async () => {
+Deno.test("lockWrite() tolerates any number of spurious wake-ups", async () => {
   // This is what losing every race looks like. Only a lock that is never released may time out.
   const words = header(0), counter = new SharedArrayBuffer(64);
-  lockChange(words);
+  lockWrite(words);
   const isDone = runThreads(1, { words: words.buffer, counter, rounds: 1, readingEvery: 2 });
   isDone.catch(() => {}); // awaited below; a rejection must not end the test earlier
   let woken = 0;
@@ -171,20 +174,20 @@ Deno.test("lockChange() tolerates any number of spurious wake-ups", async () => 
     woken += Atomics.notify(words, L.LOCK, 1);
     await new Promise((resolve) => setTimeout(resolve, 1));
   }
-  unlockChange(words);
+  unlockWrite(words);
   await isDone;
   assert.equal(new Int32Array(counter)[0], 1);
 });
 
-Deno.test("the whileWaiting() heartbeat repeats while another thread holds the lock", async () => {
+Deno.test("the setWaitHeartbeat() heartbeat repeats while another thread holds the lock", async () => {
   const words = header(0), counter = new SharedArrayBuffer(64), counts = new Int32Array(counter);
-  lockChange(words);
+  lockWrite(words);
   const isDone = runThreads(1, { words: words.buffer, counter, rounds: 1, readingEvery: 2 });
   for (let polls = 0; Atomics.load(counts, SIGNS) < 2; polls++) {
     assert.ok(polls < 2_000, `${counts[SIGNS]} signs`);
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
   assert.equal(counts[0], 0, "it waits still");
-  unlockChange(words);
+  unlockWrite(words);
   await isDone;
 });

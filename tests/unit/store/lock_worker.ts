@@ -1,10 +1,10 @@
 // A thread for the lock tests. It runs the task in one message, and reports when it is done.
 import {
-  lockChange,
-  lockReading,
-  unlockChange,
-  unlockReading,
-  whileWaiting,
+  lockRead,
+  lockWrite,
+  setWaitHeartbeat,
+  unlockRead,
+  unlockWrite,
 } from "../../../src/store/shard_lock.ts";
 
 /** `words` is a shard's header, and `counter` holds plain words that the lock protects. */
@@ -26,19 +26,19 @@ const scope = self as unknown as {
 
 scope.onmessage = ({ data }) => {
   const words = new Int32Array(data.words), counter = new Int32Array(data.counter);
-  whileWaiting(() => Atomics.add(counter, SIGNS, 1));
+  setWaitHeartbeat(() => Atomics.add(counter, SIGNS, 1));
   let disturbed = 0;
   for (let round = 1; round <= data.rounds; round++) {
     const isReading = round % data.readingEvery === 0;
-    if (isReading) lockReading(words);
-    else lockChange(words);
+    if (isReading) lockRead(words);
+    else lockWrite(words);
     // Plain loads and stores on purpose: without the lock most of these would be lost.
     const before = counter[0];
     counter[0] = before + 1;
     counter[1] = before;
     if (counter[0] - counter[1] !== 1) disturbed++;
-    if (isReading) unlockReading(words);
-    else unlockChange(words);
+    if (isReading) unlockRead(words);
+    else unlockWrite(words);
   }
   scope.postMessage({ disturbed });
 };

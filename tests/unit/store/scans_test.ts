@@ -45,7 +45,7 @@ function walkSmall({ store }: StoreAccess, chains: number, between = () => {}) {
   for (const shard of store.shards) {
     let cursor = 0;
     do {
-      cursor = store.walkDatabase(shard, cursor, chains, 1, (_, ref) => {
+      cursor = store.scanDatabase(shard, cursor, chains, 1, (_, ref) => {
         looked++;
         if (record.databaseOf(shard, ref) !== 1) return;
         const start = record.keyStartOf(shard, ref), end = start + record.keyBytesOf(shard, ref);
@@ -65,7 +65,7 @@ function openMixed(many: number, few: readonly string[]): StoreAccess {
   return access;
 }
 
-Deno.test("walkDatabase() finds the keys of a small database, and examines few others", () => {
+Deno.test("scanDatabase() finds the keys of a small database, and examines few others", () => {
   const few = ["a", "b", "c"], access = openMixed(MANY, few);
   const { names, looked } = walkSmall(access, 100);
   assert.deepEqual(names, few);
@@ -82,7 +82,7 @@ Deno.test("walkDatabase() finds the keys of a small database, and examines few o
   checkInvariants(access.store);
 });
 
-Deno.test("walkDatabase() misses no key while the index grows and shrinks", () => {
+Deno.test("scanDatabase() misses no key while the index grows and shrinks", () => {
   const few = Array.from({ length: 40 }, (_, i) => `few:${i}`).sort(), access = openMixed(900, few);
   let step = 0;
   const { names } = walkSmall(access, 3, () => {
@@ -108,9 +108,9 @@ Deno.test("removeDatabase() searches only the parts of the index that have the d
           return Reflect.get(target, name, target);
         },
       });
-      store.lockChange(shard);
+      store.lockWrite(shard);
       entries.removeDatabase(counted, database);
-      store.unlockChange(shard);
+      store.unlockWrite(shard);
       assert.ok(looks < MANY / 10, `${looks} looks at the index for database ${database}`);
     }
   }

@@ -18,20 +18,20 @@ Deno.test("scan() visits every member although two have the same score and hash"
   const access = openStore({ shardCount: 1 }), { store } = access, [shard] = store.shards;
   const members = [...collidingNames(access), ...Array.from({ length: 300 }, (_, i) => `b${i}`)];
   const set = store.createSortedSet(), key = access.key("set"), decoder = new TextDecoder();
-  store.lockChange(shard);
+  store.lockWrite(shard);
   assert.ok(set.prepare(shard, key, 8, 1, 0));
   for (const member of members) {
     const { view, start, end } = access.key(member);
     assert.ok(!set.find(view, start, end) && set.add(0));
   }
   set.link(key, 0);
-  store.unlockChange(shard);
+  store.unlockWrite(shard);
   assert.ok(set.isLarge);
   for (const countMin of [1, 10, 1_000]) {
     const visited: string[] = [];
     const visit = () => {
-      const start = set.place.word * 4;
-      visited.push(decoder.decode(shard.u8.slice(start, start + set.place.bytes)));
+      const start = set.location.word * 4;
+      visited.push(decoder.decode(shard.u8.slice(start, start + set.location.bytes)));
     };
     let cursor = 0;
     do cursor = set.scan(cursor, countMin, visit); while (cursor !== 0);

@@ -19,8 +19,8 @@ import { isClock } from "../../support/store_invariants.ts";
 
 function read(access: StoreAccess, name: string): void {
   const { store } = access, key = access.key(name), shard = access.shardOf(key);
-  const loader = store.createLoader(1);
-  loader.loadRecords(Int32Array.of(key.hash), new Int32Array(1), Int32Array.of(0), 1);
+  const loader = store.createPrefetcher(1);
+  loader.prefetchRecords(Int32Array.of(key.hash), new Int32Array(1), Int32Array.of(0), 1);
   const ref = store.find(shard, key, 1, 3);
   if (ref === 0) return;
   record.typeOf(shard, ref);
@@ -126,11 +126,11 @@ Deno.test("reading a torn stream terminates, stays in bounds and writes nothing"
     stream.readLastId(id);
     const first = id.setMs(random.below(3_000)).clone(), isBackwards = random.below(2) === 0;
     const count = Math.min(40, stream.countRange(first, last, 257));
-    let isThere = isBackwards ? stream.seekLast(first) : stream.seek(first);
-    for (let left = count; left > 0 && isThere; left--) {
+    let exists = isBackwards ? stream.seekLast(first) : stream.seek(first);
+    for (let left = count; left > 0 && exists; left--) {
       stream.readEntry();
       assert.ok(stream.start <= stream.end && stream.end <= stream.bytes.length);
-      isThere = isBackwards ? stream.previous() : stream.next();
+      exists = isBackwards ? stream.previous() : stream.next();
     }
   }
 });
@@ -140,11 +140,11 @@ Deno.test("reading a torn stream terminates, stays in bounds and writes nothing"
  */
 function readHinted(access: StoreAccess, name: string): number {
   const { store } = access, { hash, database, view, start, end } = access.key(name);
-  const shard = store.shardOf(hash), loader = store.createLoader(1);
+  const shard = store.shardOf(hash), loader = store.createPrefetcher(1);
   // Two arguments: the key and a field name.
   const argHash = Int32Array.of(hash, 0), slots = new Int32Array(2), at = Int32Array.of(0);
-  loader.loadRecords(argHash, slots, at, 1);
-  loader.loadHash(hash, slots[0]);
+  loader.prefetchRecords(argHash, slots, at, 1);
+  loader.prefetchValue(hash, slots[0]);
   let found = 0;
   for (let field = 0; field < 20; field++) {
     // The key and the field name are in one buffer, as in a request.
@@ -154,7 +154,7 @@ function readHinted(access: StoreAccess, name: string): number {
     both.set(text, from);
     const request = new DataView(both.buffer);
     const starts = Int32Array.of(start, from), ends = Int32Array.of(end, to);
-    loader.loadFields(argHash, slots, at, 1, request, starts, ends);
+    loader.prefetchFields(argHash, slots, at, 1, request, starts, ends);
     for (const hint of [slots[1], field, -1, 2 ** 31 - 1]) {
       const ref = hashes.hintedField(
         shard,
@@ -257,12 +257,12 @@ Deno.test("reading a torn hash terminates, stays in bounds and writes nothing", 
         const range = valueRange(bytesOf(`field:${field}`));
         if (!hash.find(range.view, range.start, range.end)) continue;
         found++;
-        const { nameWord, nameBytes, valueWord, valueBytes } = hash.place;
+        const { nameWord, nameBytes, valueWord, valueBytes } = hash.location;
         assert.ok(nameWord >= 0 && nameWord * 4 + nameBytes <= shard.u8.length);
         assert.ok(valueWord >= 0 && valueWord * 4 + valueBytes <= shard.u8.length);
       }
       if (hash.isLarge) continue;
-      for (let index = 0; index < hash.plainCount; index++) hash.seeSlot(index);
+      for (let index = 0; index < hash.plainCount; index++) hash.loadSlot(index);
       hash.liveCount();
       hash.random();
     }

@@ -59,7 +59,7 @@ function makeList(shard: Shard, random: Random, list: List, access: StoreAccess)
     const { view, start, end } = valueRange(
       new Uint8Array(i % 100 === 0 ? 9_000 : random.below(40)),
     );
-    list.give(new Uint8Array(view.buffer), view, start, end);
+    list.setElement(new Uint8Array(view.buffer), view, start, end);
     assert.ok(list.push(i % 3 === 0));
   }
   list.link(key, 0);
@@ -120,7 +120,8 @@ Deno.test("reading a torn sorted set terminates, stays in bounds and writes noth
     set.seekRank(random.below(Math.min(count, ELEMENTS * 2)));
     const isBackwards = random.below(2) === 0;
     for (let i = 0; i < WALK_MAX; i++) {
-      const { u8 } = names.read(shard, set.place.word, set.place.bytes), { start, end } = names;
+      const { u8 } = names.read(shard, set.location.word, set.location.bytes),
+        { start, end } = names;
       assert.ok(
         start >= 0 && end <= u8.length && end - start < 2 ** 20,
         `bytes ${start} to ${end}`,

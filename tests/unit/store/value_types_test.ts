@@ -92,9 +92,9 @@ class Bags {
   /** Stores numbers with their expiry times. Returns false if out of memory. */
   put(name: string, numbers: readonly (readonly [number, number])[], expiresAtMs = 0): boolean {
     const { shard, access: { store } } = this, key = this.access.key(name);
-    store.lockChange(shard);
+    store.lockWrite(shard);
     const isStored = this.#put(key, numbers, expiresAtMs);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
     return isStored;
   }
 
@@ -189,18 +189,18 @@ Deno.test("keys of a new type are evicted when memory is full", () => {
     evictor.begin(ALLKEYS_RANDOM, 0, false);
     for (let i = 0; i < 6_000; i++) {
       for (let tries = 0; !bags.put(`bag-${i}`, THREE); tries++) {
-        access.store.lockChange(shard);
+        access.store.lockWrite(shard);
         assert.ok(evictor.makeRoom(shard, tries), `no memory for bag ${i} after ${tries} tries`);
-        access.store.unlockChange(shard);
+        access.store.unlockWrite(shard);
       }
       assert.deepEqual(bags.get(`bag-${i}`), [1, 2, 3]);
     }
     assert.ok(access.store.totals().evicted > 500);
     // The last resort empties whole pages, and must find the key that owns each part.
     const before = access.store.entryCounts(0).entries;
-    access.store.lockChange(shard);
+    access.store.lockWrite(shard);
     evictor.makeRoom(shard, 100);
-    access.store.unlockChange(shard);
+    access.store.unlockWrite(shard);
     assert.ok(access.store.entryCounts(0).entries < before);
   });
 });
@@ -212,9 +212,9 @@ Deno.test("volatile-ttl skips elements that expire before any key does", () => {
     bags.put("later", THREE, 9_000);
     bags.put("sooner", THREE, 5_000);
     evictor.begin(VOLATILE_TTL, 0, false);
-    access.store.lockChange(shard);
+    access.store.lockWrite(shard);
     assert.equal(evictor.evict(shard, 1), 1);
-    access.store.unlockChange(shard);
+    access.store.unlockWrite(shard);
     assert.equal(bags.get("sooner"), null);
     assert.deepEqual(bags.get("elements"), [1]);
     // The skipped element still expires on time.
@@ -227,7 +227,7 @@ Deno.test("compaction moves the parts of a new type without corrupting its value
     for (let i = 0; i < 600; i++) assert.ok(bags.put(`bag-${i}`, [[i, 0], [i + 1, 0], [i + 2, 0]]));
     for (let i = 0; i < 600; i++) if (i % 4 !== 0) access.remove(`bag-${i}`);
     const { store } = access, before = store.totals();
-    for (let turn = 0; turn < 200; turn++) store.compactAhead(bags.shard, 0);
+    for (let turn = 0; turn < 200; turn++) store.compactInBackground(bags.shard, 0);
     const after = store.totals();
     assert.ok(after.recordsMoved > before.recordsMoved + 100, `${after.recordsMoved} moved`);
     assert.ok(after.pageBytes < before.pageBytes, `${after.pageBytes} of ${before.pageBytes}`);

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { countForecast, forecastInSteps } from "../../../src/telemetry/forecast_walk.ts";
 import {
   createForecastMemory,
-  ForecastBoard,
   type ForecastCounts,
   HORIZON_NAMES,
   HORIZONS_S,
+  SharedForecast,
 } from "../../../src/telemetry/expiry_forecast.ts";
 import { FORECAST_PARTS } from "../../../src/limits.ts";
 import type { Store } from "../../../src/store/store.ts";
@@ -104,9 +104,9 @@ Deno.test("forecastInSteps() and countForecast() of a store without a TTL are ze
   assert.deepEqual(keysOf(await countForecast(access.store, NOW_MS)), [0, 0, 0, 0, 0]);
 });
 
-Deno.test("ForecastBoard.read() gives what was written, in another view of the memory", () => {
+Deno.test("SharedForecast.read() gives what was written, in another view of the memory", () => {
   const { access } = filled(300), memory = createForecastMemory();
   const counts = sampleForecast(access.store, NOW_MS, 0);
-  new ForecastBoard(memory).write(counts);
-  assert.deepEqual(new ForecastBoard(memory).read(), counts.told());
+  new SharedForecast(memory).write(counts);
+  assert.deepEqual(new SharedForecast(memory).read(), counts.told());
 });

@@ -2,15 +2,15 @@
 
 import assert from "node:assert/strict";
 import {
-  CENSUS_BOARD_BYTES,
   NAMESPACE_BYTES_MAX,
   NAMESPACES_TOLD_MAX,
+  SHARED_CENSUS_BYTES,
 } from "../../../src/limits.ts";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/telemetry/metrics.ts";
 import {
-  CensusBoard,
   createCensusMemory,
   NamespaceEstimate,
+  SharedCensus,
 } from "../../../src/telemetry/namespace_census.ts";
 import { namespaceBytes } from "../../../src/telemetry/namespace_metrics.ts";
 
@@ -105,20 +105,20 @@ Deno.test("NamespaceEstimate forgets a namespace that is gone, and stays bounded
   assert.deepEqual(estimate.top(7), [{ name: "now", keys: 7, bytes: 7 }]);
 });
 
-Deno.test("CensusBoard gives back what was written, and leaves out what has no room", () => {
-  const memory = createCensusMemory(), board = new CensusBoard(memory);
-  assert.deepEqual(new CensusBoard(memory).read(), []);
+Deno.test("SharedCensus gives back what was written, and leaves out what has no room", () => {
+  const memory = createCensusMemory(), sharedCensus = new SharedCensus(memory);
+  assert.deepEqual(new SharedCensus(memory).read(), []);
   const sizes = [{ name: 'a"\\\n\u00e9', keys: 1, bytes: 2 }];
-  board.write(sizes);
-  assert.deepEqual(new CensusBoard(memory).read(), sizes);
+  sharedCensus.write(sizes);
+  assert.deepEqual(new SharedCensus(memory).read(), sizes);
   const long = Array.from({ length: 100 }, (_, i) => ({
     name: "\u0001".repeat(200),
     keys: i,
     bytes: 0,
   }));
-  assert.ok(JSON.stringify(long).length > CENSUS_BOARD_BYTES);
-  board.write(long);
-  const read = board.read();
+  assert.ok(JSON.stringify(long).length > SHARED_CENSUS_BYTES);
+  sharedCensus.write(long);
+  const read = sharedCensus.read();
   assert.ok(read.length > 0 && read.length < 100);
   assert.deepEqual(read, long.slice(0, read.length));
 });

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import fc from "fast-check";
 import { sha256Hex } from "../../../src/bytes/digest.ts";
-import { merged } from "../../../src/users/denial_log.ts";
+import { mergeEntries } from "../../../src/users/denial_log.ts";
 import { createUsersMemory } from "../../../src/users/shared_users.ts";
 import { usersText } from "../../../src/users/initial_rules.ts";
 import { Users } from "../../../src/users/users.ts";
@@ -123,12 +123,12 @@ Deno.test("with allchannels as the default, new users, new selectors and resets 
 Deno.test("concurrent changes from several workers are all kept", () => {
   const memory = createUsersMemory(usersText("", null));
   const [one, other] = [0, 1].map(() => new Users(memory, () => COMMANDS));
-  one.renew();
-  other.renew();
+  one.refresh();
+  other.refresh();
   one.set("a", ["on", "+get"]);
   other.set("b", ["on"]);
   one.set("a", ["+set"]);
-  other.renew();
+  other.refresh();
   assert.deepEqual(other.all.map(({ name }) => name), ["a", "b", "default"]);
   assert.equal(other.find("a")!.selectors[0].commandText, "-@all +get +set");
 });
@@ -188,13 +188,13 @@ Deno.test("merged() combines identical denials within a minute, across workers",
     client: "",
     count: 1,
   });
-  const all = merged([entry(1000), entry(2000), entry(900_000), entry(1500, "set")], 10);
+  const all = mergeEntries([entry(1000), entry(2000), entry(900_000), entry(1500, "set")], 10);
   assert.deepEqual(all.map(({ object, count, atMs }) => [object, count, atMs]), [
     ["get", 1, 900_000],
     ["get", 2, 2000],
     ["set", 1, 1500],
   ]);
-  assert.equal(merged([entry(1), entry(2, "set")], 1).length, 1);
+  assert.equal(mergeEntries([entry(1), entry(2, "set")], 1).length, 1);
 });
 
 Deno.test("the rules of ACL SETUSER are hidden from MONITOR and SLOWLOG: some are passwords", () => {
@@ -221,16 +221,16 @@ Deno.test("a read-only user gets no lease, because a lease makes others wait", (
 Deno.test("a user restricted to a prefix may use only the keys and prefixes below it", () => {
   const path = new EnginePath(), { users } = path.engine.services;
   users.set("app", ["on", "nopass", "~app:*", "+@all"]);
-  const rights = users.rightsOf("app")!;
+  const permissions = users.permissionsOf("app")!;
   const isDenied = (...words: string[]) => {
     const { batch, argCount } = invocationOf(words);
-    return rights.denial(COMMANDS.get(words[0]), batch, 0, argCount) !== null;
+    return permissions.denial(COMMANDS.get(words[0]), batch, 0, argCount) !== null;
   };
   assert.equal(isDenied("get", "app:1"), false);
   assert.notEqual(isDenied("delprefix", "app:v1:"), true);
   assert.notEqual(isDenied("delprefix", "app"), false);
   const mayUse = (reads: boolean, writes: boolean, ...prefixes: string[]) =>
-    users.rightsOf("app")!.mayUsePrefixes(
+    users.permissionsOf("app")!.mayUsePrefixes(
       COMMANDS.get("ft.info"),
       invocationOf(["ft.info", "index"]),
       prefixes.map(bytes),

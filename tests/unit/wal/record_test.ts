@@ -4,7 +4,7 @@
 import { decodeMulti, ExtData } from "@msgpack/msgpack";
 import fc from "fast-check";
 import assert from "node:assert/strict";
-import { FRAME_HEADER_BYTES, isFrameWhole, readFrameHeader } from "../../../src/wal/files/frame.ts";
+import { FRAME_HEADER_BYTES, isFrameValid, readFrameHeader } from "../../../src/wal/files/frame.ts";
 import { EFFECT_KINDS, VALUE_LAYOUTS } from "../../../src/wal/effect_kinds.ts";
 import { EffectReader } from "../../../src/wal/encoding/effect_reader.ts";
 import { EffectWriter } from "../../../src/wal/encoding/effect_writer.ts";
@@ -269,7 +269,7 @@ Deno.test("@msgpack/msgpack reads WAL payloads: record headers, effects and nils
   let frames = 0;
   for (let at = FILE_HEADER_BYTES; at < bytes.length; frames++) {
     const header = readFrameHeader(view, at)!;
-    assert.ok(isFrameWhole(bytes, at, header));
+    assert.ok(isFrameValid(bytes, at, header));
     const start = at + FRAME_HEADER_BYTES;
     at = start + header.payloadBytes;
     for (const each of decodeMulti(bytes.subarray(start, at), { useBigInt64: false })) {

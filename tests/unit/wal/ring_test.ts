@@ -26,7 +26,7 @@ for (const cursorStart of [0, 2 ** 31 - 64, 2 ** 32 - 64]) {
       assert.ok(ring.takeCredit(units));
       const seen = ring.tail;
       assert.equal(ring.append(bytes, new DataView(bytes.buffer), lengthBytes, false), units);
-      assert.equal(ring.groupAt(seen), lengthBytes, `round ${round}`);
+      assert.equal(ring.recordAt(seen), lengthBytes, `round ${round}`);
       assert.ok(!ring.isSynced(ring.tail));
       const copied = new Uint8Array(units * 8);
       ring.copy(seen, ring.tail, copied, 0);
@@ -35,7 +35,7 @@ for (const cursorStart of [0, 2 ** 31 - 64, 2 ** 32 - 64]) {
       ring.consume(ring.tail);
       ring.setSynced(ring.head);
       assert.ok(ring.isSynced(ring.tail) && ring.isEmpty);
-      assert.equal(ring.groupAt(ring.head), -1, "an earlier lap's bytes look like nothing");
+      assert.equal(ring.recordAt(ring.head), -1, "an earlier lap's bytes look like nothing");
     }
   });
 }
@@ -52,7 +52,7 @@ Deno.test("Ring grants no more credit than its size, and all of it again once co
     assert.equal(groups, Math.floor(RING_BYTES / 8 / units));
     let cursor = ring.head;
     for (let i = 0; i < groups; i++) {
-      assert.equal(ring.groupAt(cursor), 120);
+      assert.equal(ring.recordAt(cursor), 120);
       cursor = (cursor + units) | 0;
     }
     assert.equal(cursor, ring.tail);

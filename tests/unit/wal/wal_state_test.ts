@@ -2,20 +2,20 @@
 import assert from "node:assert/strict";
 import {
   CONTROL_BYTES,
-  ROLE_OF_LOG,
-  ROLE_OF_WORKERS,
+  ROLE_FIRST_WORKER,
+  ROLE_WAL_THREAD,
   WalState,
 } from "../../../src/wal/wal_state.ts";
 
 Deno.test("WalState.waitForRole() does not sleep if the role is released right after its check", () => {
-  const board = new WalState(new SharedArrayBuffer(CONTROL_BYTES));
-  assert.ok(board.takeRole(ROLE_OF_WORKERS));
+  const walState = new WalState(new SharedArrayBuffer(CONTROL_BYTES));
+  assert.ok(walState.takeRole(ROLE_FIRST_WORKER));
   const { compareExchange, wait } = Atomics;
   const patched = Atomics as { compareExchange: unknown; wait: unknown };
   patched.compareExchange = (words: Int32Array, at: number, wanted: number, value: number) => {
     const found = compareExchange(words, at, wanted, value);
     // The holder releases the role right now, and wakes nobody, because nobody is asleep yet.
-    if (found === ROLE_OF_WORKERS) board.giveRole();
+    if (found === ROLE_FIRST_WORKER) walState.releaseRole();
     return found;
   };
   patched.wait = (words: Int32Array, at: number, value: number) => {
@@ -23,9 +23,9 @@ Deno.test("WalState.waitForRole() does not sleep if the role is released right a
     return "not-equal";
   };
   try {
-    board.waitForRole(ROLE_OF_LOG);
+    walState.waitForRole(ROLE_WAL_THREAD);
   } finally {
     Object.assign(patched, { compareExchange, wait });
   }
-  assert.equal(board.role, ROLE_OF_LOG);
+  assert.equal(walState.role, ROLE_WAL_THREAD);
 });

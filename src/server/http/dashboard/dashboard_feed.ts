@@ -1,7 +1,7 @@
 // The dashboard's data as JSON: constant facts, the history, and the current state. It is read from
 // shared memory without commands, so it does not affect the metrics.
 import { slotCount } from "../../../bytes/slots.ts";
-import { type GroupFacts, isLeading } from "../../../process/cluster_board.ts";
+import { type GroupFacts, isLeading } from "../../../process/shared_cluster_state.ts";
 import { MetricSource } from "../../../telemetry/metric_source.ts";
 import { dashboardValues } from "../../../telemetry/metric_table.ts";
 import type { Services } from "../../../commands/services.ts";

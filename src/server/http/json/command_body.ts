@@ -19,12 +19,12 @@ export interface CommandList {
 /** Returns the commands, or the first error. */
 export async function commandsOf(
   text: string,
-  othersTurn: () => Promise<void>,
+  yieldToClients: () => Promise<void>,
 ): Promise<CommandList | string> {
   const commands: Word[][] = [], words: Word[] = [];
   try {
     for (const piece of listPieces(text, HTTP_JSON_PIECE_CHARS)) {
-      if (commands.length + words.length > 0) await othersTurn();
+      if (commands.length + words.length > 0) await yieldToClients();
       const elements = parseExact(piece) as unknown[];
       if (elements.length === 0) return "the list is empty";
       const isList = words.length === 0 && (commands.length > 0 || Array.isArray(elements[0]));

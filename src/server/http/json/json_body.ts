@@ -92,7 +92,7 @@ function joined(segments: readonly Segment[], out: ReplyBuffer): Uint8Array<Arra
     bytes.set(part, at);
     at += part.length;
   }
-  for (const { chunk } of segments) if (chunk !== null) out.pool.give(chunk);
+  for (const { chunk } of segments) if (chunk !== null) out.pool.release(chunk);
   return bytes;
 }
 
@@ -105,7 +105,7 @@ async function* jsonPieces(segments: readonly Segment[], out: ReplyBuffer): Piec
     if (source !== null) yield* quotedPieces(source);
     else {
       const bytes = chunk.bytes.slice(0, endBytes);
-      out.pool.give(chunk);
+      out.pool.release(chunk);
       if (bytes.length > 0) yield bytes;
     }
   }

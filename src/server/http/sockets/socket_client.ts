@@ -230,13 +230,13 @@ export class SocketClient {
 
   /** Returns why the client's user may not subscribe to this, or null. */
   #refusal(wanted: ChannelNames | Feed): string | null {
-    const rights = this.session.rights;
+    const permissions = this.session.permissions;
     if (typeof wanted === "string") return this.feedDenial;
     const denial = (wanted.channels?.length ? commandDenial(this.session, "subscribe") : null) ??
       (wanted.patterns?.length ? commandDenial(this.session, "psubscribe") : null);
     if (denial !== null) return denial;
-    const isDenied = rights !== null &&
-      namesIn(wanted).some(([kind, name]) => !rights.mayUseChannel(name, kind === PATTERN));
+    const isDenied = permissions !== null &&
+      namesIn(wanted).some(([kind, name]) => !permissions.mayUseChannel(name, kind === PATTERN));
     return isDenied ? "NOPERM No permissions to access a channel" : null;
   }
 

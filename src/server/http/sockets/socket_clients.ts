@@ -69,7 +69,7 @@ export class SocketClients {
       nowMs,
     );
     if (userName !== null) session.user = userName;
-    session.rights = tools.services.users.rightsOf(session.user);
+    session.permissions = tools.services.users.permissionsOf(session.user);
     const client = new SocketClient(tools, upgraded.socket, session, {
       onSubscribed: (feed, isOn, after) => this.#subscribe(client, feed, isOn, after),
       onDropped: (reason) => this.#log(`WebSocket client ${address} dropped: ${reason}`),
@@ -155,7 +155,7 @@ export class SocketClients {
     const { runner, writers, services } = this.#tools, writer = writers.takeValues();
     // Each subscriber's permission is checked instead.
     const session = new HttpSession(services.settings, READ_NO_WAIT, true, "http", "", 0);
-    session.rightsVersion = Infinity;
+    session.permissionsVersion = Infinity;
     try {
       await runner.run(session, [["STATS"]], writer);
     } catch {

@@ -89,9 +89,9 @@ Deno.test({
       }
     };
     await check();
-    const count = (isThere: (slot: number) => boolean) =>
+    const count = (exists: (slot: number) => boolean) =>
       Array.from({ length: KEYS }, (_, i) => [keyOf(i), `hash:${i}`]).flat()
-        .filter((key) => isThere(slot(key))).length;
+        .filter((key) => exists(slot(key))).length;
     assert.equal(first.run("dbsize"), `:${count((slot) => slot < MIDDLE)}\r\n`);
     assert.equal(second.run("dbsize"), `:${count((slot) => slot >= MIDDLE)}\r\n`);
     assert.match(first.run("cluster info"), /cluster_state:ok[^]*cluster_size:2/);

@@ -15,7 +15,7 @@ const owns = ({ node }: LocalNode) => node.slots.entries.some(({ state }) => sta
 
 /** Commits writes without the slot check. */
 async function writeUnchecked(node: LocalNode, ...lines: string[]): Promise<void> {
-  const { slots } = node.board;
+  const { slots } = node.clusterState;
   const owners = Array.from({ length: SLOTS }, (_, slot) => slots.ownerOf(slot));
   slots.tell(node.group, owners.map(() => node.group));
   assert.equal(node.run(...lines), "+OK\r\n".repeat(lines.length));
@@ -38,7 +38,7 @@ Deno.test("stray keys survive a failover and block an import until dropped", OPT
   await until("both are primary", () => isPrimary(first) && isPrimary(old));
   assert.equal(first.run("set a owner"), "+OK\r\n");
   await writeUnchecked(old, "set a stray", "set b stray");
-  const second = await failOver(cluster, old), { slots } = second.board;
+  const second = await failOver(cluster, old), { slots } = second.clusterState;
   await until("they are counted", () => slots.strayKeyCount === 2);
   assert.ok(second.logLines.some((line) => line.startsWith("warning: found 2 stray keys")));
   assert.ok(slots.hasStrayKeys(SLOT) && !slots.hasStrayKeys(SLOT + 1));
@@ -72,7 +72,7 @@ Deno.test("a new primary deletes only the keys of an unfinished import", OPTIONS
   await writeUnchecked(old, "set a copy", "set b stray");
   const next = await failOver(cluster, old);
   await until("the import is cleaned up", () => next.node.slots.entries.length === 0);
-  await until("the stray key is counted", () => next.board.slots.strayKeyCount > 0);
-  assert.equal(next.board.slots.strayKeyCount, 1);
+  await until("the stray key is counted", () => next.clusterState.slots.strayKeyCount > 0);
+  assert.equal(next.clusterState.slots.strayKeyCount, 1);
   assert.equal(await next.path.lateReplies("keys *\r\n"), "*1\r\n$1\r\nb\r\n");
 });

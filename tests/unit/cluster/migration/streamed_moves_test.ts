@@ -51,7 +51,7 @@ Deno.test("slot migration", OPTIONS, async (test) => {
       await client.command("FUNCTION", "LOAD", code);
       const sha1 = plain(await client.command("SCRIPT", "LOAD", "return 2")) as string;
       first.path.engine.services.users.set("app", ["on", ">secret"]);
-      first.board.noteCatalogChange();
+      first.clusterState.noteCatalogChange();
       first.run("select 3", "hset doc tag red", "select 0");
       await client.command("SWAPDB", "0", "3");
       first.store.searches.put(3, "index", new TextEncoder().encode("{}"));
@@ -95,11 +95,11 @@ Deno.test("slot migration", OPTIONS, async (test) => {
       if (type !== "put") return;
       putAtMs ||= Date.now();
       await sleep(600);
-      boundMs = second.board.expiryBoundMs;
+      boundMs = second.clusterState.expiryBoundMs;
     };
     await move(first, second, slotsOf("brief"));
     assert.ok(boundMs <= putAtMs + 100, `${boundMs - putAtMs} ms`);
-    await until("expiry continues", () => second.board.expiryBoundMs > Date.now());
+    await until("expiry continues", () => second.clusterState.expiryBoundMs > Date.now());
   });
 
   await step(

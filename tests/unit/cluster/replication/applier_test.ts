@@ -6,8 +6,12 @@ import { type Batch, BATCH_PART, NO_RECORD } from "../../../../src/cluster/repli
 import { ReplicaStore } from "../../../../src/cluster/replication/replica_store.ts";
 import { EntryLoader } from "../../../../src/persistence/entry_loader.ts";
 import { EffectWriter } from "../../../../src/wal/encoding/effect_writer.ts";
-import { FRAME_GROUPS } from "../../../../src/wal/files/frame.ts";
-import { GROUP_HEAD_BYTES, groupFirstWord, groupSecondWord } from "../../../../src/wal/record.ts";
+import { FRAME_RECORDS } from "../../../../src/wal/files/frame.ts";
+import {
+  RECORD_HEADER_BYTES,
+  recordFirstWord,
+  recordSecondWord,
+} from "../../../../src/wal/record.ts";
 import { type Effect, put, writeEffect } from "../../../support/log_maker.ts";
 import { StoreAccess } from "../../../support/store_access.ts";
 import { createStoreMemory } from "../../../../src/store/store.ts";
@@ -17,15 +21,15 @@ const NO_KIND = 111;
 function groupOf(...effects: readonly Effect[]): Uint8Array {
   const writer = new EffectWriter(1024);
   for (const effect of effects) writeEffect(writer, effect);
-  const { length } = writer, bytes = new Uint8Array((GROUP_HEAD_BYTES + length + 7) & ~7);
+  const { length } = writer, bytes = new Uint8Array((RECORD_HEADER_BYTES + length + 7) & ~7);
   const view = new DataView(bytes.buffer);
-  view.setInt32(0, groupFirstWord(length, false), true);
-  view.setInt32(4, groupSecondWord(length), true);
-  bytes.set(writer.bytes.subarray(0, length), GROUP_HEAD_BYTES);
+  view.setInt32(0, recordFirstWord(length, false), true);
+  view.setInt32(4, recordSecondWord(length), true);
+  bytes.set(writer.bytes.subarray(0, length), RECORD_HEADER_BYTES);
   return bytes;
 }
 
-function batchOf(bytes: Uint8Array, kind: number = FRAME_GROUPS, groups = 1): Batch {
+function batchOf(bytes: Uint8Array, kind: number = FRAME_RECORDS, groups = 1): Batch {
   const { epoch, number } = NO_RECORD, times = { oldestMs: 0, clockMs: 0 };
   const place = { bytes, start: 0, end: bytes.length };
   return { kind, group: 1, epoch, number, groups, claim: null, ...times, ...place };
@@ -50,9 +54,12 @@ Deno.test("a replica reports an unknown effect and applies nothing from its WAL 
   assert.equal(applier.apply(batchOf(groupOf(put("before", "1")))), null);
   const newer = groupOf(put("new", "1"));
   // The first byte of an effect tells of its parts, the second what it is.
-  newer[GROUP_HEAD_BYTES + 1] = NO_KIND;
+  newer[RECORD_HEADER_BYTES + 1] = NO_KIND;
   const bytes = new Uint8Array([...groupOf(put("beside", "1")), ...newer]);
-  assert.equal(applier.apply(batchOf(bytes, FRAME_GROUPS, 2)), `effect of unknown kind ${NO_KIND}`);
+  assert.equal(
+    applier.apply(batchOf(bytes, FRAME_RECORDS, 2)),
+    `effect of unknown kind ${NO_KIND}`,
+  );
   assert.equal(get("before"), "1");
   assert.equal(get("new"), null);
 });

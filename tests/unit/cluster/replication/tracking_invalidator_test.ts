@@ -1,6 +1,6 @@
 // The invalidations that a replica's workers receive for client-side caching.
 import assert from "node:assert/strict";
-import { listedBytes } from "../../../../src/bytes/length_prefixed.ts";
+import { splitLengthPrefixed } from "../../../../src/bytes/length_prefixed.ts";
 import { TrackingInvalidator } from "../../../../src/cluster/replication/tracking_invalidator.ts";
 
 const turn = () => new Promise((resolve) => setTimeout(resolve, 0));
@@ -12,7 +12,7 @@ Deno.test("TrackingInvalidator invalidates each key, or all keys after a failed 
     hasTrackingClients: () => hasTrackingClients,
     send: (keys) => {
       if (isFull) return Promise.resolve(isFull = false);
-      const names = Array.from(listedBytes(keys, 0, keys.length), (key) => key);
+      const names = Array.from(splitLengthPrefixed(keys, 0, keys.length), (key) => key);
       told.push(names.map((name) => new TextDecoder().decode(name).slice(0, 9)));
       return Promise.resolve(true);
     },

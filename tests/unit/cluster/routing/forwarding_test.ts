@@ -1,8 +1,8 @@
 // Two groups of one node each, whose workers reach each other without a network: commands run where their keys are.
 import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../../../src/bytes/slots.ts";
-import { HELD } from "../../../../src/process/slot_board.ts";
-import { NODE_REPLICA } from "../../../../src/process/cluster_board.ts";
+import { HELD } from "../../../../src/process/slot_routes.ts";
+import { NODE_REPLICA } from "../../../../src/process/shared_cluster_state.ts";
 import { EnginePath } from "../../../support/engine_path.ts";
 import { ParkingClient } from "../../../support/parking_client.ts";
 import { until } from "../../../support/server_numbers.ts";
@@ -17,12 +17,12 @@ import {
 function createPair(...flags: string[]) {
   const pubSub = new LocalPubSub();
   return [1, 2].map((group) => {
-    const board = createBoard(group), path = new EnginePath(null, flags, null, board);
+    const clusterState = createBoard(group), path = new EnginePath(null, flags, null, clusterState);
     connectNode(path, group, pubSub);
     return {
       path,
       link: path.link!,
-      board,
+      clusterState,
       ask: (line: string) => path.lateReplies(`${line}\r\n`),
     };
   });
@@ -85,7 +85,9 @@ Deno.test("sharded channels are those of the group that has their slot", async (
 });
 
 Deno.test("who listens to a sharded channel is told when its slot moves", async () => {
-  const [{ path, link, board, ask }] = createPair(), [a, , c] = keysOf(3), pushed: string[] = [];
+  const [{ path, link, clusterState, ask }] = createPair(),
+    [a, , c] = keysOf(3),
+    pushed: string[] = [];
   path.session.push = (bytes) => void pushed.push(new TextDecoder().decode(bytes));
   path.engine.services.sessions.set(1, path.session);
   await ask(`ssubscribe {${a}}1 {${a}}2`);
@@ -94,7 +96,7 @@ Deno.test("who listens to a sharded channel is told when its slot moves", async 
   assert.equal(pushed.length, 0);
   const moved = slotOf(new TextEncoder().encode(a));
   const owners = Uint16Array.from({ length: SLOTS }, (_, i) => isOfFirst(i) && i !== moved ? 1 : 2);
-  board.slots.tell(1, owners);
+  clusterState.slots.tell(1, owners);
   link.tick(0);
   assert.deepEqual(pushed.map((text) => text.split("\r\n").slice(2, -1)), [
     ["sunsubscribe", `$${a!.length + 3}`, `{${a}}1`, ":2"],
@@ -103,7 +105,7 @@ Deno.test("who listens to a sharded channel is told when its slot moves", async 
 });
 
 Deno.test("who keeps copies of keys is told to forget them when slots go away", async () => {
-  const [{ path, link, board, ask }] = createPair(), [a] = keysOf(1), pushed: string[] = [];
+  const [{ path, link, clusterState, ask }] = createPair(), [a] = keysOf(1), pushed: string[] = [];
   path.session.push = (bytes) => void pushed.push(new TextDecoder().decode(bytes));
   path.engine.services.sessions.set(1, path.session);
   assert.match(await ask("hello 3"), /mayfly|redis/);
@@ -113,7 +115,7 @@ Deno.test("who keeps copies of keys is told to forget them when slots go away", 
   const look = async (owner: number) => {
     const owners = Uint16Array.from({ length: SLOTS }, (_, i) => isOfFirst(i) ? 1 : 2);
     owners[moved] = owner;
-    board.slots.tell(1, owners);
+    clusterState.slots.tell(1, owners);
     link.tick(0);
     await turn();
     return pushed.splice(0).join("");
@@ -148,15 +150,15 @@ Deno.test("a forwarded read never waits for a lease", async () => {
 Deno.test("blocked, coalesced and paused commands end when their slot moves or their node steps down", async () => {
   const [key, , list] = keysOf(3);
   for (const isDemoted of [false, true]) {
-    const [{ path, board, ask }] = createPair("--cache-rule", "k* coalesce=10m");
+    const [{ path, clusterState, ask }] = createPair("--cache-rule", "k* coalesce=10m");
     const run = (line: string, i: number) => new ParkingClient(path.engine, 10 + i).run(line);
     await ask(`get ${key}`);
     const waiting = [`BLPOP ${list} 0`, `GET ${key}`].map(run), replies: string[] = [];
     await ask("client pause 600000 write");
     waiting.push(run(`SET ${key} 1`, 2));
     waiting.forEach((each, i) => void each.then((reply) => replies[i] = reply));
-    if (isDemoted) board.role = NODE_REPLICA;
-    else board.slots.tell(1, new Uint16Array(SLOTS).fill(2));
+    if (isDemoted) clusterState.role = NODE_REPLICA;
+    else clusterState.slots.tell(1, new Uint16Array(SLOTS).fill(2));
     await until("the pop and the write end", () => replies, () => 0 in replies && 2 in replies);
     assert.match(replies[0], isDemoted ? /UNBLOCKED / : /MOVED /);
     assert.match(replies[2], /MOVED /);

@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { rangesOf, slotOf, SLOTS } from "../../../../src/bytes/slots.ts";
 import {
-  ClusterBoard,
   createClusterMemory,
   type MemberFacts,
   NODE_PRIMARY,
   NODE_REPLICA,
-} from "../../../../src/process/cluster_board.ts";
-import { HELD, NO_GROUP } from "../../../../src/process/slot_board.ts";
+  SharedClusterState,
+} from "../../../../src/process/shared_cluster_state.ts";
+import { HELD, NO_GROUP } from "../../../../src/process/slot_routes.ts";
 import { EnginePath } from "../../../support/engine_path.ts";
 import { ParkingClient } from "../../../support/parking_client.ts";
 
@@ -25,8 +25,8 @@ const slot = (key: string) => slotOf(new TextEncoder().encode(key));
 
 /** The node has the slots of keys that `isOwn` holds for. */
 function createNode(isOwn: (slot: number) => boolean, role = NODE_PRIMARY) {
-  const board = new ClusterBoard(createClusterMemory()),
-    path = new EnginePath(null, [], null, board);
+  const clusterState = new SharedClusterState(createClusterMemory()),
+    path = new EnginePath(null, [], null, clusterState);
   const owners = Uint16Array.from({ length: SLOTS }, (_, i) => isOwn(i) ? OWN : OTHER);
   const groups = [
     {
@@ -36,9 +36,9 @@ function createNode(isOwn: (slot: number) => boolean, role = NODE_PRIMARY) {
     },
     { number: OTHER, slots: rangesOf((i) => !isOwn(i)), members: [member("3", "primary")] },
   ];
-  board.role = role;
-  board.slots.tell(OWN, owners);
-  board.tell({
+  clusterState.role = role;
+  clusterState.slots.tell(OWN, owners);
+  clusterState.tell({
     name: "main",
     epoch: 3,
     groups,
@@ -49,7 +49,7 @@ function createNode(isOwn: (slot: number) => boolean, role = NODE_PRIMARY) {
   });
   const run = (...lines: string[]) =>
     path.replies(lines.map((line) => `${line}\r\n`).join("")).trimEnd().split("\r\n");
-  return { board, owners, run, path };
+  return { clusterState, owners, run, path };
 }
 
 Deno.test("keys of another group are answered with its primary, also within a pipeline", () => {
@@ -73,19 +73,19 @@ Deno.test("keys of another group are answered with its primary, also within a pi
 });
 
 Deno.test("VECGET takes a prefix whose keys are of one group, and tells of none as missing that is elsewhere", () => {
-  const there = slot("there"), { run, board, owners } = createNode((i) => i !== there);
+  const there = slot("there"), { run, clusterState, owners } = createNode((i) => i !== there);
   const read = (prefix: string) => run(`vecget fp32 1 prefix ${prefix} ids 12345678`);
   assert.match(read("user:")[0]!, /^-CROSSSLOT /);
   assert.match(read("{user:")[0]!, /^-CROSSSLOT /);
   assert.deepEqual(read("{there}:"), [`-MOVED ${there} 10.0.0.1:7003`]);
   assert.equal(read("{here}:")[0], "*2");
   assert.match(run("vecget fp32")[0]!, /wrong number of arguments/);
-  board.slots.tell(OWN, owners.fill(OWN));
+  clusterState.slots.tell(OWN, owners.fill(OWN));
   assert.equal(read("user:")[0], "*2");
 });
 
 Deno.test("VECGET that yields tells of none as missing whose slot has gone since it began", async () => {
-  const { board, owners, path } = createNode(() => true),
+  const { clusterState, owners, path } = createNode(() => true),
     there = slot("there");
   const begin = (prefix: string) => {
     const ids = "12345678".repeat(30_000),
@@ -96,7 +96,7 @@ Deno.test("VECGET that yields tells of none as missing whose slot has gone since
   };
   const tell = (owner: number) => {
     owners[there] = owner;
-    board.slots.tell(OWN, owners);
+    clusterState.slots.tell(OWN, owners);
   };
   const begun = begin("{there}:");
   tell(HELD);
@@ -115,7 +115,7 @@ Deno.test("VECGET that yields tells of none as missing whose slot has gone since
 });
 
 Deno.test("a transaction has the keys of one slot, and ends where these are elsewhere", () => {
-  const there = slot("there"), { run, board, owners } = createNode((i) => i !== there);
+  const there = slot("there"), { run, clusterState, owners } = createNode((i) => i !== there);
   assert.deepEqual(run("multi", "set {a}1 1", "ping", "set {a}2 2", "exec").slice(-4), [
     "*3",
     "+OK",
@@ -128,7 +128,7 @@ Deno.test("a transaction has the keys of one slot, and ends where these are else
   assert.match(run("multi", "set there 1", "exec")[1]!, /^-MOVED /);
   assert.deepEqual(run("multi", "set a 1"), ["+OK", "+QUEUED"]);
   owners[slot("a")] = OTHER;
-  board.slots.tell(OWN, owners);
+  clusterState.slots.tell(OWN, owners);
   assert.match(run("exec")[0]!, /^-MOVED /);
   assert.deepEqual(run("ping"), ["+PONG"], "nothing is queued any more");
 });
@@ -144,13 +144,13 @@ Deno.test("a replica answers what it has, and sends who writes to its primary", 
 });
 
 Deno.test("a node that no longer leads ends its connections before it answers on them", () => {
-  const { run, board, path } = createNode(() => true), { sessions } = path.engine.services;
+  const { run, clusterState, path } = createNode(() => true), { sessions } = path.engine.services;
   let kills = 0;
   path.session.kill = () => kills++;
   sessions.set(1, path.session);
   assert.deepEqual(run("get a"), ["$-1"]);
   assert.equal(kills, 0);
-  board.role = NODE_REPLICA;
+  clusterState.role = NODE_REPLICA;
   run("get a");
   assert.equal(kills, 1);
   run("get a");
@@ -158,19 +158,20 @@ Deno.test("a node that no longer leads ends its connections before it answers on
 });
 
 Deno.test("a slot that nobody has is not served, and one that is on its way is waited for", () => {
-  const { run, board, owners } = createNode(() => true);
-  assert.equal(board.slots.isShared, false);
+  const { run, clusterState, owners } = createNode(() => true);
+  assert.equal(clusterState.slots.isShared, false);
   assert.deepEqual(run("mset a 1 b 2"), ["+OK"], "alone a group takes keys of any slots");
   owners[slot("a")] = NO_GROUP;
   owners[slot("b")] = HELD;
-  assert.ok(board.slots.tell(OWN, owners));
-  assert.equal(board.slots.tell(OWN, owners), false);
+  assert.ok(clusterState.slots.tell(OWN, owners));
+  assert.equal(clusterState.slots.tell(OWN, owners), false);
   assert.match(run("get a")[0]!, /^-CLUSTERDOWN /);
   assert.throws(() => run("get b"), /0 of 1 commands ran/);
 });
 
 Deno.test("who waits for a key whose slot goes to another group is sent there", async () => {
-  const { board, owners, path: { engine } } = createNode(() => true), facts = board.facts!;
+  const { clusterState, owners, path: { engine } } = createNode(() => true),
+    facts = clusterState.facts!;
   const replies: Record<string, string> = {};
   const wait = (id: number, ...keys: string[]) =>
     void new ParkingClient(engine, id).take(keys).then((reply) => replies[keys.join()] = reply);
@@ -184,16 +185,16 @@ Deno.test("who waits for a key whose slot goes to another group is sent there", 
   wait(3, "a", "here");
   const tell = (owner: number) => {
     owners[slot("a")] = owner;
-    board.slots.tell(OWN, owners);
+    clusterState.slots.tell(OWN, owners);
   };
   assert.deepEqual(await follow(), []);
   tell(HELD);
   assert.deepEqual(await follow(), [], "it may stay here");
-  board.tell({ ...facts, groups: facts.groups.slice(0, 1) });
+  clusterState.tell({ ...facts, groups: facts.groups.slice(0, 1) });
   tell(OTHER);
   assert.deepEqual(await follow(), ["a,here"], "nobody leads the other group yet");
   assert.match(replies["a,here"]!, /^-CROSSSLOT /);
-  board.tell(facts);
+  clusterState.tell(facts);
   assert.deepEqual(await follow(), ["a,here", "a"]);
   assert.equal(replies["a"], `-MOVED ${slot("a")} 10.0.0.1:7003\r\n`);
   await engine.services.bus.ask("client-unblock", { id: 2, isError: false });
@@ -201,8 +202,8 @@ Deno.test("who waits for a key whose slot goes to another group is sent there", 
   assert.equal(engine.store.watchCount(), 0);
 });
 
-Deno.test("SlotBoard tells when all commands have ended that may have seen other slots", () => {
-  const { slots } = new ClusterBoard(createClusterMemory());
+Deno.test("SlotRoutes tells when all commands have ended that may have seen other slots", () => {
+  const { slots } = new SharedClusterState(createClusterMemory());
   slots.enter(3);
   const runs = slots.runs();
   assert.equal(slots.hasPassed(runs), false);
@@ -212,9 +213,9 @@ Deno.test("SlotBoard tells when all commands have ended that may have seen other
 });
 
 Deno.test("a replica of the only group redirects writes, unless it keeps the reply of 0.1.0", () => {
-  const { board, run } = createNode(() => true, NODE_REPLICA);
+  const { clusterState, run } = createNode(() => true, NODE_REPLICA);
   const moved = `-MOVED ${slot("a")} 10.0.0.1:7001`;
-  board.redirectsWrites = true;
+  clusterState.redirectsWrites = true;
   assert.deepEqual(run("set a 1", "mset a 1 b 2", "get a", "mget a b"), [
     moved,
     moved,
@@ -224,6 +225,6 @@ Deno.test("a replica of the only group redirects writes, unless it keeps the rep
     "$-1",
   ]);
   assert.deepEqual(run("multi", "set a 1", "exec").slice(0, 2), ["+OK", moved]);
-  board.redirectsWrites = false;
+  clusterState.redirectsWrites = false;
   assert.doesNotMatch(run("set a 1")[0], /MOVED/);
 });

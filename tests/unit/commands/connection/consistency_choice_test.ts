@@ -1,11 +1,11 @@
 // CLIENT CONSISTENCY: which levels the replies of a pipeline have together, and what a replica refuses.
 import assert from "node:assert/strict";
 import {
-  ClusterBoard,
   createClusterMemory,
   NODE_PRIMARY,
   NODE_REPLICA,
-} from "../../../../src/process/cluster_board.ts";
+  SharedClusterState,
+} from "../../../../src/process/shared_cluster_state.ts";
 import {
   CONSISTENCY_ALL,
   CONSISTENCY_ONE,
@@ -15,9 +15,9 @@ import {
 import { EnginePath } from "../../../support/engine_path.ts";
 
 function createPath(role: number, flags: readonly string[] = []) {
-  const board = new ClusterBoard(createClusterMemory());
-  board.role = role;
-  return new EnginePath(null, flags, null, board);
+  const clusterState = new SharedClusterState(createClusterMemory());
+  clusterState.role = role;
+  return new EnginePath(null, flags, null, clusterState);
 }
 
 /** Runs lines as one pipeline, and gives what their replies wait for. */

@@ -76,9 +76,9 @@ class Model {
   }
 
   #setex(hash: Hash, args: readonly string[], pairs: readonly (readonly string[])[]): Reply {
-    const isThere = pairs.map(([field]) => hash.has(field));
-    if (args.includes("FNX") && isThere.includes(true)) return 0;
-    if (args.includes("FXX") && isThere.includes(false)) return 0;
+    const exists = pairs.map(([field]) => hash.has(field));
+    if (args.includes("FNX") && exists.includes(true)) return 0;
+    if (args.includes("FXX") && exists.includes(false)) return 0;
     const at = args.indexOf("PXAT"), moment = at < 0 ? 0 : Number(args[at + 1]);
     for (const pair of pairs) {
       const old = hash.get(pair[0])?.expiresAtMs ?? 0;

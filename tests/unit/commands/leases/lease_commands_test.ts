@@ -130,16 +130,16 @@ for (
 ) {
   Deno.test(`${change} voids the token, and the client that has waited longest computes anew`, async () => {
     const { clients: [a, b, c, d], age } = open(4);
-    for (const isThere of [false, true]) {
-      if (isThere) {
+    for (const exists of [false, true]) {
+      if (exists) {
         await a.run("SET k old SOFTPX 1");
         age(3);
       }
-      const token = tokenOf(await a.run("GETLEASE k"), isThere ? "old" : "nil");
-      const waits = isThere ? [] : [b, c].map((client) => client.run("GETLEASE k WAIT 5000"));
+      const token = tokenOf(await a.run("GETLEASE k"), exists ? "old" : "nil");
+      const waits = exists ? [] : [b, c].map((client) => client.run("GETLEASE k WAIT 5000"));
       await d.run(change);
       assert.equal(await a.run(`SET k v LEASE ${token}`), "nil", change);
-      if (isThere) continue;
+      if (exists) continue;
       const next = tokenOf(await waits[0]);
       assert.equal(await b.run(`SET k v LEASE ${next}`), "OK");
       assert.equal(await waits[1], "hit v 0 -1");
@@ -187,9 +187,9 @@ Deno.test("a lease survives that the old value is evicted", async () => {
   const token = tokenOf(await a.run("GETLEASE k"), "old"), evictor = new Evictor(store, null);
   evictor.begin(ALLKEYS_RANDOM, clock.nowMs(), false);
   for (const shard of store.shards) {
-    store.lockChange(shard);
+    store.lockWrite(shard);
     evictor.evict(shard, 1);
-    store.unlockChange(shard);
+    store.unlockWrite(shard);
   }
   assert.equal(await b.run("GETLEASE k"), "busy nil 0 -2");
   assert.equal(await a.run(`SET k v LEASE ${token}`), "OK");

@@ -68,14 +68,14 @@ Deno.test("SORT sorts long lists, of long elements and large numbers of them, wh
 
 Deno.test("SORT lets other clients have their turn while it sorts a long list, also to store it", async () => {
   const { engine } = new EnginePath(), client = new ParkingClient(engine, 1);
-  const other = new ParkingClient(engine, 2), count = 40_000, { othersTurn } = engine.services;
+  const other = new ParkingClient(engine, 2), count = 40_000, { yieldToClients } = engine.services;
   let turns = 0;
   const numbers = Array.from({ length: count }, (_, i) => (i * 7919) % 40_009);
   await client.send(["RPUSH", "numbers", ...numbers.map(String)]);
   Object.assign(engine.services, {
-    othersTurn: async () => {
+    yieldToClients: async () => {
       turns++;
-      await othersTurn();
+      await yieldToClients();
       await other.run("INCR others");
     },
   });
@@ -129,13 +129,13 @@ function pushNine(store: Store): void {
   const hash = store.hash(view, 0, 1, 0), shard = store.shardOf(hash), list = store.createList();
   // The last resort is to sort with the shard locked.
   if ((store.beginRead(shard) & 1) !== 0) return;
-  store.lockChange(shard);
+  store.lockWrite(shard);
   const key = { hash, database: 0, view, start: 0, end: 1, slotHint: 0 };
-  list.openForChange(shard, store.findForChange(shard, key, 0), shard.slot, hash);
-  list.give(bytes, view, 1, 2);
+  list.openForWrite(shard, store.findForWrite(shard, key, 0), shard.slot, hash);
+  list.setElement(bytes, view, 1, 2);
   assert.ok(list.push(false));
-  if (store.isObserved(shard)) store.tellChange(shard, "rpush", key);
-  store.unlockChange(shard);
+  if (store.isObserved(shard)) store.notifyChange(shard, "rpush", key);
+  store.unlockWrite(shard);
 }
 
 /** Runs `line` while so many elements come, one each time that the list was looked at; gives the reply, and the list then. */
@@ -147,8 +147,8 @@ async function sortBeside(
   const { engine } = new EnginePath(), { store } = engine, client = new ParkingClient(engine, 1);
   await client.send(["RPUSH", "l", ...elements]);
   await client.run("MSET w_5 1 w_4 2 w_3 3 w_9 0");
-  const unlock = store.unlockReading.bind(store);
-  store.unlockReading = (shard) => {
+  const unlock = store.unlockRead.bind(store);
+  store.unlockRead = (shard) => {
     unlock(shard);
     if (pushes-- > 0) pushNine(store);
   };

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { latin1 } from "../../../../src/bytes/latin1.ts";
 import { StreamId } from "../../../../src/bytes/stream_id.ts";
-import { RDB_VERSION, sealed } from "../../../../src/rdb/payload.ts";
+import { RDB_VERSION, withFooter } from "../../../../src/rdb/payload.ts";
 import { RestoredStream, writeStream } from "../../../../src/rdb/stream.ts";
 import { RdbWriter } from "../../../../src/rdb/writer.ts";
 import { EnginePath } from "../../../support/engine_path.ts";
@@ -35,7 +35,7 @@ function restore(path: EnginePath, changed: Partial<typeof USUAL>): string {
   const writer = new RdbWriter();
   writeStream(writer, new RestoredStream(entries, ID, new StreamId(), added, groups));
   return path.longReplies(
-    encodeCommand(["RESTORE", "s", "0", sealed(writer, RDB_VERSION), "REPLACE"]),
+    encodeCommand(["RESTORE", "s", "0", withFooter(writer, RDB_VERSION), "REPLACE"]),
   );
 }
 

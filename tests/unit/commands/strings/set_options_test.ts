@@ -7,7 +7,7 @@ import {
   OUT_OF_RANGE,
   PX,
   PXAT,
-  readMoment,
+  readExpiryTime,
   type TimeForm,
 } from "../../../../src/commands/moments.ts";
 import { readSetOptions, type SetOptions } from "../../../../src/commands/strings/set_options.ts";
@@ -105,8 +105,8 @@ Deno.test("readSetOptions() distinguishes a non-numeric time from one out of ran
   assert.deepEqual(options("PXAT", "9223372036854775807"), { expiresAtMs: 2 ** 63 });
 });
 
-Deno.test("readMoment() is exact within 2^53 and rejects values beyond 64 bits", () => {
-  const moment = (form: TimeForm, text: string) => readMoment(contextOf(text).c, 0, form);
+Deno.test("readExpiryTime() is exact within 2^53 and rejects values beyond 64 bits", () => {
+  const moment = (form: TimeForm, text: string) => readExpiryTime(contextOf(text).c, 0, form);
   assert.equal(moment(EX, "-5"), NOW_MS - 5000);
   assert.equal(moment(PX, "0"), NOW_MS);
   assert.equal(moment(PXAT, "9007199254740991"), Number.MAX_SAFE_INTEGER);

@@ -106,7 +106,7 @@ function sampleAt(atMs: number): Sample {
 }
 
 class Listener {
-  readonly session = { rights: null } as Session;
+  readonly session = { permissions: null } as Session;
   readonly feedDenial = null;
   waitingBytes = 0;
   readonly messages: Record<string, { atMs: number[] } & Record<string, unknown>>[] = [];

@@ -1,6 +1,6 @@
 // Requests for keys of another node: where they are sent.
 import assert from "node:assert/strict";
-import type { GroupFacts, MemberFacts } from "../../../../src/process/cluster_board.ts";
+import type { GroupFacts, MemberFacts } from "../../../../src/process/shared_cluster_state.ts";
 import { withOwnerLocation } from "../../../../src/server/http/owner_redirects.ts";
 import { commandProblem } from "../../../../src/server/http/problem.ts";
 

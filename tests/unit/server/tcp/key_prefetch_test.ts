@@ -17,7 +17,9 @@ Deno.test("KeyPrefetch loads the first argument of each request, once", () => {
   const prefetch = new KeyPrefetch({
     hash: (view: DataView, start: number, end: number, database: number) =>
       keys.push(`${database} ${new TextDecoder().decode(view.buffer.slice(start, end))}`),
-    createLoader: () => ({ loadRecords: (...args: unknown[]) => loads.push(args[3] as number) }),
+    createPrefetcher: () => ({
+      prefetchRecords: (...args: unknown[]) => loads.push(args[3] as number),
+    }),
   } as unknown as Store);
   add(prefetch, encodeCommand(["GET", "a"]));
   add(prefetch, encodeCommand(["PING"]));
@@ -40,7 +42,7 @@ Deno.test("KeyPrefetch stays within mutated and truncated requests", () => {
       assert.ok(start >= 0 && start <= end && end <= view.byteLength - 8);
       return store.hash(view, start, end, database);
     },
-    createLoader: (keysMax: number) => store.createLoader(keysMax),
+    createPrefetcher: (keysMax: number) => store.createPrefetcher(keysMax),
   } as unknown as Store);
   for (let round = 0; round < 100; round++) {
     for (let i = random.below(100); i > 0; i--) {

@@ -129,7 +129,7 @@ Deno.test("where thousands are ready, the event loop has its turn between them, 
 Deno.test("a client that goes before its round ends is sent nothing, and its buffers are returned", async () => {
   const pool = new ReplyChunkPool(), out = new ReplyBuffer(pool), round = new SendRound();
   let sent = 0, given = 0;
-  pool.give = () => void given++;
+  pool.release = () => void given++;
   const queue = new OutputQueue(
     { write: (bytes) => Promise.resolve(sent += bytes.length) },
     { onDrained() {}, onRoom() {}, onWriteFailed: (error) => assert.fail(`${error}`) },

@@ -14,9 +14,9 @@ import { checkInvariants } from "../../../support/store_invariants.ts";
 
 function pin(access: StoreAccess, name: string): PinnedBlock {
   const key = access.key(name), shard = access.shardOf(key), { store } = access;
-  store.lockReading(shard);
+  store.lockRead(shard);
   const block = store.pin(shard, store.find(shard, key, 0, 0));
-  store.unlockReading(shard);
+  store.unlockRead(shard);
   return block;
 }
 
@@ -134,13 +134,13 @@ Deno.test("discardPrepared() frees the record and leaves the block to its owner"
   const key = access.key("k"), shard = access.shardOf(key);
   const block = store.stage(shard, 500_000);
   assert.ok(block);
-  store.lockChange(shard);
+  store.lockWrite(shard);
   const made = entries.prepareStaged(shard, key, block, 0);
   const small = entries.prepareString(shard, key, valueRange(new Uint8Array(9)), 5);
   assert.ok(made !== 0 && small !== 0);
   entries.discardPrepared(shard, made);
   entries.discardPrepared(shard, small);
-  store.unlockChange(shard);
+  store.unlockWrite(shard);
   assert.equal(checkInvariants(store).stagedBlocks, 1);
   block.discard();
   assert.equal(usedPages(access), 0);
@@ -152,17 +152,17 @@ Deno.test("a dead block is accounted to the WAL or its reader, not as used memor
   const [shard] = store.shards, empty = account.usedBytes, pages = 8 * L.PAGE_BYTES;
   assert.ok(access.put("k", new Uint8Array(pages)));
   const reader = pin(access, "k"), ref = store.find(shard, access.key("k"), 0, 0);
-  store.lockReading(shard);
-  const first = store.pinForLog(shard, ref), again = store.pinForLog(shard, ref);
-  store.unlockReading(shard);
+  store.lockRead(shard);
+  const first = store.pinForWal(shard, ref), again = store.pinForWal(shard, ref);
+  store.unlockRead(shard);
   const held = () => [account.logBytes, account.clientBytes, checkInvariants(store).deadBlocks];
   assert.deepEqual(held(), [0, 0, 0], "it is the cache's as long as it can be read");
   store.flush(-1);
   assert.equal(account.usedBytes, empty);
   assert.deepEqual(held(), [pages, 0, 1]);
-  store.releaseForLog(shard, first);
+  store.releaseForWal(shard, first);
   assert.deepEqual(held(), [pages, 0, 1]);
-  store.releaseForLog(shard, again);
+  store.releaseForWal(shard, again);
   assert.deepEqual(held(), [0, pages, 1], "the log has it, the reader does not");
   reader.release();
   assert.deepEqual(held(), [0, 0, 0]);

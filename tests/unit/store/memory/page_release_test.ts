@@ -36,9 +36,9 @@ Deno.test("PageRelease returns free pages after some seconds, and keeps live and
   const { access, passSeconds, freeBytes } = start(), { store } = access;
   fill(access, 500);
   const key = access.key("key:496"), shard = access.shardOf(key);
-  store.lockReading(shard);
+  store.lockRead(shard);
   const pinned = store.pin(shard, store.find(shard, key, 0, 0));
-  store.unlockReading(shard);
+  store.unlockRead(shard);
   for (let i = 0; i < 500; i++) if (i % 50 !== 0) access.remove(`key:${i}`);
   const before = freeBytes();
   assert.ok(before > 30 * MIB);

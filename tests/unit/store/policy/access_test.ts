@@ -50,9 +50,9 @@ function openClocked(policy: EvictionPolicy, tickStart: number, isAdmitting: boo
     use: (name: string) =>
       assert.notEqual(access.getKey(access.key(name), NOW_MS, stamp()), null, name),
     evict: (count: number) => {
-      store.lockChange(shard);
+      store.lockWrite(shard);
       assert.equal(evictor.evict(shard, count), count);
-      store.unlockChange(shard);
+      store.unlockWrite(shard);
     },
   };
 }

@@ -2,7 +2,7 @@
 // The real data directory, when the file system or the process lacks a capability or resource.
 import assert from "node:assert/strict";
 import { DirectoryDisk, lockDirectory } from "../../../../src/wal/disk/disk.ts";
-import { isMistake, isSyncUnsupported } from "../../../../src/wal/disk/disk_errors.ts";
+import { isProgramError, isSyncUnsupported } from "../../../../src/wal/disk/disk_errors.ts";
 import { needsLinux, needsUnix } from "../../../support/needs.ts";
 
 /** Linux refuses to sync this directory with EINVAL, as some shared folders do. */
@@ -28,7 +28,7 @@ Deno.test("syncDirectory() throws real disk errors", () => {
 });
 
 Deno.test(
-  "isMistake() distinguishes the system's EINVAL, which is a TypeError, from a bug",
+  "isProgramError() distinguishes the system's EINVAL, which is a TypeError, from a bug",
   needsLinux("/proc"),
   () => {
     using directory = Deno.openSync(UNSYNCABLE, { read: true });
@@ -37,9 +37,9 @@ Deno.test(
       assert.fail("it was synced");
     } catch (error) {
       assert.ok(error instanceof TypeError);
-      assert.ok(!isMistake(error));
+      assert.ok(!isProgramError(error));
     }
-    assert.ok(isMistake(new TypeError("undefined is not a function")));
+    assert.ok(isProgramError(new TypeError("undefined is not a function")));
   },
 );
 

@@ -78,7 +78,7 @@ function live(
     usedBytes: () => dataBytes,
     nowMs: () => 0,
   };
-  const keeper = new SpaceManager(options);
+  const manager = new SpaceManager(options);
   let log = disk.create("wal-0.log"), at = 0, compactions = 0, written = 0;
   /** Does what a worker and the WAL writer do together. */
   const append = (): boolean => {
@@ -90,13 +90,13 @@ function live(
       written++;
       ring.setNumber("segmentBytes", at);
       ring.addNumber("bytes", FRAME.length);
-    } else ring.missSpace(FRAME.length);
+    } else ring.reportMissingSpace(FRAME.length);
     ring.addReferred(-FRAME.length);
     return isAdmitted;
   };
   for (let refused = 0; written < count;) {
     refused = append() ? 0 : refused + 1;
-    if (!keeper.check()) {
+    if (!manager.check()) {
       assert.ok(refused < 3, "the log waits for a snapshot that nobody makes");
       continue;
     }
@@ -105,7 +105,7 @@ function live(
     log = disk.create(`wal-${compactions}.log`);
     at = 0;
     ring.setNumber("segmentBytes", 0);
-    keeper.begin();
+    manager.begin();
     const temporary = disk.create("snapshot-1.tmp"), bytes = dataBytes * 0.9;
     for (let done = 0; done < bytes; done += FRAME.length) {
       temporary.write(FRAME, done);
@@ -116,7 +116,7 @@ function live(
     disk.remove(covered);
     ring.setNumber("sizeBytes", 0);
     ring.setNumber("snapshotBytes", bytes);
-    keeper.end(true);
+    manager.end(true);
   }
   return compactions;
 }

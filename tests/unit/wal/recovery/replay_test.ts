@@ -131,7 +131,7 @@ function makeLog(groups: readonly (readonly Effect[])[], segmentBytesMax = 3_000
   const disk = new ByteDisk();
   const writer = new DirectoryWriter({ disk, serverId: SERVER_ID, segmentBytesMax });
   writer.beginLog(1);
-  for (const group of groups) writer.group(encoded(group));
+  for (const group of groups) writer.record(encoded(group));
   writer.finish();
   return disk;
 }
@@ -196,7 +196,7 @@ Deno.test("a snapshot keeps recently expired keys, because an earlier batch may 
   }];
   const disk = makeLog(groups.map((each) => [each]), 1);
   let kept = 0;
-  const keeper = new SnapshotManager({
+  const manager = new SnapshotManager({
     disk,
     store: access.store,
     log: { rotate: () => true, sync: () => true, failures: 0, reason: "", segmentFirst: 2 },
@@ -206,7 +206,7 @@ Deno.test("a snapshot keeps recently expired keys, because an earlier batch may 
     pause: () => {},
     onDurable: ({ entries }) => kept = entries,
   });
-  assert.equal(keeper.snapshot(0), null);
+  assert.equal(manager.snapshot(0), null);
   assert.equal(kept, 1, "what expired long ago is left out");
   const found = openSmall();
   replay(disk, found);

@@ -20,7 +20,7 @@ function entry(...strings: readonly Uint8Array[]): Uint8Array {
   writer.arrayHeader(strings.length);
   for (const each of strings) {
     writer.reserve(each.length + 5);
-    writer.binHead(each.length);
+    writer.binHeader(each.length);
     writer.raw(each);
   }
   return writer.bytes.slice(0, writer.length);

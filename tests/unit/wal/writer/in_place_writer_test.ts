@@ -5,8 +5,8 @@ import { IN_PLACE_SYNC_MS_MAX } from "../../../../src/limits.ts";
 import {
   FSYNC_ALWAYS,
   FSYNC_INTERVAL,
-  ROLE_OF_LOG,
-  ROLE_OF_WORKERS,
+  ROLE_FIRST_WORKER,
+  ROLE_WAL_THREAD,
 } from "../../../../src/wal/wal_state.ts";
 import { InPlaceWriter } from "../../../../src/wal/writer/in_place_writer.ts";
 import { recover } from "../../../../src/wal/recovery/recovery.ts";
@@ -19,19 +19,19 @@ const SEGMENT_BYTES_MAX = 4000;
 function start() {
   const disk = new SimulatedDisk(), maker = new LogMaker(disk, 1, SEGMENT_BYTES_MAX);
   const { ring } = maker;
-  ring.giveRole();
+  ring.releaseRole();
   ring.fsync = FSYNC_ALWAYS;
   const inPlace = [0, 1].map((i) =>
-    new InPlaceWriter(disk, ring, ROLE_OF_WORKERS + i, SEGMENT_BYTES_MAX)
+    new InPlaceWriter(disk, ring, ROLE_FIRST_WORKER + i, SEGMENT_BYTES_MAX)
   );
   return { disk, maker, ring, inPlace };
 }
 
 function asLog(maker: LogMaker, run: () => void): void {
-  maker.ring.waitForRole(ROLE_OF_LOG);
+  maker.ring.waitForRole(ROLE_WAL_THREAD);
   maker.writer.takeOver();
   run();
-  maker.ring.giveRole();
+  maker.ring.releaseRole();
 }
 
 Deno.test("InPlaceWriter continues after any previous writer, across segments", () => {
@@ -44,7 +44,7 @@ Deno.test("InPlaceWriter continues after any previous writer, across segments", 
     else if (!inPlace[i % 2].write()) asLog(maker, () => maker.sync());
     assert.ok(ring.isSynced(ring.tail), `group ${i}`);
     if (i % 60 === 59) asLog(maker, () => maker.writer.rotate());
-    inPlace[i % 2].tidy();
+    inPlace[i % 2].closeOldSegment();
   }
   asLog(maker, () => maker.writer.close());
   const { number } = ring, inPlaceCount = number.call(ring, "syncsInPlace");
@@ -59,11 +59,11 @@ Deno.test("InPlaceWriter does not write if the role is taken, the policy is not 
   const { maker, ring, inPlace: [inPlace] } = start();
   maker.group(put("a", "1"));
   const isWritten = (): boolean => inPlace.write() || ring.isSynced(ring.tail);
-  for (const role of [ROLE_OF_LOG, ROLE_OF_WORKERS + 1]) {
+  for (const role of [ROLE_WAL_THREAD, ROLE_FIRST_WORKER + 1]) {
     assert.ok(ring.takeRole(role));
     assert.ok(!isWritten());
     assert.equal(ring.role, role, "a role that another has stays");
-    ring.giveRole();
+    ring.releaseRole();
   }
   ring.fsync = FSYNC_INTERVAL;
   assert.ok(!inPlace.isFast && !isWritten());
@@ -113,13 +113,13 @@ for (const what of ["write", "sync"] as const) {
     assert.ok(ring.hasFailedInPlace, "the log's thread is to begin anew");
     disk.fault = () => null;
     assert.ok(!inPlace.write(), "nothing is written before that");
-    ring.waitForRole(ROLE_OF_LOG);
+    ring.waitForRole(ROLE_WAL_THREAD);
     assert.ok(!maker.writer.takeOver() && !ring.hasFailedInPlace, "nothing is expected of it");
     maker.writer.reopen();
     assert.ok(ring.number("segmentFirst") > kept, "numbers go on behind what is on disk");
     assert.ok(!ring.isSynced(ring.tail));
     maker.writer.resumeWrites();
-    ring.giveRole();
+    ring.releaseRole();
     assert.equal(ring.state, LOG_WORKING);
     assert.ok(ring.isSynced(ring.tail), "nobody waits for what the failure took");
     maker.group(put("a", "3"));

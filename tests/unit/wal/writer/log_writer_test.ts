@@ -1,7 +1,7 @@
 // Edge cases of the WAL writer, on a directory in memory: unpublished records, and the prefilled
 // segment.
 import assert from "node:assert/strict";
-import { ROLE_OF_LOG } from "../../../../src/wal/wal_state.ts";
+import { ROLE_WAL_THREAD } from "../../../../src/wal/wal_state.ts";
 import { LogWriter, makeSpare } from "../../../../src/wal/writer/log_writer.ts";
 import { createRingMemory, Ring, unitsOf } from "../../../../src/wal/ring.ts";
 import { segmentName } from "../../../../src/wal/files/segment.ts";
@@ -22,7 +22,7 @@ function open() {
     serverId: new Uint8Array(16).fill(7),
     firstSequence: 1,
   });
-  assert.ok(ring.takeRole(ROLE_OF_LOG));
+  assert.ok(ring.takeRole(ROLE_WAL_THREAD));
   writer.open();
   const view = new DataView(GROUP.buffer), units = unitsOf(GROUP_BYTES);
   return {

@@ -26,9 +26,9 @@ const WORKER_WORDS = 16;
 const CLOCK_CELL = 1;
 const OWNERS_AT_BYTES = (WORKERS_AT + WORKERS_MAX * WORKER_WORDS) * 4;
 const STRAYS_AT_BYTES = OWNERS_AT_BYTES + SLOTS * 2;
-export const SLOT_BOARD_BYTES = STRAYS_AT_BYTES + SLOTS;
+export const SLOT_ROUTES_BYTES = STRAYS_AT_BYTES + SLOTS;
 
-export class SlotBoard {
+export class SlotRoutes {
   readonly #words: Int32Array;
   readonly #clocks: Float64Array;
   readonly #owners: Uint16Array;

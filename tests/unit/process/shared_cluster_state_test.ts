@@ -1,22 +1,22 @@
 // The lease that a worker sees, whatever its clock began with, and what a node's threads read of the group.
 import assert from "node:assert/strict";
 import {
-  ClusterBoard,
   createClusterMemory,
   hostAndPort,
+  SharedClusterState,
   SharedLease,
-} from "../../../src/process/cluster_board.ts";
+} from "../../../src/process/shared_cluster_state.ts";
 
 Deno.test("SharedLease ends no later than that of the thread that holds it", () => {
-  const board = new ClusterBoard(createClusterMemory());
+  const clusterState = new SharedClusterState(createClusterMemory());
   let nowMs = 1000;
   // The worker's clock is 700 ms ahead.
-  const lease = new SharedLease(board, () => nowMs + 700);
-  board.leaseEndsAtMs = 3000;
+  const lease = new SharedLease(clusterState, () => nowMs + 700);
+  clusterState.leaseEndsAtMs = 3000;
   lease.measure();
   assert.equal(lease.isHeld, false, "the clocks have not been compared");
   nowMs = 1040;
-  board.showClock(nowMs);
+  clusterState.showClock(nowMs);
   nowMs = 2000;
   lease.measure();
   assert.equal(lease.isHeld, true);
@@ -25,10 +25,10 @@ Deno.test("SharedLease ends no later than that of the thread that holds it", () 
   nowMs = 2960;
   assert.equal(lease.isHeld, false, "what the answer took shortens the lease");
   // A quicker answer is a better one.
-  board.showClock(2960);
+  clusterState.showClock(2960);
   lease.measure();
   nowMs = 2961;
-  board.showClock(nowMs);
+  clusterState.showClock(nowMs);
   lease.measure();
   nowMs = 2998;
   assert.equal(lease.isHeld, true);
@@ -36,9 +36,9 @@ Deno.test("SharedLease ends no later than that of the thread that holds it", () 
   assert.equal(lease.isHeld, false);
 });
 
-Deno.test("ClusterBoard tells a group's facts, and none before the first", () => {
-  const memory = createClusterMemory(), board = new ClusterBoard(memory);
-  assert.equal(board.facts, null);
+Deno.test("SharedClusterState tells a group's facts, and none before the first", () => {
+  const memory = createClusterMemory(), clusterState = new SharedClusterState(memory);
+  assert.equal(clusterState.facts, null);
   const own = {
     node: "a",
     address: "[::1]:7001",
@@ -57,10 +57,10 @@ Deno.test("ClusterBoard tells a group's facts, and none before the first", () =>
     loads: 0,
     problem: null,
   };
-  board.tell(facts);
-  assert.deepEqual(new ClusterBoard(memory).facts, facts);
-  assert.deepEqual(board.facts, facts);
-  board.tell({ ...facts, epoch: 4 });
-  assert.deepEqual(board.facts, { ...facts, epoch: 4 });
+  clusterState.tell(facts);
+  assert.deepEqual(new SharedClusterState(memory).facts, facts);
+  assert.deepEqual(clusterState.facts, facts);
+  clusterState.tell({ ...facts, epoch: 4 });
+  assert.deepEqual(clusterState.facts, { ...facts, epoch: 4 });
   assert.deepEqual(hostAndPort(own.address), ["::1", "7001"]);
 });

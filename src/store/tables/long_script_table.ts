@@ -17,7 +17,7 @@ const NOTHING = 0;
 export const RUNNING_SCRIPT = 1;
 export const RUNNING_FUNCTION = 2;
 
-export function createBoardMemory(): SharedArrayBuffer {
+export function createLongScriptMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(WORKERS_MAX * PAGE_BYTES);
 }
 
@@ -30,7 +30,7 @@ export interface LongScript {
   readonly call: readonly string[];
 }
 
-export class ScriptBoard {
+export class LongScriptTable {
   readonly #words: Int32Array;
   readonly #numbers: Float64Array;
   readonly #bytes: Uint8Array;

@@ -21,25 +21,25 @@ const TOMBSTONE = -1;
 const HEADER_BYTES = 64;
 const HEAD_BYTES = 16;
 /** Of address space: memory is taken as texts come. */
-export const SHELF_BYTES = 67_108_864;
+export const STRING_TABLE_BYTES = 67_108_864;
 const WAIT_MS = 100;
 /** Evictable texts. Each takes heap in every thread's index, so bytes alone are no limit. At this count half are evicted. */
 export const EVICTABLE_TEXTS_MAX = 8_192;
 
-export function createShelfMemory(sizeBytes: number = SHELF_BYTES): SharedArrayBuffer {
+export function createStringTableMemory(sizeBytes: number = STRING_TABLE_BYTES): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(sizeBytes);
   new Int32Array(memory)[END] = HEADER_BYTES;
   return memory;
 }
 
 /** How far a caller of `changedNames()` has read. */
-export class ShelfCursor {
+export class StringTableCursor {
   compactions = -1;
   end = HEADER_BYTES;
 }
 
 /** One thread's view of a shelf. */
-export class TextShelf {
+export class StringTable {
   readonly #words: Int32Array;
   readonly #bytes: Uint8Array;
   /** Where each text begins, in ascending order, as far as this thread has read. */
@@ -86,7 +86,7 @@ export class TextShelf {
    * The names that were added, replaced or removed since `cursor`, which is advanced. With `isComplete` they are all
    * names instead, and anything may have changed.
    */
-  changedNames(cursor: ShelfCursor): { names: Set<string>; isComplete: boolean } {
+  changedNames(cursor: StringTableCursor): { names: Set<string>; isComplete: boolean } {
     return this.#locked(() => {
       const words = this.#words, names = new Set<string>();
       const isComplete = cursor.compactions !== words[COMPACTIONS];

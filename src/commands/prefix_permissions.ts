@@ -18,8 +18,10 @@ export function mayUsePrefixes(
   access: KeyAccess,
   error: string,
 ): boolean {
-  const rights = c.session.rights;
-  if (rights === null || rights.mayUsePrefixes(c.command, c, prefixes, access)) return true;
+  const permissions = c.session.permissions;
+  if (permissions === null || permissions.mayUsePrefixes(c.command, c, prefixes, access)) {
+    return true;
+  }
   c.reply.error(error);
   return false;
 }

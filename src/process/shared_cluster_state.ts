@@ -4,7 +4,7 @@
 
 import type { SlotRange } from "../bytes/slots.ts";
 import { loadFloat, readSequenced, storeFloat, writeSequenced } from "../runtime/seqlock.ts";
-import { SLOT_BOARD_BYTES, SlotBoard } from "./slot_board.ts";
+import { SLOT_ROUTES_BYTES, SlotRoutes } from "./slot_routes.ts";
 
 export const NODE_LOADING = 0;
 export const NODE_REPLICA = 1;
@@ -48,7 +48,7 @@ const TEXT_BYTES_MAX = 262_144;
 const TEXT_TRIES_MAX = 100;
 
 export function createClusterMemory(): SharedArrayBuffer {
-  return new SharedArrayBuffer(TEXT_AT + TEXT_BYTES_MAX + SLOT_BOARD_BYTES);
+  return new SharedArrayBuffer(TEXT_AT + TEXT_BYTES_MAX + SLOT_ROUTES_BYTES);
 }
 
 /** A member of the group, as INFO and ROLE tell of it. */
@@ -117,12 +117,12 @@ export function hostAndPort(address: string): [host: string, port: string] {
   return [address.slice(0, at).replace(/^\[(.*)\]$/, "$1"), address.slice(at + 1)];
 }
 
-export class ClusterBoard {
+export class SharedClusterState {
   readonly #words: Int32Array;
   readonly #numbers: Float64Array;
   readonly #text: Uint8Array;
   /** Who has which keys. */
-  readonly slots: SlotBoard;
+  readonly slots: SlotRoutes;
   #factsVersion = -1;
   #facts: GroupFacts | null = null;
 
@@ -131,7 +131,7 @@ export class ClusterBoard {
     this.#words = new Int32Array(memory, 0, TEXT_AT / 4);
     this.#numbers = new Float64Array(memory, 0, TEXT_AT / 8);
     this.#text = new Uint8Array(memory, TEXT_AT, TEXT_BYTES_MAX);
-    this.slots = new SlotBoard(memory, TEXT_AT + TEXT_BYTES_MAX);
+    this.slots = new SlotRoutes(memory, TEXT_AT + TEXT_BYTES_MAX);
   }
 
   get role(): number {
@@ -320,55 +320,55 @@ export class ClusterBoard {
  * own is from the cluster thread's: what that takes shortens the lease, and never lengthens it.
  */
 export class SharedLease {
-  readonly #board: ClusterBoard;
+  readonly #clusterState: SharedClusterState;
   readonly #nowMs: () => number;
   /** To be subtracted from this thread's time; −Infinity: it is not known, and no lease holds. */
   #apartMs = -Infinity;
   #asked = 0;
   #askedAtMs = -Infinity;
 
-  constructor(board: ClusterBoard, nowMs: () => number = () => performance.now()) {
-    this.#board = board;
+  constructor(clusterState: SharedClusterState, nowMs: () => number = () => performance.now()) {
+    this.#clusterState = clusterState;
     this.#nowMs = nowMs;
   }
 
   /** Call it once a second. */
   measure(): void {
     if (this.#asked !== 0) {
-      const ms = this.#board.clockAfter(this.#asked);
+      const ms = this.#clusterState.clockAfter(this.#asked);
       // Asked before the answer was given: the true distance, which does not change, is no less.
       if (ms !== null) this.#apartMs = Math.max(this.#apartMs, this.#askedAtMs - ms);
     }
     this.#askedAtMs = this.#nowMs();
-    this.#asked = this.#board.askClock();
+    this.#asked = this.#clusterState.askClock();
   }
 
   get isPaused(): boolean {
-    return this.#board.isPaused;
+    return this.#clusterState.isPaused;
   }
 
   /** Whether all replicas have what was in the ring before this place. */
   isEverywhere(cursor: number): boolean {
-    return ((this.#board.everywhere - cursor) | 0) >= 0;
+    return ((this.#clusterState.everywhere - cursor) | 0) >= 0;
   }
 
   wantEverywhere(): void {
-    this.#board.wantEverywhere();
+    this.#clusterState.wantEverywhere();
   }
 
   noteWaitingReply(): void {
-    this.#board.noteWaitingReply();
+    this.#clusterState.noteWaitingReply();
   }
 
   get progress(): number {
-    return this.#board.progress;
+    return this.#clusterState.progress;
   }
 
   progressed(seen: number, timeoutMs: number): Promise<void> {
-    return this.#board.progressed(seen, timeoutMs);
+    return this.#clusterState.progressed(seen, timeoutMs);
   }
 
   get isHeld(): boolean {
-    return this.#nowMs() - this.#apartMs < this.#board.leaseEndsAtMs;
+    return this.#nowMs() - this.#apartMs < this.#clusterState.leaseEndsAtMs;
   }
 }

@@ -8,7 +8,7 @@ const STEP_MS = 1000 / PASSWORDS_PER_SECOND;
  * One per worker. Each wrong password is answered a while after the one before it, whoever gave that, so that
  * guessing over many connections is no quicker than over a few. A right one is never held up.
  */
-export class PasswordBrake {
+export class AuthThrottle {
   #nextAtMs = 0;
 
   constructor(

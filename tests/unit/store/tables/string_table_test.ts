@@ -1,24 +1,24 @@
 // The shared table of texts: lookup from any thread, compaction and eviction.
 import assert from "node:assert/strict";
 import {
-  createShelfMemory,
+  createStringTableMemory,
   EVICTABLE_TEXTS_MAX,
-  ShelfCursor,
-  TextShelf,
-} from "../../../../src/store/tables/text_shelf.ts";
+  StringTable,
+  StringTableCursor,
+} from "../../../../src/store/tables/string_table.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-function textOf(shelf: TextShelf, name: string): string | null {
-  const found = shelf.find(name);
+function textOf(table: StringTable, name: string): string | null {
+  const found = table.find(name);
   return found === null ? null : decoder.decode(found);
 }
 
 Deno.test("another view finds texts that were put, replaced and removed", () => {
-  const memory = createShelfMemory(4096),
-    one = new TextShelf(memory),
-    other = new TextShelf(memory);
+  const memory = createStringTableMemory(4096),
+    one = new StringTable(memory),
+    other = new StringTable(memory);
   one.put("a", encoder.encode("first"));
   one.put("b", encoder.encode("second"));
   assert.equal(textOf(other, "a"), "first");
@@ -36,20 +36,20 @@ Deno.test("another view finds texts that were put, replaced and removed", () => 
 });
 
 Deno.test("a full table evicts evictable texts, and rejects one that still does not fit", () => {
-  const shelf = new TextShelf(createShelfMemory(1024)), text = new Uint8Array(300);
-  assert.equal(shelf.put("stays", text), true);
-  assert.equal(shelf.put("goes", text, true), true);
-  assert.equal(shelf.put("kept", new Uint8Array(50), true), true);
-  shelf.keep("kept");
-  assert.equal(shelf.put("new", text, true), true);
-  assert.deepEqual(shelf.names.sort(), ["kept", "new", "stays"]);
-  assert.equal(shelf.put("huge", new Uint8Array(900)), false);
-  assert.equal(textOf(shelf, "stays")?.length, 300);
+  const table = new StringTable(createStringTableMemory(1024)), text = new Uint8Array(300);
+  assert.equal(table.put("stays", text), true);
+  assert.equal(table.put("goes", text, true), true);
+  assert.equal(table.put("kept", new Uint8Array(50), true), true);
+  table.keep("kept");
+  assert.equal(table.put("new", text, true), true);
+  assert.deepEqual(table.names.sort(), ["kept", "new", "stays"]);
+  assert.equal(table.put("huge", new Uint8Array(900)), false);
+  assert.equal(textOf(table, "stays")?.length, 300);
 });
 
 Deno.test("evictable texts are limited in number, and those in use outlast the others", () => {
-  const memory = createShelfMemory(), text = encoder.encode("return 1");
-  const one = new TextShelf(memory), other = new TextShelf(memory);
+  const memory = createStringTableMemory(), text = encoder.encode("return 1");
+  const one = new StringTable(memory), other = new StringTable(memory);
   one.put("stays", text);
   one.put("used", text, true);
   const count = 3 * EVICTABLE_TEXTS_MAX;
@@ -63,8 +63,10 @@ Deno.test("evictable texts are limited in number, and those in use outlast the o
 });
 
 Deno.test("removals compact the shelf only once half of it is dead", () => {
-  const memory = createShelfMemory(65_536);
-  const one = new TextShelf(memory), other = new TextShelf(memory), cursor = new ShelfCursor();
+  const memory = createStringTableMemory(65_536);
+  const one = new StringTable(memory),
+    other = new StringTable(memory),
+    cursor = new StringTableCursor();
   for (let i = 0; i < 1000; i++) one.put(`name${i}`, encoder.encode(`text${i}`));
   assert.equal(other.changedNames(cursor).names.size, 1000);
   let namesRead = 0;
@@ -79,12 +81,12 @@ Deno.test("removals compact the shelf only once half of it is dead", () => {
 });
 
 Deno.test("put() reuses the space of removed texts when the shelf is full", () => {
-  const shelf = new TextShelf(createShelfMemory(4096)), text = new Uint8Array(300);
+  const table = new StringTable(createStringTableMemory(4096)), text = new Uint8Array(300);
   let count = 0;
-  while (shelf.put(`name${count}`, text)) count++;
+  while (table.put(`name${count}`, text)) count++;
   for (let i = 0; i < count; i++) {
-    assert.equal(shelf.put(`name${i}`, text.fill(i)), true);
-    assert.deepEqual(shelf.find(`name${i}`), text);
+    assert.equal(table.put(`name${i}`, text.fill(i)), true);
+    assert.deepEqual(table.find(`name${i}`), text);
   }
-  assert.equal(shelf.names.length, count);
+  assert.equal(table.names.length, count);
 });

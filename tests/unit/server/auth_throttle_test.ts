@@ -1,4 +1,4 @@
-// PasswordBrake with a clock of the test's own.
+// AuthThrottle with a clock of the test's own.
 import assert from "node:assert/strict";
 import {
   PASSWORD_WAIT_MS_MAX,
@@ -6,22 +6,22 @@ import {
   PASSWORDS_PER_SECOND,
 } from "../../../src/limits.ts";
 import { COUNTER, COUNTERS } from "../../../src/telemetry/metrics.ts";
-import { PasswordBrake } from "../../../src/server/password_brake.ts";
+import { AuthThrottle } from "../../../src/server/auth_throttle.ts";
 
-function brake(): { brake: PasswordBrake; clock: { ms: number }; counters: Float64Array } {
+function throttle(): { throttle: AuthThrottle; clock: { ms: number }; counters: Float64Array } {
   const counters = new Float64Array(COUNTERS.length), clock = { ms: 1000 };
-  return { brake: new PasswordBrake(counters, () => clock.ms), clock, counters };
+  return { throttle: new AuthThrottle(counters, () => clock.ms), clock, counters };
 }
 
-Deno.test("PasswordBrake note() lets a wrong password wait, and the next one longer", () => {
-  const { brake: each, counters } = brake();
+Deno.test("AuthThrottle note() lets a wrong password wait, and the next one longer", () => {
+  const { throttle: each, counters } = throttle();
   assert.equal(each.note(), PASSWORD_WAIT_MS_MIN);
   assert.equal(each.note(), PASSWORD_WAIT_MS_MIN + 1000 / PASSWORDS_PER_SECOND);
   assert.equal(counters[COUNTER.passwordFailures], 2);
 });
 
-Deno.test("PasswordBrake note() never lets anybody wait longer than its most, and forgets", () => {
-  const { brake: each, clock } = brake();
+Deno.test("AuthThrottle note() never lets anybody wait longer than its most, and forgets", () => {
+  const { throttle: each, clock } = throttle();
   let longest = 0;
   for (let i = 0; i < 10_000; i++) longest = Math.max(longest, each.note());
   assert.equal(longest, PASSWORD_WAIT_MS_MAX);
@@ -29,8 +29,8 @@ Deno.test("PasswordBrake note() never lets anybody wait longer than its most, an
   assert.equal(each.note(), PASSWORD_WAIT_MS_MIN);
 });
 
-Deno.test("PasswordBrake note() answers no more a second than it says, over any number of clients", () => {
-  const { brake: each, clock } = brake();
+Deno.test("AuthThrottle note() answers no more a second than it says, over any number of clients", () => {
+  const { throttle: each, clock } = throttle();
   const answersAtMs: number[] = [];
   // Ten clients, each of which asks anew once it was answered.
   const dueMs = Array.from({ length: 10 }, () => clock.ms);

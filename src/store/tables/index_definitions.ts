@@ -1,15 +1,15 @@
 // Definitions of search indexes that all threads share: a text for each, by database and name; what it says is the search's.
-import type { TextShelf } from "./text_shelf.ts";
+import type { StringTable } from "./string_table.ts";
 
 /** Between the database and the name. */
 const SEPARATOR = " ";
 
-export class SearchShelf {
-  readonly #texts: TextShelf;
+export class IndexDefinitions {
+  readonly #texts: StringTable;
   readonly #countInterest: (count: 1 | -1) => void;
 
   /** `countInterest()`: changes of all shards are to be told to listeners once more, or once less. */
-  constructor(texts: TextShelf, countInterest: (count: 1 | -1) => void) {
+  constructor(texts: StringTable, countInterest: (count: 1 | -1) => void) {
     this.#texts = texts;
     this.#countInterest = countInterest;
   }
