@@ -111,7 +111,8 @@ export class KeyAccess extends KeyReader {
     if (this.effects === null) return true;
     bytes += this.extraLogBytes;
     // Argument 2 may be a second key. If it is a long member instead, `bytes` already includes it.
-    const second = this.argLength(2) > LONG_VALUE_BYTES_MAX ? 0 : this.argLength(2);
+    const secondBytes = this.argCount > 2 ? this.argLength(2) : 0;
+    const second = secondBytes > LONG_VALUE_BYTES_MAX ? 0 : secondBytes;
     const keyBytes = this.argLength(1) + second + LOG_OVERHEAD_BYTES;
     if (this.effects.hasSpaceFor(bytes + keyBytes)) return true;
     // EXEC has reserved its space beforehand, and cannot wait for more.

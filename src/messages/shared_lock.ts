@@ -17,8 +17,11 @@ export class SharedLock {
     for (let spins = 0; Atomics.compareExchange(words, index, 0, 1) !== 0; spins++) {
       if (spins > SPINS_MAX) Atomics.wait(words, index, 1, WAIT_MS);
     }
-    use();
-    Atomics.store(words, index, 0);
-    Atomics.notify(words, index, 1);
+    try {
+      use();
+    } finally {
+      Atomics.store(words, index, 0);
+      Atomics.notify(words, index, 1);
+    }
   }
 }

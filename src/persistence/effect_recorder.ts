@@ -48,8 +48,11 @@ import { awaitInRuntime } from "../runtime/runtime_work.ts";
 const COMPACTION_BYTES_MIN = 4 * 2 ** 20, COMPACTION_GROWTH = 1.5;
 /** Near its limit the record is compacted sooner, but only after it has grown by this factor. */
 const COMPACTION_GROWTH_MIN = 1 + 1 / 16;
-/** The memory for a growing record is extended by this much more than it needs. */
-const CARRIER_SPARE_BYTES = 2 ** 20;
+/**
+ * The memory for a growing record is extended to this multiple of its need. In small steps it would alternate with the
+ * pages of new keys, and huge pages would make it resident before it is used.
+ */
+const CARRIER_GROWTH = 1.5;
 const CREDIT_UNITS_KEPT_MAX = unitsOf(RECORDER_CREDIT_BYTES);
 
 export class EffectRecorder implements EffectLog {
@@ -187,8 +190,9 @@ export class EffectRecorder implements EffectLog {
     if (together + this.#writer.referredBytes > WAL_RECORD_BYTES_MAX) return false;
     if (!carrier.holds(together)) {
       if (this.#fitsRing(together)) return true;
-      const spareBytes = Math.min(together, CARRIER_SPARE_BYTES);
-      if (!carrier.reserve(together + spareBytes) && !carrier.reserve(together)) return false;
+      if (!carrier.reserve(Math.ceil(together * CARRIER_GROWTH)) && !carrier.reserve(together)) {
+        return false;
+      }
     }
     return this.#takeUnits(unitsOf(CARRIED_BYTES));
   }
