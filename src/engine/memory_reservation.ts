@@ -26,6 +26,8 @@ const REMOVALS_RESERVED_BYTES = RECORDER_CREDIT_BYTES / 2;
 /** Memory to free beyond a write's own size: at first, and at most as a fraction of the limit. */
 const SPARE_BYTES = 2 ** 15;
 const SPARE_PART = 1 / 4;
+/** Each failed attempt raises the estimate of a write's size by this fraction. */
+const ESTIMATE_STEP = 1 / 8;
 
 /** One per worker. */
 export class MemoryReservation {
@@ -156,7 +158,7 @@ export class MemoryReservation {
     // The number of pages that a write needs is not known in advance, so each attempt frees more.
     const { limitBytes } = this.#context.store.account;
     const spareBytes = Math.min(2 ** tries * SPARE_BYTES, limitBytes * SPARE_PART);
-    return this.sparing(command, () => this.#reclaim(spareBytes));
+    return this.sparing(command, () => this.#reclaim(spareBytes, tries));
   }
 
   /** Runs `make()`. Meanwhile the command's own keys are evicted last. */
@@ -209,11 +211,13 @@ export class MemoryReservation {
     return command.valueArgument < 0 ? NONE_SPARED : keyHashesOf(this.#context, command);
   }
 
-  #reclaim(spareBytes: number): boolean {
+  #reclaim(spareBytes: number, tries = 0): boolean {
     const c = this.#context, { logBytes } = this;
     // Evictions must leave the WAL space that the command has reserved. A transaction has set that already.
     if (this.evictionLog !== null && !c.isInTransaction) this.evictionLog.keptBytes = logBytes;
-    const bytes = Math.max(logBytes, c.retry.bytes);
+    const bytes = c.retry.needsMemory
+      ? this.#neededBytes * (1 + tries * ESTIMATE_STEP) + fixedBytes(1)
+      : Math.max(logBytes, c.retry.bytes);
     const beganMs = performance.now();
     const isMade = c.staging.reclaim(
       c.nowMs,

@@ -18,6 +18,8 @@ import { KEPT_CURSORS } from "./source_cursors.ts";
 
 /** The maximum WAL overhead of a member, in addition to its size in memory. */
 export const LOG_BYTES_PER_MEMBER = 24;
+/** What a member of a large sorted set takes in the table that maps it to its score. */
+const SCORE_TABLE_BYTES_PER_MEMBER = 12;
 /** The size from which bulk operations pay off. One by one, a million members take a second. */
 const MANY_MEMBERS = 1_000;
 /** Adding a member costs at most as much as removing this many. */
@@ -31,6 +33,8 @@ export class SortedSetAccess {
   exists = false;
   /** Whether the first `add()` has created the sorted set, which `commit()` then links. */
   #isNew = false;
+  /** The memory that all members of the running command may need. */
+  #admittedBytes = 0;
   #hasReservation = false;
   #hasChanged = false;
   /**
@@ -118,6 +122,7 @@ export class SortedSetAccess {
     const c = this.c, ref = c.findOfTypeForChange(keyIndex, TYPE_SORTED_SET);
     this.exists = ref > 0;
     this.#isNew = false;
+    this.#admittedBytes = 0;
     this.#scored.clear();
     this.#removed.clear();
     if (ref >= 0 && !hasLogSpaceForNames(c)) return -1;
@@ -144,15 +149,16 @@ export class SortedSetAccess {
       width = Math.max(width, set.widthFor(scores[i]));
     }
     words += count * width;
+    this.#admittedBytes = words * 4 + count * SCORE_TABLE_BYTES_PER_MEMBER + names.bytes;
     if (!this.exists) return this.#create(keyIndex, words, count);
     this.#hasReservation = set.reserve(words, count, width, names.pages);
-    return this.#hasReservation || this.c.requestMemory(words * 4 + names.bytes);
+    return this.#hasReservation || this.c.requestMemory(this.#admittedBytes);
   }
 
   #create(keyIndex: number, words: number, members: number): boolean {
     const c = this.c, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     if (!this.set.prepare(shard, key, words, members, c.defaultExpiry(keyIndex))) {
-      return this.c.requestMemory(words * 4);
+      return this.c.requestMemory(Math.max(words * 4, this.#admittedBytes));
     }
     this.#isNew = true;
     return true;
@@ -175,7 +181,7 @@ export class SortedSetAccess {
         set.discard();
         this.#isNew = this.#hasChanged = false;
       }
-      return this.c.requestMemory(Math.max(bytes, this.#names.bytes));
+      return this.c.requestMemory(Math.max(bytes, this.#admittedBytes));
     }
     this.#noteScored(index, score);
     return true;

@@ -111,6 +111,35 @@ Deno.test("a copy that cannot fit beside its source evicts nothing", async () =>
   assert.equal(cache.evicted, 0);
 });
 
+Deno.test("a write of many short elements evicts about what it needs, or nothing", async () => {
+  const members = (count: number, before: (i: number) => (string | number)[]) =>
+    Array.from({ length: count }, (_, i) => [...before(i), `m${1e8 + i}`]).flat();
+  const writes: Record<string, (i: number) => (string | number)[]> = {
+    ZADD: (i) => [i],
+    HSET: (i) => [`f${i}`],
+    SADD: () => [],
+    RPUSH: () => [],
+  };
+  for (const [name, before] of Object.entries(writes)) {
+    const cache = new Cache(RULE), { account } = cache.path.engine.store;
+    await cache.fill("job:", 500, 20_000, []);
+    await cache.fill("answer:", 5000, 1000, []);
+    const evicted = cache.evicted,
+      write = (count: number) => {
+        const words = [name, "new", ...members(count, before)];
+        const parts = words.map((word) => `$${String(word).length}\r\n${word}\r\n`);
+        return cache.run(`*${words.length}\r\n${parts.join("")}`);
+      };
+    if (name === "ZADD") {
+      assert.match(await write(260_000), /OOM/);
+      assert.equal(cache.evicted, evicted);
+    }
+    assert.equal(await write(80_000), ":80000\r\n", name);
+    const freeBytes = account.limitBytes - account.usedBytes;
+    assert.ok(freeBytes < 1.5 * MB, `${name}: ${freeBytes} bytes are free`);
+  }
+});
+
 Deno.test("values that exceed maxmemory together evict nothing", async () => {
   const cache = new Cache([]);
   await cache.fill("answer:", 5000, 2000, []);
