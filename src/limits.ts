@@ -405,6 +405,8 @@ export const TRANSACTION_BYTES_MAX = 67_108_864;
 /** Beside its bytes, a queued command and each of its arguments take about so many. */
 export const QUEUED_BYTES_PER_COMMAND = 64;
 export const QUEUED_BYTES_PER_ARGUMENT = 16;
+/** The heap that a blocked client takes for each key, in addition to two copies of its name. */
+export const BLOCKED_KEY_BYTES = 768;
 /** Keys that one client may watch: EXEC looks at all of them with their shards locked, 5 ms for so many. */
 export const WATCHED_KEYS_MAX = 65_536;
 /** The heap that a watched key takes in addition to its name. */

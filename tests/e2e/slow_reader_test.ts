@@ -120,6 +120,13 @@ Deno.test("server drops a client that is past the soft limit for longer than it 
   await untilLogged(server, /client dropped: replies of \d+ bytes were not read for more than 1 s/);
 });
 
+Deno.test("a request just below the limit is served, however its buffer has grown", async () => {
+  await using server = await startServer({ workers: 1, flags: ["--maxmemory", "64mb"] });
+  using client = await connect(server.port, { timeoutMs: 60_000 });
+  const field = new Uint8Array(100_000), fields = Array.from({ length: 640 }, () => field);
+  assert.equal(plain(await client.command("HDEL", "hash", ...fields)), 0);
+});
+
 Deno.test("unread large values count in omem and towards the soft limit", async () => {
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
   using other = await connect(server.port);

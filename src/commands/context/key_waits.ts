@@ -1,4 +1,5 @@
 // What commands that wait for keys have in common: their timeout, and that they do not wait where nobody could serve them.
+import { BLOCKED_KEY_BYTES } from "../../limits.ts";
 import { formatLongDouble, parseLongDoubleBytes } from "../../bytes/long_double.ts";
 import {
   TIMEOUT_NEGATIVE,
@@ -28,6 +29,15 @@ export const NO_TIMEOUT: Uint8Array = new TextEncoder().encode("0");
 
 const ONE: Uint8Array = new TextEncoder().encode("1");
 
+/**
+ * Returns how many of `count` keys to list in a request. A list that is cut short exceeds the worker's limit as the whole
+ * one would, so the request is refused either way.
+ */
+export function keysToList({ services }: CommandContext, count: number): number {
+  const bytesMax = services.settings.clientStateBytesMax(services.config.workerCount);
+  return Math.min(count, Math.floor(bytesMax / BLOCKED_KEY_BYTES) + 1);
+}
+
 /** The keys from argument `from` up to `end`, each to be served alone, between these arguments. */
 function servedAlone(
   c: CommandContext,
@@ -36,7 +46,7 @@ function servedAlone(
   before: readonly Uint8Array[],
   behind: readonly Uint8Array[],
 ): WaitedKey[] {
-  return Array.from({ length: end - from }, (_, i) => ({
+  return Array.from({ length: keysToList(c, end - from) }, (_, i) => ({
     index: from + i,
     args: [...before, c.argBytes(from + i).slice(), ...behind],
     keyArgument: before.length + 1,

@@ -17,7 +17,7 @@ import {
   streamKeys,
 } from "../define_command.ts";
 import type { CommandContext, WaitedKey } from "../context/context.ts";
-import { waitForKeys } from "../context/key_waits.ts";
+import { keysToList, waitForKeys } from "../context/key_waits.ts";
 import { toWallMs } from "../../clock.ts";
 import { findOrAddConsumer, replyDeliveries } from "./consumers.ts";
 import { replyEntry, replyFields, replyId } from "../../keyspace/stream_entry.ts";
@@ -294,7 +294,7 @@ function wait(c: CommandContext, given: ReadArguments): void {
   if (countMax !== Infinity) words.push(encode("COUNT"), encode(String(countMax)));
   if (noAck) words.push(encode("NOACK"));
   words.push(encode("STREAMS"));
-  for (let index = firstKey; index < firstKey + streams; index++) {
+  for (let index = firstKey; index < firstKey + keysToList(c, streams); index++) {
     const args = [...words, c.argBytes(index).slice(), encode(">")];
     keys.push({ index, args, keyArgument: words.length + 1 });
   }

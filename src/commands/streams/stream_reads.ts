@@ -3,7 +3,7 @@ import { StreamId } from "../../bytes/stream_id.ts";
 import { TYPE_STREAM } from "../../store/store.ts";
 import { type Command, defineCommand, READ_ALL, streamKeys } from "../define_command.ts";
 import type { CommandContext, WaitedKey } from "../context/context.ts";
-import { waitForKeys } from "../context/key_waits.ts";
+import { keysToList, waitForKeys } from "../context/key_waits.ts";
 import {
   READ_OPTIONS,
   type ReadArguments,
@@ -92,7 +92,7 @@ function wait(
 ): void {
   const options = countMax === Infinity ? [] : ["COUNT", String(countMax)], keys: WaitedKey[] = [];
   const words = [...options, "STREAMS"].map((word) => encoder.encode(word));
-  for (let i = 0; i < streams; i++) {
+  for (let i = 0; i < keysToList(c, streams); i++) {
     const index = firstKey + i, id = encoder.encode(ids[i].text);
     const args = [...words, c.argBytes(index).slice(), id];
     keys.push({ index, args, keyArgument: words.length + 1 });

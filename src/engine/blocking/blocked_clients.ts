@@ -1,5 +1,6 @@
 // The clients of one worker that wait for keys, and their entries in the shared wait table. `unblocker.ts` serves them,
 // on the worker that changes the key.
+import { BLOCKED_KEY_BYTES } from "../../limits.ts";
 import type { CommandContext, WaitRequest } from "../../commands/context/context.ts";
 import { COALESCED, KEYS, Wait } from "../../commands/context/wait.ts";
 import { TOO_MANY_BLOCKED } from "../../protocol/error_replies.ts";
@@ -18,8 +19,6 @@ import {
 export const COALESCED_READ = -1;
 /** Types whose deletion also wakes clients: leases are strings, and consumers read streams. */
 const HEARD_TO_GO: readonly number[] = [TYPE_STRING, TYPE_STREAM];
-/** The heap that a blocked client takes for each key, in addition to two copies of its name. */
-const KEY_BYTES = 768;
 const encoder = new TextEncoder();
 
 /** A client's entry in the queue of one key. */
@@ -63,7 +62,7 @@ export class BlockedClients {
     const { session, batch, first } = c, { database, databaseNumber } = session;
     const { settings, config } = c.services;
     const bytes = request.keys.reduce(
-      (sum, { index }) => sum + KEY_BYTES + c.argLength(index) * 2,
+      (sum, { index }) => sum + BLOCKED_KEY_BYTES + c.argLength(index) * 2,
       0,
     );
     if (this.#bytes + bytes > settings.clientStateBytesMax(config.workerCount)) return null;

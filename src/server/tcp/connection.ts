@@ -10,6 +10,7 @@ import { DONE, FULL, WAIT } from "../../engine/run_result.ts";
 import {
   COPIED_REPLY_BYTES_MAX,
   OUT_OF_LINE_BYTES_MIN,
+  READ_BUFFER_BYTES_LARGE_MAX,
   READ_BUFFERS_LARGE_BYTES,
   REPLIES_GATHERED_BYTES,
   REQUEST_OVERHEAD_BYTES_MAX,
@@ -507,7 +508,10 @@ export class Connection extends ClientSession
   #countBuffers(): void {
     if (this.#isClosed) return; // its buffers are off the count for good
     const { counters } = this.#host;
-    const input = this.#input.capacity + (this.#ahead?.bytes ?? 0);
+    // A long buffer grows by doubling, but only the part that is written to takes memory.
+    const { capacity, filled } = this.#input, usedBytes = Math.max(filled, this.#neededBytes);
+    const input = Math.min(capacity, Math.max(usedBytes, READ_BUFFER_BYTES_LARGE_MAX)) +
+      (this.#ahead?.bytes ?? 0);
     counters[COUNTER.inputBytesNow] += input - this.#countedInput;
     this.#countedInput = input;
     this.#countOutput();
