@@ -1,180 +1,223 @@
-// Every bound that is not a flag, with its why.
+// All limits that are not flags, each with its reason.
 
-/** MGET, EXISTS and DEL are atomic up to here: beyond, all shards would be watched or held for milliseconds. */
+/**
+ * MGET, EXISTS and DEL are atomic up to this many keys. More would tie up all shards for
+ * milliseconds.
+ */
 export const KEYS_PER_GROUP = 512;
 /**
- * Reads of more elements of a value, or of more bytes, yield to the worker's other clients so often; a shorter one takes a
- * millisecond at most.
+ * A read of more elements or bytes yields to other clients at this interval. Shorter reads take at
+ * most a millisecond.
  */
 export const LONG_READ_ELEMENTS = 4096;
 export const LONG_READ_BYTES = 1_048_576;
 export const LONG_READ_TURN_MS = 1;
-/** The last try runs to its end at once: the value is changed all the time. */
+/** If the value keeps changing, the last attempt runs without yielding. */
 export const LONG_READ_TRIES_MAX = 3;
-/** Changes under one hold of a lock: readers of the shard wait for no more than about 10 µs. */
+/** Writes per lock acquisition, so that the shard's readers wait at most about 10 µs. */
 export const CHANGES_PER_GROUP = 32;
-/** About 20 µs of tries without the lock; then a reader waits its turn. */
+/** Lock-free read attempts, about 20 µs, before the reader takes the lock. */
 export const READ_TRIES_MAX = 64;
-/** Reads of one batch that are confirmed together: all of them run again if one of their shards changed. */
+/**
+ * Reads of a batch that are validated together. All are repeated if one of their shards changed.
+ */
 export const READS_PER_GROUP = 32;
-/** The same for groups of keys, whose tries are longer. */
+/** Lock-free attempts for a group of keys, each of which takes longer. */
 export const READ_GROUP_TRIES_MAX = 4;
-/** Rounds of an append whose result is built outside the lock; the last one is built under it. */
+/** Attempts at an append whose result is built outside the lock. The last is built under it. */
 export const CHANGE_TRIES_MAX = 4;
-/** Rounds of letting entries go under the lock for one write: the last ones empty whole pages. */
+/** Eviction rounds under the shard's lock for one write. The last ones empty whole pages. */
 export const EVICTION_TRIES_MAX = 8;
 /**
- * Rounds of evicting from all shards for one write, each of which asks for more than the one before. What is free is then
- * reserved for it, so two or three do unless it can never fit.
+ * Eviction rounds over all shards for one write, each requesting more. Freed memory is reserved for
+ * the write, so two or three suffice unless it can never fit.
  */
 export const RECLAIM_TRIES_MAX = 16;
-/** Between two looks at whether entries have to be let go ahead of need; and between two turns while they have to. */
+/**
+ * The interval between checks for background eviction. EVICTION_TURN_MS applies while it has work.
+ */
 export const EVICTION_LOOK_MS = 50;
-/** While no command runs and memory use is constant, eviction looks at the shards only this often. */
+/** The interval while no command runs and memory use is constant. */
 export const EVICTION_QUIET_MS = 1000;
 export const EVICTION_TURN_MS = 2;
-/** How long one such turn holds up the worker's clients, about; and where room is not short, only holes are closed. */
+/** The time slice of background eviction, and that of compaction while memory is not short. */
 export const EVICTION_TURN_BUSY_MS = 1;
 export const EVICTION_TURN_SPARE_MS = 0.1;
-/** How long memory that could not be made is not looked for again: each look takes milliseconds. */
+/** The pause after eviction has failed to free memory, because each attempt takes milliseconds. */
 export const RECLAIM_PAUSE_MS = 100;
-/** Appended under the lock without more ado; a copy of this size takes about 50 µs. */
+/** Appends up to this size are done under the lock. The copy takes about 50 µs. */
 export const APPEND_LOCKED_BYTES_MAX = 262_144;
 
-/** The longest field name or member that is stored in its segment; longer ones are stored outside, like long values. */
+/**
+ * The longest field name or member that is stored in its segment; longer ones are stored outside,
+ * like long values.
+ */
 export const INLINE_NAME_BYTES_MAX = 15_360;
 
-/** The longest value that SET IFEQ compares with: under the lock, for about 0.3 ms. */
+/** The longest value that SET IFEQ compares, which holds the lock for about 0.3 ms. */
 export const COMPARE_BYTES_MAX = 262_144;
 
-/** A connection's first read buffer: 10,000 idle connections are to cost little. */
+/** A connection's first read buffer. It is small, so that 10,000 idle connections are cheap. */
 export const READ_BUFFER_BYTES_START = 1016;
-/** A read buffer grows up to here because reads fill it, further only for a request that needs it. */
+/**
+ * A read buffer that reads keep filling grows to this size, and further only for a long request.
+ */
 export const READ_BUFFER_BYTES_FULL_MAX = 65_528;
-/** Up to here where requests are long, so that a read brings several of them: 16 embeddings of 16 KB, five tensors of 64. */
+/**
+ * The same for long requests, so that one read holds several: 16 embeddings of 16 KB, or five
+ * tensors of 64 KB.
+ */
 export const READ_BUFFER_BYTES_LONG_MAX = 327_672;
 export const LONG_REQUEST_BYTES_MIN = 8_192;
 /** An empty read buffer up to this size is kept until reads have become small. */
 export const READ_BUFFER_BYTES_KEPT_MAX = 16_376;
-/** Up to this size too, while those of a worker's connections take no more together; above, it is given back at once. */
+/**
+ * Larger buffers are kept up to this size and this total per worker, and otherwise freed at once.
+ */
 export const READ_BUFFER_BYTES_LARGE_MAX = 1_048_576;
 export const READ_BUFFERS_LARGE_BYTES = 16 * 1024 * 1024;
-/** Of the longer ones a worker keeps one for a second or two, up to this size. */
+/** A worker keeps one still larger buffer as a spare for a second or two, up to this size. */
 export const READ_BUFFER_BYTES_SPARE_MAX = 4_194_304;
-/** Reads in a row that used less than a quarter of the buffer before it shrinks. */
+/** Consecutive reads that use less than a quarter of the buffer before it shrinks. */
 export const READ_BUFFER_SMALL_READS = 64;
 /**
- * The longest value that a worker gathers before its command runs is half of its part of `maxmemory`, on top of which it
- * is, but always as long as this. A longer one is received straight into the store, or refused.
+ * A worker buffers values of up to half its share of `maxmemory`, uncounted, but at least this
+ * size. A longer value is received directly into the store, or rejected.
  */
 export const GATHERED_VALUE_BYTES_MIN = 67_108_864;
-/** What a request may hold beside such a value. */
+/** The size of a request apart from such a value. */
 export const REQUEST_OVERHEAD_BYTES_MAX = 1_048_576;
 /**
- * A bulk string at least this long is received straight into the store where its command allows it, unless its connection
- * can gather it for less.
+ * A bulk string of this length is received directly into the store if its command allows that,
+ * unless buffering it is cheaper.
  */
 export const OUT_OF_LINE_BYTES_MIN = 65_536;
-/** One write out of a large value through the runtime, which serves others in between. */
+/** The size of one write of a large value through the runtime. Other clients run in between. */
 export const LARGE_PIECE_BYTES = 262_144;
 /** Redis's limits: arguments of one request, and an inline request. */
 export const ARGUMENTS_MAX = 1_048_576;
 export const INLINE_BYTES_MAX = 65_536;
-/** A reply buffer of the pool; and how many unused ones a worker keeps. */
+/** The size of a pooled reply buffer, and the number of free ones that a worker keeps. */
 export const REPLY_CHUNK_BYTES = 65_536;
 export const REPLY_CHUNKS_KEPT_MAX = 64;
 /**
- * The same for replies that need a longer one. Those that were not used for a second are freed. Replies above the second
- * number are sent before the next command runs: so they are one write, and the next ones are made in the same buffers, which
- * are still in the processor's cache.
+ * The same for longer replies. These buffers are freed after a second without use. Replies above
+ * REPLIES_GATHERED_BYTES are sent before the next command runs, so that they take one write and the
+ * next replies reuse buffers that are still in the CPU cache.
  */
 export const LARGE_CHUNK_BYTES = 328_704;
 export const REPLIES_GATHERED_BYTES = 262_144;
 export const LARGE_CHUNKS_KEPT_MAX = 64;
-/** Of these, and of read buffers for long requests, a worker keeps so many where values are copied the quickest way. */
+/** A worker's fast-copy buffers for long replies and for long requests. */
 export const LARGE_CHUNKS_NEAR = 8;
 export const READ_BUFFERS_NEAR = 16;
-/** Parts of the largest values up to here are copied into the replies: pinning and writes of their own cost more. */
+/**
+ * Ranges of large values up to this size are copied into the reply, which is cheaper than a pin and
+ * a separate write.
+ */
 export const COPIED_RANGE_BYTES_MAX = 131_072;
-/** Not copied any more where a client has this much waiting. */
+/** They are not copied once the client has this much unsent. */
 export const COPIED_REPLY_BYTES_MAX = 1_572_864;
-/** From so many unread bytes on a client's next commands wait: enough to keep its socket busy while the next are made. */
+/**
+ * A client's commands wait above this many unread bytes, which are enough to keep its socket busy.
+ */
 export const UNREAD_BYTES_MAX = 4_194_304;
-/** The same for values that are sent from where they are stored: they take no copy, but cannot be freed meanwhile. */
+/** The same for values that are sent from the store. They need no copy, but stay pinned. */
 export const UNREAD_VALUES_BYTES_MAX = 67_108_864;
-/** What such a value takes in the queue: its pin, its header and a write of its own. */
+/** The queue memory counted for such a value: its pin, its header and a separate write. */
 export const SENT_VALUE_BYTES = 512;
-/** A message from this size is queued for its subscribers by reference, and a shorter one is copied. */
+/**
+ * A message from this size is queued for its subscribers by reference, and a shorter one is copied.
+ */
 export const SHARED_MESSAGE_BYTES_MIN = 4096;
-/** Requests that are read while their client's replies wait, in pieces of this size. */
+/** The size of the buffers for input that is read while a client's commands wait. */
 export const READ_AHEAD_PIECE_BYTES = 65_536;
-/** The first piece for a client that waits for a key, which sends nothing as a rule: thousands may wait. */
+/**
+ * The first such buffer of a blocked client, which rarely sends anything. Thousands may be blocked.
+ */
 export const WAITING_PIECE_BYTES = 256;
-/** A waiting client's socket is read until this much is buffered, even under memory pressure, to notice its end. */
+/**
+ * A waiting client's socket is read until this much is buffered, even under memory pressure, to
+ * notice its end.
+ */
 export const WATCHED_INPUT_BYTES = 65_536;
-/** Replies that wait behind a write in flight start with a buffer of this size, and double up to the pool's. */
+/**
+ * The initial buffer for replies queued after a write in flight. It doubles up to
+ * REPLY_CHUNK_BYTES.
+ */
 export const QUEUED_CHUNK_BYTES_MIN = 1024;
 export const QUEUED_CHUNKS_KEPT_MAX = 1024;
 /** Log lines about clients that a worker writes between two sweeps. */
 export const LOG_LINES_PER_SWEEP_MAX = 10;
-/** Between two sweeps over the connections for idle and stalled ones. */
+/** The interval between sweeps for idle and stalled connections. */
 export const CONNECTION_SWEEP_MS = 1000;
-/** How long a client whose connection the server ends may take to read its last replies. */
+/** The time that a client has to read its last replies after the server closes the connection. */
 export const LINGER_MS_MAX = 5_000;
-/** How many of a worker's may be at it at once; and what is read at once of what they still send, to be thrown away. */
+/** Lingering sockets per worker, and the buffer for the input that they discard. */
 export const LINGERING_SOCKETS_MAX = 256;
 export const LINGER_READ_BYTES = 16_384;
-/** After accept() failed for want of descriptors. */
+/** The pause after `accept()` has failed for lack of descriptors. */
 export const ACCEPT_PAUSE_MS = 100;
-/** Between two looks of a worker at whether something has expired: at most, and at least. */
+/** The longest and the shortest interval between a worker's checks for expired keys. */
 export const EXPIRY_LOOK_MS = 100;
 export const EXPIRY_LOOK_MS_MIN = 10;
-/** Entries looked at under one hold of a lock: about 20 µs. */
+/** Keys examined per lock acquisition: about 20 µs. */
 export const EXPIRY_SWEEP_ENTRIES = 64;
-/** Removal of expired entries in one go where no command came for so long, at most: what the first may have to wait for. */
+/**
+ * The longest slice of active expiry, used after EXPIRY_IDLE_MS without a command. The next command
+ * may have to wait this long.
+ */
 export const EXPIRY_SLICE_MS_MAX = 2;
 export const EXPIRY_IDLE_MS = 20;
 /**
- * A slice while commands come: two or three holds of a lock, in a turn of the worker's loop that brought no command if
- * there is one before as much time again has passed, so that who comes meanwhile waits no longer than that. (Slices by a
- * timer, which wakes after 2 ms and not sooner, have to be 0.4 to 0.8 ms long: one GET in ten then waited a millisecond.)
- * What comes too late is longer, up to the second of these.
+ * The slice while commands arrive: two or three lock acquisitions, preferably in a loop iteration
+ * without commands, so that a new command waits no longer than this. A timer fires after 2 ms at
+ * best, which needs slices of 0.4 to 0.8 ms and made one GET in ten wait a millisecond. An overdue
+ * slice is longer, up to the second limit.
  */
 export const EXPIRY_SLICE_MS_MIN = 0.05;
 export const EXPIRY_SLICE_BUSY_MS_MAX = 0.4;
-/** A timer of the runtime wakes after this time: that sees to a worker whose commands have just ended. */
+/** The delay of the timer that resumes expiry when a worker's commands have just stopped. */
 export const EXPIRY_REST_MS = 2;
-/** The part of a busy worker's time that this takes: so much, and so much more by step of active-expire-effort. */
+/** The share of a busy worker's time for expiry: a base, plus a step per `active-expire-effort`. */
 export const EXPIRY_PART_BASE = 0.13;
 export const EXPIRY_PART_PER_EFFORT = 0.04;
-/** Twice as much each time an entry is so much later, and when so much of maxmemory is used; never more than the last. */
+/**
+ * The share doubles for each such delay of expiry, and above this fraction of `maxmemory`, up to
+ * the maximum.
+ */
 export const EXPIRY_BEHIND_MS = 1000;
 export const EXPIRY_MEMORY_SHORT = 0.9;
 export const EXPIRY_PART_MAX = 0.5;
-/** Entries looked at under one hold of a lock to foretell expiry: about 30 µs; and for how long before others run. */
+/** The expiry forecast's keys per lock acquisition (about 30 µs), and its time slice. */
 export const FORECAST_ENTRIES_PER_HOLD = 128;
 export const FORECAST_TURN_MS = 1;
-/** The estimate of each second: parts of a shard's buckets, and entries looked at in each. */
+/** Each second's estimate samples this many ranges of a shard's buckets, and keys per range. */
 export const FORECAST_PARTS = 8;
 export const FORECAST_ENTRIES_PER_PART = 32;
 
-/** The error codes that a worker counts separately, and their length, as in Redis. Scripts can invent any number. */
+/**
+ * The error codes that a worker counts separately, and their length, as in Redis. Scripts can
+ * invent any number.
+ */
 export const ERROR_CODES_MAX = 128;
 export const ERROR_CODE_BYTES_MAX = 32;
 
-/** How much longer WAIT and WAITAOF wait for a client that sends no more, and may or may not still read. */
+/**
+ * How much longer WAIT and WAITAOF wait for a half-closed client, which may or may not still read.
+ */
 export const HALF_CLOSED_WAIT_MS = 1000;
 
-/** A body that has to be understood as JSON, or a message of WebSocket: parsing holds the worker up, 16 MiB for 0.1 s. */
+/** The largest JSON body or WebSocket message. Parsing 16 MiB blocks the worker for 0.1 s. */
 export const HTTP_JSON_BYTES_MAX = 16_777_216;
-/** Of a long list in such a body so many characters are parsed, or entries looked at, before others have their turn. */
+/** A long list in such a body yields after this many parsed characters or validated elements. */
 export const HTTP_JSON_PIECE_CHARS = 65_536;
 export const HTTP_JSON_PIECE_ENTRIES = 1024;
-/** How often each worker looks whether the certificate has changed. */
+/** The interval at which each worker checks for a new certificate. */
 export const TLS_LOOK_MS = 5000;
-/** A listener with the old certificate goes on beside the new one until a client has come to it, or so long. */
+/** The listener with the old certificate stays open until it accepts a client, or for this long. */
 export const TLS_LISTENERS_OVERLAP_MS = 50;
-/** Of a client with a certificate: more that it sends is read once its commands have been run. */
+/** Unread input of a client with a certificate. Reading continues once its commands have run. */
 export const TLS_UNREAD_BYTES_MAX = 1_048_576;
 /** Checked before a JSON text is parsed. An array is limited to ARGUMENTS_MAX elements. */
 export const HTTP_JSON_CONTAINERS_MAX = 2_097_152;
@@ -186,228 +229,286 @@ export const HTTP_QUERY_PARAMETERS_MAX = 64;
 export const HTTP_BODY_BUDGET_BYTES_MIN = 67_108_864;
 /** A request that needs no more than this is never refused because of the bodies of others. */
 export const HTTP_BODY_BYTES_FREE = 4096;
-/** Commands of one request that run before the worker's other clients have their turn: a few ms. */
+/** Commands of one request that run before the worker yields: a few ms. */
 export const HTTP_COMMANDS_PER_TURN = 8192;
-/** A body that comes in pieces begins with a buffer of this size, and doubles. */
+/** The initial buffer for a chunked body. It doubles as needed. */
 export const HTTP_BODY_BYTES_START = 16_384;
-/** How long an upload may give no byte, and a download take none. */
+/** How long an upload or download may make no progress. */
 export const HTTP_STALL_MS_MAX = 30_000;
-/** Where all that clients leave unread is too much for the worker's part of memory, a download is given only so long. */
+/** The same for a download while unread responses exceed the worker's share of memory. */
 export const HTTP_STALL_MS_FULL = 2_000;
-/** Longer answers go piece by piece, since the runtime keeps one piece for as long as its client likes. */
+/**
+ * Longer responses are streamed, because the runtime holds each piece until the client reads it.
+ */
 export const HTTP_WHOLE_BYTES_MAX = 1_048_576;
-/** Requests of a worker that are not answered yet; what comes beyond is told to come back. */
+/** Pending requests per worker. Further ones are rejected and asked to retry. */
 export const HTTP_REQUESTS_MAX = 10_000;
-/** What the runner copies arguments into, kept between requests; longer ones get a buffer of their own. */
+/** The reused buffer for a request's arguments. Longer requests allocate their own. */
 export const HTTP_SCRATCH_BYTES_KEPT = 65_536;
 /** Reply writers that a worker keeps: more than one is in use only while commands wait. */
 export const HTTP_WRITERS_KEPT_MAX = 16;
-/** Messages of one client of WebSocket that may wait behind a command. */
+/** Messages of one WebSocket client that may queue up behind a waiting command. */
 export const HTTP_SOCKET_PENDING_MAX = 10_000;
-/** A message of a client that has not given the password: AUTH is short. */
+/** The longest message before authentication. AUTH is short. */
 export const HTTP_SOCKET_BYTES_UNAUTHENTICATED = 16_384;
-/** A client of WebSocket that answers no ping for so long is gone. */
+/** A WebSocket client that answers no ping for this long is disconnected. */
 export const HTTP_SOCKET_IDLE_SECONDS = 30;
-/** How long one may take to answer a close, and to take what was left for it before. */
+/** The time that it has to read its remaining messages and answer a close. */
 export const HTTP_SOCKET_CLOSE_MS_MAX = 10_000;
-/** An answer to an upgrade that has not left by then never will: its client is gone. */
+/** If the upgrade response has not been sent by then, the client has disconnected. */
 export const HTTP_SOCKET_OPEN_MS_MAX = 2_000;
-/** How long one may be without the password where there is one; and how long it may take to answer the close then. */
+/** The time that a client has to authenticate, and then to answer the close if it has not. */
 export const HTTP_SOCKET_AUTH_MS_MAX = 5_000;
 export const HTTP_SOCKET_CLOSE_MS_UNAUTHENTICATED = 1_000;
-/** The runtime is handed more only below this: what it has it keeps until the client is gone. One text may be longer. */
+/**
+ * More is passed to the runtime only below this, since it keeps unsent data until the client
+ * disconnects. A single message may be longer.
+ */
 export const HTTP_SOCKET_HANDED_BYTES_MAX = 1_048_576;
-/** Between two looks at what a client that is behind has taken: the runtime tells of it only if asked. */
+/** The interval for polling a slow client's progress, which the runtime does not report. */
 export const HTTP_SOCKET_LOOK_MS = 5;
-/** Between two readings of the numbers for those who listen; who is further behind than this misses one. */
+/**
+ * The interval of statistics for subscribers, and the backlog above which a client skips an update.
+ */
 export const HTTP_SOCKET_STATS_MS = 1000;
 export const HTTP_SOCKET_STATS_BEHIND_BYTES = 65_536;
-/** Slow commands that an open dashboard shows; and seconds between two looks for them, each of which asks all workers. */
+/**
+ * The slow commands that a dashboard shows, and the seconds between refreshes, each of which
+ * queries all workers.
+ */
 export const DASHBOARD_SLOW_COMMANDS = 25;
 export const DASHBOARD_SLOW_LOG_TICKS = 5;
-/** Samples of the past in one message: written in 3 ms, so that the worker's clients wait no longer. */
+/** History samples per message. Encoding them delays the worker's clients by 3 ms. */
 export const DASHBOARD_SAMPLES_PER_MESSAGE = 100;
-/** Before HTTP listens again where that has failed: at first, and when it has failed often. */
+/** The initial and the longest backoff after the HTTP listener has failed. */
 export const HTTP_LISTEN_PAUSE_MS_MIN = 100;
 export const HTTP_LISTEN_PAUSE_MS_MAX = 2_000;
-/** Where open files have run out: seconds in which a connection brings a request and is told to end, or is closed. */
+/**
+ * After descriptors have run out: the seconds that a connection has to send a last request before
+ * it is closed.
+ */
 export const HTTP_RETIRED_SWEEPS_MAX = 10;
 /** How long requests in flight may take once the server stops. */
 export const HTTP_STOP_MS_MAX = 2_000;
-/** How long a TCP client's command may still wait, for example during CLIENT PAUSE, once the server stops. */
+/**
+ * How long a TCP client's command may still wait, for example during CLIENT PAUSE, once the server
+ * stops.
+ */
 export const TCP_STOP_WAIT_MS = 2_000;
 
-/** Keys and values of text in the dialect `hld`: the bound of the system that it follows. */
+/** The longest key or value in the text dialect `hld`, as in the system that it imitates. */
 export const HLD_TEXT_BYTES_MAX = 256;
 
-/** Room for effects that a worker takes at once: one look at the shared counter for a thousand small writes. */
+/** Ring space that a worker reserves at a time: one shared update per thousand small writes. */
 export const RECORDER_CREDIT_BYTES = 262_144;
-/** A WAL record's length has 32 bits. The last command of a script or transaction may add up to 1 GiB to this. */
+/**
+ * A WAL record's length has 32 bits. The last command of a script or transaction may add up to 1
+ * GiB to this.
+ */
 export const WAL_RECORD_BYTES_MAX = 3 * 2 ** 30;
-/** The ring's size, at least; and per worker, so that what idle workers hold leaves most of it. */
+/**
+ * The ring's minimum size, in total and per worker, so that idle workers' reservations leave most
+ * of it free.
+ */
 export const RING_BYTES_MIN = 8_388_608;
 export const RING_BYTES_PER_WORKER = 1_048_576;
-/** A worker's inbox; an eighth of it is the longest message that goes in one piece. */
+/** A worker's inbox. Messages above an eighth of it are sent in parts. */
 export const INBOX_BYTES = 1_048_576;
-/** Published messages that wait in a worker for others to take them; past it, who publishes waits too. */
+/** Published messages that a worker queues for other workers. Above this, publishers wait. */
 export const MESSAGES_WAITING_BYTES_MAX = 16_777_216;
-/** What a worker keeps to gather them in. */
+/** The largest buffer for them that a worker keeps. */
 export const SENDING_BYTES_KEPT_MAX = 262_144;
-/** Keys that clients keep copies of, with those clients: about 40 bytes a key beside its name. */
+/** The tracking table for client-side caching. A key takes about 40 bytes plus its name. */
 export const TRACKED_BYTES_MAX = 268_435_456;
-/** Clients that may have a copy of one key; those beyond are told at once that it has changed. */
+/** Clients tracked per key. Further ones are sent an invalidation immediately. */
 export const TRACKED_CLIENTS_MAX = 3_000;
-/** Between two looks at whether there are too many such keys; and how many go at once then, at least. */
+/**
+ * Reads between checks of the table's size, and the minimum number of keys then evicted from it.
+ */
 export const TRACKED_READS_PER_LOOK = 64;
 export const TRACKED_KEYS_PER_ROUND = 128;
-/** Names of channels that anybody listens to, and as much for patterns; past it SUBSCRIBE is refused. */
+/**
+ * All subscribed channel names, and as much again for patterns. Above this, SUBSCRIBE is rejected.
+ */
 export const CHANNEL_NAMES_BYTES_MAX = 67_108_864;
 /**
  * The copies that a worker makes of the messages that arrive together: one for each matching
  * pattern and protocol.
  */
 export const DELIVERY_BYTES_MAX = 268_435_456;
-/** A frame's payload, but for a single group that is longer: a tear costs no more than this. */
+/** A frame's payload, except for a single longer record. A torn write loses no more than this. */
 export const FRAME_PAYLOAD_BYTES_MAX = 1_048_576;
-/** A segment is ended at this size. */
+/** A WAL segment is closed at this size. */
 export const SEGMENT_BYTES_MAX = 67_108_864;
-/** Descriptors that the log's thread, and the keeper, hold for files that they open later: one is used at a time. */
+/**
+ * Descriptors that the WAL and snapshot threads reserve for later files, which they use one at a
+ * time.
+ */
 export const SPARE_FILES = 4;
-/** Room on the disk that is held for the log while a snapshot is made, and for that snapshot, at most. */
+/** The most disk space that is reserved for the WAL during a snapshot, and for that snapshot. */
 export const LOG_RESERVE_BYTES_MAX = 8_388_608;
 export const SNAPSHOT_RESERVE_BYTES_MAX = 67_108_864;
-/** The log is compacted early where a snapshot leaves less than this: what a fast disk writes in the time of some looks. */
+/**
+ * The WAL is compacted early if a snapshot would leave less free space than this, which a fast disk
+ * fills within a few checks.
+ */
 export const ROOM_MARGIN_BYTES_MAX = 67_108_864;
-/** A shorter log is not compacted for want of room. */
+/** A shorter WAL is not compacted for lack of disk space. */
 export const SHORT_LOG_BYTES_MIN = 1_048_576;
-/** How long a connection without room in the ring waits before it looks again by itself. */
+/** The interval at which a connection that waits for ring space checks again. */
 export const CREDIT_LOOK_MS = 100;
 /**
- * Large values that were replaced or evicted before the log had them: writers wait while they are more than this part of
- * `maxmemory`, within these bounds. A disk is kept busy by a few of them.
+ * Writers wait while large values that were replaced or evicted before reaching the WAL exceed this
+ * fraction of `maxmemory`, within these bounds. A few of them keep a disk busy.
  */
 export const LOG_HELD_PART = 1 / 16;
 export const LOG_HELD_BYTES_MIN = 4_194_304;
 export const LOG_HELD_BYTES_MAX = 67_108_864;
 /**
- * The same for all large values that the log has yet to write, those that are still stored included: what is evicted has
- * then been written as a rule, and its memory is free at once.
+ * The same for all large values not yet written, including those still stored. Evicted values have
+ * then usually been written, so their memory is free immediately.
  */
 export const LOG_UNWRITTEN_PART = 1 / 8;
-/** The log's writer looks for new effects this often while there are some, unless somebody waits for a sync. */
+/**
+ * The interval at which an active WAL writer polls for records, unless a client waits for a sync.
+ */
 export const LOG_POLL_MS = 4;
-/** Rounds without anything new before it sleeps until it is woken. */
+/** Empty polls before it sleeps until woken. */
 export const LOG_IDLE_ROUNDS = 25;
-/** Writers wait while what is not synced is older than this, under `interval`. */
+/** Under `interval`, writers wait while unsynced records are older than this. */
 export const UNSYNCED_MS_MAX = 1000;
-/** Between two tries to use a disk that has failed. */
+/** The interval between attempts to use a disk that has failed. */
 export const HEAL_TRY_MS = 500;
-/** Entries that are copied under one hold of a shard's lock by a snapshot: about 50 µs. */
+/** Bucket chains that a snapshot copies per lock acquisition: about 50 µs. */
 export const SNAPSHOT_CHAINS_PER_HOLD = 32;
-/** Fields of a large hash that are; and about how many bytes of one, unless a single field has more. */
+/**
+ * The same for the fields of a large hash, and their approximate bytes unless one field is larger.
+ */
 export const SNAPSHOT_FIELDS_PER_HOLD = 64;
 export const SNAPSHOT_BYTES_PER_HOLD = 262_144;
 /**
- * What expired less long ago is still put into a snapshot: a batch goes by the moment at which it began, and may yet let
- * it live on, which the log tells as a change of what is there.
+ * Keys that expired this recently are still included in a snapshot. A batch uses its start time, so
+ * it may yet extend such a key, and the WAL records that as a change to an existing key.
  */
 export const SNAPSHOT_EXPIRED_MS = 60_000;
-/** Payload of a snapshot's frame, but for a single value that is longer. */
+/** The payload of a snapshot frame, except for a single longer value. */
 export const SNAPSHOT_FRAME_BYTES = 262_144;
-/** A new snapshot is made when the log is this long and so many percent longer than the last snapshot. */
+/**
+ * A snapshot is taken when the WAL has this size and is this many percent larger than the last one.
+ */
 export const COMPACT_BYTES_MIN = 104_857_600;
 export const COMPACT_PERCENT = 100;
 /** Effects that are loaded together, so that their cache misses overlap. */
 export const LOAD_GROUP = 64;
-/** A line of the log's text mode: what one string of the runtime can hold, nearly. */
+/** A line of the WAL's text format: nearly the longest string that the runtime allows. */
 export const EFFECT_LINE_BYTES_MAX = 524_288_000;
-/** Effects of one group that are read from text: they are gathered in memory. */
+/** The effects of one record that is read from text, which are buffered in memory. */
 export const TEXT_GROUP_BYTES_MAX = 1_073_741_824;
-/** Samples of a second that the history keeps: 15 minutes. */
+/** One-second samples in the history: 15 minutes. */
 export const HISTORY_SAMPLES = 900;
-/** Between two samples of the history. */
 export const HISTORY_SAMPLE_MS = 1000;
-/** Work on the estimates that go with a sample in one go, and the time until the next: some 10 ms in all, for 16 shards. */
+/**
+ * The time slice for a sample's estimates, and the pause between slices. 16 shards take about 10 ms
+ * in total.
+ */
 export const SAMPLE_TURN_MS = 0.1;
 export const SAMPLE_REST_MS = 2;
-/** A worker's periodic tasks share a timer with this period. Its lateness is the event loop's lag. */
+/**
+ * A worker's periodic tasks share a timer with this period. Its lateness is the event loop's lag.
+ */
 export const TICK_MS = 100;
-/** Namespaces that a worker counts look-ups of; those told; and the longest name that counts as one. */
+/** The namespaces whose lookups a worker counts, those that are reported, and the longest name. */
 export const NAMESPACE_SLOTS = 128;
 export const NAMESPACES_TOLD_MAX = 50;
 export const NAMESPACE_BYTES_MAX = 64;
-/** Entries looked at each second to estimate keys and bytes by namespace; that many keys are counted exactly. */
+/**
+ * Keys sampled per second to estimate keys and bytes by namespace. Up to this many, counts are
+ * exact.
+ */
 export const CENSUS_ENTRIES_PER_SAMPLE = 512;
-/** Entries of one step of it, so that no shard is held for longer than about 50 µs. */
+/** Keys per step, so that no shard is locked for more than about 50 µs. */
 export const CENSUS_ENTRIES_PER_STEP = 32;
 /** Namespaces of the estimate that are remembered from one second to the next. */
 export const CENSUS_NAMESPACES_MAX = 512;
-/** The board for their sizes: NAMESPACES_TOLD_MAX names with numbers, most of which are short. */
+/** Shared memory for the estimates: NAMESPACES_TOLD_MAX names, mostly short, with their numbers. */
 export const SHARED_CENSUS_BYTES = 32_760;
 
-/** A command with at least this many arguments is timed by itself, whatever it is. */
+/** Any command with at least this many arguments is timed individually. */
 export const ARGUMENTS_TIMED_ALONE = 65;
-/** The same for commands whose time grows with their arguments alone: with few they are as quick as any. */
+/** The same for commands whose time depends only on their number of arguments. */
 export const KEYS_TIMED_ALONE = 9;
 /**
- * Commands that are timed by themselves and took so long together let the worker's other clients, and its own timers,
- * have their turn before the rest of the batch: a pipeline of KEYS was half a minute in which the worker counted as dead.
+ * Once individually timed commands of a batch have taken this long, the worker yields to other
+ * clients and its timers. A pipeline of KEYS could otherwise block it for half a minute.
  */
 export const BATCH_TURN_MS = 10;
 /** How long one client, or background work, may run before a worker's other clients get a turn. */
 export const TURN_MS_MAX = 0.5;
-/** The longest that the native event loop keeps the runtime waiting for work of which it was not told. */
+/** The longest that the native event loop delays runtime work that was not announced to it. */
 export const SLICE_MS_MAX = 100;
-/** Operations per submission to io_uring, and events per `epoll_wait()`. More take further system calls. */
+/**
+ * Operations per submission to io_uring, and events per `epoll_wait()`. More take further system
+ * calls.
+ */
 export const URING_ENTRIES = 512;
 export const EPOLL_EVENTS_MAX = 256;
-/** Clients that are served before their replies are sent. It is below REPLY_CHUNKS_KEPT_MAX, so that the pool suffices. */
+/**
+ * Clients that are served before their replies are sent. It is below REPLY_CHUNKS_KEPT_MAX, so that
+ * the pool suffices.
+ */
 export const READS_PER_SUBMISSION_MAX = 56;
 /** Buffers and bytes of one vectored read or write. A value of 1 MiB fits with its header. */
 export const VECTOR_BUFFERS_MAX = 64;
 export const VECTOR_BYTES_MAX = 1_114_112;
-/** Replies of clients that are served together go out together, or once so many bytes of them are there. */
+/** A send round ends early once its replies reach this size. */
 export const SEND_ROUND_BYTES_MAX = 65_536;
-/** Writes between two turns of the event loop: the runtime puts off more than 128 operations, reads among them. */
+/**
+ * Writes per iteration of the event loop. The runtime defers operations beyond 128, including
+ * reads.
+ */
 export const SENDS_PER_TURN_MAX = 100;
-/** After a batch that took this long the worker's next one is timed command by command. */
+/** After a batch that took this long, the worker times each command of the next one. */
 export const SLOW_BATCH_MS = 1;
-/** A slow log's entry holds as many arguments, and of each as many bytes, as Redis's does. */
+/** The arguments per slow log entry and the bytes per argument, as in Redis. */
 export const SLOW_LOG_ARGUMENTS_MAX = 32;
 export const SLOW_LOG_ARGUMENT_BYTES_MAX = 128;
-/** CONFIG SET slowlog-max-len stops here: an entry may take 4 KiB, and each worker keeps as many. */
+/** The maximum of `slowlog-max-len`. An entry may take 4 KiB, and each worker keeps its own. */
 export const SLOW_LOG_ENTRIES_MAX = 100_000;
-/** Moments that LATENCY HISTORY keeps of each event, as Redis does. */
+/** Samples that LATENCY HISTORY keeps per event, as in Redis. */
 export const LATENCY_MOMENTS_MAX = 160;
-/** Lines for MONITOR that wait in a worker for their turn, in characters; what comes beyond is left out and counted. */
+/** MONITOR output that a worker queues, in characters. Further lines are dropped and counted. */
 export const MONITOR_CHARACTERS_MAX = 4 * 1_048_576;
-/** Arguments of a line are shown until it is so long. */
+/** A line shows arguments until it reaches this length. */
 export const MONITOR_LINE_CHARACTERS_MAX = 262_144;
-/** Replies that a client in MONITOR mode may leave unread: it gets what all others do, so it is dropped sooner. */
+/** Unread output of a MONITOR client. It receives everyone's commands, so it is dropped sooner. */
 export const MONITOR_OUTPUT_BYTES_MAX = 32 * 1_048_576;
-/** Bytes of an argument that a line of MONITOR shows; the rest is counted. */
+/** The bytes of an argument that MONITOR shows. The rest is given as a count. */
 export const MONITOR_ARGUMENT_BYTES_MAX = 16_384;
 /**
- * Under `always`, a sync waits until this part of what is in flight has come, and at most so long: a sync for many
- * costs little more than one for a few, and the rest are served while it lasts. What is in flight is learnt from sync to
- * sync. (Measured with 50 clients: 0.75 gave 14 % more than no wait, and 6 % more than waiting for all.)
+ * Group commit under `always`: a sync waits for this fraction of the expected writes, for at most
+ * this long. A large sync costs little more than a small one, and the other clients are served
+ * meanwhile. The expected amount is learned from earlier syncs. With 50 clients, 0.75 gave 14 %
+ * more throughput than not waiting, and 6 % more than waiting for all.
  */
 export const GATHER_PART = 0.75;
 export const GATHER_MS_MAX = 0.3;
 export const GATHER_LEARN = 0.25;
 /**
- * Under `always`, a worker writes and syncs in its own thread while a sync takes less than this on average: waking the
- * log's thread and being woken by it takes 0.1 ms. Above it, others are served while the disk works.
+ * Under `always`, a worker writes and syncs the WAL itself while syncs average less than this,
+ * because a round trip to the WAL thread takes 0.1 ms. Slower syncs overlap with serving clients.
  */
 export const IN_PLACE_SYNC_MS_MAX = 0.5;
-/** What a client may queue between MULTI and EXEC; each worker's clients together, this or a share of maxmemory. */
+/**
+ * The bytes that a client may queue in MULTI. A worker's clients together may queue this much, or a
+ * share of `maxmemory`.
+ */
 export const TRANSACTION_BYTES_MAX = 67_108_864;
-/** Beside its bytes, a queued command and each of its arguments take about so many. */
+/** The approximate overhead of a queued command and of each argument. */
 export const QUEUED_BYTES_PER_COMMAND = 64;
 export const QUEUED_BYTES_PER_ARGUMENT = 16;
 /** The heap that a blocked client takes for each key, in addition to two copies of its name. */
 export const BLOCKED_KEY_BYTES = 768;
-/** Keys that one client may watch: EXEC looks at all of them with their shards locked, 5 ms for so many. */
+/** Watched keys per client. EXEC checks them all with their shards locked, which takes 5 ms. */
 export const WATCHED_KEYS_MAX = 65_536;
 /** The heap that a watched key takes in addition to its name. */
 export const WATCH_BYTES = 640;
@@ -421,8 +522,8 @@ export const CLIENT_NAME_BYTES_MAX = 4096;
 /** The distinct keys with a value that SUNION, ZINTER and the other set operations read. */
 export const SOURCE_KEYS_MAX = 262_144;
 /**
- * What ZUNION and BITOP read again because keys are repeated. Each takes a few seconds, and a
- * worker that does not yield for 30 counts as dead.
+ * The members and bytes that ZUNION and BITOP read again because keys are repeated. Each limit
+ * takes a few seconds.
  */
 export const REPEATED_MEMBERS_MAX = 20_000_000;
 export const REPEATED_BYTES_MAX = 2 ** 32;
@@ -447,71 +548,84 @@ export const SHEBANG_BYTES_MAX = 65_536;
 export const SCRIPT_LOG_BYTES_MAX = 16_384;
 /** The sources of the scripts that a worker keeps compiled. */
 export const SCRIPTS_COMPILED_BYTES_MAX = 16_777_216;
-/** Log space that EXEC waits for before its locks where commands may store more than they bring; what lacks, it gets at once or not. */
+/**
+ * WAL space that EXEC waits for before locking, if its commands may store more than their
+ * arguments. Anything beyond this is taken without waiting, or not at all.
+ */
 export const GROWTH_LOG_BYTES = 1_048_576;
-/** A wrong password's answer waits at least, and at most, so long; a worker answers so many of them a second. */
+/**
+ * The shortest and longest delay for a wrong password, and how many a worker answers per second.
+ */
 export const PASSWORD_WAIT_MS_MIN = 50;
 export const PASSWORD_WAIT_MS_MAX = 2_000;
 export const PASSWORDS_PER_SECOND = 50;
-/** Fields that HRANDFIELD draws when they may repeat: a tenth of a second of a worker's time. */
+/** The most fields that HRANDFIELD draws with repetition: 0.1 s of a worker's time. */
 export const RANDOM_FIELDS_MAX = 1_000_000;
-/** A field's time to live ends before this moment, in the year 4199, as in Redis 8. */
+/** The latest expiry time of a field, in the year 4199, as in Redis 8. */
 export const FIELD_EXPIRES_AT_MS_MAX = 2 ** 46 - 1;
-/** Shorter values are not compressed: a call of the codec costs 15 µs and more, and wins some hundred bytes. */
+/** Shorter values are not compressed. The codec takes 15 µs or more to save a few hundred bytes. */
 export const COMPRESS_BYTES_MIN = 512;
-/** Nor are longer ones: decompressing so much takes about 0.2 ms, and what comes of it seldom fits into a record. */
+/**
+ * Longer values are not compressed. Decompression would take over 0.2 ms, and the compressed form
+ * seldom fits in a record.
+ */
 export const COMPRESS_BYTES_MAX = 65_536;
-/** A compressed value is shorter by this part at least. */
+/** The minimum fraction that compression must save. */
 export const COMPRESS_GAIN_MIN = 1 / 8;
-/** Values of one batch that are compressed after it; a command that stores more leaves the rest as they are. */
+/** Values queued for compression after a batch. Further values stay uncompressed. */
 export const COMPRESS_QUEUE_MAX = 16_384;
-/** And the bytes of their keys. */
+/** The bytes of their keys. */
 export const COMPRESS_QUEUE_BYTES_MAX = 4_194_304;
-/** Plain bytes that one command, or a group of its keys, may have of compressed values at once. */
+/** Decompressed bytes that one command, or one group of its keys, may hold at a time. */
 export const PLAIN_BYTES_PER_COMMAND = 134_217_728;
-/** Rounds of a read whose compressed value was another one each time; then it is read under the lock. */
+/** Attempts to read a compressed value that keeps changing, before it is read under the lock. */
 export const PLAIN_ROUNDS_MAX = 8;
-/** Databases that clients can select, as Redis has them: a record's word has four bits for their number. */
+/** As in Redis. A record has four bits for its database number. */
 export const DATABASE_COUNT = 16;
 /**
- * Memory of each worker's interpreter of scripts: half of its part of `maxmemory`, on top of which it is, within these bounds.
- * Lua has a value two or three times at once. Places above 2 GiB would be numbers below 0.
+ * Each worker's Lua interpreter may use half its share of `maxmemory`, uncounted, within these
+ * bounds. Lua holds two or three copies of a value. Addresses above 2 GiB would be negative.
  */
 export const SCRIPT_MEMORY_BYTES_MIN = 67_108_864;
 export const SCRIPT_MEMORY_BYTES_MAX = 1_073_741_824;
-/** WebAssembly never gives memory back: an interpreter that has grown beyond this is replaced by a new one. */
+/** WebAssembly never releases memory, so an interpreter that has grown beyond this is replaced. */
 export const SCRIPT_MEMORY_BYTES_KEPT_MAX = 33_554_432;
-/**
- * The longest that any script runs: commands that need its shards wait meanwhile.
- */
+/** The time limit of a script, during which commands on its shards wait. */
 export const SCRIPT_MS_MAX = 20_000;
-/** Scripts that a worker has compiled at once; past it, it compiles those anew that are called. */
+/** Compiled scripts per worker. Beyond this, scripts are compiled again when they are called. */
 export const SCRIPTS_COMPILED_MAX = 1_000;
-/** A client whose lease ran out may still bring the value for so long: models take minutes at worst. */
+/** How long after its lease expires a client may still store the value. Models can take minutes. */
 export const LEASE_KEPT_MS = 600_000;
-/** How often a worker looks for leases that it may forget, while there are any. */
+/** The interval at which a worker removes old leases, while any exist. */
 export const LEASE_CLEANING_MS = 60_000;
 
-// The cluster. The order of the first three is what keeps two primaries from answering at once: a lease ends well before
-// anybody may claim, even where one machine's clock runs a tenth faster than another's.
+// Cluster timing. The order of the first three limits prevents two primaries from answering at
+// once: a lease ends well before any replica may claim, even if one clock runs 10 % faster.
 
-/** So long after it first sent its last accepted record, a primary answers reads from memory. */
+/**
+ * A primary serves reads from memory for this long after first sending its last accepted record.
+ */
 export const LEASE_MS = 2000;
-/** Nobody claims within so long of receiving a record, unless the primary has resigned. */
+/** No replica claims within this time of receiving a record, unless the primary has resigned. */
 export const CLAIM_MS = 2500;
 /** A primary without changes renews its lease this often. */
 export const RENEW_MS = 500;
-/** Numbers of groups: 16 bits of the table of slots, with some to spare. */
+/** Group numbers must fit in the slot table's 16 bits, with some values to spare. */
 export const GROUPS_MAX = 1000;
-/** Between two attempts to move slots to another group. */
+/** The interval between attempts to migrate slots. */
 export const SLOT_RETRY_MS = 250;
-/** What another group's primary may take for an answer; it is then asked again. */
+/** The timeout of a request to another group's primary, after which it is repeated. */
 export const SLOT_ANSWER_MS = 5000;
-/** How often: a large part of a copy takes its time. Nothing is held meanwhile. */
+/**
+ * The number of such attempts. A large part of a copy takes time, and no commands wait meanwhile.
+ */
 export const SLOT_ASKS_MAX = 60;
-/** Commands for slots that move wait no longer: then the move begins anew. */
+/** The longest that commands wait for a slot's handover. The migration then restarts. */
 export const SLOT_HOLD_MS_MAX = 2000;
-/** A migration step takes this much data, within these numbers of slots. Each step scans the whole store. */
+/**
+ * A migration step takes this much data, within these numbers of slots. Each step scans the whole
+ * store.
+ */
 export const STEP_BYTES = 33_554_432;
 export const STEP_SLOTS_MIN = 1024;
 export const STEP_SLOTS_MAX = 4096;
@@ -521,9 +635,13 @@ export const IMPORT_IDLE_MS_MAX = 15_000;
 export const COPY_BACKLOG_BYTES_MAX = 268_435_456;
 /** A backup whose client has read nothing for this long is discarded. */
 export const BACKUP_IDLE_MS_MAX = 60_000;
-/** A node with seed data claims before the others, but first hears from any that hold newer data. */
+/**
+ * A node with seed data claims before the others, but first hears from any that hold newer data.
+ */
 export const SEED_CLAIM_MS = 1000;
-/** How long a primary collects writes for which no reply waits. It adds to the loss window of ONE. */
+/**
+ * How long a primary collects writes for which no reply waits. It adds to the loss window of ONE.
+ */
 export const BATCH_DELAY_MS = 40;
 /** The longest wait for the clients that the last commit has answered. */
 export const REGROUP_MS_MAX = 4;
@@ -535,53 +653,68 @@ export const CLUSTER_COMPACT_RECORDS_MIN = 50_000;
 export const TRIM_DELAY_MS_MAX = 5000;
 /** How often a worker announces its clock, which bounds expiry on replicas. */
 export const CLOCK_ANNOUNCE_MS = 100;
-/** Each replica that is not as far as another claims so much later than it. */
+/** A replica delays its claim by this much for each replica that is ahead of it. */
 export const CLAIM_RANK_MS = 1000;
-/** A primary that lives but cannot append is replaced after so long: the log's own elections take up to 9 s. */
+/**
+ * A live primary that cannot append is replaced after this long. JetStream's own elections take up
+ * to 9 s.
+ */
 export const STUCK_MS = 15_000;
-/** Where nothing counts for so long, a node looks whether the log still has what it has followed. */
+/** After this long without a valid record, a node checks that the log still has what it applied. */
 export const SILENT_MS = 2000;
-/** Between two tries to reach the log. */
+/** The interval between attempts to reach the replication log. */
 export const LOG_RETRY_MS = 200;
-/** A NATS server by which nobody has answered for so long is left for another. Another leader of the log takes as long. */
+/**
+ * A node switches NATS servers after this long without a reply. A change of the stream's leader
+ * takes as long.
+ */
 export const LOG_SERVER_MS = 5000;
 /** How long an append may take before the same bytes are sent again. */
 export const LOG_ANSWER_MS = 800;
-/** The log says so often that it is there; after three without a word its reader begins anew. */
+/** The heartbeat interval of the replication log. Its reader restarts after three are missed. */
 export const LOG_BEAT_MS = 500;
 /** The chunks of a snapshot that are uploaded concurrently. */
 export const SNAPSHOT_CHUNKS_IN_FLIGHT = 4;
-/** The longest record of a group's log: three quarters of the throughput of eight times as much, and an eighth of the wait. */
+/**
+ * The longest record of the replication log. It gives 3/4 of the throughput of records eight times
+ * as large, at 1/8 of the latency.
+ */
 export const RECORD_BYTES_MAX = 524_288;
-/** A message between a node's threads that finds no space for so long is dropped; one that is published reaches others at most once. */
+/**
+ * A message between a node's threads is dropped if it finds no space for this long. Pub/Sub
+ * delivery is at most once.
+ */
 export const NODE_DELIVERY_MS = 1000;
-/** From other nodes, for this one's workers; past it, messages are dropped. */
+/** Messages from other nodes that are queued for the workers. Further ones are dropped. */
 export const NODE_MESSAGES_WAITING_BYTES_MAX = 67_108_864;
-/** A command that another node is to run: how long it may wait for a primary or a slot on its way, */
+/** How long a forwarded command may wait for a primary or for a slot's handover. */
 export const FORWARD_MS_MAX = 10_000;
-/** for the answer to one question, */
+/** The timeout of one forwarding attempt. */
 export const FORWARD_ANSWER_MS = 5000;
-/** and between two of them. */
+/** The pause between forwarding attempts. */
 export const FORWARD_RETRY_MS = 20;
-/** A primary whose log takes nothing for so long refuses commands, instead of letting all clients wait. */
+/**
+ * A primary rejects commands once its log has accepted nothing for this long, so clients do not
+ * hang.
+ */
 export const DOWN_MS = 10_000;
-/** Between two looks of a node at what is due. */
+/** The interval of a node's periodic tasks. */
 export const NODE_TICK_MS = 50;
-/** Between two tries to load a group's state. */
+/** The interval between attempts to load a group's state. */
 export const RELOAD_MS = 500;
-/** A short record takes a node that loads as long as so many bytes of a long one. */
+/** Replaying a short record takes as long as this many bytes of a long one. */
 export const RECORD_REPLAY_BYTES = 2048;
-/** After a snapshot of the group that could not be kept. */
+/** The pause after a snapshot of the group could not be stored. */
 export const SNAPSHOT_RETRY_MS = 30_000;
-/** What a primary may take at its end until all that it took is accepted. */
+/** How long a stopping primary waits for its writes to be committed. */
 export const RESIGN_MS_MAX = 10_000;
-/** Between two heartbeats; and how long a node without one is trusted, and when it counts as dead. */
+/** The heartbeat interval, and the silence after which a node is suspect and then dead. */
 export const HEARTBEAT_MS = 500;
 export const SUSPECT_MS = 1500;
 export const DEAD_MS = 5000;
-/** A node that was silent for so long is forgotten: each start of a node has an id of its own. */
+/** A node is forgotten after this long without a heartbeat, since each restart has a new ID. */
 export const FORGET_MS = 600_000;
-/** SORT copies what it sorts: so much at most, of elements and of what BY and GET name, each. */
+/** The most that SORT copies: of the elements, and separately of the values of BY and of GET. */
 export const SORTED_BYTES_MAX = 2 ** 30 - 1;
 /**
  * BY and GET can repeat a value any number of times. They may copy `maxmemory`, or this much if
@@ -589,12 +722,15 @@ export const SORTED_BYTES_MAX = 2 ** 30 - 1;
  */
 export const SORTED_VALUES_BYTES_MIN = 268_435_456;
 
-// ---- JSON and search ----------------------------------------------------------------------------------
+// ---- JSON and search ----------------------------------------------------------------------------
 
 /** A JSONPath is parsed in one go, by a recursive parser. */
 export const JSON_PATH_LENGTH_MAX = 16_384;
 export const JSON_PATH_NESTING_MAX = 32;
-/** A step visits one value or skips 32 bytes. This many take well under a second, and can scan a 256 MB document. */
+/**
+ * A step visits one value or skips 32 bytes. This many take well under a second, and can scan a 256
+ * MB document.
+ */
 export const JSON_PATH_STEPS_MAX = 10_000_000;
 /** Each match is an object on the worker's heap. */
 export const JSON_PATH_MATCHES_MAX = 1_000_000;
@@ -610,7 +746,10 @@ export const JSON_PATHS_LENGTH_MAX = 1_048_576;
 export const JSON_COMMAND_STEPS_MAX = 100_000_000;
 /** Each has a slot in shared memory, and every write is compared with the prefixes of all. */
 export const SEARCH_INDEXES_MAX = 128;
-/** The characters of one document that an index takes. They are split into words while the shard is locked. */
+/**
+ * The characters of one document that an index takes. They are split into words while the shard is
+ * locked.
+ */
 export const SEARCH_TEXT_LENGTH_MAX = 16_000_000;
 /** For each index, as in RediSearch. */
 export const SEARCH_CURSORS_MAX = 128;

@@ -1,5 +1,6 @@
-// The process's entry: command line to Config, proof of the ports, shared memories, workers, signals
-// and exit codes. It takes no shard lock, never blocks once it serves, and knows no protocol.
+// The main thread's entry point: reads the configuration, claims the ports, allocates shared
+// memory, starts the threads, and handles signals and exit codes. It takes no shard lock, and never
+// blocks once the server runs.
 
 import { resolve } from "node:path";
 import { readPasswordFile } from "./cli/password_file.ts";
@@ -75,7 +76,7 @@ import {
 import { counted } from "./config/counted.ts";
 
 const EXIT_USAGE = 2;
-/** Threads' entries are beside this one: `.ts` in the source, `.js` in the npm package. */
+/** The extension of the thread entry points: `.ts` in the source, `.js` in the npm package. */
 const ENDING = import.meta.url.slice(import.meta.url.lastIndexOf("."));
 
 const logStream = new LogStream({ writeSync: writeStderr, write: writeStderrAsync });
@@ -99,7 +100,7 @@ function exit(exitCode: number): void {
   void logStream.flush().then(() => Deno.exit(exitCode));
 }
 
-/** The configuration with its password read, or the end of the process. */
+/** Returns the configuration, including the password from its file. Exits on an error. */
 async function readConfig(): Promise<Config> {
   const texts = readPlainLine(Deno.args) ?? await readOtherLine();
   const environment = readEnvironment();
@@ -115,7 +116,7 @@ async function readConfig(): Promise<Config> {
   return { ...parsed.ok, requirepass: password.ok };
 }
 
-/** The texts of a line that is more than flags and values; or the end of the process, after help or an error. */
+/** Parses a command line that is more than flags and values. Exits after help or an error. */
 async function readOtherLine(): Promise<LineTexts> {
   const { readCommandLine } = await import(
     "./config/command_line.ts"
@@ -227,7 +228,7 @@ async function serve(): Promise<void> {
       searchMemory: memory.searchMemory,
       messagesMemory: memory.messagesMemory,
       usersMemory,
-      // In a cluster the group's log takes the place of one on disk. Only then is any package of NATS loaded.
+      // In a cluster, the replication log replaces the WAL. Only then are the NATS packages loaded.
       spawn: (name) =>
         clusterMemory !== null
           ? spawnThread("cluster_thread", "cluster")
@@ -273,7 +274,10 @@ function logStartup(config: Config, settings: Settings, ring: Ring | null, logge
   for (const line of lines) logger.info(line);
 }
 
-/** Proves the ports free. Gives the configuration with real hosts and ports, and the hosts left out; or the end of the process. */
+/**
+ * Checks that the ports are free, or exits. Returns the configuration with resolved hosts and
+ * ports, and the hosts that were skipped.
+ */
 async function claimPorts(
   claims: PortClaims,
   asked: Config,
@@ -297,7 +301,7 @@ async function claimPorts(
   return { config, skipped: probed.ok.skipped };
 }
 
-/** Lowers --max-clients to what the limit of open files leaves room for, now and with each `look()`. */
+/** Lowers --max-clients to fit the open file limit, now and on each `look()`. */
 function limitClients(
   config: Config,
   settings: Settings,
@@ -324,7 +328,7 @@ function limitClients(
   };
 }
 
-/** CONFIG REWRITE; throws why it cannot. */
+/** CONFIG REWRITE. Throws on failure. */
 function rewriteFile(
   config: Config,
   values: ReadonlyMap<FlagName, string>,
@@ -349,7 +353,9 @@ function rewriteFile(
   logger.info("the config file was rewritten");
 }
 
-/** Applies what the file of settings says by names that only CONFIG SET knows; or the end of the process. */
+/**
+ * Applies the config file's directives that exist only as CONFIG SET parameters. Exits on an error.
+ */
 async function applyFile(
   config: Config,
   settings: Settings,
@@ -367,10 +373,12 @@ async function applyFile(
   }
 }
 
-/** What must not be collected as long as the process lives: the directory's lock. */
+/** Keeps the directory lock from being garbage collected. */
 const heldToTheEnd: DirectoryLock[] = [];
 
-/** The directory locked and the ring made; null without persistence. Or the end of the process. */
+/**
+ * Locks the data directory, or exits, and creates the WAL's ring. Returns null without persistence.
+ */
 function openRing(
   { isPersistent, dataDir, workerCount, fsync, fsyncIntervalMs, cluster }: Config,
 ): Ring | null {
@@ -380,7 +388,7 @@ function openRing(
   heldToTheEnd.push(locked.ok);
   const wanted = Math.max(RING_BYTES_MIN, workerCount * RING_BYTES_PER_WORKER);
   const ring = new Ring(createRingMemory(2 ** Math.ceil(Math.log2(wanted))));
-  // In a cluster what waits for a sync waits for the group's log.
+  // In a cluster, a sync is a commit to the replication log.
   const policy = cluster === null ? fsync : "always";
   ring.fsync = FSYNC_NAMES.indexOf(policy);
   ring.intervalMs = fsyncIntervalMs;
@@ -435,7 +443,10 @@ async function runImport(
   supervisor.loaded();
 }
 
-/** The rules of the ACL file or of the config file's `user` lines, or null. Exits if the file cannot be read. */
+/**
+ * The rules of the ACL file or of the config file's `user` lines, or null. Exits if the file cannot
+ * be read.
+ */
 function readUsers(
   { userFile: path, fileUsers, requirepass, isPasswordOverriding }: Config,
 ): string | null {
@@ -449,7 +460,7 @@ function readUsers(
   return read.ok;
 }
 
-/** Another port on the hosts that the first has, or the end of the process. */
+/** Claims another port on the hosts of the first, or exits. */
 async function claimPort(
   claims: PortClaims,
   flag: FlagName,
@@ -486,7 +497,9 @@ function createRunId(): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
-/** A mistake of this program: one line, and the exit code that tells it from the user's. */
+/**
+ * Logs an uncaught error in one line, and exits with a code that distinguishes bugs from misuse.
+ */
 function stopBroken(error: unknown): void {
   const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
   const denied = error instanceof Deno.errors.NotCapable;
@@ -503,7 +516,7 @@ addEventListener("error", (event) => {
   stopBroken(event.error ?? event.message);
 });
 
-/** Client tools of the executable, which end by themselves. */
+/** Runs a subcommand other than `serve`, and exits. */
 async function runClientTool(): Promise<void> {
   revokeFfi();
   const { HELP_COLUMNS, runTool } = await import(

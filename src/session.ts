@@ -1,69 +1,84 @@
-// What the server remembers of one client between its commands; knows no socket and no protocol's syntax.
+// The state of one client between its commands, independent of transport and protocol.
 
 /** Whether a client gets replies: all, none, or none to its next command. */
 export const REPLY_ON = 0;
 export const REPLY_OFF = 1;
 export const REPLY_SKIP = 2;
 
-/** How cache rules treat a client's plain reads: they may wait for a lease, never wait, or are exempt. */
+/**
+ * How cache rules treat a client's plain reads: they may wait for a lease, never wait, or are
+ * exempt.
+ */
 export const READ_MAY_WAIT = 0;
 export const READ_NO_WAIT = 1;
 export const READ_PLAIN = 2;
 export type ReadMode = typeof READ_MAY_WAIT | typeof READ_NO_WAIT | typeof READ_PLAIN;
 
-/** The numbers that stand for a client in the lease of a stale key: one for its connection, and one for its user. */
+/**
+ * The IDs of a client in the lease of a stale key: one for its connection, and one for its user.
+ */
 export type LeaseHolders = readonly [connection: number, user: number];
 
 /**
- * What a reply waits for in a cluster, as bits: the group's log, an append that is sent after the command has run, and all
- * replicas.
+ * Consistency levels, as bits for what a reply waits for: a commit to the replication log, an
+ * append sent after the command has run, and all replicas.
  */
 export const CONSISTENCY_ONE = 0;
 export const CONSISTENCY_QUORUM = 1;
 export const CONSISTENCY_STRONG = 3;
 export const CONSISTENCY_ALL = 5;
 
-/** A client's own choice among these levels. */
+/** The consistency level that a client has chosen. */
 export interface SessionConsistency {
-  /** Of the command that runs, or ran last. */
+  /** The level of the current or last command. */
   readonly running: number;
   /** The level of the command that starts next. */
   readonly upcoming: number;
-  /** A command begins to run. Gives whether those behind it have the same level. */
+  /** Called when a command starts. Returns whether the following ones have the same level. */
   step(): boolean;
-  /** All levels together that commands had since the last call; those of that call where none has run. */
+  /**
+   * Returns the combined levels of the commands since the last call, or the previous result if none
+   * ran.
+   */
   take(): number;
 }
 
-/** The state of MULTI and WATCH. `engine/transactions/transaction.ts` declares its other members. */
+/**
+ * The state of MULTI and WATCH. `engine/transactions/transaction.ts` declares its other members.
+ */
 export interface SessionTransaction {
   /** Whether commands are being queued. */
   isOpen: boolean;
 }
 
-/** What a client listens to, as others may see it. */
+/** A client's Pub/Sub subscriptions. */
 export interface SessionSubscriptions {
   readonly channelCount: number;
   readonly patternCount: number;
   readonly shardChannelCount: number;
-  /** Whether it may hardly ask for anything else meanwhile. */
+  /** Whether it is limited to the commands that are allowed in subscribed mode. */
   readonly isRestricted: boolean;
 }
 
-/** What a client that keeps copies of keys is notified of, as far as the engine goes by it. */
+/** The part of a client's CLIENT TRACKING state that the engine reads. */
 export interface SessionTracking {
-  /** Whether the keys that it reads now are noted. */
+  /** Whether the keys that it reads now are tracked. */
   readonly notesReads: boolean;
   /** CLIENT CACHING was called for the next command. */
   isCaching: boolean;
-  /** Whether it is notified of keys that it has not read, too. */
+  /** Whether it is also notified of keys that it has not read. */
   readonly isBroadcast: boolean;
-  /** The client that is notified in its place, 0 for itself; and whether that one is gone. */
+  /**
+   * The client that receives its invalidations (0 for itself), and whether that has disconnected.
+   */
   readonly redirectId: number;
   readonly isBroken: boolean;
 }
 
-/** The permissions of a restricted user. `users/user_permissions.ts` declares their other members, so this file imports nothing. */
+/**
+ * The permissions of a restricted user. `users/user_permissions.ts` declares their other members,
+ * so this file imports nothing.
+ */
 export interface SessionPermissions {
   readonly userName: string;
 }
@@ -76,11 +91,11 @@ export interface SessionTraffic {
   readonly readBufferBytes: number;
 }
 
-/** Who a client is and what it has chosen. One per connection. */
+/** A client's identity and options. One per connection. */
 export interface Session {
-  /** Unique over all workers. */
+  /** Unique across all workers. */
   readonly id: number;
-  /** `address:port` of the client and of the end it reached. */
+  /** The client's and the server's `address:port`. */
   readonly address: string;
   readonly localAddress: string;
   readonly createdAtMs: number;
@@ -89,20 +104,25 @@ export interface Session {
   commandCount: number;
   /** Lower case, `command|subcommand` where it has one; empty before the first. */
   lastCommand: string;
-  /** Of RESP: 2 or 3. */
+  /** The RESP version: 2 or 3. */
   protocolVersion: number;
-  /** As entries know it, at `databaseVersion` of the settings; SWAPDB changes it. */
+  /**
+   * The database's number in the store, as of the settings' `databaseVersion`. SWAPDB changes it.
+   */
   database: number;
   databaseVersion: number;
-  /** As the client knows it: 0 to 15. */
+  /** The number that the client selected: 0 to 15. */
   databaseNumber: number;
   isAuthenticated: boolean;
   user: string;
-  /** Null while the client has not chosen: then it is the server's. */
+  /** Null while the client uses the server's default. */
   consistency: SessionConsistency | null;
-  /** Null while its user may do everything. */
+  /** Null if its user is unrestricted. */
   permissions: SessionPermissions | null;
-  /** The version of the users that `rights` reflects. The engine renews stale rights. Infinity for internal sessions. */
+  /**
+   * The version of the users that `permissions` reflects. The engine refreshes stale permissions.
+   * Infinity for internal sessions.
+   */
   permissionsVersion: number;
   name: string;
   libraryName: string;
@@ -111,28 +131,33 @@ export interface Session {
   capabilities?: string;
   /** One of REPLY_ON, REPLY_OFF, REPLY_SKIP. */
   replyMode: number;
-  /** Its reads leave the access clocks as they are. */
+  /** Its reads do not update the access clocks. */
   isNoTouch: boolean;
-  /** Noted for CLIENT LIST; no client is closed to save memory but for what it holds itself. */
+  /** Only shown by CLIENT LIST. A client is closed to save memory only for its own buffers. */
   isNoEvict: boolean;
   /** Set by QUIT and CLIENT KILL: the connection closes once its replies are sent. */
   isClosing: boolean;
   /** Whether it counts in `blocked_clients`. Set by `WaitingSessions`. */
   isWaiting: boolean;
-  /** The client has disconnected or half-closed its socket during a wait. Set by `WaitingSessions`. */
+  /**
+   * The client has disconnected or half-closed its socket during a wait. Set by `WaitingSessions`.
+   */
   hasInputEnded: boolean;
   readonly readMode: ReadMode;
-  /** When the coalesced reads of the current pipeline stop waiting. 0 before the first wait, −1 if none may wait. */
+  /**
+   * When the coalesced reads of the current pipeline stop waiting. 0 before the first wait, −1 if
+   * none may wait.
+   */
   readDeadlineMs: number;
-  /** Whether it gets every command that is run; set by `services.monitor` alone. */
+  /** Whether it is in MONITOR mode. Only `services.monitor` sets it. */
   isMonitor: boolean;
-  /** Null while it listens to nothing; set by `services.messages` alone. */
+  /** Null without subscriptions. Only `services.messages` sets it. */
   subscriptions: SessionSubscriptions | null;
-  /** Null while it keeps no copies of keys; set by `services.messages.tracking` alone. */
+  /** Null while tracking is off. Only `services.messages.tracking` sets it. */
   tracking: SessionTracking | null;
-  /** Whether what it is sent are lines of JSON, and each command has one reply. */
+  /** Whether its replies are lines of JSON, exactly one per command. */
   readonly speaksJson: boolean;
-  /** True where another node of the cluster asks for its client: keys of several slots may go together. */
+  /** True for commands that another node forwards, which may have keys in several slots. */
   readonly isNode?: boolean;
   /** True if the client's next command has another session, as with HTTP. */
   readonly isOneRequest?: boolean;
@@ -140,17 +165,25 @@ export interface Session {
   holders?: LeaseHolders;
   /** True for the session that imports data before the server is ready. */
   readonly isLoader?: boolean;
-  /** Set by CLUSTER STRAYKEYS READ: read-only commands on slots with stray keys run on this node. */
+  /**
+   * Set by CLUSTER STRAYKEYS READ: read-only commands on slots with stray keys run on this node.
+   */
   readsStrayKeys?: boolean;
   /** Null outside of MULTI, while nothing is watched. */
   transaction: SessionTransaction | null;
-  /** Sends bytes that are no reply; never while commands run. Drops the client past `waitingBytesMax` unread ones. */
+  /**
+   * Sends a push message. Must not be called while commands run. Drops the client if more than
+   * `waitingBytesMax` are unread.
+   */
   push(bytes: Uint8Array, waitingBytesMax: number): void;
-  /** Ends the connection at once, from any command of this worker. */
+  /** Closes the connection immediately. Any command on this worker may call it. */
   kill(): void;
-  /** Bytes that wait in the read buffer, and in replies: for CLIENT LIST. */
+  /** Returns the buffered input and output bytes, for CLIENT LIST. */
   bufferedBytes(): { input: number; output: number };
-  /** What to wait for before a long reply is built, while its worker's clients have too much unread. */
+  /**
+   * Must be awaited before building a long reply, while the worker's unread replies exceed the
+   * limit.
+   */
   readonly outputWait?: Promise<void> | null;
   /** For CLIENT LIST. Only TCP connections have it. */
   readonly traffic?: SessionTraffic;

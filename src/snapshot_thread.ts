@@ -1,6 +1,7 @@
-// The keeper's thread: makes snapshots, drops what they cover, and fills segments ahead of need.
+// The snapshot thread: writes snapshots, deletes the WAL segments that they cover, and preallocates
+// segments.
 //
-// It holds a shard's lock for some tens of microseconds at a time and never waits with one.
+// It holds a shard's lock for tens of microseconds at a time, and never waits while holding one.
 import { Clock } from "./clock.ts";
 import { Settings } from "./config/settings.ts";
 import { SPARE_FILES } from "./limits.ts";
@@ -17,11 +18,11 @@ import { diskSpaceOf } from "./wal/disk/disk_space.ts";
 import { Ring } from "./wal/ring.ts";
 
 const LOOK_MS = 100;
-/** After so many looks without a write, the next ones are further apart. */
+/** After this many checks without a write, it checks less often. */
 const BUSY_LOOKS = 50;
 const QUIET_LOOK_MS = 500;
 const LOG_WAIT_MS = 30_000;
-/** Work between two rests of a snapshot, and the rest: other threads get their share of two cores. */
+/** A snapshot sleeps briefly after each slice of work, to leave CPU for other threads. */
 const WORK_MS = 2;
 const REST_MS = 0.5;
 
@@ -70,7 +71,7 @@ function start({ config, ringMemory, storeMemory, settingsMemory, serverId }: Lo
   return compactor;
 }
 
-/** Rests a little whenever there was work for `WORK_MS`. */
+/** Returns a function that sleeps for `REST_MS` after each `WORK_MS` of work. */
 function pauses(): () => void {
   const sleeper = new Int32Array(new SharedArrayBuffer(4));
   let restedAtMs = performance.now();

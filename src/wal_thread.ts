@@ -1,7 +1,9 @@
-// The log's thread: loads what is on disk, evicts what is beyond maxmemory, then writes what the ring brings.
+// The WAL thread: loads the data directory, evicts down to maxmemory, and then writes the ring to
+// disk.
 //
-// Once it serves it blocks for good between batches, so others speak to it by words in the ring only; its own messages
-// go to main. An error that is not the disk's is not caught: main ends the process.
+// Once running, it blocks between batches and never returns to its event loop, so other threads
+// signal it only through words in the ring. It reports to the main thread by messages. Any error
+// other than a disk error ends the process.
 import { Clock } from "./clock.ts";
 import { Settings } from "./config/settings.ts";
 import { EvictionLog } from "./engine/eviction_log.ts";
@@ -49,15 +51,15 @@ function run({ config, ringMemory, storeMemory, settingsMemory }: LogThreadStart
       scope.postMessage({ type: "loading", ...progress });
     loaded = load({ disk, walState: ring, store, settings, keyBytesMax, clock, onProgress, log });
   } catch (error) {
-    // A file that this user may not read, or that the disk cannot.
+    // A permission error or an I/O error.
     return refuse(`--data-dir ${config.dataDir} cannot be read`, error);
   }
   if ("error" in loaded) return fail(loaded.error);
   const { ok } = loaded, serverId = ok.serverId ?? crypto.getRandomValues(new Uint8Array(16));
   const firstSequence = ok.nextSequence, parts = new StoreParts(store);
   const writer = new LogWriter({ disk, ring, parts, serverId, firstSequence });
-  // From the first segment on workers may write in place, to answer clients while this still loads: not before all
-  // that is beyond maxmemory is written.
+  // Workers may write the WAL in place once a segment is open. Hold the writer's role, so that they
+  // do not before the initial evictions are written.
   ring.waitForRole(ROLE_WAL_THREAD);
   try {
     cleanUp(disk, ok);
@@ -67,7 +69,7 @@ function run({ config, ringMemory, storeMemory, settingsMemory }: LogThreadStart
     ring.setNumber("syncedSequence", firstSequence - 1);
     evictLoaded(settings, clock.nowMs(), ring, store, writer);
   } catch (error) {
-    // Main ends the process, and the log brings the data back.
+    // The main thread exits, and the data remains in the WAL.
     return refuse(`--data-dir ${config.dataDir} cannot be written`, error);
   }
   // The snapshot thread starts later, and a small disk can fill before that.
@@ -101,7 +103,7 @@ function log(level: "info" | "warning" | "error", text: string): void {
   scope.postMessage({ type: "log", level, text });
 }
 
-/** Evicts what is beyond maxmemory, and logs that, as eviction does later on. */
+/** Evicts keys until the loaded data fits in maxmemory, and logs their removal. */
 function evictLoaded(
   settings: Settings,
   nowMs: number,
@@ -112,7 +114,7 @@ function evictLoaded(
   const { account } = store, before = countEntries(store);
   const recorder = new EffectRecorder(store, ring);
   const evictor = new Evictor(store, new EvictionLog(recorder));
-  // Nobody knows how often the loaded entries were used: the policy alone decides.
+  // Access frequencies are unknown after loading, so admission is off.
   evictor.begin(settings.evictionPolicy, nowMs, false);
   evictor.useRules(settings.cacheRules);
   for (let isMore = true; isMore && !account.hasRoom(0);) {

@@ -1,5 +1,5 @@
-// A worker thread's entry: builds store, engine and server over the shared memories, and serves until told to
-// stop. It never ends the process itself: an error that is not caught reaches main, which does.
+// A worker thread's entry point: builds the store, engine and servers on the shared memory, and
+// serves until it is stopped. Uncaught errors go to the main thread, which ends the process.
 import { Bus } from "./process/bus.ts";
 import { readUserFile, writeUserFile } from "./cli/user_file.ts";
 import { Clock } from "./clock.ts";
@@ -91,7 +91,7 @@ scope.onmessage = ({ data: message }) => {
   if (message.type === "start") {
     starting = start(message).finally(() => starting = null);
   } else if (starting !== null) {
-    // What it needs is still being loaded.
+    // Wait until the worker has started.
     void starting.then(() => receive(message));
   } else receive(message);
 };
@@ -159,7 +159,7 @@ async function start(message: StartMessage): Promise<void> {
   const endChores = startChores(parts, services, log, nodes, engine, sweeper);
   stop = async () => {
     tls?.close();
-    // The bus stays: other workers may still wait for this one's answers.
+    // Keep the bus open, because other workers may still wait for this one's answers.
     await awaitInRuntime(Promise.all([tcp.stop(), http.stop()]));
     if (turns instanceof LoopTurns) turns.close();
     log.recorder?.close();
@@ -192,18 +192,18 @@ function warnOfEvictedQueues({ store, settings, logger }: Parts): void {
   };
 }
 
-/** Has main end the process. Until then this worker blocks, so that it serves nothing from a damaged store. */
+/** Asks the main thread to exit, and blocks, so that nothing is served from a corrupt store. */
 function abort(error: unknown): never {
   scope.postMessage({ type: "failed", error: failureText(error), environment: false });
   for (;;) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
 }
 
-/** Tells main why this worker cannot serve: something that the user can change. */
+/** Reports a startup error that the user can fix. */
 function refuse(error: string): void {
   scope.postMessage({ type: "failed", error, environment: true });
 }
 
-/** What all else is made of: the shared memories as this thread sees them, its clients, its turns and its log lines. */
+/** This thread's views of the shared memory, with its sessions, scheduler and logger. */
 type Parts = ReturnType<typeof openParts>;
 function openParts(message: StartMessage, io: Backend) {
   const { workerIndex } = message;
@@ -249,7 +249,7 @@ function openParts(message: StartMessage, io: Backend) {
   };
 }
 
-/** This worker's part in the log on disk, or in that of a group. */
+/** This worker's access to the WAL, or to the replication log in a cluster. */
 type Log = Awaited<ReturnType<typeof openLog>>;
 async function openLog(message: StartMessage, { settings, store, io }: Parts) {
   const { config, workerIndex, ringMemory, clusterMemory } = message;
@@ -259,7 +259,7 @@ async function openLog(message: StartMessage, { settings, store, io }: Parts) {
   const none = { ring: null, onDisk: null, cluster, lease, inPlace: null, recorder: null };
   if (ring === null) return { ...none, createGate: () => null, helpLoading: () => {} };
   const parts = await import("./persistence/worker_log.ts");
-  // In a cluster there is no log on disk: the ring is for the group's.
+  // In a cluster the ring feeds the replication log, and there is no WAL on disk.
   const onDisk = cluster === null ? ring : null;
   const own = parts.openWorkerLog(ring, onDisk !== null, store, config, workerIndex);
   return {
@@ -283,7 +283,7 @@ async function openLog(message: StartMessage, { settings, store, io }: Parts) {
   };
 }
 
-/** The way to the cluster's other nodes; null on a server by itself. */
+/** Opens the link to the cluster's other nodes. Returns null on a standalone server. */
 async function linkNodes(
   { config, workerIndex, nodeInboxes }: StartMessage,
   { messages, sessions, turns, users }: Parts,
@@ -305,7 +305,7 @@ async function linkNodes(
   });
 }
 
-/** What commands may ask of the server; this worker answers others' questions about its clients and users from now on. */
+/** Creates the services that commands use, and registers this worker's handlers on the bus. */
 function createServices(
   message: StartMessage,
   parts: Parts,
@@ -390,7 +390,7 @@ function createSweeper(parts: Parts, services: Services): ExpirySweeper {
   });
 }
 
-/** The servers of TCP and HTTP, which listen nowhere yet. */
+/** Creates the TCP and HTTP servers, without listening yet. */
 function createServers(
   { config, clientPlaces, workerIndex }: StartMessage,
   { settings, metrics, turns, logger, sessions, users, io, bus }: Parts,
@@ -415,7 +415,7 @@ function createServers(
     balancer: new ClientBalancer(settings, bus, workerIndex),
     lingeringMax: clientPlaces.lingeringMax,
     log: (level, text, client) => logger[level](text, client === "" ? {} : { client }),
-    // Others than HTTP's have a limit that leaves files for all.
+    // Only HTTP connections can exhaust the descriptors, since other clients are limited.
     onShort: () => http.giveFilesBack(),
   });
   const http = new HttpServer({
@@ -431,7 +431,10 @@ function createServers(
   return { tcp, http };
 }
 
-/** Starts what a worker does by a clock: heartbeat, expiry, eviction ahead of need, measuring. Gives how to end it all. */
+/**
+ * Starts the periodic tasks: heartbeat, expiry, background eviction and sampling. Returns a
+ * function that stops them.
+ */
 function startChores(
   { settings, store, clock, metrics, allMetrics, reportAlive }: Parts,
   services: Services,
@@ -482,7 +485,7 @@ function startChores(
   };
 }
 
-/** What /readyz tells; null: requests are welcome. */
+/** Returns why /readyz fails, or null if the server is ready. */
 function notReadyReason(
   settings: Settings,
   ring: Ring | null,

@@ -1,16 +1,16 @@
-// A worker's questions and answers: all workers are asked through their inboxes, main by message; it must not know what
-// the questions mean.
+// Request and response between threads: to all workers through their inboxes, and to the main
+// thread by `postMessage()`.
 import { deserialize, serialize } from "node:v8";
 import { createInboxMemory, Inbox } from "./inbox.ts";
 import { InboxReader } from "./inbox_reader.ts";
 import { Outbox } from "./outbox.ts";
 import { TOPIC } from "./topics.ts";
 
-/** What main alone can do. */
+/** Requests that only the main thread can handle. */
 const MAIN_QUESTIONS = ["rewrite-config", "shutdown", "snapshot", "cluster-request"] as const;
 export type MainQuestion = typeof MAIN_QUESTIONS[number];
 
-/** What can be asked; all but main's questions are answered by every worker. */
+/** All request kinds. Every worker answers those that are not for the main thread. */
 export type BusKind =
   | MainQuestion
   | "client-list"
@@ -26,7 +26,7 @@ export type BusKind =
   | "tracking-end"
   | "tracking-broken";
 
-/** A worker's question to main. */
+/** A worker's request to the main thread. */
 export interface BusAsk {
   readonly type: "bus-ask";
   readonly askId: number;
@@ -34,7 +34,7 @@ export interface BusAsk {
   readonly payload: unknown;
 }
 
-/** Main's answer, or why it has none. */
+/** The main thread's answer or error. */
 export interface BusAnswer {
   readonly type: "bus-answer";
   readonly askId: number;
@@ -42,28 +42,28 @@ export interface BusAnswer {
   readonly error?: string;
 }
 
-/** A question to another worker, as its inbox has it; the sender is who asks. */
+/** A request in another worker's inbox. */
 interface Question {
   readonly askId: number;
   readonly kind: BusKind;
   readonly payload: unknown;
 }
 
-/** What a worker or main answers; null: it cannot. */
+/** Null if the thread could not answer. */
 type Answer = { readonly value: unknown } | null;
 
 const BUS_TIMEOUT_MS = 2000;
-/** Questions of one worker that may wait for answers at the same time. */
+/** The maximum number of pending requests per worker. */
 export const BUS_QUESTIONS_MAX = 64;
 
-/** Takes the payload as it was asked; a promise is waited for, a throw counts as no answer. */
+/** Handles a request. A returned promise is awaited, and an exception counts as no answer. */
 export type BusAnswerer = (payload: unknown) => unknown;
 
 interface Waiting {
   readonly kind: BusKind;
-  /** By worker, as they come; main's is the only one. */
+  /** Indexed by worker. The main thread's answer is at index 0. */
   readonly answers: Answer[];
-  /** How many have not answered yet. */
+  /** The number of outstanding answers. */
   left: number;
   readonly resolve: (answers: unknown[]) => void;
   readonly reject: (reason: Error) => void;
@@ -71,7 +71,7 @@ interface Waiting {
 }
 
 export class Bus {
-  /** For messages that want no answer. */
+  /** For one-way messages. */
   readonly outbox: Outbox;
   readonly reader: InboxReader;
   readonly #post: (message: BusAsk) => void;
@@ -81,8 +81,9 @@ export class Bus {
   #lastAskId = 0;
 
   /**
-   * `post` sends a message to main; what comes back is handed to `receive`. `memories` are the inboxes of all workers;
-   * by default this worker is the only one. `yieldToEventLoop`: see InboxReader.
+   * `post` sends to the main thread, whose answers must be passed to `receive()`. `memories` are
+   * the inboxes of all workers, by default only this one's. See `InboxReader` for
+   * `yieldToEventLoop`.
    */
   constructor(
     post: (message: BusAsk) => void,
@@ -105,9 +106,9 @@ export class Bus {
   }
 
   /**
-   * The answers of all workers, this one included, in the workers' order, without those that have none within
-   * `timeoutMs`; or main's answer alone. Rejects with a clear Error past `BUS_QUESTIONS_MAX` waiting questions, and
-   * where main does not answer.
+   * Resolves to the main thread's answer, or to the answers of all workers in index order,
+   * including this one. Workers that do not answer within `timeoutMs` are omitted. Rejects if
+   * `BUS_QUESTIONS_MAX` requests are pending, or if the main thread does not answer.
    */
   ask<Value = unknown>(
     kind: BusKind,
@@ -137,12 +138,12 @@ export class Bus {
     }) as Promise<Value[]>;
   }
 
-  /** Sets what answers questions of `kind`; a later call replaces the earlier answerer. */
+  /** Sets or replaces the handler for requests of `kind`. */
   answer(kind: BusKind, answerer: BusAnswerer): void {
     this.#answerers.set(kind, answerer);
   }
 
-  /** Takes a message from main; false if it is not the bus's. */
+  /** Handles a message from the main thread. Returns false if it is not for the bus. */
   receive(message: { readonly type: string }): boolean {
     if (message.type !== "bus-answer") return false;
     const { askId, answer, error } = message as BusAnswer;
@@ -151,7 +152,7 @@ export class Bus {
     return true;
   }
 
-  /** Rejects every waiting question and takes no more messages; for a worker that stops. */
+  /** Rejects all pending requests and stops reading the inbox. */
   close(): void {
     for (const [askId, { kind }] of [...this.#waiting]) {
       this.#fail(askId, `Cannot request ${kind}: the worker is stopping`);
@@ -159,7 +160,7 @@ export class Bus {
     this.reader.close();
   }
 
-  /** One by one, so that a worker that is busy keeps the question from nobody else. */
+  /** Sends to each worker separately, so that a busy one does not delay the others. */
   #askWorkers(question: Question, timeoutMs: number): void {
     const bytes = serialize(question), { askId } = question;
     for (const worker of this.outbox.others) {
@@ -181,7 +182,7 @@ export class Bus {
   }
 
   async #answerOf({ kind, payload }: Question): Promise<Answer> {
-    // Not within the command that asks.
+    // Do not run the handler inside the requesting command.
     await Promise.resolve();
     try {
       const answerer = this.#answerers.get(kind);
@@ -191,7 +192,7 @@ export class Bus {
     }
   }
 
-  /** An answer that comes after its time was over is dropped. */
+  /** Records an answer. Late answers are ignored. */
   #take(askId: number, worker: number, answer: Answer): void {
     const waiting = this.#waiting.get(askId);
     if (waiting === undefined) return;

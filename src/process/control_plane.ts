@@ -1,4 +1,4 @@
-// Answers the questions that workers ask main, because main alone can do what they want; it must not know what they mean.
+// The main thread's dispatcher for requests from workers.
 import type { BusAnswer, BusAnswerer, BusAsk, MainQuestion } from "./bus.ts";
 
 export class ControlPlane {
@@ -9,12 +9,12 @@ export class ControlPlane {
     this.#post = post;
   }
 
-  /** Sets what answers questions of `kind`. */
+  /** Sets the handler for requests of `kind`. */
   answer(kind: MainQuestion, answerer: BusAnswerer): void {
     this.#answerers.set(kind, answerer);
   }
 
-  /** Takes a message from worker `workerIndex`; false if it is not a question. */
+  /** Handles a worker's message. Returns false if it is not a request. */
   receive(workerIndex: number, message: { readonly type: string }): boolean {
     if (message.type !== "bus-ask") return false;
     void this.#answer(workerIndex, message as BusAsk);

@@ -1,6 +1,5 @@
-// What the process learns from and tells the machine around it: cores, memory, environment
-// variables, standard streams. The one file outside thread entries, cli and server that may use
-// Deno's own functions for it; it must not know what the facts are used for.
+// The process's environment: cores, memory, environment variables and standard streams. Outside the
+// thread entry points, `cli/` and `server/`, only this file may use Deno's APIs for them.
 
 import process from "node:process";
 import { type HostFacts } from "../config/config.ts";
@@ -15,17 +14,16 @@ export function systemName(): string {
   try {
     release = ` ${Deno.osRelease()}`;
   } catch {
-    // Without --allow-sys=osRelease the name alone has to do.
+    // The release needs --allow-sys=osRelease.
   }
   return `${name}${release} ${Deno.build.arch}`;
 }
 
-/** Resident bytes of the whole process, all threads. */
 export function residentBytes(): number {
   return Deno.memoryUsage().rss;
 }
 
-/** Time that the whole process has had on processors, all threads. */
+/** Returns the CPU time of all threads. */
 export function cpuSeconds(): { readonly user: number; readonly system: number } {
   const { user, system } = process.cpuUsage();
   return { user: user / 1e6, system: system / 1e6 };
@@ -48,7 +46,7 @@ export function createBusyTest(): () => boolean {
   };
 }
 
-/** Cores and memory that this process may use. Throws Deno's NotCapable without its permission. */
+/** Returns the cores and memory available. Throws NotCapable if the permission is missing. */
 export function readHostFacts(): HostFacts {
   const totalBytes = Deno.systemMemoryInfo().total, constrainedBytes = process.constrainedMemory();
   return {
@@ -58,7 +56,7 @@ export function readHostFacts(): HostFacts {
   };
 }
 
-/** What Docker, Podman and Kubernetes put into each container. */
+/** Files that Docker, Podman and Kubernetes create in each container. */
 const CONTAINER_SIGNS = [
   "/.dockerenv",
   "/run/.containerenv",
@@ -74,12 +72,12 @@ function exists(path: string): boolean {
   }
 }
 
-/** The cgroup's limit where it is one: 0 and what lies above the machine's memory stand for none. */
+/** Returns the cgroup's limit, or the machine's memory if that limit is 0 or larger. */
 export function grantedMemoryBytes(constrainedBytes: number, totalBytes: number): number {
   return constrainedBytes > 0 && constrainedBytes < totalBytes ? constrainedBytes : totalBytes;
 }
 
-/** The variables that flags may come from, by their first names: serve may read no others than `MAYFLY_*`. */
+/** Reads the flags' variables, keyed by their primary names. `serve` may only read `MAYFLY_*`. */
 export function readEnvironment(): Record<string, string | undefined> {
   return Object.fromEntries(FLAG_NAMES.map((flag) => {
     const names = environmentSpellings(flag), given = names.find((name) => readVariable(name));
@@ -87,7 +85,10 @@ export function readEnvironment(): Record<string, string | undefined> {
   }));
 }
 
-/** A variable's text; the sign for lost characters where it is none, because Deno's error shows what it holds. */
+/**
+ * Reads a variable. Returns U+FFFD if it is not valid Unicode, as Deno's error would leak its
+ * value.
+ */
 export function readVariable(name: string): string | undefined {
   try {
     return Deno.env.get(name);
@@ -97,7 +98,10 @@ export function readVariable(name: string): string | undefined {
   }
 }
 
-/** The absolute form of an existing path, or the path itself on a file system that cannot resolve it. */
+/**
+ * The absolute form of an existing path, or the path itself on a file system that cannot resolve
+ * it.
+ */
 export function absolutePath(path: string): string {
   try {
     return Deno.realPathSync(path);
@@ -106,7 +110,7 @@ export function absolutePath(path: string): string {
   }
 }
 
-/** Whether somebody watches standard error. */
+/** Whether standard error is a terminal. */
 export function isTerminal(): boolean {
   return Deno.stderr.isTerminal();
 }
@@ -115,7 +119,7 @@ export function writeStdout(text: string): void {
   writeAll(Deno.stdout, text);
 }
 
-/** Whole lines come out whole: one write where the system takes it at once. */
+/** Uses a single write if the system accepts it, so that lines are not interleaved. */
 export function writeStderr(text: string): void {
   writeAll(Deno.stderr, text);
 }
@@ -144,6 +148,6 @@ function writeAll(stream: { writeSync(bytes: Uint8Array): number }, text: string
       rest = rest.subarray(written);
     }
   } catch {
-    // Nobody reads any more, or the disk below is full: that must not stop a server.
+    // A closed pipe or a full disk must not stop the server.
   }
 }

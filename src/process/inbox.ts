@@ -1,11 +1,10 @@
-// A worker's inbox in shared memory: every thread appends frames of bytes, the worker alone takes them out; it must
-// not know what the bytes mean.
+// A worker's inbox: a ring of frames in shared memory, with many writers and one reader.
 //
-// Invariant: a writer reserves space first, so appending never waits and may be done with a lock held. A place is one
-// atomic add, so writers that hold the same lock while they append to several inboxes give all readers one order. A
-// frame is published by storing its first word; what was taken is zeroed before its space is given back, so old bytes
-// never look like a published frame. Cursors are int32 in units of 8 bytes and wrap: compared as (a - b) | 0, used as
-// index through the mask.
+// A writer reserves space first, so appending never waits and may be done under a lock. A position
+// is claimed with one atomic add, so writers that append to several inboxes under the same lock
+// give all readers the same order. A frame is published by storing its first word. Consumed frames
+// are zeroed before their space is released, so stale bytes never look published. Cursors are
+// wrapping int32 in units of 8 bytes: compare them as `(a - b) | 0`, and mask them to index.
 //
 //   frame   int32 length << 3 | form << 1 | 1    int32 sender << 8 | topic    bytes, padded to 8
 import { INBOX_BYTES } from "../limits.ts";
@@ -14,30 +13,33 @@ import { awaitInRuntime, sleepUntilWoken, wakeSleeper } from "../runtime/runtime
 const UNIT_BYTES = 8;
 const CONTROL_BYTES = 256;
 
-// Words of control, in cache lines of 16.
+// Offsets of the control words, in cache lines of 16.
 const TAIL = 0;
 const FREE_UNITS = 16;
-/** Threads that wait for space, and what changes when there is some. */
+/** The number of threads waiting for space, and a counter that changes when space is freed. */
 const WAITERS = 17;
 const SPACE_EPOCH = 18;
 const HEAD = 32;
-/** 1 while the reader sleeps: the writer that sets it to 0 wakes it. The next word belongs to `sleepUntilWoken()`. */
+/**
+ * 1 while the reader sleeps: the writer that sets it to 0 wakes it. The next word belongs to
+ * `sleepUntilWoken()`.
+ */
 const SLEEPING = 48;
 
-/** What a frame is of its message. */
+/** A frame's form: which part of its message it holds. */
 export const WHOLE = 0;
-/** One of several, and more come. */
+/** More parts follow. */
 export const PART = 1;
 export const LAST_PART = 2;
-/** No more comes, and the parts so far are void. */
+/** The message is cancelled, and its earlier parts must be discarded. */
 export const WITHDRAWN = 3;
 
-/** Waiting threads look by themselves this often: a wake that is lost costs no more. */
+/** Waiters poll at this interval, which bounds the cost of a lost wake-up. */
 const SPACE_LOOK_MS = 100;
-/** Shorter pieces are copied byte by byte: a call of `set()` costs more. */
+/** Shorter ranges are copied byte by byte, which is cheaper than `set()`. */
 const COPY_BYTES_MIN = 48;
 
-/** `inboxBytes`: a power of two. `cursorStart`: for tests, where cursors begin. */
+/** `inboxBytes` must be a power of two. `cursorStart` lets tests choose the initial cursors. */
 export function createInboxMemory(inboxBytes = INBOX_BYTES, cursorStart = 0): SharedArrayBuffer {
   if (!Number.isInteger(Math.log2(inboxBytes)) || inboxBytes < 256 || inboxBytes > 2 ** 30) {
     throw new RangeError(
@@ -51,14 +53,14 @@ export function createInboxMemory(inboxBytes = INBOX_BYTES, cursorStart = 0): Sh
   return memory;
 }
 
-/** Units that a frame of so many bytes takes. */
+/** Returns the size of a frame in units, including its header. */
 function unitsOf(lengthBytes: number): number {
   return (lengthBytes + UNIT_BYTES + 7) >>> 3;
 }
 
 /** One thread's view of an inbox. */
 export class Inbox {
-  /** The longest frame: an eighth of the ring, so that a half that is free always fits several. */
+  /** An eighth of the ring, so that several frames always fit once half of it is free. */
   readonly frameBytesMax: number;
   readonly #words: Int32Array;
   readonly #data: Int32Array;
@@ -77,14 +79,14 @@ export class Inbox {
     this.frameBytesMax = this.#bytes.length / 8 - UNIT_BYTES;
   }
 
-  // ---- writers --------------------------------------------------------------------------------------
+  // ---- writers ----------------------------------------------------------------------------------
 
-  /** Reserves space for a frame of so many bytes; false, and nothing reserved, if there is too little. */
+  /** Reserves space for a frame. Returns false if there is not enough. */
   reserve(lengthBytes: number): boolean {
     const words = this.#words, units = unitsOf(lengthBytes);
     let free = Atomics.load(words, FREE_UNITS);
     while (free >= units) {
-      // Others wait: what is left of a full inbox is not given to small frames before large ones.
+      // Leave the rest to waiting writers, so that small frames cannot starve large ones.
       if (free < this.#halfUnits && Atomics.load(words, WAITERS) !== 0) return false;
       const seen = Atomics.compareExchange(words, FREE_UNITS, free, free - units);
       if (seen === free) return true;
@@ -93,12 +95,12 @@ export class Inbox {
     return false;
   }
 
-  /** Gives back what `reserve()` took for a frame that is not appended. */
+  /** Releases a reservation that will not be used. */
   release(lengthBytes: number): void {
     this.#free(unitsOf(lengthBytes));
   }
 
-  /** Resolves when half of the inbox is free, or after a while; the caller then tries again. */
+  /** Resolves when half of the inbox is free, or after a timeout. The caller then retries. */
   spaceFreed(): Promise<void> {
     // One wait serves all connections of this thread.
     return this.#spaceFreed ??= awaitInRuntime(this.#waitForSpace());
@@ -127,11 +129,11 @@ export class Inbox {
     ) wakeSleeper(words, SLEEPING);
   }
 
-  // ---- the reader -----------------------------------------------------------------------------------
+  // ---- the reader -------------------------------------------------------------------------------
 
   /**
-   * Moves published frames, as they are, to the start of `into`, which holds `frameBytesMax` and 8 bytes at least;
-   * gives how many bytes they take, 0 if there are none.
+   * Moves published frames to the start of `into`, which must hold at least `frameBytesMax` + 8
+   * bytes. Returns their total size, or 0 if there are none.
    */
   take(into: Uint8Array): number {
     const words = this.#words, data = this.#data, mask = this.#mask, head = words[HEAD];
@@ -158,7 +160,7 @@ export class Inbox {
     return count;
   }
 
-  /** Resolves once the next frame may be there. */
+  /** Resolves when a frame may have arrived. */
   async filled(): Promise<void> {
     const words = this.#words;
     Atomics.store(words, SLEEPING, 1);
@@ -169,7 +171,7 @@ export class Inbox {
     await sleepUntilWoken(words, SLEEPING);
   }
 
-  /** Ends the reader's sleep without a frame. */
+  /** Wakes the reader without a frame. */
   rouse(): void {
     Atomics.store(this.#words, SLEEPING, 0);
     wakeSleeper(this.#words, SLEEPING);
@@ -187,7 +189,7 @@ export class Inbox {
     Atomics.add(words, WAITERS, 1);
     const epoch = Atomics.load(words, SPACE_EPOCH);
     const isFree = Atomics.load(words, FREE_UNITS) >= this.#halfUnits;
-    // Even if it need not wait it comes back later: `spaceFreed()` has to hold the promise before it is over.
+    // Always await, so that `spaceFreed()` stores the promise before it is cleared below.
     await (isFree ? null : Atomics.waitAsync(words, SPACE_EPOCH, epoch, SPACE_LOOK_MS).value);
     Atomics.sub(words, WAITERS, 1);
     this.#spaceFreed = null;

@@ -1,13 +1,12 @@
-// Hands a worker the messages from its inbox, a short time in each turn, so that its clients have theirs; it does not
-// know what the messages mean.
+// Dispatches the messages of a worker's inbox, in short time slices so that clients are served too.
 import { type Inbox, LAST_PART, PART, WITHDRAWN } from "./inbox.ts";
 
-/** Longer than this, messages are not handed out at a time. */
+/** The length of a time slice. */
 const TURN_MS_MAX = 0.25;
-/** Messages between two looks at the clock. */
+/** Messages dispatched between clock reads. */
 const MESSAGES_PER_LOOK = 32;
 
-/** Takes `bytes[start..end]`, which are others' once it returns, and which worker they come from. */
+/** Receives `bytes[start..end]`, which are valid only during the call, and the sender's index. */
 export type MessageListener = (
   bytes: Uint8Array<ArrayBuffer>,
   start: number,
@@ -19,7 +18,7 @@ export class InboxReader {
   readonly #inbox: Inbox;
   readonly #yieldToEventLoop: () => Promise<void>;
   readonly #listeners: (MessageListener | undefined)[] = [];
-  /** What was taken and not handed out yet: from `#at` to `#end`. Made with the first message. */
+  /** Frames not yet dispatched, from `#at` to `#end`. Allocated on first use. */
   #taken: Uint8Array<ArrayBuffer> | null = null;
   #words = new DataView(new ArrayBuffer(0));
   #at = 0;
@@ -28,18 +27,18 @@ export class InboxReader {
   readonly #parts = new Map<number, Uint8Array<ArrayBuffer>[]>();
   #isClosed = false;
 
-  /** `yieldToEventLoop` resolves once what the worker's sockets had waiting was served. */
+  /** `yieldToEventLoop` resolves once the worker's ready sockets have been served. */
   constructor(inbox: Inbox, yieldToEventLoop: () => Promise<void>) {
     this.#inbox = inbox;
     this.#yieldToEventLoop = yieldToEventLoop;
   }
 
-  /** Sets what takes messages of a topic; those without a listener are dropped. */
+  /** Sets a topic's listener. Messages without a listener are dropped. */
   listen(topic: number, listener: MessageListener): void {
     this.#listeners[topic] = listener;
   }
 
-  /** Hands out messages until `close()`; sleeps while there are none. */
+  /** Dispatches messages until `close()`. */
   async run(): Promise<void> {
     while (!this.#isClosed) {
       if (this.#handOut()) await this.#yieldToEventLoop();
@@ -52,7 +51,7 @@ export class InboxReader {
     this.#inbox.rouse();
   }
 
-  /** Whether there may be more when its time is over. */
+  /** Dispatches for one time slice. Returns whether more messages may be waiting. */
   #handOut(): boolean {
     const untilMs = performance.now() + TURN_MS_MAX;
     do {

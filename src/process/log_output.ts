@@ -1,14 +1,13 @@
-// Writes log records as lines, text for people or JSON for machines; only main does. It must not know where the lines go: a
-// line comes whole, with its end, to `write`.
+// Formats server log records as lines of text or JSON, on the main thread.
 //
-// A logging library would take 3 MB here for these few rules.
+// A logging library would take 3 MB for these few rules.
 
 import { type LogRecord, singleLine } from "./logger.ts";
 
-/** What tools that collect logs call a warning. */
+/** The level names that log collectors expect. */
 const LEVELS_IN_JSON = { debug: "DEBUG", info: "INFO", warning: "WARN", error: "ERROR" } as const;
 
-/** Gives what writes one record. `write` gets one whole line per call and must not throw. */
+/** Returns a function that writes a record. `write` gets one whole line and must not throw. */
 export function openLogOutput(
   format: "text" | "json",
   write: (line: string) => void,

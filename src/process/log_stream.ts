@@ -1,7 +1,8 @@
 // The lines of the server log on their way to standard error.
 //
-// A pipe that nobody reads blocks its writer, and the main thread also handles SAVE, signals and shutdown. So once the
-// server runs, lines are written in the background, and dropped if too many are waiting.
+// A pipe that nobody reads blocks its writer, and the main thread also handles SAVE, signals and
+// shutdown. So once the server runs, lines are written in the background, and dropped if too many
+// are waiting.
 
 export interface LogSink {
   writeSync(text: string): void;

@@ -1,28 +1,26 @@
-// The log as every thread sees it: levels, records, and a Logger that hands records to whoever
-// writes them. It must not know where they end: workers post them to main, main writes them, so
-// that no worker waits for a slow reader of the log.
+// The server log's levels, records and logger. Workers post their records to the main thread, which
+// writes them, so that no worker blocks on a slow reader of the log.
 
 import { LOG_LEVELS, type LogLevel } from "../config/flags.ts";
 
-/** Small facts beside the message; texts are shown bounded and with control characters escaped. */
+/** Structured fields. In text lines, they are truncated and control characters are escaped. */
 export type LogFields = Readonly<Record<string, string | number | boolean>>;
 
-/** One line of the log, as it travels from a worker to main. */
 export interface LogRecord {
   readonly level: LogLevel;
   /** The thread: `main`, `worker-0`. */
   readonly source: string;
   readonly message: string;
   readonly fields: LogFields;
-  /** Wall clock, milliseconds since 1970. */
+  /** Unix time. */
   readonly atMs: number;
 }
 
 export interface LoggerOptions {
   readonly source: string;
-  /** Asked for every record, so that CONFIG SET loglevel counts at once. */
+  /** Called for every record, so that CONFIG SET loglevel applies immediately. */
   readonly lowestLevel: () => LogLevel;
-  /** Takes the record on; must not throw. */
+  /** Must not throw. */
   readonly emit: (record: LogRecord) => void;
   readonly nowMs?: () => number;
 }
@@ -55,9 +53,9 @@ export class Logger {
 }
 
 /**
- * A worker's logger: `post` sends the record to main, `takePlace` says whether there is room on the
- * way (`Settings.takeLogPlace`). A record without room is dropped; the next one that finds room
- * carries the count as `droppedBefore`.
+ * Creates a logger that posts records to the main thread. A record is dropped if `takePlace`
+ * (`Settings.takeLogPlace`) finds the queue full. The next record that is sent reports the count as
+ * `droppedBefore`.
  */
 export function createWorkerLogger(
   source: string,
@@ -78,14 +76,14 @@ export function createWorkerLogger(
   return new Logger({ source, lowestLevel, emit });
 }
 
-/** Logs what the runtime and libraries print in this thread, so that it has the log's format and blocks nobody. */
+/** Redirects this thread's console to the server log, which formats it and never blocks. */
 export function captureConsole(log: (text: string) => void): void {
   for (const method of ["debug", "log", "info", "warn", "error"] as const) {
     console[method] = (...values: unknown[]) => log(singleLine(values.join(" ")));
   }
 }
 
-/** `text` on one line: control characters as `\xNN`, bounded at 2,000 characters. */
+/** Truncates `text` to 2,000 characters, and escapes control characters as `\n` or `\xNN`. */
 export function singleLine(text: string): string {
   const bounded = text.length > 2000 ? `${text.slice(0, 2000)}...` : text;
   return bounded.replace(

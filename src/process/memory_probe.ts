@@ -1,17 +1,24 @@
 // Finds out whether the system would grant a reservation, by making it and releasing it at once.
 //
-// The limits themselves cannot be read without access to /proc, and shared memory cannot be released on demand, so a
-// failed attempt with the real thing could leave the runtime without memory.
+// The limits themselves cannot be read without access to /proc, and shared memory cannot be
+// released on demand, so a failed attempt with the real thing could leave the runtime without
+// memory.
 import { platform } from "../runtime/platform.ts";
 
-/** Heap, stack and buffers of a thread. Except on Windows, V8's code range of 512 MiB is writable and counts too. */
+/**
+ * Heap, stack and buffers of a thread. Except on Windows, V8's code range of 512 MiB is writable
+ * and counts too.
+ */
 const THREAD_BYTES = (platform.commitsReservations ? 128 : 640) * 2 ** 20;
 /** Linux refuses a single mapping that is larger than RAM and swap, even without a limit. */
 const PIECES_PER_MEMORY = 2;
 /** A limit above this multiple of the machine's memory is as good as none. */
 const PROBED_TIMES_MAX = 8;
 
-/** `threadCount`: threads that have yet to start. `memoryBytes`: the memory of the machine or its container. */
+/**
+ * `threadCount`: threads that have yet to start. `memoryBytes`: the memory of the machine or its
+ * container.
+ */
 export function canReserve(bytes: number, threadCount: number, memoryBytes: number): boolean {
   const pieceBytes = Math.ceil(memoryBytes / PIECES_PER_MEMORY), pieces: ArrayBuffer[] = [];
   let left = Math.min(bytes, memoryBytes * PROBED_TIMES_MAX) + threadCount * THREAD_BYTES;

@@ -1,39 +1,38 @@
-// The way between a node's workers and its cluster's thread, for what goes to other nodes and what comes from them; it knows
-// neither the network nor what a message says.
+// The inboxes between a node's workers and its cluster thread, for traffic with other nodes.
 import { createInboxMemory, Inbox } from "./inbox.ts";
 import { InboxReader } from "./inbox_reader.ts";
 import { Outbox } from "./outbox.ts";
 
 export const NODE_TOPIC = {
-  /** What clients publish, for all nodes, and for those of one group. */
+  /** Published messages, for all nodes and for the nodes of one group. */
   messages: 1,
   groupMessages: 2,
   /** A command for the primary of a group, and its reply. */
   command: 3,
   answer: 4,
-  /** Of a replica: the log has changed a key that clients may wait for. The database's number, then the key. */
+  /** On a replica: a key that clients may be blocked on has changed. The database, then the key. */
   changedKey: 5,
-  /** And those that clients may keep copies of: a list; empty: all keys. */
+  /** On a replica: a list of changed keys that clients may have cached. Empty means all keys. */
   changedCopies: 7,
-  /** Memory is needed for what comes from another group: so many bytes, as a float64. */
+  /** A request to free memory for keys from another group: the bytes, as a float64. */
   room: 6,
   /** The replication log has changed users. One byte: 1 to disconnect all clients. */
   usersChanged: 8,
 } as const;
 
-/** One for each worker, then that of the cluster's thread. */
+/** Creates one inbox per worker, followed by the cluster thread's. */
 export function createNodeInboxes(workerCount: number): SharedArrayBuffer[] {
   return Array.from({ length: workerCount + 1 }, () => createInboxMemory());
 }
 
-/** One thread's end of the way. */
+/** One thread's view of the inboxes. */
 export class NodeInboxes {
   readonly reader: InboxReader;
-  /** Where the cluster's thread is found. */
+  /** The index of the cluster thread's inbox. */
   readonly cluster: number;
   readonly #outbox: Outbox;
 
-  /** `own`: the number of the worker, null for the cluster's thread. `yieldToEventLoop`: see InboxReader. */
+  /** `own` is the worker's index, or null for the cluster thread. */
   constructor(
     memories: readonly SharedArrayBuffer[],
     own: number | null,
@@ -45,7 +44,7 @@ export class NodeInboxes {
     this.#outbox = new Outbox(inboxes, own ?? this.cluster);
   }
 
-  /** Sends a message of any length; false if there was no space for it within `timeoutMs`. */
+  /** Sends a message of any length. Returns false if no space was free within `timeoutMs`. */
   send(to: number, topic: number, bytes: Uint8Array, timeoutMs: number): Promise<boolean> {
     return this.#outbox.send([to], topic, bytes, timeoutMs);
   }

@@ -1,28 +1,35 @@
-// How many clients the limit of open files leaves room for. The limit itself may not be read, but opening files and
-// closing them again finds it. All that 10,000 clients need would take 0.1 s and 5 MB, so a start tries for the first of
-// them, which finds the usual limits of 256 and 1024, and the rest is tried for as clients come.
+// Derives the maximum number of clients from the open file limit.
+//
+// The server has no permission to read that limit, so it probes by opening files. Probing for
+// 10,000 clients would take 0.1 s and 5 MB. Startup therefore probes only enough to find the usual
+// limits of 256 and 1024, and the rest is probed as clients connect.
 import type { Config } from "../config/config.ts";
 import { LINGERING_SOCKETS_MAX } from "../limits.ts";
 import { NULL_DEVICE } from "../runtime/platform.ts";
 import type { ClientPlaces } from "./worker_messages.ts";
 
-/** How many connections of HTTP have a file kept for them; they come on top of `--max-clients`. */
+/** Descriptors reserved for HTTP connections, in addition to `--max-clients`. */
 const HTTP_FILES_KEPT = 256;
-/** Log, snapshot, directories, and a client that is refused because there are too many. */
+/** For the WAL, a snapshot, directories, and a client that is being rejected. */
 const DISK_FILES_KEPT = 16;
-/** What the runtime opens for each thread, and what a worker opens of the log. */
+/** Descriptors that the runtime opens per thread, and that each worker opens for the WAL. */
 const FILES_PER_THREAD = 8;
 const DISK_FILES_PER_WORKER = 2;
-/** The native event loop: an eventfd, a timer, up to two pollers, and the copy of a descriptor that is being accepted. */
+/**
+ * The native event loop: an eventfd, a timer, up to two pollers, and the copy of a descriptor that
+ * is being accepted.
+ */
 const LOOP_FILES_PER_WORKER = 5;
-/** Of a limit that is too low, HTTP and the sockets that linger get these parts at most. */
+/** The largest shares of a low limit that go to HTTP and to lingering sockets. */
 const HTTP_PART = 1 / 8;
 const LINGERING_PART = 1 / 16;
 
-/** A start tries for at least this many files, and for the first clients. */
+/** Startup probes for at least this many files and clients. */
 const START_FILES = 1024;
 const START_CLIENTS = 512;
-/** Where clients come within half of this many of what was tried for, files for this many more are tried for. */
+/**
+ * Clients probed for at a time, once the connected ones are within half of this of the last probe.
+ */
 const CLIENTS_AHEAD = 512;
 
 const NO_MORE_FILES = ["EMFILE", "ENFILE"];
@@ -39,7 +46,7 @@ type FilesOf = Pick<
   | "unixSocket"
 >;
 
-/** Finds the places for `clientsMax` clients before any thread is started; `countFiles` is an argument for tests. */
+/** Probes for `clientsMax` clients, before any thread starts. Tests replace `countFiles`. */
 export function findClientPlaces(
   config: FilesOf,
   clientsMax: number,
@@ -77,8 +84,8 @@ export function findClientPlaces(
 }
 
 /**
- * The most clients that CONFIG SET may allow, `clientsMax` if there is room for them, while `connected` are there. What the
- * start has not tried is tried now; for a moment other threads may then find no file, so the first are given back at once.
+ * Returns the highest limit up to `clientsMax` that CONFIG SET may set, with `connected` clients.
+ * It probes beyond what startup did, so other threads may briefly find no free descriptor.
  */
 export function clientsAllowed(
   places: ClientPlaces,
@@ -97,7 +104,7 @@ function keptBesideClients({ httpMax, lingeringMax }: ClientPlaces): number {
   return DISK_FILES_KEPT + httpMax + lingeringMax;
 }
 
-/** Tries for more files as clients come, and lowers `clientsMax` of the settings where there are too few. */
+/** Probes for more descriptors as clients connect, and lowers `clientsMax` if there are too few. */
 export class ClientFiles {
   readonly #settings: ClientLimit;
   readonly #places: ClientPlaces;
@@ -111,7 +118,9 @@ export class ClientFiles {
     this.#clientsTried = places.clientsTried;
   }
 
-  /** To be called once a second. Gives how many more files there were where that was too few, else null. */
+  /**
+   * Called once a second. Returns the number of free descriptors if they are too few, else null.
+   */
   look(): number | null {
     const { clientsMax, connectedClients: connected } = this.#settings;
     if (clientsMax <= this.#clientsTried) return null;
@@ -130,7 +139,7 @@ export class ClientFiles {
 
 type ClientLimit = { clientsMax: number; readonly connectedClients: number };
 
-/** What the server itself will open. */
+/** Returns the descriptors that the server needs for itself. */
 function filesOfThreads(
   { workerCount, isPersistent, hosts, unixSocket, ...ports }: FilesOf,
 ): number {
@@ -148,14 +157,14 @@ export function hasFilesForThread(): boolean {
   return countSpareFiles(FILES_PER_THREAD) === FILES_PER_THREAD;
 }
 
-/** Opens up to `wanted` files, and closes them; gives how many there were. */
+/** Opens up to `wanted` files and closes them again. Returns how many it could open. */
 export function countSpareFiles(wanted: number): number {
   const files: Deno.FsFile[] = [];
   try {
     while (files.length < wanted) files.push(Deno.openSync(NULL_DEVICE));
     return wanted;
   } catch (error) {
-    // Anything else tells nothing about the limit.
+    // Other errors say nothing about the limit.
     return NO_MORE_FILES.includes((error as { code?: string }).code ?? "") ? files.length : wanted;
   } finally {
     for (const file of files) file.close();

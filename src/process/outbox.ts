@@ -1,13 +1,13 @@
-// What a worker sends messages to other workers' inboxes with: space is reserved in all of them or in none, before any
-// lock is taken, and a long message goes in parts; it must not know what the messages mean.
+// Sends messages to other workers' inboxes. Space is reserved in all targets or in none, before any
+// lock is taken. Long messages are sent in parts.
 import { type Inbox, LAST_PART, PART, WHOLE, WITHDRAWN } from "./inbox.ts";
 
 const NOTHING = new Uint8Array(0);
 
 /**
- * The way of a message: `reserve()`, or `prepare()` where it may be long or may have to wait; then the caller takes
- * its locks, and for each inbox calls `post()` or `withdraw()` once. `send()` does all of it without a lock. A caller
- * that waits for each message before it begins the next one has them arrive in this order.
+ * To send under a lock, first call `reserve()`, or `prepare()` if the message may be long or may
+ * wait. Then take the locks, and call `post()` or `withdraw()` once per target. Without locks, use
+ * `send()`. Messages arrive in order if each is awaited before the next begins.
  */
 export class Outbox {
   /** All workers but this one. */
@@ -15,12 +15,12 @@ export class Outbox {
   readonly #inboxes: readonly Inbox[];
   readonly #sender: number;
   readonly #frameBytesMax: number;
-  /** Parts are told apart by their sender alone, so only one long message is on its way at a time. */
+  /** Parts are identified only by their sender, so one long message is in flight at a time. */
   #long: PromiseWithResolvers<void> | null = null;
-  /** Inboxes that still wait for its end. */
+  /** The number of inboxes that still await the long message's last part. */
   #longLeft = 0;
 
-  /** `inboxes` of all workers, by their index; `sender`: this worker's own. */
+  /** `inboxes` is indexed by worker, and `sender` is this worker's index. */
   constructor(inboxes: readonly Inbox[], sender: number) {
     this.#inboxes = inboxes;
     this.#sender = sender;
@@ -33,14 +33,17 @@ export class Outbox {
     return lengthBytes > this.#frameBytesMax;
   }
 
-  /** Reserves space for a message that is not long, in all inboxes at once; false, and none reserved, without it. */
+  /**
+   * Reserves space for a short message in all targets. Returns false, reserving none, if one is
+   * full.
+   */
   reserve(targets: readonly number[], lengthBytes: number): boolean {
     return this.#lacking(targets, lengthBytes) === null;
   }
 
   /**
-   * Waits for space for a message of any length, holding none meanwhile, and sends all of a long one but its end.
-   * False if `timeoutMs` passed before anything was sent.
+   * Waits for space without holding any, and sends all but the last part of a long message. Returns
+   * false if `timeoutMs` passed before anything was sent.
    */
   async prepare(
     targets: readonly number[],
@@ -56,7 +59,7 @@ export class Outbox {
     this.#longLeft = targets.length;
     const end = this.#lastStart(bytes.length), step = this.#frameBytesMax;
     for (let at = 0; at < end; at += step) {
-      // Once it has begun it is finished: the readers hold its first parts.
+      // No timeout after the first part, because the readers are holding it.
       if (!await this.#wait(targets, step, at === 0 ? untilMs : Infinity)) {
         this.#endLong(targets.length);
         return false;
@@ -76,17 +79,17 @@ export class Outbox {
     if (start !== 0) this.#endLong(1);
   }
 
-  /** Gives back the space reserved in an inbox that is not to have the message after all. */
+  /** Cancels the message for one target, and releases its reserved space. */
   withdraw(target: number, lengthBytes: number): void {
     const inbox = this.#inboxes[target], start = this.#lastStart(lengthBytes);
     if (start === 0) return inbox.release(lengthBytes);
-    // The end of the message takes one unit more than its bytes, which is all that this frame needs.
+    // Keep one unit of the reservation for the WITHDRAWN frame.
     inbox.release(lengthBytes - start - 8);
     inbox.append(this.#sender, 0, WITHDRAWN, NOTHING, 0, 0);
     this.#endLong(1);
   }
 
-  /** Sends a message of any length to all targets; false if they had no space for it within `timeoutMs`. */
+  /** Sends a message of any length. Returns false if no space was free within `timeoutMs`. */
   async send(
     targets: readonly number[],
     topic: number,
@@ -98,7 +101,7 @@ export class Outbox {
     return true;
   }
 
-  /** Where the last frame of a message begins; 0 if it has one alone. */
+  /** Returns the offset of a message's last frame, which is 0 for a short message. */
   #lastStart(lengthBytes: number): number {
     if (lengthBytes <= this.#frameBytesMax) return 0;
     return lengthBytes - (lengthBytes % this.#frameBytesMax || this.#frameBytesMax);
@@ -113,7 +116,9 @@ export class Outbox {
     }
   }
 
-  /** Reserves in all inboxes, or gives the first that has too little space. */
+  /**
+   * Reserves in all targets and returns null, or returns the first full inbox and reserves nothing.
+   */
   #lacking(targets: readonly number[], lengthBytes: number): Inbox | null {
     for (let i = 0; i < targets.length; i++) {
       const inbox = this.#inboxes[targets[i]];

@@ -1,4 +1,5 @@
-// The state of a cluster node that its threads share: role, lease, replication progress and topology.
+// The state of a cluster node that its threads share: role, lease, replication progress and
+// topology.
 //
 // The cluster thread writes it and the workers read it, except for the workers' requests.
 
@@ -27,11 +28,11 @@ const CLOCK_ANSWERED = 4;
 const PAUSED = 5;
 const LOG_STATE = 6;
 const REDIRECTS_WRITES = 7;
-// Float64 cells.
+// Float64 offsets.
 const LEASE_ENDS_AT = 4;
 const EXPIRY_BOUND = 5;
 const CLOCK = 6;
-// Int32 words again: places in the ring wrap as those do.
+// Int32 offsets. Ring positions wrap as int32.
 const EVERYWHERE = 16;
 const IS_EVERYWHERE_WANTED = 17;
 const PROGRESS = 18;
@@ -51,21 +52,21 @@ export function createClusterMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(TEXT_AT + TEXT_BYTES_MAX + SLOT_ROUTES_BYTES);
 }
 
-/** A member of the group, as INFO and ROLE tell of it. */
+/** A member of the group, as reported by INFO and ROLE. */
 export interface MemberFacts {
   readonly node: string;
   readonly address: string;
-  /** Where it answers HTTP; absent: nowhere. */
+  /** Its HTTP address, if it has one. */
   readonly http?: string;
   readonly role: "loading" | "replica" | "primary";
   readonly health: "alive" | "suspect" | "dead";
-  /** Place in the log of the record up to which it holds everything. */
+  /** The sequence in the replication log up to which it has applied everything. */
   readonly sequence: number;
   /** The epoch of that record. */
   readonly epoch: number;
 }
 
-/** A group of the cluster, as clients are told of it. */
+/** A shard group, as reported to clients. */
 export interface GroupOfSlots {
   readonly number: number;
   readonly slots: readonly SlotRange[];
@@ -79,7 +80,7 @@ export interface GroupFacts {
   readonly epoch: number;
   /** This node first. */
   readonly members: readonly MemberFacts[];
-  /** Records that count for nobody, and takes of snapshots instead of the log. */
+  /** Counts of ignored records, and of snapshots loaded instead of replaying the log. */
   readonly skipped: number;
   readonly loads: number;
   /** What keeps this node from working normally, or null. */
@@ -97,7 +98,7 @@ export const STARTING_FACTS: GroupFacts = {
   problem: "not connected to JetStream yet",
 };
 
-/** What a worker's board needs of the WAL's ring. */
+/** The part of the WAL's ring that workers use here. */
 export interface RingEnd {
   readonly tail: number;
   /** Appends an empty record, so that a reply which follows waits for a new commit. */
@@ -107,7 +108,7 @@ export interface RingEnd {
   isSynced(cursor: number): boolean;
 }
 
-/** Who leads, by its own word. */
+/** Whether the member is alive and reports itself as the primary. */
 export function isLeading({ role, health }: MemberFacts): boolean {
   return role === "primary" && health === "alive";
 }
@@ -121,7 +122,6 @@ export class SharedClusterState {
   readonly #words: Int32Array;
   readonly #numbers: Float64Array;
   readonly #text: Uint8Array;
-  /** Who has which keys. */
   readonly slots: SlotRoutes;
   #factsVersion = -1;
   #facts: GroupFacts | null = null;
@@ -141,7 +141,7 @@ export class SharedClusterState {
     if (Atomics.exchange(this.#words, ROLE, role) !== role) this.slots.noteChange();
   }
 
-  /** Commands that read or write are refused: what is answered meanwhile tells of no key. */
+  /** Whether reads and writes are being rejected, so that no reply depends on a key. */
   get isPaused(): boolean {
     return Atomics.load(this.#words, PAUSED) !== 0;
   }
@@ -215,7 +215,9 @@ export class SharedClusterState {
     storeFloat(this.#numbers, LEASE_ENDS_AT, ms);
   }
 
-  /** What expires later stays in memory: a change that is on its way may find it alive. */
+  /**
+   * Keys that expire later stay in memory, because a change in flight may still find them alive.
+   */
   get expiryBoundMs(): number {
     return loadFloat(this.#numbers, EXPIRY_BOUND);
   }
@@ -223,7 +225,7 @@ export class SharedClusterState {
     storeFloat(this.#numbers, EXPIRY_BOUND, ms);
   }
 
-  /** Of the cluster's thread, often: answers who has asked for its clock. */
+  /** Answers pending `askClock()` requests. The cluster thread calls it frequently. */
   showClock(nowMs: number): void {
     const asked = Atomics.load(this.#words, CLOCK_ASKED);
     if (asked === Atomics.load(this.#words, CLOCK_ANSWERED)) return;
@@ -235,13 +237,13 @@ export class SharedClusterState {
     return Atomics.add(this.#words, CLOCK_ASKED, 1) + 1;
   }
 
-  /** The clock after the asking of that number, null if there was no answer yet. */
+  /** Returns the cluster thread's clock from after request `asked`, or null if not yet answered. */
   clockAfter(asked: number): number | null {
     const isAnswered = ((Atomics.load(this.#words, CLOCK_ANSWERED) - asked) | 0) >= 0;
     return isAnswered ? this.#numbers[CLOCK]! : null;
   }
 
-  /** The place in the ring before which all replicas have applied everything. */
+  /** The ring position up to which all replicas have applied everything. */
   get everywhere(): number {
     return Atomics.load(this.#words, EVERYWHERE);
   }
@@ -249,7 +251,9 @@ export class SharedClusterState {
     Atomics.store(this.#words, EVERYWHERE, cursor);
   }
 
-  /** Of workers: a reply waits for the replicas, so these are to be asked what they have. */
+  /**
+   * Called by workers when a reply waits for the replicas, which must then be asked for progress.
+   */
   wantEverywhere(): void {
     Atomics.store(this.#words, IS_EVERYWHERE_WANTED, 1);
   }
@@ -279,7 +283,7 @@ export class SharedClusterState {
     return Atomics.exchange(this.#words, IS_EVERYWHERE_WANTED, 0) !== 0;
   }
 
-  /** Changes whenever replies that wait are to be looked after. */
+  /** Changes whenever held replies should be rechecked. */
   get progress(): number {
     return Atomics.load(this.#words, PROGRESS);
   }
@@ -289,7 +293,7 @@ export class SharedClusterState {
     Atomics.notify(this.#words, PROGRESS);
   }
 
-  /** Resolves once it is no longer what was `seen`. */
+  /** Resolves once `progress` differs from `seen`, or after the timeout. */
   async progressed(seen: number, timeoutMs: number): Promise<void> {
     await Atomics.waitAsync(this.#words, PROGRESS, seen, timeoutMs).value;
   }
@@ -316,13 +320,13 @@ export class SharedClusterState {
 }
 
 /**
- * Whether a primary's lease holds, to a worker. Clocks of threads begin at different moments, so it measures how far its
- * own is from the cluster thread's: what that takes shortens the lease, and never lengthens it.
+ * A worker's view of the primary's lease. Each thread's clock has its own origin, so this measures
+ * the offset to the cluster thread's. Measurement error can only shorten the lease.
  */
 export class SharedLease {
   readonly #clusterState: SharedClusterState;
   readonly #nowMs: () => number;
-  /** To be subtracted from this thread's time; −Infinity: it is not known, and no lease holds. */
+  /** Subtracted from this thread's time. −Infinity while unknown, so that no lease holds. */
   #apartMs = -Infinity;
   #asked = 0;
   #askedAtMs = -Infinity;
@@ -336,7 +340,7 @@ export class SharedLease {
   measure(): void {
     if (this.#asked !== 0) {
       const ms = this.#clusterState.clockAfter(this.#asked);
-      // Asked before the answer was given: the true distance, which does not change, is no less.
+      // The request preceded the answer, so this is a lower bound of the constant offset.
       if (ms !== null) this.#apartMs = Math.max(this.#apartMs, this.#askedAtMs - ms);
     }
     this.#askedAtMs = this.#nowMs();
@@ -347,7 +351,7 @@ export class SharedLease {
     return this.#clusterState.isPaused;
   }
 
-  /** Whether all replicas have what was in the ring before this place. */
+  /** Whether all replicas have applied the ring up to `cursor`. */
   isEverywhere(cursor: number): boolean {
     return ((this.#clusterState.everywhere - cursor) | 0) >= 0;
   }

@@ -1,13 +1,13 @@
-// Which group has each slot, as a node's workers look it up for every command; the cluster's thread writes it.
+// The owner of each hash slot, which the cluster thread writes and workers read for every command.
 //
-// Workers say when they begin and end to run commands. So the cluster's thread can wait until no command is under way that
-// has seen a slot as it was before.
+// Workers mark when they start and stop running commands. The cluster thread can thus wait until no
+// running command has seen a slot's previous owner.
 import { SLOTS } from "../bytes/slots.ts";
 import { loadFloat, storeFloat } from "../runtime/seqlock.ts";
 
-/** Nobody is known to have the slot. */
+/** The slot has no known owner. */
 export const NO_GROUP = 0;
-/** It is on its way to another group: commands wait. */
+/** The slot is being handed over to another group, and its commands wait. */
 export const HELD = 0xffff;
 /** More than any server has. */
 const WORKERS_MAX = 256;
@@ -41,7 +41,7 @@ export class SlotRoutes {
     this.#hasStrayKeys = new Uint8Array(memory, offsetBytes + STRAYS_AT_BYTES, SLOTS);
   }
 
-  /** Whether other groups have slots, so that commands have to be looked at. */
+  /** Whether other groups own slots, so that commands must be routed. */
   get isShared(): boolean {
     return Atomics.load(this.#words, IS_SHARED) !== 0;
   }
@@ -59,12 +59,12 @@ export class SlotRoutes {
     return Atomics.load(this.#words, VERSION);
   }
 
-  /** Resolves once anything is no longer as it was at that version. */
+  /** Resolves once the version differs from `version`, or after the timeout. */
   async changed(version: number, timeoutMs: number): Promise<void> {
     await Atomics.waitAsync(this.#words, VERSION, version, timeoutMs).value;
   }
 
-  // ---- stray keys: those in slots that the group neither owns nor is importing ----------------------
+  // ---- stray keys: those in slots that the group neither owns nor is importing ------------------
 
   /** As of the cluster thread's last scan. */
   get strayKeyCount(): number {
@@ -91,7 +91,7 @@ export class SlotRoutes {
     return Atomics.exchange(this.#words, IS_STRAY_DROP_REQUESTED, 0) !== 0;
   }
 
-  // ---- workers --------------------------------------------------------------------------------------
+  // ---- workers ----------------------------------------------------------------------------------
 
   enter(worker: number): void {
     Atomics.add(this.#words, WORKERS_AT + worker * WORKER_WORDS, 1);
@@ -116,9 +116,9 @@ export class SlotRoutes {
     return oldestMs;
   }
 
-  // ---- the cluster's thread -------------------------------------------------------------------------
+  // ---- the cluster's thread ---------------------------------------------------------------------
 
-  /** Says who has each slot; gives whether that is news. */
+  /** Sets the owner of each slot. Returns whether anything changed. */
   tell(ownGroup: number, owners: ArrayLike<number>): boolean {
     const words = this.#words;
     let isShared = 0, isNew = words[OWN_GROUP] !== ownGroup;
@@ -141,7 +141,7 @@ export class SlotRoutes {
     Atomics.notify(this.#words, VERSION);
   }
 
-  /** What each worker is at; for `hasPassed()`. */
+  /** Returns each worker's current run counter, for `hasPassed()`. */
   runs(): Int32Array {
     return Int32Array.from(
       { length: WORKERS_MAX },
@@ -149,7 +149,7 @@ export class SlotRoutes {
     );
   }
 
-  /** Whether all commands have ended that ran at that time. */
+  /** Whether all commands that were running at the time of `runs()` have finished. */
   hasPassed(runs: Int32Array): boolean {
     return runs.every((run, worker) =>
       (run & 1) === 0 || Atomics.load(this.#words, WORKERS_AT + worker * WORKER_WORDS) !== run

@@ -2,7 +2,10 @@
 import type { Config } from "../config/config.ts";
 import type { EvictionPolicy } from "../config/eviction_policies.ts";
 
-/** Settings as they are in effect: the config file may have changed some of them after the flags were read. */
+/**
+ * Settings as they are in effect: the config file may have changed some of them after the flags
+ * were read.
+ */
 export interface StartupFacts {
   readonly version: string;
   /** `Deno 2.9.6, linux-x86_64`. */
@@ -13,7 +16,9 @@ export interface StartupFacts {
   readonly fsync: Config["fsync"];
   readonly fsyncIntervalMs: number;
   readonly evictionPolicy: EvictionPolicy;
-  /** Whether workers other than the first accept plain RESP connections, and those of HTTP and TLS. */
+  /**
+   * Whether workers other than the first accept plain RESP connections, and those of HTTP and TLS.
+   */
   readonly sharesTcp: boolean;
   readonly sharesHttpAndTls: boolean;
   /** OTEL_DENO asks for tracing, but this executable was compiled without it. */

@@ -1,22 +1,25 @@
-// What signals do to a server: SIGINT and SIGTERM end it, in order at first, and a closed terminal does not.
+// Signal handling: SIGINT and SIGTERM shut the server down, and SIGHUP does not.
 import type { Logger } from "./logger.ts";
 
 const SIGNAL_NUMBERS = { SIGINT: 2, SIGTERM: 15 } as const;
 /**
- * One Ctrl-C may arrive more than once: the terminal signals every process of the group, and one that started another,
- * as `npx` does, passes its own on.
+ * One Ctrl-C may arrive twice: the terminal signals the whole process group, and a parent such as
+ * `npx` forwards its own signal.
  */
 const SAME_SIGNAL_MS = 1000;
 
 export interface StopSignalsOptions {
-  /** Ends the server in order. */
+  /** Shuts down gracefully. */
   stop(signal: string): void;
-  /** Ends it at once. */
+  /** Exits immediately. */
   end(exitCode: number): void;
   readonly logger: Logger;
 }
 
-/** The first signal stops in order, one that comes over a second later at once. SIGHUP is ignored, as in Redis. */
+/**
+ * The first signal shuts down gracefully, and another one over a second later exits immediately.
+ * SIGHUP is ignored, as in Redis.
+ */
 export function stopOnSignals({ stop, end, logger }: StopSignalsOptions): void {
   let firstAtMs: number | null = null;
   for (const signal of ["SIGINT", "SIGTERM"] as const) {

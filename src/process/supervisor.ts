@@ -1,5 +1,5 @@
-// Starts the workers, watches over them and stops them, from the main thread; it takes no lock,
-// never blocks, and must not know sockets or signals. How the process ends is handed in.
+// Starts, monitors and stops the workers. It runs on the main thread, takes no lock and never
+// blocks.
 
 import type { ClusterRequest, ClusterResponse } from "./cluster_requests.ts";
 import { counted } from "../config/counted.ts";
@@ -28,39 +28,45 @@ export interface SupervisorOptions {
   readonly start: Omit<StartMessage, "type" | "workerIndex" | "inboxMemories">;
   readonly settings: Settings;
   readonly logger: Logger;
-  /** Writes a worker's line. */
+  /** Writes a worker's log record. */
   readonly writeRecord: (record: LogRecord) => void;
   /** Ends the process at once. */
   readonly end: (exitCode: number) => void;
-  /** Writes these settings into the file that the server was started with; throws why it cannot. */
+  /** Writes these settings to the config file. Throws on failure. */
   readonly rewriteConfig?: (values: ReadonlyMap<FlagName, string>) => void;
-  /** The entries are loaded by others, who call `loaded()`. */
+  /** Whether another thread loads the data, and then calls `loaded()`. */
   readonly waitsForLoad?: boolean;
-  /** Runs when all workers have stopped, before the process ends; resolves with whether all went well. */
+  /** Runs after all workers have stopped. Resolves to whether it succeeded. */
   readonly beforeEnd?: () => Promise<boolean>;
-  /** Whether a worker waits for the disk, which is no reason to think it dead. */
+  /** Whether a worker is waiting for the disk, which excuses a missing heartbeat. */
   readonly waitsForDisk?: (workerIndex: number) => boolean;
-  /** Whether the process has been computing since the last call. A silent worker may then be running a slow command. */
+  /**
+   * Whether the process has been computing since the last call. A silent worker may then be running
+   * a slow command.
+   */
   readonly isBusy?: () => boolean;
-  /** Makes a snapshot; resolves with why not, or null. */
+  /** Takes a snapshot. Resolves to an error message, or null. */
   readonly snapshot?: () => Promise<string | null>;
   /** Sends a request to the cluster thread. */
   readonly askCluster?: (request: ClusterRequest) => Promise<ClusterResponse> | undefined;
-  /** Runs once all workers listen, while entries may still be loaded. */
+  /** Runs once all workers listen, possibly while data is still loading. */
   readonly onListening?: () => void;
-  /** Runs with each look at the heartbeats, once a second. */
+  /** Runs with each heartbeat check, once a second. */
   readonly onCheck?: () => void;
-  /** For tests; the heartbeat is looked at this often. */
+  /** The interval of heartbeat checks, for tests. */
   readonly checkIntervalMs?: number;
 }
 
 export const EXIT_ENVIRONMENT = 1;
 export const EXIT_BROKEN_INVARIANT = 70;
-/** Checks, one a second, without a new heartbeat before a worker of an idle process counts as dead. */
+/**
+ * Checks, one a second, without a new heartbeat before a worker of an idle process counts as dead.
+ */
 export const SILENT_CHECKS_MAX = 30;
 /**
- * The same while the process starts. A worker has no heartbeat while it loads modules or data, which takes minutes under
- * emulation or on overloaded cores, so the count also restarts whenever another worker begins to listen.
+ * The same while the process starts. A worker has no heartbeat while it loads modules or data,
+ * which takes minutes under emulation or on overloaded cores, so the count also restarts whenever
+ * another worker begins to listen.
  */
 export const START_CHECKS_MAX = 600;
 /** The same while a worker runs commands. It may be waiting for space in the WAL. */
@@ -131,8 +137,8 @@ export class Supervisor {
   }
 
   /**
-   * Has the workers finish what is in flight, then ends the process with 0, at the latest after
-   * 5 s. Before the workers are ready it ends at once. Later calls change nothing.
+   * Lets the workers finish their requests for up to 5 s, then exits with 0. Exits immediately if
+   * they are not ready yet. Later calls do nothing.
    */
   stop(reason: string): void {
     const { settings, logger } = this.#options;
@@ -202,7 +208,7 @@ export class Supervisor {
     return await this.#imported.promise;
   }
 
-  /** The entries are loaded: commands are served once all workers listen. */
+  /** Reports that the data is loaded. Commands are served once all workers listen. */
   loaded(): void {
     this.#isLoaded = true;
     this.#readyIfComplete();
@@ -232,7 +238,10 @@ export class Supervisor {
   #watchHeartbeats(checkIntervalMs: number): void {
     const { settings, logger, waitsForDisk, isBusy, onCheck } = this.#options;
     const last = new Int32Array(this.#workerCount);
-    /** Checks since the last heartbeat, and the consecutive ones of them at which the process was idle. */
+    /**
+     * Checks since the last heartbeat, and the consecutive ones of them at which the process was
+     * idle.
+     */
     const silentChecks = new Int32Array(this.#workerCount);
     const idleChecks = new Int32Array(this.#workerCount);
     let listening = 0, wasStarting = true;
@@ -268,7 +277,7 @@ export class Supervisor {
     }, checkIntervalMs);
   }
 
-  /** Something that all depends on has ended: ends the process with this line. */
+  /** Logs a fatal error and exits. */
   fail(text: string, exitCode: number): void {
     if (this.#ended) return;
     this.#options.settings.state = ProcessState.FAILED;

@@ -1,7 +1,6 @@
-// What a thread does with an error that nobody caught: main is told, in one line instead of Deno's own many, and ends
-// the process.
+// Reports a thread's uncaught errors to the main thread, which logs one line and exits.
 
-/** The error with its stack, as far as it has one. */
+/** Returns the error's stack, or else its message. */
 export function failureText(error: unknown): string {
   return error instanceof Error ? error.stack ?? error.message : String(error);
 }

@@ -1,4 +1,5 @@
-// One timer for a worker's periodic tasks. Waking a thread costs more than most of these tasks do, so they share wake-ups.
+// One timer for a worker's periodic tasks. Waking a thread costs more than most of these tasks do,
+// so they share wake-ups.
 import { TICK_MS } from "../limits.ts";
 
 /** Runs a task once and returns the delay until its next run, in ms. */
@@ -6,11 +7,17 @@ export type Task = () => number;
 
 export class Ticker {
   readonly #timer = setInterval(() => this.#tick(), TICK_MS);
-  /** When each task is due. Ticks are not counted, because a busy worker misses them. Infinity if it has its own timer. */
+  /**
+   * When each task is due. Ticks are not counted, because a busy worker misses them. Infinity if it
+   * has its own timer.
+   */
   readonly #dueAtMs = new Map<Task, number>();
   readonly #timeouts = new Map<Task, ReturnType<typeof setTimeout>>();
 
-  /** Runs `task` from the next tick on. A delay of a tick or more is rounded down to whole ticks; a shorter one is exact. */
+  /**
+   * Runs `task` from the next tick on. A delay of a tick or more is rounded down to whole ticks; a
+   * shorter one is exact.
+   */
   repeat(task: Task): void {
     this.#dueAtMs.set(task, 0);
   }

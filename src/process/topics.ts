@@ -1,15 +1,15 @@
-// What messages between workers are about: the numbers that they carry in an inbox. Each has one listener.
+// The topics of messages between workers. Each has one listener.
 export const TOPIC = {
-  /** A question that its sender awaits an answer to. */
+  /** A request that expects an answer. */
   question: 1,
   answer: 2,
-  /** What clients run, for those in MONITOR mode. */
+  /** Commands for clients in MONITOR mode. */
   monitorLines: 3,
-  /** What clients publish. */
+  /** Published messages. */
   messages: 4,
-  /** What was run for a client that waits. */
+  /** The result of a command that was run for a blocked client. */
   served: 5,
-  /** SWAPDB: clients that wait for keys mean other ones now. */
+  /** SWAPDB has changed which keys blocked clients wait for. */
   databases: 6,
   /** A new connection that another worker passes on. */
   connection: 7,

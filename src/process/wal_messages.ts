@@ -1,25 +1,25 @@
-// What main and the threads of the log say to each other by postMessage; it holds no behaviour.
+// The messages between the main thread and the WAL, snapshot and cluster threads.
 import type { Config } from "../config/config.ts";
 import type { ClusterRequest, ClusterResponse } from "./cluster_requests.ts";
 
-/** The first message to the log's thread and to the keeper. */
+/** The first message to each of these threads. */
 export interface LogThreadStart {
   readonly type: "start";
   readonly config: Config;
   readonly settingsMemory: SharedArrayBuffer;
   readonly storeMemory: unknown;
   readonly ringMemory: SharedArrayBuffer;
-  /** What a node's threads know of their group; null without a cluster. */
+  /** The memory of `SharedClusterState`. Null without a cluster. */
   readonly clusterMemory: SharedArrayBuffer | null;
-  /** Rows of search indexes, which a node keeps in step with the entries of its group; null without a cluster. */
+  /** The search indexes, which a node updates for replicated changes. Null without a cluster. */
   readonly searchMemory: unknown;
-  /** Whether clients keep copies of keys, which are told when these change; null without a cluster. */
+  /** Tracking state, for invalidating client-side caches. Null without a cluster. */
   readonly messagesMemory: unknown;
   /** The ACL users, which a cluster replicates. */
   readonly usersMemory?: SharedArrayBuffer | undefined;
-  /** The way between workers and the cluster's thread. */
+  /** The inboxes between the workers and the cluster thread. */
   readonly nodeInboxes: readonly SharedArrayBuffer[];
-  /** For the keeper: 16 bytes that all files of the directory bear. */
+  /** For the snapshot thread: the 16-byte ID in every file of the data directory. */
   readonly serverId: Uint8Array | null;
 }
 
@@ -52,10 +52,12 @@ export type MessageFromLog =
     readonly level: "info" | "warning" | "error";
     readonly text: string;
   }
-  /** As of a worker: `environment` is a trouble of the machine. */
+  /** See `FailedMessage`. */
   | { readonly type: "failed"; readonly error: string; readonly environment: boolean }
-  /** `isWhole`: the log was closed in order; else it had failed, and what memory held may not be on disk. */
+  /**
+   * `isWhole`: the WAL was closed cleanly. Otherwise it had failed, and writes may not be on disk.
+   */
   | { readonly type: "stopped"; readonly isWhole: boolean }
   | { readonly type: "response"; readonly id: number; readonly response: ClusterResponse }
-  /** The keeper's answer: `error` null if the snapshot stands. */
+  /** `error` is null if the snapshot was completed. */
   | { readonly type: "snapshot"; readonly id: number; readonly error: string | null };

@@ -1,4 +1,5 @@
-// Main's side of the log's two threads: starts them, passes on what they say, ends them; knows no file.
+// The main thread's handle on the WAL and snapshot threads: starts them, handles their messages and
+// stops them.
 import { counted } from "../config/counted.ts";
 import type { Config } from "../config/config.ts";
 import type { LogThreadStart, MessageFromLog, MessageToSnapshotThread } from "./wal_messages.ts";
@@ -18,7 +19,7 @@ export interface LogThreadsOptions {
   readonly ringMemory: SharedArrayBuffer;
   readonly clusterMemory: SharedArrayBuffer | null;
   readonly nodeInboxes: readonly SharedArrayBuffer[];
-  /** Tells the log's thread, which hears no messages, to end. */
+  /** Stops the WAL thread through shared memory, because it does not receive messages. */
   readonly askStop: () => void;
   readonly settingsMemory: SharedArrayBuffer;
   readonly storeMemory: unknown;
@@ -30,16 +31,18 @@ export interface LogThreadsOptions {
   readonly canSpawn: () => boolean;
   readonly logger: Logger;
   readonly onLoaded: () => void;
-  /** `environment`: a trouble of the machine, not of this program. */
+  /** `environment`: the cause is the machine rather than a bug. */
   readonly onFailed: (error: string, environment: boolean) => void;
-  /** Shows how far the loading is, in one line that may be written over; null: nobody watches. */
+  /** Shows the loading progress in a line that is overwritten. Null without a terminal. */
   readonly showProgress: ((line: string) => void) | null;
 }
 
-/** Loading is told of when it has taken so long, and then this often where nobody watches a line. */
+/**
+ * Loading progress is first reported after this long, and then at this interval without a terminal.
+ */
 const TELL_AFTER_MS = 1000;
 const TELL_EVERY_MS = 5000;
-/** How long what is in the ring may take to get to disk at the end. */
+/** The time allowed for writing the ring to disk at shutdown. */
 const STOP_MS_MAX = 30_000;
 const SPAWN_RETRY_MS = 100;
 const NO_FILES = "too many open files";
@@ -74,7 +77,7 @@ export class LogThreads {
     });
   }
 
-  /** Makes a snapshot; resolves with why not, or null once it stands. */
+  /** Takes a snapshot. Resolves to an error message, or to null once it is complete. */
   snapshot(): Promise<string | null> {
     if (this.#serverId === null) return Promise.resolve("the server is starting");
     const snapshotThread = this.#startSnapshotThread();
@@ -86,7 +89,7 @@ export class LogThreads {
     });
   }
 
-  /** Everything that is in the ring gets to disk, and the log is closed; gives whether it was, and in time. */
+  /** Writes the ring to disk and closes the WAL. Resolves to whether that succeeded in time. */
   stop(): Promise<boolean> {
     return new Promise((resolve) => {
       const timer = setTimeout(() => resolve(false), STOP_MS_MAX);
@@ -104,7 +107,10 @@ export class LogThreads {
     }
   }
 
-  /** Null while clients hold all file descriptors: the runtime aborts if it cannot create a thread's event loop. */
+  /**
+   * Null while clients hold all file descriptors: the runtime aborts if it cannot create a thread's
+   * event loop.
+   */
   #startSnapshotThread(): LogThread | null {
     if (this.#snapshotThread === null && this.#options.canSpawn()) {
       this.#snapshotThread = this.#spawn("keeper");
@@ -114,7 +120,10 @@ export class LogThreads {
     return this.#snapshotThread;
   }
 
-  /** Whether a failure is that of a snapshot thread whose start ran out of descriptors. It is then started again later. */
+  /**
+   * Whether a failure is that of a snapshot thread whose start ran out of descriptors. It is then
+   * started again later.
+   */
   #retrySnapshotThread(name: string): boolean {
     if (name !== "keeper" || !this.#isSnapshotThreadStarting || this.#options.canSpawn()) {
       return false;

@@ -1,25 +1,25 @@
-// What main and a worker say to each other by postMessage: plain objects, told apart by `type`; it
-// holds no behaviour. Shared memories that only the worker understands travel as `unknown`.
+// The messages between the main thread and the workers. Shared memory that only a worker interprets
+// is typed `unknown`.
 
 import { type BusAnswer, type BusAsk } from "./bus.ts";
 import { type Config } from "../config/config.ts";
 import { type LogRecord } from "./logger.ts";
 
-/** How many clients the limit of open files leaves room for. */
+/** The connection limits that follow from the open file limit. */
 export interface ClientPlaces {
-  /** As many as were asked for, or fewer. */
+  /** The configured limit, or less. */
   readonly clientsMax: number;
-  /** For how many of them files were tried for at the start. */
+  /** The number of clients for which descriptors were probed at startup. */
   readonly clientsTried: number;
-  /** Connections of HTTP that have room beside them. */
+  /** HTTP connections, in addition to the clients. */
   readonly httpMax: number;
-  /** Sockets of one worker that may linger after their end. */
+  /** Sockets in a lingering close, per worker. */
   readonly lingeringMax: number;
-  /** How many files could be opened at the start, if that was too few; else null. */
+  /** The number of files that could be opened at startup if that was too few, else null. */
   readonly filesMax: number | null;
 }
 
-/** The first message to a worker: everything it needs. `config.port` and `config.hosts` are real. */
+/** The first message to a worker. `config.port` and `config.hosts` are already resolved. */
 export interface StartMessage {
   readonly type: "start";
   readonly workerIndex: number;
@@ -33,10 +33,10 @@ export interface StartMessage {
   readonly usersMemory: SharedArrayBuffer;
   /** Every worker's inbox, by its index. */
   readonly inboxMemories: readonly SharedArrayBuffer[];
-  /** The log's ring; null without persistence. */
+  /** The WAL's ring. Null without persistence. */
   readonly ringMemory: SharedArrayBuffer | null;
   readonly clusterMemory: SharedArrayBuffer | null;
-  /** The way to the cluster's thread; empty without a cluster. */
+  /** The inboxes shared with the cluster thread. Empty without a cluster. */
   readonly nodeInboxes: readonly SharedArrayBuffer[];
   /** The most that CONFIG SET maxmemory may ask for. */
   readonly maxmemoryBytesCeiling: number;
@@ -47,7 +47,7 @@ export interface StartMessage {
   readonly runId: string;
 }
 
-/** Stop accepting, answer what is in flight, close, then say `stopped`. */
+/** Asks a worker to stop accepting, answer requests in flight, close, and reply `stopped`. */
 export interface StopMessage {
   readonly type: "stop";
 }
@@ -73,8 +73,8 @@ export interface ListeningMessage {
 }
 
 /**
- * The worker cannot go on. `environment` true: a trouble of the machine (port taken meanwhile, no
- * memory), exit code 1; false: a broken invariant, exit code 70.
+ * A fatal error. With `environment` the cause is the machine, such as a port in use or no memory,
+ * and the exit code is 1. Otherwise it is a broken invariant, and the exit code is 70.
  */
 export interface FailedMessage {
   readonly type: "failed";
@@ -82,7 +82,7 @@ export interface FailedMessage {
   readonly environment: boolean;
 }
 
-/** One line for the log; its place was taken from `Settings.takeLogPlace`. */
+/** A server log record, for which `Settings.takeLogPlace` has reserved a slot. */
 export interface LogMessage {
   readonly type: "log";
   readonly record: LogRecord;

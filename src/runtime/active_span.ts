@@ -1,7 +1,8 @@
-// The runtime's span of the request that is being answered, where it traces (OTEL_DENO=true).
+// Access to the runtime's span for the current request, when it traces (OTEL_DENO=true).
 //
-// It offers OpenTelemetry's API under the name that the packages of OpenTelemetry look for, and only while it traces: so
-// there is nothing to load. The key of the span is the packages' own, no documented one.
+// While tracing, the runtime exposes OpenTelemetry's API under the global symbol that the
+// OpenTelemetry packages use, so no package is needed. The span's context key is an undocumented
+// detail of those packages.
 import { isPublicOnly } from "./public_only.ts";
 
 /** What is used of OpenTelemetry's API. */
@@ -16,10 +17,10 @@ interface TelemetryApi {
 const API = Symbol.for("opentelemetry.js.api.1");
 const ACTIVE_SPAN = Symbol.for("OpenTelemetry Context Key SPAN");
 
-/** Gives the active span, if there is one; null unless the runtime traces. */
+/** Returns the active span, if any. Null unless the runtime traces. */
 export const activeSpan: (() => Span | undefined) | null = findSpans();
 
-/** Whether OTEL_DENO asks an executable for tracing in vain: `deno compile` fixes that switch at compile time. */
+/** Whether OTEL_DENO is set but has no effect, because `deno compile` fixes it at compile time. */
 export function isTracingIgnored(): boolean {
   if (!Deno.build.standalone || API in globalThis) return false;
   return Deno.env.get("OTEL_DENO")?.toLowerCase() === "true";

@@ -1,6 +1,7 @@
-// Bytes as strings, the quickest way: a decoder takes 0.8 µs for a short text, the slices of `node:buffer` 0.1.
+// Fast decoding of bytes: for a short string, `TextDecoder` takes 0.8 µs and Buffer's slice methods
+// 0.1 µs.
 //
-// They are on the prototype of Buffer, and take any bytes, but no documentation names them.
+// These methods accept any Uint8Array, but are undocumented.
 import { Buffer } from "node:buffer";
 import { isPublicOnly } from "./public_only.ts";
 
@@ -14,17 +15,17 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const isShort = !isPublicOnly && typeof latin1Slice === "function" &&
   typeof utf8Slice === "function";
 
-/** `bytes[start..end)`, which are ASCII. */
+/** Decodes `bytes[start..end)`, which must be ASCII. */
 export const asciiText: (bytes: Uint8Array, start: number, end: number) => string = isShort
   ? (bytes, start, end) => latin1Slice!.call(bytes, start, end)
   : decodedText;
 
-/** `bytes[start..end)` as UTF-8; what is none becomes U+FFFD. */
+/** Decodes `bytes[start..end)` as UTF-8. Invalid sequences become U+FFFD. */
 export const utf8Text: (bytes: Uint8Array, start: number, end: number) => string = isShort
   ? (bytes, start, end) => utf8Slice!.call(bytes, start, end)
   : decodedText;
 
-/** The same by public functions alone. */
+/** The fallback that uses only public APIs. */
 function decodedText(bytes: Uint8Array, start: number, end: number): string {
   return decoder.decode(bytes.subarray(start, end));
 }

@@ -1,19 +1,19 @@
-// The runtime's core, as far as sockets use it past its public functions: looked up once, absent in a version that has it not.
+// Deno's internal core object, through which sockets bypass the public API.
 import { isPublicOnly } from "./public_only.ts";
 
-/** A read gives a count of 0 at the end. */
+/** A read resolves to 0 at the end of input. */
 export interface RuntimeCore {
-  /** Where a connection of the runtime keeps the number of its resource. */
+  /** The key under which a connection stores its resource ID. */
   readonly internalRidSymbol: symbol;
   read(resource: number, into: Uint8Array): Promise<number>;
   write(resource: number, bytes: Uint8Array): Promise<number>;
-  /** Lets go of a resource, if it is still there. */
+  /** Closes a resource if it is still open. */
   tryClose(resource: number): void;
 }
 
 const FUNCTIONS = ["read", "write", "tryClose"] as const;
 
-/** Null where it is not as it is known: the public ways have to do. */
+/** Null if this version of Deno lacks the expected internals. Callers then use the public API. */
 export const runtimeCore: RuntimeCore | null = findCore();
 
 function findCore(): RuntimeCore | null {

@@ -1,8 +1,8 @@
 // Returns a thread's garbage to the operating system.
 //
-// V8 collects when a program allocates, so a thread that has become quiet would keep its garbage, and the buffers of
-// clients that have left, for ever. After one huge command it also lets the heap grow to several times that command's
-// size. The C library then keeps what V8 has freed.
+// V8 collects when a program allocates, so a thread that has become quiet would keep its garbage,
+// and the buffers of clients that have left, for ever. After one huge command it also lets the heap
+// grow to several times that command's size. The C library then keeps what V8 has freed.
 import { TICK_MS } from "../limits.ts";
 import { libc } from "./libc.ts";
 
@@ -16,11 +16,14 @@ export interface ThreadHeap {
 }
 
 const MIB = 2 ** 20;
-/** Growth of the heap since the last collection that starts the next one: in a quiet thread, and in any. */
+/** The heap growth that triggers a collection, in a quiet thread and in any thread. */
 const QUIET_GROWTH_BYTES = 6 * MIB, BUSY_GROWTH_BYTES = 96 * MIB;
 /** A quiet thread also collects after this many clients have left. */
 const CLIENTS_LEFT_MIN = 200;
-/** A thread is quiet if it runs fewer commands than this in QUIET_MS. Pools of buffers have been trimmed by then. */
+/**
+ * A thread is quiet if it runs fewer commands than this in QUIET_MS. Pools of buffers have been
+ * trimmed by then.
+ */
 const QUIET_COMMANDS_MAX = 300, QUIET_MS = 3000;
 
 export class HeapRelease {
@@ -31,7 +34,9 @@ export class HeapRelease {
   #periodCommands = 0;
   #clientsPeak = 0;
   #baselineBytes: number;
-  /** V8 frees buffers in the background, so the allocator is trimmed one tick after a collection. */
+  /**
+   * V8 frees buffers in the background, so the allocator is trimmed one tick after a collection.
+   */
   #hasCollected = false;
   /** Whether a command has run since the allocator was trimmed. */
   #hasWorked = false;
@@ -41,7 +46,10 @@ export class HeapRelease {
     this.#baselineBytes = heap.usedBytes();
   }
 
-  /** Takes the thread's total of commands and its current clients. Returns the delay until the next call, in ms. */
+  /**
+   * Takes the thread's total of commands and its current clients. Returns the delay until the next
+   * call, in ms.
+   */
   run(commands: number, clients: number, nowMs: number): number {
     const isActive = commands !== this.#lastCommands;
     this.#lastCommands = commands;

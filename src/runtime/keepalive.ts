@@ -1,13 +1,14 @@
-// Has the system ask a silent client of TCP whether it is still there, after a time that is ours to choose.
+// TCP keepalive with a configurable idle time.
 //
-// `conn.setKeepAlive()` takes no time, and the system's own is two hours. The handles of `node:net` take one, and can be
-// opened on a second descriptor of the same socket: it sets the option, which belongs to the socket, and is closed again.
-// (Serving by `node:net` altogether takes four times the processor's time.)
+// `conn.setKeepAlive()` takes no time argument, and the system default is two hours. A handle of
+// `node:net` does take one. It is opened on a duplicate of the descriptor, sets the socket's
+// option, and is closed again. Serving clients through `node:net` itself would take four times the
+// CPU.
 import process from "node:process";
 import { runtimeCore } from "./core.ts";
 import { isPublicOnly } from "./public_only.ts";
 
-/** Both functions give 0 where all went well. */
+/** Both numeric results are 0 on success. */
 interface TcpHandle {
   openFromRid(resource: number): number;
   setKeepAlive(isOn: boolean, seconds: number): number;
@@ -19,12 +20,12 @@ interface TcpBinding {
   readonly socketType: { readonly SOCKET: number };
 }
 
-/** Linux takes no more. */
+/** The maximum that Linux accepts. */
 export const SECONDS_MAX = 32_767;
 
 const binding = findBinding();
 
-/** Null where the runtime does not have it as it is known. */
+/** Returns null if the runtime lacks the expected binding. */
 function findBinding(): TcpBinding | null {
   if (isPublicOnly) return null;
   try {
@@ -39,8 +40,8 @@ function findBinding(): TcpBinding | null {
 }
 
 /**
- * From now on a client that has been silent for `seconds` is asked by the system, and the connection fails if nothing
- * answers; 0: never. Where the time cannot be set, the system's own counts. Throws if the client has left.
+ * Enables keepalive probes after `seconds` of silence, unless that is 0. Uses the system default if
+ * the time cannot be set. Throws if the client has disconnected.
  */
 export function keepAlive(conn: Deno.TcpConn, seconds: number): void {
   if (seconds > 0 && !setTime(conn, Math.min(seconds, SECONDS_MAX))) conn.setKeepAlive(true);

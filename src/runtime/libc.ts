@@ -1,7 +1,8 @@
 // The system calls that the server makes through the C library, on Linux.
 //
-// The FFI permission is granted for the library's paths only, which excludes Deno's pointer API. Threads bind the
-// functions when they start, and the main thread then revokes the permission. Bound functions keep working.
+// The FFI permission is granted for the library's paths only, which excludes Deno's pointer API.
+// Threads bind the functions when they start, and the main thread then revokes the permission.
+// Bound functions keep working.
 import { platform } from "./platform.ts";
 import { isPublicOnly } from "./public_only.ts";
 
@@ -122,7 +123,9 @@ export function checked(call: string, result: number): number {
 /** The bytes of a buffer never move, so its address is looked up once. */
 const addresses = new WeakMap<ArrayBufferLike, number>();
 
-/** The address of a view's first byte. It is valid while the buffer is referenced and not detached. */
+/**
+ * The address of a view's first byte. It is valid while the buffer is referenced and not detached.
+ */
 export function addressOf(view: ArrayBufferView): number {
   const { buffer } = view;
   let address = addresses.get(buffer);

@@ -5,7 +5,10 @@ const MADV_DONTNEED = 4, MADV_HUGEPAGE = 14, MADV_NOHUGEPAGE = 15;
 /** With larger base pages, as on some arm64 kernels, a huge page has 32 or 512 MiB instead of 2. */
 const HUGE_PAGES_BASE_BYTES = 4096;
 
-/** Each method applies only to the operating system's pages that lie wholly inside `bytes`. Failures are harmless. */
+/**
+ * Each method applies only to the operating system's pages that lie wholly inside `bytes`. Failures
+ * are harmless.
+ */
 export class MemoryAdvice {
   readonly #libc: Libc;
   readonly #pageBytes: number;

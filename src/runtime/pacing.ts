@@ -1,9 +1,11 @@
-// The scheduler of long work. Long commands, queries and background scans are generators that yield between short steps.
-// The scheduler runs steps for a time slice, and then lets the thread serve others. Cancelled work runs its `finally` blocks.
+// The scheduler of long work. Long commands, queries and background scans are generators that yield
+// between short steps. The scheduler runs steps for a time slice, and then lets the thread serve
+// others. Cancelled work runs its `finally` blocks.
 //
-// Two idioms are avoided in code that runs for each query, because they fill V8's old heap: a `function*` inside another
-// function gets a new prototype each time, and a function literal that is assigned to a property is allocated there,
-// where it keeps all that it refers to alive until the next full collection.
+// Two idioms are avoided in code that runs for each query, because they fill V8's old heap: a
+// `function*` inside another function gets a new prototype each time, and a function literal that
+// is assigned to a property is allocated there, where it keeps all that it refers to alive until
+// the next full collection.
 
 /** Yields null wherever it may be paused. It holds no lock at that point. */
 export type Work<Result = void> = Generator<null, Result>;
@@ -42,7 +44,10 @@ export function runNow<Result>(work: Iterator<unknown, Result>, onStep?: () => v
   }
 }
 
-/** Runs steps until the work ends or yields a promise, or the time is up. Returns the result of the last step. */
+/**
+ * Runs steps until the work ends or yields a promise, or the time is up. Returns the result of the
+ * last step.
+ */
 export function runSlice<Result>(
   work: Iterator<unknown, Result>,
   sliceMs: number,
@@ -63,8 +68,8 @@ export interface Pace {
 }
 
 /**
- * Runs the work in slices, the first one immediately. A promise that it yields is awaited before the pause. Resolves to the
- * result, or to undefined if the work was cancelled.
+ * Runs the work in slices, the first one immediately. A promise that it yields is awaited before
+ * the pause. Resolves to the result, or to undefined if the work was cancelled.
  */
 export async function runPaced<Result>(
   work: Generator<unknown, Result>,

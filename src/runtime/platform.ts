@@ -1,11 +1,18 @@
 // What the operating system and the processor support. No other module of the server inspects them.
 //
-// `MAYFLY_TEST_PLATFORM=darwin-aarch64` selects the code paths of another platform, so that tests on Linux cover them.
+// `MAYFLY_TEST_PLATFORM=darwin-aarch64` selects the code paths of another platform, so that tests
+// on Linux cover them.
 
 export interface Platform {
-  /** Operating system and architecture by Deno's names: `linux-x86_64`, `darwin-aarch64`, `windows-x86_64`. */
+  /**
+   * Operating system and architecture by Deno's names: `linux-x86_64`, `darwin-aarch64`,
+   * `windows-x86_64`.
+   */
   readonly name: string;
-  /** Several sockets can listen on one port, and the kernel balances connections among them (SO_REUSEPORT). */
+  /**
+   * Several sockets can listen on one port, and the kernel balances connections among them
+   * (SO_REUSEPORT).
+   */
   readonly hasReusePort: boolean;
   readonly hasUnixSockets: boolean;
   /** The system calls and structures that `libc.ts` assumes. */
@@ -14,13 +21,18 @@ export interface Platform {
   readonly syncNeedsWriteAccess: boolean;
   /** Reserved memory counts against the system's commit limit, whether it is touched or not. */
   readonly commitsReservations: boolean;
-  /** The processor reorders plain loads and stores, so lock-free readers need the barriers of `seqlock.ts`. */
+  /**
+   * The processor reorders plain loads and stores, so lock-free readers need the barriers of
+   * `seqlock.ts`.
+   */
   readonly isWeaklyOrdered: boolean;
 }
 
 const OVERRIDE = "MAYFLY_TEST_PLATFORM";
 
-/** The capabilities of a platform. An unknown system or architecture gets the conservative choices. */
+/**
+ * The capabilities of a platform. An unknown system or architecture gets the conservative choices.
+ */
 export function platformOf(name: string): Platform {
   const [os, arch] = name.split("-");
   return {
@@ -37,7 +49,10 @@ export function platformOf(name: string): Platform {
 /** The platform whose code paths this process takes. */
 export const platform: Platform = detect();
 
-/** A file that always exists and is cheap to open. It belongs to the real system, so the override does not apply. */
+/**
+ * A file that always exists and is cheap to open. It belongs to the real system, so the override
+ * does not apply.
+ */
 export const NULL_DEVICE: string = Deno.build.os === "windows" ? "NUL" : "/dev/null";
 
 function detect(): Platform {

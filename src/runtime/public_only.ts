@@ -1,7 +1,7 @@
-// The one switch of this folder: whether the runtime's public functions have to do, and what reaches past them is off.
+// The switch that disables all use of Deno's internals.
 //
-// Each file here asks it, and has the public way beside the short one, for a runtime that is another inside. Tests of the
-// server run with the switch on too, so that those ways work when they are needed.
+// Each fast path in this folder has a fallback on the public API, for versions of Deno whose
+// internals differ. The server's tests also run with this switch on, to keep the fallbacks working.
 
 const VARIABLE = "MAYFLY_PUBLIC_RUNTIME";
 
@@ -13,7 +13,7 @@ function readSwitch(): boolean {
     const text = Deno.env.get(VARIABLE) ?? "";
     return text !== "" && text !== "no";
   } catch {
-    // Nobody may ask here, and so nobody can have meant it.
+    // Without permission to read the variable, treat it as unset.
     return false;
   }
 }

@@ -1,38 +1,37 @@
-// Headers and body of a request by the shortest way that the runtime has; knows no route.
+// Fast access to a request's headers and body through Deno's internals.
 //
-// A request whose `headers` were looked at costs 2 µs more, because the runtime then keeps all of them for later,
-// and a body that has come whole is handed over by `bytes()` as a copy through four promises, 6 µs. The requests of
-// Deno.serve know both directly, inside; where that is not so (another version, a request that was made by hand),
-// the public way is taken, and gives the same.
+// Reading `request.headers` costs 2 µs, because the runtime then retains all headers. `bytes()`
+// takes 6 µs to copy a complete body through four promises. The inner requests of `Deno.serve`
+// provide both directly. Other requests and other versions of Deno fall back to the public API.
 import { isPublicOnly } from "./public_only.ts";
 
-/** What Deno.serve's requests are inside, as far as it is used here. */
+/** The used part of `Deno.serve`'s inner request. */
 interface InnerRequest {
   header?(name: string): string | null;
   consumeTextBody?(): string | null;
 }
 type Opaque = Record<symbol, InnerRequest | undefined>;
 
-/** Where a request keeps what it is inside; a symbol that none has where that is not to be used. */
+/** The key of the inner request, or an unused symbol if internals are disabled. */
 const INNER = isPublicOnly ? Symbol("none") : innerSymbol();
 const encoder = new TextEncoder();
 const REPLACEMENT = "\ufffd";
 
-/** A header's value, its lines joined, null without it. The name is in lower case. */
+/** Returns a header's value with repeated lines joined, or null. `name` must be in lower case. */
 export function headerOf(request: Request, name: string): string | null {
   const inner = (request as unknown as Opaque)[INNER];
   return typeof inner?.header === "function" ? inner.header(name) : request.headers.get(name);
 }
 
 /**
- * The body as text if all of its `lengthBytes` are here, and UTF-8; the body is then used up. Null if it has to be
- * read, and empty text if what came was no UTF-8.
+ * Consumes the body as text if all `lengthBytes` have arrived. Returns null if it must be read
+ * asynchronously, and an empty string if it is not valid UTF-8.
  */
 export function wholeText(request: Request, lengthBytes: number): string | null {
   const inner = (request as unknown as Opaque)[INNER];
   const text = inner?.consumeTextBody?.() ?? null;
   if (text === null || !text.includes(REPLACEMENT)) return text;
-  // Either the character itself, or the runtime's word for bytes that are none: mostly they were fewer than its three.
+  // U+FFFD is either genuine or replaces invalid bytes, which are usually fewer than its three.
   return encoder.encode(text).length === lengthBytes ? text : "";
 }
 

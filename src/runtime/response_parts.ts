@@ -1,15 +1,15 @@
-// An answer with several headers by the shortest way that the runtime has; knows no route.
+// Fast construction of responses with several headers, through Deno's internals.
 //
-// Response checks and copies its headers, whoever made them: given at once, three of them take 4 µs of server CPU,
-// appended one by one 2, where all the rest of a request takes 11. Here they are put where the runtime keeps them;
-// they are names and values that need no check. Where what is put together so is not what the runtime itself makes
-// (another version), the public way is taken, and gives the same.
+// `Response` validates and copies its headers. Three of them take 4 µs of CPU in the constructor,
+// or 2 µs if appended, while the rest of a request takes 11 µs. Here trusted headers are stored
+// directly in the inner response. If the result differs from what the runtime builds, as it may in
+// another version, the public API is used.
 import { isPublicOnly } from "./public_only.ts";
 
-/** A name in lower case, and a value: a line of ASCII without blanks around it. */
+/** A lower-case name, and a value that is one line of ASCII without surrounding spaces. */
 export type Header = [name: string, value: string];
 
-/** What the runtime's responses are inside, as far as it is used here. */
+/** The used part of the runtime's inner response. */
 interface InnerResponse {
   headerList: Header[];
   body: InnerBody | null;
@@ -24,10 +24,12 @@ type Opaque = Record<symbol, InnerResponse | undefined>;
 const INNER = Object.getOwnPropertySymbols(new Response(null))
   .find(({ description }) => description === "response") ?? Symbol("none");
 const Body = bodyClass();
-/** Whether this runtime has the short way. */
+/** Whether the fast path is available. */
 export const isShort = Body !== null && isAsPublic(Body);
 
-/** An answer with status 200 and these headers, one of which says the content's type; bytes are copied. */
+/**
+ * Returns a response with status 200. `headers` must include the content type. Bytes are copied.
+ */
 export function quickResponse(body: string | Uint8Array<ArrayBuffer>, headers: Header[]): Response {
   return isShort ? shortResponse(Body!, body, headers) : new Response(body, { headers });
 }
@@ -50,20 +52,20 @@ function shortResponse(
 function bodyClass(): InnerBodyClass | null {
   if (isPublicOnly) return null;
   const response = new Response("x");
-  // A text's body is made no sooner than its headers are looked at.
+  // The inner body of a string is created only when the headers are accessed.
   void response.headers;
   const body = (response as unknown as Opaque)[INNER]?.body ?? null;
   return body === null ? null : body.constructor as InnerBodyClass;
 }
 
-/** Whether responses that are made here are like those of the runtime's, to the last field. */
+/** Whether the fast path's responses equal the runtime's in every field. */
 function isAsPublic(Body: InnerBodyClass): boolean {
   const headers = (): Header[] => [["content-type", "a/b"], ["etag", '"c"']];
   try {
     return ["x", Uint8Array.of(255)].every((body) => {
       const made = shortResponse(Body, body, headers());
       const known = new Response(body, { headers: headers() });
-      // Looked at, they are all that a response still has of its headers: what was laid ready to be sent is let go.
+      // Accessing the headers makes a response drop their prepared form, so both become comparable.
       void made.headers;
       void known.headers;
       return isAlike(made, known);
@@ -73,7 +75,7 @@ function isAsPublic(Body: InnerBodyClass): boolean {
   }
 }
 
-/** Compares all fields, hidden ones too, of two values without cycles; functions are alike. */
+/** Deeply compares two acyclic values, including symbol keys. All functions count as equal. */
 function isAlike(a: unknown, b: unknown): boolean {
   if (typeof a === "function" && typeof b === "function") return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) {

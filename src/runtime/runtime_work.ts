@@ -1,10 +1,14 @@
 // Tells a worker's native event loop that the runtime has work to do.
 //
-// While that loop blocks in a system call, Deno's own loop does not run. The native loop notices timers, immediates and
-// the runtime's sockets by itself. Everything else is announced here, or else waits for up to SLICE_MS_MAX.
+// While that loop blocks in a system call, Deno's own loop does not run. The native loop notices
+// timers, immediates and the runtime's sockets by itself. Everything else is announced here, or
+// else waits for up to SLICE_MS_MAX.
 import { signalEventFd } from "./libc.ts";
 
-/** A word in shared memory that a thread waits on, and the next word, which holds its loop's eventfd while it blocks. */
+/**
+ * A word in shared memory that a thread waits on, and the next word, which holds its loop's eventfd
+ * while it blocks.
+ */
 interface WakeWord {
   readonly words: Int32Array;
   readonly index: number;
@@ -35,8 +39,8 @@ export async function awaitInRuntime<Value>(promise: Promise<Value>): Promise<Va
 }
 
 /**
- * Waits, possibly for hours, until another thread sets `words[index]` from 1 to 0 and calls `wakeSleeper()`. The word at
- * `index + 1` is reserved for the loop.
+ * Waits, possibly for hours, until another thread sets `words[index]` from 1 to 0 and calls
+ * `wakeSleeper()`. The word at `index + 1` is reserved for the loop.
  */
 export async function sleepUntilWoken(words: Int32Array, index: number): Promise<void> {
   const word = { words, index };
@@ -52,7 +56,10 @@ export function wakeSleeper(words: Int32Array, index: number): void {
   if (eventFd !== 0) signalEventFd(eventFd);
 }
 
-/** Has `wakeSleeper()` signal this eventfd, or none for 0. Returns false if a wake-up is already on its way. */
+/**
+ * Has `wakeSleeper()` signal this eventfd, or none for 0. Returns false if a wake-up is already on
+ * its way.
+ */
 export function redirectWakeUps(eventFd: number): boolean {
   let isAsleep = true;
   for (const { words, index } of runtimeWork.wakeWords) {

@@ -1,21 +1,27 @@
-// The seqlock protocol and the memory barriers that lock-free readers need on a weakly ordered processor such as arm64.
+// The seqlock protocol, and the memory barriers that lock-free readers need on a weakly ordered
+// processor such as arm64.
 //
-// x86-64 keeps loads in order and stores in order, so there every barrier below is compiled away. On arm64, V8 emits a
-// load-acquire (LDAR) for `Atomics.load` and a store-release (STLR) for `Atomics.store`, which order accesses as follows:
+// x86-64 keeps loads in order and stores in order, so there every barrier below is compiled away.
+// On arm64, V8 emits a load-acquire (LDAR) for `Atomics.load` and a store-release (STLR) for
+// `Atomics.store`, which order accesses as follows:
 //
 //   nothing after a load-acquire moves before it
 //   nothing before a store-release moves after it
 //   a load-acquire never moves before an earlier store-release, so the pair is a full barrier
 //
-// A read-modify-write is a load-acquire and a store-release. Without Arm's LSE extension the two are separate
-// instructions, and later plain accesses may pass the store.
+// A read-modify-write is a load-acquire and a store-release. Without Arm's LSE extension the two
+// are separate instructions, and later plain accesses may pass the store.
 //
-// tests/unit/runtime/memory_order_test.ts enumerates the orders that these rules allow for every user of this module.
+// tests/unit/runtime/memory_order_test.ts enumerates the orders that these rules allow for every
+// user of this module.
 import { platform } from "./platform.ts";
 
 const IS_WEAK = platform.isWeaklyOrdered;
 
-/** A word in the middle of a buffer of this thread's own, so that storing to it moves no cache line between cores. */
+/**
+ * A word in the middle of a buffer of this thread's own, so that storing to it moves no cache line
+ * between cores.
+ */
 const SCRATCH_WORD = 32;
 const scratch = new Int32Array(new SharedArrayBuffer(2 * SCRATCH_WORD * 4));
 
@@ -24,19 +30,28 @@ export function loadAcquire(words: Int32Array, index: number): number {
   return IS_WEAK ? Atomics.load(words, index) : words[index];
 }
 
-/** Call after the read-modify-write that marks a sequence as changing: no later access passes the mark. */
+/**
+ * Call after the read-modify-write that marks a sequence as changing: no later access passes the
+ * mark.
+ */
 export function afterMark(words: Int32Array, index: number): void {
   if (IS_WEAK) Atomics.load(words, index);
 }
 
-/** Loads a sequence after all earlier loads have completed: the check at the end of an optimistic read. */
+/**
+ * Loads a sequence after all earlier loads have completed: the check at the end of an optimistic
+ * read.
+ */
 export function loadAfterReads(words: Int32Array, index: number): number {
   if (IS_WEAK) Atomics.store(scratch, SCRATCH_WORD, 0);
   // Also on x86-64: the compiler merges and moves plain loads.
   return Atomics.load(words, index);
 }
 
-/** Loads a float64, for which Atomics has no operation, in program order with the accesses around it. */
+/**
+ * Loads a float64, for which Atomics has no operation, in program order with the accesses around
+ * it.
+ */
 export function loadFloat(cells: Float64Array, index: number): number {
   if (IS_WEAK) fullBarrier();
   const value = cells[index];
@@ -65,8 +80,9 @@ export function writeSequenced(words: Int32Array, index: number, write: () => vo
 }
 
 /**
- * Runs `copy` until no `writeSequenced()` overlapped it, and returns its result with the sequence (0: never written).
- * Null after `triesMax` attempts. `copy` may see torn data, so it must only copy.
+ * Runs `copy` until no `writeSequenced()` overlapped it, and returns its result with the sequence
+ * (0: never written). Null after `triesMax` attempts. `copy` may see torn data, so it must only
+ * copy.
  */
 export function readSequenced<T>(
   words: Int32Array,

@@ -1,7 +1,9 @@
-// Lets several workers accept connections on one port, as far as the platform and the runtime allow.
+// Lets several workers accept connections on one port, as far as the platform and the runtime
+// allow.
 //
-// Linux has SO_REUSEPORT for every kind of listener. Elsewhere Deno can duplicate one listening socket for each thread,
-// through an undocumented option that only plain TCP listeners accept; worker 0 alone then serves HTTP and TLS.
+// Linux has SO_REUSEPORT for every kind of listener. Elsewhere Deno can duplicate one listening
+// socket for each thread, through an undocumented option that only plain TCP listeners accept;
+// worker 0 alone then serves HTTP and TLS.
 import { platform } from "./platform.ts";
 import { isPublicOnly } from "./public_only.ts";
 

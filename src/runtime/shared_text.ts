@@ -34,8 +34,8 @@ export class SharedText {
   }
 
   /**
-   * Atomically replaces the text with the result of `edit`, unless that is null. Returns false, and changes nothing, if
-   * the result is too long.
+   * Atomically replaces the text with the result of `edit`, unless that is null. Returns false, and
+   * changes nothing, if the result is too long.
    */
   change(edit: (text: string) => string | null): boolean {
     return this.#locked(() => {

@@ -1,45 +1,49 @@
-// A client's socket by the shortest way that the runtime has; knows no protocol.
+// The socket interface, and its implementations on Deno's connections.
 //
-// `conn.read()` and `conn.write()` are functions around an operation of the runtime's core. What they do more, for
-// `ref()` and for streams, nobody needs here, and it took 8 % of the server's CPU of GETs in batches of 16. So the core is
-// asked itself; where it is not as it is known (another version), the public way is taken, and does the same.
+// `conn.read()` and `conn.write()` wrap operations of Deno's core. Their support for `ref()` and
+// streams is not needed here, and took 8 % of the server's CPU for GETs in batches of 16. So the
+// core is called directly, with the public API as the fallback for other versions.
 import { type RuntimeCore, runtimeCore } from "./core.ts";
 import { noteRuntimeWork } from "./runtime_work.ts";
 
 /** Takes input directly from the native event loop, which saves a promise for each request. */
 export interface InputHandler {
-  /** `count` bytes have arrived. Called for all sockets that are ready together, before `handle()` is for any. */
+  /**
+   * `count` bytes have arrived. Called for all sockets that are ready together, before `handle()`
+   * is for any.
+   */
   announce(count: number): void;
   /** Uses the bytes. Returns the buffer for the next read, or null to settle the promise. */
   handle(count: number): Uint8Array | null;
 }
 
-/** The socket, as far as a connection needs it. */
 export interface Socket {
   /**
-   * How many bytes came; 0 at the end. Rejects where the client went away, or `close()` was called. The runtime's sockets
-   * ignore `handler`.
+   * Resolves to the number of bytes read, or 0 at the end of input. Rejects after a reset or
+   * `close()`. The runtime's sockets ignore `handler`.
    */
   read(into: Uint8Array, handler?: InputHandler): Promise<number>;
-  /** How many bytes were taken, at least one. */
+  /** Resolves to the number of bytes written, at least 1. */
   write(bytes: Uint8Array): Promise<number>;
   /** `read()` into several buffers with one system call. The runtime's sockets lack it. */
   readv?(into: readonly Uint8Array[]): Promise<number>;
-  /** `write()` of one or several buffers, with callbacks that never run during the call. The runtime's sockets lack it. */
+  /**
+   * `write()` of one or several buffers, with callbacks that never run during the call. The
+   * runtime's sockets lack it.
+   */
   send?(
     bytes: Uint8Array | readonly Uint8Array[],
     onWritten: (count: number) => void,
     onFailed: (error: unknown) => void,
   ): void;
-  /** Tells the client that no more comes; it may still send. Rejects where the client went away. */
+  /** Shuts down the sending side. Rejects if the client has disconnected. */
   closeWrite(): Promise<void>;
   close(): void;
 }
 
-/** Whether this runtime has the short way. */
+/** Whether the fast path is available. */
 export const isShort = runtimeCore !== null;
 
-/** What a connection reads from and writes to. */
 export function socketOf(conn: Deno.Conn): Socket {
   if (runtimeCore === null) return new PublicSocket(conn);
   const resource = (conn as unknown as Record<symbol, unknown>)[runtimeCore.internalRidSymbol];

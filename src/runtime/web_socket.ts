@@ -1,11 +1,11 @@
-// Ends a connection of WebSocket whose client does not answer; knows no message.
+// Forced closing of a WebSocket whose client does not respond.
 //
-// The runtime waits without end for the answer to a close, and has no public way to stop that.
+// The runtime waits indefinitely for the reply to a close frame, and has no public way to stop.
 import { runtimeCore } from "./core.ts";
 
 type Opaque = Record<symbol, unknown>;
 
-/** Drops a connection that waits for the other side; where the runtime is another inside, it ends with that side. */
+/** Drops the connection. If Deno's internals differ, it stays open until the client closes it. */
 export function letGo(socket: WebSocket): void {
   const inner = socket as unknown as Opaque;
   const number = Object.getOwnPropertySymbols(inner)

@@ -1,8 +1,8 @@
-// The runtime's zstd, one call after the other in one context of each direction; knows nothing of what it compresses.
+// zstd through the runtime, with one reused context for each direction.
 //
-// The functions of `node:zlib` make a stream and a context anew for each call: 17 µs of CPU for 1 KiB decompressed and 27
-// compressed, against 5 and 8 in a context that is reset (Deno 2.9.6). The way there is the stream's own handle, which
-// is no public interface: where it is not as expected, the functions are called.
+// The functions of `node:zlib` create a stream and a context per call. For 1 KiB they take 17 µs to
+// decompress and 27 µs to compress, against 5 and 8 µs with a reused context (Deno 2.9.6). Reuse
+// needs the stream's undocumented handle, so those functions remain as the fallback.
 import type { Buffer } from "node:buffer";
 import type { Transform } from "node:stream";
 import process from "node:process";
@@ -12,19 +12,19 @@ type Zlib = typeof import("node:zlib");
 
 let module: Zlib | null = null;
 
-/** The module `node:zlib`, loaded with its first use: 3 MB in each thread, and many servers never need it. */
+/** Loads `node:zlib` on first use. It takes 3 MB per thread, and many servers never need it. */
 export function zlib(): Zlib {
   return module ??= process.getBuiltinModule("node:zlib") as Zlib;
 }
 
-/** Numbers of zstd's own interface, as in `zlib.constants`: to end the frame, and the parameter for the level. */
+/** As in `zlib.constants`. */
 const ZSTD_E_END = 2;
 const ZSTD_C_COMPRESSION_LEVEL = 100;
-/** Level 3, the usual one, takes twice the time at 1 KiB and wins 0 to 3 % of the plain length. */
+/** The default level 3 takes twice the time at 1 KiB, and saves only 0 to 3 % of the input. */
 const PARAMS = { [ZSTD_C_COMPRESSION_LEVEL]: 1 };
-/** Calls for one value: a block holds 128 KiB, more than the longest value. */
+/** Calls per value. A zstd block holds 128 KiB, more than the longest compressed value. */
 const CALLS_MAX = 8;
-/** What tells that the handles are as they are taken to be. */
+/** Test input for checking that the handles behave as expected. */
 const PROBE = new TextEncoder().encode("mayfly ".repeat(40));
 
 interface Handle {
@@ -40,13 +40,13 @@ interface Handle {
   ): void;
 }
 
-/** One direction; after `call()` the state tells what is left of output and input. */
+/** A compression or decompression context. `#state` holds the remaining output and input bytes. */
 class Context {
   readonly #handle: Handle;
   readonly #state: Uint32Array;
 
   constructor(readonly stream: Transform) {
-    // Input that is no frame destroys the stream, and tells so once more when nobody waits for it.
+    // Invalid input destroys the stream, which also emits the error asynchronously.
     stream.on("error", () => {});
     const { _handle: handle, _writeState: state } = stream as unknown as {
       _handle?: Partial<Handle>;
@@ -62,17 +62,20 @@ class Context {
     this.#state = state;
   }
 
-  /** Bytes written to `into`; −1 if they do not fit. Throws if the input is no frame, and is of no use then. */
+  /**
+   * Returns the bytes written to `into`, or −1 if they do not fit. Throws on an invalid frame,
+   * after which the context is unusable.
+   */
   call(from: Uint8Array, into: Uint8Array): number {
     let outputLeft = into.length, inputLeft = from.length;
     this.#handle.reset();
-    // A call may end early where a window does.
+    // A call may stop early at the end of a window.
     for (let calls = 0; calls < CALLS_MAX && inputLeft > 0 && outputLeft > 0; calls++) {
       const fromAt = from.length - inputLeft, intoAt = into.length - outputLeft;
       this.#handle.writeSync(ZSTD_E_END, from, fromAt, inputLeft, into, intoAt, outputLeft);
       [outputLeft, inputLeft] = this.#state;
     }
-    // A full buffer may be all of it, or not.
+    // With a full buffer, the output may be incomplete.
     return inputLeft !== 0 || outputLeft === 0 ? -1 : into.length - outputLeft;
   }
 }
@@ -82,7 +85,7 @@ interface Contexts {
   readonly decompressing: Context;
 }
 
-/** Made with the first value, as most threads and servers have none; null: they cannot be had. */
+/** Created on first use, since most threads never need them. Null if they are unavailable. */
 let contexts: Contexts | null | undefined;
 
 function openContexts(): Contexts | null {
@@ -93,7 +96,7 @@ function openContexts(): Contexts | null {
       decompressing: new Context(zlib().createZstdDecompress()),
     };
     const frame = new Uint8Array(PROBE.length), plain = new Uint8Array(PROBE.length + 1);
-    // Twice, with too little room in between.
+    // Twice, with an overflow in between, to check that a reset works.
     for (let tries = 0; tries < 2; tries++) {
       const count = made.compressing.call(PROBE, frame);
       if (count <= 0 || made.compressing.call(PROBE, plain.subarray(0, 8)) >= 0) return null;
@@ -106,15 +109,15 @@ function openContexts(): Contexts | null {
   }
 }
 
-/** Compresses into `into`; gives the bytes written, −1 if there are as many as find room, or more. */
+/** Compresses into `into`. Returns the bytes written, or −1 if they would fill or exceed it. */
 export function zstdCompressInto(plain: Uint8Array, into: Uint8Array): number {
   if (contexts === undefined) contexts = openContexts();
   return contexts?.compressing.call(plain, into) ?? compressByFunction(plain, into);
 }
 
 /**
- * Decompresses into `into`; gives the bytes written, −1 if there are as many as find room, or it is no frame. Of a frame
- * that is cut it is −1 or less than all.
+ * Decompresses into `into`. Returns the bytes written, or −1 if they would fill or exceed it or the
+ * frame is invalid. A truncated frame yields −1 or a short count.
  */
 export function zstdDecompressInto(frame: Uint8Array, into: Uint8Array): number {
   if (contexts === undefined) contexts = openContexts();
@@ -127,7 +130,7 @@ export function zstdDecompressInto(frame: Uint8Array, into: Uint8Array): number 
   }
 }
 
-/** The same without a context: exported for tests. */
+/** The fallback without a reused context. Exported for tests. */
 export function compressByFunction(plain: Uint8Array, into: Uint8Array): number {
   return taken(() => zlib().zstdCompressSync(plain, { params: PARAMS }), into);
 }

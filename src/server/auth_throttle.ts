@@ -1,12 +1,12 @@
-// Wrong passwords, counted and slowed: how long each one's answer waits; it checks none itself.
+// Throttling of failed authentication: counts wrong passwords and delays their replies.
 import { PASSWORD_WAIT_MS_MAX, PASSWORD_WAIT_MS_MIN, PASSWORDS_PER_SECOND } from "../limits.ts";
 import { COUNTER } from "../telemetry/metrics.ts";
 
 const STEP_MS = 1000 / PASSWORDS_PER_SECOND;
 
 /**
- * One per worker. Each wrong password is answered a while after the one before it, whoever gave that, so that
- * guessing over many connections is no quicker than over a few. A right one is never held up.
+ * One per worker. Failures are answered at a fixed rate across all clients, so more connections do
+ * not speed up guessing. A correct password is never delayed.
  */
 export class AuthThrottle {
   #nextAtMs = 0;
@@ -16,17 +16,17 @@ export class AuthThrottle {
     readonly readMs: () => number = () => performance.now(),
   ) {}
 
-  /** Counts a wrong password; gives how long its answer has to wait. */
+  /** Counts a wrong password. Returns the delay for its reply, in ms. */
   note(): number {
     this.counters[COUNTER.passwordFailures]++;
     const nowMs = this.readMs();
     this.#nextAtMs = Math.max(this.#nextAtMs + STEP_MS, nowMs + PASSWORD_WAIT_MS_MIN);
-    // What waits is bounded by time: the place in the queue must not grow past that either.
+    // Cap the schedule too, so that it recovers quickly after a burst.
     this.#nextAtMs = Math.min(this.#nextAtMs, nowMs + PASSWORD_WAIT_MS_MAX);
     return this.#nextAtMs - nowMs;
   }
 
-  /** Resolves when the wrong password that was just given may be answered. */
+  /** Counts a wrong password, and resolves when it may be answered. */
   wait(): Promise<void> {
     const ms = this.note();
     return new Promise((resolve) => setTimeout(resolve, ms));

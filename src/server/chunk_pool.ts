@@ -1,4 +1,4 @@
-// Reply buffers that are used over and over, so that they stay in the processor's cache; one pool per worker.
+// A worker's pool of reply buffers. Reuse keeps them in the CPU cache.
 import {
   LARGE_CHUNK_BYTES,
   LARGE_CHUNKS_KEPT_MAX,
@@ -15,15 +15,15 @@ import type { QueuePool } from "./tcp/output_queue.ts";
 export class ReplyChunkPool implements QueuePool {
   readonly #short: Chunk[] = [];
   readonly #large: Chunk[] = [];
-  /** How many of those were there all the time since `trim()`. */
+  /** The number of large chunks that have been unused since `trim()`. */
   #largeSpare = 0;
-  /** For short replies that wait, one per client: under \`--fsync always\` that is each reply. */
+  /** For short queued replies, one per client. Under `--fsync always` every reply is queued. */
   readonly #small: Chunk[] = [];
-  /** How many more are to be near to shared memory; such ones are kept for good. */
+  /** How many more fast-copy chunks to allocate. These are never freed. */
   #nearShort: number;
   #nearLarge: number;
 
-  /** `isForValues`: most that is replied comes out of the store. */
+  /** `isForValues`: replies are mostly copied from the store, so fast-copy chunks pay off. */
   constructor(isForValues = false) {
     this.#nearShort = isForValues ? REPLY_CHUNKS_KEPT_MAX : 0;
     this.#nearLarge = isForValues ? LARGE_CHUNKS_NEAR : 0;
@@ -39,7 +39,10 @@ export class ReplyChunkPool implements QueuePool {
     return this.#short.pop() ?? createChunk(REPLY_CHUNK_BYTES, this.#nearShort-- > 0);
   }
 
-  /** Whether all pooled reply chunks are in use, so that `take()` would allocate one that is not kept. */
+  /**
+   * Whether all pooled reply chunks are in use, so that `take()` would allocate one that is not
+   * kept.
+   */
   get isExhausted(): boolean {
     return this.#short.length === 0 && this.#nearShort <= 0;
   }
@@ -66,13 +69,15 @@ export class ReplyChunkPool implements QueuePool {
     }
   }
 
-  /** Called now and then: frees the long chunks that nobody has needed since the last time. */
+  /** Frees the large chunks that were unused since the last call. Called periodically. */
   trim(): void {
     for (const chunk of this.#large.splice(0, this.#largeSpare)) this.#free(chunk);
     this.#largeSpare = this.#large.length;
   }
 
-  /** At once: the collector is started by such memory, and takes longer than all else that a long reply costs. */
+  /**
+   * Frees eagerly, because a collection triggered by this memory costs more than the long reply.
+   */
   #free(chunk: Chunk): void {
     if (isFastCopy(chunk.bytes)) this.#large.push(chunk);
     else chunk.bytes.buffer.transfer(0);

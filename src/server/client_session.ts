@@ -1,4 +1,4 @@
-// What the server remembers of a client whatever it came over; knows neither socket nor request.
+// The per-client state that all transports share.
 import {
   type ReadMode,
   REPLY_ON,
@@ -10,7 +10,6 @@ import {
   type SessionTransaction,
 } from "../session.ts";
 
-/** What a client is at its start. */
 export interface SessionStart {
   readonly id: number;
   readonly address: string;
@@ -19,7 +18,7 @@ export interface SessionStart {
   readonly isAuthenticated: boolean;
 }
 
-/** A session as it is at its start; `user` and what follows it are changed by commands. */
+/** A session with default values. Commands change `user` and the fields after it. */
 export abstract class ClientSession implements Session {
   lastCommandAtMs: number;
   lastCommand = "";

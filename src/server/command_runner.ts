@@ -1,7 +1,9 @@
-// The in-process client. HTTP, WebSocket, forwarded commands and the import run their commands through it.
+// The in-process client. HTTP, WebSocket, forwarded commands and the import run their commands
+// through it.
 //
-// It passes lists of arguments to the engine, continues after each wait, and cancels a wait whose client has left. A
-// session runs one list at a time. An exception from the engine is a broken invariant, and ends the process.
+// It passes lists of arguments to the engine, continues after each wait, and cancels a wait whose
+// client has left. A session runs one list at a time. An exception from the engine is a broken
+// invariant, and ends the process.
 import { Wait, WORK } from "../commands/context/wait.ts";
 import { REJECTED, type SingleReader, UNSURE } from "../engine/single_read.ts";
 import type { Engine } from "../engine/engine.ts";
@@ -18,35 +20,53 @@ import type { Session } from "../session.ts";
 import { StagedBlock } from "../store/store.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../runtime/runtime_work.ts";
 
-/** Text goes as UTF-8; a block holds a value that was received straight into the store. */
+/**
+ * A string is encoded as UTF-8. A block holds a value that was received directly into the store.
+ */
 export type Argument = string | Uint8Array | StagedBlock;
 /** A command's name and its arguments. */
 export type Command = readonly Argument[];
 
-/** Makes a request body the only command of an empty batch. Returns false if the body must be parsed instead. */
+/**
+ * Makes a request body the only command of an empty batch. Returns false if the body must be parsed
+ * instead.
+ */
 export type PlainPutter = (batch: RequestBatch, text: string) => boolean;
 
 export interface RunnerSession extends Session {
-  /** Returns a signal that aborts when the client leaves. Called only if a command waits, because signals are costly. */
+  /**
+   * Returns a signal that aborts when the client leaves. Called only if a command waits, because
+   * signals are costly.
+   */
   abortSignal(wait: Wait): AbortSignal | null;
 }
 
-/** The part of `ReplyGate` that holds replies back until the WAL has synced the changes they depend on. */
+/**
+ * The part of `ReplyGate` that holds replies back until the WAL has synced the changes they depend
+ * on.
+ */
 export interface AnswerGate {
   begin(): void;
-  /** What the session's answer waits for since `begin()`: a place in the log, null for nothing, NaN if it is lost. */
+  /**
+   * Returns the WAL position that the replies since `begin()` wait for: null if none, NaN if they
+   * are lost.
+   */
   judge(session: Session): number | null;
-  /** For a place that was just given: true once it is on disk, false if the log failed. */
+  /**
+   * For a position from `judge()`: resolves to true once it is synced, or false if the WAL fails.
+   */
   until(cursor: number): Promise<boolean>;
 }
 
-/** A writer whose replies may turn out to be nobody's. */
+/** A writer whose replies can be discarded. */
 interface RunnerWriter extends ReplyWriter {
-  /** Lets go of all that was written. */
   discard(): void;
 }
 
-/** The WAL failed while commands ran, or their client left during a wait. Their replies must not be sent. */
+/**
+ * The WAL failed while commands ran, or their client left during a wait. Their replies must not be
+ * sent.
+ */
 export class OutcomeUnknown extends Error {
   constructor(
     message = "the WAL failed during the request: its changes may or may not be durable",
@@ -57,22 +77,22 @@ export class OutcomeUnknown extends Error {
 
 interface RunnerOptions {
   readonly engine: Engine;
-  /** The most that the replies to one request may take. */
+  /** The size limit for the replies to one request. */
   replyBytesMax(): number;
-  /** Holds answers back until the log has what they tell of; null without a log. */
+  /** Null without a WAL. */
   readonly gate: AnswerGate | null;
-  /** Takes an error that no request can cause. */
+  /** Reports a broken invariant. */
   fail(error: unknown): void;
 }
 
-/** Texts up to here are tried as ASCII first: a loop beats a view and a native call. */
+/** Strings up to this length are tried as ASCII first: a loop beats a view and a native call. */
 const ASCII_LOOP_MAX = 64;
 /** The engine loads whole words past the end of an argument. */
 const SLACK_BYTES = 8;
 const encoder = new TextEncoder();
 
 export class CommandRunner {
-  /** After `start()`: whether a command waits, and so replies are to come; not only the log. */
+  /** After `start()`: whether a command is waiting, so that more replies will follow. */
   isParked = false;
   readonly #options: RunnerOptions;
   readonly #batch = new RequestBatch();
@@ -84,9 +104,9 @@ export class CommandRunner {
   }
 
   /**
-   * Runs the commands in order. Returns null if they are done, and otherwise a promise. The writer then holds one reply
-   * for each, except those that are silenced or follow the session's end. Rejects with `OutcomeUnknown` and an empty
-   * writer.
+   * Runs the commands in order. Returns null if they are done, and otherwise a promise. The writer
+   * then holds one reply for each, except those that are silenced or follow the session's end.
+   * Rejects with `OutcomeUnknown` and an empty writer.
    */
   run(
     session: RunnerSession,
@@ -96,7 +116,10 @@ export class CommandRunner {
     return orNothing(this.start(session, commands, writer), writer);
   }
 
-  /** Like `run()`, but a rejection leaves the replies. Unless `isParked`, the caller may take them at once. */
+  /**
+   * Like `run()`, but a rejection leaves the replies. Unless `isParked`, the caller may take them
+   * at once.
+   */
   start(
     session: RunnerSession,
     commands: readonly Command[],
@@ -113,8 +136,8 @@ export class CommandRunner {
   }
 
   /**
-   * Like `run()`, for the one command that `put` builds from a body. Returns undefined, having run nothing, if it builds
-   * none. `commandOf` returns the same command, for a retry after a wait.
+   * Like `run()`, for the one command that `put` builds from a body. Returns undefined, having run
+   * nothing, if it builds none. `commandOf` returns the same command, for a retry after a wait.
    */
   runPlain(
     session: RunnerSession,
@@ -140,33 +163,37 @@ export class CommandRunner {
     }
   }
 
-  /** GET of the key that a URL ends with: FOUND, and the value lies in `single`, or MISSING, or UNSURE. */
+  /**
+   * The fast path of GET for the key at the end of a URL. Returns FOUND with the value in `single`,
+   * MISSING, REJECTED or UNSURE.
+   */
   look(session: Session, url: string, from: number): number {
     const { engine, gate } = this.#options;
     if (gate === null) return engine.single.look(session, url, from);
-    // A command is refused where this node may not answer at the level that was chosen.
+    // The full path rejects the command if this node cannot serve the chosen consistency level.
     if (session.consistency !== null || engine.services.cluster?.slots.isShared) return UNSURE;
     gate.begin();
     if (gate.judge(session) !== null) return UNSURE;
     const found = engine.single.look(session, url, from);
-    // What came into the log meanwhile may be what was read: it is run again, as a command that waits.
+    // The value may come from a write that is not yet synced, so use the full path, which waits.
     return found === REJECTED || gate.judge(session) === null ? found : UNSURE;
   }
 
-  /** Where `look()` leaves what it found. */
+  /** Holds the result of `look()`. */
   get single(): SingleReader {
     return this.#options.engine.single;
   }
 
-  /** The session has ended: transactions and MONITOR end with it. */
+  /** Cleans up after a session has ended, including its transaction and MONITOR. */
   forget(session: Session): void {
     this.#options.engine.forget(session);
     this.#options.engine.services.monitor.end(session);
   }
 
   /**
-   * Memory for a large value that is about to come as the last of these arguments; null if the command cannot take
-   * it so, or there is no memory. Whoever holds it fills it, runs the command with it, and discards it.
+   * Allocates store memory for a large value that follows the arguments `before`. Returns null if
+   * the command does not support that or memory is short. The caller fills the block, runs the
+   * command with it, and discards it.
    */
   stage(
     session: Session,
@@ -268,7 +295,7 @@ export class CommandRunner {
     if (rest !== null) await rest;
   }
 
-  /** Puts as many of the commands as one batch takes into it. */
+  /** Fills the batch with as many commands as fit. */
   #fill(commands: readonly Command[], from: number): void {
     const batch = this.#batch;
     let bytesMax = SLACK_BYTES, args = 0, to = from;
@@ -312,7 +339,7 @@ export class CommandRunner {
   }
 }
 
-/** Where what is waited for fails, nothing is left in the writer. */
+/** Empties the writer if `waiting` rejects. */
 function orNothing(waiting: Promise<void> | null, writer: RunnerWriter): Promise<void> | null {
   return waiting === null ? null : waiting.then(undefined, (error) => {
     writer.discard();
@@ -320,7 +347,7 @@ function orNothing(waiting: Promise<void> | null, writer: RunnerWriter): Promise
   });
 }
 
-/** Puts a text as UTF-8 at that place, and gives the place behind it. */
+/** Writes `text` as UTF-8 at `start`. Returns the end offset. */
 function putText(bytes: Uint8Array, start: number, text: string): number {
   const length = text.length;
   if (length <= ASCII_LOOP_MAX) {

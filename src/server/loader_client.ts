@@ -1,4 +1,5 @@
-// Runs the commands of an import on this worker's engine. They are not subject to ACL rules or LOADING.
+// Runs the commands of an import on this worker's engine. They are not subject to ACL rules or
+// LOADING.
 import type { Engine } from "../engine/engine.ts";
 import { ReplyBuffer } from "../protocol/reply_buffer.ts";
 import { RespWriter } from "../protocol/resp_writer.ts";

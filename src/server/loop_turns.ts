@@ -1,26 +1,25 @@
-// Lets a worker's other sockets have their turn before one client goes on; knows no client.
+// Time slicing between a worker's sockets.
 //
-// What a socket can do at once is done at once, and its promise resolves before the event loop looks at any other
-// socket. So a client that sent faster than it was served, or whose value was large, was served alone until it paused:
-// others waited for up to 0.5 s. `setImmediate()` and what other threads do are not enough, for a loop that has something
-// to do looks at its sockets in one of 61 rounds only; a timer of 0 ms is, but then a millisecond or two is lost.
-// So a byte is sent to a socket of our own: it can only come when the loop looks at all of them.
+// A socket operation that can complete immediately resolves before the event loop polls any other
+// socket. A fast sender or a large value would thus delay other clients by up to 0.5 s.
+// `setImmediate()` and messages from other threads do not help, because a busy loop polls its
+// sockets only once in 61 iterations. A timer of 0 ms does, but costs a millisecond or two. So we
+// send a byte to a socket of our own, which can only arrive when the loop polls all sockets.
 import { TURN_MS_MAX } from "../limits.ts";
 
 const BYTE = new Uint8Array(1);
 
-/** What a connection asks. */
 export interface Turns {
-  /** Whether it is time for the others. It reads a clock: to be asked only where much is done at a time. */
+  /** Whether the time slice is over. It reads a clock, so check it only after substantial work. */
   readonly isDue: boolean;
-  /** Resolves once what the other sockets had waiting was served. */
+  /** Resolves once the other ready sockets have been served. */
   wait(): Promise<void>;
 }
 
 export class LoopTurns implements Turns {
   #endedAtMs = -Infinity;
   #running: Promise<void> | null = null;
-  /** Made when it is first needed; null before, and where no loopback address can be had. */
+  /** Opened on first use. Null before that, and if there is no loopback address. */
   #socket: Deno.DatagramConn | null = null;
   readonly #buffer = new Uint8Array(BYTE.length);
 
@@ -28,7 +27,7 @@ export class LoopTurns implements Turns {
     return performance.now() - this.#endedAtMs >= TURN_MS_MAX;
   }
 
-  /** One wait serves all who ask meanwhile. */
+  /** Concurrent callers share one wait. */
   wait(): Promise<void> {
     return this.#running ??= this.#turn();
   }
@@ -45,15 +44,15 @@ export class LoopTurns implements Turns {
   async #turn(): Promise<void> {
     try {
       const socket = this.#socket ??= openDatagrams();
-      // Asked for before there is anything: what is there already would be had without a look. (Should somebody else
-      // send something to this port, that is one turn without effect.)
+      // Receive before sending, or the read would complete without a poll. A stray datagram only
+      // makes one yield ineffective.
       const received = socket.receive(this.#buffer);
-      // Where the send fails nobody waits for this any more.
+      // If the send fails, this promise is never awaited.
       received.catch(() => {});
       await socket.send(BYTE, socket.addr);
       await received;
     } catch {
-      // No such socket, or it cannot be used any more: the next turn makes another.
+      // Fall back to a timer. The next call opens a new socket.
       this.close();
       await new Promise((resolve) => setTimeout(resolve, 0));
     }

@@ -1,7 +1,8 @@
-// Holds replies back until what they tell of is on disk, for all connections of a worker; knows no socket.
+// Holds a worker's replies back until the changes that they depend on are durable.
 //
-// Invariant under `always`: a reply goes out only when everything that was in the ring as its batch ended is
-// synced, its own writes and those of others that it may have read. One wait serves all connections.
+// Invariant under `always`: a reply is sent only when everything that was in the ring at the end of
+// its batch is synced. That covers its own writes, and those of others that it may have read. One
+// wait serves all connections.
 import {
   CONSISTENCY_ALL,
   CONSISTENCY_ONE,
@@ -14,46 +15,45 @@ import type { Ring } from "../wal/ring.ts";
 import type { ReplyHold } from "./tcp/output_queue.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
 
-/** The replies of this batch must not be sent: the log failed while it ran. No place in the ring has this number. */
+/** The WAL failed during the batch, so its replies must not be sent. Never a ring position. */
 const LOST = NaN;
-/** A wait is looked after this often even if nobody wakes it. */
+/** Waiters are rechecked at this interval even without a wake-up. */
 const WAIT_MS = 1000;
 
-/** Who writes the log in this thread while that is faster than to wake another. */
+/** Writes the WAL from this thread, while that is faster than waking the WAL thread. */
 interface LogInPlace {
   readonly isFast: boolean;
-  /** Writes and syncs what is in the ring; false if somebody else does. */
+  /** Writes and syncs the ring's contents. Returns false if another thread is doing so. */
   write(): boolean;
 }
 
-/** Added to a place in the ring where the replicas have to have come to it, too. */
+/** Added to a ring position that all replicas must reach too. */
 const EVERYWHERE = 2 ** 32;
 const IS_EVERYWHERE = 2 ** 31;
 
-/** What waits: a connection's queue, or a promise. */
+/** A connection's output queue, or a promise. */
 interface Waiter {
-  /** The log went on; gives whether there is still something to wait for. */
+  /** Called when the WAL has advanced. Returns whether the waiter must keep waiting. */
   resume(): boolean;
-  /** The log failed: what waits must never be told. */
+  /** Called when the WAL has failed. The held replies must never be sent. */
   abandon(): void;
 }
 
-/** What a reply is judged by beside the log. */
 type Asker = Pick<Session, "consistency">;
 
-/** In a cluster: what this node knows of its group. */
+/** In a cluster: the primary's lease and replication progress. */
 interface Lease {
-  /** Whether it may answer from memory, because no other leads. */
+  /** Whether this node may answer from memory, because no other can be the primary. */
   readonly isHeld: boolean;
-  /** Commands are refused, so that their errors wait for nothing. */
+  /** Commands are being rejected, and their errors need not wait. */
   readonly isPaused: boolean;
-  /** Whether all replicas have what was in the ring before this place. */
+  /** Whether all replicas have applied the ring up to `cursor`. */
   isEverywhere(cursor: number): boolean;
-  /** Has them asked with the next record of the group's log. */
+  /** Asks the replicas to acknowledge the next record of the replication log. */
   wantEverywhere(): void;
   /** Ends the delay of the next batch. */
   noteWaitingReply(): void;
-  /** Changes whenever the log has taken something, or a replica applied it. */
+  /** Changes whenever the replication log commits a record or a replica applies one. */
   readonly progress: number;
   progressed(seen: number, timeoutMs: number): Promise<void>;
 }
@@ -62,13 +62,13 @@ export class ReplyGate implements ReplyHold {
   readonly #ring: Ring;
   readonly #inPlace: LogInPlace | null;
   readonly #lease: Lease | null;
-  /** What replies in a cluster wait for where the session has not chosen. */
+  /** The consistency level of sessions that have not chosen one. */
   readonly #usualLevel: number;
   /** Resolves once the clients that were ready have been served. */
   readonly #endOfRound: () => Promise<void>;
-  /** Groups that this worker has put into the ring. */
+  /** Returns the number of records that this worker has published to the ring. */
   readonly #published: () => number;
-  /** Connections with replies that wait, and how often the log had failed before those were made. */
+  /** Each waiter, with the WAL's failure count from before its replies were produced. */
   readonly #waiting = new Map<Waiter, number>();
   #isRunning = false;
   #publishedAtBegin = 0;
@@ -91,14 +91,14 @@ export class ReplyGate implements ReplyHold {
     this.#published = published;
   }
 
-  /** A connection begins to run what it has read. */
+  /** Called before a connection runs its requests. */
   begin(): void {
     this.#publishedAtBegin = this.#published();
     this.#failuresAtBegin = this.#ring.failures;
     if (this.#lease !== null) this.#wasPaused = this.#lease.isPaused;
   }
 
-  /** What the session's replies since `begin()` wait for: a place in the ring, null for nothing, or that they are lost. */
+  /** Returns the ring position that the replies since `begin()` wait for, null, or LOST. */
   judge({ consistency }: Asker): number | null {
     const ring = this.#ring, lease = this.#lease;
     if (lease !== null) {
@@ -117,16 +117,16 @@ export class ReplyGate implements ReplyHold {
   #judgeInGroup(lease: Lease, level: number): number | null {
     const ring = this.#ring;
     if (level === CONSISTENCY_ONE || this.#wasPaused && lease.isPaused) return null;
-    // The node has stopped to lead meanwhile: what was read may be a change that no other has.
+    // The node is no longer the primary, so the batch may have read an uncommitted change.
     if (ring.failures !== this.#failuresAtBegin) return LOST;
     if (ring.isFailed) return this.#published() === this.#publishedAtBegin ? null : LOST;
-    // An append that is sent from now on shows whether the node still leads.
+    // An append sent from now on proves that the node is still the primary.
     if (asksFor(level, CONSISTENCY_STRONG) || !lease.isHeld) ring.mark();
     const tail = ring.tail;
     if (!asksFor(level, CONSISTENCY_ALL)) return ring.isSynced(tail) ? null : tail;
     if (lease.isEverywhere(tail)) return null;
     lease.wantEverywhere();
-    // Asked with a record that there would not be.
+    // The request to the replicas needs a record to carry it.
     if (ring.isSynced(tail)) ring.mark();
     return tail + EVERYWHERE;
   }
@@ -137,13 +137,15 @@ export class ReplyGate implements ReplyHold {
       : this.#lease!.isEverywhere(cursor | 0);
   }
 
-  /** Called while a batch's replies are taken: those of the queue wait from now on. */
+  /** Registers a queue with held replies. Called while a batch's replies are being queued. */
   wait(queue: Waiter): void {
     if (!this.#waiting.has(queue)) this.#waiting.set(queue, this.#failuresAtBegin);
     if (!this.#isRunning) void this.#run();
   }
 
-  /** For the place that `judge()` gave a moment ago: true once it is on disk, false if the log failed before. */
+  /**
+   * For a position from `judge()`: resolves to true once it is synced, or false if the WAL fails.
+   */
   until(cursor: number): Promise<boolean> {
     return new Promise((resolve) => {
       this.wait({
@@ -163,7 +165,7 @@ export class ReplyGate implements ReplyHold {
     while (this.#waiting.size > 0) {
       const seen = lease?.progress ?? ring.synced, failures = ring.failures;
       for (const [queue, failuresBefore] of this.#waiting) {
-        // Even if the log works again: what was in the ring then went nowhere.
+        // Even if the WAL has recovered, the ring's contents at the failure were lost.
         if (failures !== failuresBefore) queue.abandon();
         else if (queue.resume()) continue;
         this.#waiting.delete(queue);
@@ -176,7 +178,7 @@ export class ReplyGate implements ReplyHold {
     this.#isRunning = false;
   }
 
-  /** Writes what all connections have put into the ring in this turn of the event loop; false if another thread does. */
+  /** Writes the records of this event loop iteration. Returns false if another thread will. */
   async #writeInPlace(): Promise<boolean> {
     const inPlace = this.#inPlace;
     if (inPlace === null) return false;
@@ -184,13 +186,13 @@ export class ReplyGate implements ReplyHold {
       await this.#endOfRound();
       return inPlace.write();
     }
-    // It was fast a moment ago, when nobody was woken.
+    // The WAL thread may not have been woken, if writing in place was fast until just now.
     this.#ring.wake();
     return false;
   }
 }
 
-/** Levels of several commands may be in one. */
+/** `level` may combine the levels of several commands. */
 function asksFor(level: number, part: number): boolean {
   return (level & part) === part;
 }

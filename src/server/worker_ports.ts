@@ -1,4 +1,4 @@
-// Opens a worker's ports: TCP, HTTP, the socket's file, and TLS where there is a certificate; knows no command.
+// Opens a worker's listeners: TCP, HTTP, the Unix socket and TLS.
 import type { Config } from "../config/config.ts";
 import type { Settings } from "../config/settings.ts";
 import type { Logger } from "../process/logger.ts";
@@ -8,7 +8,7 @@ import type { TcpServer } from "./tcp/tcp_server.ts";
 import { TlsFiles } from "./tls/tls_files.ts";
 import type * as TlsParts from "./tls/tls_ports.ts";
 
-/** Opens the ports that need no certificate; gives what was refused, null if nothing was. */
+/** Opens the ports that need no certificate. Returns an error message, or null on success. */
 export function openPlainPorts(
   config: Config,
   workerIndex: number,
@@ -37,7 +37,10 @@ export function openPlainPorts(
   }
 }
 
-/** The ports that need a certificate, not open yet. Null if this worker has none; the TLS code is then not loaded. */
+/**
+ * Creates the TLS ports without opening them. Returns null, and loads no TLS code, if there are
+ * none.
+ */
 export async function createTlsPorts(
   config: Config,
   workerIndex: number,

@@ -21,7 +21,10 @@ const POLLERS = { uring: UringPoller, epoll: EpollPoller } satisfies Record<
   new (libc: Libc, eventFd: number) => Poller
 >;
 
-/** Opens the requested back end, or for `auto` the first that works. Falls back to `runtime`; the caller checks the name. */
+/**
+ * Opens the requested back end, or for `auto` the first that works. Falls back to `runtime`; the
+ * caller checks the name.
+ */
 export function openBackend(wanted: BackendName | "auto"): Backend {
   const reasons: string[] = [], fallback: Backend = { name: "runtime", loop: null, reasons };
   if (wanted === "runtime") return fallback;

@@ -1,8 +1,9 @@
 // Waits for space in the sockets whose send io_uring has given up.
 //
-// Every poll of io_uring also ends on POLLRDHUP. Once a client has shut down its sending side, a send to its full socket
-// therefore fails with EAGAIN, and repeating it would spin. An epoll instance reports only the events that it is asked
-// for, so such sockets wait there, and io_uring polls that instance.
+// Every poll of io_uring also ends on POLLRDHUP. Once a client has shut down its sending side, a
+// send to its full socket therefore fails with EAGAIN, and repeating it would spin. An epoll
+// instance reports only the events that it is asked for, so such sockets wait there, and io_uring
+// polls that instance.
 import { EPOLL_EVENTS_MAX } from "../../limits.ts";
 import { checked, errno, type Libc, O_CLOEXEC } from "../libc.ts";
 import {

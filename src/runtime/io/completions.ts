@@ -1,4 +1,5 @@
-// The operations that one poll has finished. Their callbacks run afterwards, so they may start and close anything.
+// The operations that one poll has finished. Their callbacks run afterwards, so they may start and
+// close anything.
 import { READS_PER_SUBMISSION_MAX } from "../../limits.ts";
 
 export interface CompletedSocket {
@@ -24,8 +25,9 @@ export class Completions {
   }
 
   /**
-   * Runs the callbacks. With many reads it calls `submit()` in between, which sends the replies so far and so frees their
-   * buffers for the next ones. Reads that finish meanwhile are left for the next run.
+   * Runs the callbacks. With many reads it calls `submit()` in between, which sends the replies so
+   * far and so frees their buffers for the next ones. Reads that finish meanwhile are left for the
+   * next run.
    */
   run(submit: () => void): void {
     const reads = this.#reads, count = reads.length;

@@ -1,4 +1,5 @@
-// The epoll back end, for systems where io_uring is missing or forbidden. Sockets are edge-triggered.
+// The epoll back end, for systems where io_uring is missing or forbidden. Sockets are
+// edge-triggered.
 import { EPOLL_EVENTS_MAX } from "../../limits.ts";
 import { checked, EAGAIN, EINTR, errno, type Libc, O_CLOEXEC, signalEventFd } from "../libc.ts";
 import {
@@ -107,7 +108,8 @@ export class EpollPoller implements Poller {
       for (let i = 0; i < reads.length; i++) this.#read(reads[i]);
       reads.length = 0;
     }
-    // A round that has sent replies is usually followed by one that waits, so every other check can be saved.
+    // A round that has sent replies is usually followed by one that waits, so every other check can
+    // be saved.
     const hasFinished = this.#finishedCount > 0;
     this.#hasSkippedWait = hasFinished && mayWait && !this.#hasSkippedWait;
     if (!this.#hasSkippedWait) this.#handleEvents(mayWait && !hasFinished);

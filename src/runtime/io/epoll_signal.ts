@@ -1,7 +1,8 @@
 // Signals an eventfd when an epoll instance has events.
 //
-// The runtime can wait for an eventfd but not for an epoll descriptor. A poll request of Linux AIO (4.18 and later)
-// connects the two without a thread, and the default seccomp profiles of containers allow it.
+// The runtime can wait for an eventfd but not for an epoll descriptor. A poll request of Linux AIO
+// (4.18 and later) connects the two without a thread, and the default seccomp profiles of
+// containers allow it.
 import { addressOf, checked, type Libc, signalEventFd, storeLong, systemError } from "../libc.ts";
 
 const SYS = Deno.build.arch === "x86_64"

@@ -1,12 +1,14 @@
-// A worker's native event loop: serves sockets through io_uring or epoll, and shares the thread with Deno's own loop.
+// A worker's native event loop: serves sockets through io_uring or epoll, and shares the thread
+// with Deno's own loop.
 //
 // Only one of the two loops can wait in the kernel, and neither polls:
 //
-//   RUNTIME   The runtime waits. A completion signals an eventfd, upon which a few rounds run here.
+//   RUNTIME   The runtime waits. A completion signals an eventfd, which runs a few rounds here.
 //   ENTERING  The last activity was here. The runtime checks its sockets and timers once more, and
 //   DRAINING  runs what it found ready.
-//   BLOCKING  This loop waits, which saves a turn of the runtime per request. It leaves when the runtime's epoll instance
-//             becomes readable, a timer is due, or `runtime_work.ts` reports something.
+//   BLOCKING  This loop waits, which saves a turn of the runtime per request. It leaves when the
+//             runtime's epoll instance becomes readable, a timer is due, or `runtime_work.ts`
+//             reports something.
 import { setImmediate } from "node:timers";
 import { SLICE_MS_MAX, TURN_MS_MAX } from "../../limits.ts";
 import { type Libc, signalEventFd } from "../libc.ts";
@@ -20,7 +22,9 @@ import { TimerDeadlines } from "./timer_deadlines.ts";
 
 const RUNTIME = 0, ENTERING = 1, DRAINING = 2, BLOCKING = 3;
 
-/** Rounds per signal: one to receive requests, one to send replies, and one for what that leads to. */
+/**
+ * Rounds per signal: one to receive requests, one to send replies, and one for what that leads to.
+ */
 const ROUNDS_PER_SIGNAL = 3;
 /** After so long without a completion the runtime takes over, which makes timers cheaper. */
 const IDLE_MS = 10_000;
@@ -67,7 +71,10 @@ export class EventLoop implements SocketLoop {
     return this.#link.detach(conn);
   }
 
-  /** Serves a descriptor that `detach()` returned, in any thread. Throws if the system lacks the resources. */
+  /**
+   * Serves a descriptor that `detach()` returned, in any thread. Throws if the system lacks the
+   * resources.
+   */
   adopt(fd: number): Socket {
     return new NativeSocket(this, fd);
   }
@@ -99,7 +106,9 @@ export class EventLoop implements SocketLoop {
     this.#turn = null;
   }
 
-  /** Submits, finishes operations and runs their continuations. Returns the number of operations. */
+  /**
+   * Submits, finishes operations and runs their continuations. Returns the number of operations.
+   */
   #round(mayWait: boolean): number {
     const turn = this.#dueTurn, { core } = this.#link;
     const count = this.#poll(mayWait && turn === null);
@@ -155,8 +164,8 @@ export class EventLoop implements SocketLoop {
   /** Lets the runtime wait. */
   #release(): void {
     this.#state = RUNTIME;
-    // By its next turn the runtime has found the eventfd empty. It then sees a signal only by checking all of its sockets,
-    // so a stream of signals cannot starve them.
+    // By its next turn the runtime has found the eventfd empty. It then sees a signal only by
+    // checking all of its sockets, so a stream of signals cannot starve them.
     if (!this.#isReleasing) setImmediate(this.#enableSignal);
     this.#isReleasing = true;
   }

@@ -1,7 +1,8 @@
 // A client socket that the native event loop serves.
 //
-// An operation settles only after the kernel has finished with its buffers, and the descriptor is closed only when no
-// operation is in flight. So neither a buffer nor a descriptor number can be reused while the kernel refers to it.
+// An operation settles only after the kernel has finished with its buffers, and the descriptor is
+// closed only when no operation is in flight. So neither a buffer nor a descriptor number can be
+// reused while the kernel refers to it.
 import { ECANCELED, type Libc, systemError } from "../libc.ts";
 import type { InputHandler, Socket } from "../socket.ts";
 import type { CompletedSocket, Completions } from "./completions.ts";

@@ -7,7 +7,10 @@ export type Buffers = Uint8Array | readonly Uint8Array[];
 /** A socket as a back end sees it. At most one read and one write are in flight. */
 export interface PolledSocket {
   readonly fd: number;
-  /** The buffers of the operations in flight, or null. The kernel may use them until the operation has finished. */
+  /**
+   * The buffers of the operations in flight, or null. The kernel may use them until the operation
+   * has finished.
+   */
   readonly reading: Buffers | null;
   readonly writing: Buffers | null;
   /** A read may find data without waiting. The back end maintains it. */
@@ -31,14 +34,20 @@ export interface Poller {
   startWrite(socket: PolledSocket): void;
   /** Makes `poll()` return once, when `fd` is readable. It is always the same descriptor. */
   watch(fd: number): void;
-  /** Submits queued operations and finishes those that are done. Returns their number, which may be 0 even after a wait. */
+  /**
+   * Submits queued operations and finishes those that are done. Returns their number, which may be
+   * 0 even after a wait.
+   */
   poll(mayWait: boolean): number;
   /** Signals the loop's eventfd as soon as `poll()` has something to do. */
   enableSignal(): void;
   disableSignal(): void;
 }
 
-/** Whether a receive or send with this result has transferred nothing and must be repeated. Any other error ends the connection. */
+/**
+ * Whether a receive or send with this result has transferred nothing and must be repeated. Any
+ * other error ends the connection.
+ */
 export function isRetryable(result: number): boolean {
   return result === -EAGAIN || result === -EINTR;
 }

@@ -1,4 +1,5 @@
-// The native event loop's connections to Deno's own loop. All of them use undocumented parts of the runtime.
+// The native event loop's connections to Deno's own loop. All of them use undocumented parts of the
+// runtime.
 import process from "node:process";
 import { runtimeCore } from "../core.ts";
 import { checked, EEXIST, errno, type Libc, O_CLOEXEC, O_NONBLOCK } from "../libc.ts";
@@ -28,7 +29,10 @@ export class RuntimeLink {
   readonly core: LoopCore;
   /** When it is signalled, the runtime calls `onSignal`. */
   readonly eventFd: number;
-  /** The runtime's epoll instance. It is readable when one of its sockets, the eventfd or the timer is. */
+  /**
+   * The runtime's epoll instance. It is readable when one of its sockets, the eventfd or the timer
+   * is.
+   */
   readonly epollFd: number;
 
   readonly #libc: Libc;
@@ -71,7 +75,10 @@ export class RuntimeLink {
     this.#libc.timerfd_settime(this.#timerFd, 0, this.#timerSpec, null);
   }
 
-  /** Takes the socket out of `conn`, which is closed, and returns its descriptor. Returns −1 and leaves `conn` as it is on failure. */
+  /**
+   * Takes the socket out of `conn`, which is closed, and returns its descriptor. Returns −1 and
+   * leaves `conn` as it is on failure.
+   */
   detach(conn: Deno.Conn): number {
     const libc = this.#libc;
     const fd = (conn as unknown as Record<symbol, unknown>)[this.core.internalFdSymbol];
@@ -79,9 +86,11 @@ export class RuntimeLink {
     const own = libc.fcntl(fd, F_DUPFD_CLOEXEC, 0);
     if (own < 0) return -1;
     epollControl(libc, this.epollFd, EPOLL_CTL_DEL, fd, 0);
-    // Closing `conn` shuts its socket down, so its descriptor is made to refer to something else first.
+    // Closing `conn` shuts its socket down, so its descriptor is made to refer to something else
+    // first.
     libc.dup3(this.#timerFd, fd, O_CLOEXEC);
-    // The runtime frees its state for the socket only if it can remove the descriptor from its epoll instance.
+    // The runtime frees its state for the socket only if it can remove the descriptor from its
+    // epoll instance.
     epollControl(libc, this.epollFd, EPOLL_CTL_ADD, fd, 0);
     conn.close();
     return own;
@@ -103,7 +112,8 @@ function whenReadable(fd: number, callback: () => void): PipeHandle {
 /** The epoll instance that has `fd` registered: adding it again fails with EEXIST. */
 function findEpollOf(libc: Libc, fd: number): number {
   for (let candidate = 0; candidate < EPOLL_FD_MAX; candidate++) {
-    // Another thread's instance accepts it. With no events requested, a timer never reports any there.
+    // Another thread's instance accepts it. With no events requested, a timer never reports any
+    // there.
     if (epollControl(libc, candidate, EPOLL_CTL_ADD, fd, 0) === 0) {
       epollControl(libc, candidate, EPOLL_CTL_DEL, fd, 0);
     } else if (errno() === EEXIST) return candidate;

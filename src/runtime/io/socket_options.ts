@@ -6,7 +6,10 @@ const SOL_SOCKET = 1, SO_KEEPALIVE = 9, IPPROTO_TCP = 6, TCP_NODELAY = 1, TCP_KE
 
 const value = new Int32Array(new ArrayBuffer(4));
 
-/** Disables Nagle's algorithm, and enables keepalive probes after `keepaliveS` of silence unless that is 0. */
+/**
+ * Disables Nagle's algorithm, and enables keepalive probes after `keepaliveS` of silence unless
+ * that is 0.
+ */
 export function setTcpOptions(libc: Libc, fd: number, keepaliveS: number): void {
   setOption(libc, fd, IPPROTO_TCP, TCP_NODELAY, 1);
   if (keepaliveS === 0) return;

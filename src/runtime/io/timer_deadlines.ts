@@ -1,11 +1,18 @@
-// Records when this thread's timers are due, so that the native event loop can give way to the runtime in time.
+// Records when this thread's timers are due, so that the native event loop can give way to the
+// runtime in time.
 //
 // The runtime does not reveal its next deadline, so `setTimeout()` and `setInterval()` are wrapped.
 
-/** Longer timers are not recorded, which bounds the memory. They may run up to one slice of the loop late. */
+/**
+ * Longer timers are not recorded, which bounds the memory. They may run up to one slice of the loop
+ * late.
+ */
 const DELAY_MS_MAX = 600_000;
 const PAGE_MS = 1024;
-/** The runtime rounds deadlines up, so a timer can fire at each of this many milliseconds after its deadline. */
+/**
+ * The runtime rounds deadlines up, so a timer can fire at each of this many milliseconds after its
+ * deadline.
+ */
 const ATTEMPTS = 3;
 
 type Callback = (...args: unknown[]) => void;
@@ -18,7 +25,10 @@ export class TimerDeadlines {
   readonly #pages = new Map<number, Int32Array>();
   #firstPage = 0;
 
-  /** Replaces the timer functions of `scope`. A cleared timer stays recorded, which costs needless turns. */
+  /**
+   * Replaces the timer functions of `scope`. A cleared timer stays recorded, which costs needless
+   * turns.
+   */
   install(scope: Pick<typeof globalThis, "setTimeout" | "setInterval">): void {
     const timers = scope as unknown as Record<keyof typeof scope, SetTimer>;
     timers.setTimeout = this.#recording(timers.setTimeout, false);

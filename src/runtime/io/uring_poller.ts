@@ -1,7 +1,7 @@
 // The io_uring back end: all reads and writes of a round take one system call.
 //
-// Each receive names the connection's own buffer. Multishot receives into shared buffers measured no faster, and would
-// need a copy and a way to pause a client.
+// Each receive names the connection's own buffer. Multishot receives into shared buffers measured
+// no faster, and would need a copy and a way to pause a client.
 import { URING_ENTRIES } from "../../limits.ts";
 import { addressOf, type Libc, signalEventFd } from "../libc.ts";
 import { BlockedWrites } from "./blocked_writes.ts";

@@ -1,4 +1,5 @@
-// The submission and completion queues of an io_uring instance. See io_uring_setup(2) for the structures.
+// The submission and completion queues of an io_uring instance. See io_uring_setup(2) for the
+// structures.
 import {
   addressOf,
   checked,
@@ -17,14 +18,20 @@ const SYS_SETUP = 425, SYS_ENTER = 426, SYS_REGISTER = 427;
 
 const SETUP_SUBMIT_ALL = 1 << 7, SETUP_TASKRUN_FLAG = 1 << 9, SETUP_SINGLE_ISSUER = 1 << 12;
 /**
- * The kernel completes operations when this thread enters it anyway. DEFER_TASKRUN is not used: with it, some kernels
- * signal the eventfd only after an RCU grace period, about 12 ms.
+ * The kernel completes operations when this thread enters it anyway. DEFER_TASKRUN is not used:
+ * with it, some kernels signal the eventfd only after an RCU grace period, about 12 ms.
  */
 const SETUP_COOP_TASKRUN = 1 << 8;
-/** The queues are in our own buffers, since without the pointer API no view of foreign memory can be made. Needs Linux 6.5. */
+/**
+ * The queues are in our own buffers, since without the pointer API no view of foreign memory can be
+ * made. Needs Linux 6.5.
+ */
 const SETUP_NO_MMAP = 1 << 14;
 const ENTER_GETEVENTS = 1, ENTER_REGISTERED_RING = 16;
-/** Without it, Linux counts a thread that waits for its sockets as waiting for a disk. Needs Linux 6.15. */
+/**
+ * Without it, Linux counts a thread that waits for its sockets as waiting for a disk. Needs Linux
+ * 6.15.
+ */
 const FEATURE_NO_IOWAIT = 1 << 17, ENTER_NO_IOWAIT = 1 << 7;
 const POLLIN = 1;
 const REGISTER_EVENTFD = 4, REGISTER_RING_FDS = 20;
@@ -136,7 +143,9 @@ export class UringQueues {
     return this.queuedCount === this.#entryCount;
   }
 
-  /** Queues an entry; the queue is not full. `head` is its first word: opcode, flags and priority. */
+  /**
+   * Queues an entry; the queue is not full. `head` is its first word: opcode, flags and priority.
+   */
   push(
     head: number,
     fd: number,
@@ -156,7 +165,10 @@ export class UringQueues {
     this.queuedCount++;
   }
 
-  /** Submits the queued entries and collects completions. A signal or a lack of kernel memory may leave some queued. */
+  /**
+   * Submits the queued entries and collects completions. A signal or a lack of kernel memory may
+   * leave some queued.
+   */
   enter(waits: boolean): void {
     if (this.#pollFd === null || !waits) return this.#enter(waits);
     this.#enter(false);
@@ -189,7 +201,8 @@ export class UringQueues {
   /** Takes the next completion into `userData` and `result`. Returns false if there is none. */
   next(): boolean {
     const rings = this.#rings, head = this.#cqHead;
-    // The kernel's own threads may add completions too, so the tail is acquired and the head released.
+    // The kernel's own threads may add completions too, so the tail is acquired and the head
+    // released.
     const tail = isWeaklyOrdered ? Atomics.load(rings, this.#cqTailAt) : rings[this.#cqTailAt];
     if (head === tail) return this.#takeOverflow();
     const at = this.#cqesAt + (head & this.#completionMask) * CQE_WORDS;
@@ -201,7 +214,9 @@ export class UringQueues {
     return true;
   }
 
-  /** The kernel keeps the completions that found the queue full, and adds them when it is entered. */
+  /**
+   * The kernel keeps the completions that found the queue full, and adds them when it is entered.
+   */
   #takeOverflow(): boolean {
     if ((this.#rings[this.#sqFlagsAt] & SQ_CQ_OVERFLOW) === 0) return false;
     this.#enter(false);

@@ -1,7 +1,8 @@
 // Spreads connections evenly over the workers.
 //
-// The kernel chooses a worker by a hash of the client's address, so a pool of 16 connections reaches only 10 of 16
-// workers. A worker that has more than its share passes the descriptor of a new connection to the one with the fewest.
+// The kernel chooses a worker by a hash of the client's address, so a pool of 16 connections
+// reaches only 10 of 16 workers. A worker that has more than its share passes the descriptor of a
+// new connection to the one with the fewest.
 import type { Settings } from "../../config/settings.ts";
 import type { Bus } from "../../process/bus.ts";
 import { TOPIC } from "../../process/topics.ts";
@@ -27,7 +28,9 @@ export class ClientBalancer {
     this.#workerIndex = workerIndex;
   }
 
-  /** Has `serve` take the connections that other workers pass to this one. They are counted already. */
+  /**
+   * Has `serve` take the connections that other workers pass to this one. They are counted already.
+   */
   listen(serve: (client: AcceptedClient) => void): void {
     this.#bus.reader.listen(TOPIC.connection, (bytes, start, end) => {
       serve(JSON.parse(new TextDecoder().decode(bytes.subarray(start, end))));

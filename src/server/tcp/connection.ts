@@ -1,10 +1,18 @@
-// One client over a socket: reads requests, has them run, sends the replies; knows no command.
+// A client connection: reads requests, has the engine run them, and sends the replies.
 //
-// A client that leaves much unread has its next commands wait until it has read some of it, so memory is bounded whatever
-// it asks for. Reading never waits for writing: a client that sends all it has before it reads would wait for ever. The
-// engine's errors are not caught here: a broken invariant ends the process.
+// `serve()` reads into the connection's buffer, and `#process()` parses and runs all complete
+// requests as batches. The batch and the reply buffer belong to the worker, so both must be
+// finished with before anything is awaited: replies move to the connection's `OutputQueue`, which
+// sends them once the WAL allows it. A command that must wait parks the connection, and parsing
+// resumes afterwards. Large values are received directly into the store. Callers hold no shard
+// lock, and call `sweep()` about once a second.
 //
-// The file is long because reading, running and writing share what is known of the client, and each waits for the others.
+// A client with many unread replies has its next commands delayed, which bounds its memory. Reading
+// never waits for writing, or a client that sends everything before it reads would deadlock. Engine
+// errors are not caught here, because a broken invariant must end the process.
+//
+// The file is long because reading, running and writing share the client's state and wait for each
+// other.
 import type { Wait } from "../../commands/context/wait.ts";
 import { DONE, FULL, WAIT } from "../../engine/run_result.ts";
 import {
@@ -35,9 +43,9 @@ import { ReadAhead } from "./read_ahead.ts";
 import { ReadBuffer } from "./read_buffer.ts";
 import { READ_MAY_WAIT, type SessionTraffic } from "../../session.ts";
 
-/** Replies that are gathered before they are handed over, in chunks; one read can ask for hundreds of MiB. */
+/** Reply chunks collected before a flush. One read can request hundreds of MiB. */
 const CHUNKS_GATHERED_MAX = 16;
-/** Microtasks in which some writes settle that the socket takes at once. */
+/** Microtasks to wait for writes that the socket accepts immediately. */
 const SETTLED_AFTER = 16;
 const PARKED_INPUT_BYTES_MAX = 65_536;
 
@@ -50,15 +58,17 @@ export class Connection extends ClientSession
   readonly #socket: Socket;
   readonly #input: ReadBuffer;
   readonly #output: OutputQueue;
-  /** What came while replies waited; null: nothing did. */
+  /** Input that arrived while commands were waiting, or null. */
   #ahead: ReadAhead | null = null;
-  /** Of a command whose reply is under way: what is to follow once the client has read some of it. */
+  /** The rest of a partly sent reply, produced once the client has read some of it. */
   #remainingKeys: RemainingKeys | null = null;
-  /** Ends the wait for the client to read; null: there is none. */
+  /** Ends the wait for the client to read. Null if there is no such wait. */
   #onRead: (() => void) | null = null;
-  /** The server is stopping: the connection ends once the requests that have arrived are answered. */
+  /**
+   * The server is stopping: the connection ends once the requests that have arrived are answered.
+   */
   #isLast = false;
-  /** What is no reply, and came while one was under way. */
+  /** Push messages that arrived in the middle of a reply. */
   #pushed: Uint8Array[] = [];
   /** The wait of the running command, and the function that writes its reply. */
   #wait: Wait | null = null;
@@ -68,25 +78,27 @@ export class Connection extends ClientSession
   #wasFull = false;
   /** `handle()` has run the last read's requests. */
   #isHandled = false;
-  /** What a request, or the rest of its reply, waits for. */
+  /** The promise that a request, or the rest of its reply, waits for. */
   #parked: Promise<void> | null = null;
   #staged: StagedBlock | null = null;
   #stagedAt = -1;
-  /** Of a large value that is on its way into `#staged`: what has come, and where it stands in its request. */
+  /** For a value being received into `#staged`: the bytes so far, and its offset in the request. */
   #receivedBytes = 0;
   #openAt = 0;
   #isClosed = false;
-  /** The client has shut its sending half: nothing more comes. */
+  /** The client has shut down its sending side. */
   #isReadOut = false;
   #receivedTotal = 0;
   #sentTotal = 0;
   #reads = 0;
   #countedInput = 0;
   #countedOutput = 0;
-  /** Bytes of an unfinished request came since the last sweep, and when a sweep last saw the client busy. */
+  /**
+   * Whether part of a request has arrived since the last sweep, and when a sweep last saw activity.
+   */
   #isReceiving = false;
   #busyAtMs = 0;
-  /** Since when more of its replies are unread than the soft limit allows; 0: they are not. */
+  /** When the unread replies exceeded the soft limit, or 0 if they are below it. */
   #overSoftSinceMs = 0;
 
   constructor(host: ConnectionHost, socket: Socket, start: SessionStart) {
@@ -99,21 +111,21 @@ export class Connection extends ClientSession
     this.id = start.id;
   }
 
-  // ---- reading --------------------------------------------------------------------------------------
+  // ---- reading ----------------------------------------------------------------------------------
 
-  /** Serves the client until either side ends it; rejects only if an invariant is broken. */
+  /** Serves the client until either side closes. Rejects only if an invariant is broken. */
   async serve(): Promise<void> {
     const input = this.#input, { turns, round } = this.#host;
     while (!this.#isClosed && !this.isClosing) {
       if (this.#isLast && !this.#ahead?.filled) break;
       if (this.#wasFull && round !== null && turns.isDue) {
-        // There is more to read, and it would be had at once.
+        // The next read would complete immediately, so yield to other clients first.
         this.#wasFull = false;
         await turns.wait();
         continue;
       }
       if (round?.isPutOff) {
-        // One who publishes to thousands would be ahead of them for ever.
+        // Otherwise a publisher would keep outrunning its thousands of subscribers.
         await round.ended();
         continue;
       }
@@ -146,7 +158,10 @@ export class Connection extends ClientSession
     if (this.#input.filled === 0) this.#host.prefetch.add(this.#input, count, this.database);
   }
 
-  /** One iteration of `serve()`, which continues only if there is something to wait for or the connection ends. */
+  /**
+   * One iteration of `serve()`, which continues only if there is something to wait for or the
+   * connection ends.
+   */
   handle(count: number): Uint8Array | null {
     this.#host.prefetch.load();
     const isComplete = this.#receiveRequests(count);
@@ -187,7 +202,7 @@ export class Connection extends ClientSession
     return this.#socket.read(into, handler);
   }
 
-  /** Runs all requests that lie whole in the buffer; gives what to wait for if one of them has to. */
+  /** Runs all complete requests in the buffer. Returns a promise if one of them must wait. */
   #process(): Promise<void> | null {
     const { batch, engine, resp, text, out, limits } = this.#host, input = this.#input;
     limits.bulkBytesMax = this.#host.valueBytesMax();
@@ -217,10 +232,10 @@ export class Connection extends ClientSession
         this.#boundReplies();
         if (end < input.filled && !isLookedAtSoon(batch, input.filled)) this.readDeadlineMs = -1;
         const result = engine.run(this, batch, 0, resp, text), { next, outcome } = result;
-        // Held back, the value's command finds it when it runs; whether those behind it have run is no matter.
+        // Keep the staged value until its own command has run.
         if (isStagedUsed && batch.commandArg[next] > batch.stagedArg) this.#dropStaged();
         if (outcome !== DONE) {
-          // None ran if the first was held back: it is parsed again when it may run.
+          // If the first command was held back, none ran, and it is parsed again later.
           if (next > 0) from = batch.commandEnd[next - 1];
           batch.restoreLines(from);
           if (outcome === WAIT) waitFor = this.#startWait(result.wait, result.writeReply);
@@ -256,7 +271,10 @@ export class Connection extends ClientSession
     return waitFor;
   }
 
-  /** Keeps reading the socket during a long wait, because the end of its input is the only sign that a client has left. */
+  /**
+   * Keeps reading the socket during a long wait, because the end of its input is the only sign that
+   * a client has left.
+   */
   #startWait(wait: Wait, writeReply: () => void): Promise<void> {
     this.#wait = wait;
     this.#writeReply = writeReply;
@@ -287,7 +305,10 @@ export class Connection extends ClientSession
     else if (wait.kind.atInputEnd === "retry" && ahead.filled > 0) wait.cancel();
   }
 
-  /** Sends the reply after a wait. Returns whether new requests must be parsed together with the waiting one. */
+  /**
+   * Sends the reply after a wait. Returns whether new requests must be parsed together with the
+   * waiting one.
+   */
   #endWait(): boolean {
     const { kind } = this.#wait!, writeReply = this.#writeReply!;
     this.#wait = this.#writeReply = null;
@@ -310,11 +331,12 @@ export class Connection extends ClientSession
     this.isClosing = true;
   }
 
-  // ---- large values ---------------------------------------------------------------------------------
+  // ---- large values -----------------------------------------------------------------------------
 
   /**
-   * Begins to receive a large value straight into the store, if its command allows it. The bytes that have
-   * arrived are moved there; the head of the request stays in the buffer. Gives what can be dropped.
+   * Starts receiving a large value directly into the store, if its command allows that. Moves the
+   * bytes received so far, and leaves the request's header in the buffer. Returns the number of
+   * input bytes that can be discarded.
    */
   #openBulk(batch: RequestBatch, requestStart: number): number {
     const block = this.#host.engine.stageOpenBulk(this, batch);
@@ -331,7 +353,7 @@ export class Connection extends ClientSession
     return requestStart;
   }
 
-  /** Reads the rest of a large value; false if the client went away. */
+  /** Reads the rest of a large value. Returns false if the client has disconnected. */
   async #receive(block: StagedBlock): Promise<boolean> {
     const { turns, round } = this.#host;
     while (this.#receivedBytes < block.lengthBytes) {
@@ -371,8 +393,9 @@ export class Connection extends ClientSession
   }
 
   /**
-   * From which length on a value is received straight into the store. One that is stored in parts would be copied out of
-   * its block again, so it is gathered here, unless it is queued or the worker's clients have much in their buffers.
+   * Returns the length from which a value is received directly into the store. A value stored in
+   * parts would be copied out of its block again, so it is buffered here, unless it is queued in a
+   * transaction or the worker's read buffers are already large.
    */
   #outOfLineBytesMin(): number {
     return this.transaction?.isOpen || this.#host.largeBuffers.bytes > READ_BUFFERS_LARGE_BYTES
@@ -384,16 +407,16 @@ export class Connection extends ClientSession
     return this.#host.gatheredValueBytesMax() + REQUEST_OVERHEAD_BYTES_MAX;
   }
 
-  // ---- writing --------------------------------------------------------------------------------------
+  // ---- writing ----------------------------------------------------------------------------------
 
-  /** Before commands run: from where on large values are not copied any more, and the next commands wait. */
+  /** Sets the reply sizes at which large values are no longer copied and further commands wait. */
   #boundReplies(): void {
     const { out, unread } = this.#host, { bytes } = this.#output;
     out.fullBytes = Math.max(0, Math.min(unread.unreadBytesMax - bytes, REPLIES_GATHERED_BYTES));
     out.copiedBytesMax = Math.min(COPIED_REPLY_BYTES_MAX, unread.unreadBytesMax / 2) - bytes;
   }
 
-  /** Whether the next commands are to wait until the client has read some of what there is for it. */
+  /** Whether further commands must wait until the client has read some replies. */
   #hasMuchUnread(): boolean {
     const { unread, counters } = this.#host, { bytes, valueBytes } = this.#output;
     if (valueBytes > unread.unreadValueBytesMax) return true;
@@ -419,7 +442,7 @@ export class Connection extends ClientSession
     this.#drop(why);
   }
 
-  /** Resolves once the client has read enough, or is gone; what it sends meanwhile is read, within bounds. */
+  /** Resolves once the client has read enough or disconnected. Meanwhile reads a bounded input. */
   #untilRead(): Promise<void> {
     this.#flush();
     this.#countBuffers();
@@ -432,7 +455,7 @@ export class Connection extends ClientSession
     });
   }
 
-  /** Resolves when the socket has taken what it takes at once, so that those buffers are free again. */
+  /** Resolves after the writes that the socket accepts immediately, which frees their buffers. */
   async #untilSent(): Promise<void> {
     const { turns, round } = this.#host, output = this.#output;
     if (output.isWriting && (round === null || turns.isDue)) await turns.wait();
@@ -458,7 +481,7 @@ export class Connection extends ClientSession
     onRead?.();
   }
 
-  /** Goes on with a reply that is under way. */
+  /** Continues a partly sent reply. */
   #replyOn(left: RemainingKeys): void {
     const { engine, text, resp, out } = this.#host;
     this.#boundReplies();
@@ -473,7 +496,8 @@ export class Connection extends ClientSession
   #flush(): void {
     const { out } = this.#host;
     if (this.tracking !== null && this.#remainingKeys === null) {
-      // In the same write as the replies, so that a client-side cache never serves what the client has overwritten.
+      // In the same write as the replies, so that a client-side cache never serves what the client
+      // has overwritten.
       const invalidations = this.#host.engine.services.messages.tracking.takeOwn(this);
       if (invalidations !== null) out.write(invalidations, 0, invalidations.length);
     }
@@ -487,14 +511,17 @@ export class Connection extends ClientSession
     this.#output.take(out, heldTo);
   }
 
-  /** The log failed under this batch: whether its writes will be there after a crash is unknown, so nothing is said. */
+  /**
+   * Closes without replying after a WAL failure, since the batch's writes may or may not be
+   * durable.
+   */
   #loseReplies(): void {
     this.#host.out.discard();
     this.#cut("the WAL failed");
   }
 
   onDrained(): void {
-    // At once, not with the next read: what thousands of clients had waiting a moment ago is no reason to drop one.
+    // Update the total now. A stale total could get another client dropped.
     this.#host.counters[COUNTER.outputBytesNow] -= this.#countedOutput;
     this.#countedOutput = 0;
     if (this.isClosing) this.#end();
@@ -504,7 +531,7 @@ export class Connection extends ClientSession
     this.#cut((error as Error).message);
   }
 
-  /** What waits is part of what all clients of this worker may have waiting. */
+  /** Updates the worker's totals of buffered bytes, and enforces the limit on input. */
   #countBuffers(): void {
     if (this.#isClosed) return; // its buffers are off the count for good
     const { counters } = this.#host;
@@ -515,7 +542,7 @@ export class Connection extends ClientSession
     counters[COUNTER.inputBytesNow] += input - this.#countedInput;
     this.#countedInput = input;
     this.#countOutput();
-    // There is always room for one request of the largest size, also where maxmemory is small.
+    // One request of the maximum size is always allowed, even with a small maxmemory.
     const requestsMax = Math.max(this.#host.unread.allBytesMax, this.#requestBytesMax());
     if (counters[COUNTER.inputBytesNow] > requestsMax && input > requestsMax / 64) {
       this.#drop(`unfinished requests of all clients reached ${requestsMax} bytes`);
@@ -531,14 +558,16 @@ export class Connection extends ClientSession
     output.sentBytes = 0;
   }
 
-  // ---- the end --------------------------------------------------------------------------------------
+  // ---- the end ----------------------------------------------------------------------------------
 
-  /** Called about once a second: ends the connection if it is idle or stalled for too long. */
+  /**
+   * Closes the connection if it has been idle or stalled for too long. Called about once a second.
+   */
   sweep(nowMs: number, idleTimeoutMs: number, writeTimeoutMs: number): void {
     const output = this.#output, { counters } = this.#host;
     this.#countBuffers();
     if (this.#isClosed || this.#dropOverSoft(nowMs)) return;
-    // There may be room again for what it sends.
+    // Reading ahead may be within its limits again.
     this.#ahead?.resume();
     if (output.isWriting || this.#isReceiving) this.#busyAtMs = nowMs;
     this.#isReceiving = false;
@@ -559,18 +588,20 @@ export class Connection extends ClientSession
     }
   }
 
-  /** Whether a part of a large value has come, which takes memory for as long as the rest is awaited. */
+  /** Whether a large value is partly received, and so holds memory until the rest arrives. */
   get #isLargeAwaited(): boolean {
     return this.#isValueOpen || this.#neededBytes > REQUEST_OVERHEAD_BYTES_MAX;
   }
 
-  /** Whether it had more unread than the soft limit for as long as that may be, and was dropped for it. */
+  /**
+   * Drops the client if it has exceeded the soft output limit for too long. Returns whether it did.
+   */
   #dropOverSoft(nowMs: number): boolean {
     const { settings } = this.#host.engine.services, isNormal = this.subscriptions === null;
     const bytesMax = isNormal ? settings.clientOutputSoftBytes : settings.subscriberOutputSoftBytes;
     const secondsMax = isNormal ? settings.clientOutputSoftS : settings.subscriberOutputSoftS;
     const { unsentBytes: bytes, stalledSinceMs } = this.#output;
-    // Where its commands wait and it reads nothing, only the wait keeps it below.
+    // A stalled client whose commands are delayed is below the limit only because of that delay.
     const isOver = bytes >= bytesMax || (this.#onRead !== null && stalledSinceMs > 0);
     if (bytesMax === 0 || !isOver) {
       this.#overSoftSinceMs = 0;
@@ -582,7 +613,9 @@ export class Connection extends ClientSession
     return true;
   }
 
-  /** Many stalled clients that hold little each: past the limit for all, none keeps more than its equal share. */
+  /**
+   * Drops a stalled client that holds more than an equal share, once the total limit is exceeded.
+   */
   #dropOverShare(): void {
     const { counters } = this.#host, bytesMax = this.#host.unread.allBytesMax;
     if (counters[COUNTER.outputBytesNow] <= bytesMax) return;
@@ -592,7 +625,7 @@ export class Connection extends ClientSession
     );
   }
 
-  /** Answers what has come, then ends. */
+  /** Answers the requests received so far, then closes. */
   stop(): void {
     const atInputEnd = this.#wait?.kind.atInputEnd;
     if (atInputEnd === "retry") this.#host.engine.endInput(this);
@@ -602,7 +635,7 @@ export class Connection extends ClientSession
     } else this.#closeAfterReplies();
   }
 
-  /** After `stop()`: gives up a command that still waits. A reply that has begun is completed. */
+  /** Abandons a command that still waits after `stop()`. A reply that has begun is completed. */
   abandonCommand(): void {
     if (this.#onRead === null && this.#remainingKeys === null) this.#closeAfterReplies();
   }
@@ -669,7 +702,7 @@ export class Connection extends ClientSession
       `ERR Protocol error: request of ${neededBytes} bytes is too large: ` +
         `at most ${this.#requestBytesMax()} (--max-value-bytes, --maxmemory)`,
     );
-    // No buffer is made for it.
+    // Do not allocate a buffer for it.
     this.#neededBytes = 0;
     this.isClosing = true;
   }
@@ -692,10 +725,10 @@ export class Connection extends ClientSession
     return !this.#isClosed && (!this.#output.isIdle || this.#remainingKeys !== null);
   }
 
-  /** The client has sent its last, or is to be closed: its replies are still sent. */
+  /** Stops reading, and closes once the remaining replies are sent. */
   #finish(): void {
     this.isClosing = true;
-    // Another client may get the buffer, so this is for when no read is in flight any more.
+    // No read may be in flight here, because another client may get the buffer.
     this.#input.release();
     if (this.#output.isIdle) this.#end();
     if (this.#staged !== null) this.#dropStaged();
@@ -731,8 +764,8 @@ export class Connection extends ClientSession
 }
 
 /**
- * Whether the unparsed input is only the start of a short request, which is examined when its rest arrives. Anything else
- * may be the write that a read would wait for.
+ * Whether the unparsed input is only the start of a short request, which is examined when its rest
+ * arrives. Anything else may be the write that a read would wait for.
  */
 function isLookedAtSoon(batch: RequestBatch, filled: number): boolean {
   return batch.neededBytes > 0 && filled + batch.neededBytes <= PARKED_INPUT_BYTES_MAX;

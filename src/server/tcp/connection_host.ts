@@ -1,4 +1,4 @@
-// What the connections of a worker share, as each of them sees it. Types alone.
+// Types for the state that a worker's connections share.
 import type { Engine } from "../../engine/engine.ts";
 import type { ReplyBuffer } from "../../protocol/reply_buffer.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
@@ -14,14 +14,13 @@ import type { SendRound } from "./send_round.ts";
 import type { UnreadLimits } from "./unread_limits.ts";
 import type { KeyPrefetch } from "./key_prefetch.ts";
 
-/** Work that may be done in pieces between two batches. */
+/** Work that can run in steps between batches. */
 export interface Chore {
   readonly isWaiting: boolean;
-  /** Does a piece that holds nobody up for long, or none. */
+  /** Runs at most one short step. */
   runBetween(): void;
 }
 
-/** What all connections of a worker share. */
 export interface ConnectionHost {
   readonly engine: Engine;
   readonly batch: RequestBatch;
@@ -32,19 +31,22 @@ export interface ConnectionHost {
   readonly largeBuffers: LargeBuffers;
   readonly prefetch: KeyPrefetch;
   readonly counters: Float64Array;
-  /** Holds replies back until the log has what they tell of; null without a log. */
+  /** Holds replies back until their writes are in the WAL. Null without a WAL. */
   readonly gate: ReplyGate | null;
   readonly chore: Chore;
   readonly turns: Turns;
-  /** Null for the sockets of the native event loop, which batches writes and takes turns between clients by itself. */
+  /**
+   * Null for the sockets of the native event loop, which batches writes and takes turns between
+   * clients by itself.
+   */
   readonly round: SendRound | null;
   readonly lingering: LingeringClose;
-  /** Plain fields, because the parser looks at them for each argument; set for each client's turn. */
+  /** Plain fields, because the parser reads them for each argument. Set before each client runs. */
   readonly limits: { -readonly [Name in keyof ParseLimits]: ParseLimits[Name] };
   readonly unread: UnreadLimits;
   readonly budget: OutputBudget;
   valueBytesMax(): number;
-  /** The longest one that is gathered in a connection's buffer. */
+  /** The size of the largest value that is held in a connection's read buffer. */
   gatheredValueBytesMax(): number;
   onClosed(client: ClientSession): void;
   log(text: string, client: ClientSession): void;

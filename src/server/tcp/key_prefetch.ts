@@ -1,5 +1,6 @@
-// Loads the keys of requests that arrived together on different connections, so that their cache misses overlap as those
-// of a pipeline do. It only warms the CPU cache: whatever it misreads costs a useless load and nothing else.
+// Loads the keys of requests that arrived together on different connections, so that their cache
+// misses overlap as those of a pipeline do. It only warms the CPU cache: whatever it misreads costs
+// a useless load and nothing else.
 import type { KeyPrefetcher, Store } from "../../store/store.ts";
 import type { ReadBuffer } from "./read_buffer.ts";
 
@@ -55,7 +56,10 @@ export class KeyPrefetch {
     if (keys > 1) this.#loader.prefetchRecords(this.#hashes, this.#slots, this.#order, keys);
   }
 
-  /** Where the argument after the command name starts, with its length in `#number`; −1 if there is no short one. */
+  /**
+   * Where the argument after the command name starts, with its length in `#number`; −1 if there is
+   * no short one.
+   */
   #firstArgument(bytes: Uint8Array, filled: number): number {
     let at = this.#afterHeader(bytes, 0, filled, ASTERISK);
     if (at < 0 || this.#number < 2) return -1;

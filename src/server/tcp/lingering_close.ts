@@ -1,9 +1,9 @@
-// Ends connections from the server's side so that their last replies arrive; knows no client and no protocol.
+// Lingering close, which lets a connection's last replies arrive.
 //
-// Of a socket that is closed while it has bytes unread, or before more of them come, the kernel sends a reset, and
-// throws away what was yet to be sent: replies to requests that have run. So the sending half is shut first, what still
-// comes is read and thrown away, and the socket is closed when the client has shut its half too, or takes too long
-// (RFC 9112, section 9.6, asks it of servers of HTTP).
+// If a socket is closed with unread input, or receives more afterwards, the kernel sends a reset
+// and discards unsent replies to requests that have run. So the sending side is shut down first,
+// further input is discarded, and the socket is closed when the client closes its side or times
+// out. RFC 9112, section 9.6, asks the same of HTTP servers.
 import { LINGER_MS_MAX, LINGER_READ_BYTES, LINGERING_SOCKETS_MAX } from "../../limits.ts";
 import type { Socket } from "../../runtime/socket.ts";
 import type { Turns } from "../loop_turns.ts";
@@ -12,20 +12,20 @@ export class LingeringClose {
   readonly #turns: Turns;
   readonly #msMax: number;
   readonly #countMax: number;
-  /** All read into it, as nobody looks at it. */
+  /** Shared by all sockets, since its contents are never used. */
   readonly #thrownAway = new Uint8Array(LINGER_READ_BYTES);
   #count = 0;
 
-  /** For the sockets of one worker: `countMax` at a time, each of which lingers `msMax` ms at most. */
+  /** At most `countMax` of a worker's sockets linger at a time, each for at most `msMax`. */
   constructor(turns: Turns, msMax = LINGER_MS_MAX, countMax = LINGERING_SOCKETS_MAX) {
     this.#turns = turns;
     this.#msMax = msMax;
     this.#countMax = countMax;
   }
 
-  /** Ends the connection of a socket on which no write is under way, and that its owner has done with. */
+  /** Takes over a socket and closes it. No write may be in progress. */
   end(socket: Socket): void {
-    // Who makes more of them than that is no client that reads its replies.
+    // Clients that end this many connections at once are not reading their replies.
     if (this.#count >= this.#countMax) socket.close();
     else void this.#linger(socket);
   }
@@ -44,7 +44,7 @@ export class LingeringClose {
         if (this.#turns.isDue) await this.#turns.wait();
       }
     } catch {
-      // Reset by the client, or closed by the timer: either way this is the end.
+      // Reset by the client, or closed by the timer.
     }
     clearTimeout(timer);
     close();

@@ -8,7 +8,7 @@ import type { ValueSource } from "../../protocol/reply_buffer.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import type { UnreadLimits } from "./unread_limits.ts";
 
-/** A client's backlog at one moment. */
+/** A snapshot of a client's backlog. */
 export interface Backlog {
   /** Buffers and shared messages. */
   readonly bytes: number;
@@ -82,7 +82,10 @@ export class OutputBudget {
     else this.#shared.set(message, before + change);
   }
 
-  /** Whether messages, which cannot be held back like replies, have brought the total to twice the limit. */
+  /**
+   * Whether messages, which cannot be held back like replies, have brought the total to twice the
+   * limit.
+   */
   get isOverrun(): boolean {
     return this.wait !== null && this.#exceeds(2);
   }

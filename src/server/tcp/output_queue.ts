@@ -1,7 +1,8 @@
-// What one client has yet to be sent, in order, one write in flight; knows no command and no protocol.
+// A client's queue of unsent replies, with at most one write in flight.
 //
-// A pending write owns its buffer: the kernel takes bytes from it whenever the client reads. So a chunk goes
-// back to the pool only when its write is done; after a partial write the rest moves to a right-sized one.
+// A pending write owns its buffer, because the kernel reads it whenever the client makes progress.
+// A chunk therefore returns to the pool only when its write completes. After a partial write, the
+// rest is copied to a chunk of the right size.
 import {
   LARGE_PIECE_BYTES,
   QUEUED_CHUNK_BYTES_MIN,
@@ -24,65 +25,62 @@ import {
 import type { Turns } from "../loop_turns.ts";
 import type { Sender, SendRound } from "./send_round.ts";
 
-/** The socket, as far as this file needs it. */
 type ByteSink = Pick<Socket, "write" | "send">;
 
-/** Gives chunks for short replies that wait too: QUEUED_CHUNK_BYTES_MIN long. */
+/** A pool that also has chunks of QUEUED_CHUNK_BYTES_MIN, for short queued replies. */
 export interface QueuePool extends ChunkPool {
   readonly isExhausted: boolean;
   takeSmall(): Chunk;
   trim(): void;
 }
 
-/** Tells when replies may go out that the log must have first. */
+/** Decides when replies that depend on the WAL may be sent. */
 export interface ReplyHold {
   isReached(cursor: number): boolean;
-  /** Has the queue `resume()` whenever that may have changed, as long as it says so, or `abandon()`. */
+  /** Calls the queue's `resume()` on each WAL progress until it returns false, or `abandon()`. */
   wait(queue: OutputQueue): void;
 }
 
 interface Queued {
-  /** Place in the log that must be on disk before this goes out; null: none. */
+  /** The WAL position that must be synced before this is sent, or null. */
   heldTo: number | null;
-  /** A chunk that is owned, or a value that is sent from where it lies. */
+  /** Either an owned chunk, or a value that is sent without a copy. */
   chunk: Chunk | null;
   source: ValueSource | null;
   endBytes: number;
 }
 
-/** Sent ones at the queue's front before it is moved up: shift() alone took a minute for 200,000. */
+/** Sent items kept before the array is compacted. Plain `shift()` took a minute for 200,000. */
 const SENT_KEPT_MAX = 1024;
 
-/** What the queues of all connections of a worker share. */
 interface OutputShared {
   readonly pool: QueuePool;
-  /** Null: nothing is held back. */
+  /** Null if replies are never held back. */
   readonly gate: ReplyHold | null;
-  /** Null: the others need no turn. */
+  /** Null if the event loop shares time between clients by itself. */
   readonly turns: Turns | null;
-  /** Null: what can be sent is sent at once. */
+  /** Null to send immediately. */
   readonly round: SendRound | null;
 }
 
-/** What the connection is told. */
 export interface OutputListener {
   /** Everything was sent. */
   onDrained(): void;
-  /** What waits has become as little as `roomBytes` says; told once. */
+  /** Called once when the queue has shrunk to `roomBytes`. */
   onRoom(): void;
   onWriteFailed(error: unknown): void;
 }
 
 export class OutputQueue implements Sender {
-  /** Bytes of memory that wait here, or are being written. */
+  /** The memory of the queued and in-flight buffers. */
   bytes = 0;
-  /** Bytes of the values among it that are sent from where they lie. */
+  /** The length of the queued values that are sent without a copy. */
   valueBytes = 0;
-  /** From how few bytes on `onRoom()` is to be told; −1: it is not. */
+  /** The size at which `onRoom()` is called, or −1 for never. */
   roomBytes = -1;
-  /** Bytes that were sent, since the connection's owner took the number. */
+  /** Bytes sent since the connection last reset this count. */
   sentBytes = 0;
-  /** When a write last got anywhere, as the sweep stamps it; 0 while nothing is in flight. */
+  /** When a sweep first saw the current write pending, or 0 after any progress. */
   stalledSinceMs = 0;
   /** A write is in flight, or about to be. */
   isWriting = false;
@@ -90,16 +88,19 @@ export class OutputQueue implements Sender {
   readonly #sink: ByteSink;
   readonly #listener: OutputListener;
   readonly #shared: OutputShared;
-  /** What is being sent: one of the three. */
+  /** The item being sent. At most one of the three is set. */
   #chunk: Chunk | null = null;
   #source: ValueSource | null = null;
   #message: Uint8Array | null = null;
   #at = 0;
   #end = 0;
-  /** Those before `#queueHead` were sent. */
+  /** Items before `#queueHead` have been sent. */
   #queue: Queued[] | null = null;
   #queueHead = 0;
-  /** What the last of all held replies waits for; those behind it may wait for nothing, once the policy is another. */
+  /**
+   * The position that the last held reply waits for. After a policy change, later ones may not
+   * wait.
+   */
   #heldTo: number | null = null;
   #isClosed = false;
   readonly #onWritten: (count: number) => void;
@@ -115,7 +116,6 @@ export class OutputQueue implements Sender {
     this.#onTurn = () => this.#goOn();
   }
 
-  /** Nothing waits here and nothing is being written. */
   get isIdle(): boolean {
     return !this.isWriting && this.#queue === null;
   }
@@ -125,23 +125,23 @@ export class OutputQueue implements Sender {
     return this.bytes + this.valueBytes - (this.#source === null ? 0 : this.#at);
   }
 
-  /** What is held may go out by now; gives whether some of it still waits. */
+  /** Sends held replies that have become durable. Returns whether any are still held. */
   resume(): boolean {
-    // Looked at first: what is reached between the two looks would be waited for by nobody.
+    // Check before sending, or a position reached between the two checks would be missed.
     const waits = !this.#isClosed && this.#queue !== null && this.#heldTo !== null &&
       !this.#shared.gate!.isReached(this.#heldTo);
     if (!this.isWriting && !this.#isClosed && this.#queue !== null) this.#next();
     return waits;
   }
 
-  /** The replies that are held must never be sent: ends the connection. */
+  /** Closes the connection, because its held replies must never be sent. */
   abandon(): void {
     if (!this.#isClosed) this.#listener.onWriteFailed(new Error("the WAL failed"));
   }
 
   /**
-   * Takes all that was gathered, and starts to send it unless a write is in flight; held until the log is on disk
-   * up to `heldTo`, unless that is null.
+   * Takes all replies from `out`, and starts sending unless a write is in flight. If `heldTo` is
+   * not null, they wait until the WAL is synced to that position.
    */
   take(out: ReplyBuffer, heldTo: number | null = null): void {
     if (this.#isClosed) {
@@ -156,25 +156,27 @@ export class OutputQueue implements Sender {
       const { round } = this.#shared;
       if (round === null) this.#write();
       else {
-        // As good as under way: what comes meanwhile waits behind it.
+        // Counts as in flight, so that later replies queue up after it.
         this.isWriting = true;
         round.add(this, this.#end);
       }
       return;
     }
     if (out.segments.length === 0 && out.position * 2 > out.bytes.length) {
-      // Copying it would cost more than the memory behind it is worth.
+      // The chunk is over half full, so a copy would cost more than the memory that it saves.
       const endBytes = out.position, chunk = out.takeChunk();
       this.#push({ heldTo, chunk, source: null, endBytes });
     } else if (out.segments.length === 0) {
-      // Twice the size of the last one that waits. The write in flight does not count: behind a large reply may be a short one.
+      // Double the size of the last queued chunk. The write in flight does not count, because a
+      // short reply may follow a large one.
       const waitingBytes = this.#queue?.at(-1)?.chunk?.bytes.length ?? 0;
       const sizeBytesMin = Math.min(REPLY_CHUNK_BYTES - 1, waitingBytes * 2);
       this.#enqueueCopy(out.bytes, out.position, Math.max(1, sizeBytesMin), heldTo);
     } else {
       for (const { chunk, source, endBytes } of out.takeSegments()) {
         if (chunk !== null && endBytes <= QUEUED_CHUNK_BYTES_MIN) {
-          // Nothing joins what stands before a value: no room to grow, or each header would take a whole chunk.
+          // Copy at the exact size: nothing is appended before a value, and each header would
+          // otherwise take a whole chunk.
           if (endBytes > 0) this.#enqueueCopy(chunk.bytes, endBytes, 0, heldTo);
           this.#shared.pool.release(chunk);
         } else {
@@ -205,7 +207,10 @@ export class OutputQueue implements Sender {
     } else if (!this.isWriting) this.#next();
   }
 
-  /** Takes the only chunk of `out`. With thousands of replies in flight, short ones are copied instead. */
+  /**
+   * Takes the only chunk of `out`. With thousands of replies in flight, short ones are copied
+   * instead.
+   */
   #takeChunk(out: ReplyBuffer): Chunk {
     const count = out.position;
     if (!this.#shared.pool.isExhausted || count * 2 > REPLY_CHUNK_BYTES) return out.takeChunk();
@@ -214,8 +219,7 @@ export class OutputQueue implements Sender {
   }
 
   /**
-   * Takes bytes that no reply goes with, and that never change. Many clients are sent the same at once: where nothing waits
-   * they are sent from where they are, and else copied behind what does.
+   * Takes an immutable message that many clients are sent. It is copied only if it must be queued.
    */
   takeShared(bytes: Uint8Array, heldTo: number | null): void {
     if (this.#isClosed) return;
@@ -227,26 +231,28 @@ export class OutputQueue implements Sender {
       const { round } = this.#shared;
       if (round === null) return this.#write();
       this.isWriting = true;
-      // It took no time of its own, so it ends no round early.
+      // It took no time to produce, so it does not count towards ending the round.
       return round.add(this, 0);
     }
     this.#enqueueCopy(bytes, bytes.length, 1, heldTo);
     this.#sendOrHold(heldTo);
   }
 
-  /** The round of what `take()` was given last has ended. */
+  /** Called at the end of the send round. */
   send(): void {
     if (this.#isClosed) this.#endWriting();
     else this.#write();
   }
 
-  /** Lets go of what was not sent. A write in flight must have been ended by closing the socket. */
+  /** Frees unsent replies. Close the socket first, which ends any write in flight. */
   close(): void {
     this.#isClosed = true;
     if (!this.isWriting) this.#endWriting();
   }
 
-  /** No write is in flight any more, and none will follow. Until now the kernel may have read queued values too. */
+  /**
+   * Frees everything after the last write. Until then the kernel may be reading queued values too.
+   */
   #endWriting(): void {
     this.isWriting = false;
     this.#letGo();
@@ -258,8 +264,8 @@ export class OutputQueue implements Sender {
   }
 
   /**
-   * Copies replies behind those that wait, into the last one's room or a new chunk of at least `sizeBytesMin`; 0: of
-   * just their length.
+   * Appends a copy to the last queued chunk, or to a new one of at least `sizeBytesMin`. If that is
+   * 0, the new chunk has the exact length.
    */
   #enqueueCopy(
     bytes: Uint8Array,
@@ -268,7 +274,7 @@ export class OutputQueue implements Sender {
     heldTo: number | null,
   ): void {
     const last = this.#queue?.at(-1);
-    // What waits for more of the log does not hold back what waits for less.
+    // Replies that wait for different WAL positions do not share a chunk.
     const room = last?.chunk && last.heldTo === heldTo
       ? last.chunk.bytes.length - CHUNK_SLACK_BYTES - last.endBytes
       : 0;
@@ -304,7 +310,10 @@ export class OutputQueue implements Sender {
     else sink.send(isSingle ? this.#piece() : this.#vector(), this.#onWritten, this.#onFailed);
   }
 
-  /** The rest of what is being sent, and what follows it and may go out. */
+  /**
+   * Returns the buffers for one vectored write: the current item's rest, and the sendable ones
+   * after it.
+   */
   #vector(): Uint8Array[] {
     const vector: Uint8Array[] = [], queue = this.#queue ?? [];
     let bytes = this.#end - this.#at;
@@ -327,7 +336,6 @@ export class OutputQueue implements Sender {
     return vector;
   }
 
-  /** What is sent next. */
   #piece(): Uint8Array {
     if (this.#chunk !== null) {
       return this.#at === 0
@@ -348,7 +356,7 @@ export class OutputQueue implements Sender {
       this.#takeFirst();
       this.#at = beyond;
     }
-    // A client that reads fast takes each piece at once.
+    // A fast reader accepts each piece immediately, so yield when the time slice is over.
     const isMore = this.#at < this.#end || this.#queue !== null;
     if (this.#at === this.#end) this.#letGo();
     const { turns } = this.#shared;
@@ -370,7 +378,7 @@ export class OutputQueue implements Sender {
     if (!this.#isClosed) this.#listener.onWriteFailed(error);
   }
 
-  /** The rest of a partial write does not keep a pooled chunk for as long as the client takes. */
+  /** Copies the rest of a partial write, so that a slow client does not hold a pooled chunk. */
   #rightSize(chunk: Chunk): void {
     const rest = this.#end - this.#at;
     if (chunk.bytes.length < rest * 2) return;

@@ -1,23 +1,22 @@
-// Goes on reading from a socket while its client's replies wait, and gives what came to whom it is meant for later.
+// Reads and buffers a client's input while its commands are waiting.
 //
-// A client that sends all it has before it reads would otherwise wait for ever: it reads no reply until its last request
-// was taken.
+// Without it, a client that sends all requests before it reads any reply would deadlock.
 import { READ_AHEAD_PIECE_BYTES } from "../../limits.ts";
 
 interface ByteSource {
-  /** How many bytes came; 0 at the end. */
+  /** Resolves to the number of bytes read, or 0 at the end of input. */
   read(into: Uint8Array): Promise<number>;
 }
 
 interface Piece {
   readonly bytes: Uint8Array;
-  /** What has come lies from `start` to `end`. */
+  /** The unread bytes are `start` to `end`. */
   start: number;
   end: number;
 }
 
 export class ReadAhead {
-  /** Bytes of memory that it takes. */
+  /** The memory of the buffers. */
   bytes = 0;
   /** Called when bytes have arrived, or the source has ended or failed. */
   readonly #onChange: () => void;
@@ -27,9 +26,9 @@ export class ReadAhead {
   readonly #pieces: Piece[] = [];
   #isReading = false;
   #isGathering = false;
-  /** How the source ended: 0, or the error. */
+  /** Set once the source has ended. `error` is null for a normal end of input. */
   #ended: { readonly error: unknown } | null = null;
-  /** Wakes the reader that waits for what comes next. */
+  /** Wakes a pending `read()`. */
   #onCame: (() => void) | null = null;
 
   constructor(source: ByteSource, mayGoOn: () => boolean, onChange: () => void = () => {}) {
@@ -38,7 +37,7 @@ export class ReadAhead {
     this.#mayGoOn = mayGoOn;
   }
 
-  /** Whether there is nothing here that the next read has to have first. */
+  /** Whether the next read may go directly to the source. */
   get isIdle(): boolean {
     return !this.#isReading && this.#pieces.length === 0 && this.#ended === null;
   }
@@ -51,14 +50,14 @@ export class ReadAhead {
     return this.#ended !== null && this.#ended.error !== null;
   }
 
-  /** Bytes that have come and were not read from here. */
+  /** The buffered bytes that have not been read yet. */
   get filled(): number {
     let filled = 0;
     for (const { start, end } of this.#pieces) filled += end - start;
     return filled;
   }
 
-  /** Reads on until `stop()`, the source's end or its bound; at first into a piece of that size. */
+  /** Reads until `stop()`, the end of input or the limit. The first buffer has `firstBytes`. */
   start(firstBytes = READ_AHEAD_PIECE_BYTES): void {
     this.#isGathering = true;
     this.#goOn(firstBytes);
@@ -69,12 +68,12 @@ export class ReadAhead {
     this.#goOn();
   }
 
-  /** What is being read still comes here. */
+  /** A read that is already in flight still completes into this buffer. */
   stop(): void {
     this.#isGathering = false;
   }
 
-  /** As the source's own `read()`, but for what came before. */
+  /** Reads buffered bytes first, then from the source. */
   async read(into: Uint8Array): Promise<number> {
     while (this.#pieces.length === 0 || this.#pieces[0].start === this.#pieces[0].end) {
       if (this.#ended !== null) {
@@ -90,7 +89,7 @@ export class ReadAhead {
     const piece = this.#pieces[0], count = Math.min(into.length, piece.end - piece.start);
     into.set(piece.bytes.subarray(piece.start, piece.start + count));
     piece.start += count;
-    // The last one is being read into, or may be.
+    // Keep the last piece while a read into it is in flight.
     if (piece.start === piece.end && (this.#pieces.length > 1 || !this.#isReading)) {
       this.bytes -= piece.bytes.length;
       this.#pieces.shift();

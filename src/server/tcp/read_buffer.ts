@@ -1,4 +1,4 @@
-// The bytes of one client that were read and not yet used up: small at first, as large as its requests need.
+// A client's input buffer, which starts small and grows with its requests.
 import { mappedBytes } from "../../bytes/mapped_bytes.ts";
 import { createFastCopyBytes, isFastCopy } from "../../bytes/shared_copy.ts";
 import {
@@ -14,20 +14,20 @@ import {
   READ_BUFFERS_NEAR,
 } from "../../limits.ts";
 
-/** The parsers load whole words, so there are always this many bytes more. */
+/** Padding, because the parsers load whole words. */
 const SLACK_BYTES = 8;
 
-/** The large buffers of a worker's connections: what they take together, and one that the next long request can have. */
+/** A worker's large read buffers: their total size, and spare ones for reuse. */
 export class LargeBuffers {
   bytes = 0;
-  /** To make its pages anew is half of what a request of a megabyte costs. */
+  /** Reused, because page faults are half the cost of a 1 MB request. */
   #spare: ArrayBuffer | null = null;
   #isSpareNew = false;
-  /** Buffers of READ_BUFFER_BYTES_LONG_MAX from which values are copied into the store the quickest way. */
+  /** Free buffers of READ_BUFFER_BYTES_LONG_MAX that allow fast copies into the store. */
   readonly #near: Uint8Array<ArrayBuffer>[] = [];
   #nearMade = 0;
 
-  /** One of these; like others if they are all in use. */
+  /** Returns a fast-copy buffer, or an ordinary one if all are in use. */
   takeNear(): Uint8Array<ArrayBuffer> {
     const bytes = this.#near.pop(), length = READ_BUFFER_BYTES_LONG_MAX + SLACK_BYTES;
     if (bytes !== undefined) return bytes;
@@ -47,7 +47,7 @@ export class LargeBuffers {
     return new Uint8Array(spare, 0, length);
   }
 
-  /** `usedBytes`: how much of it may have been written to. */
+  /** Keeps a buffer as the spare or frees it. `usedBytes` is how much of it may be resident. */
   give(buffer: ArrayBuffer, usedBytes: number): void {
     if (this.#spare !== null || usedBytes > READ_BUFFER_BYTES_SPARE_MAX) {
       return void buffer.transfer(0);
@@ -56,7 +56,7 @@ export class LargeBuffers {
     this.#isSpareNew = true;
   }
 
-  /** Called now and then: frees the spare one unless it has come since the last time. */
+  /** Frees the spare buffer unless it was returned since the last call. Called periodically. */
   trim(): void {
     if (!this.#isSpareNew) {
       this.#spare?.transfer(0);
@@ -69,7 +69,7 @@ export class LargeBuffers {
 export class ReadBuffer {
   bytes!: Uint8Array<ArrayBuffer>;
   view!: DataView<ArrayBuffer>;
-  /** Bytes there are; those to be used start at 0. */
+  /** The number of unconsumed bytes, which start at offset 0. */
   filled = 0;
   #capacity = 0;
   #whole!: Uint8Array<ArrayBuffer>;
@@ -85,7 +85,7 @@ export class ReadBuffer {
     return this.#capacity;
   }
 
-  /** Where the next read may put its bytes; never empty after `prepare()`. */
+  /** The free space for the next read. Never empty after `prepare()`. */
   get space(): Uint8Array<ArrayBuffer> {
     return this.filled === 0 ? this.#whole : this.bytes.subarray(this.filled, this.#capacity);
   }
@@ -107,28 +107,28 @@ export class ReadBuffer {
   }
 
   /**
-   * Chooses the size for the next read: room for a request of `neededBytes`, twice as much if the last read
-   * filled it, less if it has been too large for a while.
+   * Sizes the buffer for the next read. It fits a request of `neededBytes`, doubles if the last
+   * read filled it, and shrinks if it has been too large for a while.
    */
   prepare(neededBytes: number, wasFull: boolean): void {
     const capacity = this.#capacity;
     const isShort = neededBytes < LONG_REQUEST_BYTES_MIN;
-    // One that long requests have filled is not long enough either if each read brings them whole.
+    // With long requests the buffer may grow further, even if each read delivers them whole.
     const fullMax = isShort && capacity <= READ_BUFFER_BYTES_FULL_MAX
       ? READ_BUFFER_BYTES_FULL_MAX
       : READ_BUFFER_BYTES_LONG_MAX;
     if (neededBytes > capacity) {
-      // Twice as large at least: of many arguments only the next one's end is known, and each growth copies all. A long
-      // request gets room for the next one too: a buffer that it fills exactly would never grow.
-      // The longest size is that of the buffers from which values are copied in one step.
+      // At least double, because only the next argument's end is known and each growth copies
+      // everything. A long request gets space for a second one, since an exactly filled buffer
+      // would never grow. The largest size is that of the fast-copy buffers.
       const isLongest = neededBytes * 2 > READ_BUFFER_BYTES_FULL_MAX;
       const roomBytes = isShort ? neededBytes : isLongest ? fullMax : neededBytes * 2;
       this.#resize(Math.max(neededBytes, roomBytes, capacity * 2));
     } else if (wasFull && capacity < fullMax) {
       this.#resize(Math.min(capacity * 2 + SLACK_BYTES, fullMax));
     } else if (this.filled === 0 && (!wasFull || capacity > READ_BUFFER_BYTES_LARGE_MAX)) {
-      // A client that fills one buffer after the other keeps it: made anew for each of its pipelines, it costs
-      // more than they do. But nobody sees whether it will go idle, so all of them together have a bound.
+      // A client that keeps filling its buffer keeps it, since allocation costs more than a
+      // pipeline. It may go idle at any time, so the total is bounded.
       const isKept = capacity <= READ_BUFFER_BYTES_KEPT_MAX ||
         (capacity <= READ_BUFFER_BYTES_LARGE_MAX && this.#large.bytes <= READ_BUFFERS_LARGE_BYTES);
       if (!isKept) this.#allocate(READ_BUFFER_BYTES_KEPT_MAX);
@@ -138,7 +138,7 @@ export class ReadBuffer {
     }
   }
 
-  /** The connection has ended. */
+  /** Frees the buffer when the connection ends. */
   release(): void {
     this.#allocate(0);
   }
@@ -147,7 +147,7 @@ export class ReadBuffer {
     this.#allocate(capacity, this.filled);
   }
 
-  /** Takes a new buffer, with the first `keptBytes` of the old one. */
+  /** Replaces the buffer, keeping the first `keptBytes`. */
   #allocate(capacity: number, keptBytes = 0): void {
     const old = this.bytes, oldCapacity = this.#capacity;
     const bytes = capacity + SLACK_BYTES;
@@ -164,8 +164,8 @@ export class ReadBuffer {
     this.#smallReads = 0;
     if (capacity > READ_BUFFER_BYTES_KEPT_MAX) this.#large.bytes += capacity;
     if (oldCapacity > READ_BUFFER_BYTES_KEPT_MAX) this.#large.bytes -= oldCapacity;
-    // The collector would let hundreds of MB wait. Shorter ones are left to it: V8 checks each access to a buffer from the
-    // moment on when the first one is detached.
+    // Free large buffers now, or hundreds of MB would wait for the collector. Smaller ones are left
+    // to it, because V8 checks every buffer access once any buffer has been detached.
     if (oldCapacity > READ_BUFFER_BYTES_LARGE_MAX) this.#large.give(old.buffer, oldCapacity);
     else if (oldCapacity > 0 && isFastCopy(old)) this.#large.giveNear(old);
   }

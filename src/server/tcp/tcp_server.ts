@@ -1,4 +1,4 @@
-// The listening side of TCP, and of a unix socket, in one worker: accepts clients, refuses those it must, sweeps over the others.
+// A worker's TCP and Unix socket listeners: accepts or rejects clients, and sweeps connections.
 import type { Config } from "../../config/config.ts";
 import type { Engine } from "../../engine/engine.ts";
 import * as errors from "../../protocol/error_replies.ts";
@@ -52,7 +52,7 @@ const INLINE_REPLIES = {
   text: INLINE_REPLY_TEXT,
 };
 
-/** What Redis says to clients from elsewhere when it has no password. */
+/** Redis's reply to remote clients when no password is set. */
 const PROTECTED_MODE_REPLY = "-DENIED Redis is running in protected mode because protected mode " +
   "is enabled and no password is set for the default user. In this mode connections are only accepted " +
   "from the loopback interface. If you want to connect from external computers to Redis you may adopt " +
@@ -67,8 +67,8 @@ const PROTECTED_MODE_REPLY = "-DENIED Redis is running in protected mode because
   "from the outside.\r\n";
 
 /**
- * How accept() fails for a client that has left or cannot be reached, which says nothing of the next one. Load balancers
- * cause ENOTCONN many times a second: they connect and reset, to see whether the port is open.
+ * Errors of `accept()` that concern only one client. Load balancers cause ENOTCONN many times a
+ * second, because their health checks connect and reset.
  */
 const CLIENT_ERRORS = new Set([
   "ENOTCONN",
@@ -98,10 +98,10 @@ interface TcpServerOptions {
   /** Null if the runtime serves all sockets. */
   readonly loop: EventLoop | null;
   readonly balancer: ClientBalancer;
-  /** Sockets that may linger after their end. */
+  /** The maximum number of sockets in a lingering close. */
   readonly lingeringMax: number;
   log(level: "info" | "warning", text: string, client: string): void;
-  /** Called where a client could not be accepted for want of open files, or the like. */
+  /** Called if accepting fails for lack of file descriptors or another resource. */
   onShort(): void;
 }
 
@@ -162,7 +162,7 @@ export class TcpServer {
     this.serve(listenShared(hostname, port), true);
   }
 
-  /** Listens on a unix socket, which one worker alone can; the path is free. Throws if it cannot. */
+  /** Listens on a Unix socket, whose path must be free. Only one worker can. Throws on failure. */
   listenUnix(path: string, mode: number | null): void {
     const listener = Deno.listen({ transport: "unix", path });
     this.#unixPath = path;
@@ -170,14 +170,14 @@ export class TcpServer {
     this.serve(listener, true);
   }
 
-  /** Serves the clients that a listener accepts. `isPlain`: they use no TLS, so the native event loop can serve them. */
+  /** Serves a listener's clients. With `isPlain` (no TLS), the native event loop can serve them. */
   serve(listener: Acceptor, isPlain = false): void {
     this.#listeners.push(listener);
     void this.#accept(listener, isPlain ? this.#options.loop : null);
     this.#sweepTimer ||= setInterval(() => this.#sweep(), CONNECTION_SWEEP_MS);
   }
 
-  /** Stops accepting, answers what is in flight, closes; resolves when all connections are gone. */
+  /** Stops accepting and answers requests in flight. Resolves when all connections are closed. */
   stop(): Promise<void> {
     this.#isStopping = true;
     for (const listener of this.#listeners) listener.close();
@@ -203,20 +203,23 @@ export class TcpServer {
       } catch (error) {
         if (this.#isStopping) return;
         if (CLIENT_ERRORS.has((error as { code?: string }).code ?? "")) continue;
-        // The system is out of files or memory, and would say so again at once.
+        // The system is out of descriptors or memory, so an immediate retry would fail too.
         this.#log("warning", `cannot accept a connection: ${(error as Error).message}`, "");
         this.#options.onShort();
         await new Promise((resolve) => setTimeout(resolve, ACCEPT_PAUSE_MS));
         continue;
       }
       noteRuntimeWork();
-      // Accepted while the server was told to stop: nobody would close it.
+      // It was accepted after `stop()`, so nothing else would close it.
       if (this.#isStopping) socket.close();
       else await this.#welcome(socket, loop);
     }
   }
 
-  /** Resolves, if the client is refused, when it has been told: so those refused never use up the files. */
+  /**
+   * For a rejected client, resolves once the error is sent, so rejections cannot exhaust
+   * descriptors.
+   */
   #welcome(socket: Deno.Conn, loop: EventLoop | null): Promise<void> | void {
     const { config, settings, counters, hasPassword, balancer } = this.#options;
     counters[COUNTER.connectionsAccepted]++;
@@ -271,7 +274,7 @@ export class TcpServer {
     void connection.serve();
   }
 
-  /** Says why, and closes; a client that does not take it is closed all the same. */
+  /** Sends an error and closes the socket, even if the write fails. */
   #refuse(socket: Deno.Conn, text: string): Promise<void> {
     const end = () => this.#host.lingering.end(socketOf(socket));
     return socket.write(new TextEncoder().encode(text)).then(end, end);
@@ -289,14 +292,14 @@ export class TcpServer {
     if (this.#connections.size === 0) this.#onIdle?.();
   }
 
-  /** As Redis shows it: a client of the unix socket by its path and port 0. */
+  /** Formats an address as Redis does: a Unix socket client as its path and port 0. */
   #addressOf(address: Deno.Addr): string {
     if (address.transport !== "tcp") return `${this.#unixPath}:0`;
     const { hostname, port } = address as Deno.NetAddr;
     return hostname.includes(":") ? `[${hostname}]:${port}` : `${hostname}:${port}`;
   }
 
-  /** Anybody can cause these lines, so only so many are written a second. */
+  /** Rate-limited, because any client can cause these lines. */
   #log(level: "info" | "warning", text: string, client: string): void {
     if (this.#logLines++ < LOG_LINES_PER_SWEEP_MAX) this.#options.log(level, text, client);
   }
@@ -317,7 +320,7 @@ export class TcpServer {
   }
 }
 
-/** False: the client has left already, and its socket is closed. */
+/** Sets the TCP options. If the client has already left, closes the socket and returns false. */
 function prepare(socket: Deno.TcpConn, keepaliveS: number): boolean {
   try {
     socket.setNoDelay(true);
@@ -329,11 +332,10 @@ function prepare(socket: Deno.TcpConn, keepaliveS: number): boolean {
   }
 }
 
-/** A file that is not there is as good as removed. */
 function removeFile(path: string): void {
   try {
     Deno.removeSync(path);
   } catch {
-    // Somebody else was quicker, or may.
+    // The file may already have been removed.
   }
 }

@@ -1,20 +1,24 @@
-// How much a client may leave unread before its next commands wait; knows no connection.
+// Limits on a client's unread replies, above which its next commands wait.
 import type { Settings } from "../../config/settings.ts";
 import { REPLY_CHUNK_BYTES, UNREAD_BYTES_MAX, UNREAD_VALUES_BYTES_MAX } from "../../limits.ts";
 
-/** A write that is under way holds a whole chunk of the pool: below two of them nobody holds too much. */
+/** Always allowed: two pooled chunks, since a write in flight holds a whole one. */
 const GRANTED_BYTES = 2 * REPLY_CHUNK_BYTES;
-/** Of what one client, and all of them, may have waiting: many that read slowly are to have room beside each other. */
+/** Fractions of the limits for one client and for all, so that many slow readers can coexist. */
 const PART_OF_CLIENT = 1 / 4;
 const PART_OF_ALL = 1 / 64;
 /** Keeps a small cache from holding back its clients. */
 const BUDGET_BYTES_MIN = 32 * 2 ** 20;
 
 export class UnreadLimits {
-  /** Of one client, in replies and requests that wait; and of all of this worker, in each of the two. */
+  /**
+   * For one client's queued replies and requests together, and for each of these across the worker.
+   */
   clientBytesMax = 0;
   allBytesMax = 0;
-  /** From here on the next commands of one client wait; and where all have too much unread. */
+  /**
+   * A client's commands wait above this size. They wait earlier if the worker's total is exceeded.
+   */
   unreadBytesMax = 0;
   /** The same for large values that are sent from the store. */
   unreadValueBytesMax = 0;
@@ -31,7 +35,9 @@ export class UnreadLimits {
     this.renew();
   }
 
-  /** Called now and then: the settings may have changed, and each batch asks. */
+  /**
+   * Recomputes the limits from the settings. Called periodically, because every batch reads them.
+   */
   renew(): void {
     const { allClientsOutputBytesMax, clientOutputBytesMax, clientOutputSoftBytes } =
       this.#settings;

@@ -1,12 +1,12 @@
-// Accounts for the memory of all shards, in units of 4 KiB.
+// Memory accounting for all shards, in units of 4 KiB.
 //
-// In addition to keys it counts blocks that no key needs, and that eviction would not free:
+// In addition to keys, it counts memory that eviction would not free. Blocks that only the WAL
+// needs are bounded by making writers wait.
 //
-// Blocks that only the WAL needs are bounded by making writers wait.
-//
-// Blocks that clients are sending or receiving, unused index memory and the WAL's ring count as used beyond a sixteenth
-// of the limit. They take at most half of the limit from keys, so that one slow reader cannot empty the cache. If
-// clients hold more than the limit, keys are evicted further, to keep the total below 1.5 times the limit.
+// Blocks that clients are sending or receiving, unused index memory and the WAL's ring count as
+// used once they exceed a sixteenth of the limit. They take at most half of the limit from keys, so
+// that one slow reader cannot empty the cache. If clients hold more than the limit, keys are
+// evicted further, to keep the total below 1.5 times the limit.
 import {
   LOG_HELD_BYTES_MAX,
   LOG_HELD_BYTES_MIN,
@@ -31,8 +31,9 @@ import {
 } from "../layout.ts";
 
 /**
- * The memory without keys that does not count as used. Buffers, compiled code and the C library add 20 to 40 MB, and
- * the process should not grow by more than 1.25 times the limit.
+ * The fraction of the limit that memory other than keys may take without counting as used. Buffers,
+ * compiled code and the C library add 20 to 40 MB, and the process should not grow by more than
+ * 1.25 times the limit.
  */
 const BESIDE_PART = 1 / 16;
 /** Keys keep half of the limit. */
@@ -43,7 +44,10 @@ const BEYOND_SENT_SHIFT = 2;
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const USED = ACCOUNT_USED, LIMIT = ACCOUNT_LIMIT, LENT = ACCOUNT_LENT;
 
-/** The overdraft may be as large as the limit, and at least this large, if the reserved memory holds it. */
+/**
+ * The overdraft may be as large as the limit, and at least this large, if the reserved memory holds
+ * it.
+ */
 const OVERDRAFT_UNITS_MIN = 2 ** 26 / ACCOUNT_UNIT_BYTES;
 
 /** How far a thread may exceed the limit, in eighths of the overdraft. */
@@ -51,7 +55,10 @@ export const NO_OVERDRAFT = 0;
 /** Scripts and transactions leave a reserve for the commands that drain the cache. */
 export const ATOMIC_OVERDRAFT = 7;
 export const DRAINING_OVERDRAFT = 8;
-/** A script or transaction is admitted only below this, so that the rest is certain to be available to it. */
+/**
+ * A script or transaction is admitted only below this, so that the rest is certain to be available
+ * to it.
+ */
 const HEADROOM_FROM = 4;
 
 export class Account {
@@ -60,7 +67,7 @@ export class Account {
   readonly #words: Int32Array<SharedArrayBuffer>;
   /** Units that count as used and that only this thread can take. */
   #reserved = 0;
-  /** What this thread has taken since `beginLoan()`; −1 outside a loan. */
+  /** The units that this thread has taken since `beginLoan()`, or −1 outside a loan. */
   #lent = -1;
 
   constructor(memory: SharedArrayBuffer) {
@@ -69,7 +76,7 @@ export class Account {
 
   /** Takes `units`, or nothing if the limit does not allow it. */
   take(units: number): boolean {
-    // First, so that no other thread evicts for it.
+    // Lend first, so that no other thread evicts because of this allocation.
     if (this.#lent >= 0 && this.hasRoom(units)) this.#lend(units);
     if (!this.reserve(units)) return false;
     this.#reserved -= units;
@@ -82,8 +89,8 @@ export class Account {
   }
 
   /**
-   * Guarantees that this thread can `take()` at least `units` until `endReserve()`. Returns false if the limit does not
-   * allow it.
+   * Guarantees that this thread can `take()` at least `units` until `endReserve()`. Returns false
+   * if the limit does not allow it.
    */
   reserve(units: number): boolean {
     const words = this.#words, more = units - this.#reserved;
@@ -108,7 +115,10 @@ export class Account {
     Atomics.sub(this.#words, ACCOUNT_USED, units);
   }
 
-  /** Takes or returns units regardless of the limit: for index growth, which cannot fail midway, and for expiry. */
+  /**
+   * Takes or returns units regardless of the limit: for index growth, which cannot fail midway, and
+   * for expiry.
+   */
   force(units: number): void {
     Atomics.add(this.#words, ACCOUNT_USED, units);
   }
@@ -136,17 +146,18 @@ export class Account {
     set(ACCOUNT_LIMIT, bytes);
   }
 
-  // ---- overdraft ------------------------------------------------------------------------------------
+  // ---- overdraft --------------------------------------------------------------------------------
 
-  /** Says for which limit memory was reserved, and how many bytes of keys it can hold. */
+  /** Sets the limit for which memory was reserved, and the bytes of keys that it can hold. */
   setCapacity(plannedBytes: number, capacityBytes: number): void {
     Atomics.store(this.#words, ACCOUNT_PLANNED, plannedBytes / ACCOUNT_UNIT_BYTES);
     Atomics.store(this.#words, ACCOUNT_CAPACITY, capacityBytes / ACCOUNT_UNIT_BYTES);
   }
 
   /**
-   * Whether the limit is exceeded by more than 1/32. Index growth and the first TTL on a full cache exceed it slightly, and must not
-   * stop writes that need no new memory. Plain loads, because every write asks.
+   * Whether the limit is exceeded by more than 1/32. Index growth and the first TTL on a full cache
+   * exceed it slightly, and must not stop writes that need no new memory. Plain loads, because
+   * every write asks.
    */
   get isOverdrawn(): boolean {
     const words = this.#words, limit = words[LIMIT];
@@ -194,7 +205,9 @@ export class Account {
     return Math.max(limit - Math.max(0, this.#lent), this.#overdrawnLimit(this.overdraft));
   }
 
-  /** Counted from the planned limit, so that a cache whose limit was lowered can still be drained. */
+  /**
+   * Counted from the planned limit, so that a cache whose limit was lowered can still be drained.
+   */
   #overdrawnLimit(eighths: number): number {
     const words = this.#words;
     const base = Math.max(Atomics.load(words, ACCOUNT_LIMIT), Atomics.load(words, ACCOUNT_PLANNED));
@@ -212,7 +225,7 @@ export class Account {
     return Atomics.load(this.#words, ACCOUNT_RING) * ACCOUNT_UNIT_BYTES;
   }
 
-  // ---- memory held for the WAL ----------------------------------------------------------------------
+  // ---- memory held for the WAL ------------------------------------------------------------------
 
   /** Adjusts the units that only the WAL needs, and wakes waiting writers. */
   addForLog(units: number): void {
@@ -231,8 +244,8 @@ export class Account {
   }
 
   /**
-   * Whether writers must wait for the WAL. An admitted write may exceed the bound, so that a value of any size can be
-   * stored. Plain loads, because every write asks.
+   * Whether writers must wait for the WAL. An admitted write may exceed the bound, so that a value
+   * of any size can be stored. Plain loads, because every write asks.
    */
   get isLogBehind(): boolean {
     const words = this.#words;
@@ -268,7 +281,7 @@ export class Account {
     return Atomics.load(this.#words, ACCOUNT_WAL_MAX) * ACCOUNT_UNIT_BYTES;
   }
 
-  // ---- memory held for clients ----------------------------------------------------------------------
+  // ---- memory held for clients ------------------------------------------------------------------
 
   /** Adjusts the units that only clients need. */
   addForClients(units: number): void {
@@ -289,7 +302,8 @@ export class Account {
   }
 
   /**
-   * Whether clients may hold more memory. The next value may exceed the bound, so that one of any size can be received.
+   * Whether clients may hold more memory. The next value may exceed the bound, so that one of any
+   * size can be received.
    */
   get hasRoomForClients(): boolean {
     const limit = Atomics.load(this.#words, ACCOUNT_LIMIT);
@@ -297,8 +311,9 @@ export class Account {
   }
 
   /**
-   * The units to evict before a client starts to send `units`. They would be evicted for it later anyway, so keys keep
-   * less than otherwise. Memory held for the WAL counts too, but causes no rejection, because it is soon free.
+   * The units to evict before a client starts to send `units`. They would be evicted for it later
+   * anyway, so keys keep less than otherwise. Memory held for the WAL counts too, but causes no
+   * rejection, because it is soon free.
    */
   takenByClients(units: number): number {
     const more = units + Atomics.load(this.#words, ACCOUNT_WAL);

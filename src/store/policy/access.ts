@@ -1,16 +1,20 @@
-// What the 16 bits beside each entry mean to each kind of policy, and how an access changes them.
+// Access clocks: the 16 bits stored with each key, and how an access updates them under each
+// policy.
 //
-// An access is noted by a stamp, a number made once per batch: its upper bits are the kind, the lower 16 what an
-// entry that is added begins with. Below 0 nothing is noted. Readers without lock store here too: what they
-// lose or overwrite is one access, and never anything else than these 16 bits. With bit 31 uses are counted in
-// the shard's sketch as well (`frequency_sketch.ts`), but for -1: who asks for no more than recency pays nothing for that.
+// An access is recorded with a stamp that is computed once per batch. Its upper bits are the kind
+// of clock, and its lower 16 bits are the initial clock of a new key. A stamp of -1 records
+// nothing. Any other stamp with bit 31 set also counts the access in the shard's sketch
+// (`frequency_sketch.ts`), so plain LRU does not pay for that. Lock-free readers write clocks too.
+// A race loses one access at worst, and never touches anything but these 16 bits.
 //
 //   by recency     the tick of the last access
-//   by frequency   upper 8: the period of the last access, 256 ticks each, or `lfu-decay-time` minutes; lower 8: a
-//                  logarithmic count (Morris, 1978), which loses one for each four periods without access, or for each
-//   by visits      upper 15: half of the tick at which the entry was added; bit 0: used since the hand passed
-//   by segment     upper 15: half of the tick of the last access; bit 0: protected, because it was used since it
-//                  came, and not among the stalest of the protected since
+//   by frequency   upper 8: the period of the last access (256 ticks, or `lfu-decay-time` minutes)
+//                  lower 8: a logarithmic counter (Morris, 1978), which loses one per four idle
+//                  periods of ticks, or per idle period of minutes
+//   by visits      upper 15: half the tick at which the key was added
+//                  bit 0: accessed since SIEVE's hand passed
+//   by segment     upper 15: half the tick of the last access
+//                  bit 0: protected, that is, accessed since it was added and not demoted since
 import {
   BY_FREQUENCY,
   BY_RECENCY,
@@ -23,36 +27,40 @@ import { clockOf } from "../buckets/bucket_index.ts";
 import { countUse } from "./frequency_sketch.ts";
 import type { Shard } from "../shard.ts";
 
-/** Makes a stamp one whose accesses are counted. */
+/** Marks a stamp whose accesses are counted in the sketch. */
 const COUNTED = 1 << 31;
-/** The stamp of an access that is not noted. */
+/** The stamp of an access that is not recorded. */
 export const NOT_NOTED = -1;
 const KIND_SHIFT = 16;
 const KIND_MASK = 3;
 const MEANING_KIND_MASK = 0xff;
 const TICK_PAIRS = 0xfffe;
 const CELL_MASK = 0xffff;
-/** What a new entry's count begins with, so that it is not the first to go (as Redis's). */
+/** A new key's initial counter, so that it is not evicted first. The same as in Redis. */
 const COUNT_START = 5;
 const COUNT_MAX = 255;
 /**
- * By the cache's turnover a count loses one for so many periods without use, as a power of two: for a quarter of it. Four
- * times as fast loses 5 points of hit ratio to exact counts on Zipf's law, four times as slow 2 where it shifts.
+ * When counters decay by turnover, they lose one per 2^shift idle periods, a quarter of a turnover.
+ * Four times faster costs 5 points of hit ratio against exact counts on a Zipf workload. Four times
+ * slower costs 2 when popularity shifts.
  */
 const TURNOVER_DECAY_SHIFT = 2;
 const MINUTE_MS = 60_000;
-/** Ages of ticks and of periods above which cells are made younger, and above which they are of the future. */
+/**
+ * In ticks and in periods: the age above which a clock is rejuvenated, and the age above which it
+ * is taken to be in the future.
+ */
 const TICK_AGES: readonly [number, number] = [49_152, 61_440];
 const PERIOD_AGES: readonly [number, number] = [192, 240];
 const PERIODS_FORGIVEN = 128;
 
-// What this thread counts by; the same for all of them, from the settings.
+// This thread's copy of the LFU settings.
 let growth = LFU_LOG_FACTOR_START, decayMinutes = LFU_DECAY_BY_TURNOVER;
 let decayShift = TURNOVER_DECAY_SHIFT, minutesPeriod = 0;
 
 /**
- * How counts by frequency grow and decay from now on, as Redis's `lfu-log-factor` and `lfu-decay-time` say (0 minutes:
- * never). Once per batch where counts are kept; a change of the minutes makes cells mean something else, see below.
+ * Applies `lfu-log-factor` and `lfu-decay-time` (0 minutes: no decay). Called once per batch under
+ * LFU. A new decay time changes `cellMeaning()`.
  */
 export function setCounting(logFactor: number, minutes: number, nowMs: number): void {
   growth = logFactor;
@@ -61,20 +69,20 @@ export function setCounting(logFactor: number, minutes: number, nowMs: number): 
   minutesPeriod = minutes <= 0 ? 0 : (Math.floor(nowMs / (MINUTE_MS * minutes)) & 0xff) << 8;
 }
 
-/** Cells of a kind mean the same as long as this is the same; never 0. */
+/** Returns a nonzero ID for the encoding of clocks. Clocks are comparable while it is unchanged. */
 export function cellMeaning(kind: number): number {
   return kind === BY_FREQUENCY ? ((decayMinutes + 1) << KIND_SHIFT) | (kind + 1) : kind + 1;
 }
 
-/** The kind of which a meaning is. */
+/** Returns the kind of clock from a result of `cellMeaning()`. */
 export function kindOfMeaning(meaning: number): number {
   return (meaning & MEANING_KIND_MASK) - 1;
 }
 
-/** What is not protected is staler than all that is. */
+/** Added to the staleness of unprotected keys, so that they are evicted before protected ones. */
 export const UNPROTECTED = 1 << 16;
 
-/** The stamp of accesses at a tick; `isCounted`: with the sketch. */
+/** Returns the stamp for accesses at `tick`. With `isCounted` they also update the sketch. */
 export function accessStamp(kind: number, tick: number, isCounted: boolean): number {
   const bits = isCounted ? COUNTED | (kind << KIND_SHIFT) : kind << KIND_SHIFT;
   if (kind === BY_RECENCY) return bits | tick;
@@ -86,21 +94,21 @@ function periodBits(tick: number): number {
   return decayMinutes === LFU_DECAY_BY_TURNOVER ? tick & 0xff00 : minutesPeriod;
 }
 
-/** The same with a count of 0 to 255, for entries that were used elsewhere; only by frequency. */
+/** Sets a stamp's LFU counter (0 to 255) for a restored key. Other kinds are left unchanged. */
 export function stampWithCount(stamp: number, count: number): number {
   return kindOf(stamp) === BY_FREQUENCY ? (stamp & ~0xff) | count : stamp;
 }
 
-/** Notes that the entry at `slot` was used. */
+/** Records an access to the key at `slot`. */
 export function noteAccess(shard: Shard, slot: number, stamp: number): void {
-  // Stored only when it differs: a key that many workers read would otherwise bounce between their caches.
+  // Write only on a change, or a hot key's cache line would bounce between the workers.
   const at = clockOf(slot), cell = shard.clocks[at];
   if (cell === stamp) return;
   if (stamp >>> 0 <= CELL_MASK) shard.clocks[at] = stamp;
   else noteOtherwise(shard, slot, at, cell, stamp);
 }
 
-/** Apart from it, so that it stays small enough to become part of who calls it. */
+/** The slow path, kept separate so that `noteAccess()` is small enough to be inlined. */
 function noteOtherwise(shard: Shard, slot: number, at: number, cell: number, stamp: number): void {
   if (stamp >= 0) noteUse(shard, at, cell, stamp);
   else if (stamp !== NOT_NOTED) noteCounted(shard, slot, at, cell, stamp);
@@ -109,8 +117,8 @@ function noteOtherwise(shard: Shard, slot: number, at: number, cell: number, sta
 function noteCounted(shard: Shard, slot: number, at: number, cell: number, stamp: number): void {
   if (kindOf(stamp) === BY_SEGMENT) {
     const made = (stamp & CELL_MASK) | 1;
-    // A tick is a small part of the cache's turnover: of uses within one the first alone counts, and the popular
-    // keys, whose counters are full anyway, cost no more than they do without.
+    // A tick is a small fraction of the cache's turnover, so only the first access in each counts.
+    // Hot keys, whose counters are saturated anyway, then cost nothing extra.
     if (cell === made) return;
     shard.clocks[at] = made;
   } else noteUse(shard, at, cell, stamp & ~COUNTED);
@@ -133,36 +141,38 @@ function noteUse(shard: Shard, at: number, cell: number, stamp: number): void {
   if (made !== cell) shard.clocks[at] = made;
 }
 
-/** The count of a cell by frequency, as it is at a stamp or tick. */
+/** Returns a clock's LFU counter after decay up to a stamp or tick. */
 export function countAt(cell: number, stamp: number): number {
   return Math.max(0, (cell & 0xff) - (periodsBetween(cell, stamp) >>> decayShift));
 }
 
-/** How much a cell speaks for its entry's going, at a stamp that is not counted: the larger, the sooner. */
+/**
+ * Returns a clock's eviction score: the highest is evicted first. `stamp` must not be `COUNTED`.
+ */
 export function staleness(cell: number, stamp: number): number {
   if (stamp <= CELL_MASK) return (stamp - cell) & CELL_MASK;
   if (kindOf(stamp) === BY_SEGMENT) {
     return ((stamp - cell) & TICK_PAIRS) | ((cell & 1) === 0 ? UNPROTECTED : 0);
   }
-  // Of two that were used as often, the one whose last use is longer ago.
+  // Equal counters are ordered by the time of the last access.
   return ((COUNT_MAX - countAt(cell, stamp)) << 8) | periodsBetween(cell, stamp);
 }
 
-/** Takes its protection from the entry at `slot`: it is then like one that came just now. */
+/** Demotes the key at `slot` from the protected segment, as if it had just been added. */
 export function unprotect(shard: Shard, slot: number, stamp: number): void {
   shard.clocks[clockOf(slot)] = stamp & TICK_PAIRS;
 }
 
 /**
- * The cell, made younger if it is so old that it would soon look new; `stamp` is of its kind. Who looks at each cell
- * once in an eighth of the clock's range keeps all of them from that.
+ * Returns the clock, moved forward if it is about to wrap. `stamp` must be of the same kind.
+ * Calling this for every key once per eighth of the clock's range prevents all wraparound.
  */
 export function rejuvenated(cell: number, stamp: number): number {
   const kind = kindOf(stamp);
   if (kind === BY_FREQUENCY) {
     const periods = periodsBetween(cell, stamp);
     if (periods <= PERIOD_AGES[0] || periods >= PERIOD_AGES[1]) return cell;
-    // Its count is what it would be after these periods, so nothing changes but that the others are left to count.
+    // Apply the decay of the skipped periods now, so that the effective counter is unchanged.
     const count = Math.max(0, (cell & 0xff) - (PERIODS_FORGIVEN >>> decayShift));
     return ((cell + (PERIODS_FORGIVEN << 8)) & 0xff00) | count;
   }
@@ -178,7 +188,7 @@ function periodsBetween(cell: number, stamp: number): number {
 const RANDOM_RANGE = 2 ** 32;
 let random = 0x9e3779b9 | 0;
 
-/** A number below RANDOM_RANGE; cheap, and good enough to count by (xorshift, Marsaglia 2003). */
+/** Returns a cheap pseudo-random number below RANDOM_RANGE (xorshift, Marsaglia 2003). */
 export function nextRandom(): number {
   random ^= random << 13;
   random ^= random >>> 17;

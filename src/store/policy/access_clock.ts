@@ -1,22 +1,26 @@
-// The clock of accesses, shared by all threads: it goes on with the entries that are added, or once a second.
+// The logical clock for key accesses, shared by all threads.
 //
-// Eviction asks which of two entries was used earlier, and a cache may be turned over within a second: so the
-// clock ticks about 4,096 times while as many entries are added as there are. Without additions it ticks each
-// second, so that nothing stays undated. 16 bits of it lie beside each entry; a table tells when each tick began.
+// Eviction must order accesses even if the cache turns over within a second. The clock therefore
+// ticks about 4,096 times per turnover, that is, while as many keys are added as exist. It also
+// ticks once a second, so that idle times are known. Each key stores 16 bits of it, and a table
+// maps each tick to the second in which it began.
 const TICK = 0;
 const SECOND = 1;
-/** Entries added since the last tick; a line of its own, because every shard adds to it. */
+/** Keys added since the last tick. It has its own cache line, because every shard writes it. */
 const ADDED = 16;
 const TABLE = 32;
 const TICKS = 65_536;
-/** A turnover of the cache takes so many ticks. */
+/** Log2 of the ticks per turnover of the cache. */
 const TURNOVER_SHIFT = 12;
-/** The most that one eviction pass advances the clock; other threads' stamps must not fall far behind. */
+/**
+ * The most that one eviction pass advances the clock; other threads' stamps must not fall far
+ * behind.
+ */
 const TICKS_PER_PASS_MAX = 512;
-/** Shards tell of additions in this many at once: an Atomics operation for each would be felt. */
+/** Shards report additions in batches of this size, to save Atomics operations. */
 export const ADDED_AT_ONCE = 16;
 
-/** `tickStart`: for tests, at which tick it begins. */
+/** `tickStart` lets tests choose the first tick. */
 export function createAccessClockMemory(tickStart = 0): SharedArrayBuffer {
   const memory = new SharedArrayBuffer((TABLE + TICKS) * 4);
   new Int32Array(memory)[TICK] = tickStart;
@@ -30,19 +34,19 @@ export class AccessClock {
     this.#words = new Int32Array(memory);
   }
 
-  /** The tick now, 0 to 65,535: a plain load, once per batch. */
+  /** Returns the current tick, 0 to 65,535. A plain load, called once per batch. */
   at(nowMs: number): number {
     const second = Math.floor(nowMs / 1000) | 0;
     if (this.#words[SECOND] !== second) this.#toSecond(second);
     return this.#words[TICK] & (TICKS - 1);
   }
 
-  /** The tick now, for who has no time at hand. */
+  /** The current tick, without checking for a new second. */
   get tick(): number {
     return this.#words[TICK] & (TICKS - 1);
   }
 
-  /** ADDED_AT_ONCE entries were added by a shard; `entries` is about how many there are in all. */
+  /** Counts ADDED_AT_ONCE new keys of a shard. `entries` estimates the keys of all shards. */
   noteAdded(entries: number): void {
     const words = this.#words;
     const added = Atomics.add(words, ADDED, ADDED_AT_ONCE) + ADDED_AT_ONCE;
@@ -51,19 +55,22 @@ export class AccessClock {
     this.#tick();
   }
 
-  /** `evicted` of only `entries` keys were evicted. So few additions would not advance the clock enough to order them. */
+  /**
+   * Advances the clock after `evicted` of `entries` keys were evicted. In a small cache, additions
+   * alone advance it too slowly to order the keys.
+   */
   noteEvicted(evicted: number, entries: number): void {
     const ticks = Math.min(TICKS_PER_PASS_MAX, (evicted << TURNOVER_SHIFT) / entries);
     for (let i = 0; i < ticks; i++) this.#tick();
   }
 
-  /** Seconds since that tick began, 0 at least. */
+  /** Returns the seconds since `tick` began, at least 0. */
   idleS(tick: number, nowMs: number): number {
     const began = this.#words[TABLE + (tick & (TICKS - 1))];
     return Math.max(0, (Math.floor(nowMs / 1000) | 0) - began);
   }
 
-  /** The tick that was so many seconds ago; at most half of the clock's range back. */
+  /** Returns the tick of `idleS` seconds ago, going back at most half the clock's range. */
   tickBefore(idleS: number, nowMs: number): number {
     const now = this.tick;
     let ago = 0;
@@ -75,10 +82,10 @@ export class AccessClock {
 
   #toSecond(second: number): void {
     const words = this.#words, before = words[SECOND];
-    // One of those who find a new second makes the tick.
+    // Only one of the threads that see a new second advances the clock.
     if (Atomics.compareExchange(words, SECOND, before, second) !== before) return;
     if (before === 0) {
-      // As if it had ticked each second before: RESTORE may say that an entry was idle for long.
+      // Backfill one tick per second, because RESTORE may set a long idle time.
       for (let ago = 0; ago < TICKS / 2; ago++) {
         words[TABLE + ((words[TICK] - ago) & (TICKS - 1))] = second - ago;
       }
@@ -88,7 +95,7 @@ export class AccessClock {
 
   #tick(): void {
     const words = this.#words, tick = (Atomics.load(words, TICK) + 1) & (TICKS - 1);
-    // Dated before it is seen, so that nobody finds a tick of an earlier lap.
+    // Store the time before publishing the tick, so that no reader sees that of the last lap.
     words[TABLE + tick] = words[SECOND];
     Atomics.add(words, TICK, 1);
   }

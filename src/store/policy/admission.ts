@@ -1,14 +1,14 @@
-// Whether a new entry may stay when another would have to go for it: the admission of W-TinyLFU; knows no policy.
+// W-TinyLFU admission: decides whether a new key may displace the eviction policy's victim.
 //
-// As in the paper (Einziger, Friedman, Manes, ACM Transactions on Storage 13, 2017), what is new has a small window to
-// itself; who leaves it stays only if it is estimated to be used more often than the one that the policy would let go,
-// and else goes in its place. So keys that are used once pass through a hundredth of the memory and leave the rest as
-// it is. What differs from the paper:
-//   - the main part is kept by the policy that holds, which samples: with `allkeys-lru` the victim is the one used
-//     longest ago of those among 16 that are not protected, which stands for the paper's segmented list;
-//   - the window is a queue and not a list by recency. Who was used meanwhile is counted, and so is admitted;
-//   - a candidate's first use is counted when it leaves the window: until then nobody asks, and a SET costs no more;
-//   - entries have sizes, and it is memory that has to be made: one entry goes for each call, whatever its size.
+// As in the paper (Einziger, Friedman, Manes, ACM Transactions on Storage 13, 2017), new keys enter
+// a small window. A key that leaves the window stays only if its estimated frequency exceeds the
+// victim's, and is otherwise evicted instead. Keys that are used once thus pass through 1 % of the
+// memory and leave the rest alone. Differences from the paper:
+//   - The main region is managed by the configured policy, by sampling. Under `allkeys-lru` the
+//     victim is the least recently used unprotected key among 16, which approximates segmented LRU.
+//   - The window is a FIFO queue. Accesses within it are counted, so a reused key is admitted.
+//   - A key's first use is counted when it leaves the window, so a SET costs nothing extra.
+//   - Keys differ in size, but each call selects one key regardless of its size.
 import { clearWindow, isWindowFull, leaveWindow } from "./admission_window.ts";
 import { ADDED_AT_ONCE } from "./access_clock.ts";
 import { slotOfHash } from "../buckets/bucket_index.ts";
@@ -26,15 +26,15 @@ import type { EvictionState } from "./eviction_state.ts";
 import { isVolatile } from "../../config/eviction_policies.ts";
 import type { Choice } from "./victim_choice.ts";
 
-/** Who left the window and is gone by another way is passed, so many times in a row. */
+/** The most keys taken from the window per call, if they are deleted or cannot be evicted. */
 const CANDIDATES_TRIED = 16;
 
-/** Whether the shard counts uses, so that `contest()` can be asked. */
+/** Whether the shard counts accesses, which `contest()` requires. */
 export function isAdmitting(shard: Shard): boolean {
   return shard.words[L.ADDED_MASK] === 0;
 }
 
-/** Makes the shard count uses, or stop it; the caller holds its lock for changes. */
+/** Turns admission on or off for a shard. Requires the write lock. */
 export function setAdmitting(shard: Shard, isOn: boolean): void {
   if (isOn) {
     clearSketch(shard.sketch, shard.words[L.ENTRIES], shard.sketchBlocksMax);
@@ -43,19 +43,20 @@ export function setAdmitting(shard: Shard, isOn: boolean): void {
   shard.words[L.ADDED_MASK] = isOn ? 0 : ADDED_AT_ONCE - 1;
 }
 
-/** Whether `tendAdmission()` has something to do; without lock. */
+/** Whether `tendAdmission()` has work. Takes no lock. */
 export function isAdmissionDue(shard: Shard): boolean {
   return isSketchDue(shard.sketch, shard.words[L.ENTRIES], shard.sketchBlocksMax);
 }
 
-/** A bounded piece of the sketch's growing and ageing; the caller holds the shard's lock for changes. */
+/** Does a bounded step of growing or ageing the sketch. Requires the write lock. */
 export function tendAdmission(shard: Shard): void {
   tendSketch(shard.sketch, shard.words[L.ENTRIES], shard.sketchBlocksMax);
 }
 
 /**
- * The slot of who goes: of `victim`, which the policy chose, or of the entry that has to leave the window, if it is not
- * used more often. What has expired goes in any case, and keys that the policy may not evict never do.
+ * Returns the slot to evict: that of the key leaving the window, unless it is used more often than
+ * the policy's `victim`. An expired victim is always chosen, and a key that the policy may not
+ * evict never is.
  */
 export function contest(
   shard: Shard,

@@ -1,50 +1,48 @@
-// The entries of a shard that came last, by their hashes, in the order in which they came: the window of W-TinyLFU.
+// The window of W-TinyLFU: the hashes of a shard's newest keys, in insertion order.
 //
-// A ring in shared memory, changed under the shard's lock. Who is at its end has had its time to be used again, and
-// has to show that it is used more often than what would go for it (see `policy/admission.ts`). It holds hashes and
-// no places, because entries move: one that has gone meanwhile is not found, and one that came twice stands twice.
+// It is a ring in shared memory, guarded by the shard's lock. Its oldest key competes with the next
+// eviction victim (see `admission.ts`). It stores hashes rather than slots, because keys move. A
+// deleted key is simply not found, and a key that was added twice appears twice.
 import { WINDOW_HEAD, WINDOW_TAIL } from "./frequency_sketch.ts";
 
 /**
- * The part of the entries that the window holds at least, as long as entries go, as a power of two; at most it is three
- * times that. Between them lies what goes ahead of need, before the entries for whose sake it goes have come.
+ * During eviction the window holds at least 1/2^LEAST_SHIFT of the keys, and at most MOST times
+ * that. The slack feeds background eviction, which runs before the new keys arrive.
  */
 const LEAST_SHIFT = 7;
 const MOST = 3;
 
-/** The window as a thread sees it. */
 interface WindowView {
-  /** Head and tail, by the words' names; they wrap. */
+  /** Holds WINDOW_HEAD and WINDOW_TAIL, which wrap. */
   readonly sketch: Int32Array<SharedArrayBuffer>;
   readonly window: Int32Array<SharedArrayBuffer>;
 }
 
-/** Hashes that a shard's window may hold, a power of two: of more entries than fit the arena. */
+/** Returns the window's capacity in hashes: a power of two, sized for a full arena. */
 export function windowWords(arenaBytes: number): number {
   return Math.max(64, arenaBytes / 2048);
 }
 
-/** An entry was added, of `entries` in all. */
+/** Appends a new key. `entries` is the shard's key count. */
 export function enterWindow({ sketch, window }: WindowView, hash: number, entries: number): void {
   const tail = sketch[WINDOW_TAIL];
   window[tail & (window.length - 1)] = hash;
   sketch[WINDOW_TAIL] = tail + 1;
-  // While there is room the oldest pass without being asked.
+  // While memory is free, the oldest keys are admitted without a contest.
   const most = Math.min(window.length, windowLeast(entries) * MOST);
   if (((tail + 1 - sketch[WINDOW_HEAD]) | 0) > most) sketch[WINDOW_HEAD] = tail + 1 - most;
 }
 
-/** Whether somebody has to leave the window. */
 export function isWindowFull({ sketch }: WindowView, entries: number): boolean {
   return ((sketch[WINDOW_TAIL] - sketch[WINDOW_HEAD]) | 0) > windowLeast(entries);
 }
 
-/** How many a shard of so many entries has in its window at least; as many at once may be asked to leave it. */
+/** Returns the minimum window size for `entries` keys. As many may leave it in one pass. */
 export function windowLeast(entries: number): number {
   return Math.max(1, entries >>> LEAST_SHIFT);
 }
 
-/** Takes out the hash of the entry that came first. */
+/** Removes and returns the oldest hash. */
 export function leaveWindow({ sketch, window }: WindowView): number {
   const head = sketch[WINDOW_HEAD];
   sketch[WINDOW_HEAD] = head + 1;

@@ -1,9 +1,10 @@
-// Keeps access clocks from wrapping: an entry that nobody used for 65,536 ticks must not look new.
+// A background scan that keeps access clocks from wrapping, so that a key idle for 65,536 ticks
+// does not look new.
 //
-// A walk goes round the buckets of a shard as the clock goes round, and makes cells younger that have come near the end
-// of its range: to three quarters of it, which is older than anything that was used since. A round takes an eighth of
-// the range, so that no cell is met too late; that is half a cache line for each entry added, or nothing to speak of
-// where none is. Like a reader it takes no lock: what it may overwrite is an access that came in between.
+// The scan follows the clock around a shard's buckets. It caps ages at three quarters of the
+// clock's range, which is still older than any key accessed since. One round takes an eighth of the
+// range, so no key is reached too late. That costs half a cache line per added key, and almost
+// nothing without additions. It takes no lock, and at worst overwrites a concurrent access.
 import { BY_FREQUENCY } from "../../config/eviction_policies.ts";
 import { accessStamp, kindOfMeaning, rejuvenated } from "./access.ts";
 import { CHAIN_READ_MAX, nextBucketWord } from "../buckets/bucket_index.ts";
@@ -12,19 +13,19 @@ import type { Shard } from "../shard.ts";
 import { CLOCK_MEANING, WALK_BUCKET, WALK_TICK } from "./eviction_state.ts";
 
 const TICKS = 65_536;
-/** Ticks of a round. Where counts decay by minutes, those of 48 periods are to be enough, and a tick is a second. */
+/** Ticks per round. Under LFU a round must fit in 48 one-minute periods at one tick per second. */
 const ROUND_TICKS = 8192;
 const ROUND_TICKS_BY_FREQUENCY = 2048;
-/** Looked at in one go: 64 KiB, some 20 µs. What is behind by more is caught up in the next turns. */
+/** Buckets per call: 64 KiB, about 20 µs. Later calls catch up on any backlog. */
 const BUCKETS_MAX = 1024;
 
-/** Looks at the cells whose turn has come since the last call; `tick` is that of now. */
+/** Scans the buckets that have become due since the last call. `tick` is the current tick. */
 export function rejuvenateClocks(shard: Shard, state: Int32Array, tick: number): void {
   const kind = kindOfMeaning(state[CLOCK_MEANING]);
   if (kind < 0) return;
   const count = shard.words[L.BUCKETS], stamp = accessStamp(kind, tick, false);
   const round = kind === BY_FREQUENCY ? ROUND_TICKS_BY_FREQUENCY : ROUND_TICKS;
-  // More than a round would be of no use.
+  // More than one round is never needed.
   const passed = Math.min(round, (tick - state[WALK_TICK]) & (TICKS - 1));
   const due = Math.min(BUCKETS_MAX, Math.floor(passed * count / round));
   if (due === 0) return;
@@ -34,7 +35,7 @@ export function rejuvenateClocks(shard: Shard, state: Int32Array, tick: number):
     rejuvenateChain(shard, bucket, stamp);
   }
   state[WALK_BUCKET] = bucket;
-  // What is left of the ticks is for the next time.
+  // The remaining ticks carry over to the next call.
   state[WALK_TICK] = tick - passed + Math.min(passed, Math.ceil(due * round / count));
 }
 

@@ -1,9 +1,9 @@
 // Whether eviction can free a given amount of memory, decided before anything is evicted.
 //
-// If all keys or none may be evicted, their counts give the answer. Otherwise the evictable keys are
-// added up until they suffice, which costs less than evicting them. Only a sum that falls short has
-// scanned the whole store. It is remembered, so that further hopeless writes take constant time.
-// The scan takes no lock: a torn record can only make the estimate wrong.
+// If all keys or none may be evicted, their counts give the answer. Otherwise the evictable keys
+// are added up until they suffice, which costs less than evicting them. Only a sum that falls short
+// has scanned the whole store. It is remembered, so that further hopeless writes take constant
+// time. The scan takes no lock: a torn record can only make the estimate wrong.
 import { isVolatile } from "../../config/eviction_policies.ts";
 import { nextBucketUntil } from "../buckets/expiry_index.ts";
 import * as L from "../layout.ts";
@@ -12,9 +12,14 @@ import { expiresAtMsOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { candidateCount, needsRecount, visitBucket } from "./protected_keys.ts";
 
-/** A sum is used for this many times the duration of its scan, which bounds the scans to 1 % of a thread. */
+/**
+ * A sum is used for this many times the duration of its scan, which bounds the scans to 1 % of a
+ * thread.
+ */
 const LIFETIME_PER_SCAN = 100;
-/** It is dropped earlier if the number of evictable keys, or the used memory, grows by this factor. */
+/**
+ * It is dropped earlier if the number of evictable keys, or the used memory, grows by this factor.
+ */
 const KEYS_GROWTH_MAX = 1 + 1 / 16, USED_GROWTH_MAX = 1 + 1 / 64;
 
 /** A scan that found too little. */
@@ -40,7 +45,10 @@ export class EvictableMemory {
     this.#shards = shards;
   }
 
-  /** Whether a write of `bytes` fits once keys have been evicted, except those with the hashes in `kept`. */
+  /**
+   * Whether a write of `bytes` fits once keys have been evicted, except those with the hashes in
+   * `kept`.
+   */
   covers(bytes: number, policy: number, kept: readonly number[]): boolean {
     const shards = this.#shards, { account, protection } = shards[0];
     if (bytes > account.ceilingBytes) return false;
@@ -71,7 +79,10 @@ export class EvictableMemory {
     return false;
   }
 
-  /** Adds up the evictable keys. Returns null as soon as those that are not kept reach `enoughBytes`. */
+  /**
+   * Adds up the evictable keys. Returns null as soon as those that are not kept reach
+   * `enoughBytes`.
+   */
   #sum(
     enoughBytes: number,
     policy: number,

@@ -1,14 +1,14 @@
-// What eviction remembers of each shard, in shared memory: where its hand stands and what it let go.
+// Per-shard eviction state in shared memory: the position of the hand, and counters.
 //
-// Words are changed under the shard's lock. Layout of a shard's part, in 4-byte words:
-//   0, 1     float64: entries let go so far
-//   2        the bucket at which the hand stands
-//   3        what the access clocks mean, see `cellMeaning()`; 0 before the first
-//   4 on     SIEVE's hand, see there; it leaves 10 to 31 free
-//   10, 11   float64: of the entries let go, those that were not admitted
-//   12, 13   float64: entries that were admitted in the place of another
-//   14, 15   the bucket up to which clocks were looked at lest they wrap, and the tick at which that was
-//   16       in the first shard: SIEVE's hand across shards, as a tick plus 1; 0 is at the oldest key
+// It is guarded by the shard's lock. Layout for one shard, in 4-byte words:
+//   0, 1     float64: evicted keys
+//   2        the bucket of the sampling hand
+//   3        the encoding of the access clocks, see `cellMeaning()`; initially 0
+//   4 on     SIEVE's state (`sieve_hand.ts`), which leaves 10 to 31 free
+//   10, 11   float64: evicted keys that admission rejected
+//   12, 13   float64: keys admitted in place of a victim
+//   14, 15   the bucket and tick that the scan of `clock_walk.ts` has reached
+//   16       first shard only: SIEVE's hand across shards, as a tick plus 1; 0 is the oldest key
 import { SIEVE_WORDS } from "./sieve_hand.ts";
 
 export const HAND = 2;

@@ -1,7 +1,16 @@
-// Lets entries go when memory is short: how many, in which shard, and how memory is won back from them.
+// Eviction: decides how many keys to evict and from which shard, and turns them into free pages.
 //
-// Which one goes next says `victim_choice.ts`, or `victim_pool.ts` if there are few. It knows neither commands nor the log: who is to be told is a sink.
-// The file is long because eviction for a write, for a large value and in the background share one removal path and its state.
+// There are three entry points. `makeRoom()` serves a write that failed to allocate: the caller
+// holds that shard's write lock, and retries with growing effort. `reclaim()` frees whole pages
+// across all shards: the caller holds no lock, or is a transaction between `beginBeside()` and
+// `endBeside()`. `runAhead()` keeps some memory free in the background, and takes its own locks.
+// Call `begin()` first to set the policy and the time.
+//
+// Victims come from `victim_choice.ts`, or from `victim_pool.ts` if there are few keys. Removals
+// are logged through a `VictimSink`, and eviction stops while the WAL has no space for them.
+// Evicting small keys only frees slots, so pages are then compacted, or as a last resort emptied.
+//
+// The file is long because all three entry points share one removal path and its state.
 import {
   ALLKEYS_LRU,
   ALLKEYS_SIEVE,
@@ -59,64 +68,75 @@ import { mutating } from "../mutation.ts";
 import { CacheRules } from "../../config/cache_rules.ts";
 import type { RuleState } from "../tables/rule_state.ts";
 
-/** Let go at once when a write finds no memory, so that the next ones find some. */
+/** Keys evicted when a write finds no memory, so that the next writes find some. */
 const VICTIMS_PER_WRITE = 16;
-/** The same when that did not help: what goes is of another size, and whole pages have to become free. */
+/** Keys evicted per retry, when the victims are of other sizes and whole pages must be freed. */
 const VICTIMS_PER_TRY = 128;
-/** Let go under one hold of the lock where nobody waits for that shard alone: about 20 µs. */
+/** Keys evicted per lock acquisition by `reclaim()` and in the background: about 20 µs. */
 const VICTIMS_PER_HOLD = 64;
-/** Records moved to win back a page, by a write that lacks one, and where more time may pass. */
+/** Records moved to free a page, for a waiting write and per lock acquisition elsewhere. */
 const MOVES_PER_WRITE = 256;
 const MOVES_PER_HOLD = 1024;
-/** After so many tries of a write the emptiest page is cleared, whatever lies in it. */
+/** After this many tries of one write, the emptiest page is evicted regardless of the policy. */
 const TRIES_BEFORE_PAGE = 6;
-/** So many are looked at for the one with the fewest large values: of those with free slots, and of the oldest. */
+/** Pages compared by `emptiestPage()`, from the emptiest and from the oldest. */
 const PAGES_RANKED = 16;
-/** Rounds over all shards in search of memory, beside those that a large value needs. */
+/** Rounds over all shards, in addition to those that grow with the requested size. */
 const ROUNDS_MIN = 8;
-/** Looks at shards that other threads hold, until a transaction does without them. */
+/** Attempts by a transaction to lock a busy shard before it skips that shard. */
 const LOOKS_BESIDE_MAX = 1000;
-/** Free slots are kept ahead of need up to this part of a shard's pages, from that part on. */
+/**
+ * Background eviction starts when free slots fall below 1/128 of a shard's slabs, and stops at
+ * 1/64.
+ */
 const AHEAD_LOW_SHIFT = 7;
 const AHEAD_HIGH_SHIFT = 6;
-/** Slices of the sketch's ageing under one hold of the lock: about 50 µs. */
+/** Slices of the sketch aged per lock acquisition: about 50 µs. */
 const TENDED_PER_TURN = 8;
-/** Holds of one shard's lock by one turn of the background's work. */
+/** Lock acquisitions per shard in one background step. */
 const HOLDS_PER_TURN = 8;
-/** What goes under one hold frees no more than this by much: of long values a few make the room that is wanted. */
+/**
+ * Eviction under one lock acquisition stops after freeing this much. A few long values reach it.
+ */
 const FREED_PER_HOLD_UNITS = 2 * L.PAGE_UNITS;
-/** Room beside what a large value needs: others take of it meanwhile. */
+/** Extra pages freed for a large value, because other threads allocate concurrently. */
 const RECLAIM_SPARE_PAGES = 4;
 
-/** Parts of removed values that are freed at once where memory is short: a little more than the most that is wanted. */
+/**
+ * Parts of deleted values freed in one step under memory pressure: slightly more than is needed.
+ */
 const PARTS_PER_HOLD = 512;
 
-/** A large value takes at most this part of a shard's keys, as a power of two, before the next shard has its turn. */
+/** A large value evicts at most 1/2^shift of a shard's keys before moving to the next shard. */
 const SHARE_PER_HOLD_SHIFT = 4;
 /** Pages that are compacted after one eviction from the pool. */
 const COMPACTIONS_PER_VICTIM = 16;
 
-/** With fewer keys, additions advance the access clock too slowly for SIEVE to tell new keys from old ones. */
+/**
+ * With fewer keys, additions advance the access clock too slowly for SIEVE to tell new keys from
+ * old ones.
+ */
 const COARSE_CLOCK_KEYS_MAX = 8192;
 
-/** All entries may go. */
 export const NONE_SPARED: readonly number[] = [];
 
-/** Who is told of what goes, so that it can be logged. Called under the shard's lock. */
+/** Receives removals in order to log them. Called under the shard's lock. */
 export interface VictimSink {
-  /** Whether expired keys are logged too. A slot migration must know of every key that is removed. */
+  /**
+   * Whether expired keys are logged too. A slot migration must know of every key that is removed.
+   */
   readonly logsExpired?: boolean;
-  /** Whether there is room to log the removal of a key of so many bytes and this hash, which follows if so. */
+  /** Returns whether the WAL has space for this key's removal. If so, `removing()` follows. */
   admits(keyBytes: number, hash: number): boolean;
-  /** The entry is about to be removed. */
+  /** Called just before the key is removed. */
   removing(shard: Shard, ref: number, hash: number): void;
-  /** What was told since the last call is complete; the lock is still held. */
+  /** Publishes the removals since the last call. The lock is still held. */
   publish(): void;
-  /** Waits until there is room; no lock is held. */
+  /** Blocks until the WAL has space. No lock is held. */
   awaitRoom(): void;
 }
 
-/** What the evictor needs of the store; see there. */
+/** The part of `Store` that the evictor uses. */
 interface EvictableStore {
   readonly onQueueEvicted?: (() => void) | null;
   readonly shards: readonly Shard[];
@@ -135,11 +155,11 @@ interface EvictableStore {
 }
 
 export class Evictor {
-  /** Set when the last call stopped because the log had no room for removals. */
+  /** Set if the last call stopped because the WAL had no space for removals. */
   isStarved = false;
-  /** Keys with these hashes go only where nothing else does, because room is made for what is done with them. */
+  /** Hashes of the current command's keys, which are evicted only as a last resort. */
   spared: readonly number[] = NONE_SPARED;
-  /** See `begin()`. Under admission new entries have to show that they are used more often than what would go for them. */
+  /** The inputs of victim selection. See `begin()`. */
   readonly #by: Choice = {
     policy: NO_EVICTION,
     isAdmitting: false,
@@ -153,9 +173,9 @@ export class Evictor {
   readonly evictable: EvictableMemory;
   readonly #store: EvictableStore;
   readonly #sink: VictimSink | null;
-  /** The shard at which the search over all of them goes on. */
+  /** The next shard for `reclaim()`. */
   #next = 0;
-  /** What a transaction holds beside the shards of its keys, and whether it may. */
+  /** The extra shards that a transaction has locked for eviction, and whether it may lock any. */
   readonly #beside: Shard[] = [];
   #holdsBeside = false;
 
@@ -165,7 +185,7 @@ export class Evictor {
     this.evictable = new EvictableMemory(store.shards);
   }
 
-  /** The moment of what follows, the policy that holds by then, and whether uses are counted for admission. */
+  /** Sets the policy, the time and the admission setting for the calls that follow. */
   begin(policy: number, nowMs: number, isAdmitting: boolean): void {
     this.#by.policy = policy;
     this.#by.nowMs = nowMs;
@@ -187,8 +207,9 @@ export class Evictor {
   }
 
   /**
-   * Returns whether eviction can make a write of `bytes` fit, without evicting anything. With `keepsSpared`, the spared
-   * keys are the write's sources, which must stay. Under `noeviction` it returns true.
+   * Returns whether eviction can make a write of `bytes` fit, without evicting anything. With
+   * `keepsSpared`, the spared keys are the write's sources, which must stay. Under `noeviction` it
+   * returns true.
    */
   canFree(bytes: number, keepsSpared = false): boolean {
     const kept = keepsSpared ? this.spared : NONE_SPARED, { policy } = this.#by;
@@ -196,7 +217,10 @@ export class Evictor {
     return this.#finishLazyFreeing() && this.evictable.covers(bytes, policy, kept);
   }
 
-  /** Frees the deleted values of all shards, if this thread may lock them. Returns whether there were any. */
+  /**
+   * Frees the deleted values of all shards, if this thread may lock them. Returns whether there
+   * were any.
+   */
   #finishLazyFreeing(): boolean {
     const { shards } = this.#store, isWithin = isHolding();
     if (isWithin ? !this.#holdsBeside : shards.some((shard) => shard.isWriteLocked)) return false;
@@ -212,9 +236,9 @@ export class Evictor {
   }
 
   /**
-   * Makes room in a shard whose lock for changes is held, for a write that found none; `tries` says how often it has
-   * been called for the same write, and with it the effort grows. False: nothing could be done in this
-   * shard, and the caller is to try `reclaim()`.
+   * Frees memory in a write-locked shard after a failed allocation. The effort grows with `tries`,
+   * the number of earlier calls for this write. Returns false if this shard has nothing to give,
+   * and the caller should then try `reclaim()`.
    */
   makeRoom(shard: Shard, tries: number): boolean {
     return mutating(() => this.#makeRoom(shard, tries));
@@ -232,40 +256,40 @@ export class Evictor {
     return removed > 0;
   }
 
-  /** Until `endBeside()` a transaction runs: `reclaim()` then may lock shards beside those of its keys, and keeps them. */
+  /** Starts a transaction. Until `endBeside()`, `reclaim()` may lock extra shards and keep them. */
   beginBeside(): void {
     this.#holdsBeside = true;
   }
 
-  /** Unlocks them: what was removed there has been published. */
+  /** Unlocks the extra shards. Their removals must have been published. */
   endBeside(): void {
     this.#holdsBeside = false;
     while (this.#beside.length > 0) this.#store.release(this.#beside.pop()!);
   }
 
-  /** Lets entries go unless there is room for so many pages, and for `bytes` beside; with no lock held. */
+  /** Evicts unless `pagesMin` pages plus `bytes` are free. No lock may be held. */
   makeSure(pagesMin: number, bytes = 0): void {
     const pages = pagesMin + Math.ceil(bytes / L.PAGE_BYTES);
     if (this.#store.account.hasRoom(pages * L.PAGE_ACCOUNT_UNITS)) return;
     if (this.canFree(bytes)) this.reclaim((pages - 1) * L.PAGE_BYTES);
   }
 
-  /** The same for a value of so many bytes, whose parts may need some more. */
+  /** Like `makeSure()` for a value of `bytes`, with spare pages for the overhead of its parts. */
   makeSureOf(bytes: number): void {
     this.makeSure(RECLAIM_SPARE_PAGES, bytes);
   }
 
   /**
-   * Makes room for `bytes` in whole pages, in whatever shards; takes their locks one after the other, and within a
-   * transaction those that it gets at once. Gives whether there is more room than before, perhaps not enough.
-   * `isReserved`: what was wanted is this thread's until the caller ends that with `account.endReserve()`; else others may
-   * take it first.
+   * Frees whole pages for `bytes` from any shard, locking one at a time. A transaction uses only
+   * the shards that it can lock without waiting. Returns whether anything was freed, which may not
+   * be enough. With `isReserved` the memory is reserved for this thread until the caller calls
+   * `account.endReserve()`. Otherwise other threads may take it first.
    */
   reclaim(bytes: number, isReserved = false): boolean {
     const isWithin = isHolding();
     if (this.#by.policy === NO_EVICTION || (isWithin && !this.#holdsBeside)) return false;
     const pages = Math.ceil(bytes / L.PAGE_BYTES + 1);
-    // Nothing goes for what could never fit.
+    // Evict nothing for a value that can never fit.
     if (pages * L.PAGE_BYTES > this.#store.account.limitBytes) return false;
     if (this.#reclaim(pages, isReserved, isWithin)) return true;
     const { spared } = this;
@@ -287,7 +311,8 @@ export class Evictor {
   #reclaimAcrossShards(pages: number, isReserved: boolean, isWithin: boolean): boolean {
     const { account } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
     const hasRoom = () => isReserved ? account.reserve(units) : account.hasRoom(units);
-    // Between keys that must stay, evictions may never free a whole page. The write tries the free slots first.
+    // Between keys that must stay, evictions may never free a whole page. The write tries the free
+    // slots first.
     const victimsMax = this.#isRestricted ? pages * VICTIMS_PER_WRITE : Infinity;
     let isFreed = false;
     for (let round = 0; round < ROUNDS_MIN + pages; round++) {
@@ -298,7 +323,10 @@ export class Evictor {
     return isFreed;
   }
 
-  /** Evicts in the policy's order over all shards, until `hasRoom()`. Returns whether anything was freed. */
+  /**
+   * Evicts in the policy's order over all shards, until `hasRoom()`. Returns whether anything was
+   * freed.
+   */
   #evictAcrossShards(hasRoom: () => boolean, victimsMax: number, isWithin: boolean): boolean {
     const { shards, accessClock, eviction } = this.#store;
     const pool = new VictimPool(this.#by, accessClock.tick, eviction[0].words);
@@ -325,7 +353,7 @@ export class Evictor {
     return isFreed;
   }
 
-  /** False if the key is gone by now or must stay. */
+  /** Returns false if the key no longer exists or must stay. */
   #removeCandidate({ shard, hash }: Candidate): boolean {
     const onlyExpiring = isVolatile(this.#by.policy);
     let slot = slotOfHash(shard, hash);
@@ -339,7 +367,10 @@ export class Evictor {
     return this.#remove(shard, slot);
   }
 
-  /** Turns what removed keys have left in a shard into free pages, until `hasRoom()`. Returns whether it did any work. */
+  /**
+   * Turns what removed keys have left in a shard into free pages, until `hasRoom()`. Returns
+   * whether it did any work.
+   */
   #freePages(shard: Shard, hasRoom: () => boolean, isWithin: boolean): boolean {
     let compactions = 0, steps = 0;
     const step = () =>
@@ -349,7 +380,10 @@ export class Evictor {
     return steps > 0;
   }
 
-  /** Returns `change()`, called with the shard locked, or false if a transaction cannot get the lock. */
+  /**
+   * Returns `change()`, called with the shard locked, or false if a transaction cannot get the
+   * lock.
+   */
   #withLock(shard: Shard, isWithin: boolean, change: () => boolean): boolean {
     if (isWithin) return this.#holdBeside(shard) && change();
     this.#store.lockWrite(shard);
@@ -366,7 +400,7 @@ export class Evictor {
     for (let round = 0; round < rounds; round++) {
       const before = removed;
       let candidates = 0;
-      // No more goes than is wanted: what does not free whole pages at once leaves holes, which are closed next.
+      // Evict no more than was requested. Compaction then turns the free slots into pages.
       let left = (pages + RECLAIM_SPARE_PAGES) * L.PAGE_UNITS;
       for (let i = 0; i < shards.length; i++) {
         const shard = shards[this.#next++ & this.#store.shardMask];
@@ -379,7 +413,8 @@ export class Evictor {
         freedUnits += used - usedUnits(shard.words);
         left -= used - usedUnits(shard.words);
         if (round > 0) removed += this.#compact(shard, MOVES_PER_HOLD);
-        // Emptying a page ignores the policy's order, so small shards first evict in order as much as is wanted.
+        // Emptying a page ignores the policy's order, so small shards first evict in order as much
+        // as is wanted.
         const isOrderSpent = share >= VICTIMS_PER_HOLD || freedUnits >= pages * L.PAGE_UNITS;
         if (round > 1 && isOrderSpent && !account.hasRoom(units)) removed += this.#emptyPage(shard);
         if (!isWithin) {
@@ -393,7 +428,7 @@ export class Evictor {
         if (isWithin) return removed > 0;
         this.#sink!.awaitRoom();
       }
-      // Where few are left in an index that was made for many, the hand passes a part of it in each round.
+      // In a sparse index, the hand may pass many buckets in a round without finding a key.
       const isExhausted = candidates === 0 || this.#isRestricted;
       if (removed === before && !this.isStarved && isExhausted) break;
     }
@@ -401,8 +436,8 @@ export class Evictor {
   }
 
   /**
-   * Whether the running transaction holds a shard, or gets it: others hold one for microseconds, but it must not wait for
-   * them, because they may wait for what it holds.
+   * Returns whether the running transaction holds the shard or can lock it by spinning briefly. It
+   * must not block, because the holder may be waiting for one of the transaction's shards.
    */
   #holdBeside(shard: Shard): boolean {
     if (isHeld(shard.words)) return true;
@@ -414,7 +449,7 @@ export class Evictor {
     return false;
   }
 
-  /** One turn of the work ahead of need, for one shard; gives whether there is more to do. */
+  /** Runs one step of background work for a shard. Returns whether more remains. */
   runAhead(shard: Shard): boolean {
     if (hasLazyFreeWork(shard)) {
       this.#store.compactInBackground(shard, this.#by.nowMs);
@@ -442,12 +477,13 @@ export class Evictor {
     const low = (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> AHEAD_LOW_SHIFT;
     if (account.hasRoom(0) && words[L.FREE_SLOT_UNITS] >= low) return false;
     for (let holds = 0; holds < HOLDS_PER_TURN && isShort(); holds++) {
-      // Freed pages go to any shard, so the one that is visited first could otherwise lose all its keys.
+      // Freed pages go to any shard, so the one that is visited first could otherwise lose all its
+      // keys.
       if (isBelowShare(shard, this.#store.shards, this.#by.policy)) return holds > 0;
       this.#store.lockWrite(shard);
       const count = this.#atOnce(shard, VICTIMS_PER_HOLD);
       let removed = this.evict(shard, count, FREED_PER_HOLD_UNITS);
-      // Too much is in use, not too little free: pages have to go back.
+      // The limit is exceeded, so free slots are not enough: pages must be released.
       if (!account.hasRoom(0)) removed += this.#compact(shard, MOVES_PER_HOLD);
       this.#sink?.publish();
       this.#store.unlockWrite(shard);
@@ -456,20 +492,21 @@ export class Evictor {
     return isShort();
   }
 
-  /** Under admission, no more than the window has for each one that goes: who would go without has not been compared. */
+  /** Under admission, limits `count` to the window's size, so that every victim has a contender. */
   #atOnce(shard: Shard, count: number): number {
     return this.#by.isAdmitting ? Math.min(count, windowLeast(shard.words[L.ENTRIES])) : count;
   }
 
   /**
-   * Lets at most `count` entries of a shard go, whose lock for changes is held, and no more once `unitsMax` of the arena
-   * are free by that; gives how many went.
+   * Evicts up to `count` keys from a write-locked shard, stopping once `unitsMax` arena units are
+   * freed. Returns the number evicted.
    */
   evict(shard: Shard, count: number, unitsMax: number = 2 ** 30): number {
     const { shards, accessClock } = this.#store, entries = shard.words[L.ENTRIES] * shards.length;
     const removed = this.#evict(shard, count, unitsMax);
     const isCoarse = shards.length > 1 && entries < COARSE_CLOCK_KEYS_MAX;
-    // Not under LFU: its counts decay with the clock, and a faster decay costs up to 7 points of hit ratio at this size.
+    // Not under LFU: its counts decay with the clock, and a faster decay costs up to 7 points of
+    // hit ratio at this size.
     if (isCoarse && this.#by.policy === ALLKEYS_SIEVE) {
       accessClock.noteEvicted(removed, Math.max(entries, shards.length * KEYS_PER_SHARD_MAX));
     }
@@ -479,7 +516,7 @@ export class Evictor {
   #evict(shard: Shard, count: number, unitsMax: number): number {
     this.isStarved = false;
     const state = this.#store.eviction[shard.number], usedMin = usedUnits(shard.words) - unitsMax;
-    // What was removed before comes first.
+    // Finish lazy freeing before evicting more.
     if (lazyFreeStep(shard, PARTS_PER_HOLD) > 0 && usedUnits(shard.words) <= usedMin) return 1;
     this.#adoptPolicy(shard);
     const kind = clockKindOf(this.#by.policy, this.#by.isAdmitting);
@@ -510,7 +547,9 @@ export class Evictor {
     if (this.#by.isAdmitting) tendAdmission(shard);
   }
 
-  /** The sketch's growing and ageing, and a change of whether there is one; takes the shard's lock if it is time. */
+  /**
+   * Grows or ages the sketch, or turns admission on or off. Locks the shard only if there is work.
+   */
   #tendAhead(shard: Shard): void {
     const isChanged = this.#by.isAdmitting !== isAdmitting(shard);
     if (!isChanged && !(this.#by.isAdmitting && isAdmissionDue(shard))) return;
@@ -523,8 +562,8 @@ export class Evictor {
   }
 
   /**
-   * `evict()` as it mostly is. The next one is chosen, and its record asked for, before one goes, so that the memory's
-   * answer is there when its turn comes: a fifth of what eviction costs a SET.
+   * The fast path of `evict()` for plain LRU. It chooses and prefetches the next victim before
+   * removing the current one, which saves a fifth of what eviction adds to a SET.
    */
   #evictStalest(shard: Shard, state: Int32Array, count: number, usedMin: number): number {
     const { words, buckets, i32 } = shard, stamp = this.#by.stamp;
@@ -539,7 +578,7 @@ export class Evictor {
       if (this.#remove(shard, slot)) removed++;
       else if (this.isStarved) break;
       if (usedUnits(words) <= usedMin) break;
-      // It may have been the same, or have moved into its place.
+      // The next victim may have been the removed key, or may have moved into its slot.
       if (next !== 0 && buckets[next + L.BUCKET_REFS] !== nextRef) {
         next = words[L.ENTRIES] > 0 ? chooseStalest(shard, state, stamp) : 0;
       }
@@ -548,10 +587,10 @@ export class Evictor {
     return removed;
   }
 
-  /** What the last load ahead of need came to: kept, so that the load is. */
+  /** The result of the last prefetch, stored so that the compiler keeps the load. */
   loaded = 0;
 
-  /** Removes the entry at `slot`; false if there is no room to log that, or it is to stay. */
+  /** Removes the key at `slot`. Returns false if it must stay or the WAL has no space. */
   #remove(shard: Shard, slot: number): boolean {
     if (this.spared.length > 0 && this.spared.includes(shard.buckets[slot])) return false;
     const ref = shard.buckets[slot + L.BUCKET_REFS], sink = this.#sink;
@@ -577,12 +616,12 @@ export class Evictor {
       notifyRecordChange(shard, isGone ? "expired" : "evicted", ref);
     }
     removeAt(shard, slot, ref);
-    // A large value is more than is wanted: what goes next depends on what is free by now.
+    // Free a large value now, because it may make further evictions unnecessary.
     if (hasLazyFreeWork(shard)) lazyFreeStep(shard, PARTS_PER_HOLD);
     return true;
   }
 
-  /** Moves records together, so that a page may become free; gives 1 if one is on its way. */
+  /** Moves records in order to free a page. Returns 1 if a page is being evacuated, else 0. */
   #compact(shard: Shard, movesMax: number): number {
     const isBegun = hasLazyFreeWork(shard) || shard.words[L.EVACUATING] !== 0;
     // Keys that must stay keep pages nearly full, however many others are evicted.
@@ -593,13 +632,13 @@ export class Evictor {
   }
 
   /**
-   * Lets all entries of one slab page go, of the one with the most holes: the last resort of a shard that has memory
-   * of other sizes only. Gives how many went.
+   * Evicts all keys of the emptiest slab page, and returns their number. This is the last resort of
+   * a shard whose free slots are all of other size classes.
    */
   #emptyPage(shard: Shard): number {
     // Some of the page's keys may have to stay.
     if (this.#isRestricted || this.isStarved) return 0;
-    // Parts of what was removed may be on any page, and no entry refers to them.
+    // Parts of deleted values may be on any page, and no key refers to them.
     if (hasLazyFreeWork(shard)) return lazyFreeStep(shard, PARTS_PER_HOLD) > 0 ? 1 : 0;
     const { pages, i32 } = shard;
     const page = emptiestPage(shard);
@@ -609,13 +648,13 @@ export class Evictor {
     let removed = 0;
     for (let at = 0; at + size <= filled; at += size) {
       const ref = start + at;
-      // The last one was the page's last: by now another shard may have it.
+      // The last removal freed the page, and another shard may own it by now.
       if (pages[meta + L.PAGE_OWNER] !== shard.number + 1) break;
       if (i32[ref * 2] === 0) continue;
       const slot = typeOf(shard, ref) === L.TYPE_PART
         ? ownerSlot(shard, ref, ref)
         : slotOfRef(shard, this.#store.hashOfRecord(shard, ref) >>> shard.addressShift, ref);
-      // A record that no entry refers to is being made by a change that is under way.
+      // An unreferenced record belongs to a write in progress.
       if (slot === 0) continue;
       if (this.#remove(shard, slot)) removed++;
       else if (this.isStarved) break;
@@ -624,7 +663,7 @@ export class Evictor {
     return removed;
   }
 
-  /** After a change of the policy, clocks of another kind mean nothing: all entries begin anew. */
+  /** Resets all access clocks of a shard if a policy change has altered their encoding. */
   #adoptClocks(shard: Shard): void {
     const state = this.#store.eviction[shard.number].words;
     const kind = clockKindOf(this.#by.policy, this.#by.isAdmitting), meaning = cellMeaning(kind);
@@ -633,7 +672,7 @@ export class Evictor {
     state[CLOCK_MEANING] = meaning;
     if (before === 0 || hasTicks(kind) && hasTicks(kindBefore)) return;
     const fresh = accessStamp(kind, this.#store.accessClock.tick, false);
-    // Counts that decay otherwise from now on are counts all the same.
+    // LFU counters survive a change of the decay time.
     const keptBits = kind === BY_FREQUENCY && kindBefore === BY_FREQUENCY ? 0xff : 0;
     const { words, clocks } = shard;
     for (let bucket = 0; bucket < words[L.BUCKETS]; bucket++) {
@@ -648,19 +687,20 @@ export class Evictor {
   }
 }
 
-/** What entries take of a shard's arena, whole pages of long values included, in 8-byte units. */
+/** Returns the arena in use, including whole pages of long values, in 8-byte units. */
 function usedUnits(words: Int32Array): number {
   return words[L.PAGES_USED] * L.PAGE_UNITS - words[L.FREE_SLOT_UNITS];
 }
 
-/** Whether clocks of a kind hold the tick of the last access; the lowest bit then does not matter for the order. */
+/** Whether this kind of clock holds the tick of the last access, apart from its lowest bit. */
 function hasTicks(kind: number): boolean {
   return kind === BY_RECENCY || kind === BY_SEGMENT;
 }
 
 /**
- * The slab page of which the fewest large values have a record or a part, −1 if there is no page: they go as a whole, and
- * the newest of all might be the few in a page of their own. Of equals it is the one with the least in use.
+ * Returns the slab page with the fewest records or parts of large values, or −1 if there is none.
+ * Large values are evicted whole, and the newest ones may be alone on a nearly empty page. Ties go
+ * to the emptier page.
  */
 function emptiestPage(shard: Shard): number {
   let best = -1, least = Infinity;

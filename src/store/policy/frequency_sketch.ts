@@ -1,26 +1,26 @@
-// How often keys of a shard were used of late, estimated in little memory; knows hashes, and no entry.
+// A compact estimate of how often each key of a shard was accessed recently.
 //
-// A count-min sketch with conservative update (Cormode and Muthukrishnan, 2005; Estan and Varghese, 2002) of 4-bit
-// counters, as TinyLFU has it (Einziger, Friedman, Manes, ACM Transactions on Storage 13, 2017). A key has one counter
-// in each of four rows; its estimate is the least of them. After a sample of SAMPLE_PER_ENTRY uses per entry all
-// counters are halved, so that the past fades. What differs from the paper:
-//   - the four rows of a key lie in one cache line of 128 counters (as in Putze, Sanders and Singler's blocked Bloom
-//     filters, 2007): one miss for each use instead of four;
-//   - there is no doorkeeper: a line serves ENTRIES_PER_BLOCK entries, and the rare keys find room in it;
-//   - counters are halved in slices. Until a slice has been, its estimates count half, so that any two are of the same age;
-//   - the sketch grows with the shard: doubled by a copy of itself, in which every key finds its counters.
+// It is a count-min sketch with conservative update (Cormode and Muthukrishnan, 2005; Estan and
+// Varghese, 2002) and 4-bit counters, as in TinyLFU (Einziger, Friedman, Manes, ACM Transactions on
+// Storage 13, 2017). A key has one counter in each of four rows, and its estimate is their minimum.
+// All counters are halved after SAMPLE_PER_ENTRY accesses per key. Differences from the paper:
+//   - A key's four rows share one cache line of 128 counters (as in the blocked Bloom filters of
+//     Putze, Sanders and Singler, 2007), so an access costs one cache miss instead of four.
+//   - There is no doorkeeper. A line serves ENTRIES_PER_BLOCK keys, including the rare ones.
+//   - Counters are halved in slices. Estimates from a pending slice are halved when they are read.
+//   - The sketch grows with the shard by appending a copy of itself, which preserves all estimates.
 //
-// Threads write without lock. A word is one aligned store of a value that was computed from one load, so two that
-// collide lose one of two counts, or undo the halving of eight counters until the next: both only make an estimate
-// that is an estimate anyway a little wrong. A counter never runs over into its neighbour, because what is added to is
-// the loaded value, which was below 15. A torn hash counts for another key. This memory is never anything else.
+// Threads write without a lock. Each update is one aligned load and store, so a race loses one
+// count, or undoes one halving of eight counters. Both only blur the estimate. A counter never
+// overflows into its neighbour, because the increment applies to the loaded value, which was below
+// 15. A torn hash counts for another key. This memory is never reused for anything else.
 
-// Words. Those that each use reads are in a line that is hardly ever written; the others in the next.
+// Word offsets. Words that every access reads are in a rarely written cache line.
 const BLOCK_MASK = 12;
-/** The next block to be halved, + 1; 0 while none is. */
+/** The next block to halve plus 1, or 0 if no halving is in progress. */
 const AGEING = 13;
 const USES = 28;
-/** Of the window, see there. */
+/** Used by `admission_window.ts`. */
 export const WINDOW_HEAD = 29;
 export const WINDOW_TAIL = 30;
 const BLOCKS_AT = 44;
@@ -28,35 +28,38 @@ const BLOCK_WORDS = 16;
 const ROW_WORDS = 4;
 const COUNT_MAX = 15;
 const BLOCKS_AT_START = 64;
-/** 128 counters for so many entries: 4 bytes each. */
+/** Keys per block of 128 counters, which is 4 bytes per key. */
 const ENTRIES_PER_BLOCK = 16;
-/** 4 million entries of a shard; more share what there is. The last doubling copies 8 MiB under the lock, about 2 ms. */
+/**
+ * Enough for 4 million keys per shard. More keys share counters. The last doubling copies 8 MiB
+ * under the lock, in about 2 ms.
+ */
 const BLOCKS_MAX = 2 ** 18;
 /** The paper's W / C. */
 const SAMPLE_PER_ENTRY = 10;
-/** Halved under one hold of the lock: 32 KiB, some µs. */
+/** Blocks halved per lock acquisition: 32 KiB, a few µs. */
 const AGED_AT_ONCE = 512;
-/** Threads tell of uses in this many at once: an Atomics operation for each would be felt. */
+/** Threads report accesses in batches of this size, to save Atomics operations. */
 const USES_AT_ONCE = 64;
 
-/** The sketch as a thread sees it: the words, and the uses that it has not told of. */
+/** One thread's view of the sketch, with the accesses that it has not yet reported. */
 export interface SketchView {
   readonly sketch: Int32Array<SharedArrayBuffer>;
   readonly addressShift: number;
   usesUntold: number;
 }
 
-/** Blocks that a shard may have; `arenaBytes` is a power of two. */
+/** `arenaBytes` must be a power of two. */
 export function sketchBlocksMax(arenaBytes: number): number {
   return Math.max(BLOCKS_AT_START, Math.min(BLOCKS_MAX, arenaBytes / 1024));
 }
 
-/** The word behind the sketch's last block. */
+/** Returns the offset of the word after the sketch's last block. */
 export function sketchEnd(arenaBytes: number): number {
   return BLOCKS_AT + sketchBlocksMax(arenaBytes) * BLOCK_WORDS;
 }
 
-/** Empties the sketch, at a size for so many entries. */
+/** Empties the sketch and sizes it for `entries` keys. */
 export function clearSketch(sketch: Int32Array, entries: number, blocksMax: number): void {
   const before = sketch[BLOCK_MASK] + 1;
   let blocks = BLOCKS_AT_START;
@@ -67,13 +70,13 @@ export function clearSketch(sketch: Int32Array, entries: number, blocksMax: numb
   Atomics.store(sketch, USES, 0);
 }
 
-/** Bytes that the sketch has touched. */
+/** Returns the sketch's resident size. */
 export function sketchBytes(sketch: Int32Array): number {
   const blocks = sketch[BLOCK_MASK] + 1;
   return blocks === 1 ? 0 : (BLOCKS_AT + blocks * BLOCK_WORDS) * 4;
 }
 
-/** Counts a use of the key with this hash; without lock. */
+/** Counts an access to the key with this hash. Takes no lock. */
 export function countUse(view: SketchView, hash: number): void {
   const { sketch } = view;
   const block = BLOCKS_AT + ((hash >>> view.addressShift) & sketch[BLOCK_MASK]) * BLOCK_WORDS;
@@ -98,7 +101,7 @@ export function countUse(view: SketchView, hash: number): void {
   }
 }
 
-/** How often the key with this hash was used of late: 0 to 15, hardly ever too few. */
+/** Returns a key's recent access count, 0 to 15. It rarely underestimates. */
 export function estimateUses(view: SketchView, hash: number): number {
   const { sketch } = view;
   const number = (hash >>> view.addressShift) & sketch[BLOCK_MASK];
@@ -115,14 +118,16 @@ export function estimateUses(view: SketchView, hash: number): number {
   return ageing !== 0 && number >= ageing - 1 ? least >>> 1 : least;
 }
 
-/** Whether `tendSketch()` has something to do. */
+/** Whether `tendSketch()` has work. */
 export function isSketchDue(sketch: Int32Array, entries: number, blocksMax: number): boolean {
   const blocks = sketch[BLOCK_MASK] + 1;
   return sketch[AGEING] !== 0 || blocks < blocksMax && blocks * ENTRIES_PER_BLOCK < entries ||
     Atomics.load(sketch, USES) >= sampleOf(entries);
 }
 
-/** Grows the sketch, or halves a slice of its counters, if it is time; the caller holds the shard's lock for changes. */
+/**
+ * Grows the sketch or halves a slice of its counters, if either is due. Requires the write lock.
+ */
 export function tendSketch(sketch: Int32Array, entries: number, blocksMax: number): void {
   const blocks = sketch[BLOCK_MASK] + 1;
   if (sketch[AGEING] === 0) {
@@ -148,12 +153,14 @@ export function tendSketch(sketch: Int32Array, entries: number, blocksMax: numbe
   sketch[AGEING] = end === blocks ? 0 : end + 1;
 }
 
-/** Uses after which counters are halved. */
+/** Returns the number of accesses after which counters are halved. */
 function sampleOf(entries: number): number {
   return SAMPLE_PER_ENTRY * Math.max(entries, ENTRIES_PER_BLOCK);
 }
 
-/** Four times 5 bits, of which each chooses a counter of a row; the keys of a block have most bits of a hash in common. */
+/**
+ * Returns four 5-bit counter indexes, one per row. Remixes, as a block's keys share many hash bits.
+ */
 function rowBits(hash: number): number {
   let mixed = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d);
   mixed = Math.imul(mixed ^ (mixed >>> 12), 0x297a2d39);

@@ -77,7 +77,10 @@ export function policyKeyCount({ words }: Shard, policy: number): number {
   return count;
 }
 
-/** The keys of a shard that may be evicted. It is an upper bound while `needsRecount()`. Takes no lock. */
+/**
+ * The keys of a shard that may be evicted. It is an upper bound while `needsRecount()`. Takes no
+ * lock.
+ */
 export function candidateCount(shard: Shard, policy: number): number {
   const count = policyKeyCount(shard, policy);
   if (shard.protection === null || needsRecount(shard)) return count;

@@ -1,43 +1,50 @@
-// SIEVE (Zhang and others, NSDI 2024) without a list: its hand goes by the tick at which entries were added.
+// SIEVE (Zhang and others, NSDI 2024) without a linked list.
 //
-// SIEVE keeps entries in the order in which they came. A hand goes from the oldest to the newest; what was used since
-// it passed last stays where it is and is marked as unused, what was not used goes; at the newest it begins anew at
-// the oldest. Here the order is that of the ticks in the entries' clocks, and the hand takes a band of ticks at
-// a time: one sweep over the buckets of the shard finds all entries of the band and lets go as many as are needed,
-// from where it stopped; what is met beside the band is counted, which tells how wide the next band has to be. With a
-// band of a 16th of the entries, about 16 clocks in order are read for each one that goes.
+// SIEVE keeps keys in insertion order. A hand moves from the oldest to the newest and then starts
+// over. It clears the visited bit of keys accessed since its last pass, and evicts the others.
+//
+// Here the order comes from the insertion ticks in the access clocks, and the hand covers a band of
+// ticks at a time. One sweep over the shard's buckets finds the keys of the band, pausing after
+// each victim. It also builds a histogram of ticks, which determines the width of the next band.
+// With a band of 1/16 of the keys, an eviction reads about 16 clocks sequentially.
 import { nextBucketWord } from "../buckets/bucket_index.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 
-// Words of a shard's state. Stamps are ticks halved, of 15 bits.
-/** Where the sweep goes on: a bucket, and the entries of its chain that it has seen. */
+// Word offsets in a shard's state. A stamp here is half a tick, in 15 bits.
+/** Where the sweep resumes: a bucket, and the number of keys already seen in its chain. */
 const SWEEP_BUCKET = 4;
 const SWEEP_SEEN = 5;
-/** The band: its first stamp, how many stamps it has, and the stamp at which it was chosen. */
+/** The band's first stamp, its width in stamps, and the stamp at which it was chosen. */
 const BAND_FIRST = 6;
 const BAND_WIDTH = 7;
 const BAND_CHOSEN = 8;
-/** Entries met during the sweep, by stamp: those that nobody used count for four, because the others stay. */
+/**
+ * The sweep's histogram by stamp. Unvisited keys count four times, since visited ones will stay.
+ */
 const BINS_AT = 32;
 const STAMPS_PER_BIN = 64;
 const STAMPS = 32_768;
 const BINS = STAMPS / STAMPS_PER_BIN;
 export const SIEVE_WORDS = BINS_AT + BINS;
 const UNUSED_WEIGHT = 4;
-/** A band holds about this part of a shard's entries; less than that part at the newest is not worth a sweep. */
+/** A band holds about 1/16 of a shard's keys. Fewer than 1/128 at the newest end get no sweep. */
 const BAND_SHIFT = 4;
 const LEAST_SHIFT = 7;
-/** What is older counts as this old: its order among the oldest is of no use, and 15 bits wrap. */
+/**
+ * Ages are capped here, because 15 bits wrap and the order among the oldest keys hardly matters.
+ */
 const AGE_MAX = STAMPS / 2;
-/** What seems older than this was added since the band was chosen. */
+/** A key that seems older than this was added after the band was chosen. */
 const AGE_FUTURE = STAMPS - STAMPS / 8;
-/** Buckets passed in search of one that goes: some sweeps of a small shard, a part of one of a large. */
+/** Buckets scanned per victim: several sweeps of a small shard, or part of one of a large shard. */
 const BUCKETS_MAX = 65_536;
 
 export type ExemptionTest = (shard: Shard, ref: number) => boolean;
 
-/** The slot of the entry that goes next; 0 if none was found in a bounded search. `state`: SIEVE_WORDS words. */
+/**
+ * Returns the victim's slot, or 0 if a bounded search finds none. `state` has SIEVE_WORDS words.
+ */
 export function chooseBySieve(
   shard: Shard,
   state: Int32Array,
@@ -68,7 +75,7 @@ export function chooseBySieve(
         const isUsed = (cell & 1) !== 0;
         if (((stamp - first) & (STAMPS - 1)) < width) {
           if (!isUsed) {
-            // Another entry takes its place, and is the next to be looked at.
+            // Another key will move into this slot, and must be examined next.
             state[SWEEP_BUCKET] = bucket;
             state[SWEEP_SEEN] = seen - 1;
             return base + place;
@@ -85,15 +92,15 @@ export function chooseBySieve(
   return 0;
 }
 
-/** A sweep is over: the hand stands behind its band, and goes on with the next one, or at the oldest entries. */
+/** Ends a sweep and chooses the next band, wrapping around to the oldest keys if necessary. */
 function nextBand(state: Int32Array, entries: number, now: number): void {
   const behind = (state[BAND_FIRST] + state[BAND_WIDTH]) & (STAMPS - 1);
   const ahead = (now - behind) & (STAMPS - 1);
-  // Past the newest there is nothing ahead.
+  // The hand may have passed the newest key.
   let first = behind, width = ahead < AGE_FUTURE ? bandWidth(state, behind, ahead, entries) : 0;
   if (width === 0) {
     first = (now - AGE_MAX) & (STAMPS - 1);
-    // Where next to nothing was counted, as in a first sweep, all of it is the band.
+    // With an almost empty histogram, as on the first sweep, the band covers all keys.
     width = bandWidth(state, first, AGE_MAX, entries) || AGE_MAX + 1;
   }
   state[BAND_FIRST] = first;
@@ -102,7 +109,9 @@ function nextBand(state: Int32Array, entries: number, now: number): void {
   state.fill(0, BINS_AT, BINS_AT + BINS);
 }
 
-/** How many stamps from `first` on hold the entries of a band, at most up to `last` after it; 0: too few do. */
+/**
+ * Returns the width of a band from `first`, at most `last` + 1, or 0 if it would hold too few keys.
+ */
 function bandWidth(state: Int32Array, first: number, last: number, entries: number): number {
   const goal = (entries * UNUSED_WEIGHT) >>> BAND_SHIFT;
   const least = (entries * UNUSED_WEIGHT) >>> LEAST_SHIFT;

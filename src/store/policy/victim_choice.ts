@@ -1,11 +1,13 @@
-// Which entry goes next, by each policy: a bounded search of a shard whose lock is held; removes nothing.
+// Victim selection for each eviction policy: a bounded search of one locked shard.
 //
-// A hand goes round the buckets of each shard. It looks at the next few entries, whose access clocks lie in the
-// lines that it reads anyway, and lets the stalest of them go. Entries lie in the order of their hashes, so these are
-// a random sample without repetition: 16 of them come within 0.1 points of the hit ratio of an exact list by
-// recency, for four sequential lines per entry let go and no word of memory. Under admission (see `admission.ts`) an
-// entry that was used since it came is protected: of a sample the others go first, and where these are fewer than a
-// fifth, the stalest of the protected loses that. This is the paper's segmented list, sampled.
+// A hand circles each shard's buckets and picks the stalest of the next few keys, whose access
+// clocks are in the buckets' own cache lines. Keys are in hash order, so this is a random sample
+// without replacement. A sample of 16 comes within 0.1 points of exact LRU's hit ratio, for four
+// sequential cache lines per victim and no extra memory.
+//
+// Under admission (see `admission.ts`), a key that was accessed after it was added is protected.
+// Unprotected keys of a sample are evicted first. If they are fewer than a fifth, the stalest
+// protected key is demoted. This approximates the paper's segmented LRU.
 import {
   ALLKEYS_RANDOM,
   ALLKEYS_SIEVE,
@@ -31,32 +33,31 @@ import { HAND } from "./eviction_state.ts";
 import { candidateCount } from "./protected_keys.ts";
 import { chooseBySieve, type ExemptionTest } from "./sieve_hand.ts";
 
-/** Entries that are looked at for one that goes. */
+/** Keys sampled per victim. */
 const WINDOW = 16;
-/** Of these, so many are to be without protection: a fifth, as in the paper. */
+/** The minimum number of unprotected keys in a sample: a fifth, as in the paper. */
 const UNPROTECTED_MIN = 3;
-/** Buckets that are looked at for one that goes; where their records are read, each costs a few cache misses. */
+/** Buckets examined per victim. Each costs a few cache misses if its records are read. */
 const CHAINS_MAX = 256;
-/** Buckets that are passed because nothing in them expires: the bounds of eight lie in one line. */
+/** Buckets skipped because they have no expiring key. Eight expiry bounds share a cache line. */
 const CHAINS_PASSED_MAX = 65_536;
-/** Tries to find what expires next, each of which raises a bound that was too early. */
+/** Attempts to find the key that expires next. Each corrects a bound that was too early. */
 const SOONEST_TRIES_MAX = 64;
 
-/** What a choice goes by. */
+/** The inputs of victim selection. */
 export interface Choice {
-  /** The policy's number. */
   policy: number;
-  /** Whether uses are counted for admission. */
+  /** Whether accesses are counted for admission. */
   isAdmitting: boolean;
   nowMs: number;
-  /** The clock of accesses, and the stamp that an access would leave now. */
+  /** The current access tick, and the stamp of an access at that tick. */
   tick: number;
   stamp: number;
   /** Whether a key must never be evicted. Null if any may be. */
   isExempt: ExemptionTest | null;
 }
 
-/** The slot of the entry that goes next; 0 if none was found in a bounded search. */
+/** Returns the victim's slot, or 0 if a bounded search finds none. */
 export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): number {
   const { words, buckets, clocks } = shard, { policy, stamp, nowMs, isExempt } = by;
   const onlyExpiring = isVolatile(policy);
@@ -64,7 +65,7 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
   if (isExempt !== null && candidateCount(shard, policy) === 0) return 0;
   if (policy === VOLATILE_TTL) {
     const soonest = chooseSoonest(shard);
-    // Where elements of values expire before any key does, the index of expiry leads to them only.
+    // If elements of collections expire before any key, the expiry index finds only those.
     if (soonest !== 0 && !isExempt?.(shard, buckets[soonest + L.BUCKET_REFS])) return soonest;
   }
   const isSegmented = clockKindOf(policy, by.isAdmitting) === BY_SEGMENT;
@@ -84,7 +85,7 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
     if (chains >= (seen === 0 ? chainsUntilFirst : CHAINS_MAX)) break;
     if (bucket >= count) bucket = 0;
     if (onlyExpiring) {
-      // Where nothing expires, records are not looked at.
+      // Skip buckets without expiring keys, so that their records are not read.
       const end = Math.min(count, bucket + CHAINS_PASSED_MAX - passed);
       const next = nextBucketUntil(shard, bucket, end, Infinity);
       passed += next - bucket;
@@ -127,7 +128,7 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
   return best;
 }
 
-/** The slot of the entry that was used longest ago among the next ones; 0 if none was found in a bounded search. */
+/** Returns the slot of the least recently used key of the next sample, or 0 if it is empty. */
 export function chooseStalest(shard: Shard, state: Int32Array, tick: number): number {
   const { words, buckets, clocks } = shard, count = words[L.BUCKETS];
   let bucket = state[HAND], best = 0, bestAge = -1;
@@ -148,7 +149,9 @@ export function chooseStalest(shard: Shard, state: Int32Array, tick: number): nu
   return best;
 }
 
-/** The slot of the entry that expires next, found by the index of expiry; nearly always the very one. */
+/**
+ * Returns the slot of the key that expires next according to the expiry index. Nearly always exact.
+ */
 function chooseSoonest(shard: Shard): number {
   let best = 0;
   for (let tries = 0; tries < SOONEST_TRIES_MAX; tries++) {

@@ -1,7 +1,8 @@
 // Eviction order across all shards, for a cache with few evictable keys.
 //
-// With many keys, each shard is a fair sample of the cache and can evict on its own. With few, the oldest key of a shard may be
-// the newest of the cache. The pool then lists the evictable keys of all shards and ranks them together.
+// With many keys, each shard is a fair sample of the cache and can evict on its own. With few, the
+// oldest key of a shard may be the newest of the cache. The pool then lists the evictable keys of
+// all shards and ranks them together.
 import {
   ALLKEYS_RANDOM,
   BY_FREQUENCY,
@@ -24,14 +25,20 @@ import type { Choice } from "./victim_choice.ts";
 
 /** The pool is used up to this mean number of evictable keys per shard. */
 export const KEYS_PER_SHARD_MAX = 64;
-/** A shard with less than this part of the mean number of keys is not evicted from in the background. */
+/**
+ * A shard with less than this part of the mean number of keys is not evicted from in the
+ * background.
+ */
 const FAIR_SHARE_MIN = 31 / 32;
 /** Buckets read per shard. A mostly empty index can be far larger than its keys need. */
 const BUCKETS_MAX = 4096;
 const TICK_MASK = 0xffff;
 /** An access clock this far ahead was set by another thread after the ranking began. */
 const TICKS_AHEAD_MAX = 4096;
-/** Greater than any difference of ages: separates the laps of SIEVE's hand, and protected keys from the others. */
+/**
+ * Greater than any difference of ages: separates the laps of SIEVE's hand, and protected keys from
+ * the others.
+ */
 const TIER = 2 ** 17;
 /** Under admission, at most this share of the keys is protected. */
 const PROTECTED_SHARE_MAX = 0.8;
@@ -39,7 +46,7 @@ const PROTECTED_SHARE_MAX = 0.8;
 export interface Candidate {
   readonly shard: Shard;
   readonly hash: number;
-  /** Where it was when it was listed. Once the shard is unlocked, only good for its access clock. */
+  /** The slot when it was listed. After the shard is unlocked, use it only for the access clock. */
   readonly slot: number;
   readonly cell: number;
   /** In ticks. */
@@ -49,8 +56,8 @@ export interface Candidate {
 }
 
 /**
- * Whether the policy has so few keys to choose from that they must be ranked across shards. Protected keys count,
- * because the pool has to read them too. Takes no lock.
+ * Whether the policy has so few keys to choose from that they must be ranked across shards.
+ * Protected keys count, because the pool has to read them too. Takes no lock.
  */
 export function hasFewCandidates(shards: readonly Shard[], policy: number): boolean {
   if (shards.length === 1) return false;
@@ -59,7 +66,10 @@ export function hasFewCandidates(shards: readonly Shard[], policy: number): bool
   return left >= 0;
 }
 
-/** Whether a shard has clearly fewer evictable keys than the mean. Keys spread evenly, so its oldest ones are gone already. */
+/**
+ * Whether a shard has clearly fewer evictable keys than the mean. Keys spread evenly, so its oldest
+ * ones are gone already.
+ */
 export function isBelowShare(shard: Shard, shards: readonly Shard[], policy: number): boolean {
   const total = shards.reduce((sum, each) => sum + candidateCount(each, policy), 0);
   return candidateCount(shard, policy) * shards.length < total * FAIR_SHARE_MIN;
@@ -70,7 +80,10 @@ export class VictimPool {
   readonly #candidates: Candidate[] = [];
   readonly #by: Choice;
   readonly #kind: number;
-  /** The first shard's eviction state, which holds SIEVE's hand. Races between threads only move the hand. */
+  /**
+   * The first shard's eviction state, which holds SIEVE's hand. Races between threads only move the
+   * hand.
+   */
   readonly #state: Int32Array;
   readonly #handAge: number;
 
@@ -141,7 +154,8 @@ export class VictimPool {
         return staleness(isAhead ? (stamp & 0xff00) | (cell & 0xff) : cell, stamp);
       }
       case BY_VISITS:
-        // The hand reaches a key behind it one lap later, and spares a visited key for one more lap.
+        // The hand reaches a key behind it one lap later, and spares a visited key for one more
+        // lap.
         return age - TIER * ((age > this.#handAge ? 1 : 0) + (cell & 1));
       case BY_SEGMENT:
         return age - TIER * (cell & 1);

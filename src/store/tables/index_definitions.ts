@@ -1,4 +1,4 @@
-// Definitions of search indexes that all threads share: a text for each, by database and name; what it says is the search's.
+// Search index definitions shared by all threads, stored as opaque bytes by database and name.
 import type { StringTable } from "./string_table.ts";
 
 /** Between the database and the name. */
@@ -8,13 +8,13 @@ export class IndexDefinitions {
   readonly #texts: StringTable;
   readonly #countInterest: (count: 1 | -1) => void;
 
-  /** `countInterest()`: changes of all shards are to be told to listeners once more, or once less. */
+  /** `countInterest` adds or removes a listener's interest in the changes of all shards. */
   constructor(texts: StringTable, countInterest: (count: 1 | -1) => void) {
     this.#texts = texts;
     this.#countInterest = countInterest;
   }
 
-  /** Changes whenever a definition comes or goes; a plain load. */
+  /** Changes whenever a definition is added or removed. A plain load. */
   get changes(): number {
     return this.#texts.changes;
   }
@@ -23,7 +23,7 @@ export class IndexDefinitions {
     return this.#texts.usedBytes === 0;
   }
 
-  /** All of them, in the order in which they came. */
+  /** Returns all definitions in order of creation. */
   list(): { database: number; name: string; text: Uint8Array }[] {
     return this.#texts.names.flatMap((key) => {
       const text = this.#texts.find(key), at = key.indexOf(SEPARATOR);
@@ -31,7 +31,7 @@ export class IndexDefinitions {
     });
   }
 
-  /** False: there is no memory for it. One thread at a time puts and removes. */
+  /** Returns false if the table is full. Only one thread at a time may put or remove. */
   put(database: number, name: string, text: Uint8Array): boolean {
     const wasEmpty = this.isEmpty;
     if (!this.#texts.put(`${database}${SEPARATOR}${name}`, text)) return false;
@@ -39,14 +39,14 @@ export class IndexDefinitions {
     return true;
   }
 
-  /** False if there is none of that name. */
+  /** Returns false if the definition does not exist. */
   remove(database: number, name: string): boolean {
     const wasThere = this.#texts.remove(`${database}${SEPARATOR}${name}`);
     if (wasThere && this.isEmpty) this.#countInterest(-1);
     return wasThere;
   }
 
-  /** Those of a database, or all (−1). */
+  /** Removes the definitions of one database, or of all if `database` is −1. */
   removeAll(database: number): void {
     if (this.isEmpty) return;
     for (const each of this.list()) {

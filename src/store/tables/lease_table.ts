@@ -1,13 +1,13 @@
-// Leases of all workers, in shared memory: which client computes the value of a key now, and whether what it brings may still
-// be stored. It knows no client; who waits for the value is in `wait_table.ts`.
+// The lease table in shared memory: which client is computing a key's value, and whether its result
+// may still be stored. Clients that wait for the value are in `wait_table.ts`.
 //
-// Each shard has a part of the table, which its lock guards, whether it is held for changes or for reading. A lease ends with
-// the first change of its key, by whatever command and worker: it is an interest in that key, and so the store's change hook
-// tells of it. What expires or is evicted ends none. A lease that ran out stays for a while, because its client may still bring
-// the value.
+// Each shard has a partition, guarded by the shard's read or write lock. A lease ends with the
+// first change of its key by any command or worker: it registers an interest in the key, so the
+// store's change hook reports the change. Expiry and eviction do not end a lease. An expired lease
+// is kept for a while, because its client may still deliver the value.
 //
-//   part    end · free leases · leases · list of each bucket
-//   lease   32 words: see below; of a long key its beginning stands for all of it
+//   partition   end · free list · lease count · one list per bucket
+//   lease       32 words, see below; only the start of a long key is stored
 import { LEASE_KEPT_MS } from "../../limits.ts";
 import { monotonicMs } from "../../clock.ts";
 import type { ChangeEvent, ChangeListener } from "../change_listeners.ts";
@@ -15,12 +15,12 @@ import { countInterest } from "../interests.ts";
 import type { Shard } from "../shard.ts";
 import type { WaitTable } from "./wait_table.ts";
 
-/** Of address space: memory is taken as leases are. With 16 shards 8,000 of each at once. */
+/** Address space, which becomes resident on use. With 16 shards, each holds 8,000 leases. */
 export const LEASE_TABLE_BYTES = 2 ** 24;
 const TOKENS = 0;
 const HEADER_WORDS = 16;
 
-// Words of a part.
+// Word offsets in a partition.
 const END = 0;
 const FREE = 1;
 const COUNT = 2;
@@ -30,23 +30,25 @@ const LISTS = 32;
 const LIST_COUNT = 256;
 const PART_HEADER_WORDS = LISTS + LIST_COUNT;
 
-// Words of a lease. Moments are float64.
+// Word offsets in a lease. Times are float64.
 const NEXT = 0;
 const HASH = 1;
 const DATABASE = 2;
-/** The token that was given first since the key was last changed, and the one given last. */
+/** The first token issued since the key last changed, and the latest one. */
 const FIRST_TOKEN = 3;
 const TOKEN = 4;
 const KEY_BYTES = 5;
 const TAKEN_AT = 6;
 const ENDS_AT = 8;
-/** EXPLICIT, AFTER_MISS, or for a stale key the client that was told of a miss. */
+/** EXPLICIT, AFTER_MISS, or for a stale key the client that was sent a miss. */
 const HOLDER = 10;
 const KEY = 11;
 const LEASE_WORDS = 32;
 const KEY_BYTES_KEPT = (LEASE_WORDS - KEY) * 4;
 
-/** Taken by GETLEASE. All other leases are implicit: a plain read has taken them under a cache rule. */
+/**
+ * Taken by GETLEASE. All other leases are implicit: a plain read has taken them under a cache rule.
+ */
 const EXPLICIT = 0;
 const AFTER_MISS = -1;
 /** The number of leases that are examined to find one to drop. */
@@ -60,7 +62,7 @@ const WITHOUT_CHANGE: ReadonlySet<ChangeEvent> = new Set<ChangeEvent>([
   "persist",
 ]);
 
-/** A key with its hash, and the number that the store gives its database. */
+/** A key with its hash and the store's number for its database. */
 export interface LeasedKey {
   readonly hash: number;
   readonly database: number;
@@ -69,16 +71,19 @@ export interface LeasedKey {
 
 export function createLeaseMemory(tableBytes: number): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(HEADER_WORDS * 4 + tableBytes);
-  // A token of an earlier life of the server is not one of this life's first ones.
+  // Start at a random token, so that tokens from before a restart are unlikely to be valid.
   crypto.getRandomValues(new Uint8Array(4)).forEach((byte, i) => new Uint8Array(memory)[i] = byte);
   return memory;
 }
 
-/** One thread's view; a number stands for a lease, 0 for none. */
+/** One thread's view of the table. A lease is identified by its offset, and 0 means none. */
 export class LeaseTable implements ChangeListener {
-  /** The time by which leases end; tests set their own. */
+  /** The clock for lease expiry. Tests replace it. */
   nowMs: () => number = monotonicMs;
-  /** Called under the lock when this thread stores the key of an implicit lease, with the lease's age. */
+  /**
+   * Called under the lock when this thread stores the key of an implicit lease, with the lease's
+   * age.
+   */
   onFilled: ((key: Uint8Array, ageMs: number) => void) | null = null;
   readonly #waits: WaitTable;
   readonly #words: Int32Array;
@@ -96,7 +101,7 @@ export class LeaseTable implements ChangeListener {
     this.#partWords = (this.#words.length - HEADER_WORDS) / shards.length;
   }
 
-  /** A token that nobody else gets: above 0. */
+  /** Returns a unique positive token. */
   takeToken(): number {
     const token = (Atomics.add(this.#words, TOKENS, 1) + 1) >>> 0;
     return token === 0 ? this.takeToken() : token;
@@ -112,7 +117,10 @@ export class LeaseTable implements ChangeListener {
       this.#moment(lease, ENDS_AT) > nowMs;
   }
 
-  /** Visits the start of the key of each running lease. It takes no lock, so the result is approximate. */
+  /**
+   * Visits the start of the key of each running lease. It takes no lock, so the result is
+   * approximate.
+   */
   forEachRunning(visit: (bytes: Uint8Array, start: number, end: number) => void): void {
     const words = this.#words, nowMs = this.nowMs();
     for (const shard of this.#shards) {
@@ -125,9 +133,9 @@ export class LeaseTable implements ChangeListener {
     }
   }
 
-  // ---- with the key's shard locked ------------------------------------------------------------------
+  // ---- with the key's shard locked --------------------------------------------------------------
 
-  /** When the lease that a client has on the key ends; 0: nobody has one. */
+  /** Returns when the key's running lease expires, or 0 if it has none. */
   endsAtMs(shard: Shard, key: LeasedKey): number {
     const lease = this.findRunning(shard, key);
     return lease === 0 ? 0 : this.#moment(lease, ENDS_AT);
@@ -140,11 +148,12 @@ export class LeaseTable implements ChangeListener {
   }
 
   /**
-   * Takes a lease for a plain read and returns it, or 0 if there is no space. `holder` is above 0 if the key is stale.
+   * Takes a lease for a plain read and returns it, or 0 if there is no space. `holder` is above 0
+   * if the key is stale.
    *
-   * Many misses are never followed by a write. Once the table is half full, each new lease therefore replaces an old one
-   * that no client waits for. Leases of stale keys cannot be dropped, so they leave a quarter to the others, and the last
-   * quarter is for GETLEASE.
+   * Many misses are never followed by a write. Once the table is half full, each new lease
+   * therefore replaces an old one that no client waits for. Leases of stale keys cannot be dropped,
+   * so they leave a quarter to the others, and the last quarter is for GETLEASE.
    */
   takeImplicit(
     shard: Shard,
@@ -162,7 +171,10 @@ export class LeaseTable implements ChangeListener {
     return lease;
   }
 
-  /** Drops the next implicit lease that has expired or has no use. The hand visits them roughly from the oldest. */
+  /**
+   * Drops the next implicit lease that has expired or has no use. The hand visits them roughly from
+   * the oldest.
+   */
   #dropImplicit(shard: Shard): boolean {
     const words = this.#words, part = this.#partOf(shard), nowMs = this.nowMs();
     for (let tries = 0; tries < DROP_TRIES_MAX; tries++) {
@@ -179,13 +191,15 @@ export class LeaseTable implements ChangeListener {
     return false;
   }
 
-  /** Whether this client was told that the stale key is missing, and its lease still runs. */
+  /** Whether this client was sent a miss for the stale key, and its lease is still running. */
   isRefreshedBy(shard: Shard, key: LeasedKey, holder: number): boolean {
     const lease = this.findRunning(shard, key);
     return lease !== 0 && this.#words[lease + HOLDER] === holder;
   }
 
-  /** Gives a client the key for `lastsMs`, even if another had it; false: there is no space. */
+  /**
+   * Grants a lease for `lastsMs`, replacing any other holder. Returns false if the table is full.
+   */
   take(shard: Shard, key: LeasedKey, token: number, lastsMs: number): boolean {
     const words = this.#words, nowMs = this.nowMs(), found = this.#find(shard, key);
     const lease = found === 0 ? this.#add(shard, key) : found;
@@ -198,23 +212,26 @@ export class LeaseTable implements ChangeListener {
     return true;
   }
 
-  /** Whether the key was not changed since the token was given. */
+  /** Whether the key is unchanged since the token was issued. */
   isValid(shard: Shard, key: LeasedKey, token: number): boolean {
     const lease = this.#find(shard, key), words = this.#words;
     if (lease === 0) return false;
-    // Tokens wrap: what counts is how far they are behind the last.
+    // Tokens wrap, so compare their distances from the latest.
     const behind = (words[lease + TOKEN] - token) >>> 0;
     return behind <= (words[lease + TOKEN] - words[lease + FIRST_TOKEN]) >>> 0;
   }
 
-  /** For how long the client with this token has had the key; −1: it is not the one that has it. */
+  /** Returns how long this token has held the lease, or −1 if it is not the holder. */
   heldMs(shard: Shard, key: LeasedKey, token: number): number {
     const lease = this.#find(shard, key);
     if (lease === 0 || this.#words[lease + TOKEN] !== (token | 0)) return -1;
     return this.nowMs() - this.#moment(lease, TAKEN_AT);
   }
 
-  /** Lets the client with this token have the key for `lastsMs` from now on, 0: no longer. False: it has not got it. */
+  /**
+   * Extends the lease to `lastsMs` from now, or ends it if that is 0. Returns false if the token is
+   * not the holder.
+   */
   renew(shard: Shard, key: LeasedKey, token: number, lastsMs: number): boolean {
     const lease = this.#find(shard, key);
     if (lease === 0 || this.#words[lease + TOKEN] !== (token | 0)) return false;
@@ -223,13 +240,13 @@ export class LeaseTable implements ChangeListener {
     return true;
   }
 
-  /** The key was changed, or is not to be: all its tokens are void. */
+  /** Ends the key's lease and invalidates all its tokens. */
   end(shard: Shard, key: LeasedKey): void {
     const list = this.#listOf(shard, key.hash);
     this.#removeWhere(shard, list, (lease) => this.#isOf(lease, key));
   }
 
-  /** The same for all keys of a database whose beginning this may be. */
+  /** Ends the leases of all keys of a database that may start with `prefix`. */
   endPrefix(shard: Shard, database: number, prefix: Uint8Array): void {
     const words = this.#words, bytes = this.#bytes;
     this.#removeEach(shard, (lease) => {
@@ -242,19 +259,19 @@ export class LeaseTable implements ChangeListener {
     });
   }
 
-  /** Forgets what ran out long ago; gives how many are left in the shard. */
+  /** Removes leases that expired long ago. Returns the number left in the shard. */
   clean(shard: Shard): number {
     const untilMs = this.nowMs() - LEASE_KEPT_MS;
     this.#removeEach(shard, (lease) => this.#moment(lease, ENDS_AT) <= untilMs);
     return this.countIn(shard);
   }
 
-  /** Without lock too. */
+  /** May also be called without the lock. */
   countIn(shard: Shard): number {
     return this.#words[this.#partOf(shard) + COUNT];
   }
 
-  // ---- changes that this thread makes ---------------------------------------------------------------
+  // ---- changes that this thread makes -----------------------------------------------------------
 
   mayWant(shard: number, hash: number): boolean {
     return this.#words[this.#listOf(this.#shards[shard], hash)] !== 0;
@@ -283,7 +300,7 @@ export class LeaseTable implements ChangeListener {
 
   unlocked(): void {}
 
-  // ---- lists and space ------------------------------------------------------------------------------
+  // ---- lists and space --------------------------------------------------------------------------
 
   #find(shard: Shard, key: LeasedKey): number {
     const words = this.#words;
@@ -320,7 +337,7 @@ export class LeaseTable implements ChangeListener {
     const words = this.#words, part = this.#partOf(shard);
     const end = words[part + END] || PART_HEADER_WORDS;
     if (words[part + FREE] === 0 && end + LEASE_WORDS > this.#partWords) {
-      // Those that ran out are the first to go, however long ago that was.
+      // When the partition is full, drop all expired leases, however recent.
       const nowMs = this.nowMs();
       this.#removeEach(shard, (lease) => this.#moment(lease, ENDS_AT) <= nowMs);
       if (words[part + FREE] === 0) return 0;
@@ -342,7 +359,7 @@ export class LeaseTable implements ChangeListener {
     }
   }
 
-  /** `list`: the word that has its first lease. */
+  /** `list` is the offset of the word that points to the first lease. */
   #removeWhere(shard: Shard, list: number, isOver: (lease: number) => boolean): void {
     const words = this.#words, part = this.#partOf(shard);
     for (let before = list, lease = words[list]; lease !== 0; lease = words[before]) {

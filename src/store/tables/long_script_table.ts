@@ -1,8 +1,9 @@
-// Which scripts run for long, and who is to end: a page for each worker. Short scripts never come here.
+// Long-running scripts and requests to kill them, in one shared page per worker. Short scripts are
+// never listed.
 import { WORKERS_MAX } from "../../config/flags.ts";
 
-// By worker: int32 what runs, whether it has changed entries, whether it is to end, length of its call; float64 since when,
-// in ms since 1970; its call as JSON, each argument in Latin-1.
+// Page layout: int32 kind, has-written flag, kill flag and length of the call; float64 start time
+// in Unix ms; the call as JSON, with each argument in Latin-1.
 const STATE = 0;
 const WRITTEN = 1;
 const ENDING = 2;
@@ -10,7 +11,6 @@ const CALL_LENGTH = 3;
 const SINCE_BYTES = 16;
 const CALL_BYTES = 24;
 const PAGE_BYTES = 4096;
-/** What a page has for the call. */
 export const SCRIPT_CALL_BYTES_MAX = PAGE_BYTES - CALL_BYTES;
 
 const NOTHING = 0;
@@ -26,7 +26,7 @@ export interface LongScript {
   readonly kind: number;
   readonly hasWritten: boolean;
   readonly sinceMs: number;
-  /** Its command with the arguments, or the first of them where they are long. */
+  /** The command and its arguments, truncated if they are long. */
   readonly call: readonly string[];
 }
 
@@ -41,7 +41,7 @@ export class LongScriptTable {
     this.#bytes = new Uint8Array(memory);
   }
 
-  /** The worker's script runs for long; arguments are in Latin-1. */
+  /** Lists the worker's script as long-running. Arguments are in Latin-1. */
   begin(worker: number, kind: number, sinceMs: number, call: readonly string[]): void {
     const at = worker * PAGE_BYTES, room = SCRIPT_CALL_BYTES_MAX;
     let count = call.length, text = encoder.encode(JSON.stringify(call));
@@ -54,20 +54,19 @@ export class LongScriptTable {
     Atomics.store(this.#words, at / 4 + STATE, kind);
   }
 
-  /** From time to time, after `begin()`; gives whether another worker wants it to end. */
+  /** Updates the has-written flag. Returns whether another worker has asked to kill the script. */
   note(worker: number, hasWritten: boolean): boolean {
     const at = worker * PAGE_BYTES / 4;
     Atomics.store(this.#words, at + WRITTEN, hasWritten ? 1 : 0);
     return Atomics.load(this.#words, at + ENDING) !== 0;
   }
 
-  /** The worker's script is over. */
+  /** Removes the worker's script from the table. */
   clear(worker: number): void {
     const at = worker * PAGE_BYTES / 4;
     for (const word of [STATE, WRITTEN, ENDING]) Atomics.store(this.#words, at + word, 0);
   }
 
-  /** What runs for long. */
   list(): LongScript[] {
     const words = this.#words, found: LongScript[] = [];
     for (let worker = 0; worker < WORKERS_MAX; worker++) {
@@ -91,7 +90,7 @@ export class LongScriptTable {
   }
 }
 
-/** Another script may have begun there meanwhile, and the text be torn. */
+/** The text may be torn if another script has started on that worker. */
 function callOf(text: Uint8Array): readonly string[] {
   try {
     return JSON.parse(decoder.decode(text));

@@ -17,8 +17,8 @@ export class RuleState {
   }
 
   /**
-   * Whether any key has ever been transient or had a maximum age. Such keys outlive their rule, so writes keep checking
-   * for them. A plain load is enough under the shard's lock.
+   * Whether any key has ever been transient or had a maximum age. Such keys outlive their rule, so
+   * writes keep checking for them. A plain load is enough under the shard's lock.
    */
   get hasMarkedKeys(): boolean {
     return this.#words[HAS_MARKED_KEYS] !== 0;
@@ -29,7 +29,10 @@ export class RuleState {
     if (!this.hasMarkedKeys) Atomics.store(this.#words, HAS_MARKED_KEYS, 1);
   }
 
-  /** Whether a key has become transient since the store was loaded. The store then differs from its log. */
+  /**
+   * Whether a key has become transient since the store was loaded. The store then differs from its
+   * log.
+   */
   get hasTransientKeys(): boolean {
     return loadAcquire(this.#words, HAS_TRANSIENT_KEYS) !== 0;
   }
@@ -39,7 +42,10 @@ export class RuleState {
     if (hasAny !== this.hasTransientKeys) Atomics.store(this.#words, HAS_TRANSIENT_KEYS, +hasAny);
   }
 
-  /** While slots are being copied, all changes are logged, because the destination receives them from the log. */
+  /**
+   * While slots are being copied, all changes are logged, because the destination receives them
+   * from the log.
+   */
   get isMigrating(): boolean {
     return loadAcquire(this.#words, MIGRATIONS) !== 0;
   }

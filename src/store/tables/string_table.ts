@@ -1,12 +1,12 @@
-// Texts by name that all threads share: scripts, and libraries of functions. It knows neither their language nor who wants
-// them.
+// A table of named byte strings shared by all threads, for scripts, function libraries and search
+// index definitions.
 //
 //   header   lock · end · generation · changes · evictable texts · compactions · dead bytes
-//   text     its length here · of the name · of the text · last use, 0 if it stays | name | text | to a multiple of 4
+//   text     lengths of the whole, name and text · last use (0: pinned) | name | text
 //
-// Texts are appended, so a thread that knows those up to some place reads on from there. A removal appends a tombstone.
-// The shelf is compacted when half of it is dead or space runs out, and every thread then reads it again. The lock is
-// held for one text's copy, or one compaction.
+// Texts are appended at multiples of 4 bytes, so each thread updates its index from where it last
+// stopped. A removal appends a tombstone. The table is compacted when half of it is dead or space
+// runs out, and every thread then rereads it. The lock is held for one copy or one compaction.
 
 const LOCK = 0;
 const END = 1;
@@ -20,10 +20,13 @@ const DEAD = 6;
 const TOMBSTONE = -1;
 const HEADER_BYTES = 64;
 const HEAD_BYTES = 16;
-/** Of address space: memory is taken as texts come. */
+/** Address space, which becomes resident on use. */
 export const STRING_TABLE_BYTES = 67_108_864;
 const WAIT_MS = 100;
-/** Evictable texts. Each takes heap in every thread's index, so bytes alone are no limit. At this count half are evicted. */
+/**
+ * Evictable texts. Each takes heap in every thread's index, so bytes alone are no limit. At this
+ * count half are evicted.
+ */
 export const EVICTABLE_TEXTS_MAX = 8_192;
 
 export function createStringTableMemory(sizeBytes: number = STRING_TABLE_BYTES): SharedArrayBuffer {
@@ -38,11 +41,11 @@ export class StringTableCursor {
   end = HEADER_BYTES;
 }
 
-/** One thread's view of a shelf. */
+/** One thread's view of the table. */
 export class StringTable {
   readonly #words: Int32Array;
   readonly #bytes: Uint8Array;
-  /** Where each text begins, in ascending order, as far as this thread has read. */
+  /** The offset of each text that this thread has indexed, in ascending order. */
   readonly #places = new Map<string, number>();
   #knownEnd = HEADER_BYTES;
   #knownCompactions = 0;
@@ -52,12 +55,12 @@ export class StringTable {
     this.#bytes = new Uint8Array(memory);
   }
 
-  /** Changes whenever a text is removed or replaced; a plain load. */
+  /** Changes whenever a text is removed or replaced. A plain load. */
   get generation(): number {
     return this.#words[GENERATION];
   }
 
-  /** Changes whenever anything does; a plain load. */
+  /** Changes on every modification. A plain load. */
   get changes(): number {
     return this.#words[CHANGES];
   }
@@ -72,19 +75,18 @@ export class StringTable {
     return this.#locked(() => [...this.#places.keys()].filter(isKept));
   }
 
-  /** Bytes that all texts take. */
   get usedBytes(): number {
     return Atomics.load(this.#words, END) - HEADER_BYTES - this.#words[DEAD];
   }
 
-  /** Whether texts of so many bytes, with their names, find room beside those that stay. */
+  /** Whether `lengthBytes` more of texts and names fit without evicting any. */
   fits(lengthBytes: number): boolean {
     return this.usedBytes + lengthBytes < this.#bytes.length - HEADER_BYTES;
   }
 
   /**
-   * The names that were added, replaced or removed since `cursor`, which is advanced. With `isComplete` they are all
-   * names instead, and anything may have changed.
+   * The names that were added, replaced or removed since `cursor`, which is advanced. With
+   * `isComplete` they are all names instead, and anything may have changed.
    */
   changedNames(cursor: StringTableCursor): { names: Set<string>; isComplete: boolean } {
     return this.#locked(() => {
@@ -105,7 +107,7 @@ export class StringTable {
     return this.#locked(() => this.#places.has(name));
   }
 
-  /** A copy of the text; null if there is none of that name. */
+  /** Returns a copy of the text, or null if it does not exist. */
   find(name: string): Uint8Array<ArrayBuffer> | null {
     return this.#locked(() => {
       const at = this.#places.get(name);
@@ -116,8 +118,8 @@ export class StringTable {
   }
 
   /**
-   * Puts a text there, in the place of one of that name. `mayGo`: it may be evicted, least recently used first.
-   * False: there is no room.
+   * Adds or replaces a text. With `mayGo` it may be evicted, in LRU order. Returns false if the
+   * table is full.
    */
   put(name: string, text: Uint8Array, mayGo = false): boolean {
     const encoded = encoder.encode(name);
@@ -143,7 +145,7 @@ export class StringTable {
     });
   }
 
-  /** The text is to stay, whatever comes. */
+  /** Pins a text, so that it is never evicted. */
   keep(name: string): void {
     this.#locked(() => {
       const at = this.#places.get(name);
@@ -153,7 +155,7 @@ export class StringTable {
     });
   }
 
-  /** Marks a text as used just now. False if there is none of that name. */
+  /** Marks a text as recently used. Returns false if it does not exist. */
   touch(name: string): boolean {
     return this.#locked(() => {
       const at = this.#places.get(name);
@@ -163,7 +165,7 @@ export class StringTable {
     });
   }
 
-  /** False if there is none of that name. */
+  /** Returns false if the text does not exist. */
   remove(name: string): boolean {
     return this.#locked(() => this.#remove(name));
   }
@@ -197,7 +199,7 @@ export class StringTable {
     return this.#words[CHANGES] << 1 | 1;
   }
 
-  /** Removes the less recently used half of the evictable texts, rounded up; the lock is held. */
+  /** Evicts the older half of the evictable texts, rounded up. Requires the lock. */
   #evictHalf(): void {
     const now = this.#useStamp, evictable: { name: string; age: number }[] = [];
     for (const [name, at] of this.#places) {
@@ -209,7 +211,7 @@ export class StringTable {
     this.#keepOnly((name) => !evicted.has(name));
   }
 
-  /** Moves the texts that stay together; the lock is held. */
+  /** Compacts the table, keeping the texts for which `stays` is true. Requires the lock. */
   #keepOnly(stays: (name: string) => boolean): void {
     const words = this.#words;
     let to = HEADER_BYTES;
@@ -229,7 +231,7 @@ export class StringTable {
     this.#readOn();
   }
 
-  /** Learns of texts that other threads have put there; the lock is held. */
+  /** Indexes the texts that were appended since the last call. Requires the lock. */
   #readOn(): void {
     const words = this.#words;
     if (words[COMPACTIONS] !== this.#knownCompactions) {

@@ -1,47 +1,51 @@
-// Clients that wait for keys, of all workers, in shared memory: who waits for which key, in which order, and what is to be
-// run for each once there is something. It knows no client and no command.
+// The blocked clients of all workers, in shared memory: the keys that they wait for, their order,
+// and the command to run for each when its key is ready.
 //
-// Each shard has a part of the table, which its lock guards. So a client is entered while the shard in which it found nothing
-// is still locked, and who changes a key there finds it. One word decides whose a client is: who exchanges its ticket for 0
-// ends the wait, be it with a value, for its timeout, or because the client left. Entries are freed by the worker that made
-// them alone, and the first of a wait, which holds that word, last.
+// Each shard has a partition, guarded by the shard's lock. A client is registered while the shard
+// in which it found nothing is still locked, so the next writer of the key sees it. One claim word
+// decides who ends a wait: the thread that swaps its ticket for 0, whether for a value, a timeout
+// or a disconnect. Only the worker that created a wait's entries frees them. It frees the first
+// entry last, because that holds the claim word.
 //
-//   part    end · free entries by size · first and last entry of each list
-//   entry   head, then the command to run: for each argument its length and its bytes, to a multiple of 4
+//   partition   end · free lists by size · first and last entry of each list
+//   entry       header, then the length and bytes of each argument, padded to a multiple of 4
 import { countInterest } from "../interests.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 
-/** Address space per shard, enough for 130,000 clients that wait for one key. More than 16 shards divide the same total. */
+/**
+ * Address space per shard, enough for 130,000 clients that wait for one key. More than 16 shards
+ * divide the same total.
+ */
 const PART_BYTES = 2 ** 24;
 const PARTS_MAX = 16;
-/** What clients can wait for. */
+/** The value types that clients can wait for. */
 const AWAITED_TYPES = [L.TYPE_STRING, L.TYPE_LIST, L.TYPE_SORTED_SET, L.TYPE_STREAM];
 const TICKETS = 0;
 const HEADER_WORDS = 16;
 
-// Words of a part.
+// Word offsets in a partition.
 const END = 0;
 const FREE = 1;
 const SIZE_BITS_MIN = 4;
 const SIZE_BITS_MAX = 17;
-/** Entries that are in a list. */
+/** The number of linked entries. */
 const COUNT = 15;
 const LISTS = 16;
 const LIST_COUNT = 1024;
 const PART_HEADER_WORDS = LISTS + LIST_COUNT * 2;
 
-// Words of an entry.
+// Word offsets in an entry.
 const NEXT = 0;
 const PREVIOUS = 1;
 const SIZE_BITS = 2;
-/** The list that it is in; 0: it is in none any more. */
+/** The list that contains the entry, or 0 once it is unlinked. */
 const LIST = 3;
 const HASH = 4;
 const DATABASE = 5;
 const TYPE = 6;
 const TICKET = 7;
-/** Where the word is that decides; of the first entry of a wait, its own. */
+/** The offset of the claim word, which is in the wait's first entry. */
 const CLAIM_AT = 8;
 const CLAIM = 9;
 const WORKER = 10;
@@ -58,7 +62,7 @@ export function createWaitMemory(tableBytes: number): SharedArrayBuffer {
   return new SharedArrayBuffer(HEADER_WORDS * 4 + tableBytes);
 }
 
-/** A key with its hash, as `KeyRange`; `type`: of the values that are waited for. */
+/** A key with its hash, and the type of value that is awaited. */
 export interface AwaitedKey {
   readonly hash: number;
   readonly database: number;
@@ -66,20 +70,20 @@ export interface AwaitedKey {
   readonly type: number;
 }
 
-/** A client that waits for one of its keys. */
+/** A blocked client's registration for one of its keys. */
 export interface WaitEntry {
   readonly key: AwaitedKey;
   readonly ticket: number;
-  /** The first entry of the same wait, 0 for this one. */
+  /** The first entry of the same wait, or 0 if this is the first. */
   readonly firstEntry: number;
   readonly worker: number;
-  /** What is to be run: the row of the command, its arguments, and which of them is the key. */
+  /** The command to run: its row in the command table, its arguments, and the index of the key. */
   readonly row: number;
   readonly args: readonly Uint8Array[];
   readonly keyArgument: number;
 }
 
-/** One thread's view; a number stands for an entry, 0 for none. */
+/** One thread's view of the table. An entry is identified by its offset, and 0 means none. */
 export class WaitTable {
   readonly #words: Int32Array;
   readonly #bytes: Uint8Array;
@@ -91,15 +95,15 @@ export class WaitTable {
     this.#partWords = (this.#words.length - HEADER_WORDS) / shardCount;
   }
 
-  /** The next ticket: above all before it, until it wraps; never 0. */
+  /** Returns the next ticket. Tickets increase until they wrap, and are never 0. */
   takeTicket(): number {
     const ticket = (Atomics.add(this.#words, TICKETS, 1) + 1) | 0;
     return ticket === 0 ? this.takeTicket() : ticket;
   }
 
-  // ---- with the shard locked ------------------------------------------------------------------------
+  // ---- with the shard locked --------------------------------------------------------------------
 
-  /** Enters a client behind all with a lower ticket; 0: there is no space. */
+  /** Inserts a client in ticket order. Returns its entry, or 0 if the partition is full. */
   add(shard: Shard, entry: WaitEntry): number {
     const { key, ticket, args } = entry, words = this.#words;
     const size = args.reduce((sum, { length }) => sum + 1 + ((length + 3) >>> 2), HEAD_WORDS);
@@ -132,7 +136,7 @@ export class WaitTable {
     return at;
   }
 
-  /** Whether anybody may wait for a key with this hash: a few looks, and nobody does as a rule. */
+  /** A quick check of whether any client may be waiting for a key with this hash. */
   mayAwait(shard: Shard, hash: number): boolean {
     if (this.#words[this.#partOf(shard) + COUNT] === 0) return false;
     for (let i = 0; i < AWAITED_TYPES.length; i++) {
@@ -141,22 +145,22 @@ export class WaitTable {
     return false;
   }
 
-  /** Whether anybody waits for the key, for a value of any type. */
+  /** Whether any client waits for the key, for a value of any type. */
   isAwaited(shard: Shard, key: AwaitedKey): boolean {
     return AWAITED_TYPES.some((type) => this.first(shard, { ...key, type }) !== 0);
   }
 
-  /** The client that has waited longest for a value of this type at the key. */
+  /** Returns the client that has waited longest for this key and type. */
   first(shard: Shard, key: AwaitedKey): number {
     return this.#matching(this.#words[this.#listOf(shard, key.hash, key.type)], key);
   }
 
-  /** The one behind `entry`. */
+  /** Returns the next client after `entry` that waits for the same key and type. */
   next(entry: number, key: AwaitedKey): number {
     return this.#matching(this.#words[entry + NEXT], key);
   }
 
-  /** Takes the entry out of its list, if it is in one: nobody comes upon it any more. */
+  /** Removes the entry from its list, if it is still linked. */
   unlink(shard: Shard, entry: number): void {
     const words = this.#words, list = words[entry + LIST];
     if (list === 0) return;
@@ -168,7 +172,7 @@ export class WaitTable {
     words[this.#partOf(shard) + COUNT]--;
   }
 
-  /** For the worker that has entered it, once the wait is over. */
+  /** Frees an entry after its wait has ended. Only the worker that added it may call this. */
   free(shard: Shard, entry: number): void {
     this.unlink(shard, entry);
     const words = this.#words,
@@ -189,7 +193,7 @@ export class WaitTable {
     return this.#words[entry + ROW];
   }
 
-  /** Copies of the arguments of what is to be run. */
+  /** Returns copies of the command's arguments. */
   argsOf(entry: number): Uint8Array<ArrayBuffer>[] {
     const words = this.#words, args: Uint8Array<ArrayBuffer>[] = [];
     let word = entry + HEAD_WORDS;
@@ -211,15 +215,18 @@ export class WaitTable {
     return true;
   }
 
-  // ---- at any time ----------------------------------------------------------------------------------
+  // ---- at any time ------------------------------------------------------------------------------
 
-  /** Ends the wait that the entry belongs to; false: it had ended. For its own worker, or with the entry's shard locked. */
+  /**
+   * Ends the entry's wait. Returns false if it had already ended. Workers other than the entry's
+   * own must hold its shard's lock.
+   */
   claim(entry: number, ticket: number): boolean {
     const words = this.#words;
     return Atomics.compareExchange(words, words[entry + CLAIM_AT], ticket, 0) === ticket;
   }
 
-  // ---- lists and space ------------------------------------------------------------------------------
+  // ---- lists and space --------------------------------------------------------------------------
 
   #matching(entry: number, { hash, database, bytes, type }: AwaitedKey): number {
     const words = this.#words;
@@ -246,7 +253,7 @@ export class WaitTable {
     return word;
   }
 
-  /** The first of the two words of a list: of keys with this hash, and others. */
+  /** Returns the offset of the head and tail words of the list for this hash and type. */
   #listOf(shard: Shard, hash: number, type: number): number {
     const number = ((hash >>> shard.addressShift) + type) & (LIST_COUNT - 1);
     return this.#partOf(shard) + LISTS + number * 2;
@@ -261,7 +268,7 @@ export class WaitTable {
     words[next === 0 ? list + 1 : next + PREVIOUS] = entry;
   }
 
-  /** Space of so many words, or more: sizes are powers of two. */
+  /** Allocates `size` words, rounded up to a power of two. Returns 0 if there is no space. */
   #allocate(shard: Shard, size: number): number {
     const words = this.#words, part = this.#partOf(shard);
     const bits = Math.max(SIZE_BITS_MIN, 32 - Math.clz32(size - 1));

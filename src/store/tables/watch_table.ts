@@ -1,7 +1,7 @@
-// Which keys of a shard somebody watches, and how often each was changed since; it knows no session.
+// Change counters for the keys of a shard under WATCH.
 //
-// A table in shared memory, so that every worker's changes are noticed. A change looks at one word of the header,
-// which counts the watches: without any it does no more. The caller holds the shard's lock in every function here.
+// The table is in shared memory, so it sees the writes of every worker. Without watches, a write
+// only reads one word of the shard's header. All functions require the shard's lock.
 import { countInterest } from "../interests.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
@@ -9,19 +9,19 @@ import type { Shard } from "../shard.ts";
 const REFS = 1;
 const CHANGES = 2;
 const BUCKET_WORDS = L.WATCH_BUCKET_ENTRIES * L.WATCH_ENTRY_WORDS;
-/** No room in the key's bucket: every change of the shard then counts as one of the key. */
+/** Used if the key's bucket is full. Any change in the shard then counts as a change of the key. */
 const WHOLE_SHARD = -1;
 /** The bits of the lock word that count changes. */
 const LOCK_COUNT_MASK = ~3;
 
-/** What a watch began with; `hasChanged()` compares with it. */
+/** The state when a watch began, for `hasChanged()`. */
 export interface WatchMark {
   readonly hash: number;
   readonly slot: number;
   readonly changes: number;
 }
 
-/** Begins to watch the keys with this hash: nearly always one. */
+/** Starts watching the keys with this hash, which is nearly always one key. */
 export function addWatch(shard: Shard, hash: number): WatchMark {
   const { words, watches } = shard;
   countInterest(shard, hash, 1);
@@ -41,7 +41,6 @@ export function addWatch(shard: Shard, hash: number): WatchMark {
   return { hash, slot, changes: watches[slot + CHANGES] };
 }
 
-/** Ends what `addWatch()` began. */
 export function removeWatch(shard: Shard, mark: WatchMark): void {
   countInterest(shard, mark.hash, -1);
   if (mark.slot === WHOLE_SHARD || --shard.watches[mark.slot + REFS] === 0) {
@@ -49,14 +48,14 @@ export function removeWatch(shard: Shard, mark: WatchMark): void {
   }
 }
 
-/** Whether a key with the watched hash was changed since. */
+/** Whether a key with the watched hash has changed since `addWatch()`. */
 export function hasChanged(shard: Shard, mark: WatchMark): boolean {
   return mark.slot === WHOLE_SHARD
     ? (shard.words[L.LOCK] & LOCK_COUNT_MASK) !== mark.changes
     : shard.watches[mark.slot + CHANGES] !== mark.changes;
 }
 
-/** A key with this hash was changed while somebody watches keys of the shard. */
+/** Counts a change of a key with this hash. Called only if the shard has watches. */
 export function noteChange(shard: Shard, hash: number): void {
   const watches = shard.watches, base = bucketOf(shard, hash);
   for (let at = base; at < base + BUCKET_WORDS; at += L.WATCH_ENTRY_WORDS) {
