@@ -150,7 +150,7 @@ function maxclients(settings: Settings, clientsAllowed: (count: number) => numbe
   );
 }
 
-/** What the log reads from a board of its own. */
+/** The parameters that are stored in the WAL's shared state. */
 function logParameters(config: Config, log: LogSettings | null): Parameter[] {
   const shown: LogSettings = log ?? {
     fsync: FSYNC_NEVER,

@@ -1,11 +1,10 @@
 // Removes what has expired before anybody asks for it: slices of work between a worker's commands.
 //
-// Each shard has one worker that sweeps it. Not the keeper: that thread is there only where a log is kept, stands
-// still while it makes a snapshot, and would take locks against all workers, while a slice here never meets a command
-// of its own worker. The effort follows the load: nothing is looked at before the earliest moment that the index of
-// expiry knows; a worker without commands sweeps at full speed; one with commands gives a part of its time, more of
-// it where the sweep has fallen behind or memory is short. It takes that where the worker has nothing else to do: after
-// a batch that was answered the sockets are looked at, and if that brings no other, there is time for a slice.
+// Each shard is swept by one worker. The snapshot thread would not do: it exists only with a WAL,
+// is busy during snapshots, and would contend with all workers for locks. The effort follows the
+// load. Nothing is scanned before the earliest time in the expiry index. An idle worker sweeps at
+// full speed. A busy one spends a share of its time, which grows if the sweep is behind or memory
+// is short. It prefers idle moments: a slice runs when the poll after a batch finds no new request.
 import {
   EXPIRY_BEHIND_MS,
   EXPIRY_IDLE_MS,

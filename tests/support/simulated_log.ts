@@ -48,7 +48,7 @@ const SEGMENT_BYTES_MAX = 3000;
 const SPARE_BYTES = 4096;
 const POLICIES = [FSYNC_ALWAYS, FSYNC_ALWAYS, FSYNC_INTERVAL, FSYNC_NEVER];
 const INTERVAL_MS = 20;
-/** Longer than log and keeper wait before they try a failed disk again. */
+/** Longer than the WAL and snapshot threads wait before they try a failed disk again. */
 const HEAL_MS = 5000;
 /** More than an answer takes. */
 const TURNS_MAX = 100;

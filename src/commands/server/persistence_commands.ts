@@ -1,4 +1,4 @@
-// Commands about snapshots and log: they ask main, which asks the keeper; nothing is written here.
+// Snapshot and WAL commands. The main thread passes snapshot requests to the snapshot thread.
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";

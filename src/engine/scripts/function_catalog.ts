@@ -1,5 +1,5 @@
-// The libraries of functions as a worker has loaded them. Their code is on the store's shelf, which all workers share: a
-// worker loads the libraries that have changed there, or all of them after a compaction.
+// A worker's loaded function libraries. Their code is in a `StringTable` that all workers share. A
+// worker reloads the libraries that have changed there, or all of them after a compaction.
 import type { FunctionLibrary } from "../../commands/context/context.ts";
 import type { Interpreter } from "../../scripts/interpreter.ts";
 import type { RegisteredFunction } from "../../scripts/function_loader.ts";
@@ -11,7 +11,7 @@ const NAME = /^\w+$/;
 const BAD_NAME =
   "Library names can only contain letters, numbers, or underscores(_) and must be at least one character long";
 
-/** A library that can be put on the shelf. */
+/** A library that has loaded, and can be added to the shared table. */
 export interface LoadedLibrary extends FunctionLibrary {
   readonly functions: readonly RegisteredFunction[];
 }
@@ -84,7 +84,7 @@ export class FunctionCatalog {
     this.drop(library);
   }
 
-  /** Loads a library that is not on the shelf; gives what is wrong with it if anything is. */
+  /** Loads a library without adding it to the shared table. Returns an error message on failure. */
   load(code: Uint8Array): LoadedLibrary | string {
     const headEnd = code.indexOf(NEWLINE);
     if (code[0] !== 35 || code[1] !== 33) return "Missing library metadata";
@@ -106,7 +106,7 @@ export class FunctionCatalog {
     return { name, code, functions };
   }
 
-  /** A library that was loaded, and is not to be put on the shelf. */
+  /** Frees a loaded library that will not be added to the shared table. */
   drop({ functions }: LoadedLibrary): void {
     for (const { callback } of functions) this.#interpreter!.drop(callback);
   }

@@ -1,5 +1,5 @@
-// The scripts that a worker has compiled, found by their text or by their SHA-1. All scripts are in the store's shelf, which
-// the workers share; what is here can be lost at any time.
+// A worker's compiled scripts, by text and by SHA-1. The sources are in a `StringTable` that all
+// workers share, so this cache can be dropped at any time.
 import { sha1Hex } from "../../bytes/digest.ts";
 import { SCRIPTS_COMPILED_BYTES_MAX, SCRIPTS_COMPILED_MAX } from "../../limits.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
@@ -15,7 +15,7 @@ import type { StringTable } from "../../store/store.ts";
 const SHA1_CHARACTERS = 40;
 /** Turns ASCII capitals into small letters, in each of four bytes, and leaves digits as they are. */
 const SMALL = 0x20202020;
-/** A script in use is marked as such once per this many new scripts, since marking takes the shelf's lock. */
+/** A script in use is marked once per this many new scripts, since that takes the table's lock. */
 const CHANGES_PER_TOUCH = 16;
 
 export interface CachedScript {
@@ -27,7 +27,7 @@ export interface CachedScript {
   readonly analysis: ScriptAnalysis;
   /** Its number in the interpreter. */
   readonly compiled: number;
-  /** The shelf's count of changes when this worker last marked it as used. */
+  /** The table's change count when this worker last marked the script as used. */
   touchedAt: number;
 }
 
@@ -47,7 +47,7 @@ export class ScriptCache {
     this.#rangeOf = rangeOf;
   }
 
-  /** Before a look-up: forgets what belongs to another interpreter, or is on the shelf no more. */
+  /** Drops scripts of another interpreter or no longer in the table. Call it before a lookup. */
   begin(interpreter: Interpreter): void {
     const { generation } = this.#table;
     if (this.#interpreter === interpreter && this.#generation === generation) return;
@@ -70,7 +70,9 @@ export class ScriptCache {
     return this.#compile(sha1, text);
   }
 
-  /** The script that is argument `at` of the batch, or what is wrong with it; new ones are put on the shelf. */
+  /**
+   * Returns the script in argument `at`, or an error message. New scripts are added to the table.
+   */
   ofText(batch: RequestBatch, at: number): CachedScript | string {
     const start = batch.argStart[at], end = batch.argEnd[at];
     const among = this.#byText.get(hashText(batch.view, start, end));
@@ -80,7 +82,7 @@ export class ScriptCache {
       }
     }
     const text = batch.bytes.slice(start, end), script = this.#compile(sha1Hex(text), text);
-    // A shelf that is full keeps nobody from running what is at hand.
+    // The script still runs if the table is full.
     if (typeof script !== "string" && !this.#table.touch(script.sha1)) {
       this.#table.put(script.sha1, text, true);
     }

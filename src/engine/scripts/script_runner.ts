@@ -505,7 +505,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 }
 
-/** The script's call as Latin-1, truncated to fit the board of running scripts. */
+/** The script's call as Latin-1, truncated to fit the table of long-running scripts. */
 function wordsOf({ batch, first, count }: ScriptArguments): string[] {
   const words: string[] = [], latin1 = new TextDecoder("latin1");
   let bytes = 0;

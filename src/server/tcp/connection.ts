@@ -533,7 +533,7 @@ export class Connection extends ClientSession
 
   /** Updates the worker's totals of buffered bytes, and enforces the limit on input. */
   #countBuffers(): void {
-    if (this.#isClosed) return; // its buffers are off the count for good
+    if (this.#isClosed) return; // its buffers are no longer counted
     const { counters } = this.#host;
     // A long buffer grows by doubling, but only the part that is written to takes memory.
     const { capacity, filled } = this.#input, usedBytes = Math.max(filled, this.#neededBytes);

@@ -158,7 +158,7 @@ function chooseSoonest(shard: Shard): number {
     const earliestMs = earliestExpiryMs(shard);
     if (earliestMs === 0) return 0;
     const bucket = takeDueBucket(shard, earliestMs);
-    if (bucket < 0) continue; // a bound of a whole part of the shard was too early
+    if (bucket < 0) continue; // the bound of a range of buckets was too early
     let soonestMs = Infinity, elementMs = Infinity;
     let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
     for (; base !== 0; base = nextBucketWord(shard, base)) {

@@ -146,5 +146,5 @@ Deno.test("a command waits if the remaining space is kept for a snapshot, but ad
   assert.ok(ring.isEmpty, "what was admitted before is written");
   assert.equal(ring.waitingBytes, 0, "who waits holds nothing");
   log.compactor.check();
-  assert.ok(log.admits(), "the keeper has found space");
+  assert.ok(log.admits(), "the compactor has found space");
 });

@@ -62,7 +62,7 @@ Deno.test("evictable texts are limited in number, and those in use outlast the o
   assert.deepEqual(names.map((name) => other.has(name)), [true, true, false, true]);
 });
 
-Deno.test("removals compact the shelf only once half of it is dead", () => {
+Deno.test("removals compact the table only once half of it is dead", () => {
   const memory = createStringTableMemory(65_536);
   const one = new StringTable(memory),
     other = new StringTable(memory),
@@ -80,7 +80,7 @@ Deno.test("removals compact the shelf only once half of it is dead", () => {
   assert.equal(other.usedBytes, 0);
 });
 
-Deno.test("put() reuses the space of removed texts when the shelf is full", () => {
+Deno.test("put() reuses the space of removed texts when the table is full", () => {
   const table = new StringTable(createStringTableMemory(4096)), text = new Uint8Array(300);
   let count = 0;
   while (table.put(`name${count}`, text)) count++;
