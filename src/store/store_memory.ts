@@ -54,7 +54,7 @@ export interface StoreOptions extends StoreSizing {
 /** Scripts, functions and search indexes. */
 const SHELF_COUNT = 3;
 /** Tables that stay empty still need their headers. */
-const EMPTY_SHELF_BYTES = 64;
+const EMPTY_TABLE_BYTES = 64;
 const EMPTY_PART_BYTES = 16_384;
 
 /** Returns the address space that `createStoreMemory()` reserves, except for a few small tables. */
@@ -73,7 +73,7 @@ export function storeReservationBytes(options: StoreOptions): number {
 export function createStoreMemory(options: StoreOptions): StoreMemory {
   const { shardCount, bankBytes, bankCount, homeCount, reachBytes } = planStore(options);
   const { isKeysOnly = false } = options,
-    shelfBytes = isKeysOnly ? EMPTY_SHELF_BYTES : STRING_TABLE_BYTES;
+    stringTableBytes = isKeysOnly ? EMPTY_TABLE_BYTES : STRING_TABLE_BYTES;
   const random = crypto.getRandomValues(new Int32Array(2));
   const memory: StoreMemory = {
     shards: createShardMemories(shardCount, reachBytes),
@@ -82,10 +82,10 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
     clock: createClockMemory(),
     accessClock: createAccessClockMemory(options.tickStart),
     eviction: createEvictionMemory(shardCount),
-    scripts: createStringTableMemory(shelfBytes),
-    functions: createStringTableMemory(shelfBytes),
+    scripts: createStringTableMemory(stringTableBytes),
+    functions: createStringTableMemory(stringTableBytes),
     longScripts: createLongScriptMemory(),
-    searches: createStringTableMemory(shelfBytes),
+    searches: createStringTableMemory(stringTableBytes),
     waits: createWaitMemory(
       isKeysOnly ? shardCount * EMPTY_PART_BYTES : waitTableBytes(shardCount),
     ),
