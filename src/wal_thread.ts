@@ -10,6 +10,7 @@ import { EvictionLog } from "./engine/eviction_log.ts";
 import { SPARE_FILES } from "./limits.ts";
 import { EffectRecorder } from "./persistence/effect_recorder.ts";
 import { countEntries, load, type LoadProgress, reportEnd } from "./persistence/loading.ts";
+import { threadHeap } from "./runtime/heap_release.ts";
 import { StoreParts } from "./persistence/ring_parts.ts";
 import { failureText } from "./process/thread_failure.ts";
 import type { LogThreadStart, MessageFromLog } from "./process/wal_messages.ts";
@@ -30,6 +31,7 @@ interface WorkerScope {
   onmessage: ((event: MessageEvent<LogThreadStart>) => void) | null;
   postMessage(message: MessageFromLog): void;
 }
+const GARBAGE_BYTES_MAX = 32 * 2 ** 20;
 const scope = self as unknown as WorkerScope;
 
 scope.onmessage = ({ data }) => {
@@ -81,6 +83,8 @@ function run({ config, ringMemory, storeMemory, settingsMemory }: LogThreadStart
   const isEmpty = () => isNew && ring.tail === 0 && ring.fsync !== FSYNC_ALWAYS;
   ring.setNumber("snapshotOk", 1);
   scope.postMessage({ type: "loaded", serverId, isEmpty: isEmpty() });
+  // Loading reads each record whole, and this thread may never allocate enough to collect those buffers.
+  if (threadHeap.usedBytes() > GARBAGE_BYTES_MAX) threadHeap.collect();
   const nowMs = () => performance.now();
   const loop = new WriterLoop({ ring, writer, waiting: ring, clock, nowMs, log });
   while (!loop.hasEnded && isEmpty()) loop.step();

@@ -452,7 +452,10 @@ function startChores(
   ticker.repeat(() => {
     reportAlive();
     inPlace?.closeOldSegment();
-    if (settings.state === ProcessState.READY) searches.tend();
+    if (settings.state === ProcessState.READY) {
+      searches.tend();
+      if (workerIndex === 0) store.account.lowerOverdraftBase();
+    }
     lease?.measure();
     engine.followCluster();
     return HEARTBEAT_MS;

@@ -10,7 +10,7 @@ import { libc } from "./libc.ts";
 export interface ThreadHeap {
   /** The JavaScript heap and the buffers that it refers to, including garbage. */
   usedBytes(): number;
-  /** Stops the thread for about 20 ms. */
+  /** Stops the thread for about 20 ms. Unused buffers are freed in the background. */
   collect(): void;
   trimAllocator(): void;
 }
@@ -89,7 +89,7 @@ export class HeapRelease {
   }
 }
 
-const threadHeap: ThreadHeap = {
+export const threadHeap: ThreadHeap = {
   usedBytes() {
     const { heapTotal, external } = Deno.memoryUsage();
     return heapTotal + external;

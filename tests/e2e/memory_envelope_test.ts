@@ -6,7 +6,7 @@ import { LOADS, withClients } from "../support/envelope_loads.ts";
 import { needsLinux } from "../support/needs.ts";
 import { connect, encodeCommand, plain } from "../support/resp_client.ts";
 import { type RunningServer, startServer } from "../support/server.ts";
-import { until } from "../support/server_numbers.ts";
+import { until, untilInfo } from "../support/server_numbers.ts";
 
 const LINUX = needsLinux("/proc");
 const FORMULA = "128 MiB + 1.5 × maxmemory + workers × (64 MiB + 6 × B) + connections × 16 KiB + O";
@@ -64,16 +64,24 @@ Deno.test("peak RSS stays within the manual's formula, and falls back", LINUX, a
 Deno.test("a script that fills the overdraft takes its data and one copy", LINUX, async () => {
   using data = new DataDirectory();
   const memory = ["--maxmemory", "128mb", "--maxmemory-policy", "noeviction"];
-  await using server = await startServer({
-    workers: 1,
-    flags: [...data.flags("always"), ...memory],
-  });
+  const flags = [...data.flags("always"), ...memory];
+  await using server = await startServer({ workers: 1, flags });
   using client = await connect(server.port, { timeoutMs: 120_000 });
   const beforeMib = statusMib(server, "VmHWM");
+  const emptyMib = statusMib(server, "RssAnon");
   const script = "for i = 1, 1e5 do redis.call('set', i, ARGV[1]) end";
   assert.match(String(plain(await client.command("EVAL", script, "0", "x".repeat(7000)))), /OOM/);
   const grownMib = statusMib(server, "VmHWM") - beforeMib;
   assert.ok(grownMib < 2 * 240 + 60, `${grownMib} MiB for 240 MiB of data`);
+
+  // Neither the record's buffer nor the larger overdraft outlasts the data.
+  await server.kill();
+  await using restarted = await startServer({ workers: 1, flags });
+  using other = await connect(restarted.port, { timeoutMs: 120_000 });
+  assert.ok(Number(plain(await other.command("DBSIZE"))) > 30_000);
+  await other.command("FLUSHALL");
+  await untilInfo(other, "maxmemory_hard_limit", 240 * 2 ** 20);
+  await untilBelow(restarted, emptyMib + 64);
 });
 
 Deno.test("2,000 clients take 30 MiB, which is returned when they leave", LINUX, async () => {

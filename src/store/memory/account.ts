@@ -143,6 +143,10 @@ export class Account {
     set(ACCOUNT_WAL_MAX, logBytesMax);
     set(ACCOUNT_UNWRITTEN_MAX, unwrittenBytesMax);
     set(ACCOUNT_UNKEYED_MAX, Math.max(0, bytes * BESIDE_PART - this.#ringBytes));
+    const keptBytes = Math.min(this.usedBytes, this.limitBytes);
+    if (keptBytes > Atomics.load(this.#words, ACCOUNT_PLANNED) * ACCOUNT_UNIT_BYTES) {
+      set(ACCOUNT_PLANNED, keptBytes);
+    }
     set(ACCOUNT_LIMIT, bytes);
   }
 
@@ -205,15 +209,23 @@ export class Account {
     return Math.max(limit - Math.max(0, this.#lent), this.#overdrawnLimit(this.overdraft));
   }
 
+  /** Lowers the base of the overdraft as keys that exceed the limit are removed. Call it regularly once they are loaded. */
+  lowerOverdraftBase(): void {
+    const words = this.#words, used = Atomics.load(words, ACCOUNT_USED);
+    if (used < Atomics.load(words, ACCOUNT_PLANNED)) Atomics.store(words, ACCOUNT_PLANNED, used);
+  }
+
   /**
-   * Counted from the planned limit, so that a cache whose limit was lowered can still be drained.
+   * Counted from the memory that was in use when the limit was lowered, or the data was loaded, if that is more than the
+   * limit. Such a cache can then still be drained.
    */
   #overdrawnLimit(eighths: number): number {
-    const words = this.#words;
-    const base = Math.max(Atomics.load(words, ACCOUNT_LIMIT), Atomics.load(words, ACCOUNT_PLANNED));
+    const words = this.#words, limit = Atomics.load(words, ACCOUNT_LIMIT);
+    const base = Math.max(limit, Atomics.load(words, ACCOUNT_PLANNED));
     const available = Math.max(0, Atomics.load(words, ACCOUNT_CAPACITY) - base);
-    return base +
-      Math.floor(Math.min(available, Math.max(base, OVERDRAFT_UNITS_MIN)) * eighths / 8);
+    // RENAME copies its key, which may be larger than the limit.
+    const size = Math.max(eighths === DRAINING_OVERDRAFT ? base : limit, OVERDRAFT_UNITS_MIN);
+    return base + Math.floor(Math.min(available, size) * eighths / 8);
   }
 
   /** The size of the WAL's ring. Set it before the limit. */
