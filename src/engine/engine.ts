@@ -345,7 +345,7 @@ export class Engine implements Runners {
       accounts.countErrors(this.silent, batch, this.#numberOf);
       this.silent.drop();
     }
-    if (next > from) this.#noteLast(session, next - 1);
+    if (next > from && this.#result.outcome !== WAIT) this.#noteLast(session, next - 1);
     counters[COUNTER.batches]++;
     counters[COUNTER.batchedCommands] += next - from;
     if (resp.out.errors.length > 0) accounts.countErrors(resp, batch, this.#numberOf);
@@ -517,6 +517,7 @@ export class Engine implements Runners {
     };
     result.outcome = WAIT;
     result.wait = wait;
+    session.lastCommand = command.name;
     result.writeReply = () => {
       if (wait.finish === null) return;
       const errorsBefore = reply.out.errors.length;

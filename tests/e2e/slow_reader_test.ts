@@ -135,6 +135,8 @@ Deno.test("unread large values count in omem and towards the soft limit", async 
   await stalled.send("GET k\r\n");
   const list = async () => String(plain(await other.command("CLIENT", "LIST")));
   await until("omem has tens of MB", list, (text) => /omem=[2-4]\d{7} /.test(text));
+  const largest = () => infoNumber(other, "client_recent_max_output_buffer");
+  await until("INFO has them too", largest, (bytes) => bytes > 20 * MIB);
   await other.command("CONFIG", "SET", "client-output-buffer-limit", "normal 0 8mb 1");
   await untilInfo(other, "client_output_buffer_limit_disconnections", 1);
   assert.equal(await infoNumber(other, "client_unsent_reply_disconnections"), 1);
@@ -159,6 +161,22 @@ Deno.test("a half-closed client gets its whole reply, and a cut reply is logged 
   for (const { client } of [late, killed, leaving]) client.close();
   await untilInfo(other, "client_unsent_reply_disconnections", 2);
   await untilLogged(server, /connection closed with unsent replies/, 2);
+});
+
+Deno.test("clients that stall on long replies are evicted, and the others are served", async () => {
+  await using server = await startServer({ workers: 1, flags: ["--maxmemory", "64mb"] });
+  using other = await connect(server.port, { timeoutMs: 60_000 });
+  const fields = Array.from({ length: 200 }, (_, i) => [`f${i}`, new Uint8Array(100_000)]);
+  await other.command("HSET", "hash", ...fields.flat());
+  const stalled = await Promise.all(Array.from({ length: 8 }, () => connect(server.port)));
+  for (const client of stalled) await client.send(encodeCommand(["HGETALL", "hash"]));
+  await until("some are evicted", () => infoNumber(other, "evicted_clients"), (count) => count > 2);
+  await until(
+    "the log names the limit",
+    () => server.output().stderr,
+    (text) => text.includes(`replies of all clients exceeded ${32 * MIB} bytes`),
+  );
+  for (const client of stalled) client.close();
 });
 
 Deno.test("[long] long replies to many clients that read wait for each other, and none is cut", async () => {

@@ -136,3 +136,22 @@ Deno.test("a client that blocks during another's large upload takes no job after
   await clients.untilBlocked(0);
   assert.deepEqual([await clients.ask("RPUSH jobs job"), await clients.ask("LLEN jobs")], [1, 1]);
 });
+
+Deno.test("INFO and CLIENT LIST show what waiting clients wait for", async () => {
+  await using server = await startServer({ workers: 1 });
+  using observer = await connect(server.port);
+  using timed = await connect(server.port);
+  using untimed = await connect(server.port);
+  using paused = await connect(server.port);
+  await timed.send("BLPOP queue 100\r\n");
+  await untimed.send("BLPOP queue 0\r\n");
+  await untilInfo(observer, "blocked_clients", 2);
+  await untilInfo(observer, "clients_in_timeout_table", 1);
+  await observer.command("CLIENT", "PAUSE", "100000", "WRITE");
+  await paused.send("PING\r\nSET key value\r\n");
+  await untilInfo(observer, "blocked_clients", 3);
+  assert.match(String(plain(await observer.command("CLIENT", "LIST"))), / flags=b .* cmd=set /);
+  await observer.command("CLIENT", "UNPAUSE");
+  await observer.command("RPUSH", "queue", "a", "b");
+  await untilInfo(observer, "clients_in_timeout_table", 0);
+});

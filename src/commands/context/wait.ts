@@ -115,6 +115,10 @@ export class Wait {
     this.#listeners.push(listener);
   }
 
+  get hasTimeout(): boolean {
+    return this.#timesOutAtMs !== Infinity;
+  }
+
   /** Cancels the wait with `onTimeout` after at most `ms`. */
   limit(ms: number): void {
     const atMs = performance.now() + ms;

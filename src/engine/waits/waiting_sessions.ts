@@ -25,11 +25,14 @@ export class WaitingSessions {
     const { counters } = this.#metrics, { isBlocked } = wait.kind;
     this.#all.set(session, { wait, command });
     session.isWaiting = isBlocked;
+    const isTimed = isBlocked && wait.hasTimeout;
     if (isBlocked) counters[COUNTER.clientsWaitingNow]++;
+    if (isTimed) counters[COUNTER.clientsTimedNow]++;
     wait.onEnd(() => {
       this.#all.delete(session);
       session.isWaiting = false;
       if (isBlocked) counters[COUNTER.clientsWaitingNow]--;
+      if (isTimed) counters[COUNTER.clientsTimedNow]--;
     });
     if (session.hasInputEnded) this.endInput(session);
   }

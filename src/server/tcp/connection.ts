@@ -620,6 +620,7 @@ export class Connection extends ClientSession
     const { counters } = this.#host, bytesMax = this.#host.unread.allBytesMax;
     if (counters[COUNTER.outputBytesNow] <= bytesMax) return;
     if (this.#output.bytes * counters[COUNTER.connectionsNow] <= bytesMax) return;
+    counters[COUNTER.clientsEvicted]++;
     this.dropAsSlow(
       `replies of all clients reached ${bytesMax} bytes, ${this.#output.bytes} from this client`,
     );

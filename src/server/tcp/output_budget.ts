@@ -123,6 +123,7 @@ export class OutputBudget {
       const isStalled = this.#stalledMs(backlog.client, backlog, nowMs) >= STALL_MS_MAX;
       // Down to half of the limit, so that the next commands do not wait again at once.
       if (!backlog.isWriting || !(isStalled || isOverdue) || !this.#exceeds(1 / 2)) continue;
+      this.#counters[COUNTER.clientsEvicted]++;
       backlog.client.dropAsSlow(
         `replies of all clients exceeded ${this.#limits.budgetBytes} bytes, ` +
           `${backlog.bytes} from this client`,

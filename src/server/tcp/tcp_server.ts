@@ -310,13 +310,21 @@ export class TcpServer {
       this.#options.log("warning", `${leftOut} log lines about clients suppressed`, "");
     }
     this.#logLines = 0;
-    const { settings } = this.#options;
+    const { settings, counters } = this.#options;
     this.#host.unread.renew();
     this.#host.pool.trim();
     this.#host.largeBuffers.trim();
     const nowMs = this.#options.engine.clock.nowMs();
     const idleMs = settings.idleTimeoutS * 1000, writeMs = settings.writeTimeoutS * 1000;
-    for (const connection of this.#connections) connection.sweep(nowMs, idleMs, writeMs);
+    let inputMax = 0, outputMax = 0;
+    for (const connection of this.#connections) {
+      connection.sweep(nowMs, idleMs, writeMs);
+      const { input, output } = connection.bufferedBytes();
+      inputMax = Math.max(inputMax, input);
+      outputMax = Math.max(outputMax, output);
+    }
+    counters[COUNTER.inputBytesMaxNow] = inputMax;
+    counters[COUNTER.outputBytesMaxNow] = outputMax;
   }
 }
 

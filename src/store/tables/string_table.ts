@@ -16,6 +16,7 @@ const EVICTABLE = 4;
 const COMPACTIONS = 5;
 /** Bytes of removed texts and of tombstones. */
 const DEAD = 6;
+const EVICTED = 7;
 /** A tombstone's text length. */
 const TOMBSTONE = -1;
 const HEADER_BYTES = 64;
@@ -209,6 +210,11 @@ export class StringTable {
     evictable.sort((a, b) => a.age - b.age);
     const evicted = new Set(evictable.slice(evictable.length >>> 1).map(({ name }) => name));
     this.#keepOnly((name) => !evicted.has(name));
+    this.#words[EVICTED] += evicted.size;
+  }
+
+  get evictedCount(): number {
+    return this.#words[EVICTED] >>> 0;
   }
 
   /** Compacts the table, keeping the texts for which `stays` is true. Requires the lock. */

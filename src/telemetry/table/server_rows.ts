@@ -65,7 +65,7 @@ export const SERVER_GROUPS: readonly MetricGroup[] = [
     { read: (s) => workers(s).map((worker) => worker.connections), stats: "connections_per_worker" },
     { read: (s) => messages(s).trackers, info: "tracking_clients" },
     { read: (s) => s.totals.watchedKeys, info: "total_watched_keys" },
-    ...zeros("cluster_connections clients_in_timeout_table"),
+    ...zeros("cluster_connections"),
   ]),
   group({ section: "Clients", items: workers, labels: { worker: (_, i) => i }, dashboard: "workers", rows: [
     { help: "Connections by the worker that serves them.", read: (worker) => worker.connections,
@@ -90,11 +90,12 @@ export const SERVER_GROUPS: readonly MetricGroup[] = [
     { read: (s) => messages(s).patterns, info: "pubsub_patterns" },
     { read: (s) => messages(s).shardChannels, info: "pubsubshard_channels" },
     { read: (s) => messages(s).trackedKeys, info: "tracking_total_keys" },
+    { read: (s) => s.store.scripts.evictedCount, info: "evicted_scripts" },
     { read: (s) => messages(s).trackedPrefixes, info: "tracking_total_prefixes" },
     { help: "Connections in MONITOR mode.", read: (s) => s.services.metrics.monitors, info: "monitors", prometheus: "mayfly_monitors" },
     { help: "Contended lock acquisitions.", read: (s) => sumOf(s.store.shardStats(), (shard) => shard.lockWaits), info: "lock_waits" },
     ...zeros(`total_net_repl_input_bytes total_net_repl_output_bytes instantaneous_input_repl_kbps
-      instantaneous_output_repl_kbps sync_full sync_partial_ok sync_partial_err evicted_clients
+      instantaneous_output_repl_kbps sync_full sync_partial_ok sync_partial_err
       total_eviction_exceeded_time current_eviction_exceeded_time latest_fork_usec total_forks migrate_cached_sockets
       slave_expires_tracked_keys active_defrag_hits active_defrag_misses active_defrag_key_hits active_defrag_key_misses
       total_active_defrag_time current_active_defrag_time tracking_total_items unexpected_error_replies

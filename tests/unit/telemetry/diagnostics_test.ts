@@ -1,6 +1,7 @@
 // INFO, STATS and CLIENT INFO report what the commands before them did.
 import assert from "node:assert/strict";
 import { ERROR_CODES_MAX } from "../../../src/limits.ts";
+import { EVICTABLE_TEXTS_MAX } from "../../../src/store/tables/string_table.ts";
 import {
   createLabelledMemory,
   LabelledCounters,
@@ -143,4 +144,10 @@ Deno.test("each Prometheus family has one help text, in its first row", () => {
       name,
     );
   }
+});
+
+Deno.test("INFO counts the scripts that were evicted from the cache", async () => {
+  const { engine, info } = start(), text = new TextEncoder().encode("return 1");
+  for (let i = 0; i <= EVICTABLE_TEXTS_MAX; i++) engine.store.scripts.put(`${i}`, text, true);
+  assert.equal((await info()).evicted_scripts, String(EVICTABLE_TEXTS_MAX / 2));
 });
