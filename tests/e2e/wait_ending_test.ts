@@ -155,3 +155,18 @@ Deno.test("INFO and CLIENT LIST show what waiting clients wait for", async () =>
   await observer.command("RPUSH", "queue", "a", "b");
   await untilInfo(observer, "clients_in_timeout_table", 0);
 });
+
+Deno.test("a blocked client that leaves after a long pipeline takes no element", async () => {
+  await using server = await startServer({ workers: 1, flags: ["--maxmemory", "48mb"] });
+  using observer = await connect(server.port);
+  const set = encodeCommand(["SET", "key", new Uint8Array(2 * 2 ** 20)]);
+  // Together they exceed the limit on a worker's input.
+  const clients = await Promise.all(Array.from({ length: 40 }, () => connect(server.port)));
+  for (const client of clients) await client.send("BLPOP queue 0\r\n");
+  await untilInfo(observer, "blocked_clients", clients.length);
+  await Promise.allSettled(clients.map((client) => client.send(set)));
+  for (const client of clients) client.close();
+  await untilInfo(observer, "blocked_clients", 0);
+  await observer.command("RPUSH", "queue", "job");
+  assert.equal(plain(await observer.command("LLEN", "queue")), 1);
+});

@@ -469,9 +469,28 @@ export class Connection extends ClientSession
       if (this.#ahead!.filled < WATCHED_INPUT_BYTES) return true;
       // Later writes stay in the socket, which slows their client down.
       if (this.#wait.kind.atInputEnd === "continue") return false;
+      if (this.#wait.kind.atInputEnd === "close") return this.#keepsReading();
     }
     return this.#ahead!.bytes + this.#output.bytes < unread.clientBytesMax &&
       counters[COUNTER.inputBytesNow] < unread.allBytesMax / 2;
+  }
+
+  /**
+   * A client in a blocking pop must be read to the end of its input, or it would take an element after it has left.
+   * Disconnects it if there is no memory for that.
+   */
+  #keepsReading(): boolean {
+    if (this.#isClosed) return false;
+    const { counters } = this.#host, bytesMax = this.#allRequestsBytesMax();
+    if (counters[COUNTER.inputBytesNow] <= bytesMax) return true;
+    counters[COUNTER.connectionsDroppedLarge]++;
+    this.#drop(`requests behind blocking commands reached ${bytesMax} bytes`);
+    return false;
+  }
+
+  /** There is always space for one request of the largest size, also if `maxmemory` is small. */
+  #allRequestsBytesMax(): number {
+    return Math.max(this.#host.unread.allBytesMax, this.#requestBytesMax());
   }
 
   onRoom(): void {
@@ -542,8 +561,7 @@ export class Connection extends ClientSession
     counters[COUNTER.inputBytesNow] += input - this.#countedInput;
     this.#countedInput = input;
     this.#countOutput();
-    // One request of the maximum size is always allowed, even with a small maxmemory.
-    const requestsMax = Math.max(this.#host.unread.allBytesMax, this.#requestBytesMax());
+    const requestsMax = this.#allRequestsBytesMax();
     if (counters[COUNTER.inputBytesNow] > requestsMax && input > requestsMax / 64) {
       this.#drop(`unfinished requests of all clients reached ${requestsMax} bytes`);
     }
