@@ -209,6 +209,8 @@ export interface CommandDefinition {
    * that store one.
    */
   readonly cachedRead?: { readonly type: number; readonly writers: readonly string[] };
+  /** For a write: whether the call compares its key's value with one that the client has read. */
+  readonly comparesValue?: (c: CommandContext) => boolean;
   /** For READ_EACH: the number of replies per key, if it is not one. */
   readonly repliesPerKey?: number;
 

@@ -4,9 +4,10 @@ import type { Command } from "../commands/command.ts";
 import * as K from "../commands/command_definition.ts";
 import type { CommandContext, Finish } from "../commands/context/context.ts";
 import { INTERNAL_ERROR } from "../protocol/error_replies.ts";
+import type { KeyRange } from "../store/store.ts";
 import type { ChangeRunner } from "./change_runner.ts";
 import type { CommandFailures } from "./command_failures.ts";
-import { lastKeyOf } from "./command_keys.ts";
+import { keysOf, lastKeyOf } from "./command_keys.ts";
 import type { HeldShards } from "./held_shards.ts";
 import { tellMisses } from "./miss_events.ts";
 import { noteReads } from "./read_notes.ts";
@@ -49,6 +50,7 @@ export class HeldCommands {
     c.needsLock = false;
     c.retry.clear();
     if (c.session.tracking !== null) noteReads(c, command);
+    if (this.#changes.rules.isActive && !command.mayWrite) this.#noteSeen(command);
     switch (command.kind) {
       case K.UNLOCKED:
         if (finish !== null) finish(c.reply);
@@ -71,8 +73,20 @@ export class HeldCommands {
     }
   }
 
+  /** The transaction that starts depends on the key's value. */
+  noteWatched(key: KeyRange): void {
+    if (this.#changes.rules.isActive) this.#changes.rules.noteSeen(key);
+  }
+
+  #noteSeen(command: Command): void {
+    if (command.kind === K.UNLOCKED) return;
+    const c = this.#context, { count, positions } = keysOf(c, command);
+    for (let i = 0; i < count; i++) this.#changes.rules.noteSeen(c.key(positions[i]));
+  }
+
   /** Serves blocked clients after the last command, while `shards` are still held. */
   serveKeys(shards: HeldShards): void {
+    this.#changes.rules.forgetSeen();
     if (this.#changes.keys.isDue) this.#changes.keys.serve(shards);
   }
 

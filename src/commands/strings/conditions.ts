@@ -31,6 +31,12 @@ export function valueCondition(c: CommandContext, index: number): ValueCondition
   return null;
 }
 
+/** Whether an argument from `from` on names a condition. */
+export function hasValueCondition(c: CommandContext, from: number): boolean {
+  for (let i = from; i < c.argCount; i++) if (valueCondition(c, i) !== null) return true;
+  return false;
+}
+
 /** Returns the error text if the operand at argument `index` is invalid, otherwise null. */
 export function operandError(
   c: CommandContext,
@@ -121,6 +127,7 @@ export const CONDITION_COMMANDS: readonly Command[] = [
     since: "8.4.0",
     complexity: "O(1)",
     summary: "Delete a key, optionally depending on its value or digest",
+    comparesValue: (c) => hasValueCondition(c, 2),
     run: delex,
   }),
   defineCommand({
@@ -135,6 +142,7 @@ export const CONDITION_COMMANDS: readonly Command[] = [
     since: "9.0.0",
     complexity: "O(1)",
     summary: "Delete a key if it has the given value",
+    comparesValue: () => true,
     run: delifeq,
   }),
   defineCommand({

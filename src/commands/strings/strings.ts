@@ -16,7 +16,7 @@ import {
   READ_EACH,
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { isConditionMet, operandError } from "./conditions.ts";
+import { hasValueCondition, isConditionMet, operandError } from "./conditions.ts";
 import { readExpiry, readSetOptions, type SetOptions, timeForm } from "./set_options.ts";
 
 const options: SetOptions = {
@@ -296,6 +296,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Set the value of a key, with an optional condition and TTL",
+    comparesValue: (c) => hasValueCondition(c, 3),
     run: set,
   }),
   defineCommand({

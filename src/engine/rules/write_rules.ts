@@ -66,6 +66,8 @@ export class WriteRules {
   readonly #state: RuleState;
   /** In ascending order of their argument index. */
   #keys: WrittenKey[] = [];
+  /** The keys under `soft-ttl` that the running transaction or script has read or watched. */
+  readonly #seen = new Set<string>();
 
   constructor(context: CommandContext, effects: EffectSink | null, room: MemoryReservation) {
     this.#context = context;
@@ -77,6 +79,17 @@ export class WriteRules {
   /** Whether writes must go through `run()`. */
   get isActive(): boolean {
     return this.rules.affectsWrites || this.#state.hasMarkedKeys;
+  }
+
+  /** The running transaction or script depends on the key's value, so its writes must not hide a stale one. */
+  noteSeen(key: EffectKey): void {
+    const bytes = bytesOf(key), rule = this.rules.find(bytes, 0, bytes.length);
+    if (rule !== null && rule.softTtlMs > 0) this.#seen.add(nameOf(key));
+  }
+
+  /** The transaction or script has ended. */
+  forgetSeen(): void {
+    if (this.#seen.size > 0) this.#seen.clear();
   }
 
   /** Runs the handler of a write whose shards are locked. Like a handler, it may request a retry. */
@@ -125,23 +138,23 @@ export class WriteRules {
     const c = this.#context,
       { count, positions, specs } = keysOf(c, command),
       keys: WrittenKey[] = [];
-    const { isMigrating } = this.#state;
     for (let i = 0; i < count; i++) {
       // COPY stores its second key in the target database only.
       if (c.targetIndex !== 0 && i > 0) continue;
-      keys.push(this.#inspectKey(positions[i], isMigrating, command.keys[specs[i]].flags));
+      keys.push(this.#inspectKey(command, positions[i], command.keys[specs[i]].flags));
     }
-    if (c.targetIndex !== 0) keys.push(this.#inspectKey(c.targetIndex, isMigrating, "OW"));
+    if (c.targetIndex !== 0) keys.push(this.#inspectKey(command, c.targetIndex, "OW"));
     return keys.length > 1 ? keys.sort((a, b) => a.index - b.index) : keys;
   }
 
-  #inspectKey(index: number, isMigrating: boolean, access: string): WrittenKey {
-    const c = this.#context, { start, end } = c.key(index);
+  #inspectKey(command: Command, index: number, access: string): WrittenKey {
+    const c = this.#context, { start, end } = c.key(index), { isMigrating } = this.#state;
     const rule = this.rules.find(c.batch.bytes, start, end), ref = c.peek(index);
     const isRuled = (rule !== null && affectsWrites(rule)) ||
       (ref !== 0 && record.hasCacheRuleState(c.shard, ref));
     const isRefreshed = ref !== 0 && rule !== null && !access.startsWith("RO") &&
-      isMissingForClient(c, index, rule);
+      isMissingForClient(c, index, rule) && !this.#seen.has(nameOf(c.key(index))) &&
+      command.definition.comparesValue?.(c) !== true;
     return {
       index,
       rule,
@@ -251,6 +264,10 @@ export class WriteRules {
   }
 }
 
-function nameOf({ database, view, start, end }: EffectKey): string {
-  return `${database} ${latin1(new Uint8Array(view.buffer, view.byteOffset + start, end - start))}`;
+function bytesOf({ view, start, end }: EffectKey): Uint8Array {
+  return new Uint8Array(view.buffer, view.byteOffset + start, end - start);
+}
+
+function nameOf(key: EffectKey): string {
+  return `${key.database} ${latin1(bytesOf(key))}`;
 }

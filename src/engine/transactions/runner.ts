@@ -121,6 +121,7 @@ export class TransactionRunner implements Transactions {
       c.isInTransaction = true;
       c.isLocked = true;
       this.room.beginAtomic();
+      for (const { key } of transaction.watches) this.held.noteWatched(key);
       this.#runAll(c, transaction);
       this.held.serveKeys(this.#plan.shards);
       c.isLocked = false;

@@ -58,6 +58,32 @@ Deno.test("the first write after a soft-ttl miss starts from an absent key, also
   assertRecovered();
 });
 
+Deno.test("a write that depends on the stale value changes that value", async () => {
+  const { time, logged, holder, other, miss, assertRecovered } = createServer();
+  const readAndIncrement = (read: string) =>
+    holder.send(["EVAL", `redis.call('GET', '${read}') redis.call('INCR', 'llm:n')`, "0"]);
+  await miss("SET llm:n 10", "GET llm:n");
+  await readAndIncrement("llm:n");
+  assert.equal(await other.run("GET llm:n"), "11");
+  await miss("SET llm:n 10", "GET llm:n");
+  await readAndIncrement("llm:other");
+  assert.equal(await other.run("GET llm:n"), "1");
+  for (const start of [["WATCH llm:h", "MULTI"], ["MULTI", "HLEN llm:h"]]) {
+    await miss("HSET llm:h old 1", "HGETALL llm:h");
+    for (const line of [...start, "HSET llm:h new 2", "EXEC"]) await holder.run(line);
+    assert.equal(await other.run("HGETALL llm:h"), "old 1 new 2");
+  }
+  await miss("SET llm:a old", "GET llm:a");
+  for (const line of ["DELIFEQ llm:a wrong", "DELEX llm:a IFEQ wrong"]) await holder.run(line);
+  assert.equal(await holder.run("SET llm:a new IFEQ old"), "OK");
+  const http = new HttpPath({ path: logged.path });
+  time.nowMs += 61_000;
+  assert.equal((await http.request("/v1/keys/llm:a")).status, 404);
+  const headers = { "if-match": (await http.request("/v1/keys/llm:a")).headers.get("etag")! };
+  assert.ok((await http.request("/v1/keys/llm:a", { method: "PUT", body: "newer", headers })).ok);
+  assertRecovered();
+});
+
 Deno.test("a write that fails or stores nothing leaves the stale value, and a deletion does not", async () => {
   const { holder, other, miss, assertRecovered } = createServer();
   await miss("SET llm:a old", "GET llm:a");
