@@ -126,7 +126,7 @@ export class Engine implements Runners {
       shards,
     );
     const blocked = new BlockedClients(store, metrics.workerIndex);
-    this.#waiting = new WaitingSessions(metrics);
+    this.#waiting = new WaitingSessions(metrics, this.clock);
     this.#readRules = new ReadRules(
       this.#context,
       effects,

@@ -56,6 +56,11 @@ export abstract class ClientSession implements Session {
     this.lastCommandAtMs = createdAtMs;
   }
 
+  /** Whether it receives messages without sending commands, and so is never idle. */
+  get isListening(): boolean {
+    return this.subscriptions !== null || this.isMonitor;
+  }
+
   abstract readonly id: number;
   abstract readonly readMode: ReadMode;
   abstract push(bytes: Uint8Array, waitingBytesMax: number): void;

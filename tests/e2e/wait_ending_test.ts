@@ -1,5 +1,6 @@
 // How waits end, and in which order, over real sockets: disconnects, half-closes, rule changes and CLIENT PAUSE.
 import assert from "node:assert/strict";
+import { SocketPeer } from "../support/http_client.ts";
 import { connect, encodeCommand, plain, type RespClient } from "../support/resp_client.ts";
 import { type RunningServer, startServer } from "../support/server.ts";
 import { infoNumber, untilInfo } from "../support/server_numbers.ts";
@@ -169,4 +170,28 @@ Deno.test("a blocked client that leaves after a long pipeline takes no element",
   await untilInfo(observer, "blocked_clients", 0);
   await observer.command("RPUSH", "queue", "job");
   assert.equal(plain(await observer.command("LLEN", "queue")), 1);
+});
+
+Deno.test("waiting clients and monitors are not idle, and the end of a wait is activity", async () => {
+  await using server = await startServer({ workers: 1 });
+  using observer = await connect(server.port);
+  using blocked = await connect(server.port);
+  using monitor = await connect(server.port);
+  await using socket = await SocketPeer.open(server.httpPort);
+  const id = String(plain(await blocked.command("CLIENT", "ID")));
+  await monitor.command("MONITOR");
+  await blocked.send("BLPOP queue 0\r\n");
+  socket.send({ command: ["BLPOP", "queue", "0"] });
+  await untilInfo(observer, "blocked_clients", 2);
+  using idle = await connect(server.port);
+  await idle.command("CONFIG", "SET", "timeout", "3");
+  await untilInfo(observer, "connected_clients", 4);
+  await observer.command("CONFIG", "SET", "timeout", "0");
+  assert.equal(await infoNumber(observer, "blocked_clients"), 2);
+  await observer.command("RPUSH", "queue", "a", "b");
+  await blocked.reply();
+  const line = String(plain(await observer.command("CLIENT", "LIST", "ID", id)));
+  const [age, idleS] = / age=(\d+) idle=(\d+) /.exec(line)!.slice(1).map(Number);
+  assert.ok(idleS <= age - 2, line);
+  assert.equal(await infoNumber(observer, "connected_clients"), 4);
 });

@@ -1,4 +1,5 @@
 // The sessions of one worker whose command waits, and the events from outside that end any kind of wait.
+import type { Clock } from "../../clock.ts";
 import type { Command } from "../../commands/command.ts";
 import type { Wait } from "../../commands/context/wait.ts";
 import { HALF_CLOSED_WAIT_MS } from "../../limits.ts";
@@ -12,11 +13,13 @@ interface WaitingCommand {
 }
 
 export class WaitingSessions {
+  readonly #clock: Clock;
   readonly #metrics: WorkerMetrics;
   /** In order of arrival. */
   readonly #all = new Map<Session, WaitingCommand>();
 
-  constructor(metrics: WorkerMetrics) {
+  constructor(metrics: WorkerMetrics, clock: Clock) {
+    this.#clock = clock;
     this.#metrics = metrics;
   }
 
@@ -31,6 +34,8 @@ export class WaitingSessions {
     wait.onEnd(() => {
       this.#all.delete(session);
       session.isWaiting = false;
+      // The time of a wait does not count towards the idle timeout.
+      if (isBlocked) session.lastCommandAtMs = this.#clock.nowMs();
       if (isBlocked) counters[COUNTER.clientsWaitingNow]--;
       if (isTimed) counters[COUNTER.clientsTimedNow]--;
     });

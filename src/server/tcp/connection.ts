@@ -598,7 +598,7 @@ export class Connection extends ClientSession
         this.dropAsSlow(`no reply was read for ${writeTimeoutMs / 1000} s`);
       } else this.#dropOverShare();
     } else if (
-      idleTimeoutMs > 0 && this.subscriptions === null && this.#wait === null &&
+      idleTimeoutMs > 0 && !this.isListening && this.#wait === null &&
       nowMs - Math.max(this.lastCommandAtMs, this.#busyAtMs) >= idleTimeoutMs
     ) {
       counters[COUNTER.connectionsDroppedIdle]++;

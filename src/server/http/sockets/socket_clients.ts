@@ -109,7 +109,7 @@ export class SocketClients {
       client.sweep();
       if (idleTimeoutMs === 0 || client.session.isClosing) continue;
       if (this.#subscribers.has(client) || this.#dashboards.has(client)) continue;
-      if (client.session.subscriptions !== null) continue;
+      if (client.session.isListening || client.session.isWaiting) continue;
       if (nowMs - client.session.lastCommandAtMs < idleTimeoutMs) continue;
       this.#tools.counters[COUNTER.connectionsDroppedIdle]++;
       client.close(CLOSE_NORMAL, "idle");
