@@ -1,7 +1,6 @@
 // A no-op replacement for the engine's per-batch statistics, used to measure their cost. No server
 // flag turns them off.
 import type { BatchAccounts } from "../../src/engine/batch_accounts.ts";
-import type { Finish } from "../../src/commands/context/context.ts";
 import type { Services } from "../../src/commands/services.ts";
 import type { WorkerMetrics } from "../../src/telemetry/metrics.ts";
 import type { ReplyWriter } from "../../src/protocol/reply_writer.ts";
@@ -27,6 +26,7 @@ class SilentAccounts implements Accounts {
   endNested(): void {}
   endScript(): void {}
   flush(): void {}
+  countLateErrors(): void {}
   noteLookup(): void {}
   noteMonitored(): void {}
   end(): void {}
@@ -45,10 +45,6 @@ class SilentAccounts implements Accounts {
 
   beginAlone(): number {
     return 0;
-  }
-
-  countingLate(parked: Promise<Finish>): Promise<Finish> {
-    return parked;
   }
 
   countErrors(reply: ReplyWriter): void {

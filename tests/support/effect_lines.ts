@@ -111,7 +111,9 @@ export class EffectLines implements EffectLog {
     return true;
   }
 
-  beginAtomic(): void {}
+  beginAtomic(): boolean {
+    return true;
+  }
 
   admitEviction(): boolean {
     return this.admitAdditional();

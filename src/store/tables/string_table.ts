@@ -262,11 +262,13 @@ export class StringTable {
     while (Atomics.compareExchange(words, LOCK, 0, 1) !== 0) {
       Atomics.wait(words, LOCK, 1, WAIT_MS);
     }
-    this.#readOn();
-    const result = use();
-    Atomics.store(words, LOCK, 0);
-    Atomics.notify(words, LOCK, 1);
-    return result;
+    try {
+      this.#readOn();
+      return use();
+    } finally {
+      Atomics.store(words, LOCK, 0);
+      Atomics.notify(words, LOCK, 1);
+    }
   }
 }
 

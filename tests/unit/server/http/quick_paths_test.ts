@@ -4,11 +4,8 @@ import assert from "node:assert/strict";
 import { COMMAND_NAMES } from "../../../../src/engine/command_numbers.ts";
 import { COUNTER } from "../../../../src/telemetry/metrics.ts";
 import { RequestBatch, STYLE_RESP } from "../../../../src/protocol/request_batch.ts";
-import {
-  type PlainPutter,
-  putPlainEntry,
-  putPlainKeys,
-} from "../../../../src/server/http/json/plain_bodies.ts";
+import { putPlainEntry, putPlainKeys } from "../../../../src/server/http/json/plain_bodies.ts";
+import type { PlainPutter } from "../../../../src/server/command_runner.ts";
 import { parsePut } from "../../../../src/server/http/json/put_body.ts";
 import { headerOf, wholeText } from "../../../../src/runtime/request_parts.ts";
 import { contentLength } from "../../../../src/server/http/content_length.ts";
