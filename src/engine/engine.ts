@@ -198,6 +198,12 @@ export class Engine implements Runners {
     counters[COUNTER.misses] += misses;
   }
 
+  /** Counts the errors that were written outside of a batch. */
+  countErrors({ out: { errors } }: ReplyWriter): void {
+    this.metrics.countErrors(errors.texts);
+    errors.length = 0;
+  }
+
   get isReplica(): boolean {
     return this.#router !== null && this.#router.isReplica;
   }
@@ -276,10 +282,7 @@ export class Engine implements Runners {
     }
     reply.continueArray?.(0);
     this.countLookups(c.hits, c.misses);
-    if (out.errors.length > 0) {
-      this.metrics.countErrors(out.errors.texts);
-      out.errors.length = 0;
-    }
+    if (out.errors.length > 0) this.countErrors(reply);
   }
 
   #begin(session: Session, batch: RequestBatch, from: number, resp: ReplyWriter): void {

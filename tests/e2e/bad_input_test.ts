@@ -89,12 +89,14 @@ const PROTOCOL_ERRORS: readonly [what: string, input: string, reply: string][] =
 for (const [what, input, reply] of PROTOCOL_ERRORS) {
   Deno.test(`server answers and closes that connection alone on ${what}`, async () => {
     const before = await infoNumber(witness, "protocol_errors");
+    const repliesBefore = await infoNumber(witness, "total_error_replies");
     using client = await connect(server.port);
     // Valid commands before the error are answered, those after it are not.
     const sent = client.send(`PING\r\n${input}PING\r\n`).catch(() => {});
     assert.equal(latin1(await client.readToEnd()), `+PONG\r\n-ERR Protocol error: ${reply}\r\n`);
     await sent;
     assert.equal(await infoNumber(witness, "protocol_errors"), before + 1);
+    assert.equal(await infoNumber(witness, "total_error_replies"), repliesBefore + 1);
     assert.equal(plain(await witness.command("EXISTS", "k")), 0);
   });
 }

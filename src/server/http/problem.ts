@@ -1,4 +1,5 @@
 // HTTP errors as problem details (RFC 9457), and the status of each command error.
+import { UNBLOCKED_BY_ROLE } from "../../protocol/error_replies.ts";
 
 const PROBLEM_TYPE = "application/problem+json";
 
@@ -81,6 +82,7 @@ export function commandProblem(text: string): Response {
   const code = text.slice(0, Math.max(0, text.indexOf(" ")));
   // Only a replica replies this, and its primary can take the request.
   if (code === "READONLY") return problem("elsewhere", text);
+  if (text === UNBLOCKED_BY_ROLE) return problem("unavailable", text);
   if (code === "MOVED") return problem("elsewhere", text, { [OWNER_HEADER]: text.split(" ")[2] });
   return problem(BY_CODE[code] ?? "command-error", text);
 }

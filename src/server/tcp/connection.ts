@@ -326,6 +326,7 @@ export class Connection extends ClientSession
     if (!batch.closeSilently) {
       const reply = batch.errorStyle === STYLE_TEXT ? this.#host.text : this.#host.resp;
       reply.error(`ERR Protocol error: ${batch.error}`);
+      this.#host.engine.countErrors(reply);
       this.#host.log(`protocol error: ${batch.error}`, this);
     }
     this.isClosing = true;

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import type { GroupFacts, MemberFacts } from "../../../../src/process/shared_cluster_state.ts";
 import { withOwnerLocation } from "../../../../src/server/http/owner_redirects.ts";
+import { UNBLOCKED_BY_ROLE } from "../../../../src/protocol/error_replies.ts";
 import { commandProblem } from "../../../../src/server/http/problem.ts";
 
 const member = (port: number, http?: string): MemberFacts => ({
@@ -35,5 +36,6 @@ Deno.test("a request for another node's key is sent to its HTTP, with path and q
   assert.equal(written.headers.get("location"), "http://10.0.0.2:7101/v1/keys/a%20b?db=0");
   assert.equal(ask("MOVED 5 10.0.0.2:7002").status, 503, "it has no HTTP");
   assert.equal(ask("CLUSTERDOWN Hash slot not served").status, 503);
+  assert.equal(ask(UNBLOCKED_BY_ROLE).status, 503);
   assert.equal(ask("ERR syntax error").status, 400);
 });
