@@ -59,7 +59,11 @@ function paths(value: unknown, path = ""): string[] {
 async function dashboardNames(httpPort: number): Promise<string[]> {
   const socket = new WebSocket(`ws://127.0.0.1:${httpPort}/ws`), seen: Record<string, unknown> = {};
   socket.onopen = () => socket.send('{"subscribe":"dashboard"}');
-  socket.onmessage = ({ data }) => Object.assign(seen, JSON.parse(data).dashboard);
+  socket.onmessage = ({ data }) => {
+    const { samples, ...rest } = JSON.parse(data).dashboard ?? {};
+    // A server that has just started has no sample yet.
+    Object.assign(seen, rest, samples?.heat.length > 0 ? { samples } : {});
+  };
   await until(
     "the dashboard's data",
     () => Promise.resolve(seen),

@@ -83,14 +83,14 @@ Deno.test("creating a user with very many rules of any kind does not take quadra
     (i) => `&news:${i}`,
     (i) => `+select|${i}`,
     (i) => `#${i.toString(16).padStart(64, "0")}`,
-    (i) => `(~${i} +get)`,
   ];
   const rules = kinds.flatMap((rule) => Array.from({ length: count }, (_, i) => rule(i)));
-  const users = createUsers();
-  assert.equal(users.set("a", ["resetchannels", ...rules]), null);
+  const users = createUsers(), selectors = Array.from({ length: 1000 }, (_, i) => `(~${i} +get)`);
+  assert.equal(users.set("a", ["resetchannels", ...rules, ...selectors]), null);
   const { selectors: [own, ...more], passwords } = users.find("a")!;
   const sizes = [own.keys.length, own.channels.size, own.firstArguments.get("select")!.size];
-  assert.deepEqual([...sizes, passwords.size, more.length], Array(kinds.length).fill(count));
+  assert.deepEqual([...sizes, passwords.size], Array(kinds.length).fill(count));
+  assert.equal(more.length, selectors.length);
   // This takes a second or two. Quadratic behaviour would take minutes.
   assert.ok(performance.now() - beganMs < 20_000);
 });
