@@ -1,7 +1,7 @@
 // Microbenchmarks of a command's whole path without a socket: parser, engine, store and reply.
 //
 // MAYFLY_BENCH_TOY shrinks the store, which only proves that the benchmarks run.
-import { EnginePath } from "../tests/support/engine_path.ts";
+import { EnginePath } from "../tests/support/engine/engine_path.ts";
 import { isToy } from "./toy_size.ts";
 
 const KEYS = isToy ? 1_000 : 100_000;

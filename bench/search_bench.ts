@@ -1,8 +1,8 @@
 // The search index by itself, without engine or socket. `bench/search/` measures a whole server.
 //
 // MAYFLY_BENCH_TOY makes the index small, which only proves that the benchmarks run.
-import { IndexedStore, vectorField } from "../tests/support/indexed_store.ts";
-import { syntheticVectors } from "../tests/support/synthetic_vectors.ts";
+import { IndexedStore, vectorField } from "../tests/support/engine/indexed_store.ts";
+import { syntheticVectors } from "../tests/support/data/synthetic_vectors.ts";
 import { isToy } from "./toy_size.ts";
 
 const COUNT = isToy ? 500 : 10_000;

@@ -1,6 +1,6 @@
 // Measures slot migrations under write load: adding groups, and moving one large hash.
 import { Cluster } from "ioredis";
-import { ask, untilReply } from "../../tests/support/node_group.ts";
+import { ask, untilReply } from "../../tests/support/servers/node_group.ts";
 import type { ClusterProcesses } from "../../tools/cluster/cluster_processes.ts";
 import { numberedKey, sendRequests } from "../peers/load/request_loader.ts";
 

@@ -2,7 +2,7 @@
 // load. NATS servers, nodes and clients share this machine, so compare figures only within a run.
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
-import { untilReply } from "../../tests/support/node_group.ts";
+import { untilReply } from "../../tests/support/servers/node_group.ts";
 import {
   ClusterProcesses,
   findNats,

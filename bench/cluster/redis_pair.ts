@@ -1,5 +1,5 @@
 // A Redis Cluster of one primary with a replica, to compare a shard group with.
-import { connect, plain, type RespClient } from "../../tests/support/resp_client.ts";
+import { connect, plain, type RespClient } from "../../tests/support/clients/resp_client.ts";
 import { type Child, startChild } from "../peers/servers/children.ts";
 import { freePort } from "../peers/servers/peers.ts";
 

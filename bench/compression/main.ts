@@ -6,9 +6,14 @@
 // The server has one worker. The client shares the machine, so only server CPU time is reported.
 import { Command } from "commander";
 import { integerParser } from "../../src/cli/client/client_options.ts";
-import { connect, encodeCommand, plain, type RespClient } from "../../tests/support/resp_client.ts";
-import { startServer } from "../../tests/support/server.ts";
-import { infoNumber } from "../../tests/support/server_numbers.ts";
+import {
+  connect,
+  encodeCommand,
+  plain,
+  type RespClient,
+} from "../../tests/support/clients/resp_client.ts";
+import { startServer } from "../../tests/support/servers/server.ts";
+import { infoNumber } from "../../tests/support/servers/server_numbers.ts";
 import { describeMachine } from "../peers/report/machine.ts";
 import { processCpuUs } from "../peers/servers/process_cpu.ts";
 import { median } from "../peers/report/statistics.ts";

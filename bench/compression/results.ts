@@ -1,5 +1,5 @@
 // Seeded synthetic values of a given length, like those that inference services cache.
-import { type Random, randomFrom } from "../../tests/support/store_access.ts";
+import { type Random, randomFrom } from "../../tests/support/store/store_access.ts";
 
 const encoder = new TextEncoder();
 const WORDS =

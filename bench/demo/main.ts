@@ -1,8 +1,8 @@
 // Runs the same LLM cache traffic without and with a cache rule, and prints model calls and
 // latency.
 import { Command, InvalidArgumentError } from "commander";
-import { connect, plain } from "../../tests/support/resp_client.ts";
-import { startServer } from "../../tests/support/server.ts";
+import { connect, plain } from "../../tests/support/clients/resp_client.ts";
+import { startServer } from "../../tests/support/servers/server.ts";
 import { startRetrieval } from "./retrieval.ts";
 import { type Measurement, runTraffic, type Traffic } from "./traffic.ts";
 

@@ -1,6 +1,6 @@
 // A small vector index with a few queries per second, so that the dashboard has an index to show.
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, ErrorReply } from "../../tests/support/resp_client.ts";
+import { connect, ErrorReply } from "../../tests/support/clients/resp_client.ts";
 
 const DOCUMENTS = 500;
 const DIMENSIONS = 128;

@@ -1,6 +1,6 @@
 // Clients that cache a simulated model's answers with plain GET and SET.
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect } from "../../tests/support/resp_client.ts";
+import { connect } from "../../tests/support/clients/resp_client.ts";
 import { createZipf } from "../leases/zipf.ts";
 
 export interface Traffic {

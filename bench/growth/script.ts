@@ -6,7 +6,7 @@
 //   [f# v]      these arguments N times, with # from 1 to N
 //   * A         the command N times, with # from 1 to N
 //   & A         another client sends the command, and may block or stay subscribed
-import { encodeCommands } from "../../tests/support/engine_client.ts";
+import { encodeCommands } from "../../tests/support/engine/engine_client.ts";
 
 export interface Request {
   /** RESP, as Latin-1. */

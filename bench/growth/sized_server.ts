@@ -1,6 +1,6 @@
 // An engine in this thread, filled to one size, on which scripts run.
-import { EngineClient, errorOf, parseReplies } from "../../tests/support/engine_client.ts";
-import { EnginePath } from "../../tests/support/engine_path.ts";
+import { EngineClient, errorOf, parseReplies } from "../../tests/support/engine/engine_client.ts";
+import { EnginePath } from "../../tests/support/engine/engine_path.ts";
 import { expand, type Request } from "./script.ts";
 
 export class SizedServer {

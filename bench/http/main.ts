@@ -6,7 +6,7 @@
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
 import { integerParser } from "../../src/cli/client/client_options.ts";
-import { freePort, startServer } from "../../tests/support/server.ts";
+import { freePort, startServer } from "../../tests/support/servers/server.ts";
 import { findProgram } from "../../tests/support/needs.ts";
 import { V8_ARGUMENT } from "../../tools/build/runtime_flags.ts";
 import { killChildren, runChild, startChild } from "../peers/servers/children.ts";

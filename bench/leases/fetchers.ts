@@ -1,5 +1,5 @@
 // Four client strategies for fetching a value that may have to be computed.
-import type { RespClient } from "../../tests/support/resp_client.ts";
+import type { RespClient } from "../../tests/support/clients/resp_client.ts";
 import type { ModelLedger } from "./model_ledger.ts";
 
 /** Fetches a key's value, computing it and caching it for `ttlMs` if necessary. */

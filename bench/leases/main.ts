@@ -1,8 +1,8 @@
 // Model calls per needed value, for each way in which clients can share the work. The sockets are
 // real, and the model is a timer.
 import { Command } from "commander";
-import { connect, type RespClient } from "../../tests/support/resp_client.ts";
-import { startServer } from "../../tests/support/server.ts";
+import { connect, type RespClient } from "../../tests/support/clients/resp_client.ts";
+import { startServer } from "../../tests/support/servers/server.ts";
 import {
   type Fetcher,
   fetchPlainly,

@@ -12,10 +12,10 @@ import {
   plainLru,
   plainSieve,
   plainTinyLfu,
-} from "../../tests/support/plain_caches.ts";
-import { startRedis } from "../../tests/support/redis_server.ts";
-import { connect, plain, type RespClient } from "../../tests/support/resp_client.ts";
-import { storeCache } from "../../tests/support/store_cache.ts";
+} from "../../tests/support/store/plain_caches.ts";
+import { startRedis } from "../../tests/support/servers/redis_server.ts";
+import { connect, plain, type RespClient } from "../../tests/support/clients/resp_client.ts";
+import { storeCache } from "../../tests/support/store/store_cache.ts";
 import {
   loopTrace,
   newestTrace,
@@ -24,7 +24,7 @@ import {
   scanTrace,
   shiftingTrace,
   zipfTrace,
-} from "../../tests/support/traces.ts";
+} from "../../tests/support/data/traces.ts";
 import { SCHEMES } from "../peers/report/chart.ts";
 import { ratioChart, type RatioRow } from "./ratio_chart.ts";
 

@@ -2,7 +2,7 @@
 // Python with redis-py.
 import { fileURLToPath } from "node:url";
 import { pythonWith } from "../../tests/support/needs.ts";
-import { startServer } from "../../tests/support/server.ts";
+import { startServer } from "../../tests/support/servers/server.ts";
 import { describeMachine } from "../peers/report/machine.ts";
 
 const python = pythonWith("redis");

@@ -1,8 +1,8 @@
 // The cost of searching for words and tags, and of reading and writing one field of a large JSON
 // document.
-import { DataDirectory } from "../../tests/support/data_directory.ts";
-import { startServer } from "../../tests/support/server.ts";
-import { seededRandom } from "../../tests/support/synthetic_vectors.ts";
+import { DataDirectory } from "../../tests/support/servers/data_directory.ts";
+import { startServer } from "../../tests/support/servers/server.ts";
+import { seededRandom } from "../../tests/support/data/synthetic_vectors.ts";
 import { MeasuredServer, report } from "./measured_server.ts";
 
 const WORDS_PER_TEXT = 12, VOCABULARY = 50_000;

@@ -5,7 +5,7 @@ import {
   ErrorReply,
   plain,
   type RespClient,
-} from "../../tests/support/resp_client.ts";
+} from "../../tests/support/clients/resp_client.ts";
 import { processCpuUs } from "../peers/servers/process_cpu.ts";
 
 const COMMANDS_PER_PIPELINE = 100;

@@ -1,14 +1,14 @@
 // The cost and recall of KNN 10 on an HNSW field. The true neighbours come from the server's exact
 // scan.
-import { DataDirectory } from "../../tests/support/data_directory.ts";
-import { startRedis } from "../../tests/support/redis_server.ts";
-import type { Argument } from "../../tests/support/resp_client.ts";
-import { startServer } from "../../tests/support/server.ts";
+import { DataDirectory } from "../../tests/support/servers/data_directory.ts";
+import { startRedis } from "../../tests/support/servers/redis_server.ts";
+import type { Argument } from "../../tests/support/clients/resp_client.ts";
+import { startServer } from "../../tests/support/servers/server.ts";
 import {
   bytesOf,
   syntheticVectors,
   type VectorShape,
-} from "../../tests/support/synthetic_vectors.ts";
+} from "../../tests/support/data/synthetic_vectors.ts";
 import { MeasuredServer, report } from "./measured_server.ts";
 
 export interface VectorOptions {

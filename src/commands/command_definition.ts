@@ -224,7 +224,7 @@ export interface CommandDefinition {
   readonly summary: string;
   /**
    * The arguments of a valid call, for tests, where `syntax` is not enough to generate one. Keys
-   * are written as `<type>`; `tests/support/sample_calls.ts` lists the types.
+   * are written as `<type>`; `tests/support/data/sample_calls.ts` lists the types.
    */
   readonly example?: string;
 

@@ -1,9 +1,9 @@
 // What a blocked client receives when its key is deleted, expires, changes type or is replaced,
 // compared with Redis 8.8.
 import assert from "node:assert/strict";
-import { needsReference, startReference } from "../support/redis_server.ts";
-import { connect, encodeCommand, plain, type RespClient } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
+import { needsReference, startReference } from "../support/servers/redis_server.ts";
+import { connect, encodeCommand, plain, type RespClient } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
 
 const STREAM = "XADD k 1 f v; XGROUP CREATE k g $";
 /** A blocking command, and the commands that prepare its key. */

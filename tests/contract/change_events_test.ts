@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { COMMANDS } from "../../src/commands/table.ts";
 import type { ChangeListener } from "../../src/store/store.ts";
-import { EnginePath } from "../support/engine_path.ts";
-import { needsReference, startReference } from "../support/redis_server.ts";
-import { connect, encodeCommand, type RespClient } from "../support/resp_client.ts";
+import { EnginePath } from "../support/engine/engine_path.ts";
+import { needsReference, startReference } from "../support/servers/redis_server.ts";
+import { connect, encodeCommand, type RespClient } from "../support/clients/resp_client.ts";
 import { type Call, CALL_GROUPS, wordsOf } from "./redis_calls.ts";
 
 const WRITES = new Set(

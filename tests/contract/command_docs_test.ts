@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { COMMANDS } from "../../src/commands/table.ts";
-import { needsReference, startReference } from "../support/redis_server.ts";
-import { connect, plain } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
+import { needsReference, startReference } from "../support/servers/redis_server.ts";
+import { connect, plain } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
 import type { CommandArgument } from "../../src/commands/command_syntax.ts";
 import { documentedCommands, tokensOf } from "./documented_commands.ts";
 import { isUnsupported } from "./unsupported.ts";

@@ -1,8 +1,8 @@
 // The command cases over RESP and text, and behaviour that needs more than a call and its reply.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { connect, ErrorReply, plain, type RespClient } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
+import { connect, ErrorReply, plain, type RespClient } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
 import { CASES, textLine } from "./command_cases.ts";
 
 const BIG = 3_000_000;

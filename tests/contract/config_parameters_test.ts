@@ -1,8 +1,8 @@
 // CONFIG against redis-server: every setting of Redis 8.8 is known and validated the same way.
 import assert from "node:assert/strict";
-import { needsReference, startReference } from "../support/redis_server.ts";
-import { connect, plain } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
+import { needsReference, startReference } from "../support/servers/redis_server.ts";
+import { connect, plain } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
 
 /** Each of these is valid for some types of setting and invalid for others. */
 const VALUES = ["zzz", "-99999999999", "9223372036854775807", "0", "01", "1kb", "yes", "no"];

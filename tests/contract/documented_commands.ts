@@ -1,6 +1,6 @@
 // Reads a server's COMMAND DOCS into the argument trees from which calls are generated.
 import type { CommandArgument } from "../../src/commands/command_syntax.ts";
-import { connect, plain } from "../support/resp_client.ts";
+import { connect, plain } from "../support/clients/resp_client.ts";
 
 export interface DocumentedCommand {
   readonly name: string;

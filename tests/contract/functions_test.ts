@@ -1,8 +1,8 @@
 // FUNCTION DUMP and RESTORE transfer libraries between redis-server and mayfly in both directions.
 import assert from "node:assert/strict";
-import { needsReference, startReference } from "../support/redis_server.ts";
-import { connect, plain } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
+import { needsReference, startReference } from "../support/servers/redis_server.ts";
+import { connect, plain } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
 
 const CODES = ["a", "b"].map((name) =>
   `#!lua name=${name}\nredis.register_function('${name}', function(keys, args) return args[1] .. '${

@@ -5,10 +5,10 @@
 
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { DataDirectory } from "../support/data_directory.ts";
-import { needsReference, startReference } from "../support/redis_server.ts";
-import { connect, encodeCommand, type RespClient } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
+import { DataDirectory } from "../support/servers/data_directory.ts";
+import { needsReference, startReference } from "../support/servers/redis_server.ts";
+import { connect, encodeCommand, type RespClient } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
 import { commandSequences, inFull } from "./random_commands.ts";
 import { SEED } from "../support/seed.ts";
 

@@ -1,8 +1,8 @@
 // Sequences of calls generated from Redis's COMMAND DOCS. Their results do not depend on chance or
 // on timing.
 import type { CommandArgument } from "../../src/commands/command_syntax.ts";
-import { type Chooser, generateWords, type KeyType } from "../support/sample_calls.ts";
-import type { Random } from "../support/store_access.ts";
+import { type Chooser, generateWords, type KeyType } from "../support/data/sample_calls.ts";
+import type { Random } from "../support/store/store_access.ts";
 import type { DocumentedCommand } from "./documented_commands.ts";
 
 const words = (text: string) => text.split(" ");

@@ -2,11 +2,11 @@
 // Calls generated from Redis 8.8's COMMAND DOCS must have the same replies, keyspace events and
 // tracking invalidations. MAYFLY_FUZZ_RUNS sets the number of sequences, of 50 calls each.
 import assert from "node:assert/strict";
-import { DataDirectory } from "../support/data_directory.ts";
-import { needsReference, startReference } from "../support/redis_server.ts";
+import { DataDirectory } from "../support/servers/data_directory.ts";
+import { needsReference, startReference } from "../support/servers/redis_server.ts";
 import { SEED } from "../support/seed.ts";
-import { startServer } from "../support/server.ts";
-import { randomFrom } from "../support/store_access.ts";
+import { startServer } from "../support/servers/server.ts";
+import { randomFrom } from "../support/store/store_access.ts";
 import { documentedCommands } from "./documented_commands.ts";
 import { CallGenerator, DATA_GROUPS, FINAL_READS, NOT_GENERATED } from "./generated_calls.ts";
 import { isEquivalent, KNOWN_DIFFERENCES } from "./generated_differences.ts";

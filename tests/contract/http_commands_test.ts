@@ -1,8 +1,8 @@
 // The command cases over HTTP and WebSocket: the same as over RESP and text, but in JSON.
 import assert from "node:assert/strict";
-import { DataDirectory } from "../support/data_directory.ts";
-import { postCommand, SocketPeer } from "../support/http_client.ts";
-import { startServer } from "../support/server.ts";
+import { DataDirectory } from "../support/servers/data_directory.ts";
+import { postCommand, SocketPeer } from "../support/clients/http_client.ts";
+import { startServer } from "../support/servers/server.ts";
 import { CASES, type Expected } from "./command_cases.ts";
 
 /** Converts an expected RESP2 reply to its JSON form. */

@@ -1,11 +1,11 @@
 // Generated scripts that pass integers of every size to Lua's libraries: the results and errors are
 // redis-server's.
 import assert from "node:assert/strict";
-import { needsReference, startReference } from "../support/redis_server.ts";
-import { connect, plain } from "../support/resp_client.ts";
+import { needsReference, startReference } from "../support/servers/redis_server.ts";
+import { connect, plain } from "../support/clients/resp_client.ts";
 import { SEED } from "../support/seed.ts";
-import { startServer } from "../support/server.ts";
-import { type Random, randomFrom } from "../support/store_access.ts";
+import { startServer } from "../support/servers/server.ts";
+import { type Random, randomFrom } from "../support/store/store_access.ts";
 
 const SCRIPTS_PER_FUNCTION = 80;
 /**

@@ -1,9 +1,9 @@
 // Pub/Sub, tracking and keyspace messages must match redis-server's byte for byte, in RESP2 and
 // RESP3.
 import assert from "node:assert/strict";
-import { needsReference, startReference } from "../support/redis_server.ts";
-import { connect, encodeCommand, type RespClient } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
+import { needsReference, startReference } from "../support/servers/redis_server.ts";
+import { connect, encodeCommand, type RespClient } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
 import { wordsOf } from "./redis_calls.ts";
 
 const MARK = "end-of-reply-91ab";

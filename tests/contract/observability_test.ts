@@ -1,10 +1,10 @@
 // SLOWLOG, LATENCY, MONITOR and INFO's command sections, compared with redis-server.
 
 import assert from "node:assert/strict";
-import { connect, plain, type Reply, type RespClient } from "../support/resp_client.ts";
-import { needsReference, startReference } from "../support/redis_server.ts";
-import { infoNumber, until } from "../support/server_numbers.ts";
-import { startServer } from "../support/server.ts";
+import { connect, plain, type Reply, type RespClient } from "../support/clients/resp_client.ts";
+import { needsReference, startReference } from "../support/servers/redis_server.ts";
+import { infoNumber, until } from "../support/servers/server_numbers.ts";
+import { startServer } from "../support/servers/server.ts";
 
 /** Runs `act` against both servers, and returns both results. */
 async function beside<Trace>(act: (client: RespClient, port: number) => Promise<Trace>) {

@@ -1,14 +1,14 @@
 // Runs calls on a server and records what clients observe: replies, keyspace events and tracking
 // invalidations.
 import { createHash } from "node:crypto";
-import { MapReply, SetReply } from "../support/reply_parser.ts";
+import { MapReply, SetReply } from "../support/clients/reply_parser.ts";
 import {
   connect,
   encodeCommand,
   plain,
   type Reply,
   type RespClient,
-} from "../support/resp_client.ts";
+} from "../support/clients/resp_client.ts";
 import { KEYS } from "./generated_calls.ts";
 
 /** How a call is sent. */

@@ -1,12 +1,18 @@
 // suite: long
 // Sends the same calls to redis-server and to mayfly and compares the replies byte for byte.
 import assert from "node:assert/strict";
-import { DataDirectory } from "../support/data_directory.ts";
-import { MapReply, type Reply, SetReply, Status, VerbatimReply } from "../support/reply_parser.ts";
-import { ReplyParser } from "../support/reply_parser.ts";
-import { connect, encodeCommand, type RespClient } from "../support/resp_client.ts";
-import { needsReference, startReference } from "../support/redis_server.ts";
-import { startServer } from "../support/server.ts";
+import { DataDirectory } from "../support/servers/data_directory.ts";
+import {
+  MapReply,
+  type Reply,
+  SetReply,
+  Status,
+  VerbatimReply,
+} from "../support/clients/reply_parser.ts";
+import { ReplyParser } from "../support/clients/reply_parser.ts";
+import { connect, encodeCommand, type RespClient } from "../support/clients/resp_client.ts";
+import { needsReference, startReference } from "../support/servers/redis_server.ts";
+import { startServer } from "../support/servers/server.ts";
 import { NOT_IN_TRANSACTIONS, type Transaction, TRANSACTIONS } from "./calls_transactions.ts";
 import { type Call, CALL_GROUPS, DIFFERENCES, wordsOf } from "./redis_calls.ts";
 

@@ -1,9 +1,9 @@
 // ACL rules must allow and deny the same commands as in redis-server.
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { needsReference, startReference } from "../support/redis_server.ts";
-import { connect, plain, type RespClient } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
+import { needsReference, startReference } from "../support/servers/redis_server.ts";
+import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
 import { USER_CALLS } from "./calls_users.ts";
 import { commandSequences } from "./random_commands.ts";
 import { SEED } from "../support/seed.ts";

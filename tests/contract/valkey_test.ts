@@ -1,8 +1,8 @@
 // Valkey's additions to the commands of Redis must have the replies of Valkey 9.1.
 import assert from "node:assert/strict";
-import { needsReference, startReference } from "../support/redis_server.ts";
-import { connect, plain } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
+import { needsReference, startReference } from "../support/servers/redis_server.ts";
+import { connect, plain } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
 import { wordsOf } from "./redis_calls.ts";
 
 const lua = (code: string): string => code.replaceAll(" ", "\\x20");

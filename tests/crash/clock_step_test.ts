@@ -1,11 +1,11 @@
 // The system clock is set back by an hour while a server takes writes. Keys keep their TTL, replies
 // and the WAL use the corrected clock, and syncs continue on schedule.
 import assert from "node:assert/strict";
-import { connect, plain } from "../support/resp_client.ts";
-import { ROOT } from "../support/serve_task.ts";
-import { runMayfly, startServer } from "../support/server.ts";
-import { infoNumber, until } from "../support/server_numbers.ts";
-import { STEP_MS, stepSoon } from "../support/stepped_clock.ts";
+import { connect, plain } from "../support/clients/resp_client.ts";
+import { ROOT } from "../support/servers/serve_task.ts";
+import { runMayfly, startServer } from "../support/servers/server.ts";
+import { infoNumber, until } from "../support/servers/server_numbers.ts";
+import { STEP_MS, stepSoon } from "../support/faults/stepped_clock.ts";
 
 const SETS = 50;
 /** Generous for a slow disk, but far below the hour that a confused timer would wait. */
@@ -20,7 +20,7 @@ Deno.test("TTLs, reported times and syncs stay correct when the clock is set bac
     await using server = await startServer({
       workers: 2,
       flags: ["--persistence", "on", "--data-dir", dataDir, "--fsync", "interval"],
-      mainPath: `${ROOT}tests/support/stepped_server.ts`,
+      mainPath: `${ROOT}tests/support/faults/stepped_server.ts`,
     });
     using client = await connect(server.port);
     const number = async (...command: string[]) => Number(plain(await client.command(...command)));

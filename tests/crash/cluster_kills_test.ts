@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { runChaos } from "../chaos/chaos_run.ts";
 import { ClusterProcesses, PORTS } from "../../tools/cluster/cluster_processes.ts";
-import { freePortBase } from "../support/free_port.ts";
+import { freePortBase } from "../support/servers/free_port.ts";
 import { needs } from "../support/needs.ts";
 
 Deno.test("no acknowledged write is lost when primaries are killed, also during migrations", {

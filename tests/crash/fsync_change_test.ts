@@ -2,9 +2,9 @@
 // CONFIG SET appendfsync while clients wait for a sync: every reply arrives in time, whatever the
 // new policy is.
 import assert from "node:assert/strict";
-import { DataDirectory } from "../support/data_directory.ts";
-import { connect, plain } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
+import { DataDirectory } from "../support/servers/data_directory.ts";
+import { connect, plain } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
 
 const CLIENTS = 8;
 const CHANGES = 60;

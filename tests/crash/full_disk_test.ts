@@ -3,10 +3,10 @@
 
 import assert from "node:assert/strict";
 import { needs, needsAll, needsTmpfs } from "../support/needs.ts";
-import { assertSameBytes, payload } from "../support/payload.ts";
-import { connect, plain, type RespClient } from "../support/resp_client.ts";
-import { freePort, runMayfly, startServer } from "../support/server.ts";
-import { infoNumber, readInfo, until } from "../support/server_numbers.ts";
+import { assertSameBytes, payload } from "../support/data/payload.ts";
+import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
+import { freePort, runMayfly, startServer } from "../support/servers/server.ts";
+import { infoNumber, readInfo, until } from "../support/servers/server_numbers.ts";
 
 const TMPFS = needsTmpfs();
 const DISK_MIB = 48;

@@ -4,11 +4,11 @@
 // MAYFLY_TEST_SEED determines when the servers are killed.
 
 import assert from "node:assert/strict";
-import { DataDirectory } from "../support/data_directory.ts";
-import { connect, plain, type RespClient } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
-import { until } from "../support/server_numbers.ts";
-import { randomFrom } from "../support/store_access.ts";
+import { DataDirectory } from "../support/servers/data_directory.ts";
+import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
+import { until } from "../support/servers/server_numbers.ts";
+import { randomFrom } from "../support/store/store_access.ts";
 import { SEED } from "../support/seed.ts";
 
 const GROUP_KEYS = 1000;

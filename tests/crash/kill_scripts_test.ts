@@ -1,8 +1,8 @@
 // Scripts across a kill: the changes of each run are recovered completely or not at all.
 import assert from "node:assert/strict";
-import { DataDirectory } from "../support/data_directory.ts";
-import { connect, plain } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
+import { DataDirectory } from "../support/servers/data_directory.ts";
+import { connect, plain } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
 
 const KEYS = 200;
 const ROUNDS = 3;

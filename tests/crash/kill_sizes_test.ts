@@ -1,11 +1,11 @@
 // Values and fields of 1 byte to 8 MiB in a full cache with two workers: whatever survives a kill
 // is intact.
 import assert from "node:assert/strict";
-import { DataDirectory } from "../support/data_directory.ts";
-import { connect, plain, type RespClient } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
-import { anySize, checkSizedValue, sizedValue } from "../support/sized_values.ts";
-import { randomFrom } from "../support/store_access.ts";
+import { DataDirectory } from "../support/servers/data_directory.ts";
+import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
+import { anySize, checkSizedValue, sizedValue } from "../support/data/sized_values.ts";
+import { randomFrom } from "../support/store/store_access.ts";
 import { SEED } from "../support/seed.ts";
 
 const WRITERS = 4, ROUNDS = 2, ROUND_MS = 1_200, KEYS = 60;

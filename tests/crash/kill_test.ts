@@ -3,10 +3,10 @@
 // MAYFLY_CRASH_ROUNDS is the number of rounds (default 50), and MAYFLY_TEST_SEED their seed.
 
 import assert from "node:assert/strict";
-import { connect, plain } from "../support/resp_client.ts";
-import { RecordedClient } from "../support/recorded_client.ts";
-import { startServer } from "../support/server.ts";
-import { randomFrom } from "../support/store_access.ts";
+import { connect, plain } from "../support/clients/resp_client.ts";
+import { RecordedClient } from "../support/clients/recorded_client.ts";
+import { startServer } from "../support/servers/server.ts";
+import { randomFrom } from "../support/store/store_access.ts";
 import { SEED } from "../support/seed.ts";
 
 const ROUNDS = Number(Deno.env.get("MAYFLY_CRASH_ROUNDS") ?? "50");

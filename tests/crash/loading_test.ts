@@ -1,9 +1,9 @@
 // Loading at startup: a large snapshot that all workers load in parallel, corruption in it, and
 // keys that have expired meanwhile.
 import assert from "node:assert/strict";
-import { DataDirectory } from "../support/data_directory.ts";
-import { connect, plain } from "../support/resp_client.ts";
-import { freePort, runMayfly, startServer } from "../support/server.ts";
+import { DataDirectory } from "../support/servers/data_directory.ts";
+import { connect, plain } from "../support/clients/resp_client.ts";
+import { freePort, runMayfly, startServer } from "../support/servers/server.ts";
 
 const COUNT = 60_000;
 const PER_COMMAND = 500;

@@ -7,9 +7,9 @@ import { recover } from "../../src/wal/recovery/recovery.ts";
 import { FILE_HEADER_BYTES } from "../../src/wal/files/segment.ts";
 import { DirectoryWriter } from "../../src/wal/files/directory_writer.ts";
 import { EffectWriter } from "../../src/wal/encoding/effect_writer.ts";
-import { ByteDisk } from "../support/byte_disk.ts";
-import { LogMaker, put, SERVER_ID, StateModel, writeEffect } from "../support/log_maker.ts";
-import { randomFrom } from "../support/store_access.ts";
+import { ByteDisk } from "../support/faults/byte_disk.ts";
+import { LogMaker, put, SERVER_ID, StateModel, writeEffect } from "../support/engine/log_maker.ts";
+import { randomFrom } from "../support/store/store_access.ts";
 import { SEED } from "../support/seed.ts";
 
 interface FrameAt {

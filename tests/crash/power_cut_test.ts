@@ -4,9 +4,14 @@
 // MAYFLY_POWER_CUT_SEEDS is the number of seeds (default 2), and MAYFLY_TEST_SEED the first one.
 
 import assert from "node:assert/strict";
-import { SimulatedDisk, Stopped } from "../support/simulated_disk.ts";
-import { check, openSmallStore, Promises, SimulatedLog } from "../support/simulated_log.ts";
-import { type Random, randomFrom } from "../support/store_access.ts";
+import { SimulatedDisk, Stopped } from "../support/faults/simulated_disk.ts";
+import {
+  check,
+  openSmallStore,
+  Promises,
+  SimulatedLog,
+} from "../support/simulation/simulated_log.ts";
+import { type Random, randomFrom } from "../support/store/store_access.ts";
 import { SEED } from "../support/seed.ts";
 
 const SEEDS = Number(Deno.env.get("MAYFLY_POWER_CUT_SEEDS") ?? "2");

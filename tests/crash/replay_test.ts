@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { commandSequences, inFull } from "../contract/random_commands.ts";
 import { CALL_GROUPS, wordsOf } from "../contract/redis_calls.ts";
-import { DataDirectory, wholeState } from "../support/data_directory.ts";
-import { connect, encodeCommand } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
-import { infoNumber } from "../support/server_numbers.ts";
+import { DataDirectory, wholeState } from "../support/servers/data_directory.ts";
+import { connect, encodeCommand } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
+import { infoNumber } from "../support/servers/server_numbers.ts";
 import { SEED } from "../support/seed.ts";
 
 const SEQUENCES = Number(Deno.env.get("MAYFLY_REPLAY_RUNS") ?? 60);

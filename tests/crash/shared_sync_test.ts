@@ -1,9 +1,9 @@
 // Group commit under `always`: concurrent writes share syncs, over both TCP and HTTP.
 import assert from "node:assert/strict";
-import { DataDirectory } from "../support/data_directory.ts";
-import { connect, encodeCommand, type RespClient } from "../support/resp_client.ts";
-import { infoNumber } from "../support/server_numbers.ts";
-import { startServer } from "../support/server.ts";
+import { DataDirectory } from "../support/servers/data_directory.ts";
+import { connect, encodeCommand, type RespClient } from "../support/clients/resp_client.ts";
+import { infoNumber } from "../support/servers/server_numbers.ts";
+import { startServer } from "../support/servers/server.ts";
 
 const CLIENTS = 50;
 const ROUNDS = 20;

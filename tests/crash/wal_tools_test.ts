@@ -6,8 +6,8 @@ import { DirectoryDisk } from "../../src/wal/disk/disk.ts";
 import { FRAME_HEADER_BYTES, readFrameHeader } from "../../src/wal/files/frame.ts";
 import { recover } from "../../src/wal/recovery/recovery.ts";
 import { FILE_HEADER_BYTES, FORMAT_VERSION } from "../../src/wal/files/segment.ts";
-import { LogMaker, put, StateModel } from "../support/log_maker.ts";
-import { runHere } from "../support/tool_run.ts";
+import { LogMaker, put, StateModel } from "../support/engine/log_maker.ts";
+import { runHere } from "../support/servers/tool_run.ts";
 
 const FIRST = "wal-0000000000000001.log";
 const SECOND = "wal-0000000000000004.log";

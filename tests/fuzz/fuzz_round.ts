@@ -1,13 +1,18 @@
 // One round of fuzzing: random commands against a fresh engine with a WAL, and the invariants that they must keep.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { encodeCommands, EngineClient, errorOf, parseReplies } from "../support/engine_client.ts";
-import { ReplayedPath } from "../support/replayed_path.ts";
-import type { Reply } from "../support/reply_parser.ts";
-import { creationOf, KEY_TYPES, type KeyType } from "../support/sample_calls.ts";
-import { randomFrom } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
-import { withClock } from "../support/timed_path.ts";
+import {
+  encodeCommands,
+  EngineClient,
+  errorOf,
+  parseReplies,
+} from "../support/engine/engine_client.ts";
+import { ReplayedPath } from "../support/engine/replayed_path.ts";
+import type { Reply } from "../support/clients/reply_parser.ts";
+import { creationOf, KEY_TYPES, type KeyType } from "../support/data/sample_calls.ts";
+import { randomFrom } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
+import { withClock } from "../support/engine/timed_path.ts";
 import { KEYS_PER_TYPE, RandomCalls } from "./random_calls.ts";
 
 const FLAGS = [

@@ -8,8 +8,8 @@ import {
   KEY_TYPES,
   type KeyType,
   sampleCall,
-} from "../support/sample_calls.ts";
-import type { Random } from "../support/store_access.ts";
+} from "../support/data/sample_calls.ts";
+import type { Random } from "../support/store/store_access.ts";
 
 /** The commands that break an invariant by design. The matrix and the contract tests cover them. */
 const EXCLUDED = new RegExp(`^(?:${

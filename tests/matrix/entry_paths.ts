@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import type { Command } from "../../src/commands/command.ts";
-import { EngineClient, errorOf } from "../support/engine_client.ts";
-import type { EnginePath } from "../support/engine_path.ts";
-import { turn } from "../support/node_pair.ts";
-import { creationOf } from "../support/sample_calls.ts";
+import { EngineClient, errorOf } from "../support/engine/engine_client.ts";
+import type { EnginePath } from "../support/engine/engine_path.ts";
+import { turn } from "../support/engine/node_pair.ts";
+import { creationOf } from "../support/data/sample_calls.ts";
 import { type MatrixServer, USER } from "./matrix_server.ts";
 import { type Call, type Outcome, type State, storable } from "./states.ts";
 

@@ -2,12 +2,18 @@
 import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../src/bytes/slots.ts";
 import { NODE_PRIMARY, NODE_REPLICA } from "../../src/process/shared_cluster_state.ts";
-import { EngineClient, errorOf } from "../support/engine_client.ts";
-import { EnginePath } from "../support/engine_path.ts";
-import { HttpPath } from "../support/http_path.ts";
-import { LoggedPath } from "../support/logged_path.ts";
+import { EngineClient, errorOf } from "../support/engine/engine_client.ts";
+import { EnginePath } from "../support/engine/engine_path.ts";
+import { HttpPath } from "../support/engine/http_path.ts";
+import { LoggedPath } from "../support/engine/logged_path.ts";
 import { COUNTER } from "../../src/telemetry/metrics.ts";
-import { connectNode, createBoard, isOfFirst, LocalPubSub, turn } from "../support/node_pair.ts";
+import {
+  connectNode,
+  createBoard,
+  isOfFirst,
+  LocalPubSub,
+  turn,
+} from "../support/engine/node_pair.ts";
 import { EVICTION_POLICIES } from "../../src/config/eviction_policies.ts";
 
 /** Hash tags whose slots belong to group 1, and one whose slot belongs to group 2. */

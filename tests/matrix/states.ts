@@ -1,8 +1,8 @@
 // The states in which the matrix runs each command, and the outcome that every entry path must have in them.
 import type { Command } from "../../src/commands/command.ts";
 import { findArguments } from "../../src/protocol/key_spec.ts";
-import { invocationOf } from "../support/invocation.ts";
-import { type KeyType, sampleCall } from "../support/sample_calls.ts";
+import { invocationOf } from "../support/engine/invocation.ts";
+import { type KeyType, sampleCall } from "../support/data/sample_calls.ts";
 import {
   FOREIGN_TAG,
   KEY_BYTES_MAX,

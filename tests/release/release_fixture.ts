@@ -6,7 +6,7 @@
 
 import assert from "node:assert/strict";
 import { resolve } from "node:path";
-import { ask, fill, groupsOf, NodeGroup, until } from "../support/node_group.ts";
+import { ask, fill, groupsOf, NodeGroup, until } from "../support/servers/node_group.ts";
 import {
   clusterCase,
   type Placement,
@@ -14,10 +14,10 @@ import {
   selectPlacement,
   storedCases,
   WRITER_FLAGS,
-} from "../support/release_dataset.ts";
-import { connect, ErrorReply, plain, type RespClient } from "../support/resp_client.ts";
-import { startServer } from "../support/server.ts";
-import { saveStreams } from "../support/stream_archive.ts";
+} from "../support/data/release_dataset.ts";
+import { connect, ErrorReply, plain, type RespClient } from "../support/clients/resp_client.ts";
+import { startServer } from "../support/servers/server.ts";
+import { saveStreams } from "../support/servers/stream_archive.ts";
 
 const RELEASE = RELEASES.at(-1)!;
 

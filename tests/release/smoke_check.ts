@@ -8,7 +8,7 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, plain, type RespClient } from "../support/resp_client.ts";
+import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
 
 const PORT = Number(Deno.env.get("MAYFLY_PORT") ?? 6379);
 const HTTP_URL = `http://127.0.0.1:${Deno.env.get("MAYFLY_HTTP_PORT") ?? 7171}`;

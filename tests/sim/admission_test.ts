@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { EVICTION_POLICIES, type EvictionPolicy } from "../../src/config/eviction_policies.ts";
 import { accessStamp, Evictor } from "../../src/store/store.ts";
-import { hitRatio, plainTinyLfu } from "../support/plain_caches.ts";
-import { openStore } from "../support/store_access.ts";
-import { storeCache } from "../support/store_cache.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
-import { scanTrace, shiftingTrace, zipfTrace } from "../support/traces.ts";
+import { hitRatio, plainTinyLfu } from "../support/store/plain_caches.ts";
+import { openStore } from "../support/store/store_access.ts";
+import { storeCache } from "../support/store/store_cache.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
+import { scanTrace, shiftingTrace, zipfTrace } from "../support/data/traces.ts";
 
 const OPTIONS = { keys: 30_000, length: 150_000, seed: 20_261_121 };
 const TRACES = {

@@ -3,8 +3,8 @@
 //
 // MAYFLY_SIM_CYCLES=24 runs it for longer. The ratios are printed.
 import assert from "node:assert/strict";
-import { openStore, randomFrom } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import { openStore, randomFrom } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 import { SEED } from "../support/seed.ts";
 
 const CYCLES = Number(Deno.env.get("MAYFLY_SIM_CYCLES") ?? 5);

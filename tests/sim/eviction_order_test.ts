@@ -6,8 +6,8 @@ import {
   type EvictionPolicy,
 } from "../../src/config/eviction_policies.ts";
 import { accessStamp, Evictor } from "../../src/store/store.ts";
-import { openStore } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import { openStore } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 
 const NOW_MS = 1_700_000_000_000, MAXMEMORY_BYTES = 32 * 2 ** 20;
 /** The first is stored as a block, the second in parts. */

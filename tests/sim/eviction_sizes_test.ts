@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { clockKindOf, EVICTION_POLICIES } from "../../src/config/eviction_policies.ts";
 import * as L from "../../src/store/layout.ts";
 import { accessStamp, Evictor, record } from "../../src/store/store.ts";
-import { openStore, randomFrom, type StoreAccess } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import { openStore, randomFrom, type StoreAccess } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 
 const MIB = 2 ** 20, NOW_MS = 1_700_000_000_000, POLICY = EVICTION_POLICIES.indexOf("allkeys-lru");
 /** Eviction attempts in the key's own shard, and then across all shards. */

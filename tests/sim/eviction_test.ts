@@ -2,8 +2,8 @@
 // must hold afterwards.
 import assert from "node:assert/strict";
 import { createStoreMemory } from "../../src/store/store.ts";
-import { StoreAccess } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import { StoreAccess } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 import type { EvictionReport, EvictionTask } from "./eviction_worker.ts";
 import { SEED } from "../support/seed.ts";
 

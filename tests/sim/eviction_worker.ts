@@ -6,7 +6,7 @@ import {
   isAdmissionOf,
 } from "../../src/config/eviction_policies.ts";
 import { accessStamp, Evictor, type StoreMemory } from "../../src/store/store.ts";
-import { randomFrom, StoreAccess } from "../support/store_access.ts";
+import { randomFrom, StoreAccess } from "../support/store/store_access.ts";
 import { readValue, writeValue } from "./checked_value.ts";
 import { OptimisticReader } from "./optimistic_reader.ts";
 

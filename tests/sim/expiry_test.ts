@@ -3,8 +3,8 @@
 // the duration and seed.
 import assert from "node:assert/strict";
 import { createStoreMemory } from "../../src/store/store.ts";
-import { StoreAccess } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import { StoreAccess } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 import type { ExpiryReport, ExpiryTask } from "./expiry_worker.ts";
 import { SEED } from "../support/seed.ts";
 

@@ -3,7 +3,7 @@
 //
 // Only one thread writes each key, so it knows when the key must exist. Any thread may sweep it.
 import { type StoreMemory } from "../../src/store/store.ts";
-import { randomFrom, StoreAccess } from "../support/store_access.ts";
+import { randomFrom, StoreAccess } from "../support/store/store_access.ts";
 
 export interface ExpiryTask {
   readonly memory: StoreMemory;

@@ -12,9 +12,9 @@ import { LogWriter } from "../../src/wal/writer/log_writer.ts";
 import { createRingMemory, LOG_WORKING, Ring } from "../../src/wal/ring.ts";
 import { ReservingDisk } from "../../src/wal/disk/reserving_disk.ts";
 import { WriterLoop } from "../../src/wal/writer/writer_loop.ts";
-import { FullDisk } from "../support/full_disk.ts";
-import { SERVER_ID } from "../support/log_maker.ts";
-import { openStore, type Random, randomFrom } from "../support/store_access.ts";
+import { FullDisk } from "../support/faults/full_disk.ts";
+import { SERVER_ID } from "../support/engine/log_maker.ts";
+import { openStore, type Random, randomFrom } from "../support/store/store_access.ts";
 import { SEED } from "../support/seed.ts";
 
 const MIB = 2 ** 20;

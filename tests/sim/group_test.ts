@@ -1,9 +1,9 @@
 // Random histories of one shard group, whose nodes crash, pause and are partitioned, on a
 // replication log with every kind of fault.
 import assert from "node:assert/strict";
-import { type LogFaults, NO_FAULTS } from "../support/simulated_group_log.ts";
-import { SimulatedGroup } from "../support/simulated_group.ts";
-import { randomFrom } from "../support/store_access.ts";
+import { type LogFaults, NO_FAULTS } from "../support/simulation/simulated_group_log.ts";
+import { SimulatedGroup } from "../support/simulation/simulated_group.ts";
+import { randomFrom } from "../support/store/store_access.ts";
 import { SEED } from "../support/seed.ts";
 
 const HISTORIES = Number(Deno.env.get("MAYFLY_SIM_HISTORIES") ?? 100);

@@ -10,8 +10,8 @@ import {
 } from "../../src/store/store.ts";
 import type { StoreMemory } from "../../src/store/store.ts";
 import { joinPieces } from "../../src/bytes/piecewise_bytes.ts";
-import { bytesOf, HashModel } from "../support/hash_model.ts";
-import { type Random, randomFrom, StoreAccess, valueRange } from "../support/store_access.ts";
+import { bytesOf, HashModel } from "../support/store/hash_model.ts";
+import { type Random, randomFrom, StoreAccess, valueRange } from "../support/store/store_access.ts";
 import { readValue, writeValue } from "./checked_value.ts";
 
 /**

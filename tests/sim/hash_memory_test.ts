@@ -1,8 +1,8 @@
 // Hashes in a store that is full of strings of other sizes. They must grow into the memory that
 // eviction frees, and not be evicted themselves.
 import assert from "node:assert/strict";
-import { EnginePath } from "../support/engine_path.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import { EnginePath } from "../support/engine/engine_path.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 
 const MAXMEMORY_BYTES = 16 * 2 ** 20;
 

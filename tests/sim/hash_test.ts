@@ -3,8 +3,8 @@
 // MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set the duration and seed.
 import assert from "node:assert/strict";
 import { createStoreMemory, type StoreMemory } from "../../src/store/store.ts";
-import { StoreAccess } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import { StoreAccess } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 import type { HashReport, HashTask } from "./hash_load.ts";
 import { SEED } from "../support/seed.ts";
 

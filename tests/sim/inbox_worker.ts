@@ -3,7 +3,7 @@
 import { Inbox } from "../../src/process/inbox.ts";
 import { InboxReader } from "../../src/process/inbox_reader.ts";
 import { Outbox } from "../../src/process/outbox.ts";
-import { randomFrom } from "../support/store_access.ts";
+import { randomFrom } from "../support/store/store_access.ts";
 
 export interface InboxTask {
   readonly memories: readonly SharedArrayBuffer[];

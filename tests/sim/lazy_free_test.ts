@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { StreamId } from "../../src/bytes/stream_id.ts";
 import { ALLKEYS_LRU } from "../../src/config/eviction_policies.ts";
 import { entries, Evictor } from "../../src/store/store.ts";
-import { openStore, type StoreAccess } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import { openStore, type StoreAccess } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 
 const MEMBERS = 60_000;
 

@@ -3,9 +3,9 @@
 // MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set the duration and seed.
 import assert from "node:assert/strict";
 import { createStoreMemory } from "../../src/store/store.ts";
-import { runEngineWorkers } from "../support/engine_workers.ts";
-import { StoreAccess } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import { runEngineWorkers } from "../support/engine/engine_workers.ts";
+import { StoreAccess } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 import type { LeaseReport, LeaseTask } from "./lease_worker.ts";
 import { SEED } from "../support/seed.ts";
 

@@ -1,8 +1,8 @@
 // A worker of the lease simulation. Its clients compute values, give up, disconnect, finish late
 // and delete keys.
-import { EnginePath } from "../support/engine_path.ts";
-import type { EngineTask } from "../support/engine_workers.ts";
-import { ParkingClient } from "../support/parking_client.ts";
+import { EnginePath } from "../support/engine/engine_path.ts";
+import type { EngineTask } from "../support/engine/engine_workers.ts";
+import { ParkingClient } from "../support/engine/parking_client.ts";
 
 export interface LeaseTask {
   /** Calm keys only expire. Wild keys are in another database, and are also deleted and flushed. */

@@ -10,8 +10,8 @@ import {
   randomFrom,
   type StoreAccess,
   valueRange,
-} from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+} from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 import { SEED } from "../support/seed.ts";
 
 const LABEL = `MAYFLY_TEST_SEED=${SEED}`;

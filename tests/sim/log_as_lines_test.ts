@@ -5,10 +5,10 @@ import { EntryLoader } from "../../src/persistence/entry_loader.ts";
 import { createStoreMemory } from "../../src/store/store.ts";
 import { DirectoryDisk } from "../../src/wal/disk/disk.ts";
 import { recover } from "../../src/wal/recovery/recovery.ts";
-import { command, ReplayedPath } from "../support/replayed_path.ts";
-import { StoreAccess } from "../support/store_access.ts";
-import { stateOf } from "../support/store_state.ts";
-import { runHere } from "../support/tool_run.ts";
+import { command, ReplayedPath } from "../support/engine/replayed_path.ts";
+import { StoreAccess } from "../support/store/store_access.ts";
+import { stateOf } from "../support/store/store_state.ts";
+import { runHere } from "../support/servers/tool_run.ts";
 
 const MANY = Array.from({ length: 2_000 }, (_, i) => `element ${i}`);
 const LONG = "long ".repeat(4_000);

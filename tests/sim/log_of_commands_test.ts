@@ -1,8 +1,8 @@
 // Hash and set commands through the engine, the recorder and the WAL writer. Replaying the WAL must
 // restore the same state.
 import assert from "node:assert/strict";
-import { command, ReplayedPath } from "../support/replayed_path.ts";
-import { type Random, randomFrom } from "../support/store_access.ts";
+import { command, ReplayedPath } from "../support/engine/replayed_path.ts";
+import { type Random, randomFrom } from "../support/store/store_access.ts";
 import { SEED } from "../support/seed.ts";
 
 const COMMANDS = 3000;

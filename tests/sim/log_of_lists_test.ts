@@ -6,10 +6,10 @@ import { EntryLoader } from "../../src/persistence/entry_loader.ts";
 import { writeSnapshot } from "../../src/persistence/snapshot_writer.ts";
 import { createStoreMemory, record, type Store, TYPE_LIST } from "../../src/store/store.ts";
 import { recover } from "../../src/wal/recovery/recovery.ts";
-import { SERVER_ID } from "../support/log_maker.ts";
-import { LoggedPath } from "../support/logged_path.ts";
-import { type Random, randomFrom, StoreAccess } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import { SERVER_ID } from "../support/engine/log_maker.ts";
+import { LoggedPath } from "../support/engine/logged_path.ts";
+import { type Random, randomFrom, StoreAccess } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 import { SEED } from "../support/seed.ts";
 
 const LABEL = `MAYFLY_TEST_SEED=${SEED}`;

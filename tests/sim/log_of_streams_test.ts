@@ -5,10 +5,10 @@ import { EntryLoader } from "../../src/persistence/entry_loader.ts";
 import { writeSnapshot } from "../../src/persistence/snapshot_writer.ts";
 import { recover } from "../../src/wal/recovery/recovery.ts";
 import { createStoreMemory } from "../../src/store/store.ts";
-import { SERVER_ID } from "../support/log_maker.ts";
-import { command, ReplayedPath } from "../support/replayed_path.ts";
-import { type Random, randomFrom, StoreAccess } from "../support/store_access.ts";
-import { stateOf } from "../support/store_state.ts";
+import { SERVER_ID } from "../support/engine/log_maker.ts";
+import { command, ReplayedPath } from "../support/engine/replayed_path.ts";
+import { type Random, randomFrom, StoreAccess } from "../support/store/store_access.ts";
+import { stateOf } from "../support/store/store_state.ts";
 import { SEED } from "../support/seed.ts";
 
 const COMMANDS = 2500;

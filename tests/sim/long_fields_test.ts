@@ -5,12 +5,12 @@ import { EntryLoader } from "../../src/persistence/entry_loader.ts";
 import { writeSnapshot } from "../../src/persistence/snapshot_writer.ts";
 import { createStoreMemory } from "../../src/store/store.ts";
 import { recover } from "../../src/wal/recovery/recovery.ts";
-import { ByteDisk } from "../support/byte_disk.ts";
-import { LoggedPath } from "../support/logged_path.ts";
-import { SERVER_ID } from "../support/log_maker.ts";
-import { type Random, randomFrom, StoreAccess } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
-import { stateOf } from "../support/store_state.ts";
+import { ByteDisk } from "../support/faults/byte_disk.ts";
+import { LoggedPath } from "../support/engine/logged_path.ts";
+import { SERVER_ID } from "../support/engine/log_maker.ts";
+import { type Random, randomFrom, StoreAccess } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
+import { stateOf } from "../support/store/store_state.ts";
 import { SEED } from "../support/seed.ts";
 
 const RING_BYTES = 2 ** 20;

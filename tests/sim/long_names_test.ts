@@ -6,11 +6,11 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { RECORDS_MOVED } from "../../src/store/layout.ts";
-import { EnginePath } from "../support/engine_path.ts";
-import { command, ReplayedPath } from "../support/replayed_path.ts";
+import { EnginePath } from "../support/engine/engine_path.ts";
+import { command, ReplayedPath } from "../support/engine/replayed_path.ts";
 import { SEED } from "../support/seed.ts";
-import { type Random, randomFrom } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import { type Random, randomFrom } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 
 type Words = readonly (string | number)[];
 

@@ -8,7 +8,7 @@ import {
   slotValue,
   type Store,
 } from "../../src/store/store.ts";
-import type { Random } from "../support/store_access.ts";
+import type { Random } from "../support/store/store_access.ts";
 
 /** A check that the reader omits, to show that the test detects it. */
 export type ReaderFault = "" | "confirm";

@@ -6,9 +6,14 @@ import { copyTree, HEIGHT, TREE_WORDS } from "../../src/store/ordered/tree_parts
 import * as L from "../../src/store/layout.ts";
 import { partBase } from "../../src/store/memory/part.ts";
 import { createStoreMemory, entries, record } from "../../src/store/store.ts";
-import { knowNumbers, type Numbered, NumberTrees, TYPE_NUMBERS } from "../support/number_trees.ts";
-import { openStore, type Random, randomFrom, StoreAccess } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import {
+  knowNumbers,
+  type Numbered,
+  NumberTrees,
+  TYPE_NUMBERS,
+} from "../support/store/number_trees.ts";
+import { openStore, type Random, randomFrom, StoreAccess } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 import type { TreeReport, TreeTask } from "./ordered_tree_worker.ts";
 import { SEED } from "../support/seed.ts";
 

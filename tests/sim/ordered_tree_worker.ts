@@ -1,8 +1,8 @@
 // A thread that reads ordered trees without a lock while another changes them. It checks that the
 // ranks and counts within each validated read agree.
 import type { StoreMemory } from "../../src/store/store.ts";
-import { NumberTrees } from "../support/number_trees.ts";
-import { randomFrom, StoreAccess } from "../support/store_access.ts";
+import { NumberTrees } from "../support/store/number_trees.ts";
+import { randomFrom, StoreAccess } from "../support/store/store_access.ts";
 
 export interface TreeTask {
   readonly memory: StoreMemory;

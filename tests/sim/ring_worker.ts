@@ -1,7 +1,7 @@
 // A thread of the ring simulation. It appends records of random length that identify their producer
 // and order.
 import { Ring, unitsOf } from "../../src/wal/ring.ts";
-import { randomFrom } from "../support/store_access.ts";
+import { randomFrom } from "../support/store/store_access.ts";
 import { GROUP_BYTES_MIN, groupOf } from "./checked_group.ts";
 
 export interface RingTask {

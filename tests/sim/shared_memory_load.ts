@@ -4,7 +4,7 @@
 import type { KeyRange, Store, StoreMemory } from "../../src/store/store.ts";
 import { entries, record } from "../../src/store/store.ts";
 import { OptimisticReader, type Placed, type ReaderFault } from "./optimistic_reader.ts";
-import { type Random, randomFrom, StoreAccess, valueRange } from "../support/store_access.ts";
+import { type Random, randomFrom, StoreAccess, valueRange } from "../support/store/store_access.ts";
 import { checkChunks, CHUNK_BYTES, readValue, writeChunk, writeValue } from "./checked_value.ts";
 
 /**

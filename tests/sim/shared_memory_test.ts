@@ -4,8 +4,8 @@
 // fail.
 import assert from "node:assert/strict";
 import { createStoreMemory, type StoreMemory } from "../../src/store/store.ts";
-import { StoreAccess } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import { StoreAccess } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 import { readValue } from "./checked_value.ts";
 import {
   COUNTER_KEYS,

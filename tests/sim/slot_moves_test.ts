@@ -2,8 +2,8 @@
 // duplicated.
 import assert from "node:assert/strict";
 import { SLOT_ABSENT, SLOT_OWNED } from "../../src/cluster/migration/slot_table.ts";
-import { SimulatedSlots } from "../support/simulated_slots.ts";
-import { randomFrom } from "../support/store_access.ts";
+import { SimulatedSlots } from "../support/simulation/simulated_slots.ts";
+import { randomFrom } from "../support/store/store_access.ts";
 import { SEED } from "../support/seed.ts";
 
 const HISTORIES = Number(Deno.env.get("MAYFLY_SIM_HISTORIES") ?? 25);

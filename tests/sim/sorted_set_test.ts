@@ -2,9 +2,14 @@
 // moves parts. MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";
 import { entries, type KeyRange, type SortedSet } from "../../src/store/store.ts";
-import { openStore, type Random, randomFrom, type StoreAccess } from "../support/store_access.ts";
-import { compareBytes } from "../support/sorted_set_invariants.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import {
+  openStore,
+  type Random,
+  randomFrom,
+  type StoreAccess,
+} from "../support/store/store_access.ts";
+import { compareBytes } from "../support/store/sorted_set_invariants.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 import { SEED } from "../support/seed.ts";
 
 const LABEL = `MAYFLY_TEST_SEED=${SEED}`;

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import * as L from "../../src/store/layout.ts";
-import { openStore, type StoreAccess } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import { openStore, type StoreAccess } from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 
 const START_MS = 1_700_000_000_000;
 

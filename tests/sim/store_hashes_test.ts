@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { entries, Evictor } from "../../src/store/store.ts";
 import { ALLKEYS_RANDOM } from "../../src/config/eviction_policies.ts";
-import { bytesOf, HashModel } from "../support/hash_model.ts";
-import { openStore, randomFrom, valueRange } from "../support/store_access.ts";
-import { nameRange } from "../support/store_hashes.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import { bytesOf, HashModel } from "../support/store/hash_model.ts";
+import { openStore, randomFrom, valueRange } from "../support/store/store_access.ts";
+import { nameRange } from "../support/store/store_hashes.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 
 const SMALL_STORE = { maxmemoryBytes: 7 * 2 ** 20, shardCount: 1 };
 

@@ -4,8 +4,13 @@ import assert from "node:assert/strict";
 import { readStreamId, StreamId } from "../../src/bytes/stream_id.ts";
 import { hasLazyFreeWork } from "../../src/store/memory/lazy_free.ts";
 import { entries, type KeyRange, type Stream } from "../../src/store/store.ts";
-import { openStore, type Random, randomFrom, type StoreAccess } from "../support/store_access.ts";
-import { checkInvariants } from "../support/store_invariants.ts";
+import {
+  openStore,
+  type Random,
+  randomFrom,
+  type StoreAccess,
+} from "../support/store/store_access.ts";
+import { checkInvariants } from "../support/store/store_invariants.ts";
 import { SEED } from "../support/seed.ts";
 
 const LABEL = `MAYFLY_TEST_SEED=${SEED}`;

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { createInboxMemory } from "../../src/process/inbox.ts";
 import { createStoreMemory } from "../../src/store/store.ts";
-import { EnginePath } from "../support/engine_path.ts";
+import { EnginePath } from "../support/engine/engine_path.ts";
 import type { WaitingReport, WaitingTask } from "./waiting_worker.ts";
 import { SEED } from "../support/seed.ts";
 

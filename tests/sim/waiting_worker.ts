@@ -1,6 +1,6 @@
 // A worker of the blocking simulation. Its clients block on keys, and its producer writes values.
-import { EnginePath, type SharedMemories } from "../support/engine_path.ts";
-import { ParkingClient } from "../support/parking_client.ts";
+import { EnginePath, type SharedMemories } from "../support/engine/engine_path.ts";
+import { ParkingClient } from "../support/engine/parking_client.ts";
 
 export interface WaitingTask {
   readonly shared: SharedMemories;

@@ -1,5 +1,5 @@
 // The manual's pages as the tests read them: texts, headings, links and examples; it starts nothing.
-import { ROOT } from "./serve_task.ts";
+import { ROOT } from "./servers/serve_task.ts";
 
 /** Paths from the tree's root: the README, and every page in docs/. */
 export const PAGES: readonly string[] = [

@@ -35,7 +35,12 @@ const TIMEOUT_MS = 900_000;
 
 /** The server's fallbacks for Deno's internal functions run only with this variable set. */
 const PUBLIC_RUNTIME_ENV = { MAYFLY_PUBLIC_RUNTIME: "yes" };
-export const PUBLIC_RUNTIME_TESTS = ["http", "protocol", "last_reply", "large_value"]
+export const PUBLIC_RUNTIME_TESTS = [
+  "http/http",
+  "tcp/protocol",
+  "tcp/last_reply",
+  "tcp/large_value",
+]
   .map((name) => `tests/e2e/${name}_test.ts`);
 
 /**
@@ -44,15 +49,15 @@ export const PUBLIC_RUNTIME_TESTS = ["http", "protocol", "last_reply", "large_va
  */
 const OTHER_BACKENDS = Deno.build.os === "linux" ? ["epoll", "runtime"] : [];
 export const BACKEND_TESTS = [
-  "connections",
-  "ending",
-  "fair_turns",
-  "large_value",
-  "last_reply",
-  "protocol",
-  "reply_order",
-  "slow_reader",
-  "waiting_clients",
+  "tcp/connections",
+  "operations/ending",
+  "tcp/fair_turns",
+  "tcp/large_value",
+  "tcp/last_reply",
+  "tcp/protocol",
+  "tcp/reply_order",
+  "tcp/slow_reader",
+  "tcp/waiting_clients",
 ].map((name) => `tests/e2e/${name}_test.ts`);
 
 /** The simulations with real threads run a second time with the memory barriers of arm64. */

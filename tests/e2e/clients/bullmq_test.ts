@@ -3,7 +3,7 @@
 // Its scripts keep jobs in hashes, lists and sorted sets, its workers wait in BZPOPMIN, and events are a stream.
 import assert from "node:assert/strict";
 import { FlowProducer, type Job, Queue, QueueEvents, Worker } from "bullmq";
-import { startServer } from "../../support/server.ts";
+import { startServer } from "../../support/servers/server.ts";
 
 const DELAY_MS = 300;
 const TIMEOUT_MS = 20_000;

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { Redis } from "ioredis";
 import { needsPythonModule, pythonWith } from "../../support/needs.ts";
-import { startServer } from "../../support/server.ts";
+import { startServer } from "../../support/servers/server.ts";
 
 /** Longer than a test runs, so a wait that blocked its own write would fail it. */
 const RULE = "llm:* coalesce=10m";

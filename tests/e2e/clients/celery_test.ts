@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { needsPythonModule, pythonWith } from "../../support/needs.ts";
-import { startServer } from "../../support/server.ts";
+import { startServer } from "../../support/servers/server.ts";
 
 Deno.test({
   name: "Celery's worker gets its jobs, and their results come back",

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { createClient } from "redis";
 import { needsPythonModule, pythonWith } from "../../support/needs.ts";
-import { connect, plain } from "../../support/resp_client.ts";
-import { startServer } from "../../support/server.ts";
+import { connect, plain } from "../../support/clients/resp_client.ts";
+import { startServer } from "../../support/servers/server.ts";
 
 Deno.test({
   name: "redis-py caches reads until the key changes",

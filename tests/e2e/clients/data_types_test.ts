@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { Redis } from "ioredis";
 import { createClient } from "redis";
-import { type RunningServer, startServer } from "../../support/server.ts";
+import { type RunningServer, startServer } from "../../support/servers/server.ts";
 
 const ROME = [12.4964, 41.9028], PARIS = [2.3522, 48.8566];
 const WAIT_SECONDS = 5;

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { Queue, Worker } from "bullmq";
-import { DataDirectory } from "../../support/data_directory.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { needs } from "../../support/needs.ts";
-import { until } from "../../support/node_group.ts";
-import { connect } from "../../support/resp_client.ts";
-import { type RunningServer, startServer } from "../../support/server.ts";
+import { until } from "../../support/servers/node_group.ts";
+import { connect } from "../../support/clients/resp_client.ts";
+import { type RunningServer, startServer } from "../../support/servers/server.ts";
 
 const JOB_SIZES = [1_000_000, 100_000, 20_000, ...new Array<number>(24).fill(100), 1000, 10_000];
 const REJECTIONS = 50;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { Redis } from "ioredis";
-import { freePort, startServer } from "../../support/server.ts";
+import { freePort, startServer } from "../../support/servers/server.ts";
 
 const BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
 const RECONNECT_MS = 20;

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import KeyvRedis from "@keyv/redis";
 import { createCache } from "cache-manager";
 import { Keyv } from "keyv";
-import { connect, plain } from "../../support/resp_client.ts";
-import { type RunningServer, startServer } from "../../support/server.ts";
+import { connect, plain } from "../../support/clients/resp_client.ts";
+import { type RunningServer, startServer } from "../../support/servers/server.ts";
 
 const WAIT_MS = 10_000;
 

@@ -7,7 +7,7 @@ import { Redis } from "ioredis";
 import { type RedisReply, RedisStore } from "rate-limit-redis";
 import { RateLimiterRedis, RateLimiterRes } from "rate-limiter-flexible";
 import { createClient } from "redis";
-import { startServer } from "../../support/server.ts";
+import { startServer } from "../../support/servers/server.ts";
 
 const LIMIT = 50;
 const CALLS = 80;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { Redis } from "ioredis";
 import Redlock from "redlock";
 import { Mutex, Semaphore } from "redis-semaphore";
-import { startServer } from "../../support/server.ts";
+import { startServer } from "../../support/servers/server.ts";
 
 const HOLDERS = 6;
 const ROUNDS = 10;

@@ -1,7 +1,7 @@
 // What caches of model servers send, as it goes over the wire: Triton's, RedisVL's of embeddings, LMCache's.
 import assert from "node:assert/strict";
-import { type Argument, connect, plain, type Reply } from "../../support/resp_client.ts";
-import { startServer } from "../../support/server.ts";
+import { type Argument, connect, plain, type Reply } from "../../support/clients/resp_client.ts";
+import { startServer } from "../../support/servers/server.ts";
 
 /** Bytes of every kind, as weights and activations are. */
 function tensor(length: number, seed: number): Uint8Array {

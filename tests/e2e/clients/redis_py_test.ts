@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { needsPythonModule, pythonWith } from "../../support/needs.ts";
-import { startServer } from "../../support/server.ts";
+import { startServer } from "../../support/servers/server.ts";
 
 const SCRIPTS = {
   "redis-py's calls, pipelines and transactions get what they should": "redis_py_calls.py",

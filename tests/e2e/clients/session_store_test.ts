@@ -4,7 +4,7 @@ import { RedisStore } from "connect-redis";
 import type { SessionData } from "express-session";
 import { createClient } from "redis";
 import { needsPhpRedis } from "../../support/needs.ts";
-import { startServer } from "../../support/server.ts";
+import { startServer } from "../../support/servers/server.ts";
 
 const VISITS = 4;
 const ROUNDS = 20;

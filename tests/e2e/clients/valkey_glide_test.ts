@@ -1,7 +1,7 @@
 // Valkey's official client, whose core is native code.
 import assert from "node:assert/strict";
 import { needsUnix } from "../../support/needs.ts";
-import { startServer } from "../../support/server.ts";
+import { startServer } from "../../support/servers/server.ts";
 
 Deno.test({
   name: "valkey-glide runs commands, batches, scripts and subscriptions in RESP2 and RESP3",

@@ -8,7 +8,7 @@ import {
   writeBigInteger,
   writeInteger,
 } from "../../../src/bytes/number_format.ts";
-import { fromLatin1, latin1 } from "../../support/parsing_connection.ts";
+import { fromLatin1, latin1 } from "../../support/engine/parsing_connection.ts";
 
 const BIG_EDGES = [
   ...[0n, 1n, -1n, 9n, 10n, 2n ** 31n, 2n ** 32n, 2n ** 53n, 2n ** 63n - 1n, -(2n ** 63n)],

@@ -8,8 +8,8 @@ import {
   zstdCompressInto,
   zstdDecompressInto,
 } from "../../../src/runtime/zstd_contexts.ts";
-import { randomFrom } from "../../support/store_access.ts";
-import { sentence } from "../../support/text_value.ts";
+import { randomFrom } from "../../support/store/store_access.ts";
+import { sentence } from "../../support/data/text_value.ts";
 import { SEED } from "../../support/seed.ts";
 
 const STORED_MAX = 16_384;

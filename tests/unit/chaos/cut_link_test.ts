@@ -1,7 +1,7 @@
 // The link of `deno task cluster:chaos` that can be cut.
 import assert from "node:assert/strict";
 import { CutLink } from "../../chaos/cut_link.ts";
-import { connect } from "../../support/resp_client.ts";
+import { connect } from "../../support/clients/resp_client.ts";
 
 const SILENT_MS = 100;
 

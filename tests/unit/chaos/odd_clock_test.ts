@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 
 const CLOCK = new URL("../../chaos/odd_clock.ts", import.meta.url);
-const TELLER = new URL("../../support/clock_teller.ts", import.meta.url);
+const TELLER = new URL("../../support/simulation/clock_teller.ts", import.meta.url);
 /** A thread takes its time to answer. */
 const INEXACT_MS = 2000;
 

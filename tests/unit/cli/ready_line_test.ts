@@ -1,7 +1,7 @@
 // The server log line that announces the server's addresses.
 import assert from "node:assert/strict";
 import { readyLine } from "../../../src/cli/ready_line.ts";
-import { parseConfig } from "../../support/parsed_config.ts";
+import { parseConfig } from "../../support/engine/parsed_config.ts";
 
 function lineFor(...argv: string[]): string {
   const parsed = parseConfig(argv, {}, { coreCount: 2, memoryBytes: 2 ** 30 });

@@ -6,8 +6,8 @@ import {
   createClusterMemory,
   SharedClusterState,
 } from "../../../src/process/shared_cluster_state.ts";
-import { EnginePath } from "../../support/engine_path.ts";
-import { LocalCluster, until } from "../../support/local_node.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { LocalCluster, until } from "../../support/engine/local_node.ts";
 
 // Waits on shared memory outlive a test.
 const OPTIONS = { sanitizeOps: false, sanitizeResources: false };

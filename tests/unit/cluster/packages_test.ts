@@ -1,6 +1,6 @@
 // A standalone server must not load the NATS packages.
 import assert from "node:assert/strict";
-import { ROOT } from "../../support/serve_task.ts";
+import { ROOT } from "../../support/servers/serve_task.ts";
 
 Deno.test("only the cluster thread imports NATS packages", async () => {
   for (

@@ -6,9 +6,9 @@ import { Interpreter } from "../../../src/scripts/interpreter.ts";
 import { Store } from "../../../src/store/store.ts";
 import { WaitTable } from "../../../src/store/tables/wait_table.ts";
 import { RowTree } from "../../../src/store/stream/row_tree.ts";
-import { EngineClient, errorOf } from "../../support/engine_client.ts";
-import { EnginePath } from "../../support/engine_path.ts";
-import { plain } from "../../support/resp_client.ts";
+import { EngineClient, errorOf } from "../../support/engine/engine_client.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { plain } from "../../support/clients/resp_client.ts";
 
 async function run(client: EngineClient, ...commands: string[][]): Promise<unknown> {
   const replies = await client.pipeline(commands);

@@ -2,8 +2,8 @@
 // SUNIONSTORE with a large set, to which the others are added.
 import assert from "node:assert/strict";
 import { Store } from "../../../src/store/store.ts";
-import { EnginePath } from "../../support/engine_path.ts";
-import { checkInvariants } from "../../support/store_invariants.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
 
 const PER_COMMAND = 500;
 

@@ -1,7 +1,7 @@
 // suite: test
 // What MEMORY tells of holes, and that they are closed: by MEMORY PURGE, and by the work in the background.
 import assert from "node:assert/strict";
-import { EnginePath } from "../../support/engine_path.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
 
 const KEYS = 160_000, BATCH = 320, VALUE = "v".repeat(160);
 

@@ -2,8 +2,8 @@
 // What takes the place of a large collection, or removes it, leaves its memory to be freed later: a shard is not held for that.
 import assert from "node:assert/strict";
 import { Store } from "../../../src/store/store.ts";
-import { EnginePath } from "../../support/engine_path.ts";
-import { checkInvariants } from "../../support/store_invariants.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
 
 const MEMBERS = 20_000;
 const PER_COMMAND = 100;

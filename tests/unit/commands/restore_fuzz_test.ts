@@ -3,10 +3,10 @@
 // MAYFLY_FUZZ_RUNS sets how many, MAYFLY_TEST_SEED replays them.
 import assert from "node:assert/strict";
 import { writeFooter } from "../../../src/rdb/footer.ts";
-import { EnginePath } from "../../support/engine_path.ts";
-import { encodeCommand } from "../../support/resp_client.ts";
-import { randomFrom, StoreAccess } from "../../support/store_access.ts";
-import { checkInvariants } from "../../support/store_invariants.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { encodeCommand } from "../../support/clients/resp_client.ts";
+import { randomFrom, StoreAccess } from "../../support/store/store_access.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
 import { SEED } from "../../support/seed.ts";
 
 const RUNS = Number(Deno.env.get("MAYFLY_FUZZ_RUNS") ?? 1_000);

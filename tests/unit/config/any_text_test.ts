@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { environmentName, type FlagName, FLAGS } from "../../../src/config/flags.ts";
-import { parseConfig } from "../../support/parsed_config.ts";
+import { parseConfig } from "../../support/engine/parsed_config.ts";
 
 const HOST = { coreCount: 2, memoryBytes: 2 ** 31 };
 const name = fc.constantFrom(...Object.keys(FLAGS) as FlagName[]);

@@ -17,7 +17,7 @@ import {
 import { createSettingsMemory, Settings } from "../../../src/config/settings.ts";
 import { COMPACT_BYTES_MIN, COMPACT_PERCENT } from "../../../src/limits.ts";
 import { FSYNC_NAMES } from "../../../src/wal/wal_state.ts";
-import { parseConfig } from "../../support/parsed_config.ts";
+import { parseConfig } from "../../support/engine/parsed_config.ts";
 
 /** The settings of a server that starts with this config file. */
 function start(text: string, ...flags: string[]) {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { Config } from "../../../src/config/config.ts";
-import { parseConfig } from "../../support/parsed_config.ts";
+import { parseConfig } from "../../support/engine/parsed_config.ts";
 import {
   environmentName,
   environmentSpellings,

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import type { Config } from "../../../src/config/config.ts";
 import { applyFileParameters } from "../../../src/config/file_parameters.ts";
 import { createSettingsMemory, Settings } from "../../../src/config/settings.ts";
-import { parseConfig } from "../../support/parsed_config.ts";
+import { parseConfig } from "../../support/engine/parsed_config.ts";
 
 function parse(text: string): ReturnType<typeof parseConfig> {
   const facts = { coreCount: 2, memoryBytes: 2 ** 33 };

@@ -1,7 +1,7 @@
 // What timing costs: a look at the clock takes as long as a short command.
 import assert from "node:assert/strict";
 import { latin1 } from "../../../src/bytes/latin1.ts";
-import { EnginePath } from "../../support/engine_path.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
 
 const COMMANDS = 100, PIPELINES = 100;
 

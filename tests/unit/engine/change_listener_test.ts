@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import type { ChangeListener } from "../../../src/store/store.ts";
 import { INTERESTS, LOCK } from "../../../src/store/layout.ts";
-import { EnginePath } from "../../support/engine_path.ts";
-import { pathAt } from "../../support/timed_path.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { pathAt } from "../../support/engine/timed_path.ts";
 
 const LOCK_BITS = 3;
 

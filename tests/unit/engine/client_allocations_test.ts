@@ -10,8 +10,8 @@ import { RestoredElements } from "../../../src/rdb/list.ts";
 import { RDB_VERSION, readPayload, withFooter } from "../../../src/rdb/payload.ts";
 import { RestoredStream, type StreamGroup, writeStream } from "../../../src/rdb/stream.ts";
 import { RdbWriter } from "../../../src/rdb/writer.ts";
-import { encodeCommands, EngineClient } from "../../support/engine_client.ts";
-import { EnginePath } from "../../support/engine_path.ts";
+import { encodeCommands, EngineClient } from "../../support/engine/engine_client.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
 
 type Run = (...words: (string | readonly string[])[]) => Promise<string>;
 

@@ -2,10 +2,10 @@
 // CLIENT PAUSE: which commands wait, overlapping pauses, and that the data stays unchanged meanwhile.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { EnginePath } from "../../support/engine_path.ts";
-import { turn } from "../../support/node_pair.ts";
-import { ParkingClient } from "../../support/parking_client.ts";
-import { withClock } from "../../support/timed_path.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { turn } from "../../support/engine/node_pair.ts";
+import { ParkingClient } from "../../support/engine/parking_client.ts";
+import { withClock } from "../../support/engine/timed_path.ts";
 
 const NO_WRITES = "#!lua flags=no-writes\nreturn 1";
 const LIBRARY = `#!lua name=views

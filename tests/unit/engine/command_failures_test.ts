@@ -5,11 +5,11 @@ import type { CommandContext } from "../../../src/commands/context/context.ts";
 import { INTERNAL_ERROR } from "../../../src/protocol/error_replies.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
 import { beginMutation, endMutation } from "../../../src/store/mutation.ts";
-import { EngineClient } from "../../support/engine_client.ts";
-import { replaceHandlers } from "../../support/replaced_handlers.ts";
-import { ReplayedPath } from "../../support/replayed_path.ts";
-import { plain } from "../../support/reply_parser.ts";
-import { checkInvariants } from "../../support/store_invariants.ts";
+import { EngineClient } from "../../support/engine/engine_client.ts";
+import { replaceHandlers } from "../../support/faults/replaced_handlers.ts";
+import { ReplayedPath } from "../../support/engine/replayed_path.ts";
+import { plain } from "../../support/clients/reply_parser.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
 
 const FAILED = `-${INTERNAL_ERROR}`;
 /** Long enough to be pinned while its reply is sent. */

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { effectBytes, scatteredEffectBytes } from "../../../src/engine/effect_bytes.ts";
 import { RequestBatch } from "../../../src/protocol/request_batch.ts";
-import { LoggedPath } from "../../support/logged_path.ts";
+import { LoggedPath } from "../../support/engine/logged_path.ts";
 
 const RING_BYTES = 2 ** 20;
 

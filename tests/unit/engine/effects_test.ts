@@ -1,9 +1,9 @@
 // What the engine tells of changes: each once, in order, in groups of one command.
 
 import assert from "node:assert/strict";
-import { EffectLines } from "../../support/effect_lines.ts";
-import { EnginePath } from "../../support/engine_path.ts";
-import { pathAt } from "../../support/timed_path.ts";
+import { EffectLines } from "../../support/engine/effect_lines.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { pathAt } from "../../support/engine/timed_path.ts";
 
 const CASES: readonly (readonly [line: string, effects: string])[] = [
   ["SET a 1", "( put 0:a )"],

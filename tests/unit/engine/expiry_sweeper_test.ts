@@ -13,7 +13,7 @@ import {
 } from "../../../src/limits.ts";
 import { COUNTER, COUNTERS } from "../../../src/telemetry/metrics.ts";
 import { ProcessState } from "../../../src/config/settings.ts";
-import { openStore } from "../../support/store_access.ts";
+import { openStore } from "../../support/store/store_access.ts";
 
 const START_MS = 1_700_000_000_000;
 /** What each look at the clock costs here, so that slices end. */

@@ -1,10 +1,10 @@
 // suite: long
 // Changes that reply with the old value, over a full cache that lets entries go for them: one worker's engine.
 import assert from "node:assert/strict";
-import { EffectLines } from "../../support/effect_lines.ts";
-import { EnginePath } from "../../support/engine_path.ts";
-import { encodeCommand } from "../../support/resp_client.ts";
-import { randomFrom } from "../../support/store_access.ts";
+import { EffectLines } from "../../support/engine/effect_lines.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { encodeCommand } from "../../support/clients/resp_client.ts";
+import { randomFrom } from "../../support/store/store_access.ts";
 
 const KEYS = 60, BATCHES = 1_200, COMMANDS = 5;
 

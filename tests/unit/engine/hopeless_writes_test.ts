@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { candidateCount, needsRecount } from "../../../src/store/policy/protected_keys.ts";
 import { ALLKEYS_LRU, VOLATILE_TTL } from "../../../src/config/eviction_policies.ts";
 import { cpuMs } from "../../support/cpu_time.ts";
-import { EnginePath } from "../../support/engine_path.ts";
-import { command } from "../../support/replayed_path.ts";
-import { randomFrom } from "../../support/store_access.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { command } from "../../support/engine/replayed_path.ts";
+import { randomFrom } from "../../support/store/store_access.ts";
 import { SEED } from "../../support/seed.ts";
 
 const MB = 1_000_000, RULE = ["--cache-rule", "job:* evict=no"];

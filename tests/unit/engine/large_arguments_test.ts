@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { STREAM_NAME_BYTES_MAX } from "../../../src/store/store.ts";
 import { allocateSlot } from "../../../src/store/memory/arena.ts";
-import { EngineClient, errorOf } from "../../support/engine_client.ts";
-import { ReplayedPath } from "../../support/replayed_path.ts";
-import { plain } from "../../support/reply_parser.ts";
-import { checkInvariants } from "../../support/store_invariants.ts";
+import { EngineClient, errorOf } from "../../support/engine/engine_client.ts";
+import { ReplayedPath } from "../../support/engine/replayed_path.ts";
+import { plain } from "../../support/clients/reply_parser.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
 
 function createServer() {
   const replayed = new ReplayedPath(["--maxmemory", "16mb"], 2 ** 22), { engine } = replayed.path;

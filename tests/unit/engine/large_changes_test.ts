@@ -2,11 +2,11 @@
 // Every command that may store a megabyte, in a full cache: alone, within EXEC and by a script, with a log and without.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { EnginePath } from "../../support/engine_path.ts";
-import { ForgetfulDisk } from "../../support/forgetful_disk.ts";
-import { LoggedPath } from "../../support/logged_path.ts";
-import { ReplayedPath } from "../../support/replayed_path.ts";
-import { randomFrom } from "../../support/store_access.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { ForgetfulDisk } from "../../support/faults/forgetful_disk.ts";
+import { LoggedPath } from "../../support/engine/logged_path.ts";
+import { ReplayedPath } from "../../support/engine/replayed_path.ts";
+import { randomFrom } from "../../support/store/store_access.ts";
 import { SEED } from "../../support/seed.ts";
 
 const LONG = 1_200_000, RING_BYTES = 2 ** 23;

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import type { CommandContext } from "../../../src/commands/context/context.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
 import { LOCK } from "../../../src/store/layout.ts";
-import { EnginePath } from "../../support/engine_path.ts";
-import { ParkingClient } from "../../support/parking_client.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { ParkingClient } from "../../support/engine/parking_client.ts";
 
 const FIELDS = 20_000;
 

@@ -1,10 +1,10 @@
 // suite: long
 // Memory and WAL space are checked before the first write. Admitted work then runs to its end.
 import assert from "node:assert/strict";
-import { EngineClient, errorOf } from "../../support/engine_client.ts";
-import { ReplayedPath } from "../../support/replayed_path.ts";
-import { plain } from "../../support/reply_parser.ts";
-import { checkInvariants } from "../../support/store_invariants.ts";
+import { EngineClient, errorOf } from "../../support/engine/engine_client.ts";
+import { ReplayedPath } from "../../support/engine/replayed_path.ts";
+import { plain } from "../../support/clients/reply_parser.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
 
 const MIB = 2 ** 20;
 const KILOBYTE = "x".repeat(1000);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { COUNTER, type Counter } from "../../../src/telemetry/metrics.ts";
 import type { Shard } from "../../../src/store/store.ts";
-import { EnginePath } from "../../support/engine_path.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
 
 const SETUP = [
   "SET a 1",

@@ -2,13 +2,13 @@
 // What follows a miss under a cache rule: the refresh of a stale key, and leases that nobody uses.
 import assert from "node:assert/strict";
 import { COMMANDS } from "../../../src/commands/table.ts";
-import { EnginePath } from "../../support/engine_path.ts";
-import { HttpPath } from "../../support/http_path.ts";
-import { ParkingClient } from "../../support/parking_client.ts";
-import { ReplayedPath } from "../../support/replayed_path.ts";
-import { creationOf, sampleCall } from "../../support/sample_calls.ts";
-import { checkInvariants } from "../../support/store_invariants.ts";
-import { withClock } from "../../support/timed_path.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { HttpPath } from "../../support/engine/http_path.ts";
+import { ParkingClient } from "../../support/engine/parking_client.ts";
+import { ReplayedPath } from "../../support/engine/replayed_path.ts";
+import { creationOf, sampleCall } from "../../support/data/sample_calls.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
+import { withClock } from "../../support/engine/timed_path.ts";
 
 const RULES = "llm:* soft-ttl=1m max-age=1h pool:* soft-ttl=1m coalesce=5s pooled=yes";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { COMMANDS } from "../../../src/commands/table.ts";
 import { cpuMs } from "../../support/cpu_time.ts";
-import { EnginePath } from "../../support/engine_path.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
 
 /** A path whose worker has run its first script. */
 async function scriptPath(): Promise<EnginePath> {

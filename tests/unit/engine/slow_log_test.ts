@@ -1,11 +1,11 @@
 // suite: test
 // Large values over a full cache whose log does not keep pace: writes wait for it, and evict no more than they need.
 import assert from "node:assert/strict";
-import { ForgetfulDisk } from "../../support/forgetful_disk.ts";
-import { encodeCommand } from "../../support/resp_client.ts";
-import { LoggedPath } from "../../support/logged_path.ts";
-import { StoreAccess } from "../../support/store_access.ts";
-import { checkInvariants } from "../../support/store_invariants.ts";
+import { ForgetfulDisk } from "../../support/faults/forgetful_disk.ts";
+import { encodeCommand } from "../../support/clients/resp_client.ts";
+import { LoggedPath } from "../../support/engine/logged_path.ts";
+import { StoreAccess } from "../../support/store/store_access.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
 
 const MIB = 2 ** 20, MAXMEMORY = 32 * MIB;
 const SMALL_KEYS = 50_000;

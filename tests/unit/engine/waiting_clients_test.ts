@@ -1,7 +1,7 @@
 // Clients that wait for keys, on one worker: who gets what, and how a wait ends.
 import assert from "node:assert/strict";
-import { EnginePath } from "../../support/engine_path.ts";
-import { ParkingClient } from "../../support/parking_client.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { ParkingClient } from "../../support/engine/parking_client.ts";
 
 /** What waits that have ended gave, by then. */
 async function settled(waits: readonly Promise<string>[]): Promise<(string | null)[]> {

@@ -1,11 +1,11 @@
 // suite: long
 // Cache rules on writes, against an engine with a WAL and a clock that the tests move.
 import assert from "node:assert/strict";
-import { EngineClient } from "../../support/engine_client.ts";
-import { ReplayedPath } from "../../support/replayed_path.ts";
-import { plain } from "../../support/reply_parser.ts";
-import { checkInvariants } from "../../support/store_invariants.ts";
-import { withClock } from "../../support/timed_path.ts";
+import { EngineClient } from "../../support/engine/engine_client.ts";
+import { ReplayedPath } from "../../support/engine/replayed_path.ts";
+import { plain } from "../../support/clients/reply_parser.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
+import { withClock } from "../../support/engine/timed_path.ts";
 
 class Server {
   nowMs = Date.UTC(2030, 0);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { JsonNode } from "../../../src/json/json_node.ts";
 import { SEED } from "../../support/seed.ts";
-import { seededRandom } from "../../support/synthetic_vectors.ts";
+import { seededRandom } from "../../support/data/synthetic_vectors.ts";
 
 const encoder = new TextEncoder();
 

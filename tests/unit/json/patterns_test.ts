@@ -4,7 +4,7 @@ import { RE2JS } from "re2js";
 import { StepCounter } from "../../../src/json/path_selection.ts";
 import { matchesPattern, patternSize } from "../../../src/json/patterns.ts";
 import { SEED } from "../../support/seed.ts";
-import { payload } from "../../support/payload.ts";
+import { payload } from "../../support/data/payload.ts";
 
 const matches = (source: string, text: string, steps = new StepCounter(Infinity)) =>
   matchesPattern(source, text, true, steps);

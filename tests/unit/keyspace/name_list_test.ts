@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { createWordMemory } from "../../../src/bytes/word_memory.ts";
 import { NameList } from "../../../src/keyspace/name_list.ts";
-import { openStore } from "../../support/store_access.ts";
+import { openStore } from "../../support/store/store_access.ts";
 
 const NAMES = 200_000;
 /**

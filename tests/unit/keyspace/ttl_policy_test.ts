@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { TtlPolicy } from "../../../src/keyspace/ttl_policy.ts";
 import { formatTtlRules, parseTtlRules, TTL_RULES_MAX } from "../../../src/config/ttl_rules.ts";
-import { EnginePath } from "../../support/engine_path.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
 import { PrefixTable } from "../../../src/config/prefix_table.ts";
 
 const NOW_MS = 1_700_000_000_000.25;

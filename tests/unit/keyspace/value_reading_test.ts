@@ -1,7 +1,7 @@
 // Commands that read a large value outside the lock: they reply correctly and release every pin,
 // even after an error.
 import assert from "node:assert/strict";
-import { EnginePath } from "../../support/engine_path.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
 
 const CASES: readonly (readonly [line: string, reply: string])[] = [
   ["SETBIT big 160000 1", ":0\r\n"],

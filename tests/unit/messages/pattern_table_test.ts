@@ -5,7 +5,7 @@ import { PatternTable } from "../../../src/messages/pattern_table.ts";
 import { createNameMemory } from "../../../src/messages/messages_memory.ts";
 import { NameTable } from "../../../src/messages/name_table.ts";
 import { SEED } from "../../support/seed.ts";
-import { randomFrom } from "../../support/store_access.ts";
+import { randomFrom } from "../../support/store/store_access.ts";
 
 const encoder = new TextEncoder();
 

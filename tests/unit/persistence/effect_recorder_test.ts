@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { EffectWriter } from "../../../src/wal/encoding/effect_writer.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
 import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
-import { openStore, randomFrom, type StoreAccess } from "../../support/store_access.ts";
+import { openStore, randomFrom, type StoreAccess } from "../../support/store/store_access.ts";
 
 const RING_BYTES = 2 ** 20;
 /** Longer than a group that lies in the ring. */

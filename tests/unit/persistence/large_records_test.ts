@@ -1,7 +1,7 @@
 // suite: test
 // WAL records of scripts and transactions that write far more than they leave behind.
 import assert from "node:assert/strict";
-import { command, ReplayedPath } from "../../support/replayed_path.ts";
+import { command, ReplayedPath } from "../../support/engine/replayed_path.ts";
 import { SEED } from "../../support/seed.ts";
 
 const MIB = 2 ** 20;

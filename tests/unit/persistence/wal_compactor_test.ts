@@ -9,9 +9,9 @@ import { LogWriter } from "../../../src/wal/writer/log_writer.ts";
 import { createRingMemory, LOG_WORKING, Ring } from "../../../src/wal/ring.ts";
 import { sequenceOfName } from "../../../src/wal/files/segment.ts";
 import { WriterLoop } from "../../../src/wal/writer/writer_loop.ts";
-import { SERVER_ID } from "../../support/log_maker.ts";
-import { SimulatedDisk } from "../../support/simulated_disk.ts";
-import { openStore } from "../../support/store_access.ts";
+import { SERVER_ID } from "../../support/engine/log_maker.ts";
+import { SimulatedDisk } from "../../support/faults/simulated_disk.ts";
+import { openStore } from "../../support/store/store_access.ts";
 
 const TABLE = Uint8Array.from({ length: 16 }, (_, i) => i);
 

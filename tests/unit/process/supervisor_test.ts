@@ -1,7 +1,7 @@
 // The supervisor over pretended workers: start, silence, failures and the ways to the process's end.
 
 import assert from "node:assert/strict";
-import { parseConfig } from "../../support/parsed_config.ts";
+import { parseConfig } from "../../support/engine/parsed_config.ts";
 import { Logger } from "../../../src/process/logger.ts";
 import { createSettingsMemory, ProcessState, Settings } from "../../../src/config/settings.ts";
 import {

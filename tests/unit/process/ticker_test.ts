@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { evictionTask } from "../../../src/engine/eviction_turns.ts";
 import { EVICTION_LOOK_MS, EVICTION_QUIET_MS, TICK_MS } from "../../../src/limits.ts";
 import { Ticker } from "../../../src/process/ticker.ts";
-import { openStore } from "../../support/store_access.ts";
+import { openStore } from "../../support/store/store_access.ts";
 
 Deno.test("Ticker runs long delays on shared ticks and short ones between them", async () => {
   const ticker = new Ticker(), done = Promise.withResolvers<void>();

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { COMMANDS } from "../../../src/commands/table.ts";
 import { findArguments } from "../../../src/protocol/key_spec.ts";
-import { invocationOf } from "../../support/invocation.ts";
+import { invocationOf } from "../../support/engine/invocation.ts";
 
 function keysOf(line: string): string {
   const words = line.split(" "), { batch, argCount } = invocationOf(words);

@@ -21,7 +21,7 @@ import {
   parseInPieces,
   ParsingConnection,
   resp,
-} from "../../support/parsing_connection.ts";
+} from "../../support/engine/parsing_connection.ts";
 
 /**
  * Returns the arguments of the only command in `text`, which must be complete and have this style.

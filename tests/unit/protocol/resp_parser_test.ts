@@ -18,7 +18,7 @@ import {
   parseInPieces,
   ParsingConnection,
   resp,
-} from "../../support/parsing_connection.ts";
+} from "../../support/engine/parsing_connection.ts";
 
 const command = (...args: string[]) => ({ style: STYLE_RESP, args });
 const ALL_BYTES = Array.from({ length: 256 }, (_, i) => String.fromCharCode(i)).join("");

@@ -15,7 +15,7 @@ import { RespWriter } from "../../../src/protocol/resp_writer.ts";
 import { TextWriter } from "../../../src/protocol/text_writer.ts";
 import { LARGE_CHUNK_BYTES } from "../../../src/limits.ts";
 import { ReplyChunkPool } from "../../../src/server/chunk_pool.ts";
-import { fromLatin1, latin1 } from "../../support/parsing_connection.ts";
+import { fromLatin1, latin1 } from "../../support/engine/parsing_connection.ts";
 
 const CHUNK_SIZES = [1, 2, 3, 5, 8, 13, 40, 100, 1000, 16_384];
 

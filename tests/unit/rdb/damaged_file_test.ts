@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { RdbFileReader } from "../../../src/rdb/file_reader.ts";
 import { stringPayload } from "../../../src/rdb/payload.ts";
-import { randomFrom } from "../../support/store_access.ts";
+import { randomFrom } from "../../support/store/store_access.ts";
 import { SEED } from "../../support/seed.ts";
 
 const RUNS = Number(Deno.env.get("MAYFLY_FUZZ_RUNS") ?? 1_500);

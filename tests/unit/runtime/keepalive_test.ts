@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { keepAlive } from "../../../src/runtime/keepalive.ts";
 import { needsLinux } from "../../support/needs.ts";
-import { socketTimer } from "../../support/socket_timer.ts";
+import { socketTimer } from "../../support/servers/socket_timer.ts";
 
 Deno.test({
   name: "keepAlive() arms the system's timer with the time given, and leaves the socket as it was",

@@ -1,7 +1,12 @@
 // Runs both threads of every lock-free protocol under the tracer and prints their accesses as JSON.
 //
 // Thread 0 writes and thread 1 reads. `memory_order_test.ts` says what each kind of protocol must never observe.
-import { findScratch, label, trace, type TracedAccess } from "../../support/memory_tracer.ts";
+import {
+  findScratch,
+  label,
+  trace,
+  type TracedAccess,
+} from "../../support/simulation/memory_tracer.ts";
 import { Clock, createClockMemory } from "../../../src/clock.ts";
 import { parseConfig } from "../../../src/config/config.ts";
 import { createSettingsMemory, Settings } from "../../../src/config/settings.ts";

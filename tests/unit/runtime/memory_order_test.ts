@@ -2,8 +2,8 @@
 // code, so a barrier that is removed from the source is missing here too.
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
-import { canHappen, type Observed, type Processor } from "../../support/memory_model.ts";
-import type { TracedAccess } from "../../support/memory_tracer.ts";
+import { canHappen, type Observed, type Processor } from "../../support/simulation/memory_model.ts";
+import type { TracedAccess } from "../../support/simulation/memory_tracer.ts";
 import type { Scenario } from "./memory_order_scenarios.ts";
 
 const WRITER = 0, READER = 1;

@@ -3,9 +3,11 @@
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { needsLinux } from "../../support/needs.ts";
-import { SCENARIOS } from "../../support/loop_scenarios.ts";
+import { SCENARIOS } from "../../support/simulation/loop_scenarios.ts";
 
-const SCRIPT = fileURLToPath(new URL("../../support/loop_scenarios.ts", import.meta.url));
+const SCRIPT = fileURLToPath(
+  new URL("../../support/simulation/loop_scenarios.ts", import.meta.url),
+);
 
 // A loop lasts as long as its thread and wraps the timer functions, so each back end gets a process.
 for (const backend of ["uring", "uring before 6.15", "epoll"]) {

@@ -1,7 +1,7 @@
 // The switch that turns off what reaches into the runtime: each file of the folder asks it, and gives the same without.
 import assert from "node:assert/strict";
 import { pathToFileURL } from "node:url";
-import { ROOT } from "../../support/serve_task.ts";
+import { ROOT } from "../../support/servers/serve_task.ts";
 
 const FOLDER = `${ROOT}src/runtime/`;
 

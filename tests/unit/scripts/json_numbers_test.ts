@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { formatGeneral } from "../../../src/bytes/general_format.ts";
 import { readNumber } from "../../../src/bytes/double_text.ts";
 import { SEED } from "../../support/seed.ts";
-import { randomFrom } from "../../support/store_access.ts";
+import { randomFrom } from "../../support/store/store_access.ts";
 
 const random = randomFrom(SEED);
 const digits = (count: number) => Array.from({ length: count }, () => random.below(10)).join("");

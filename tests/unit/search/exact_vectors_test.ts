@@ -2,7 +2,7 @@
 // FLAT vector search is exact for any finite input: it is compared with brute force.
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { IndexedStore, vectorField } from "../../support/indexed_store.ts";
+import { IndexedStore, vectorField } from "../../support/engine/indexed_store.ts";
 
 const METRICS = ["COSINE", "IP", "L2"] as const;
 const ARRAYS = {

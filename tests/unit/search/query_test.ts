@@ -2,7 +2,7 @@
 // The query language and the options of FT.SEARCH: what they match, and what their errors say.
 import assert from "node:assert/strict";
 import { loadLanguage } from "../../../src/search/text/word_forms.ts";
-import { IndexedStore, vectorField } from "../../support/indexed_store.ts";
+import { IndexedStore, vectorField } from "../../support/engine/indexed_store.ts";
 
 const SCHEMA =
   "t TAG exact AS meta.x TAG SEPARATOR ; CASESENSITIVE INDEXEMPTY n NUMERIC g GEO text TEXT " +

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { encodeDefinition } from "../../../src/search/definition.ts";
 import { ReplicaIndexer } from "../../../src/search/replica_indexer.ts";
 import { Store } from "../../../src/store/store.ts";
-import { IndexedStore, vectorField } from "../../support/indexed_store.ts";
+import { IndexedStore, vectorField } from "../../support/engine/indexed_store.ts";
 
 /** A key in a buffer that is readable past its end. */
 function keyRange(key: string): [number, DataView, number, number] {

@@ -5,7 +5,7 @@ import { ALLKEYS_RANDOM } from "../../../src/config/eviction_policies.ts";
 import { SLOT } from "../../../src/search/memory/index_memory.ts";
 import { LOCK } from "../../../src/store/layout.ts";
 import { Evictor } from "../../../src/store/store.ts";
-import { IndexedStore, vectorField } from "../../support/indexed_store.ts";
+import { IndexedStore, vectorField } from "../../support/engine/indexed_store.ts";
 import { SEED } from "../../support/seed.ts";
 
 const WORDS = "run runs running fox foxes box boxer köln k a1 a12 a123".split(" ");

@@ -2,10 +2,10 @@
 // The approximate vector index: its recall under churn and filters, and that it does less work than a scan.
 import assert from "node:assert/strict";
 import { VectorKernel } from "../../../src/search/vectors/vector_kernel.ts";
-import { IndexedStore, vectorField } from "../../support/indexed_store.ts";
-import { syntheticVectors, type VectorShape } from "../../support/synthetic_vectors.ts";
+import { IndexedStore, vectorField } from "../../support/engine/indexed_store.ts";
+import { syntheticVectors, type VectorShape } from "../../support/data/synthetic_vectors.ts";
 import { SEED } from "../../support/seed.ts";
-import { randomFrom } from "../../support/store_access.ts";
+import { randomFrom } from "../../support/store/store_access.ts";
 
 // The graph draws levels and the order of insertion at random.
 const random = randomFrom(SEED);

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import type { TlsPem } from "../../../src/server/tls/tls_files.ts";
 import { listenTls } from "../../../src/server/tls/tls_listener.ts";
-import { makeCertificates } from "../../support/certificates.ts";
-import { freePort } from "../../support/free_port.ts";
+import { makeCertificates } from "../../support/servers/certificates.ts";
+import { freePort } from "../../support/servers/free_port.ts";
 import { needs, needsAll, needsLinux } from "../../support/needs.ts";
-import { socketTimer } from "../../support/socket_timer.ts";
+import { socketTimer } from "../../support/servers/socket_timer.ts";
 
 Deno.test({
   name: "listenTls() enables TCP keepalive with the given time for clients with a certificate",

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { ALLKEYS_RANDOM } from "../../../src/config/eviction_policies.ts";
 import { type ChangeListener, Evictor } from "../../../src/store/store.ts";
-import { openStore } from "../../support/store_access.ts";
-import { StoreHashes } from "../../support/store_hashes.ts";
+import { openStore } from "../../support/store/store_access.ts";
+import { StoreHashes } from "../../support/store/store_hashes.ts";
 
 Deno.test("listen() reports expired and evicted keys until unlisten()", () => {
   const access = openStore({ shardCount: 1 }), { store } = access, [shard] = store.shards;

@@ -9,8 +9,8 @@ import {
   LONG_VALUE_BYTES_MAX,
   PLAIN_VALUE_BYTES_MAX,
 } from "../../../src/store/store.ts";
-import { openStore, randomFrom, type StoreAccess } from "../../support/store_access.ts";
-import { checkInvariants, isClock } from "../../support/store_invariants.ts";
+import { openStore, randomFrom, type StoreAccess } from "../../support/store/store_access.ts";
+import { checkInvariants, isClock } from "../../support/store/store_invariants.ts";
 
 interface Modelled {
   value: Uint8Array;

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { hashKey, hashKeyWords } from "../../../src/store/key_hash.ts";
 import * as L from "../../../src/store/layout.ts";
-import { openStore, randomFrom } from "../../support/store_access.ts";
-import { checkInvariants } from "../../support/store_invariants.ts";
+import { openStore, randomFrom } from "../../support/store/store_access.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
 
 /**
  * Outputs for the inputs 00, 00 01, ... under the key 00 01 ... 07, as published with Linux

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";
 import type { Shard } from "../../../src/store/store.ts";
-import { openStore, type StoreAccess } from "../../support/store_access.ts";
-import { checkInvariants } from "../../support/store_invariants.ts";
+import { openStore, type StoreAccess } from "../../support/store/store_access.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
 
 function filled(): StoreAccess {
   const access = openStore({ shardCount: 1 });

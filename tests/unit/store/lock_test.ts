@@ -10,8 +10,8 @@ import {
   unlockWrite,
   validateRead,
 } from "../../../src/store/shard_lock.ts";
-import { openStore } from "../../support/store_access.ts";
-import { checkInvariants } from "../../support/store_invariants.ts";
+import { openStore } from "../../support/store/store_access.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
 import { type LockTask, SIGNS } from "./lock_worker.ts";
 
 const HANG_MS = 30_000;

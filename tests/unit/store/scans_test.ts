@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";
 import { entries, record, type Shard } from "../../../src/store/store.ts";
 import { randomKey } from "../../../src/store/scans.ts";
-import { openStore, type StoreAccess } from "../../support/store_access.ts";
-import { checkInvariants } from "../../support/store_invariants.ts";
+import { openStore, type StoreAccess } from "../../support/store/store_access.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
 
 const MANY = 20_000, FEW = 3;
 

@@ -1,6 +1,6 @@
 // Scans of a large sorted set in which members share both a score and a hash.
 import assert from "node:assert/strict";
-import { openStore, type StoreAccess } from "../../support/store_access.ts";
+import { openStore, type StoreAccess } from "../../support/store/store_access.ts";
 
 /** Returns two names with the same 32-bit hash. The first pair takes about 80,000 names to find. */
 function collidingNames({ store }: StoreAccess): [string, string] {

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { messagesReservationBytes } from "../../../src/messages/messages_memory.ts";
 import { storeReservationBytes } from "../../../src/store/store_memory.ts";
 import { overdraftBytes, planStore } from "../../../src/store/store_plan.ts";
-import { openStore } from "../../support/store_access.ts";
-import { checkInvariants } from "../../support/store_invariants.ts";
+import { openStore } from "../../support/store/store_access.ts";
+import { checkInvariants } from "../../support/store/store_invariants.ts";
 
 const MIB = 2 ** 20, GIB = 2 ** 30;
 const maxValueBytes = 512 * MIB;

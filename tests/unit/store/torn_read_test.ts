@@ -12,10 +12,15 @@ import {
   type Shard,
   slotValue,
 } from "../../../src/store/store.ts";
-import { guard, zeroPages } from "../../support/guarded_memory.ts";
-import { bytesOf, HashModel } from "../../support/hash_model.ts";
-import { openStore, randomFrom, type StoreAccess, valueRange } from "../../support/store_access.ts";
-import { isClock } from "../../support/store_invariants.ts";
+import { guard, zeroPages } from "../../support/store/guarded_memory.ts";
+import { bytesOf, HashModel } from "../../support/store/hash_model.ts";
+import {
+  openStore,
+  randomFrom,
+  type StoreAccess,
+  valueRange,
+} from "../../support/store/store_access.ts";
+import { isClock } from "../../support/store/store_invariants.ts";
 
 function read(access: StoreAccess, name: string): void {
   const { store } = access, key = access.key(name), shard = access.shardOf(key);

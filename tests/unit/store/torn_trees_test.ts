@@ -10,14 +10,14 @@ import {
   type Shard,
   type SortedSet,
 } from "../../../src/store/store.ts";
-import { guard, zeroPages } from "../../support/guarded_memory.ts";
+import { guard, zeroPages } from "../../support/store/guarded_memory.ts";
 import {
   openStore,
   type Random,
   randomFrom,
   type StoreAccess,
   valueRange,
-} from "../../support/store_access.ts";
+} from "../../support/store/store_access.ts";
 
 const SEED = 94;
 const ELEMENTS = 4_000;

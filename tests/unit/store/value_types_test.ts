@@ -10,8 +10,8 @@ import * as L from "../../../src/store/layout.ts";
 import { allocatePart, nextPart, partBase, setNextPart } from "../../../src/store/memory/part.ts";
 import { entries, Evictor, type KeyRange, record, type Shard } from "../../../src/store/store.ts";
 import { VALUE_TYPES, type ValueType } from "../../../src/store/value_types.ts";
-import { openStore, type StoreAccess } from "../../support/store_access.ts";
-import { checkInvariants, VALUE_CHECKS } from "../../support/store_invariants.ts";
+import { openStore, type StoreAccess } from "../../support/store/store_access.ts";
+import { checkInvariants, VALUE_CHECKS } from "../../support/store/store_invariants.ts";
 
 const TYPE_BAG = 15;
 const FIRST = 0, COUNT = 1, EARLIEST = 2, RECORD_WORDS = 3;

@@ -2,11 +2,13 @@
 
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
-import { runMayfly, startServer } from "../../support/server.ts";
+import { runMayfly, startServer } from "../../support/servers/server.ts";
 import { runtimeFlags } from "../../../tools/build/runtime_flags.ts";
 import { findProgram, missingPrograms, needs, needsUnix } from "../../support/needs.ts";
 
-const mainPath = fileURLToPath(new URL("../../support/answering_server.ts", import.meta.url));
+const mainPath = fileURLToPath(
+  new URL("../../support/servers/answering_server.ts", import.meta.url),
+);
 
 Deno.test(
   "startServer() gives a server that answered, and stop() its exit code",

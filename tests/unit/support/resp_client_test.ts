@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { ByteQueue } from "../../support/byte_queue.ts";
-import { ReplyParser } from "../../support/reply_parser.ts";
+import { ByteQueue } from "../../support/clients/byte_queue.ts";
+import { ReplyParser } from "../../support/clients/reply_parser.ts";
 import {
   connect,
   encodeCommand,
@@ -11,7 +11,7 @@ import {
   plain,
   type Reply,
   Status,
-} from "../../support/resp_client.ts";
+} from "../../support/clients/resp_client.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const STREAM = "+OK\r\n-ERR no\r\n:12\r\n:-9223372036854775808\r\n$-1\r\n*-1\r\n$0\r\n\r\n" +

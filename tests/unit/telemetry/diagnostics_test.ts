@@ -8,9 +8,9 @@ import {
 } from "../../../src/telemetry/labelled_counters.ts";
 import { METRIC_GROUPS } from "../../../src/telemetry/metric_table.ts";
 import { TtlCensus } from "../../../src/telemetry/ttl_census.ts";
-import { EngineClient } from "../../support/engine_client.ts";
-import { EnginePath } from "../../support/engine_path.ts";
-import { plain } from "../../support/resp_client.ts";
+import { EngineClient } from "../../support/engine/engine_client.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
+import { plain } from "../../support/clients/resp_client.ts";
 
 function start() {
   const { engine } = new EnginePath(), client = new EngineClient(engine);

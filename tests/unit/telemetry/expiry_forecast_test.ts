@@ -11,7 +11,7 @@ import {
 } from "../../../src/telemetry/expiry_forecast.ts";
 import { FORECAST_PARTS } from "../../../src/limits.ts";
 import type { Store } from "../../../src/store/store.ts";
-import { openStore, randomFrom } from "../../support/store_access.ts";
+import { openStore, randomFrom } from "../../support/store/store_access.ts";
 
 const NOW_MS = 1_700_000_000_000;
 

@@ -11,7 +11,7 @@ import {
   SAMPLE_FIELDS,
 } from "../../../src/telemetry/history.ts";
 import { HISTORY_SAMPLES } from "../../../src/limits.ts";
-import { EnginePath } from "../../support/engine_path.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
 
 function sampleAt(atMs: number): Sample {
   const fields = Object.fromEntries(SAMPLE_FIELDS.map((field, i) => [field, atMs + i]));

@@ -7,7 +7,7 @@ import type { Ring } from "../../../src/wal/ring.ts";
 import { toWallMs } from "../../../src/clock.ts";
 import { metricsFormat, metricsText } from "../../../src/telemetry/prometheus_text.ts";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/telemetry/metrics.ts";
-import { EnginePath } from "../../support/engine_path.ts";
+import { EnginePath } from "../../support/engine/engine_path.ts";
 import { needs } from "../../support/needs.ts";
 
 function ringAt(nowMs: number): Ring {

@@ -1,7 +1,7 @@
 // `.ci/run` runs both test tasks and adds up their totals.
 import assert from "node:assert/strict";
 import { needs, needsAll, needsUnix } from "../../support/needs.ts";
-import { ROOT } from "../../support/serve_task.ts";
+import { ROOT } from "../../support/servers/serve_task.ts";
 
 /** Runs the script's last part, which follows the installation, with an `npx` that runs these shell commands. */
 async function run(test: string, long: string): Promise<[code: number, lastLine: string]> {

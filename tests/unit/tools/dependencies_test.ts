@@ -2,7 +2,7 @@
 // `deno task` downloads everything in the root lock file, so the two lists have separate locks.
 
 import assert from "node:assert/strict";
-import { ROOT } from "../../support/serve_task.ts";
+import { ROOT } from "../../support/servers/serve_task.ts";
 
 const read = (path: string) => JSON.parse(Deno.readTextFileSync(ROOT + path));
 const server = read("deno.json"), tests = read("tests/deno.json");

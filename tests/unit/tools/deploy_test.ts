@@ -9,7 +9,7 @@ import { Service } from "kubernetes-models/v1/Service";
 import { parse, parseAllDocuments } from "yaml";
 import { environmentName, FLAG_NAMES } from "../../../src/config/flags.ts";
 import { findProgram, needs, needsPlatform } from "../../support/needs.ts";
-import { ROOT } from "../../support/serve_task.ts";
+import { ROOT } from "../../support/servers/serve_task.ts";
 
 const read = (path: string) => Deno.readTextFileSync(`${ROOT}${path}`);
 // deno-lint-ignore no-explicit-any

@@ -5,14 +5,14 @@ import assert from "node:assert/strict";
 import { pathToFileURL } from "node:url";
 import { dirname, normalize } from "node:path/posix";
 import { FLAG_NAMES } from "../../../src/config/flags.ts";
-import { parseConfig } from "../../support/parsed_config.ts";
+import { parseConfig } from "../../support/engine/parsed_config.ts";
 import { listParameters } from "../../../src/config/parameters.ts";
 import { SUBCOMMANDS } from "../../../src/config/subcommands.ts";
 import { createSettingsMemory, Settings } from "../../../src/config/settings.ts";
 import { MAY_IMPORT } from "../../../tools/lint/layout_rules.ts";
 import { GENERATED_PAGES, withTables } from "../../manual/manual_tables.ts";
 import { anchors, localTargets, PAGES, readPage } from "../../support/manual.ts";
-import { ROOT } from "../../support/serve_task.ts";
+import { ROOT } from "../../support/servers/serve_task.ts";
 
 Deno.test("the manual's tables of commands and flags match the code", () => {
   for (const page of GENERATED_PAGES) {

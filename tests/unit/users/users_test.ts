@@ -9,8 +9,8 @@ import { createUsersMemory } from "../../../src/users/shared_users.ts";
 import { usersText } from "../../../src/users/initial_rules.ts";
 import { Users } from "../../../src/users/users.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
-import { invocationOf } from "../../support/invocation.ts";
-import { createUsers, EnginePath } from "../../support/engine_path.ts";
+import { invocationOf } from "../../support/engine/invocation.ts";
+import { createUsers, EnginePath } from "../../support/engine/engine_path.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 

@@ -9,7 +9,7 @@ import { EFFECT_KINDS, VALUE_LAYOUTS } from "../../../src/wal/effect_kinds.ts";
 import { EffectReader } from "../../../src/wal/encoding/effect_reader.ts";
 import { EffectWriter } from "../../../src/wal/encoding/effect_writer.ts";
 import { FILE_HEADER_BYTES } from "../../../src/wal/files/segment.ts";
-import { ByteDisk } from "../../support/byte_disk.ts";
+import { ByteDisk } from "../../support/faults/byte_disk.ts";
 import {
   type Effect,
   effectOf,
@@ -18,7 +18,7 @@ import {
   LogMaker,
   put,
   writeEffect,
-} from "../../support/log_maker.ts";
+} from "../../support/engine/log_maker.ts";
 
 const FIELDS: readonly Field[] = [
   field("a", "1"),

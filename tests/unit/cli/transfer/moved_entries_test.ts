@@ -11,9 +11,9 @@ import type { RetryingEndpoint } from "../../../../src/cli/transfer/retrying_con
 import { parseAddress, ServerSource } from "../../../../src/cli/transfer/server_source.ts";
 import { RdbFileWriter } from "../../../../src/rdb/file_writer.ts";
 import { stringPayload } from "../../../../src/rdb/payload.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { EngineSocket } from "../../../support/engine_socket.ts";
-import { linesOf } from "../../../support/reply_lines.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { EngineSocket } from "../../../support/engine/engine_socket.ts";
+import { linesOf } from "../../../support/clients/reply_lines.ts";
 
 const LONG = "long".repeat(5000);
 const KEYS: readonly string[] = [

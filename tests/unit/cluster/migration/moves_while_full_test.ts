@@ -2,11 +2,11 @@
 // Slots move between groups whose memory is full, while keys expire on both sides and some are flushed.
 import assert from "node:assert/strict";
 import { slotOf } from "../../../../src/bytes/slots.ts";
-import { fill, holdTheSame, LocalClient } from "../../../support/local_client.ts";
-import { LocalCluster, type LocalNode, until } from "../../../support/local_node.ts";
-import { ErrorReply, type Reply } from "../../../support/reply_parser.ts";
-import { type Argument, plain } from "../../../support/resp_client.ts";
-import { randomFrom } from "../../../support/store_access.ts";
+import { fill, holdTheSame, LocalClient } from "../../../support/engine/local_client.ts";
+import { LocalCluster, type LocalNode, until } from "../../../support/engine/local_node.ts";
+import { ErrorReply, type Reply } from "../../../support/clients/reply_parser.ts";
+import { type Argument, plain } from "../../../support/clients/resp_client.ts";
+import { randomFrom } from "../../../support/store/store_access.ts";
 import { SEED } from "../../../support/seed.ts";
 
 const MIDDLE = 8192;

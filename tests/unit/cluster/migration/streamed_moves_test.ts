@@ -5,9 +5,9 @@ import { slotOf, type SlotRange } from "../../../../src/bytes/slots.ts";
 import type { MigrationRequest } from "../../../../src/cluster/migration/migration_messages.ts";
 import { SLOT_OWNED } from "../../../../src/cluster/migration/slot_table.ts";
 import { sleep } from "../../../../src/cluster/replication/sleep.ts";
-import { LocalClient } from "../../../support/local_client.ts";
-import { LocalCluster, type LocalNode, until } from "../../../support/local_node.ts";
-import { plain } from "../../../support/resp_client.ts";
+import { LocalClient } from "../../../support/engine/local_client.ts";
+import { LocalCluster, type LocalNode, until } from "../../../support/engine/local_node.ts";
+import { plain } from "../../../support/clients/resp_client.ts";
 
 // Waits on shared memory outlive a test.
 const OPTIONS = { sanitizeOps: false, sanitizeResources: false };

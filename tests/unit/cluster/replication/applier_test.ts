@@ -12,8 +12,8 @@ import {
   recordFirstWord,
   recordSecondWord,
 } from "../../../../src/wal/record.ts";
-import { type Effect, put, writeEffect } from "../../../support/log_maker.ts";
-import { StoreAccess } from "../../../support/store_access.ts";
+import { type Effect, put, writeEffect } from "../../../support/engine/log_maker.ts";
+import { StoreAccess } from "../../../support/store/store_access.ts";
 import { createStoreMemory } from "../../../../src/store/store.ts";
 
 const NO_KIND = 111;

@@ -3,16 +3,16 @@ import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../../../src/bytes/slots.ts";
 import { HELD } from "../../../../src/process/slot_routes.ts";
 import { NODE_REPLICA } from "../../../../src/process/shared_cluster_state.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { ParkingClient } from "../../../support/parking_client.ts";
-import { until } from "../../../support/server_numbers.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { ParkingClient } from "../../../support/engine/parking_client.ts";
+import { until } from "../../../support/servers/server_numbers.ts";
 import {
   connectNode,
   createBoard,
   isOfFirst,
   LocalPubSub,
   turn,
-} from "../../../support/node_pair.ts";
+} from "../../../support/engine/node_pair.ts";
 
 function createPair(...flags: string[]) {
   const pubSub = new LocalPubSub();

@@ -9,8 +9,8 @@ import {
   SharedClusterState,
 } from "../../../../src/process/shared_cluster_state.ts";
 import { HELD, NO_GROUP } from "../../../../src/process/slot_routes.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { ParkingClient } from "../../../support/parking_client.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { ParkingClient } from "../../../support/engine/parking_client.ts";
 
 const OWN = 1, OTHER = 2;
 const member = (node: string, role: "primary" | "replica"): MemberFacts => ({

@@ -1,8 +1,8 @@
 // suite: test
 // CLIENT TRACKING with prefixes: as many as its client likes, of which none may begin with another.
 import assert from "node:assert/strict";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { ParkingClient } from "../../../support/parking_client.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { ParkingClient } from "../../../support/engine/parking_client.ts";
 
 const PREFIXES = 50_000;
 

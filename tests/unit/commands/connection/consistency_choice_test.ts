@@ -12,7 +12,7 @@ import {
   CONSISTENCY_QUORUM,
   CONSISTENCY_STRONG,
 } from "../../../../src/session.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
 
 function createPath(role: number, flags: readonly string[] = []) {
   const clusterState = new SharedClusterState(createClusterMemory());

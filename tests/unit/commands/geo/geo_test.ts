@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { cellAt, positionOf, scoreOf, STEPS_MAX } from "../../../../src/commands/geo/geohash.ts";
 import { distanceBetween, SearchArea } from "../../../../src/commands/geo/search_area.ts";
-import { EffectLines } from "../../../support/effect_lines.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { ParkingClient } from "../../../support/parking_client.ts";
+import { EffectLines } from "../../../support/engine/effect_lines.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { ParkingClient } from "../../../support/engine/parking_client.ts";
 
 const CASES: readonly (readonly [line: string, reply: string])[] = [
   ["GEOADD s 13.361389 38.115556 Palermo 15.087269 37.502669 Catania", "2"],

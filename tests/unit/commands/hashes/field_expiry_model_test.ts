@@ -3,7 +3,7 @@
 // in the distant past or future. MAYFLY_TEST_SEED replays a run.
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { EnginePath } from "../../../support/engine_path.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { SEED } from "../../../support/seed.ts";
 
 const RUNS = 1_000;

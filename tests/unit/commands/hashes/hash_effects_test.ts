@@ -1,8 +1,8 @@
 // The effects of hash commands: a new hash is logged whole, later changes per field, and the
 // removal of the last field as a deletion.
 import assert from "node:assert/strict";
-import { EffectLines } from "../../../support/effect_lines.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
+import { EffectLines } from "../../../support/engine/effect_lines.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
 
 const CASES: readonly (readonly [line: string, effects: string])[] = [
   ["HSET h a 1 b 2", "( put 0:h )"],

@@ -1,11 +1,11 @@
 // suite: test
 // Pipelined hash commands, which use the look-ahead's hints, must behave as they do one at a time.
 import assert from "node:assert/strict";
-import { EffectLines } from "../../../support/effect_lines.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { pathAt } from "../../../support/timed_path.ts";
-import { type Random, randomFrom, StoreAccess } from "../../../support/store_access.ts";
-import { stateOf } from "../../../support/store_state.ts";
+import { EffectLines } from "../../../support/engine/effect_lines.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { pathAt } from "../../../support/engine/timed_path.ts";
+import { type Random, randomFrom, StoreAccess } from "../../../support/store/store_access.ts";
+import { stateOf } from "../../../support/store/store_state.ts";
 import { SEED } from "../../../support/seed.ts";
 
 const BATCHES = 700;

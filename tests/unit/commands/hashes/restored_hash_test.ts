@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { crc64 } from "../../../../src/rdb/crc64.ts";
 import { RdbWriter } from "../../../../src/rdb/writer.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { checkInvariants } from "../../../support/store_invariants.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { checkInvariants } from "../../../support/store/store_invariants.ts";
 
 const TYPE_HASH = 4, RDB_VERSION = 10, FOOTER_BYTES = 10;
 

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { ALLKEYS_RANDOM } from "../../../../src/config/eviction_policies.ts";
 import { Evictor } from "../../../../src/store/store.ts";
-import { ParkingClient } from "../../../support/parking_client.ts";
-import { pathAt } from "../../../support/timed_path.ts";
+import { ParkingClient } from "../../../support/engine/parking_client.ts";
+import { pathAt } from "../../../support/engine/timed_path.ts";
 
 /** Clients of one worker; `pass()` lets the time pass by which leases end, and `age()` that of entries. */
 function open(count: number) {

@@ -1,8 +1,8 @@
 // DELPREFIX: which keys go, what the log has of it, and what others may do meanwhile.
 import assert from "node:assert/strict";
-import { EffectLines } from "../../../support/effect_lines.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { ParkingClient } from "../../../support/parking_client.ts";
+import { EffectLines } from "../../../support/engine/effect_lines.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { ParkingClient } from "../../../support/engine/parking_client.ts";
 
 Deno.test("DELPREFIX deletes the keys that begin with a prefix, of its database alone", async () => {
   const sink = new EffectLines(),

@@ -4,12 +4,12 @@ import { EntryLoader } from "../../../../src/persistence/entry_loader.ts";
 import { writeSnapshot } from "../../../../src/persistence/snapshot_writer.ts";
 import { entries, record } from "../../../../src/store/store.ts";
 import { recover } from "../../../../src/wal/recovery/recovery.ts";
-import { ByteDisk } from "../../../support/byte_disk.ts";
-import type { EnginePath } from "../../../support/engine_path.ts";
-import { LoggedPath } from "../../../support/logged_path.ts";
-import { SERVER_ID } from "../../../support/log_maker.ts";
-import { openStore, StoreAccess } from "../../../support/store_access.ts";
-import { checkInvariants } from "../../../support/store_invariants.ts";
+import { ByteDisk } from "../../../support/faults/byte_disk.ts";
+import type { EnginePath } from "../../../support/engine/engine_path.ts";
+import { LoggedPath } from "../../../support/engine/logged_path.ts";
+import { SERVER_ID } from "../../../support/engine/log_maker.ts";
+import { openStore, StoreAccess } from "../../../support/store/store_access.ts";
+import { checkInvariants } from "../../../support/store/store_invariants.ts";
 
 /** In a record, compressed, in parts, and in a block. */
 const VALUES: Readonly<Record<string, string>> = {

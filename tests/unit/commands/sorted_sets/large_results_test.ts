@@ -2,9 +2,9 @@
 // A large result that is stored in bulk must behave like a sorted set that was built incrementally.
 import assert from "node:assert/strict";
 import { Store } from "../../../../src/store/store.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { type Random, randomFrom } from "../../../support/store_access.ts";
-import { checkInvariants } from "../../../support/store_invariants.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { type Random, randomFrom } from "../../../support/store/store_access.ts";
+import { checkInvariants } from "../../../support/store/store_invariants.ts";
 import { SEED } from "../../../support/seed.ts";
 
 const MEMBERS = 3_000;

@@ -2,9 +2,9 @@
 // The effects of sorted set commands: a new set is logged whole, later changes per member, and the
 // removal of the last member as a deletion.
 import assert from "node:assert/strict";
-import { EffectLines } from "../../../support/effect_lines.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { command } from "../../../support/replayed_path.ts";
+import { EffectLines } from "../../../support/engine/effect_lines.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { command } from "../../../support/engine/replayed_path.ts";
 
 const CASES: readonly (readonly [line: string, effects: string])[] = [
   ["ZADD z 1 a 2 b", "( put 0:z )"],

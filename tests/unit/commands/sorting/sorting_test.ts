@@ -2,9 +2,9 @@
 // SORT and SORT_RO: what they reply, store and log, and what becomes of changes that come while they sort.
 import assert from "node:assert/strict";
 import type { Store } from "../../../../src/store/store.ts";
-import { EffectLines } from "../../../support/effect_lines.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { ParkingClient } from "../../../support/parking_client.ts";
+import { EffectLines } from "../../../support/engine/effect_lines.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { ParkingClient } from "../../../support/engine/parking_client.ts";
 
 const SETUP = [
   "RPUSH l 3 1 2 10",

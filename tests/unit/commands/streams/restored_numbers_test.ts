@@ -6,8 +6,8 @@ import { StreamId } from "../../../../src/bytes/stream_id.ts";
 import { RDB_VERSION, withFooter } from "../../../../src/rdb/payload.ts";
 import { RestoredStream, writeStream } from "../../../../src/rdb/stream.ts";
 import { RdbWriter } from "../../../../src/rdb/writer.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { encodeCommand } from "../../../support/resp_client.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { encodeCommand } from "../../../support/clients/resp_client.ts";
 
 const USUAL = { added: 1, read: 1, deliveries: 1, deliveredAtMs: 1, seenAtMs: 1, copies: 1 };
 const NAME = Uint8Array.of(110), ID = new StreamId().setMs(1);

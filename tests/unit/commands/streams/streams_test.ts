@@ -1,11 +1,11 @@
 // suite: test
 // Stream behaviour that cannot be compared with redis-server: long entries, times, memory and cost.
 import assert from "node:assert/strict";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { command } from "../../../support/replayed_path.ts";
-import { linesOf } from "../../../support/reply_lines.ts";
-import { StoreAccess } from "../../../support/store_access.ts";
-import { checkInvariants } from "../../../support/store_invariants.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { command } from "../../../support/engine/replayed_path.ts";
+import { linesOf } from "../../../support/clients/reply_lines.ts";
+import { StoreAccess } from "../../../support/store/store_access.ts";
+import { checkInvariants } from "../../../support/store/store_invariants.ts";
 
 const encoder = new TextEncoder();
 

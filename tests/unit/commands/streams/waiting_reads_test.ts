@@ -1,7 +1,7 @@
 // XREAD and XREADGROUP with BLOCK on one worker: which client receives a new entry.
 import assert from "node:assert/strict";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { ParkingClient } from "../../../support/parking_client.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { ParkingClient } from "../../../support/engine/parking_client.ts";
 
 const decoder = new TextDecoder();
 

@@ -2,7 +2,7 @@
 // number.
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { EnginePath } from "../../../support/engine_path.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
 
 const BYTES = 24;
 type Overflow = "WRAP" | "SAT" | "FAIL";

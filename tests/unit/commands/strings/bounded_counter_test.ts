@@ -1,8 +1,8 @@
 // INCREX as in Redis 8.8: bounds, saturation, expiry and errors.
 import assert from "node:assert/strict";
 import { ChangeListeners } from "../../../../src/store/change_listeners.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { linesOf } from "../../../support/reply_lines.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { linesOf } from "../../../support/clients/reply_lines.ts";
 
 const FULL = "9223372036854775800", MOST = "9223372036854775807", LEAST = "-9223372036854775808";
 

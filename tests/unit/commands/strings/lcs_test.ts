@@ -1,7 +1,7 @@
 // LCS must release every pin, even if it read the values more than once.
 import assert from "node:assert/strict";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { randomFrom } from "../../../support/store_access.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { randomFrom } from "../../../support/store/store_access.ts";
 
 Deno.test("LCS of a large value and a compressed one releases both", () => {
   const path = new EnginePath(null, ["--compress-min-bytes", "512"]);

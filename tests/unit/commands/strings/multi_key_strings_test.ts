@@ -1,8 +1,8 @@
 // MSETEX, MGETX and DELEX: their replies and their effects.
 import assert from "node:assert/strict";
-import { EffectLines } from "../../../support/effect_lines.ts";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { linesOf } from "../../../support/reply_lines.ts";
+import { EffectLines } from "../../../support/engine/effect_lines.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { linesOf } from "../../../support/clients/reply_lines.ts";
 
 type Steps = readonly (readonly [line: string, reply: string])[];
 

@@ -2,8 +2,8 @@
 // VECGET on keys that exist, are missing, or have another length or type, in every storage form.
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { ParkingClient } from "../../../support/parking_client.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { ParkingClient } from "../../../support/engine/parking_client.ts";
 
 function send(path: EnginePath, ...words: readonly (string | Uint8Array)[]): string {
   const parts = words.map((word) => Buffer.from(word));

@@ -1,7 +1,7 @@
 // EXEC of large values while another client's SWAPDB comes between their blocks and its locks: one worker's engine.
 import assert from "node:assert/strict";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { encodeCommand } from "../../../support/resp_client.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { encodeCommand } from "../../../support/clients/resp_client.ts";
 
 const VALUE_BYTES = 500_000;
 

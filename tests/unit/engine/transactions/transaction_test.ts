@@ -1,8 +1,8 @@
 // suite: test
 // MULTI, EXEC, DISCARD and WATCH over one worker's engine: replies, groups in the log, what breaks a watch.
 import assert from "node:assert/strict";
-import { EnginePath } from "../../../support/engine_path.ts";
-import { EffectLines } from "../../../support/effect_lines.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { EffectLines } from "../../../support/engine/effect_lines.ts";
 
 function queued(count: number): string {
   return "+QUEUED\r\n".repeat(count);

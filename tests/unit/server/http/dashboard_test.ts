@@ -19,7 +19,7 @@ import { DashboardSubscribers } from "../../../../src/server/http/dashboard/dash
 import { ExactText } from "../../../../src/server/http/dashboard/page/exact_text.js";
 import * as texts from "../../../../src/server/http/dashboard/page/number_texts.js";
 import { SampleColumns } from "../../../../src/server/http/dashboard/page/sample_columns.js";
-import { HttpPath } from "../../../support/http_path.ts";
+import { HttpPath } from "../../../support/engine/http_path.ts";
 import type { Session } from "../../../../src/session.ts";
 
 const POLICY_PARTS = [

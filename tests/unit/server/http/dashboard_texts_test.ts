@@ -10,7 +10,7 @@ import {
   loggedArgumentText,
 } from "../../../../src/server/http/dashboard/page/value_texts.js";
 import { isLikelyFloat32, vectorOf } from "../../../../src/server/http/dashboard/page/vectors.js";
-import { HttpPath } from "../../../support/http_path.ts";
+import { HttpPath } from "../../../support/engine/http_path.ts";
 
 Deno.test("timeMarks() never repeats a label, and omits seconds for whole minutes", () => {
   for (const stepS of [1, 5, 15, 30, 60, 300]) {

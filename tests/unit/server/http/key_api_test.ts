@@ -5,7 +5,7 @@ import {
   readPage,
 } from "../../../../src/server/http/dashboard/page/collection_pages.js";
 import { KeyApi } from "../../../../src/server/http/dashboard/page/key_api.js";
-import { HttpPath } from "../../../support/http_path.ts";
+import { HttpPath } from "../../../support/engine/http_path.ts";
 
 const NAMES = Array.from({ length: 250 }, (_, i) => `name ${i}`);
 

@@ -1,6 +1,6 @@
 // Leases over HTTP: states, tokens and waits of GET and PUT, without a socket.
 import assert from "node:assert/strict";
-import { HttpPath } from "../../../support/http_path.ts";
+import { HttpPath } from "../../../support/engine/http_path.ts";
 
 async function told(response: Response): Promise<[number, string | null, string]> {
   const text = response.status === 200 ? await response.text() : "";

@@ -1,6 +1,6 @@
 // Health probes and metrics scrapes, which every worker of a deployment receives.
 import assert from "node:assert/strict";
-import { HttpPath } from "../../../support/http_path.ts";
+import { HttpPath } from "../../../support/engine/http_path.ts";
 
 Deno.test("probes and /metrics are answered without loading the application", () => {
   const http = new HttpPath();

@@ -10,8 +10,8 @@ import { parsePut } from "../../../../src/server/http/json/put_body.ts";
 import { headerOf, wholeText } from "../../../../src/runtime/request_parts.ts";
 import { contentLength } from "../../../../src/server/http/content_length.ts";
 import { type Header, isShort, quickResponse } from "../../../../src/runtime/response_parts.ts";
-import { HttpPath } from "../../../support/http_path.ts";
-import { freePort } from "../../../support/server.ts";
+import { HttpPath } from "../../../support/engine/http_path.ts";
+import { freePort } from "../../../support/servers/server.ts";
 
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 

@@ -7,7 +7,7 @@ import {
   percentDecode,
   queryParameter,
 } from "../../../../src/server/http/percent_decoding.ts";
-import { HttpPath } from "../../../support/http_path.ts";
+import { HttpPath } from "../../../support/engine/http_path.ts";
 
 const BASIC = (text: string) => `Basic ${new TextEncoder().encode(text).toBase64()}`;
 

@@ -2,7 +2,7 @@
 // The routes of HTTP over a store of their own, without a socket: statuses, bodies, headers, byte for byte.
 import assert from "node:assert/strict";
 import { COUNTER } from "../../../../src/telemetry/metrics.ts";
-import { HttpPath } from "../../../support/http_path.ts";
+import { HttpPath } from "../../../support/engine/http_path.ts";
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
 

@@ -4,8 +4,8 @@ import { COUNTER, createMetricsMemory, WorkerMetrics } from "../../../../src/tel
 import type { ValueSource } from "../../../../src/protocol/reply_buffer.ts";
 import { Downloads, sourceBytes, sourcePieces } from "../../../../src/server/http/downloads.ts";
 import { Uploads } from "../../../../src/server/http/uploads.ts";
-import { CountedTurns } from "../../../support/counted_turns.ts";
-import { HttpPath } from "../../../support/http_path.ts";
+import { CountedTurns } from "../../../support/engine/counted_turns.ts";
+import { HttpPath } from "../../../support/engine/http_path.ts";
 
 const counters = () => new WorkerMetrics(createMetricsMemory(1), 0).counters;
 

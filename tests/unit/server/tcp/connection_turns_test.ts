@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { joinBytes } from "../../../../src/bytes/piecewise_bytes.ts";
 import { UNREAD_BYTES_MAX } from "../../../../src/limits.ts";
-import { connect, createConnectionHost } from "../../../support/connection_host.ts";
-import { CountedTurns } from "../../../support/counted_turns.ts";
-import { encodeCommand } from "../../../support/resp_client.ts";
+import { connect, createConnectionHost } from "../../../support/engine/connection_host.ts";
+import { CountedTurns } from "../../../support/engine/counted_turns.ts";
+import { encodeCommand } from "../../../support/clients/resp_client.ts";
 
 /** Has a client send `input` and then end; gives its replies, the number of reads, and of turns that others had. */
 async function serve(input: Uint8Array, turns = new CountedTurns(), stopsInTurn = -1) {

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { KeyPrefetch } from "../../../../src/server/tcp/key_prefetch.ts";
 import type { Store } from "../../../../src/store/store.ts";
-import { encodeCommand } from "../../../support/resp_client.ts";
+import { encodeCommand } from "../../../support/clients/resp_client.ts";
 import { SEED } from "../../../support/seed.ts";
-import { openStore, randomFrom } from "../../../support/store_access.ts";
+import { openStore, randomFrom } from "../../../support/store/store_access.ts";
 
 function add(prefetch: KeyPrefetch, request: Uint8Array, database = 0): void {
   const bytes = new Uint8Array(request.length + 8);

@@ -4,8 +4,8 @@ import { LINGERING_SOCKETS_MAX } from "../../../../src/limits.ts";
 import type { Socket } from "../../../../src/runtime/socket.ts";
 import { LingeringClose } from "../../../../src/server/tcp/lingering_close.ts";
 import { socketOf } from "../../../../src/runtime/socket.ts";
-import { connect, createConnectionHost } from "../../../support/connection_host.ts";
-import { CountedTurns } from "../../../support/counted_turns.ts";
+import { connect, createConnectionHost } from "../../../support/engine/connection_host.ts";
+import { CountedTurns } from "../../../support/engine/counted_turns.ts";
 
 const LONG_MS = 60_000;
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { READ_AHEAD_PIECE_BYTES } from "../../../../src/limits.ts";
 import { ReadAhead } from "../../../../src/server/tcp/read_ahead.ts";
-import { randomFrom } from "../../../support/store_access.ts";
+import { randomFrom } from "../../../support/store/store_access.ts";
 
 /** A socket on which the test says when something comes. */
 class TestSource {

@@ -6,8 +6,8 @@ import { ReplyChunkPool } from "../../../../src/server/chunk_pool.ts";
 import { OutputQueue } from "../../../../src/server/tcp/output_queue.ts";
 import { socketOf } from "../../../../src/runtime/socket.ts";
 import { SendRound } from "../../../../src/server/tcp/send_round.ts";
-import { connect, createConnectionHost } from "../../../support/connection_host.ts";
-import { encodeCommand } from "../../../support/resp_client.ts";
+import { connect, createConnectionHost } from "../../../support/engine/connection_host.ts";
+import { encodeCommand } from "../../../support/clients/resp_client.ts";
 
 async function settle(): Promise<void> {
   for (let i = 0; i < 50; i++) await Promise.resolve();

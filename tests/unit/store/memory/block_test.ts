@@ -9,8 +9,8 @@ import {
   randomFrom,
   type StoreAccess,
   valueRange,
-} from "../../../support/store_access.ts";
-import { checkInvariants } from "../../../support/store_invariants.ts";
+} from "../../../support/store/store_access.ts";
+import { checkInvariants } from "../../../support/store/store_invariants.ts";
 
 function pin(access: StoreAccess, name: string): PinnedBlock {
   const key = access.key(name), shard = access.shardOf(key), { store } = access;

@@ -12,7 +12,7 @@ import {
 } from "../../../../src/store/memory/long_value.ts";
 import { nextPart } from "../../../../src/store/memory/part.ts";
 import { allocateSlot, freeSlot, slotUnits } from "../../../../src/store/memory/arena.ts";
-import { openStore, randomFrom } from "../../../support/store_access.ts";
+import { openStore, randomFrom } from "../../../support/store/store_access.ts";
 
 const LENGTHS = [
   1,

@@ -12,8 +12,8 @@ import {
 } from "../../../../src/config/eviction_policies.ts";
 import { rejuvenated, staleness } from "../../../../src/store/policy/access.ts";
 import { accessStamp, countAt, Evictor, setCounting } from "../../../../src/store/store.ts";
-import { openStore } from "../../../support/store_access.ts";
-import { checkInvariants } from "../../../support/store_invariants.ts";
+import { openStore } from "../../../support/store/store_access.ts";
+import { checkInvariants } from "../../../support/store/store_invariants.ts";
 
 const NOW_MS = 1_700_000_000_000, MINUTE_MS = 60_000;
 const TICKS = 65_536, OLD = 200, NEW = 1000;

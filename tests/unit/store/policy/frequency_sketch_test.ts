@@ -12,8 +12,8 @@ import {
   type SketchView,
   tendSketch,
 } from "../../../../src/store/policy/frequency_sketch.ts";
-import { randomFrom } from "../../../support/store_access.ts";
-import { zipfTrace } from "../../../support/traces.ts";
+import { randomFrom } from "../../../support/store/store_access.ts";
+import { zipfTrace } from "../../../support/data/traces.ts";
 
 const ARENA_BYTES = 2 ** 22, BLOCKS_MAX = sketchBlocksMax(ARENA_BYTES);
 

@@ -9,7 +9,7 @@ import {
 import { SpaceManager } from "../../../../src/wal/disk/space_manager.ts";
 import type { DiskSpace } from "../../../../src/wal/disk/space_policy.ts";
 import { createRingMemory, Ring } from "../../../../src/wal/ring.ts";
-import { FullDisk } from "../../../support/full_disk.ts";
+import { FullDisk } from "../../../support/faults/full_disk.ts";
 
 const MIB = 2 ** 20;
 const FRAME = new Uint8Array(MIB / 4).fill(1);

@@ -11,7 +11,7 @@ import { EntryLoader } from "../../../../src/persistence/entry_loader.ts";
 import { helpLoading } from "../../../../src/persistence/load_helper.ts";
 import { SnapshotManager } from "../../../../src/persistence/snapshot_manager.ts";
 import { writeSnapshot } from "../../../../src/persistence/snapshot_writer.ts";
-import { ByteDisk } from "../../../support/byte_disk.ts";
+import { ByteDisk } from "../../../support/faults/byte_disk.ts";
 import {
   type Effect,
   field,
@@ -19,15 +19,15 @@ import {
   SERVER_ID,
   StateModel,
   writeEffect,
-} from "../../../support/log_maker.ts";
-import { StoreHashes } from "../../../support/store_hashes.ts";
-import { GONE_MS, stateOf } from "../../../support/store_state.ts";
+} from "../../../support/engine/log_maker.ts";
+import { StoreHashes } from "../../../support/store/store_hashes.ts";
+import { GONE_MS, stateOf } from "../../../support/store/store_state.ts";
 import {
   openStore,
   type Random,
   randomFrom,
   type StoreAccess,
-} from "../../../support/store_access.ts";
+} from "../../../support/store/store_access.ts";
 import { SEED } from "../../../support/seed.ts";
 
 const GROUPS = 60;

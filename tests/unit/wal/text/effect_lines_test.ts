@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readEffectLine, writeEffectLine } from "../../../../src/wal/text/effect_lines.ts";
 import { EffectReader } from "../../../../src/wal/encoding/effect_reader.ts";
 import { EffectWriter } from "../../../../src/wal/encoding/effect_writer.ts";
-import { type Effect, field, put, writeEffect } from "../../../support/log_maker.ts";
+import { type Effect, field, put, writeEffect } from "../../../support/engine/log_maker.ts";
 
 const LIMITS = { keyBytesMax: 300, valueBytesMax: 4 * 2 ** 20, elementNameBytesMax: 15_000 };
 

@@ -11,8 +11,8 @@ import {
 import { InPlaceWriter } from "../../../../src/wal/writer/in_place_writer.ts";
 import { recover } from "../../../../src/wal/recovery/recovery.ts";
 import { LOG_FAILED, LOG_WORKING } from "../../../../src/wal/ring.ts";
-import { LogMaker, put, StateModel } from "../../../support/log_maker.ts";
-import { SimulatedDisk } from "../../../support/simulated_disk.ts";
+import { LogMaker, put, StateModel } from "../../../support/engine/log_maker.ts";
+import { SimulatedDisk } from "../../../support/faults/simulated_disk.ts";
 
 const SEGMENT_BYTES_MAX = 4000;
 

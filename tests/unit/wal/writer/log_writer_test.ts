@@ -5,9 +5,9 @@ import { ROLE_WAL_THREAD } from "../../../../src/wal/wal_state.ts";
 import { LogWriter, makeSpare } from "../../../../src/wal/writer/log_writer.ts";
 import { createRingMemory, Ring, unitsOf } from "../../../../src/wal/ring.ts";
 import { segmentName } from "../../../../src/wal/files/segment.ts";
-import { ByteDisk } from "../../../support/byte_disk.ts";
-import { LogMaker } from "../../../support/log_maker.ts";
-import { SimulatedDisk } from "../../../support/simulated_disk.ts";
+import { ByteDisk } from "../../../support/faults/byte_disk.ts";
+import { LogMaker } from "../../../support/engine/log_maker.ts";
+import { SimulatedDisk } from "../../../support/faults/simulated_disk.ts";
 
 const GROUP = Uint8Array.of(0x92, 4, 0, 0xc0, 0xc0, 0xc0, 0xc0, 0xc0);
 const GROUP_BYTES = 3;

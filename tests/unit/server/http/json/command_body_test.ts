@@ -5,7 +5,7 @@ import { commandsOf } from "../../../../../src/server/http/json/command_body.ts"
 import { CommandBody } from "../../../../../src/server/http/json/json_schemas.ts";
 import { listPieces } from "../../../../../src/server/http/json/list_pieces.ts";
 import { cpuMs } from "../../../../support/cpu_time.ts";
-import { randomFrom } from "../../../../support/store_access.ts";
+import { randomFrom } from "../../../../support/store/store_access.ts";
 
 function whole(text: string): unknown {
   try {

@@ -1,0 +1,40 @@
+// Stream names, subjects and manifest fields are stored data: running clusters depend on them.
+import assert from "node:assert/strict";
+import { NO_RECORD } from "../../../src/cluster/replication/batch.ts";
+import { NatsServers, openStreams } from "../../support/servers/nats_servers.ts";
+import { needs } from "../../support/needs.ts";
+import { SimulatedDisk } from "../../support/faults/simulated_disk.ts";
+
+Deno.test("a shard group's log and snapshots keep their JetStream names", {
+  ...needs("nats-server"),
+}, async () => {
+  await using servers = await NatsServers.start();
+  await using streams = await openStreams(servers.urls[0], "c", 2);
+  const { log, snapshots, manager } = streams;
+  const stored = async (stream: string, subject: string) =>
+    (await manager.streams.getMessage(stream, { last_by_subj: subject }))?.string() ?? "";
+  const bytes = new TextEncoder().encode("abc"), file = new SimulatedDisk().create("file");
+  await log.append(0, bytes);
+  assert.equal(await stored("MAYFLY_c_2", "mayfly.c.2.log"), "abc");
+
+  file.write(bytes, 0);
+  await snapshots.upload(file, {
+    id: "x",
+    name: "n",
+    records: [NO_RECORD],
+    coveredBy: 4,
+  }, 0);
+  assert.equal(await stored("MAYFLY_c_2_SNAPSHOTS", "mayfly.c.2.snapshot.piece.x"), "abc");
+  const manifest = await stored("MAYFLY_c_2_SNAPSHOTS", "mayfly.c.2.snapshot.note.latest");
+  assert.deepEqual(JSON.parse(manifest), {
+    id: "x",
+    name: "n",
+    records: [{ sequence: 0, epoch: { number: 0, id: "0n" }, number: 0 }],
+    coveredBy: 4,
+    first: 1,
+    pieces: 1,
+    bytes: 3,
+    checksum: 0x352441c2,
+  });
+  assert.equal((await snapshots.find())?.id, "x");
+});

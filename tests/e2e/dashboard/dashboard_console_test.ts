@@ -1,0 +1,103 @@
+// The dashboard's console in a real browser.
+import assert from "node:assert/strict";
+import { TestBrowser } from "../../support/clients/browser.ts";
+import { goTo, openKey, runInConsole, untilText } from "../../support/clients/dashboard_page.ts";
+import { needs } from "../../support/needs.ts";
+import { connect, plain } from "../../support/clients/resp_client.ts";
+import { startServer } from "../../support/servers/server.ts";
+
+Deno.test({
+  name: "the console completes commands, shows their syntax and runs them in one session",
+  ...needs("chromium"),
+  async fn() {
+    await using server = await startServer({ workers: 1 });
+    using client = await connect(server.port);
+    await using browser = await TestBrowser.start();
+    const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/`);
+    await goTo(page, "Console");
+    const input = page.getByRole("combobox", { name: "Command" });
+    const run = (line: string) => runInConsole(page, line), output = page.getByRole("log");
+
+    await input.fill("xgro");
+    await untilText(page.getByRole("listbox"), /^XGROUP/);
+    await page.keyboard.press("Tab");
+    await page.keyboard.type("cre");
+    for (const key of ["ArrowDown", "ArrowDown", "Enter"]) await page.keyboard.press(key);
+    assert.equal(await input.inputValue(), "XGROUP CREATECONSUMER ");
+    await untilText(page.locator("#console-syntax"), /^XGROUP CREATECONSUMER key \w+ \w+$/);
+
+    assert.equal(await run("select 3"), "OK");
+    assert.equal(await run(String.raw`set "a b" "<img src=x>\xff"`), "OK");
+    assert.equal(await run("get 'a b'"), String.raw`"<img src=x>\xff"`);
+    assert.equal(await output.locator("img").count(), 0);
+    await client.command("SELECT", "3");
+    assert.equal(plain(await client.command("STRLEN", "a b")), 12);
+    await page.keyboard.press("ArrowUp");
+    assert.equal(await input.inputValue(), "get 'a b'");
+    assert.match(await run("incr 'a b'"), /^\(error\) ERR value is not an integer/);
+    assert.equal(await run('get "a'), "(error) Unbalanced quotes.");
+    await run("multi");
+    assert.equal(await run("incr n"), "QUEUED");
+    assert.equal(await run("exec"), "1) (integer) 1");
+
+    await run("auth nobody hunter2");
+    await page.keyboard.press("ArrowUp");
+    assert.equal(await input.inputValue(), "exec");
+    assert.doesNotMatch(await output.innerText(), /hunter2/);
+
+    await input.fill("blpop queue 0");
+    await page.keyboard.press("Enter");
+    await untilText(output, /blpop queue 0…$/);
+    await page.getByRole("button", { name: "Disconnect" }).click();
+    await untilText(output, /closed before the reply/);
+    await run("subscribe news");
+    await client.command("PUBLISH", "news", "hello");
+    await untilText(output, /\(message\) news "hello"$/);
+    assert.deepEqual(errors, []);
+  },
+});
+
+Deno.test({
+  name: "[long] the console and the key browser run as the user who logged in",
+  ...needs("chromium"),
+  async fn() {
+    await using server = await startServer({ workers: 1, env: { MAYFLY_REQUIREPASS: "admin" } });
+    using client = await connect(server.port);
+    await client.command("AUTH", "admin");
+    await client.command(..."ACL SETUSER ann on >pw ~a:* +@read +info +command".split(" "));
+    await client.command("MSET", "a:1", "hers", "b:1", "private");
+    await using browser = await TestBrowser.start();
+    const { page } = await browser.open(`http://127.0.0.1:${server.httpPort}/`);
+    await page.getByLabel("User", { exact: true }).fill("ann");
+    await page.getByRole("textbox", { name: "Password" }).fill("pw");
+    await page.keyboard.press("Enter");
+    await goTo(page, "Console");
+    assert.equal(await runInConsole(page, "get a:1"), '"hers"');
+    assert.match(await runInConsole(page, "get b:1"), /^\(error\) NOPERM/);
+    assert.match(await runInConsole(page, "del a:1"), /^\(error\) NOPERM/);
+    await openKey(page, "a:1");
+    assert.equal(await page.getByLabel("Value", { exact: true }).inputValue(), "hers");
+    await page.getByRole("button", { name: "Save value" }).click();
+    await untilText(page.locator("#key-message"), /^NOPERM/);
+  },
+});
+
+Deno.test({
+  name: "[long] --dashboard-readonly hides the Keys page and rejects writes in the console",
+  ...needs("chromium"),
+  async fn() {
+    await using server = await startServer({ workers: 1, flags: ["--dashboard-readonly"] });
+    using client = await connect(server.port);
+    await client.command("SET", "a", "1");
+    await using browser = await TestBrowser.start();
+    const { page } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/keys`);
+    await page.locator("#page-overview").waitFor();
+    assert.equal(await page.getByRole("link", { name: "Keys" }).count(), 0);
+    await goTo(page, "Console");
+    for (const line of ["set a 2", "flushall", "config set maxclients 9", "eval 'return 1' 0"]) {
+      assert.match(await runInConsole(page, line), /--dashboard-readonly/, line);
+    }
+    assert.equal(await runInConsole(page, "get a"), '"1"');
+    assert.match(await runInConsole(page, "config get maxclients"), /maxclients/);
+  },
+});

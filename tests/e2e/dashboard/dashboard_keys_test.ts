@@ -1,0 +1,274 @@
+// The dashboard's Keys page in a real browser.
+import assert from "node:assert/strict";
+import { TestBrowser } from "../../support/clients/browser.ts";
+import {
+  findKeys,
+  goTo,
+  openKey,
+  rowsOf,
+  until,
+  untilText,
+} from "../../support/clients/dashboard_page.ts";
+import { needs } from "../../support/needs.ts";
+import { connect, plain } from "../../support/clients/resp_client.ts";
+import { startServer } from "../../support/servers/server.ts";
+
+Deno.test({
+  name: "[long] the dashboard saves what was not edited byte for byte, under any key",
+  ...needs("chromium"),
+  async fn() {
+    await using server = await startServer();
+    using client = await connect(server.port);
+    const stored = "\ufeffone\r\ntwo\rthree\nfo\0ur\r\n\r\n";
+    // A path cannot name the second and the third: a browser takes them for steps in it.
+    const keys = ["lines", ".", ".."];
+    for (const key of keys) await client.command("SET", key, stored);
+    await client.command("SET", "", "the empty key's");
+    await using browser = await TestBrowser.start();
+    const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/`);
+    const save = async () => {
+      await page.getByRole("button", { name: "Save value" }).click();
+      await untilText(page.locator("#key-message"), /^Saved\.$/);
+    };
+    const value = async (key: string) =>
+      new TextDecoder("utf-8", { ignoreBOM: true })
+        .decode(await client.command("GET", key) as Uint8Array);
+    for (const key of keys) {
+      await openKey(page, key);
+      await save();
+      assert.equal(await value(key), stored, key);
+      await page.getByLabel("Value", { exact: true }).focus();
+      await page.keyboard.press("Control+Home");
+      await page.keyboard.press("ArrowDown");
+      await page.keyboard.press("End");
+      await page.keyboard.type("!");
+      await page.keyboard.press("Enter");
+      await page.keyboard.type("new");
+      await save();
+      const edited = "\ufeffone\r\ntwo!\r\nnew\rthree\nfo\0ur\r\n\r\n";
+      assert.equal(await value(key), edited, key);
+      await page.getByRole("button", { name: "Delete…" }).click();
+      await page.getByRole("button", { name: "Delete the key" }).click();
+      await untilText(page.locator("#key-status"), /^Deleted\.$/);
+      assert.equal(plain(await client.command("EXISTS", key)), 0);
+    }
+    assert.equal(plain(await client.command("GET", "")), "the empty key's");
+    assert.deepEqual(errors, []);
+  },
+});
+
+Deno.test({
+  name: "the dashboard finds a key, edits it, sets its TTL and deletes it",
+  ...needs("chromium"),
+  async fn() {
+    await using server = await startServer();
+    using client = await connect(server.port);
+    const key = "model:7/ä b?%2F";
+    await client.pipeline(Array.from({ length: 700 }, (_, i) => ["SET", `filler:${i}`, "x"]));
+    await client.command("SET", key, '{"score": 0.5}', "EX", "5000");
+    await client.command("SET", "bytes", new Uint8Array([0, 255, 65]));
+    await using browser = await TestBrowser.start();
+    const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/`);
+    const value = page.getByLabel("Value", { exact: true }), message = page.locator("#key-message");
+
+    await openKey(page, key);
+    await untilText(page.locator("#key-preview"), /^\{\n {2}"score": 0\.5\n\}$/);
+    await page.getByLabel("Format", { exact: true }).selectOption("Text");
+    assert.equal(await value.inputValue(), '{"score": 0.5}');
+    assert.match(await page.locator("#key-facts").textContent() ?? "", /^string · 14 bytes/);
+    await untilText(page.locator("#key-left"), /^expires in 1 h 2\d min$/);
+    await value.fill('{"score": 0.9}\n');
+    await page.getByRole("button", { name: "Save value" }).click();
+    await untilText(message, /^Saved\.$/);
+    assert.equal(plain(await client.command("GET", key)), '{"score": 0.9}\n');
+    const leftS = Number(plain(await client.command("TTL", key)));
+    assert.ok(leftS > 4000 && leftS <= 5000, `it keeps its TTL, not ${leftS}`);
+
+    // Somebody else was quicker.
+    await client.command("SET", key, "theirs", "KEEPTTL");
+    await value.fill("mine");
+    await page.getByRole("button", { name: "Save value" }).click();
+    await untilText(message, /^Not saved/);
+    assert.equal(plain(await client.command("GET", key)), "theirs");
+    await page.getByRole("button", { name: "Reload" }).click();
+    await until("the other value", async () => await value.inputValue() === "theirs");
+    await value.fill("mine");
+    await page.getByRole("button", { name: "Save value" }).click();
+    await untilText(message, /^Saved\.$/);
+
+    await page.getByLabel("TTL in seconds").fill("100");
+    await page.getByRole("button", { name: "Set TTL", exact: true }).click();
+    await untilText(page.locator("#key-left"), /^expires in 1 min/);
+    assert.ok(Number(plain(await client.command("TTL", key))) <= 100);
+    await page.getByRole("button", { name: "Remove TTL" }).click();
+    await untilText(page.locator("#key-left"), /^no TTL$/);
+    assert.equal(plain(await client.command("TTL", key)), -1);
+
+    await page.getByRole("button", { name: "Delete…" }).click();
+    await page.getByRole("button", { name: "Cancel" }).click();
+    assert.equal(plain(await client.command("EXISTS", key)), 1, "it was not meant");
+    // By keyboard alone: the focus waits on the button that asked.
+    await page.keyboard.press("Enter");
+    await page.keyboard.press("Tab");
+    await page.keyboard.press("Enter");
+    await untilText(page.locator("#key-status"), /^Deleted\.$/);
+    assert.equal(plain(await client.command("EXISTS", key)), 0);
+
+    await openKey(page, "bytes");
+    await untilText(page.locator("#key-preview"), /^000000 {2}00 ff 41 .*\.\.A$/);
+    assert.ok(!await value.isVisible(), "bytes are no text to be edited");
+    await page.getByLabel("Find keys").fill("filler:*");
+    await page.getByRole("button", { name: "Find", exact: true }).click();
+    await untilText(page.locator("#key-status"), /^\d+ keys so far$/);
+    while (await page.getByRole("button", { name: "Scan more" }).isVisible()) {
+      await page.getByRole("button", { name: "Scan more" }).click();
+      await untilText(page.locator("#key-status"), /^\d+ keys/);
+    }
+    await untilText(page.locator("#key-status"), /^700 keys$/);
+
+    await client.command("SELECT", "5");
+    await client.command("SET", "other", "old");
+    await page.getByLabel("Find keys").fill("");
+    await page.getByLabel("Database").selectOption("5");
+    await untilText(page.locator("#key-status"), /^1 key$/);
+    assert.ok(
+      !await page.locator("#key-open").isVisible(),
+      "the key of the other database is gone",
+    );
+    await openKey(page, "other");
+    await value.fill("new");
+    await page.getByRole("button", { name: "Save value" }).click();
+    await untilText(message, /^Saved\.$/);
+    assert.equal(plain(await client.command("GET", "other")), "new");
+    assert.deepEqual(errors, []);
+  },
+});
+
+Deno.test({
+  name: "[long] the key browser sorts keys and shows every type, without errors or leases",
+  ...needs("chromium"),
+  async fn() {
+    await using server = await startServer({
+      flags: ["--cache-rule", "* coalesce=1m soft-ttl=1ms"],
+    });
+    using client = await connect(server.port);
+    const vector = new Uint8Array(Float32Array.of(0.25, -1.5).buffer);
+    const schema = "half VECTOR FLAT 6 TYPE FLOAT16 DIM 2 DISTANCE_METRIC L2";
+    await client.pipeline([
+      `FT.CREATE users PREFIX 1 user: SCHEMA ${schema}`.split(" "),
+      ["HSET", "user:7", "name", "<i>Ä b", "clicks", "41", "long", "x".repeat(999)],
+      ["HEXPIRE", "user:7", "5000", "FIELDS", "1", "clicks"],
+      ["HSET", "user:7", new Uint8Array([0, 255]), "bytes", "image", new Uint8Array(3_000_000)],
+      ["HSET", "user:7", "full", vector, "half", new Uint8Array(Float16Array.of(1, 0.5).buffer)],
+      ["SET", "user:10", vector, "EX", "5000"],
+      ["SADD", "numbers", "3", "1", "2"],
+      ["RPUSH", "jobs", ...Array.from({ length: 120 }, (_, i) => `job ${i}`)],
+      ["JSON.SET", "doc", "$", '{"a":[1,2]}'],
+      ["XADD", "events", "7-1", "kind", "start"],
+      ["XGROUP", "CREATE", "events", "workers", "0"],
+      ["XREADGROUP", "GROUP", "workers", "ann", "STREAMS", "events", ">"],
+      ["CONFIG", "RESETSTAT"],
+    ]);
+    await using browser = await TestBrowser.start();
+    const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/keys`);
+    await untilText(page.locator("#key-status"), /^6 keys$/);
+    const listed = await rowsOf(page.locator("#key-list"));
+    assert.deepEqual(listed.map((row) => row.split("|", 2).join(" ")), [
+      "doc JSON",
+      "events stream",
+      "jobs list",
+      "numbers set",
+      "user:7 hash",
+      "user:10 string",
+    ]);
+    assert.match(listed[5], /\|1 h 2\d min\|\d+ B$/);
+    for (let i = 0; i < 2; i++) await page.getByRole("button", { name: "Size" }).click();
+    assert.match((await rowsOf(page.locator("#key-list")))[0], /^user:7\|hash\|–\|[\d.]+ MiB$/);
+
+    const rowsAt = async (range: RegExp) => {
+      await untilText(page.locator("#key-range"), range);
+      return await rowsOf(page.locator("#key-rows tbody"));
+    };
+    await openKey(page, "user:7");
+    await untilText(page.locator("#key-facts"), /^hash · 7 fields · encoding hashtable/);
+    const fields = (await rowsAt(/^1–7 of 7$/)).join("\n");
+    const expected = [
+      "image|(2.86 MiB)|–",
+      "name|<i>Ä b|–",
+      '"\\x00\\xff"|bytes|–',
+      `${"x".repeat(120)}…`,
+      "clicks|41|1 h 2",
+      "full|FLOAT32 × 2 [0.25, -1.5]",
+      "half|FLOAT16 × 2 [1, 0.5]",
+    ];
+    for (const text of expected) assert.ok(fields.includes(text), `${text} in ${fields}`);
+    await page.locator("#key-rows summary").click();
+    await untilText(page.locator("#key-rows pre"), /^x{999}$/);
+    await openKey(page, "user:10");
+    await untilText(page.locator("#key-preview"), /^FLOAT32 × 2 \[0\.25, -1\.5\]$/);
+    await openKey(page, "doc");
+    await untilText(page.locator("#key-preview"), /^\{\n {2}"a": \[\n {4}1, 2\n/);
+    await openKey(page, "numbers");
+    assert.deepEqual(await rowsAt(/^1–3 of 3$/), ["1", "2", "3"]);
+    await openKey(page, "jobs");
+    await page.getByRole("button", { name: "Next" }).click();
+    assert.equal((await rowsAt(/^101–120 of 120$/))[0], "100|job 100");
+    await page.getByRole("button", { name: "Previous" }).click();
+    assert.equal((await rowsAt(/^1–100 of 120$/))[99], "99|job 99");
+    await openKey(page, "events");
+    await untilText(page.locator("#key-groups"), /workers1107-1.*annworkers1/);
+
+    const info = String(plain(await client.command("INFO", "stats", "namespaces")));
+    assert.match(info, /^total_error_replies:0\r$/m);
+    assert.doesNotMatch(info, /,(?:leases|hits|misses)=[1-9]/);
+    assert.deepEqual(errors, []);
+  },
+});
+
+Deno.test({
+  name: "[long] the key browser stays in place while tables grow",
+  ...needs("chromium"),
+  async fn() {
+    await using server = await startServer();
+    using client = await connect(server.port);
+    await client.command("CONFIG", "SET", "slowlog-log-slower-than", "0");
+    await using browser = await TestBrowser.start();
+    const { page } = await browser.open(`http://127.0.0.1:${server.httpPort}/`);
+    await goTo(page, "Keys");
+    const topOf = async () => (await page.locator("#key-form").boundingBox())!.y;
+    await untilText(page.locator("#facts"), /up/);
+    const top = await topOf();
+    for (let i = 0; i < 12; i++) await client.command("GET", `namespace${i}:a`);
+    await untilText(page.locator("#prefixes"), /namespace11/);
+    await untilText(page.locator("#slow"), /namespace11/);
+    assert.equal(await topOf(), top);
+  },
+});
+
+Deno.test({
+  name: "[long] the dashboard shows nothing of one key while another is chosen that cannot be read",
+  ...needs("chromium"),
+  async fn() {
+    await using server = await startServer();
+    using client = await connect(server.port);
+    await client.command("MSET", "pair:1", "first", "pair:2", "second");
+    await using browser = await TestBrowser.start();
+    const { page } = await browser.open(`http://127.0.0.1:${server.httpPort}/`);
+    await findKeys(page, "pair");
+    const list = page.locator("#key-list");
+    await list.getByRole("button", { name: "pair:1", exact: true }).click();
+    await page.locator("#key-name").filter({ hasText: "pair:1" }).waitFor();
+    await page.route("**/v1/command", (route) => route.fulfill({ status: 503, body: "{}" }));
+    await list.getByRole("button", { name: "pair:2", exact: true }).click();
+    await page.locator("#key-message").filter({ hasText: "The server returned status 503." })
+      .waitFor();
+    assert.equal(await page.locator("#key-open").isVisible(), false);
+    await page.unroute("**/v1/command");
+    await list.getByRole("button", { name: "pair:2", exact: true }).click();
+    await page.locator("#key-name").filter({ hasText: "pair:2" }).waitFor();
+    await until(
+      "its value",
+      async () => await page.locator("#key-value").inputValue() === "second",
+    );
+  },
+});

@@ -1,0 +1,119 @@
+// suite: long
+// The manual's bound on peak RSS holds under the loads of `envelope_loads.ts`, and RSS falls back afterwards.
+import assert from "node:assert/strict";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { LOADS, withClients } from "../../support/servers/envelope_loads.ts";
+import { needsLinux } from "../../support/needs.ts";
+import { connect, encodeCommand, plain } from "../../support/clients/resp_client.ts";
+import { type RunningServer, startServer } from "../../support/servers/server.ts";
+import { until, untilInfo } from "../../support/servers/server_numbers.ts";
+
+const LINUX = needsLinux("/proc");
+const FORMULA = "128 MiB + 1.5 × maxmemory + workers × (64 MiB + 6 × B) + connections × 16 KiB + O";
+const MAXMEMORY_MIB = 64, CONNECTIONS_MAX = 400;
+
+/** The formula for one worker. With this `maxmemory`, B and the overdraft have their least value of 64 MiB. */
+function boundMib(overdraws: boolean): number {
+  const overdraftMib = overdraws ? MAXMEMORY_MIB + 2 * 64 : 0;
+  return 128 + 1.5 * MAXMEMORY_MIB + 64 + 6 * 64 + CONNECTIONS_MAX / 64 + overdraftMib;
+}
+
+function statusMib({ pid }: RunningServer, field: "VmHWM" | "RssAnon"): number {
+  const status = Deno.readTextFileSync(`/proc/${pid}/status`);
+  return Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status)![1]) / 1024;
+}
+
+function resetPeak({ pid }: RunningServer): void {
+  Deno.writeTextFileSync(`/proc/${pid}/clear_refs`, "5");
+}
+
+function untilBelow(server: RunningServer, mib: number): Promise<number> {
+  const look = () => statusMib(server, "RssAnon");
+  return until(`RSS is below ${mib} MiB`, look, (now) => now < mib, 60_000);
+}
+
+Deno.test("peak RSS stays within the manual's formula, and falls back", LINUX, async (t) => {
+  const manual = Deno.readTextFileSync(new URL("../../../docs/memory.md", import.meta.url));
+  assert.ok(manual.includes(FORMULA));
+  using data = new DataDirectory();
+  const flags = [...data.flags("interval"), "--maxmemory", `${MAXMEMORY_MIB}mb`];
+  await using server = await startServer({ workers: 1, flags });
+  using client = await connect(server.port, { timeoutMs: 60_000 });
+  // The code for snapshots, Lua, JSON and HTTP is loaded on first use, and stays.
+  await client.pipeline([["JSON.SET", "key", "$", "1"], ["EVAL", "return 1", "0"], ["SAVE"]]);
+  await (await fetch(`http://127.0.0.1:${server.httpPort}/v1/keys/none/ttl`)).bytes();
+  const emptyMib = statusMib(server, "RssAnon");
+  for (const [name, { run, overdraws = false }] of Object.entries(LOADS)) {
+    await t.step(name, async () => {
+      resetPeak(server);
+      await run(server);
+      assert.equal(plain(await client.command("PING")), "+PONG");
+      const peakMib = Math.ceil(statusMib(server, "VmHWM"));
+      console.log(`${name}: ${peakMib} of ${Math.floor(boundMib(overdraws))} MiB`);
+      assert.ok(peakMib <= boundMib(overdraws), `${peakMib} MiB`);
+    });
+  }
+  await client.command("FLUSHALL");
+  // The worker keeps its pooled buffers and its compiled code.
+  const endMib = await untilBelow(server, emptyMib + 64);
+  console.log(
+    `anonymous memory: ${emptyMib.toFixed(0)} MiB at first, ${endMib.toFixed(0)} at the end`,
+  );
+});
+
+Deno.test("a script that fills the overdraft takes its data and one copy", LINUX, async () => {
+  using data = new DataDirectory();
+  const memory = ["--maxmemory", "128mb", "--maxmemory-policy", "noeviction"];
+  const flags = [...data.flags("always"), ...memory];
+  await using server = await startServer({ workers: 1, flags });
+  using client = await connect(server.port, { timeoutMs: 120_000 });
+  const beforeMib = statusMib(server, "VmHWM");
+  const emptyMib = statusMib(server, "RssAnon");
+  const script = "for i = 1, 1e5 do redis.call('set', i, ARGV[1]) end";
+  assert.match(String(plain(await client.command("EVAL", script, "0", "x".repeat(7000)))), /OOM/);
+  const grownMib = statusMib(server, "VmHWM") - beforeMib;
+  assert.ok(grownMib < 2 * 240 + 60, `${grownMib} MiB for 240 MiB of data`);
+
+  // Neither the record's buffer nor the larger overdraft outlasts the data.
+  await server.kill();
+  await using restarted = await startServer({ workers: 1, flags });
+  using other = await connect(restarted.port, { timeoutMs: 120_000 });
+  assert.ok(Number(plain(await other.command("DBSIZE"))) > 30_000);
+  await other.command("FLUSHALL");
+  await untilInfo(other, "maxmemory_hard_limit", 240 * 2 ** 20);
+  await untilBelow(restarted, emptyMib + 64);
+});
+
+Deno.test("2,000 clients take 30 MiB, which is returned when they leave", LINUX, async () => {
+  await using server = await startServer({ workers: 1, flags: ["--io", "auto"] });
+  const beforeMib = statusMib(server, "RssAnon"), ping = encodeCommand(["PING"]);
+  await withClients(server, 2000, async (clients) => {
+    for (let round = 0; round < 5; round++) {
+      // All requests are ready at the same moment, as on a busy machine.
+      Deno.kill(server.pid, "SIGSTOP");
+      await Promise.all(clients.map((client) => client.send(ping)));
+      Deno.kill(server.pid, "SIGCONT");
+      for (const client of clients) await client.reply();
+    }
+    const grownMib = statusMib(server, "RssAnon") - beforeMib;
+    assert.ok(grownMib < 30, `${grownMib} MiB`);
+  });
+  await untilBelow(server, beforeMib + 15);
+});
+
+Deno.test("connections that have ended leave no memory behind", LINUX, async () => {
+  await using server = await startServer({ workers: 1, flags: ["--io", "auto"] });
+  const visit = (count: number) =>
+    Promise.all(Array.from({ length: 20 }, async () => {
+      for (let i = 0; i < count / 20; i++) {
+        using client = await connect(server.port);
+        await client.command("QUIT");
+        await client.ended();
+      }
+    }));
+  await visit(20_000);
+  const beforeMib = statusMib(server, "RssAnon");
+  await visit(40_000);
+  // The runtime's state for a socket has 280 bytes, which would add up to 11 MiB.
+  await untilBelow(server, beforeMib + 4);
+});

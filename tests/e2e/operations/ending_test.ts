@@ -1,0 +1,189 @@
+// How the server ends: on signals and SHUTDOWN with everything answered and exit code 0, on a broken
+// worker at once with its error and exit code 70.
+
+import assert from "node:assert/strict";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { needsUnix } from "../../support/needs.ts";
+import { assertSameBytes, payload } from "../../support/data/payload.ts";
+import { connect, plain } from "../../support/clients/resp_client.ts";
+import { startServer } from "../../support/servers/server.ts";
+import { infoNumber, until, untilInfo } from "../../support/servers/server_numbers.ts";
+import { ROOT } from "../../support/servers/serve_task.ts";
+
+const EXIT_MS_MAX = 10_000;
+const MIB = 1 << 20;
+
+for (const signal of ["SIGTERM", "SIGINT"] as const) {
+  Deno.test(
+    `server sends every reply it owes on ${signal}, then closes and ends with 0`,
+    needsUnix("signals"),
+    async () => {
+      await using server = await startServer({ workers: 2, flags: ["--maxmemory", "1gb"] });
+      const value = payload(16 * MIB, 1), small = payload(500, 2), count = 30_000;
+      using witness = await connect(server.port);
+      using reader = await connect(server.port, { timeoutMs: 20_000 });
+      using pipeliner = await connect(server.port, { timeoutMs: 20_000 });
+      using idle = await connect(server.port);
+      assert.equal(plain(await witness.command("SET", "big", value)), "+OK");
+      assert.equal(plain(await witness.command("SET", "small", small)), "+OK");
+      assert.equal(plain(await idle.command("PING")), "+PONG");
+      await reader.send("GET big\r\n");
+      await reader.readRaw(`$${value.length}\r\n`);
+      await pipeliner.send("GET small\r\n".repeat(count));
+      // Most of them run only once their client reads.
+      await until("all GETs have run or wait", async () => {
+        const clients = `${plain(await witness.command("CLIENT", "LIST"))}`;
+        const [, waiting] = clients.match(`:${pipeliner.localPort} .* qbuf=(\\d+) `)!;
+        return await infoNumber(witness, "keyspace_hits") +
+          Number(waiting) / "GET small\r\n".length;
+      }, (gets) => gets === count + 1);
+      Deno.kill(server.pid, signal);
+      await idle.ended(); // has nothing owed
+      await until("no worker accepts any more", async () => {
+        try {
+          (await connect(server.port)).close();
+          return false;
+        } catch (error) {
+          return error instanceof Deno.errors.ConnectionRefused;
+        }
+      }, (isRefused) => isRefused);
+      const reply = new Uint8Array([...new TextEncoder().encode("$500\r\n"), ...small, 13, 10]);
+      // Looked at afterwards: the server waits for seconds only.
+      const [large, replies] = await Promise.all([
+        reader.readRaw(value.length),
+        pipeliner.readRaw(count * reply.length),
+      ]);
+      assertSameBytes(large, value);
+      assert.equal((await reader.readToEnd()).length, 2);
+      for (let at = 0; at < replies.length; at += reply.length) {
+        assertSameBytes(replies.subarray(at, at + reply.length), reply, `reply at ${at}`);
+      }
+      await pipeliner.ended();
+      assert.equal(await server.exit(EXIT_MS_MAX), 0);
+      const { stderr } = server.output();
+      assert.match(stderr, new RegExp(`stopping: ${signal}\n(?:.*\n)*.* stopped\n$`), stderr);
+    },
+  );
+}
+
+Deno.test(
+  "server outlives SIGHUP, and takes a second signal within a second for the first",
+  needsUnix("signals"),
+  async () => {
+    using data = new DataDirectory();
+    const server = await startServer({ workers: 1, flags: data.flags("interval") });
+    using client = await connect(server.port);
+    Deno.kill(server.pid, "SIGHUP");
+    await until("it is logged", () => Promise.resolve(server.output().stderr), (text) => {
+      return text.includes("SIGHUP is ignored");
+    });
+    assert.equal(plain(await client.command("SET", "k", "v")), "+OK");
+    // Two kinds, since one kind would count once where the process has not seen the first.
+    Deno.kill(server.pid, "SIGINT");
+    Deno.kill(server.pid, "SIGTERM");
+    assert.equal(await server.exit(EXIT_MS_MAX), 0);
+    assert.match(server.output().stderr, / stopped\n$/);
+  },
+);
+
+Deno.test(
+  "server ends at once on a signal that comes over a second after the first",
+  needsUnix("signals"),
+  async () => {
+    const server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
+    using client = await connect(server.port);
+    assert.equal(plain(await client.command("SET", "k", payload(MIB, 1))), "+OK");
+    // Who never reads keeps an orderly end waiting for longer than that.
+    await client.send("GET k\r\n".repeat(40));
+    using witness = await connect(server.port);
+    await until("all have run", () => infoNumber(witness, "keyspace_hits"), (hits) => hits === 40);
+    Deno.kill(server.pid, "SIGTERM");
+    await new Promise((resolve) => setTimeout(resolve, 1100));
+    Deno.kill(server.pid, "SIGINT");
+    assert.equal(await server.exit(EXIT_MS_MAX), 128 + 2);
+  },
+);
+
+Deno.test("[long] server does not wait for ever for a client that never reads", async () => {
+  await using server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
+  using client = await connect(server.port);
+  assert.equal(plain(await client.command("SET", "k", payload(MIB, 1))), "+OK");
+  await client.send("GET k\r\n".repeat(40));
+  using witness = await connect(server.port);
+  await until("all have run", () => infoNumber(witness, "keyspace_hits"), (hits) => hits === 40);
+  assert.equal(await server.stop(), 0);
+  assert.match(server.output().stderr, /shutdown timed out waiting for 1 of 1 worker\b/);
+});
+
+Deno.test("server finishes a pipeline that is running when it is told to stop", async () => {
+  await using server = await startServer({ workers: 1, flags: ["--enable-debug-command", "yes"] });
+  using client = await connect(server.port);
+  const count = 20;
+  await client.send("DEBUG SLEEP 0.01\r\n".repeat(count));
+  await client.readRaw("+OK\r\n");
+  assert.equal(await server.stop(), 0);
+  assert.equal(new TextDecoder().decode(await client.readToEnd()), "+OK\r\n".repeat(count - 1));
+});
+
+Deno.test("server does not wait for blocked or paused commands when it stops", async () => {
+  await using server = await startServer({ workers: 1 });
+  using witness = await connect(server.port);
+  using blocked = await connect(server.port);
+  using paused = await connect(server.port);
+  await blocked.send("BLPOP queue 0\r\n");
+  await untilInfo(witness, "blocked_clients", 1);
+  await blocked.send("PING\r\n");
+  assert.equal(plain(await witness.command("CLIENT", "PAUSE", "60000", "WRITE")), "+OK");
+  await paused.send("PING\r\nSET k v\r\n");
+  await paused.readRaw("+PONG\r\n");
+  assert.equal(await server.stop(), 0);
+  assert.doesNotMatch(server.output().stderr, /shutdown timed out/);
+  for (const client of [blocked, paused]) assert.equal((await client.readToEnd()).length, 0);
+});
+
+Deno.test("SHUTDOWN ends the server with 0 and without a reply", async () => {
+  await using server = await startServer({ workers: 2 });
+  using client = await connect(server.port);
+  using other = await connect(server.port);
+  assert.equal(plain(await client.command("SHUTDOWN", "SAVE"))?.toString().slice(0, 4), "-ERR");
+  assert.equal(plain(await client.command("SHUTDOWN", "NOPE")), "-ERR syntax error");
+  assert.equal(plain(await other.command("PING")), "+PONG");
+  await client.send("SET a 1\r\nSHUTDOWN NOSAVE\r\nSET a 2\r\n");
+  assert.equal(new TextDecoder().decode(await client.readToEnd()), "+OK\r\n");
+  assert.equal((await other.readToEnd()).length, 0);
+  assert.equal(await server.exit(EXIT_MS_MAX), 0);
+  assert.match(server.output().stderr, /stopping: SHUTDOWN\n/);
+});
+
+const FAULTS = [["FLUSHALL", "fault 4711 within a command"], ["FLUSHDB", "fault 4712 in a timer"]];
+
+for (const [command, text] of FAULTS) {
+  Deno.test(`server ends with 70 and the error of a worker with ${text}`, async () => {
+    await using server = await startServer({
+      workers: 2,
+      mainPath: `${ROOT}tests/support/faults/faulty_server.ts`,
+    });
+    using client = await connect(server.port);
+    using other = await connect(server.port);
+    assert.equal(plain(await client.command("SET", "a", "1")), "+OK");
+    assert.equal(plain(await other.command("GET", "a")), "1");
+    await client.send(`${command}\r\n`);
+    assert.equal(await server.exit(EXIT_MS_MAX), 70);
+    assert.match(server.output().stderr, new RegExp(`ERROR .*worker-\\d.*${text}`));
+    await other.ended();
+  });
+}
+
+Deno.test("an exception in a handler is logged and counted, and the server goes on", async () => {
+  await using server = await startServer({
+    mainPath: `${ROOT}tests/support/faults/faulty_server.ts`,
+    expectsExceptions: true,
+  });
+  using client = await connect(server.port);
+  const replies = await client.pipeline([["LOLWUT"], ["PING"]]);
+  assert.match(replies.map(plain).join(), /^-ERR internal error.*,\+PONG$/);
+  const metrics = await (await fetch(`http://127.0.0.1:${server.httpPort}/metrics`)).text();
+  assert.match(metrics, /^mayfly_handler_exceptions_total 1$/m);
+  await server.stop();
+  assert.match(server.output().stderr, /ERROR .*handler lolwut: .*fault 4713.* at Command.run /);
+});

@@ -1,0 +1,26 @@
+// `mayfly ping` finds a server that was moved by MAYFLY_PORT, as a container's health check has to.
+
+import assert from "node:assert/strict";
+import { freePort, runMayfly, startServer } from "../../support/servers/server.ts";
+
+Deno.test("mayfly ping takes the port from MAYFLY_PORT, and --port before it", async () => {
+  await using server = await startServer();
+  const [right, wrong] = [String(server.port), String(freePort())];
+  const found = await runMayfly(["ping"], { env: { MAYFLY_PORT: right } });
+  assert.deepEqual([found.code, found.stdout], [0, "PONG\n"], found.stderr);
+  const lost = await runMayfly(["ping"], { env: { MAYFLY_PORT: wrong } });
+  assert.equal(lost.code, 1, "nobody listens there");
+  const told = await runMayfly(["ping", "--port", right], { env: { MAYFLY_PORT: wrong } });
+  assert.equal(told.code, 0, told.stderr);
+});
+
+Deno.test("mayfly and mayfly ping run beside a service of the cluster that has their name", async () => {
+  const env = { MAYFLY_PORT: "tcp://127.0.0.9:6379", MAYFLY_SERVICE_HOST: "127.0.0.9" };
+  await using server = await startServer({ workers: 1, env });
+  const found = await runMayfly(["ping", "--port", String(server.port)], { env });
+  assert.deepEqual([found.code, found.stdout], [0, "PONG\n"]);
+  const lost = await runMayfly(["ping", "--unix-socket", "/nonexistent"], { env });
+  assert.match(lost.stderr, /cannot reach \/nonexistent/);
+  await server.stop();
+  assert.match(server.output().stderr, /MAYFLY_PORT=tcp:\S+ is ignored/);
+});

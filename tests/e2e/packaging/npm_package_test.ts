@@ -1,0 +1,122 @@
+// The npm package: packed, installed into an empty folder, and run there as users do.
+
+import assert from "node:assert/strict";
+import { basename } from "node:path";
+import { VERSION } from "../../../src/version.ts";
+import { runtimeFlags } from "../../../tools/build/runtime_flags.ts";
+import { currentBundle, filesIn } from "../../../tools/build/server_bundle.ts";
+import { needs, needsAll, needsUnix } from "../../support/needs.ts";
+import { connect, plain } from "../../support/clients/resp_client.ts";
+import { ROOT } from "../../support/servers/serve_task.ts";
+import { freePort } from "../../support/servers/server.ts";
+
+const TIMEOUT_MS = 60_000;
+const PROBE_PAUSE_MS = 50;
+
+Deno.test("package.json has this version, and the runtime that the tests run with", async () => {
+  const { version, dependencies, optionalDependencies, scripts } = JSON.parse(
+    await Deno.readTextFile(`${ROOT}package.json`),
+  );
+  assert.equal(version, VERSION);
+  assert.deepEqual(optionalDependencies, { deno: Deno.version.deno });
+  // Tasks of this tree would run the launcher of that package in the place of Deno, and fail.
+  assert.equal(dependencies, undefined);
+  assert.ok(scripts.prepare.includes(`deno@${Deno.version.deno} `), scripts.prepare);
+});
+
+Deno.test("runtimeFlags() has every unstable feature of deno.json, except those of the build", async () => {
+  const { unstable } = JSON.parse(await Deno.readTextFile(`${ROOT}deno.json`));
+  const atRunTime = unstable.filter((name: string) => name !== "raw-imports");
+  assert.deepEqual(
+    runtimeFlags().filter((arg) => arg.startsWith("--unstable")),
+    atRunTime.map((name: string) => `--unstable-${name}`),
+  );
+});
+
+Deno.test({
+  name:
+    "mayfly runs from its npm package in an empty folder, scripts included, and ends with SIGTERM",
+  ...needsAll(needsUnix("signals"), needs("npm")),
+  async fn() {
+    const folder = await Deno.makeTempDir({ prefix: "mayfly-npm-" });
+    try {
+      await run("npm", ["pack", "--silent", "--pack-destination", folder], ROOT);
+      const file = `mayfly-${VERSION}.tgz`;
+      await run("npm", ["install", "--prefer-offline", "--no-audit", "--no-fund", file], folder);
+      for (const path of filesIn(ROOT, await currentBundle(ROOT))) {
+        const installed = `${folder}/node_modules/mayfly/dist/npm/${basename(path)}`;
+        assert.ok(Deno.readTextFileSync(installed) === Deno.readTextFileSync(ROOT + path), path);
+      }
+
+      const mayfly = `${folder}/node_modules/.bin/mayfly`;
+      assert.deepEqual(
+        await serve(folder, mayfly, [], async (port) => {
+          assert.equal(await run(mayfly, ["ping", "--port", `${port}`], folder), "PONG\n");
+          using client = await connect(port);
+          assert.equal(plain(await client.command("EVAL", "return 6 * 7", "0")), 42);
+        }),
+        { success: true, code: 0, signal: null },
+      );
+      // It runs a shell that runs the launcher, and ends as that does.
+      assert.equal((await serve(folder, "npx", ["mayfly"], async () => {})).success, false);
+    } finally {
+      await Deno.remove(folder, { recursive: true });
+    }
+  },
+});
+
+/** Starts a server, and sends SIGTERM to the program after `use`: gives how that ended, once nobody answers any more. */
+async function serve(
+  cwd: string,
+  program: string,
+  words: readonly string[],
+  use: (port: number) => Promise<void>,
+): Promise<Deno.CommandStatus> {
+  const port = freePort();
+  const started = new Deno.Command(program, {
+    args: [...words, "serve", "--port", `${port}`, "--http-port", "0", "--persistence", "off"],
+    cwd,
+    stdin: "null",
+    stdout: "null",
+    stderr: "null",
+  }).spawn();
+  let ended = false;
+  const status = started.status.finally(() => ended = true);
+  try {
+    await until(async () => {
+      assert.ok(!ended, "the server ended");
+      return await answers(port);
+    });
+    await use(port);
+  } finally {
+    if (!ended) started.kill("SIGTERM");
+  }
+  const end = { ...await status };
+  await until(async () => !await answers(port));
+  return end;
+}
+
+async function until(isSo: () => Promise<boolean>): Promise<void> {
+  const deadlineMs = performance.now() + TIMEOUT_MS;
+  while (!await isSo()) {
+    assert.ok(performance.now() < deadlineMs, "the server does not answer, or outlives SIGTERM");
+    await new Promise((resolve) => setTimeout(resolve, PROBE_PAUSE_MS));
+  }
+}
+
+async function answers(port: number): Promise<boolean> {
+  try {
+    using client = await connect(port);
+    return plain(await client.command("PING")) === "+PONG";
+  } catch {
+    return false;
+  }
+}
+
+/** What the program prints. Throws with its errors where it fails. */
+async function run(program: string, args: string[], cwd: string): Promise<string> {
+  const { success, stdout, stderr } = await new Deno.Command(program, { args, cwd }).output();
+  const text = new TextDecoder();
+  assert.ok(success, `${program} ${args.join(" ")}: ${text.decode(stderr)}`);
+  return text.decode(stdout);
+}

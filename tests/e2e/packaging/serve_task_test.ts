@@ -1,0 +1,55 @@
+// `deno task serve` as a user runs it: from a bundle that follows the source, or from source where none can be built.
+import assert from "node:assert/strict";
+import { cpSync } from "node:fs";
+import { serverEntry } from "../../../tools/build/server_entry.ts";
+import { freePort } from "../../support/servers/free_port.ts";
+import { ROOT } from "../../support/servers/serve_task.ts";
+
+/** A project with the real configuration in a folder whose name has a space and non-ASCII letters. */
+async function withProject(paths: string[], use: (root: string) => Promise<void>): Promise<void> {
+  const root = `${await Deno.makeTempDir({ prefix: "mayfly größe " })}/`;
+  try {
+    for (const path of ["deno.json", "deno.lock", "tools", ...paths]) {
+      cpSync(ROOT + path, root + path, { recursive: true });
+    }
+    await use(root);
+  } finally {
+    await Deno.remove(root, { recursive: true });
+  }
+}
+
+Deno.test("deno task serve serves from a bundle, with Lua, the dashboard and snapshots", () =>
+  withProject(["src", "tests/support", "tests/release"], async (root) => {
+    const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
+      args: ["run", "-A", "tests/release/smoke_check.ts"],
+      cwd: root,
+      env: { MAYFLY_PORT: `${freePort()}`, MAYFLY_HTTP_PORT: `${freePort()}`, MAYFLY_WORKERS: "2" },
+    }).output();
+    const output = new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
+    assert.ok(success, output);
+    assert.doesNotMatch(output, /running from source/);
+    assert.equal([...Deno.readDirSync(`${root}dist/serve`)].length, 1);
+  }));
+
+Deno.test("serverEntry() rebuilds after a change, and falls back to the source with the reason", () =>
+  withProject([], async (root) => {
+    const warnings: string[] = [];
+    const entryOf = (code: string) => {
+      Deno.writeTextFileSync(`${root}src/main.ts`, code);
+      return serverEntry(root, (reason) => warnings.push(reason));
+    };
+    Deno.mkdirSync(`${root}src`);
+    const first = await entryOf("console.log(1234);"), second = await entryOf("console.log(5678);");
+    assert.match(Deno.readTextFileSync(root + first), /1234/);
+    assert.match(Deno.readTextFileSync(root + second), /5678/);
+    Deno.writeTextFileSync(root + second, "reused");
+    assert.equal(Deno.readTextFileSync(root + await entryOf("console.log(5678);")), "reused");
+    assert.deepEqual(warnings, []);
+
+    assert.equal(await entryOf('import "./missing.ts";'), "src/main.ts");
+    assert.equal([...Deno.readDirSync(`${root}dist/serve`)].length, 2);
+    Deno.removeSync(`${root}dist`, { recursive: true });
+    Deno.writeTextFileSync(`${root}dist`, "no folder can be created here");
+    assert.equal(await entryOf("console.log(1234);"), "src/main.ts");
+    assert.equal(warnings.length, 2);
+  }));

@@ -1,0 +1,52 @@
+// Data directories written by released versions load intact, with every data type, functions,
+// search indexes and soft TTLs in both the snapshot and the WAL. tests/release/release_fixture.ts adds one.
+
+import assert from "node:assert/strict";
+import { EFFECT_KINDS } from "../../../src/wal/effect_kinds.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { checkDataset, RELEASES } from "../../support/data/release_dataset.ts";
+import { connect, plain } from "../../support/clients/resp_client.ts";
+import { ROOT } from "../../support/servers/serve_task.ts";
+import { runMayfly, startServer } from "../../support/servers/server.ts";
+
+function copyOf(release: string): DataDirectory {
+  const fixture = `${ROOT}tests/fixtures/release-${release}`, directory = new DataDirectory();
+  for (const { name } of Deno.readDirSync(fixture)) {
+    Deno.copyFileSync(`${fixture}/${name}`, `${directory.path}/${name}`);
+  }
+  return directory;
+}
+
+for (const release of RELEASES) {
+  Deno.test(`the data of release ${release} loads intact, and again after a new snapshot`, async () => {
+    using directory = copyOf(release);
+    for (const workers of [2, 1]) {
+      await using server = await startServer({ workers, flags: directory.flags("interval") });
+      using client = await connect(server.port);
+      await checkDataset(client, release);
+      assert.equal(plain(await client.command("SAVE")), "+OK");
+    }
+  });
+
+  Deno.test(`wal verify accepts the data of release ${release}`, async () => {
+    using directory = copyOf(release);
+    const { code, stdout, stderr } = await runMayfly(["wal", "verify", directory.path]);
+    assert.equal(code, 0, stdout + stderr);
+    assert.match(stdout, /snapshot-\w+\.mfs[^]*wal-\w+\.log/);
+  });
+}
+
+Deno.test("the latest release's data has every effect, and deadlines in both of its files", async () => {
+  using directory = copyOf(RELEASES.at(-1)!);
+  const { stdout } = await runMayfly(["wal", "dump", directory.path], { outputCharsMax: 1 << 24 });
+  const lines = stdout.trimEnd().split("\n").map((line) => JSON.parse(line));
+  const missing = Object.values(EFFECT_KINDS).map((kind) => kind!.name)
+    .filter((name) => !lines.some(({ effect }) => effect === name));
+  assert.deepEqual(missing, []);
+  const deadlines = lines.filter(({ effect }) => effect === "deadlines");
+  // Effects of the snapshot have sequence 0.
+  assert.deepEqual(
+    new Set(deadlines.map(({ sequence }) => sequence === 0)),
+    new Set([true, false]),
+  );
+});

@@ -1,0 +1,53 @@
+// What a worker gives its connections, without a worker: for connections on sockets that a test makes.
+import assert from "node:assert/strict";
+import { ReplyBuffer } from "../../../src/protocol/reply_buffer.ts";
+import { RequestBatch } from "../../../src/protocol/request_batch.ts";
+import { RespWriter } from "../../../src/protocol/resp_writer.ts";
+import { TextWriter } from "../../../src/protocol/text_writer.ts";
+import { ReplyChunkPool } from "../../../src/server/chunk_pool.ts";
+import { Connection } from "../../../src/server/tcp/connection.ts";
+import type { Socket } from "../../../src/runtime/socket.ts";
+import type { ConnectionHost } from "../../../src/server/tcp/connection_host.ts";
+import { LingeringClose } from "../../../src/server/tcp/lingering_close.ts";
+import { LargeBuffers } from "../../../src/server/tcp/read_buffer.ts";
+import { SendRound } from "../../../src/server/tcp/send_round.ts";
+import { OutputBudget } from "../../../src/server/tcp/output_budget.ts";
+import { UnreadLimits } from "../../../src/server/tcp/unread_limits.ts";
+import { CountedTurns } from "./counted_turns.ts";
+import { EnginePath } from "./engine_path.ts";
+import { LIMITS } from "./parsing_connection.ts";
+import { KeyPrefetch } from "../../../src/server/tcp/key_prefetch.ts";
+
+export function createConnectionHost(turns = new CountedTurns()): ConnectionHost {
+  const { engine } = new EnginePath();
+  const pool = new ReplyChunkPool(), out = new ReplyBuffer(pool);
+  const unread = new UnreadLimits(engine.services.settings, 1);
+  return {
+    engine,
+    batch: new RequestBatch(),
+    out,
+    resp: new RespWriter(out),
+    text: new TextWriter(out),
+    pool,
+    largeBuffers: new LargeBuffers(),
+    prefetch: new KeyPrefetch(engine.store),
+    counters: engine.metrics.counters,
+    gate: null,
+    chore: { isWaiting: false, runBetween() {} },
+    turns,
+    round: new SendRound(),
+    lingering: new LingeringClose(turns),
+    limits: { ...LIMITS, outOfLineBytesMin: 65_536 },
+    unread,
+    budget: new OutputBudget([], unread, engine.metrics.counters),
+    valueBytesMax: () => 2 ** 26,
+    gatheredValueBytesMax: () => 2 ** 26,
+    onClosed() {},
+    log: (text) => assert.fail(text),
+  };
+}
+
+export function connect(host: ConnectionHost, socket: Socket, id = 1): Connection {
+  const start = { id, address: "", localAddress: "", createdAtMs: 0, isAuthenticated: true };
+  return new Connection(host, socket, start);
+}

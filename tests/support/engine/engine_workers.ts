@@ -1,0 +1,44 @@
+// Threads with an engine each over one store, as the workers of a server are: starts them, and gathers what each reports.
+import { createInboxMemory } from "../../../src/process/inbox.ts";
+import type { StoreMemory } from "../../../src/store/store.ts";
+import type { SharedMemories } from "./engine_path.ts";
+
+/** What each thread is sent; it posts one message when it is done. */
+export interface EngineTask<T> {
+  readonly shared: SharedMemories;
+  readonly task: T;
+}
+
+/** Runs the module at `url` in `count` threads; `label` names the run in errors. Throws if one takes longer than `msMax`. */
+export async function runEngineWorkers<T, R>(
+  url: URL,
+  count: number,
+  store: StoreMemory,
+  task: T,
+  label: string,
+  msMax: number,
+): Promise<R[]> {
+  const inboxes = Array.from({ length: count }, () => createInboxMemory());
+  const workers = inboxes.map(() => new Worker(url, { type: "module" }));
+  const timers: ReturnType<typeof setTimeout>[] = [];
+  try {
+    return await Promise.all(
+      workers.map((worker, workerIndex) =>
+        new Promise<R>((resolve, reject) => {
+          worker.onmessage = ({ data }) => resolve(data);
+          worker.onerror = (event) => {
+            event.preventDefault();
+            reject(new Error(`${label}, worker ${workerIndex}: ${event.message}`));
+          };
+          const late = new Error(`${label}: worker ${workerIndex} does not end`);
+          timers.push(setTimeout(() => reject(late), msMax));
+          const message: EngineTask<T> = { shared: { store, inboxes, workerIndex }, task };
+          worker.postMessage(message);
+        })
+      ),
+    );
+  } finally {
+    timers.forEach((timer) => clearTimeout(timer));
+    for (const worker of workers) worker.terminate();
+  }
+}

@@ -1,0 +1,229 @@
+// Nodes of a cluster within a test: their memory, rings and engines are real, the logs are lists, and messages are calls.
+import { splitLengthPrefixed } from "../../../src/bytes/length_prefixed.ts";
+import { TrackingInvalidator } from "../../../src/cluster/replication/tracking_invalidator.ts";
+import { ReplicaStore } from "../../../src/cluster/replication/replica_store.ts";
+import {
+  type LogInfo,
+  type LogReader,
+  REFUSED,
+  type ReplicationLog,
+} from "../../../src/cluster/replication/replication_log.ts";
+import type { MigrationRequest } from "../../../src/cluster/migration/migration_messages.ts";
+import { slotOfRecord } from "../../../src/cluster/migration/stray_keys.ts";
+import { Node } from "../../../src/cluster/node.ts";
+import { BlockedKeyNotifier } from "../../../src/cluster/replication/blocked_key_notifier.ts";
+import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
+import { ReplicaLoader } from "../../../src/persistence/replica_loader.ts";
+import { writeSnapshot } from "../../../src/persistence/snapshot_writer.ts";
+import { slotMask } from "../../../src/bytes/slots.ts";
+import { ProcessState } from "../../../src/config/settings.ts";
+import {
+  createClusterMemory,
+  SharedClusterState,
+} from "../../../src/process/shared_cluster_state.ts";
+import type { Store } from "../../../src/store/store.ts";
+import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
+import { EnginePath } from "./engine_path.ts";
+import { SimulatedDisk } from "../faults/simulated_disk.ts";
+
+const RING_BYTES = 2 ** 20;
+const RECORD_BYTES_MAX = 100_000;
+const KEY_BYTES_MAX = 1024;
+/** Some milliseconds each. Not by the clock: while a busy machine holds the test up, the nodes get no further either. */
+const LOOKS_MAX = 5000;
+
+export async function until(what: string, isSo: () => boolean): Promise<void> {
+  for (let looks = 0; !isSo(); looks++) {
+    if (looks === LOOKS_MAX) throw new Error(`not after ${LOOKS_MAX} looks: ${what}`);
+    await new Promise((resolve) => setTimeout(resolve, 2));
+  }
+}
+
+/** A log that never fails. */
+class ListLog implements ReplicationLog {
+  readonly fullReason = "";
+  readonly #records: Uint8Array[] = [];
+  #grown: (() => void)[] = [];
+
+  async append(expected: number, bytes: Uint8Array): Promise<number> {
+    await new Promise((resolve) => setTimeout(resolve, 0));
+    if (expected !== this.#records.length) return REFUSED;
+    this.#records.push(bytes.slice());
+    for (const tell of this.#grown.splice(0)) tell();
+    return this.#records.length;
+  }
+
+  inspect(sequence: number): Promise<LogInfo> {
+    const last = this.#records.length, record = this.#records[(sequence || 1) - 1] ?? null;
+    return Promise.resolve({ first: last === 0 ? 0 : 1, last, record });
+  }
+
+  read(from: number): LogReader {
+    let next = Math.max(1, from), hasStopped = false;
+    return {
+      next: async () => {
+        while (!hasStopped && next > this.#records.length) {
+          await new Promise<void>((resolve) => this.#grown.push(resolve));
+        }
+        return hasStopped ? null : { sequence: next, bytes: this.#records[next++ - 1]! };
+      },
+      stop: () => {
+        hasStopped = true;
+        for (const tell of this.#grown.splice(0)) tell();
+      },
+    };
+  }
+
+  trim(): Promise<void> {
+    return Promise.resolve();
+  }
+}
+
+export class LocalCluster implements AsyncDisposable {
+  readonly nodes: LocalNode[] = [];
+  readonly #logs = new Map<number, ListLog>();
+  /** Called before each request between groups. It may delay the request. */
+  beforeRequest: (request: MigrationRequest) => Promise<void> | void = () => {};
+  /** Holds the scans of migrations. */
+  readonly disk = new SimulatedDisk();
+
+  add(group: number, ...flags: readonly string[]): LocalNode {
+    const log = this.#logs.get(group) ?? new ListLog();
+    this.#logs.set(group, log);
+    const node = new LocalNode(this, group, log, this.nodes.length, flags);
+    this.nodes.push(node);
+    node.node.start();
+    return node;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const { node } of this.nodes) await node.leave(0);
+  }
+}
+
+export class LocalNode {
+  readonly node: Node;
+  readonly path: EnginePath;
+  readonly store: ReplicaStore;
+  readonly clusterState: SharedClusterState;
+  /** What the node has written to the server log. */
+  readonly logLines: string[] = [];
+  readonly #ring = new Ring(createRingMemory(RING_BYTES));
+  isReady = false;
+
+  constructor(
+    readonly cluster: LocalCluster,
+    readonly group: number,
+    log: ListLog,
+    index: number,
+    flags: readonly string[],
+  ) {
+    const ring = this.#ring;
+    const clusterState = this.clusterState = new SharedClusterState(createClusterMemory(), ring);
+    const record = (store: Store) => new EffectRecorder(store, ring);
+    this.path = new EnginePath(record, flags, null, clusterState);
+    const store = this.store = new ReplicaStore(this.path.memory);
+    const { settings } = this.path.engine.services,
+      { clock } = this.path.engine,
+      { disk } = cluster;
+    const others = () => cluster.nodes.filter(({ node }) => node !== this.node);
+    const loader = new ReplicaLoader(store, KEY_BYTES_MAX), { waits } = this.path.engine;
+    const { messages } = this.path.engine.services;
+    loader.followers = [
+      new BlockedKeyNotifier(store, (database, key) => waits.wake(key, database)),
+      new TrackingInvalidator({
+        hasTrackingClients: () => messages.trackerCount > 0,
+        send: (keys) => {
+          for (const key of splitLengthPrefixed(keys, 0, keys.length)) {
+            messages.tracking.changedElsewhere(key);
+          }
+          return Promise.resolve(true);
+        },
+      }),
+    ];
+    let files = 0;
+    const { users } = this.path.engine.services;
+    this.node = new Node({
+      node: `${index}`,
+      id: `${index}`,
+      address: `10.0.0.1:${7001 + index}`,
+      http: null,
+      name: "test",
+      group,
+      log,
+      recordBytesMax: RECORD_BYTES_MAX,
+      ring,
+      parts: { pieces: (bytes) => [bytes], release: () => {} },
+      store,
+      settings,
+      clock,
+      clusterState,
+      loader,
+      effects: new EffectRecorder(store, ring),
+      snapshots: {
+        latest: () => Promise.resolve(null),
+        cleanUp: () => Promise.resolve(),
+        deleteAll: () => Promise.resolve(),
+        load: () => Promise.resolve(null),
+        seed: () => Promise.resolve(null),
+        save: () => Promise.reject(new Error("there is no place for snapshots")),
+      },
+      scan: (slots) => {
+        const mask = slots && slotMask(slots);
+        const { temporaryName } = writeSnapshot({
+          disk,
+          store,
+          serverId: new Uint8Array(16),
+          sequence: index * 1000 + ++files,
+          nowMs: 0,
+          table: settings.databaseTable(),
+          pause: () => {},
+          ...mask && { part: { has: (shard, ref) => mask[slotOfRecord(shard, ref)] !== 0 } },
+        });
+        const remove = () => disk.remove(temporaryName);
+        return Promise.resolve({ file: disk.openToRead(temporaryName), remove });
+      },
+      ask: async (to, request) => {
+        await cluster.beforeRequest(request);
+        for (const { group, node } of cluster.nodes) {
+          const answer = group === to ? await node.slots.answer(request) : null;
+          if (answer !== null) return answer;
+        }
+        return null;
+      },
+      evictFor: (bytes) => this.path.engine.makeRoom(bytes),
+      announceSlots: (entries) => {
+        for (const { node } of others()) node.onSlotTable(group, entries);
+      },
+      beat: (heartbeat) => {
+        clusterState.slots.announceClock(0, 1, clock.nowMs());
+        for (const { node } of cluster.nodes) node.onHeartbeat(heartbeat, group);
+      },
+      users: { read: () => users.text, change: (edit) => void users.load(edit(users.text)) },
+      onUsersChanged: () => {},
+      onUsersLoaded: () => {},
+      onPrimary: () => {},
+      usage: () =>
+        Promise.resolve({ logBytes: 0, logRecords: 0, logBytesMax: Infinity, freeBytes: Infinity }),
+      onReady: () => {
+        settings.state = ProcessState.READY;
+        this.isReady = true;
+      },
+      onBroken: (why) => {
+        throw new Error(why);
+      },
+      serverLog: (level, text) => void this.logLines.push(`${level}: ${text}`),
+    });
+  }
+
+  /** Resolves once all of this node's writes are committed. */
+  committed(): Promise<void> {
+    const { tail } = this.#ring;
+    return until("the writes are committed", () => this.#ring.isSynced(tail));
+  }
+
+  /** Replies to lines of text, which run at once. */
+  run(...lines: string[]): string {
+    return this.path.replies(lines.map((line) => `${line}\r\n`).join(""));
+  }
+}

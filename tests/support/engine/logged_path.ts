@@ -1,0 +1,89 @@
+// A worker's path with a log on a disk in memory; it knows no command.
+import { Clock } from "../../../src/clock.ts";
+import { FSYNC_NEVER, REQUEST_SYNC, ROLE_WAL_THREAD } from "../../../src/wal/wal_state.ts";
+import { LogWriter } from "../../../src/wal/writer/log_writer.ts";
+import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
+import { WriterLoop } from "../../../src/wal/writer/writer_loop.ts";
+import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
+import { StoreParts } from "../../../src/persistence/ring_parts.ts";
+import { ByteDisk } from "../faults/byte_disk.ts";
+import { EnginePath } from "./engine_path.ts";
+import { SERVER_ID } from "./log_maker.ts";
+import { StoreAccess } from "../store/store_access.ts";
+import { stateOf } from "../store/store_state.ts";
+import type { SharedClusterState } from "../../../src/process/shared_cluster_state.ts";
+
+const NO_WAITING = { gather: () => {}, rest: () => {}, sleep: () => {} };
+
+export class LoggedPath {
+  readonly path: EnginePath;
+  readonly #ring: Ring;
+  #recorder!: EffectRecorder;
+  readonly #loop: WriterLoop;
+
+  constructor(
+    flags: readonly string[],
+    ringBytes: number,
+    readonly disk = new ByteDisk(),
+    cluster: SharedClusterState | null = null,
+  ) {
+    const ring = this.#ring = new Ring(createRingMemory(ringBytes));
+    ring.fsync = FSYNC_NEVER;
+    this.path = new EnginePath(
+      (store) => this.#recorder = new EffectRecorder(store, ring),
+      flags,
+      null,
+      cluster,
+    );
+    const parts = new StoreParts(this.path.engine.store), firstSequence = 1;
+    const writer = new LogWriter({ disk, ring, parts, serverId: SERVER_ID, firstSequence });
+    ring.waitForRole(ROLE_WAL_THREAD);
+    writer.open();
+    ring.releaseRole();
+    const clock = new Clock(this.path.memory.clock), nowMs = () => 0, log = () => {};
+    this.#loop = new WriterLoop({ ring, writer, waiting: NO_WAITING, clock, nowMs, log });
+  }
+
+  /** Brings what is in the ring into the log. */
+  write(): void {
+    this.#loop.step();
+  }
+
+  sync(): void {
+    const asked = this.#ring.request(REQUEST_SYNC);
+    this.#loop.step();
+    if (!this.#ring.isDone(REQUEST_SYNC, asked)) throw new Error("the log was not synced");
+  }
+
+  /** The disk fails: what is in the ring, and what comes, goes nowhere. */
+  fail(reason: string): void {
+    this.#ring.failInPlace(reason);
+    this.#loop.step();
+  }
+
+  /** Rejects writes with `error` until `resume()`, as on a replica. */
+  suspend(error: string): void {
+    this.#ring.setFailed(error);
+  }
+
+  resume(): void {
+    this.#ring.setWorking();
+  }
+
+  /** Takes all but `freeBytes` of the ring, as other workers might, until the result is called. */
+  fillRing(freeBytes: number): () => void {
+    this.write();
+    this.#recorder.close();
+    const ring = this.#ring, units = ring.capacityUnits - (ring.waitingBytes + freeBytes) / 8;
+    if (!ring.takeCredit(units)) throw new Error("the ring's credit is not as computed");
+    return () => ring.returnCredit(units);
+  }
+
+  get recordCount(): number {
+    return this.#recorder.published;
+  }
+
+  get state(): string {
+    return stateOf(new StoreAccess(this.path.memory), null);
+  }
+}

@@ -1,0 +1,25 @@
+// A command line as the server's start reads it, help and errors included, without a process.
+import {
+  type Config,
+  type HostFacts,
+  parseConfig as parseTexts,
+} from "../../../src/config/config.ts";
+import { readCommandLine } from "../../../src/config/command_line.ts";
+import { readPlainLine } from "../../../src/config/plain_line.ts";
+
+type Facts = HostFacts & { readonly columns?: number | null };
+type Parsed =
+  | { readonly ok: Config }
+  | { readonly print: string }
+  | { readonly error: string; readonly isOfMachine?: true };
+
+export function parseConfig(
+  argv: readonly string[],
+  environment: Readonly<Record<string, string | undefined>>,
+  facts: Facts,
+  readFile?: Parameters<typeof parseTexts>[3],
+): Parsed {
+  const plain = readPlainLine(argv);
+  const line = plain === null ? readCommandLine(argv, facts.columns ?? null) : { texts: plain };
+  return "texts" in line ? parseTexts(line.texts, environment, facts, readFile) : line;
+}

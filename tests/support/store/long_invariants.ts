@@ -1,0 +1,77 @@
+// What must hold of a long value in shared memory: a chain of parts of one size but for the last, linked both ways.
+//
+// It decodes the words itself; only the table of classes is the store's own.
+import { joinPieces } from "../../../src/bytes/piecewise_bytes.ts";
+import { CLASS_UNITS, classOfUnits } from "../../../src/store/memory/arena.ts";
+import { valueOf } from "../../../src/store/memory/outside_value.ts";
+import * as L from "../../../src/store/layout.ts";
+import type { Shard, Store } from "../../../src/store/store.ts";
+
+const PART_BYTES = L.PAGE_BYTES / 8;
+const HEAD_BYTES = 24;
+
+/**
+ * Throws if the long value of `lengthBytes` that begins with `first` is not sound; `claim` is called with each part. Gives
+ * the units that a value of this length is counted with.
+ */
+export function checkLongValue(
+  shard: Shard,
+  first: number,
+  lengthBytes: number,
+  keyHash: number,
+  number: number,
+  where: string,
+  claim: (part: number) => void,
+): number {
+  const { i32 } = shard;
+  let before = 0, left = lengthBytes, units = 0;
+  for (let part = first; part !== 0; part = i32[part * 2 + 4]) {
+    const fail = (what: string): never => {
+      throw new Error(`${where}: part ${part} of a value of ${lengthBytes} bytes: ${what}`);
+    };
+    claim(part);
+    if (i32[part * 2] !== (L.TYPE_PART | L.FLAG_VALUE_PART)) {
+      fail(`its first word is ${i32[part * 2]}`);
+    }
+    if (i32[part * 2 + 2] !== keyHash) fail("another key's");
+    // The value is found by its first part alone.
+    if (before === 0 && i32[part * 2 + 3] !== number) {
+      fail(`says ${i32[part * 2 + 3]}, it is ${number}`);
+    }
+    if (i32[part * 2 + 5] !== before) fail(`${i32[part * 2 + 5]} is before it, not ${before}`);
+    const bytes = Math.min(left, PART_BYTES - HEAD_BYTES),
+      need = Math.ceil((bytes + HEAD_BYTES) / 8);
+    if (bytes <= 0) fail("behind the last");
+    if (slotUnits(shard, part) < need) fail(`${bytes} bytes in ${slotUnits(shard, part)} units`);
+    units += CLASS_UNITS[classOfUnits(need)];
+    left -= bytes;
+    before = part;
+  }
+  if (left !== 0) throw new Error(`${where}: ${left} of ${lengthBytes} bytes are missing`);
+  return units;
+}
+
+/** The longest field name or member that is stored in its segment. */
+export const INLINE_NAME_BYTES = 15_360;
+
+/** Returns the bytes of the outside name with this stub. Throws if the stub's length or hash is wrong. */
+export function readStub(store: Store, shard: Shard, stub: number, where: string): Uint8Array {
+  const [length, reference, hash] = shard.i32.subarray(stub, stub + 3);
+  if (length <= INLINE_NAME_BYTES) {
+    throw new Error(`${where}: a name of ${length} bytes is outside`);
+  }
+  const bytes = joinPieces(valueOf(shard, length, reference), 0, length);
+  if (hash !== hashOf(store, bytes)) throw new Error(`${where}: a stub has the wrong hash`);
+  return bytes;
+}
+
+export function hashOf(store: Store, name: Uint8Array): number {
+  const view = new DataView(new ArrayBuffer(name.length + 8));
+  new Uint8Array(view.buffer).set(name);
+  return store.hash(view, 0, name.length, 0);
+}
+
+export function slotUnits(shard: Shard, ref: number): number {
+  const page = shard.firstPage + Math.floor((ref - L.ARENA_BASE_UNITS) / L.PAGE_UNITS);
+  return CLASS_UNITS[shard.pages[page * L.PAGE_WORDS + L.PAGE_KIND] - 1];
+}

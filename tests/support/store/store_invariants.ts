@@ -1,0 +1,596 @@
+// What must hold of a store's shared memory when nobody uses it, looked up word by word.
+//
+// It reads the layout itself and trusts no counter: what is counted here is compared with what the store
+// counted. It must not use the functions that it checks, but for the table of classes and the hash.
+// Longer than most files, because pages, slots, blocks and index are checked against each other.
+import { DATABASE_COUNT } from "../../../src/limits.ts";
+import { CLASS_UNITS, classOfUnits } from "../../../src/store/memory/arena.ts";
+import * as L from "../../../src/store/layout.ts";
+import type { Banks } from "../../../src/store/memory/bank.ts";
+import type { Shard, Store } from "../../../src/store/store.ts";
+import { lazyFreeStep } from "../../../src/store/memory/value_memory.ts";
+import { checkHash, earlier } from "./hash_invariants.ts";
+import { checkSet } from "./set_invariants.ts";
+import { checkList } from "./list_invariants.ts";
+import { checkSortedSet } from "./sorted_set_invariants.ts";
+import { checkStream } from "./stream_invariants.ts";
+import { checkString } from "./string_invariants.ts";
+
+/** Where the bytes of all arenas are, pages that were never used included. Units: bytes, counts. */
+export interface StoreCensus {
+  entries: number;
+  /** Fields of all hashes, and elements of other values. */
+  fields: number;
+  /** Slots that hold a record, whole slots. */
+  liveSlotBytes: number;
+  freeSlotBytes: number;
+  /** The part of slab pages that was never handed out. */
+  unfilledBytes: number;
+  blockBytes: number;
+  freePageBytes: number;
+  untouchedBytes: number;
+  slabPages: number;
+  stagedBlocks: number;
+  deadBlocks: number;
+  /** Blocks that only the log holds, and those that only clients do. */
+  logBytes: number;
+  clientBytes: number;
+  /** Blocks that the log has yet to write, those of entries included. */
+  unwrittenBytes: number;
+  chainBucketsMax: number;
+  indexBytes: number;
+}
+
+/** By type, what checks the values that are more than the bytes of their record; a test adds those of its own types. */
+export const VALUE_CHECKS: Map<number, typeof checkHash> = new Map([
+  [L.TYPE_STRING, checkString],
+  [L.TYPE_HASH, checkHash],
+  [L.TYPE_SET, checkSet],
+  [L.TYPE_SORTED_SET, checkSortedSet],
+  [L.TYPE_LIST, checkList],
+  [L.TYPE_STREAM, checkStream],
+  [L.TYPE_JSON, checkString],
+]);
+
+/** Throws an Error that names shard, place and numbers if anything is wrong; else says what it found. */
+export function checkInvariants(store: Store): StoreCensus {
+  const census: StoreCensus = {
+    entries: 0,
+    fields: 0,
+    liveSlotBytes: 0,
+    freeSlotBytes: 0,
+    unfilledBytes: 0,
+    blockBytes: 0,
+    freePageBytes: 0,
+    untouchedBytes: 0,
+    slabPages: 0,
+    stagedBlocks: 0,
+    deadBlocks: 0,
+    logBytes: 0,
+    clientBytes: 0,
+    unwrittenBytes: 0,
+    chainBucketsMax: 0,
+    indexBytes: 0,
+  };
+  let units = 0;
+  // What removed values have left is freed first: then no slot may be without an owner.
+  for (const shard of store.shards) while (lazyFreeStep(shard, 1000) > 0);
+  const pages = new PageCheck(store.shards[0].banks);
+  for (const shard of store.shards) {
+    new ShardCheck(store, shard, census, pages).run();
+    units += shard.words[L.PAGES_USED] * L.PAGE_ACCOUNT_UNITS + shard.words[L.INDEX_UNITS];
+  }
+  const arenaBytes = pages.checkAll(census);
+  const found = census.liveSlotBytes + census.freeSlotBytes + census.unfilledBytes +
+    census.blockBytes + census.freePageBytes + census.untouchedBytes;
+  if (found !== arenaBytes) throw new Error(`bytes of the arenas: ${arenaBytes}, found ${found}`);
+  const { logBytes, clientBytes } = store.account;
+  if (logBytes !== census.logBytes || clientBytes !== census.clientBytes) {
+    throw new Error(
+      `the account says ${logBytes} bytes for the log and ${clientBytes} for clients, found ` +
+        `${census.logBytes} and ${census.clientBytes}`,
+    );
+  }
+  if (store.account.unwrittenBytes !== census.unwrittenBytes) {
+    throw new Error(
+      `the account says ${store.account.unwrittenBytes} bytes are to be written, found ${census.unwrittenBytes}`,
+    );
+  }
+  const idle = store.shards.reduce(
+    (sum, { words }) => sum + words[L.INDEX_UNITS_PEAK] - words[L.INDEX_UNITS],
+    0,
+  );
+  if (store.account.idleBytes !== idle * L.ACCOUNT_UNIT_BYTES) {
+    throw new Error(`the account says ${store.account.idleBytes} idle bytes, found ${idle} units`);
+  }
+  if (store.account.usedBytes !== units * L.ACCOUNT_UNIT_BYTES) {
+    throw new Error(
+      `the account says ${store.account.usedBytes} bytes, shards use ${
+        units * L.ACCOUNT_UNIT_BYTES
+      }`,
+    );
+  }
+  return census;
+}
+
+/** What a page was found to be; each is one thing only, and one shard's. */
+const FREE = 0, SLAB = 1, BLOCK = 2;
+
+/** All pages of all banks, whatever shards have them. */
+class PageCheck {
+  readonly #banks: Banks;
+  /** By page: what it was found to be. */
+  readonly kinds: Uint8Array;
+  /** By bank and unit of the arena: 1 where a live record begins, 2 once an index entry refers to it. */
+  readonly records: readonly Uint8Array[];
+
+  constructor(banks: Banks) {
+    this.#banks = banks;
+    this.kinds = new Uint8Array(banks.count << banks.pageShift);
+    this.records = Array.from({ length: banks.count }, (_, bank) => {
+      const touched = banks.touchedOf(bank);
+      return new Uint8Array(touched * L.PAGE_UNITS + L.ARENA_BASE_UNITS);
+    });
+  }
+
+  own(page: number, kind: number, shard: number, where: string): void {
+    const fail = (what: string) => {
+      throw new Error(`shard ${shard}: ${where}: page ${page} ${what}`);
+    };
+    if (!(page >= 0 && page < this.kinds.length)) fail(`of ${this.kinds.length}`);
+    if (this.kinds[page] !== FREE) fail("is elsewhere, too");
+    if (!this.#banks.isTaken(page)) fail("is in use, and free in its bank");
+    const owner = this.#banks.pages[page * L.PAGE_WORDS + L.PAGE_OWNER] - 1;
+    if (owner !== shard) fail(`says that it is shard ${owner}'s`);
+    this.kinds[page] = kind;
+  }
+
+  /** To be called once all shards have named their pages; gives the bytes of all pages that can be used. */
+  checkAll(census: StoreCensus): number {
+    const { count, pageShift, pages } = this.#banks, perBank = 1 << pageShift;
+    for (let bank = 0; bank < count; bank++) {
+      const touched = this.#banks.touchedOf(bank);
+      let used = 0;
+      // The last page of a bank is none.
+      for (let own = 0; own < perBank - 1; own++) {
+        const page = (bank << pageShift) + own;
+        if (this.kinds[page] !== FREE) {
+          if (own >= touched) throw new Error(`page ${page} is in use beyond ${touched} touched`);
+          used++;
+          continue;
+        }
+        const kind = pages[page * L.PAGE_WORDS + L.PAGE_KIND];
+        if (this.#banks.isTaken(page)) throw new Error(`page ${page} of kind ${kind} is lost`);
+        if (kind !== 0) throw new Error(`kind of free page ${page}: ${kind}`);
+        if (pages[page * L.PAGE_WORDS + L.PAGE_OWNER] !== 0) {
+          throw new Error(`free page ${page} has an owner`);
+        }
+      }
+      if (this.#banks.usedOf(bank) !== used) {
+        throw new Error(`pages used of bank ${bank}: ${this.#banks.usedOf(bank)}, found ${used}`);
+      }
+      census.freePageBytes += (touched - used) * L.PAGE_BYTES;
+      census.untouchedBytes += (perBank - 1 - touched) * L.PAGE_BYTES;
+    }
+    return (perBank - 1) * count * L.PAGE_BYTES;
+  }
+}
+
+class ShardCheck {
+  readonly #words: Int32Array;
+  readonly #pages: Int32Array;
+  readonly #kinds: Uint8Array;
+  readonly #records: Uint8Array;
+  readonly #slabs: number[] = [];
+  /** Linked blocks, and whether a record refers to them. */
+  readonly #blocks = new Map<number, boolean>();
+  #compressed = 0;
+  #compressedUnits = 0;
+  readonly #view: DataView;
+
+  constructor(
+    readonly store: Store,
+    readonly shard: Shard,
+    readonly census: StoreCensus,
+    readonly pages: PageCheck,
+  ) {
+    this.#words = shard.words;
+    this.#pages = shard.pages;
+    this.#kinds = pages.kinds;
+    this.#records = pages.records[shard.firstPage >>> shard.banks.pageShift];
+    this.#view = new DataView(shard.u8.buffer);
+  }
+
+  run(): void {
+    this.#same("lock", this.#words[L.LOCK] & 3, 0);
+    this.#same("waiters", this.#words[L.WAITERS], 0);
+    this.#checkPages();
+    this.#checkClassLists();
+    this.#checkIndex();
+    for (const [page, isReferred] of this.#blocks) {
+      if (!isReferred) this.#fail(`no record refers to the linked block of page ${page}`);
+    }
+    for (const page of this.#slabs) {
+      const start = this.#startOf(page), end = start + L.PAGE_UNITS;
+      const unit = this.#records.subarray(start, end).indexOf(1);
+      if (unit >= 0) this.#fail(`no index entry refers to record ${start + unit}`);
+    }
+  }
+
+  #fail(what: string): never {
+    throw new Error(`shard ${this.shard.number}: ${what}`);
+  }
+
+  #same(what: string, stored: number, found: number): void {
+    if (stored !== found) this.#fail(`${what}: ${stored} stored, ${found} found`);
+  }
+
+  #meta(page: number, field: number): number {
+    return this.#pages[page * L.PAGE_WORDS + field];
+  }
+
+  #own(page: number, kind: number, where: string): void {
+    this.pages.own(page, kind, this.shard.number, where);
+  }
+
+  /** First unit of a page of the shard's bank. */
+  #startOf(page: number): number {
+    return L.ARENA_BASE_UNITS + (page - this.shard.firstPage) * L.PAGE_UNITS;
+  }
+
+  /** Follows the shard's list of slab pages and blocks. */
+  #checkPages(): void {
+    const first = this.#words[L.OWN_PAGES];
+    let freeUnits = 0, pins = 0, count = 0, previous = 0;
+    for (let next = first; next !== 0;) {
+      const page = next - 1, kind = this.#meta(page, L.PAGE_KIND);
+      const before = this.#meta(page, L.PAGE_OWN_PREVIOUS);
+      if (next !== first) this.#same(`page ${page}: the one before it`, before, previous);
+      if (kind > 0) {
+        freeUnits += this.#checkSlab(page, kind - 1);
+        this.#slabs.push(page);
+        count++;
+      } else if (kind === L.KIND_BLOCK) {
+        pins += this.#checkBlock(page);
+        count += this.#meta(page, L.PAGE_LIVE);
+      } else this.#fail(`its page ${page} is of kind ${kind}`);
+      previous = next;
+      next = this.#meta(page, L.PAGE_OWN_NEXT);
+    }
+    if (first !== 0) {
+      this.#same("the last page", this.#meta(first - 1, L.PAGE_OWN_PREVIOUS), previous);
+    }
+    this.#same("pages used", this.#words[L.PAGES_USED] + this.#words[L.PAGES_UNKEYED], count);
+    this.#same("slab pages", this.#words[L.SLAB_PAGES], this.#slabs.length);
+    this.#same("free slot units", this.#words[L.FREE_SLOT_UNITS], freeUnits);
+    this.#same("pinned", this.#words[L.PINNED], pins);
+    this.#same("compressed", this.#words[L.COMPRESSED], this.#compressed);
+    this.#same("saved units", this.#words[L.COMPRESSED_UNITS], this.#compressedUnits);
+    this.census.slabPages += this.#slabs.length;
+  }
+
+  /** Gives the units of free slots. */
+  #checkSlab(page: number, sizeClass: number): number {
+    this.#own(page, SLAB, "slab");
+    const size = CLASS_UNITS[sizeClass], where = `page ${page} of class ${sizeClass}`;
+    const filled = this.#meta(page, L.PAGE_FILLED), start = this.#startOf(page);
+    if (size === undefined) this.#fail(`${where}: no such class`);
+    if (filled % size !== 0 || filled < size || filled > L.PAGE_UNITS) {
+      this.#fail(`${where}: ${filled} units filled with slots of ${size}`);
+    }
+    const isFree = new Uint8Array(filled);
+    let freeCount = 0;
+    for (let ref = this.#meta(page, L.PAGE_SLOTS); ref !== 0; freeCount++) {
+      const at = ref - start;
+      if (at < 0 || at >= filled || at % size !== 0) this.#fail(`${where}: free slot ${ref}`);
+      if (isFree[at] !== 0) this.#fail(`${where}: slot ${ref} is free twice`);
+      isFree[at] = 1;
+      this.#same(`first word of free slot ${ref}`, this.shard.i32[ref * 2], 0);
+      ref = this.shard.i32[ref * 2 + 1];
+    }
+    const live = filled / size - freeCount;
+    this.#same(`${where}: live slots`, this.#meta(page, L.PAGE_LIVE), live);
+    if (live === 0) this.#fail(`${where}: empty, yet not free`);
+    for (let at = 0; at < filled; at += size) {
+      if (isFree[at] === 0) this.#checkRecord(start + at, sizeClass);
+    }
+    this.census.liveSlotBytes += live * size * 8;
+    this.census.freeSlotBytes += freeCount * size * 8;
+    this.census.unfilledBytes += (L.PAGE_UNITS - filled) * 8;
+    return freeCount * size;
+  }
+
+  #checkRecord(ref: number, sizeClass: number): void {
+    const i32 = this.shard.i32, word = i32[ref * 2], valueBytes = i32[ref * 2 + 1];
+    const where = `record ${ref}`, keyBytes = word >>> L.KEY_SHIFT, type = word & L.TYPE_MASK;
+    if (type !== L.TYPE_PART && !VALUE_CHECKS.has(type)) this.#fail(`${where}: type ${type}`);
+    if (type === L.TYPE_PART && (word & ~L.FLAG_VALUE_PART) !== L.TYPE_PART) {
+      this.#fail(`${where}: a part with ${word}`);
+    }
+    const isString = type === L.TYPE_STRING || type === L.TYPE_JSON;
+    const deadlineBytes = deadlineBytesOf(word);
+    const flags = word & 0xff00 & ~(L.FLAG_EXPIRY | L.FLAG_SOFT_TTL | L.FLAGS_CACHE_RULE);
+    const isCompressed = isString && flags === L.FLAG_COMPRESSED;
+    const isBlock = isString && flags === L.FLAG_BLOCK;
+    const isReferring = isBlock || isString && flags === L.FLAG_PARTS;
+    // At most one says where a value is.
+    const isKnown = type === L.TYPE_PART || flags === 0 || flags === L.FLAG_PARTS ||
+      isCompressed || isBlock;
+    if (!isKnown) this.#fail(`${where}: flags ${flags}`);
+    if (valueBytes < 0) this.#fail(`${where}: ${valueBytes} bytes of value`);
+    if (!isReferring && valueBytes > L.INLINE_VALUE_BYTES_MAX) {
+      this.#fail(`${where}: ${valueBytes} bytes in the slot`);
+    }
+    const padded = Math.ceil(keyBytes / 4) * 4;
+    const headerBytes = L.RECORD_HEADER_BYTES + ((word & L.FLAG_EXPIRY) !== 0 ? L.EXPIRY_BYTES : 0);
+    const bytes = headerBytes + padded + deadlineBytes + (isReferring ? 4 : valueBytes);
+    const wanted = classOfUnits(Math.ceil(bytes / 8));
+    // Where a shard has few pages, a record may have a slot that is a quarter longer.
+    const isNearby = sizeClass > wanted &&
+      CLASS_UNITS[sizeClass] <= CLASS_UNITS[wanted] * 1.25;
+    if (!isNearby) this.#same(`${where}: class for ${bytes} bytes`, sizeClass, wanted);
+    const key = ref * 8 + headerBytes;
+    for (let at = key + keyBytes; at < key + padded; at++) {
+      if (this.shard.u8[at] !== 0) this.#fail(`${where}: key not padded with zeros`);
+    }
+    const firstWord = i32[(key + padded + deadlineBytes) / 4];
+    if (isBlock) this.#claimBlock(firstWord - 1, valueBytes, where);
+    if (isCompressed) {
+      this.#compressed++;
+      this.#compressedUnits += (firstWord - valueBytes) >> 3;
+    }
+    this.#records[ref] = 1;
+  }
+
+  /** A value refers to the block that begins with a page, and no other does. */
+  #claimBlock(page: number, valueBytes: number, where: string): void {
+    const pageCount = Math.ceil(valueBytes / L.PAGE_BYTES);
+    const isLinked = page >= 0 && page < this.#kinds.length &&
+      this.#meta(page, L.PAGE_KIND) === L.KIND_BLOCK &&
+      this.#meta(page, L.PAGE_SLOTS) === L.BLOCK_LINKED;
+    if (!isLinked) this.#fail(`${where}: refers to page ${page}, which is no linked block`);
+    if (this.#blocks.get(page) === true) this.#fail(`${where}: block ${page} has two records`);
+    if (this.#meta(page, L.PAGE_LIVE) < pageCount) {
+      this.#fail(`${where}: ${valueBytes} bytes in ${this.#meta(page, L.PAGE_LIVE)} pages`);
+    }
+    this.#blocks.set(page, true);
+  }
+
+  /** Gives the pins. */
+  #checkBlock(first: number): number {
+    const where = `block of page ${first}`, state = this.#meta(first, L.PAGE_SLOTS);
+    const pins = this.#meta(first, L.PAGE_PINS), logPins = this.#meta(first, L.PAGE_WAL_PINS);
+    let count = 0, last = first;
+    for (let page = first; page >= 0; page = this.#meta(page, L.PAGE_NEXT) - 1, count++) {
+      this.#own(page, BLOCK, where);
+      const kind = page === first ? L.KIND_BLOCK : L.KIND_BLOCK_CONTINUATION;
+      this.#same(`${where}: kind of page ${page}`, this.#meta(page, L.PAGE_KIND), kind);
+      last = page;
+    }
+    this.#same(`${where}: pages`, this.#meta(first, L.PAGE_LIVE), count);
+    this.#same(`${where}: last page`, this.#meta(first, L.PAGE_LAST) - 1, last);
+    if (logPins > 0) this.census.unwrittenBytes += count * L.PAGE_BYTES;
+    if (logPins < 0 || pins < logPins) this.#fail(`${where}: ${pins} pins, ${logPins} of the log`);
+    if (state === L.BLOCK_STAGED) {
+      this.#same(`${where}: pins while staged`, pins, 0);
+      this.census.stagedBlocks++;
+    } else if (state === L.BLOCK_RECEIVED || state === L.BLOCK_WAL_RECORD) {
+      this.#same(`${where}: pins while it is filled`, pins, 0);
+      this.census.stagedBlocks++;
+      if (state === L.BLOCK_WAL_RECORD) this.census.logBytes += count * L.PAGE_BYTES;
+      else this.census.clientBytes += count * L.PAGE_BYTES;
+    } else if (state === L.BLOCK_DEAD) {
+      if (pins === 0) this.#fail(`${where}: dead and not pinned, yet not free`);
+      this.census.deadBlocks++;
+      if (logPins > 0) this.census.logBytes += count * L.PAGE_BYTES;
+      else this.census.clientBytes += count * L.PAGE_BYTES;
+    } else if (state === L.BLOCK_LINKED) {
+      if (!this.#blocks.has(first)) this.#blocks.set(first, false);
+    } else this.#fail(`${where}: state ${state}`);
+    this.census.blockBytes += count * L.PAGE_BYTES;
+    return pins;
+  }
+
+  #checkClassLists(): void {
+    const evacuating = this.#words[L.EVACUATING] - 1, listed = new Set<number>();
+    if (evacuating >= 0 && !this.#slabs.includes(evacuating)) {
+      this.#fail(`page ${evacuating} is being emptied and none of its slab pages`);
+    }
+    for (let sizeClass = 0; sizeClass < CLASS_UNITS.length; sizeClass++) {
+      const head = this.#words[L.CLASS_HEADS + sizeClass] - 1;
+      let previous = -1;
+      for (let page = head; page >= 0; page = this.#meta(page, L.PAGE_NEXT) - 1) {
+        const where = `list of class ${sizeClass}: page ${page}`;
+        if (listed.has(page)) this.#fail(`${where} twice`);
+        listed.add(page);
+        this.#same(`${where}: kind`, this.#meta(page, L.PAGE_KIND), sizeClass + 1);
+        if (page !== head) {
+          this.#same(`${where}: previous`, this.#meta(page, L.PAGE_PREVIOUS) - 1, previous);
+        }
+        previous = page;
+      }
+      if (head >= 0) {
+        this.#same(
+          `class ${sizeClass}: last page`,
+          this.#meta(head, L.PAGE_PREVIOUS) - 1,
+          previous,
+        );
+      }
+    }
+    let roomy = 0;
+    for (const page of this.#slabs) {
+      const size = CLASS_UNITS[this.#meta(page, L.PAGE_KIND) - 1];
+      const hasRoom = this.#meta(page, L.PAGE_LIVE) < Math.floor(L.PAGE_UNITS / size);
+      const isListed = hasRoom && page !== evacuating;
+      if (listed.has(page) !== isListed) {
+        this.#fail(`page ${page}: ${isListed ? "not " : ""}in its class's list`);
+      }
+      if (isListed) roomy++;
+    }
+    this.#same("pages in the lists of classes", listed.size, roomy);
+  }
+
+  #checkIndex(): void {
+    const words = this.#words, buckets = this.shard.buckets;
+    const bucketCount = this.shard.bucketMask + 1, low = words[L.OVERFLOW_LOW];
+    const mask = words[L.HIGH_MASK], primary = words[L.BUCKETS];
+    if ((mask & (mask + 1)) !== 0 || primary > mask || primary <= mask >>> 1 || primary > low) {
+      this.#fail(`${primary} buckets, mask ${mask}, overflow from ${low} of ${bucketCount}`);
+    }
+    // 1: in a chain, 2: in the list of free ones.
+    const overflow = new Uint8Array(bucketCount);
+    const entries = new Array<number>(DATABASE_COUNT).fill(0), expiring = entries.slice();
+    let used = 0, free = 0;
+    for (let bucket = 0; bucket < primary; bucket++) {
+      let chain = 0, isEnded = false;
+      for (let at = bucket; at !== 0 || chain === 0; chain++) {
+        if (chain > 0) {
+          if (at < low || at >= bucketCount) this.#fail(`bucket ${bucket}: goes on at ${at}`);
+          if (overflow[at] !== 0) this.#fail(`bucket ${bucket}: overflow bucket ${at} used twice`);
+          overflow[at] = 1;
+          used++;
+        }
+        const base = L.BUCKET_BASE + at * L.BUCKET_WORDS;
+        for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
+          const ref = buckets[slot + L.BUCKET_REFS];
+          if (ref === 0) {
+            if (chain > 0 && slot === base) this.#fail(`bucket ${bucket}: empty overflow ${at}`);
+            isEnded = true;
+          } else if (isEnded) this.#fail(`bucket ${bucket}: hole before word ${slot}`);
+          else this.#checkEntry(bucket, buckets[slot], ref, entries, expiring);
+        }
+        at = buckets[base + L.BUCKET_OVERFLOW];
+        if (at !== 0 && isEnded) this.#fail(`bucket ${bucket}: goes on at ${at} after its end`);
+        if (at === 0) {
+          this.census.chainBucketsMax = Math.max(this.census.chainBucketsMax, chain + 1);
+          break;
+        }
+      }
+    }
+    for (let at = words[L.OVERFLOW_FREE]; at !== 0; free++) {
+      if (at < low || at >= bucketCount) this.#fail(`free overflow bucket ${at} of ${bucketCount}`);
+      if (overflow[at] !== 0) this.#fail(`free overflow bucket ${at} is elsewhere, too`);
+      overflow[at] = 2;
+      const base = L.BUCKET_BASE + at * L.BUCKET_WORDS;
+      this.#checkEmpty(at);
+      at = buckets[base + L.BUCKET_OVERFLOW];
+    }
+    const unused = L.BUCKET_BASE + low * L.BUCKET_WORDS;
+    for (let word = L.BUCKET_BASE + primary * L.BUCKET_WORDS; word < unused; word++) {
+      if (buckets[word] !== 0 && !isClock(word)) {
+        this.#fail(`word ${word} of the index is not in use, yet not zero`);
+      }
+    }
+    this.#same("overflow buckets used and free", bucketCount - low, used + free);
+    this.#same("overflow buckets used", words[L.OVERFLOW_USED], used);
+    this.#checkCounts(entries, expiring);
+    this.#checkBounds(primary);
+    const units = 4 * (Math.ceil(primary / 256) + Math.ceil((bucketCount - low) / 256)) +
+      (words[L.BOUNDS_USED] === 0 ? 0 : Math.ceil(Math.ceil(primary / 256) * 0.508));
+    this.#same("index units", words[L.INDEX_UNITS], units);
+    this.census.indexBytes += units * L.ACCOUNT_UNIT_BYTES;
+  }
+
+  #checkEmpty(bucket: number): void {
+    const base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
+    for (let word = base; word < base + L.BUCKET_WORDS; word++) {
+      if (word === base + L.BUCKET_OVERFLOW || isClock(word)) continue;
+      if (this.shard.buckets[word] !== 0) {
+        this.#fail(`bucket ${bucket} is not in use, yet word ${word} is not zero`);
+      }
+    }
+  }
+
+  #checkEntry(
+    bucket: number,
+    hash: number,
+    ref: number,
+    entries: number[],
+    expiring: number[],
+  ): void {
+    const where = `bucket ${bucket}: record ${ref}`;
+    const state = this.#records[ref];
+    if (state !== 1) this.#fail(`${where} ${state === 2 ? "has two entries" : "is not live"}`);
+    this.#records[ref] = 2;
+    const word = this.shard.i32[ref * 2], keyBytes = word >>> L.KEY_SHIFT;
+    const database = (word >>> L.DATABASE_SHIFT) & 15, expires = (word & L.FLAG_EXPIRY) !== 0;
+    const start = ref * 8 + L.RECORD_HEADER_BYTES + (expires ? L.EXPIRY_BYTES : 0);
+    const expected = this.store.hash(this.#view, start, start + keyBytes, database);
+    this.#same(`${where}: hash`, hash, expected);
+    this.#same(`${where}: shard`, hash & this.store.shardMask, this.shard.number);
+    const mask = this.#words[L.HIGH_MASK], address = hash >>> this.shard.addressShift;
+    const high = address & mask;
+    const home = high < this.#words[L.BUCKETS] ? high : address & (mask >>> 1);
+    this.#same(`${where}: chain`, bucket, home);
+    const databases = this.#words[L.DATABASE_GROUPS + address % L.GROUP_COUNT];
+    if ((databases & (1 << database)) === 0) this.#fail(`${where}: not noted for ${database}`);
+    entries[database]++;
+    let expiresAtMs = expires ? this.shard.f64[ref + 1] : 0;
+    const bound = this.shard.bounds[bucket];
+    if (expiresAtMs !== 0) expiring[database]++;
+    const checkValue = VALUE_CHECKS.get(word & L.TYPE_MASK);
+    if (checkValue !== undefined) {
+      const deadlineBytes = deadlineBytesOf(word);
+      const valueStart = start + Math.ceil(keyBytes / 4) * 4 + deadlineBytes;
+      const found = checkValue(this.store, this.shard, ref, hash, valueStart, (part) => {
+        if (this.#records[part] !== 1) {
+          this.#fail(`${where}: part ${part} is not live, or another's`);
+        }
+        this.#records[part] = 2;
+      }, (page, lengthBytes) => this.#claimBlock(page, lengthBytes, where));
+      this.census.fields += found.fields;
+      expiresAtMs = earlier(expiresAtMs, found.earliestMs);
+    }
+    if (expiresAtMs === 0) return;
+    if (bound === 0 || bound > expiresAtMs) {
+      this.#fail(`${where}: ${expiresAtMs} with bound ${bound}`);
+    }
+  }
+
+  /** No bound is later than what lies below it, and none is left where there are no buckets. */
+  #checkBounds(primary: number): void {
+    const { bounds, boundsFirst, boundsSecond, boundsThird } = this.shard;
+    const used = this.#words[L.BOUNDS_USED];
+    for (let bucket = primary; bucket < used; bucket++) {
+      this.#same(`bound of bucket ${bucket}, which is not in use`, bounds[bucket], 0);
+    }
+    const levels = [0, boundsFirst, boundsSecond, boundsThird];
+    for (
+      let level = 1, cells = used;
+      level < levels.length;
+      level++, cells = Math.ceil(cells / 64)
+    ) {
+      for (let cell = 0; cell < cells; cell++) {
+        const below = bounds[levels[level - 1] + cell],
+          above = bounds[levels[level] + (cell >>> 6)];
+        if (below !== 0 && !(above !== 0 && above <= below)) {
+          this.#fail(`bound ${above} of level ${level} over ${below}, cell ${cell}`);
+        }
+      }
+    }
+  }
+
+  #checkCounts(entries: number[], expiring: number[]): void {
+    let total = 0;
+    for (let database = 0; database < DATABASE_COUNT; database++) {
+      const where = `of database ${database}`;
+      this.#same(`entries ${where}`, this.#words[L.DB_ENTRIES + database], entries[database]);
+      this.#same(`expiring ${where}`, this.#words[L.DB_EXPIRING + database], expiring[database]);
+      total += entries[database];
+    }
+    this.#same("entries", this.#words[L.ENTRIES], total);
+    this.census.entries += total;
+  }
+}
+
+/**
+ * Whether a word of the bucket region holds access clocks, which readers store into without lock: a late one
+ * also where the bucket is no longer in use.
+ */
+export function isClock(word: number): boolean {
+  return word >= L.BUCKET_BASE && (word - L.BUCKET_BASE) % L.BUCKET_WORDS >= L.BUCKET_CLOCKS / 2;
+}
+
+function deadlineBytesOf(head: number): number {
+  return 8 * [L.FLAG_SOFT_TTL, L.FLAG_MAX_AGE].filter((flag) => (head & flag) !== 0).length;
+}
