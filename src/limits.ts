@@ -54,6 +54,12 @@ export const APPEND_LOCKED_BYTES_MAX = 262_144;
  */
 export const INLINE_NAME_BYTES_MAX = 15_360;
 
+/**
+ * The padding after the last byte of any buffer of keys, values, requests or replies. Hashing,
+ * comparing and copying work on whole words, so they read and write up to this far past the end.
+ */
+export const WORD_PADDING_BYTES = 8;
+
 /** The longest value that SET IFEQ compares, which holds the lock for about 0.3 ms. */
 export const COMPARE_BYTES_MAX = 262_144;
 

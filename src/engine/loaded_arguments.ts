@@ -1,9 +1,7 @@
 // Makes arguments that were kept the command that is loaded, as if a client had just sent them.
 import type { CommandContext } from "../commands/context/context.ts";
+import { WORD_PADDING_BYTES } from "../limits.ts";
 import { type RequestBatch, STYLE_RESP } from "../protocol/request_batch.ts";
-
-/** Whole words are loaded past the end of an argument. */
-const SLACK_BYTES = 8;
 
 /** Puts them alone into `batch`, the command's name first; their keys are yet to be hashed. */
 export function loadArguments(
@@ -11,7 +9,7 @@ export function loadArguments(
   batch: RequestBatch,
   args: readonly Uint8Array[],
 ): void {
-  const bytes = new Uint8Array(args.reduce((sum, { length }) => sum + length, SLACK_BYTES));
+  const bytes = new Uint8Array(args.reduce((sum, { length }) => sum + length, WORD_PADDING_BYTES));
   batch.reset(bytes, new DataView(bytes.buffer));
   batch.reserveArguments(args.length);
   let at = 0;

@@ -1,12 +1,9 @@
 // The remaining keys of an MGET that was paused for a slow client. They are copied, because the read buffer is reused.
 import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
-import { KEYS_PER_GROUP } from "../limits.ts";
+import { KEYS_PER_GROUP, WORD_PADDING_BYTES } from "../limits.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import type { Store } from "../store/store.ts";
-
-/** Arguments are read in whole words, past their end. */
-const SLACK_BYTES = 8;
 
 export class RemainingKeys {
   readonly isText: boolean;
@@ -29,7 +26,7 @@ export class RemainingKeys {
     for (let i = 1, key = first + from; i < starts.length; i++, key += keyStep) {
       starts[i] = starts[i - 1] + argEnd[key] - argStart[key];
     }
-    const bytes = this.#bytes = new Uint8Array(starts[starts.length - 1] + SLACK_BYTES);
+    const bytes = this.#bytes = new Uint8Array(starts[starts.length - 1] + WORD_PADDING_BYTES);
     for (let i = 0, key = first + from; i < starts.length - 1; i++, key += keyStep) {
       bytes.set(batch.bytes.subarray(argStart[key], argEnd[key]), starts[i]);
     }

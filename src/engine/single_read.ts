@@ -32,8 +32,8 @@ export const SINGLE_KEY_AT = 32;
 const SINGLE_VALUE_GAP = 11;
 /** Longer keys are rare. */
 const KEY_BYTES_MAX = 256;
-/** Room for text after the value, and for loads and stores of whole words. */
-const SLACK_BYTES = 16;
+/** Space for the text after the value, and padding for word loads and stores. */
+const TRAILER_BYTES = 16;
 const GET = COMMANDS.get("get");
 /** Characters that stand for something else in URLs, or have to be quoted in JSON: `"`, `%`, `&`, `+`, `?`, `\`. */
 const IS_SPECIAL = new Uint8Array(128).fill(1, 0, 32);
@@ -42,7 +42,7 @@ for (const special of '"%&+?\\\x7f') IS_SPECIAL[special.charCodeAt(0)] = 1;
 export class SingleReader {
   /** The key's bytes stand at SINGLE_KEY_AT. After FOUND the value is `bytes[start..end)`. */
   readonly bytes = new Uint8Array(
-    SINGLE_KEY_AT + KEY_BYTES_MAX + SINGLE_VALUE_GAP + INLINE_VALUE_BYTES_MAX + SLACK_BYTES,
+    SINGLE_KEY_AT + KEY_BYTES_MAX + SINGLE_VALUE_GAP + INLINE_VALUE_BYTES_MAX + TRAILER_BYTES,
   );
   start = 0;
   end = 0;

@@ -1,6 +1,7 @@
 // Bulk deletion of keys outside a command. Each step reserves WAL space, locks one shard briefly,
 // deletes and logs a batch of keys, and raises their events. It yields between steps.
 import type { Clock } from "../clock.ts";
+import { WORD_PADDING_BYTES } from "../limits.ts";
 import { entries, type KeyRange, record, type Shard, type Store } from "../store/store.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import { runPaced } from "../runtime/pacing.ts";
@@ -11,8 +12,6 @@ const CHAINS_PER_STEP = 64;
 const SLICE_MS = 2;
 /** The size of a deletion in the WAL, without its key. */
 const EFFECT_BYTES = 64;
-/** Padding, because keys are read in whole words. */
-const SLACK_BYTES = 8;
 
 export interface BulkDeleteOptions {
   readonly store: Store;
@@ -105,7 +104,7 @@ export function settleChanges(store: Store, effects: EffectLog | null): void {
 
 /** Returns a copy of a record's key, which stays valid after the shard is unlocked. */
 export function copyKey(store: Store, shard: Shard, ref: number): KeyRange {
-  const key = keyOf(shard, ref), bytes = new Uint8Array(key.length + SLACK_BYTES);
+  const key = keyOf(shard, ref), bytes = new Uint8Array(key.length + WORD_PADDING_BYTES);
   bytes.set(key);
   return {
     hash: store.hashOfRecord(shard, ref),

@@ -9,6 +9,7 @@ import {
   COMPRESS_BYTES_MIN,
   COMPRESS_QUEUE_BYTES_MAX,
   COMPRESS_QUEUE_MAX,
+  WORD_PADDING_BYTES,
 } from "../limits.ts";
 import { joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
 import type { Settings } from "../config/settings.ts";
@@ -25,8 +26,6 @@ import {
 import { compressValue, decompressValue } from "../bytes/value_codec.ts";
 import type { Staging } from "./staging.ts";
 
-/** Padding, because keys are read in whole words. */
-const KEY_SLACK_BYTES = 8;
 /** Several attempts are needed, because other threads may take the memory freed for a retry. */
 const DECOMPRESS_TRIES_MAX = 8;
 
@@ -56,7 +55,7 @@ export class Compressor {
     if (this.#keys.length === COMPRESS_QUEUE_MAX) return;
     if (this.#keyBytes + keyBytes > COMPRESS_QUEUE_BYTES_MAX) return;
     this.#keyBytes += keyBytes;
-    const bytes = new Uint8Array(keyBytes + KEY_SLACK_BYTES);
+    const bytes = new Uint8Array(keyBytes + WORD_PADDING_BYTES);
     const from = key.view.byteOffset + key.start;
     bytes.set(new Uint8Array(key.view.buffer, from, keyBytes));
     const view = new DataView(bytes.buffer);

@@ -1,6 +1,6 @@
 // Atomic storage of the JSON documents that a command has computed.
 import { fillPieces } from "../bytes/piecewise_bytes.ts";
-import { COMPRESS_BYTES_MIN } from "../limits.ts";
+import { COMPRESS_BYTES_MIN, WORD_PADDING_BYTES } from "../limits.ts";
 import {
   type ChangeEvent,
   entries,
@@ -12,8 +12,6 @@ import type { KeyAccess } from "./key_access.ts";
 
 /** A chained value may need a new page for its last part, and one for its record. */
 const SIZE_CLASS_MARGIN_BYTES = 131_072;
-/** Padding, because the store copies whole words. */
-const SLACK_BYTES = 8;
 /** The WAL size of an effect, not counting its key and value. */
 const EFFECT_BYTES = 64;
 
@@ -77,7 +75,7 @@ function allocate(c: KeyAccess, document: NewDocument): number {
   const { keyIndex, pieces, lengthBytes, expiresAtMs } = document;
   const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
   const block = lengthBytes > LONG_VALUE_BYTES_MAX ? c.staging.of(keyIndex)!.block : null;
-  const bytes = new Uint8Array(block === null ? lengthBytes + SLACK_BYTES : 0);
+  const bytes = new Uint8Array(block === null ? lengthBytes + WORD_PADDING_BYTES : 0);
   let end = 0;
   for (const piece of pieces) {
     if (block === null) bytes.set(piece, end);

@@ -1,6 +1,7 @@
 // Read and write access to lists through a cursor (`c.list`). Each change is logged and raises its
 // event.
 import { joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
+import { WORD_PADDING_BYTES } from "../limits.ts";
 import { type ChangeEvent, INLINE_VALUE_BYTES_MAX, type List, TYPE_LIST } from "../store/store.ts";
 import { REMOVE_ELEMENTS } from "../wal/effect_kinds.ts";
 import type { KeyAccess } from "./key_access.ts";
@@ -13,7 +14,6 @@ const LOG_BYTES_PER_ELEMENT = 16;
 /** The WAL size of one deleted range, and the number of ranges that every command has space for. */
 const LOG_BYTES_PER_RANGE = 18;
 const RANGES_RESERVED = 500;
-const SLACK_BYTES = 8;
 
 /** A copy of an element, padded so that reads may go up to 3 bytes past its end. */
 export interface ElementCopy {
@@ -84,7 +84,9 @@ export class ListAccess {
 
   /** Copies the current element. Needs the lock. */
   copyElement(): ElementCopy {
-    const { list } = this, length = list.lengthBytes, bytes = new Uint8Array(length + SLACK_BYTES);
+    const { list } = this,
+      length = list.lengthBytes,
+      bytes = new Uint8Array(length + WORD_PADDING_BYTES);
     if (list.isOutside) bytes.set(joinPieces(list.outsideValue, 0, length));
     else bytes.set(list.shard.u8.subarray(list.start, list.start + length));
     return { bytes, view: new DataView(bytes.buffer), length };

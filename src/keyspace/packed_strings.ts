@@ -1,10 +1,9 @@
 // A growable list of byte strings in one buffer outside the store, for intermediate results.
 import { copyFromShared } from "../bytes/shared_copy.ts";
+import { WORD_PADDING_BYTES } from "../limits.ts";
 
 const STRINGS_START = 16;
 const INITIAL_BYTES = 256;
-/** Padding, because strings are read in whole words. */
-const SLACK_BYTES = 8;
 /** Longer strings are copied faster by a call than by a loop. */
 const LOOP_BYTES_MAX = 48;
 /** `clear()` frees the buffer if it has grown beyond this size. */
@@ -50,7 +49,7 @@ export class PackedStrings {
       ends.set(this.#ends);
       this.#ends = ends;
     }
-    const neededBytes = this.lengthBytes + lengthBytes + SLACK_BYTES;
+    const neededBytes = this.lengthBytes + lengthBytes + WORD_PADDING_BYTES;
     if (neededBytes > this.bytes.length) this.#resize(neededBytes * 2);
   }
 

@@ -24,7 +24,7 @@ const DOLLAR = 36;
 /** Up to this length a word loop is faster than a native copy. */
 const WORDS_BYTES_MAX = 768;
 /** A word-wise copy may overrun by up to 3 bytes. */
-const SLACK_BYTES = 3;
+const COPY_OVERRUN_BYTES = 3;
 const LENGTH_BYTES_MAX = INTEGER_BYTES_MAX + 3;
 
 /** Consecutive messages of one channel. The data of message `i` is `bytes[starts[i]..ends[i])`. */
@@ -72,7 +72,7 @@ export function encodeMessages(
   if (format === JSON_LINE) return jsonLines(pattern, channel, run);
   const { bytes, view, starts, ends } = run, isText = format === TEXT;
   const prefix = prefixes.of(format, word, pattern, channel);
-  let bytesMax = SLACK_BYTES;
+  let bytesMax = COPY_OVERRUN_BYTES;
   for (let i = 0; i < starts.length; i++) {
     bytesMax += prefix.length + LENGTH_BYTES_MAX + ends[i] - starts[i] + 2;
   }
@@ -97,7 +97,7 @@ export function encodeMessages(
       prefixBytes = at - prefixAt;
       previousLength = length;
     }
-    if (length <= WORDS_BYTES_MAX && end + SLACK_BYTES <= view.byteLength) {
+    if (length <= WORDS_BYTES_MAX && end + COPY_OVERRUN_BYTES <= view.byteLength) {
       copyShort(view, start, end, to, at);
     } else all.set(bytes.subarray(start, end), at);
     at += length;

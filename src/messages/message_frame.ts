@@ -10,8 +10,8 @@ const INITIAL_BYTES = 1024;
 /** Up to these lengths a byte loop and a word loop are faster than a native copy. */
 const LOOP_BYTES_MAX = 96;
 const WORDS_BYTES_MAX = 768;
-/** Padding, because short strings are copied in whole words. */
-const SLACK_BYTES = 3;
+/** A word-wise copy may overrun by up to 3 bytes. */
+const COPY_OVERRUN_BYTES = 3;
 
 /** Collects messages in a buffer, which is then consumed as a whole. */
 export class MessageWriter {
@@ -46,7 +46,7 @@ export class MessageWriter {
   ): void {
     const channelBytes = channelEnd - channelStart, dataBytes = dataEnd - dataStart;
     const at = this.length, end = at + MessageWriter.sizeOf(channelBytes, dataBytes);
-    const endMax = end + SLACK_BYTES;
+    const endMax = end + COPY_OVERRUN_BYTES;
     if (this.#isLent) this.#use(Math.max(INITIAL_BYTES, endMax));
     else if (endMax > this.#bytes.length) this.#grow(endMax);
     const view = this.#view, bytes = this.#bytes;

@@ -7,6 +7,7 @@
 //   header   int32 lock · int32 version · float64 bytes written so far
 //   record   kind (1 byte) · length (4 bytes) · name
 import { latin1 } from "../bytes/latin1.ts";
+import { WORD_PADDING_BYTES } from "../limits.ts";
 import type { ListedName, NameTable } from "./name_table.ts";
 import { SharedLock } from "./shared_lock.ts";
 
@@ -15,8 +16,6 @@ const VERSION = 1;
 const WRITTEN = 1;
 const HEADER_BYTES = 16;
 const RECORD_HEADER_BYTES = 5;
-/** Padding, because `NameTable.lookUp()` reads past the end of a name. */
-const SLACK_BYTES = 4;
 
 export class PatternTable {
   readonly #table: NameTable;
@@ -77,7 +76,7 @@ export class PatternTable {
     const records = this.#takeRecords();
     if (records === null) return this.#copyAll();
     const table = this.#table, view = new DataView(records.buffer);
-    for (let at = 0; at < records.length - SLACK_BYTES;) {
+    for (let at = 0; at < records.length - WORD_PADDING_BYTES;) {
       const kind = records[at], start = at + RECORD_HEADER_BYTES;
       at = start + view.getUint32(at + 1);
       const name = records.slice(start, at), copy = this.#copies.get(kind)!;
@@ -99,7 +98,7 @@ export class PatternTable {
       this.#version = this.#words[VERSION];
       if (bytes > ring.length) return;
       const first = ring.subarray(at, at + bytes);
-      records = new Uint8Array(bytes + SLACK_BYTES);
+      records = new Uint8Array(bytes + WORD_PADDING_BYTES);
       records.set(first);
       records.set(ring.subarray(0, bytes - first.length), first.length);
     });

@@ -6,7 +6,7 @@
 // replaces that key. String puts are applied in small batches, so that their cache misses overlap.
 import { BY_RECENCY } from "../config/eviction_policies.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
-import { LOAD_GROUP } from "../limits.ts";
+import { LOAD_GROUP, WORD_PADDING_BYTES } from "../limits.ts";
 import { EffectReader } from "../wal/encoding/effect_reader.ts";
 import type { RecordTarget } from "../wal/files/frame_records.ts";
 import {
@@ -47,8 +47,6 @@ import { createDecoders } from "./value_codecs.ts";
 
 /** Redis's maximum string length. No command creates a longer value. */
 const VALUE_BYTES_MAX = 512 * 1024 * 1024;
-/** Padding, because values are read in whole words. */
-const VALUE_SLACK_BYTES = 8;
 
 const decoder = new TextDecoder();
 const IN_ORDER = Int32Array.from({ length: LOAD_GROUP }, (_, i) => i);
@@ -290,7 +288,7 @@ export class EntryLoader implements RecordTarget {
     const oldBytes = old?.length ?? record.valueBytesOf(shard, ref);
     const growth = Math.max(0, end - oldBytes), newBytes = oldBytes + growth;
     if (old !== null || !record.isBlock(shard, ref) && newBytes > LONG_VALUE_BYTES_MAX) {
-      const whole = new Uint8Array(newBytes + VALUE_SLACK_BYTES);
+      const whole = new Uint8Array(newBytes + WORD_PADDING_BYTES);
       const expiresAtMs = record.expiresAtMsOf(shard, ref);
       const softEndsAtMs = record.softEndsAtMsOf(shard, ref);
       whole.set(old ?? joinPieces(stringValue(shard, ref), 0, oldBytes));
@@ -301,7 +299,7 @@ export class EntryLoader implements RecordTarget {
         ? null
         : noMemory(newBytes);
     }
-    const zeros = valueOf(new Uint8Array(growth + VALUE_SLACK_BYTES));
+    const zeros = valueOf(new Uint8Array(growth + WORD_PADDING_BYTES));
     const isGrown = growth === 0 || entries.appendString(shard, key, ref, zeros, null);
     if (isGrown) {
       ref = entries.findKey(shard, key);
@@ -413,7 +411,7 @@ export class EntryLoader implements RecordTarget {
 /** Returns the range of `bytes` without its padding. */
 function valueOf(bytes: Uint8Array): ValueRange {
   const view = new DataView(bytes.buffer);
-  return { bytes, view, start: 0, end: bytes.length - VALUE_SLACK_BYTES };
+  return { bytes, view, start: 0, end: bytes.length - WORD_PADDING_BYTES };
 }
 
 function isJson(bytes: Uint8Array): boolean {

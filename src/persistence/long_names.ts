@@ -7,14 +7,13 @@ import { sha1Hex } from "../bytes/digest.ts";
 import { slotOf } from "../bytes/slots.ts";
 import { counted } from "../config/counted.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
+import { WORD_PADDING_BYTES } from "../limits.ts";
 import { type KeyRange, STREAM_NAME_BYTES_MAX } from "../store/store.ts";
 
 /** How much of the original name a replacement, or a warning, retains. */
 const PREFIX_BYTES = 40;
 /** The number of names that are reported individually. */
 const WARNINGS_MAX = 20;
-/** The store reads whole words past the end of a key. */
-const SLACK_BYTES = 8;
 const OPEN_BRACE = 0x7b;
 const encoder = new TextEncoder();
 
@@ -43,7 +42,7 @@ export class LongNames {
       `${describeKey(database, key)} exceeds the maximum of ${KEY_BYTES_BOUND}: ` +
         `it is renamed to ${quoted(short)}, with its value and TTL`,
     );
-    const padded = new Uint8Array(short.length + SLACK_BYTES);
+    const padded = new Uint8Array(short.length + WORD_PADDING_BYTES);
     padded.set(short);
     return { view: new DataView(padded.buffer), start: 0, end: short.length };
   }

@@ -6,7 +6,7 @@
 // The cursor is SCAN's, so a key that exists throughout is seen at least once, even if the index is
 // resized.
 import { mappedBytes } from "../bytes/mapped_bytes.ts";
-import { SNAPSHOT_CHAINS_PER_HOLD, SNAPSHOT_FRAME_BYTES } from "../limits.ts";
+import { SNAPSHOT_CHAINS_PER_HOLD, SNAPSHOT_FRAME_BYTES, WORD_PADDING_BYTES } from "../limits.ts";
 import type { Disk, DiskFile } from "../wal/disk/disk_interface.ts";
 import {
   FRAME_HEADER_BYTES,
@@ -46,8 +46,6 @@ import { createEncoders, type ValueEncoder } from "./value_codecs.ts";
 
 const encoder = new TextEncoder();
 const NO_BYTES = new Uint8Array(0);
-/** Padding, because keys are read in whole words. */
-const KEY_SLACK_BYTES = 8;
 
 /**
  * A subset of the keys, to be loaded into another store. Functions and search indexes are omitted.
@@ -302,7 +300,7 @@ class SnapshotWriter {
   /** Returns a copy of the record's key. */
   #keyOf(shard: Shard, ref: number): KeyRange {
     const start = record.keyStartOf(shard, ref), end = start + record.keyBytesOf(shard, ref);
-    const bytes = new Uint8Array(end - start + KEY_SLACK_BYTES);
+    const bytes = new Uint8Array(end - start + WORD_PADDING_BYTES);
     bytes.set(shard.u8.subarray(start, end));
     return {
       hash: this.#options.store.hashOfRecord(shard, ref),

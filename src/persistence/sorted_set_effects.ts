@@ -1,5 +1,9 @@
 // Encodes a stored sorted set as effects: all at once, or in steps for a snapshot.
-import { SNAPSHOT_BYTES_PER_HOLD, SNAPSHOT_FIELDS_PER_HOLD } from "../limits.ts";
+import {
+  SNAPSHOT_BYTES_PER_HOLD,
+  SNAPSHOT_FIELDS_PER_HOLD,
+  WORD_PADDING_BYTES,
+} from "../limits.ts";
 import { type Shard, type SortedSet } from "../store/store.ts";
 import { MERGE_SCORES, VALUE_SORTED_SET } from "../wal/effect_kinds.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
@@ -7,8 +11,6 @@ import { FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
 import { openMerge, openPut } from "./effect_headers.ts";
 import { writeName } from "./shared_bytes.ts";
 
-/** Padding, because members are read in whole words. */
-const SLACK_BYTES = 8;
 const NO_MEMBER = new DataView(new ArrayBuffer(0));
 
 /** Implements `ValueEncoder`. The caller must hold the shard's lock. */
@@ -50,7 +52,9 @@ export class SortedSetEffects {
     if (cursor === 0) {
       if (set.count === 0) return 0;
       set.seekRank(0);
-    } else if (!set.seekAfter(last, 0, last.byteLength - SLACK_BYTES, this.#lastScore)) return 0;
+    } else if (!set.seekAfter(last, 0, last.byteLength - WORD_PADDING_BYTES, this.#lastScore)) {
+      return 0;
+    }
     const lengthAt = openMerge(writer, shard, ref, MERGE_SCORES);
     const end = writer.length + SNAPSHOT_BYTES_PER_HOLD;
     let members = 0, exists = true;
@@ -80,7 +84,7 @@ export class SortedSetEffects {
 
   #keep(writer: EffectWriter, memberEnd: number): void {
     const { location, score } = this.set;
-    const bytes = new Uint8Array(location.bytes + SLACK_BYTES);
+    const bytes = new Uint8Array(location.bytes + WORD_PADDING_BYTES);
     bytes.set(writer.bytes.subarray(memberEnd - location.bytes, memberEnd));
     this.#last = new DataView(bytes.buffer);
     this.#lastScore = score;

@@ -1,11 +1,9 @@
 // The ReplyWriter for HTTP bodies that consist of one raw value.
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
+import { WORD_PADDING_BYTES } from "../limits.ts";
 import type { ReplyBuffer, ValueSource } from "./reply_buffer.ts";
 import { clampLength, copyBytes, copyWords, PIECE_BYTES_MAX, utf8 } from "./reply_copy.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
-
-/** Word stores may write this far past the end of a value. */
-const SLACK_BYTES = 8;
 
 /**
  * Appends bulk strings to `out` without framing, and remembers the last number, nil or error. For
@@ -82,7 +80,7 @@ export class RawWriter implements ReplyWriter {
       this.#source = new BytesSource(bytes.slice(start, end));
       return;
     }
-    this.out.ensure(length + SLACK_BYTES);
+    this.out.ensure(length + WORD_PADDING_BYTES);
     copyBytes(this.out, bytes, start, end);
   }
 
@@ -93,12 +91,12 @@ export class RawWriter implements ReplyWriter {
 
   bulkWords(words: Int32Array, bytes: Uint8Array, start: number, lengthBytes: number): void {
     const length = clampLength(words, start, lengthBytes);
-    this.out.ensure(length > PIECE_BYTES_MAX ? 0 : length + SLACK_BYTES);
+    this.out.ensure(length > PIECE_BYTES_MAX ? 0 : length + WORD_PADDING_BYTES);
     copyWords(this.out, words, bytes, start, length);
   }
 
   bulkPieces(from: PiecewiseBytes, start: number, end: number): void {
-    this.out.ensure(end - start + SLACK_BYTES);
+    this.out.ensure(end - start + WORD_PADDING_BYTES);
     this.out.writePieces(from, start, end);
   }
 

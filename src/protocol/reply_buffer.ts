@@ -7,12 +7,8 @@ import {
   REPLY_CHUNK_BYTES,
   SENT_VALUE_BYTES,
   UNREAD_VALUES_BYTES_MAX,
+  WORD_PADDING_BYTES,
 } from "../limits.ts";
-
-/**
- * Writers may overshoot the ensured space by this many bytes, so that they can copy whole words.
- */
-export const CHUNK_SLACK_BYTES = 8;
 
 /** Before a value that is sent in place, up to this many bytes are copied out to keep the chunk. */
 const COPIED_PREFIX_BYTES_MAX = 1024;
@@ -30,7 +26,7 @@ export interface Chunk {
  * WebAssembly memory, to which shared memory is copied fastest.
  */
 export function createChunk(sizeBytes: number, isNear = false): Chunk {
-  const count = sizeBytes + CHUNK_SLACK_BYTES;
+  const count = sizeBytes + WORD_PADDING_BYTES;
   const bytes = isNear ? createFastCopyBytes(count) : new Uint8Array(count);
   return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, count), prefix: bytes };
 }
@@ -119,7 +115,7 @@ export class ReplyBuffer {
     this.chunk = pool.take(0);
     this.bytes = this.chunk.bytes;
     this.view = this.chunk.view;
-    this.capacity = this.bytes.length - CHUNK_SLACK_BYTES;
+    this.capacity = this.bytes.length - WORD_PADDING_BYTES;
   }
 
   /** Whether further commands must wait until these replies have been taken. */
@@ -338,7 +334,7 @@ export class ReplyBuffer {
     this.chunk = chunk;
     this.bytes = chunk.bytes;
     this.view = chunk.view;
-    this.capacity = chunk.bytes.length - CHUNK_SLACK_BYTES;
+    this.capacity = chunk.bytes.length - WORD_PADDING_BYTES;
     this.position = 0;
   }
 }

@@ -1,8 +1,7 @@
 // A reusable reference to one string of a payload, either in place or as a copy.
 import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
+import { WORD_PADDING_BYTES } from "../limits.ts";
 
-/** Padding, because word-wise copies may read past the end. */
-const SLACK_BYTES = 8;
 const OWN_BYTES_MIN = 64;
 /**
  * Copies are carved from a shared pool, because an allocation per copy cost more than all other
@@ -58,7 +57,7 @@ export class ByteRange {
    * Returns an offset at which `count` bytes may be written. They overwrite the previous string.
    */
   #reserve(count: number): number {
-    const needed = count + SLACK_BYTES;
+    const needed = count + WORD_PADDING_BYTES;
     if (needed > this.#ownBytes) {
       const bytes = Math.max(OWN_BYTES_MIN, needed);
       if (bytes > POOL_BYTES) {

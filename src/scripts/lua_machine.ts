@@ -26,8 +26,8 @@ const SCRATCH_BYTES = PAGE_BYTES;
  * but each step may scan a whole string.
  */
 const STEPS_PER_CALL = 1_000;
-/** Slack in the scratch buffer for a string's length prefix and for copies that overshoot. */
-const TEXT_SLACK_BYTES = 16;
+/** Space in the scratch buffer for a string's length prefix and for copies that overshoot. */
+const TEXT_OVERHEAD_BYTES = 16;
 /** The size of the out-parameter through which Lua returns a string's length. */
 const LENGTH_BYTES = 8;
 /** Up to this length, a byte loop is faster than a view and a native copy. */
@@ -193,7 +193,7 @@ export class LuaMachine {
     keysBefore: number,
     othersBefore: number,
   ): number {
-    const start = this.#scratch, end = start + SCRATCH_BYTES - TEXT_SLACK_BYTES, to = this.view;
+    const start = this.#scratch, end = start + SCRATCH_BYTES - TEXT_OVERHEAD_BYTES, to = this.view;
     let at = start;
     for (let i = first; i < first + count; i++) {
       const length = argEnd[i] - argStart[i];

@@ -16,14 +16,12 @@ import {
 } from "./lua_machine.ts";
 import { ReplyToLua } from "./reply_to_lua.ts";
 import { decodeLossless } from "../bytes/lossless_utf8.ts";
-import { SCRIPT_LOG_BYTES_MAX } from "../limits.ts";
+import { SCRIPT_LOG_BYTES_MAX, WORD_PADDING_BYTES } from "../limits.ts";
 
 /**
  * For integers below this, Lua's own number formatting produces the digits that commands expect.
  */
 const SHORT_NUMBER_END = 1e14;
-/** Word loads may read this far past the end of an argument. */
-const SLACK_BYTES = 8;
 const LEVEL_MAX = 3;
 const PROPAGATION_MAX = 3;
 
@@ -109,7 +107,7 @@ export function createRedisFunctions(
       argSlot[i] = 0;
       if (argEnd[i] > end) end = argEnd[i];
     }
-    lua.reserveSlack(end, SLACK_BYTES);
+    lua.reserveSlack(end, WORD_PADDING_BYTES);
     batch.reset(lua.bytes, lua.view);
     batch.argCount = batch.commandArg[1] = count;
     batch.commandCount = 1;

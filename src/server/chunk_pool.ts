@@ -7,9 +7,10 @@ import {
   QUEUED_CHUNKS_KEPT_MAX,
   REPLY_CHUNK_BYTES,
   REPLY_CHUNKS_KEPT_MAX,
+  WORD_PADDING_BYTES,
 } from "../limits.ts";
 import { isFastCopy } from "../bytes/shared_copy.ts";
-import { type Chunk, CHUNK_SLACK_BYTES, createChunk } from "../protocol/reply_buffer.ts";
+import { type Chunk, createChunk } from "../protocol/reply_buffer.ts";
 import type { QueuePool } from "./tcp/output_queue.ts";
 
 export class ReplyChunkPool implements QueuePool {
@@ -54,16 +55,16 @@ export class ReplyChunkPool implements QueuePool {
 
   /** Chunks of another size, and more than are worth keeping, are left to the collector. */
   release(chunk: Chunk): void {
-    if (chunk.bytes.length === QUEUED_CHUNK_BYTES_MIN + CHUNK_SLACK_BYTES) {
+    if (chunk.bytes.length === QUEUED_CHUNK_BYTES_MIN + WORD_PADDING_BYTES) {
       if (this.#small.length < QUEUED_CHUNKS_KEPT_MAX) this.#small.push(chunk);
       return;
     }
-    if (chunk.bytes.length === LARGE_CHUNK_BYTES + CHUNK_SLACK_BYTES) {
+    if (chunk.bytes.length === LARGE_CHUNK_BYTES + WORD_PADDING_BYTES) {
       if (this.#large.length < LARGE_CHUNKS_KEPT_MAX) this.#large.push(chunk);
       else this.#free(chunk);
       return;
     }
-    if (chunk.bytes.length !== REPLY_CHUNK_BYTES + CHUNK_SLACK_BYTES) return;
+    if (chunk.bytes.length !== REPLY_CHUNK_BYTES + WORD_PADDING_BYTES) return;
     if (this.#short.length < REPLY_CHUNKS_KEPT_MAX || isFastCopy(chunk.bytes)) {
       this.#short.push(chunk);
     }

@@ -8,7 +8,7 @@ import { Wait, WORK } from "../commands/context/wait.ts";
 import { REJECTED, type SingleReader, UNSURE } from "../engine/single_read.ts";
 import type { Engine } from "../engine/engine.ts";
 import { CLOSE, WAIT } from "../engine/run_result.ts";
-import { HTTP_COMMANDS_PER_TURN, HTTP_SCRATCH_BYTES_KEPT } from "../limits.ts";
+import { HTTP_COMMANDS_PER_TURN, HTTP_SCRATCH_BYTES_KEPT, WORD_PADDING_BYTES } from "../limits.ts";
 import {
   BATCH_ARGUMENTS_SOFT_MAX,
   BATCH_COMMANDS_MAX,
@@ -87,8 +87,6 @@ interface RunnerOptions {
 
 /** Strings up to this length are tried as ASCII first: a loop beats a view and a native call. */
 const ASCII_LOOP_MAX = 64;
-/** The engine loads whole words past the end of an argument. */
-const SLACK_BYTES = 8;
 const encoder = new TextEncoder();
 
 export class CommandRunner {
@@ -298,7 +296,7 @@ export class CommandRunner {
   /** Fills the batch with as many commands as fit. */
   #fill(commands: readonly Command[], from: number): void {
     const batch = this.#batch;
-    let bytesMax = SLACK_BYTES, args = 0, to = from;
+    let bytesMax = WORD_PADDING_BYTES, args = 0, to = from;
     for (; to < commands.length && to - from < BATCH_COMMANDS_MAX; to++) {
       if (args >= BATCH_ARGUMENTS_SOFT_MAX) break;
       const command = commands[to];

@@ -6,6 +6,7 @@ import { latin1 } from "../../bytes/latin1.ts";
 import { slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
 import { isVolatile, NO_EVICTION } from "../../config/eviction_policies.ts";
 import type { Settings } from "../../config/settings.ts";
+import { WORD_PADDING_BYTES } from "../../limits.ts";
 import type { EntryLoader } from "../../persistence/entry_loader.ts";
 import * as effects from "../../wal/effect_kinds.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
@@ -24,8 +25,6 @@ const QUEUED_BYTES_MAX = 1_048_576;
 /** Clients may use up the memory that was freed for the import. */
 const MEMORY_TRIES = 100;
 const MEMORY_RETRY_MS = 5;
-/** The loader reads whole words past the end of the effects. */
-const SLACK_BYTES = 8;
 /** The offset of the database in an effect, after the array header and the kind. */
 const DATABASE_AT = 2;
 
@@ -177,10 +176,10 @@ function slicesOf(payload: Uint8Array): Uint8Array[] {
   return slices;
 }
 
-/** Joins the pieces at the start of a buffer that has SLACK_BYTES more. */
+/** Joins the pieces at the start of a buffer that has WORD_PADDING_BYTES more. */
 function withSlack(pieces: readonly Uint8Array[]): Uint8Array {
   const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
-  const bytes = new Uint8Array(length + SLACK_BYTES);
+  const bytes = new Uint8Array(length + WORD_PADDING_BYTES);
   let at = 0;
   for (const piece of pieces) {
     bytes.set(piece, at);

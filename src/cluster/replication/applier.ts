@@ -1,12 +1,10 @@
 // Applies a primary's batches to a replica's store, one WAL record at a time, while clients read.
+import { WORD_PADDING_BYTES } from "../../limits.ts";
 import type { EntryLoader } from "../../persistence/entry_loader.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { RECORD_HEADER_BYTES, recordBytes } from "../../wal/record.ts";
 import type { ReplicaStore } from "./replica_store.ts";
 import { type Batch, BATCH_PART, type Epoch, isSameEpoch } from "./batch.ts";
-
-/** The loader reads whole words past the end of the effects. */
-const SLACK_BYTES = 8;
 
 export class Applier {
   readonly #store: ReplicaStore;
@@ -57,8 +55,8 @@ export class Applier {
 
   #fill(pieces: readonly Uint8Array[]): number {
     const length = pieces.reduce((bytes, piece) => bytes + piece.length, 0);
-    if (this.#bytes.length < length + SLACK_BYTES) {
-      this.#bytes = new Uint8Array(length + SLACK_BYTES);
+    if (this.#bytes.length < length + WORD_PADDING_BYTES) {
+      this.#bytes = new Uint8Array(length + WORD_PADDING_BYTES);
       this.#view = new DataView(this.#bytes.buffer);
       this.#reader = new EffectReader(this.#bytes);
     }

@@ -15,7 +15,7 @@ import {
   TYPE_SET,
   TYPE_SORTED_SET,
 } from "../../store/store.ts";
-import { SORTED_BYTES_MAX } from "../../limits.ts";
+import { SORTED_BYTES_MAX, WORD_PADDING_BYTES } from "../../limits.ts";
 import type { CommandContext } from "../context/context.ts";
 import { sortTooLarge, WRONG_TYPE } from "../../protocol/error_replies.ts";
 import type { SortRequest } from "./sort_request.ts";
@@ -29,8 +29,6 @@ const BYTES_PER_SLICE = 1_048_576;
 const RESERVED_BYTES = 65_536;
 /** A key that changes all the time is read under one hold after so many tries. */
 const TRIES_MAX = 3;
-/** Whole words are read past a key's end. */
-const SLACK_BYTES = 8;
 
 export interface SortSource {
   readonly elements: ValueTexts;
@@ -72,7 +70,9 @@ export class SortReader {
 
   /** Of the key at argument 1; nothing is read yet. */
   constructor(c: CommandContext, request: SortRequest) {
-    const { store } = c, given = c.key(1), bytes = new Uint8Array(c.argLength(1) + SLACK_BYTES);
+    const { store } = c,
+      given = c.key(1),
+      bytes = new Uint8Array(c.argLength(1) + WORD_PADDING_BYTES);
     bytes.set(c.argBytes(1));
     const end = c.argLength(1), view = new DataView(bytes.buffer);
     this.#key = { ...given, view, start: 0, end, slotHint: 0 };

@@ -1,5 +1,6 @@
 // Looks up the values that patterns of SORT name, each with its shard locked for reading for that moment.
 import { decompressValue } from "../../bytes/value_codec.ts";
+import { WORD_PADDING_BYTES } from "../../limits.ts";
 import {
   compressed,
   type Hash,
@@ -14,8 +15,6 @@ import type { KeyPattern } from "./key_pattern.ts";
 import type { ValueTexts } from "./value_texts.ts";
 
 const KEY_BYTES_START = 256;
-/** Whole words are read past a name's end. */
-const SLACK_BYTES = 8;
 
 export class ValueLookup {
   hits = 0;
@@ -42,8 +41,8 @@ export class ValueLookup {
     const { prefix, suffix } = pattern.key, field = pattern.field ?? suffix.subarray(0, 0);
     // The field's name begins with a whole word, as names in a batch may not: so it is read either way.
     const elementAt = prefix.length, suffixAt = elementAt + end - start;
-    const keyEnd = suffixAt + suffix.length, fieldAt = (keyEnd + SLACK_BYTES) & ~3;
-    this.#makeRoom(fieldAt + field.length + SLACK_BYTES);
+    const keyEnd = suffixAt + suffix.length, fieldAt = (keyEnd + WORD_PADDING_BYTES) & ~3;
+    this.#makeRoom(fieldAt + field.length + WORD_PADDING_BYTES);
     this.#bytes.set(prefix);
     this.#bytes.set(bytes.subarray(start, end), elementAt);
     this.#bytes.set(suffix, suffixAt);

@@ -2,6 +2,7 @@
 import { writeBigInteger } from "../../bytes/number_format.ts";
 import { joinPieces } from "../../bytes/piecewise_bytes.ts";
 import { decompressValue } from "../../bytes/value_codec.ts";
+import { WORD_PADDING_BYTES } from "../../limits.ts";
 import {
   compressed,
   entries,
@@ -23,9 +24,8 @@ export const ID_BYTES = 8;
 /** Keys are looked up in groups of this size, so that their cache misses overlap. */
 const GROUP_KEYS = 64;
 const IN_ORDER = Int32Array.from({ length: GROUP_KEYS }, (_, i) => i);
-/** The maximum length of an int64 in decimal, and the padding for word reads past a key's end. */
+/** The maximum length of an int64 in decimal. */
 const DIGITS_MAX = 20;
-const SLACK_BYTES = 8;
 const READ_TRIES_MAX = 4;
 
 export class VectorReader {
@@ -75,7 +75,7 @@ export class VectorReader {
     this.#count = ids.length / ID_BYTES;
     this.vectors = new Uint8Array(this.#count * vectorBytes);
     this.states = new Uint8Array(this.#count);
-    this.#keyStride = prefix.length + DIGITS_MAX + SLACK_BYTES;
+    this.#keyStride = prefix.length + DIGITS_MAX + WORD_PADDING_BYTES;
     this.#keys = new Uint8Array(this.#keyStride * GROUP_KEYS);
     for (let i = 0; i < GROUP_KEYS; i++) this.#keys.set(prefix, i * this.#keyStride);
     const view = new DataView(this.#keys.buffer);
@@ -87,7 +87,7 @@ export class VectorReader {
     const count = Math.min(GROUP_KEYS, this.#count - this.#next),
       key = this.#key,
       keys = this.#keys;
-    const step = this.#keyStride, prefixBytes = step - DIGITS_MAX - SLACK_BYTES;
+    const step = this.#keyStride, prefixBytes = step - DIGITS_MAX - WORD_PADDING_BYTES;
     for (let i = 0; i < count; i++) {
       const id = this.#ids.getBigInt64((this.#next + i) * ID_BYTES, true), start = i * step;
       const end = this.#ends[i] = writeBigInteger(keys, start + prefixBytes, id);

@@ -6,6 +6,7 @@
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext, WaitRequest, Waits } from "../../commands/context/context.ts";
 import { Wait, WORK } from "../../commands/context/wait.ts";
+import { WORD_PADDING_BYTES } from "../../limits.ts";
 import { TOO_MANY_BLOCKED } from "../../protocol/error_replies.ts";
 import { COMMANDS } from "../../commands/table.ts";
 import { TOPIC } from "../../process/topics.ts";
@@ -35,8 +36,6 @@ import { type BlockedClients, COALESCED_READ } from "./blocked_clients.ts";
 
 /** The header of a message to another worker: the ticket, and the WAL's failure count. */
 const HEAD_BYTES = 8;
-/** Arguments are read in whole words, past their end. */
-const SLACK_BYTES = 8;
 
 /** Consumer groups of one key that are remembered as drained. Each blocked client is compared with all of them. */
 const UNSERVED_MAX = 32;
@@ -253,7 +252,8 @@ export class Unblocker implements ChangeListener, Waits {
 
   #serveKey(key: AwaitedKey, shards: HeldShards): Outcome {
     const { store, nowMs } = this.#context, { waits } = store, shard = store.shardOf(key.hash);
-    const { hash, database, bytes } = key, padded = new Uint8Array(bytes.length + SLACK_BYTES);
+    const { hash, database, bytes } = key,
+      padded = new Uint8Array(bytes.length + WORD_PADDING_BYTES);
     padded.set(bytes);
     const view = new DataView(padded.buffer);
     const range = { hash, database, view, start: 0, end: bytes.length };

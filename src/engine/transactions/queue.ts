@@ -1,6 +1,6 @@
 // A transaction before EXEC: MULTI, queueing, WATCH and DISCARD.
 import * as errors from "../../protocol/error_replies.ts";
-import { TRANSACTION_BYTES_MAX, WATCH_BYTES } from "../../limits.ts";
+import { TRANSACTION_BYTES_MAX, WATCH_BYTES, WORD_PADDING_BYTES } from "../../limits.ts";
 import type { Session } from "../../session.ts";
 import type { KeyRange, Store } from "../../store/store.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
@@ -8,9 +8,6 @@ import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { queuedEffectBytes, referredBytes } from "../effect_bytes.ts";
 import { Transaction } from "./transaction.ts";
-
-/** Keys are read in whole words, past their end. */
-const KEY_SLACK_BYTES = 8;
 
 /** The transactions of one worker's sessions, with a common memory limit. */
 export class TransactionQueue {
@@ -88,7 +85,7 @@ export class TransactionQueue {
     const transaction = this.#of(c.session), { batch } = c;
     for (let i = 1; i < c.argCount; i++) {
       const at = c.first + i, start = batch.argStart[at], end = batch.argEnd[at];
-      const bytes = new Uint8Array(end - start + KEY_SLACK_BYTES);
+      const bytes = new Uint8Array(end - start + WORD_PADDING_BYTES);
       bytes.set(batch.bytes.subarray(start, end));
       const { databaseNumber, database } = c.session;
       const hash = batch.argHash[at];
@@ -130,5 +127,5 @@ export class TransactionQueue {
 
 function keyOf(bytes: Uint8Array, hash: number, database: number): KeyRange {
   const view = new DataView(bytes.buffer);
-  return { hash, database, view, start: 0, end: bytes.length - KEY_SLACK_BYTES };
+  return { hash, database, view, start: 0, end: bytes.length - WORD_PADDING_BYTES };
 }

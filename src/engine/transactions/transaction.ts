@@ -1,14 +1,16 @@
 // What a session keeps between MULTI and EXEC, and of WATCH: commands as they came, keys as they were; runs nothing.
 import type { KeyRange, KeyWatch, StagedBlock } from "../../store/store.ts";
-import { QUEUED_BYTES_PER_ARGUMENT, QUEUED_BYTES_PER_COMMAND } from "../../limits.ts";
+import {
+  QUEUED_BYTES_PER_ARGUMENT,
+  QUEUED_BYTES_PER_COMMAND,
+  WORD_PADDING_BYTES,
+} from "../../limits.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
 import type { Command } from "../../commands/command.ts";
 import type { Finish } from "../../commands/context/context.ts";
 import type { Staged } from "../../keyspace/staging.ts";
 
 const BYTES_START = 256;
-/** Whole words are loaded past the end of an argument. */
-const SLACK_BYTES = 8;
 
 /** A command that waits for EXEC; its arguments lie in the transaction's buffer. */
 export interface QueuedCommand {
@@ -95,7 +97,7 @@ export class Transaction {
   /** What `queuedBytes` will be at most once command `command` of the batch is queued. */
   bytesWith(batch: RequestBatch, index: number): number {
     const first = batch.commandArg[index], end = batch.commandArg[index + 1];
-    const needed = this.#filled + lengthOf(batch, first, end) + SLACK_BYTES;
+    const needed = this.#filled + lengthOf(batch, first, end) + WORD_PADDING_BYTES;
     return Math.max(this.bytes.length, needed <= BYTES_START ? BYTES_START : needed * 2) +
       this.#overheadBytes + overheadOf(end - first);
   }
@@ -170,7 +172,7 @@ export class Transaction {
   }
 
   #reserve(count: number): void {
-    const needed = this.#filled + count + SLACK_BYTES;
+    const needed = this.#filled + count + WORD_PADDING_BYTES;
     if (needed <= this.bytes.length) return;
     const grown = new Uint8Array(needed <= BYTES_START ? BYTES_START : needed * 2);
     grown.set(this.bytes.subarray(0, this.#filled));

@@ -4,6 +4,7 @@ import { copyFromShared } from "../../bytes/shared_copy.ts";
 import { decompressValue } from "../../bytes/value_codec.ts";
 import { JsonError, JsonNode } from "../../json/json_node.ts";
 import { type PatternMatcher, select } from "../../json/path_selection.ts";
+import { WORD_PADDING_BYTES } from "../../limits.ts";
 import {
   compressed,
   type Hash,
@@ -17,8 +18,6 @@ import {
 } from "../../store/store.ts";
 import type { Attribute } from "../definition.ts";
 
-/** The store reads whole words past the end of a name. */
-const SLACK_BYTES = 8;
 const NAMES_MAX = 1000;
 const REUSED_BYTES_MAX = 4 * 2 ** 20;
 const encoder = new TextEncoder();
@@ -82,7 +81,7 @@ export class DocumentSource {
   /** A field's value, aligned and valid until the next call. Null if it is missing. */
   peek({ name }: Attribute): Uint8Array | null {
     const hash = this.#hash, view = paddedName(name);
-    if (!hash.find(view, 0, view.byteLength - SLACK_BYTES)) return null;
+    if (!hash.find(view, 0, view.byteLength - WORD_PADDING_BYTES)) return null;
     this.fieldExpiresAtMs = Math.min(this.fieldExpiresAtMs, hash.location.expiresAtMs || Infinity);
     return this.#copyValue(this.#scratch(hash.lengthBytes));
   }
@@ -128,7 +127,7 @@ function paddedName(name: string): DataView {
 }
 
 function paddedView(bytes: Uint8Array): DataView {
-  const padded = new Uint8Array(bytes.length + SLACK_BYTES);
+  const padded = new Uint8Array(bytes.length + WORD_PADDING_BYTES);
   padded.set(bytes);
   return new DataView(padded.buffer);
 }
@@ -137,8 +136,8 @@ let keyBuffer = new Uint8Array(256), keyView = new DataView(keyBuffer.buffer);
 
 /** Copies a key into a padded buffer that the store can read, valid until the next call. */
 export function viewOfKey(key: Uint8Array): DataView {
-  if (key.length + SLACK_BYTES > keyBuffer.length) {
-    keyBuffer = new Uint8Array(key.length * 2 + SLACK_BYTES);
+  if (key.length + WORD_PADDING_BYTES > keyBuffer.length) {
+    keyBuffer = new Uint8Array(key.length * 2 + WORD_PADDING_BYTES);
     keyView = new DataView(keyBuffer.buffer);
   }
   keyBuffer.set(key);

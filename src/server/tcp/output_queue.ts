@@ -10,12 +10,12 @@ import {
   SENT_VALUE_BYTES,
   VECTOR_BUFFERS_MAX,
   VECTOR_BYTES_MAX,
+  WORD_PADDING_BYTES,
 } from "../../limits.ts";
 import { gatherPieces } from "../../bytes/piecewise_bytes.ts";
 import type { Socket } from "../../runtime/socket.ts";
 import {
   type Chunk,
-  CHUNK_SLACK_BYTES,
   type ChunkPool,
   createChunk,
   prefixOf,
@@ -276,7 +276,7 @@ export class OutputQueue implements Sender {
     const last = this.#queue?.at(-1);
     // Replies that wait for different WAL positions do not share a chunk.
     const room = last?.chunk && last.heldTo === heldTo
-      ? last.chunk.bytes.length - CHUNK_SLACK_BYTES - last.endBytes
+      ? last.chunk.bytes.length - WORD_PADDING_BYTES - last.endBytes
       : 0;
     if (last?.chunk && last.heldTo === heldTo && room >= count) {
       last.chunk.bytes.set(bytes.subarray(0, count), last.endBytes);

@@ -12,10 +12,8 @@ import {
   READ_BUFFER_SMALL_READS,
   READ_BUFFERS_LARGE_BYTES,
   READ_BUFFERS_NEAR,
+  WORD_PADDING_BYTES,
 } from "../../limits.ts";
-
-/** Padding, because the parsers load whole words. */
-const SLACK_BYTES = 8;
 
 /** A worker's large read buffers: their total size, and spare ones for reuse. */
 export class LargeBuffers {
@@ -29,7 +27,7 @@ export class LargeBuffers {
 
   /** Returns a fast-copy buffer, or an ordinary one if all are in use. */
   takeNear(): Uint8Array<ArrayBuffer> {
-    const bytes = this.#near.pop(), length = READ_BUFFER_BYTES_LONG_MAX + SLACK_BYTES;
+    const bytes = this.#near.pop(), length = READ_BUFFER_BYTES_LONG_MAX + WORD_PADDING_BYTES;
     if (bytes !== undefined) return bytes;
     return this.#nearMade++ < READ_BUFFERS_NEAR
       ? createFastCopyBytes(length)
@@ -125,7 +123,7 @@ export class ReadBuffer {
       const roomBytes = isShort ? neededBytes : isLongest ? fullMax : neededBytes * 2;
       this.#resize(Math.max(neededBytes, roomBytes, capacity * 2));
     } else if (wasFull && capacity < fullMax) {
-      this.#resize(Math.min(capacity * 2 + SLACK_BYTES, fullMax));
+      this.#resize(Math.min(capacity * 2 + WORD_PADDING_BYTES, fullMax));
     } else if (this.filled === 0 && (!wasFull || capacity > READ_BUFFER_BYTES_LARGE_MAX)) {
       // A client that keeps filling its buffer keeps it, since allocation costs more than a
       // pipeline. It may go idle at any time, so the total is bounded.
@@ -133,7 +131,9 @@ export class ReadBuffer {
         (capacity <= READ_BUFFER_BYTES_LARGE_MAX && this.#large.bytes <= READ_BUFFERS_LARGE_BYTES);
       if (!isKept) this.#allocate(READ_BUFFER_BYTES_KEPT_MAX);
       else if (this.#smallReads > READ_BUFFER_SMALL_READS && capacity > READ_BUFFER_BYTES_START) {
-        this.#allocate(Math.max(READ_BUFFER_BYTES_START, (capacity >>> 1) - SLACK_BYTES / 2));
+        this.#allocate(
+          Math.max(READ_BUFFER_BYTES_START, (capacity >>> 1) - WORD_PADDING_BYTES / 2),
+        );
       }
     }
   }
@@ -150,7 +150,7 @@ export class ReadBuffer {
   /** Replaces the buffer, keeping the first `keptBytes`. */
   #allocate(capacity: number, keptBytes = 0): void {
     const old = this.bytes, oldCapacity = this.#capacity;
-    const bytes = capacity + SLACK_BYTES;
+    const bytes = capacity + WORD_PADDING_BYTES;
     this.bytes = capacity > READ_BUFFER_BYTES_LARGE_MAX
       ? this.#large.take(bytes)
       : capacity === READ_BUFFER_BYTES_LONG_MAX

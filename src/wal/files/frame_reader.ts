@@ -1,12 +1,11 @@
 // A sequential reader for the frames of a file. It uses a bounded buffer, and verifies each
 // checksum.
+import { WORD_PADDING_BYTES } from "../../limits.ts";
 import type { DiskFile } from "../disk/disk_interface.ts";
 import { FRAME_HEADER_BYTES, type FrameHeader, isFrameValid, readFrameHeader } from "./frame.ts";
 import { FILE_HEADER_BYTES } from "./segment.ts";
 
 const WINDOW_BYTES = 4 * 1024 * 1024;
-/** Padding, because payloads are read in whole words. */
-const SLACK_BYTES = 8;
 
 export class FrameReader {
   /** The frame that `next()` read. Its payload is `bytes[payloadStart..payloadEnd)`. */
@@ -36,7 +35,7 @@ export class FrameReader {
     this.#segmentId = segmentId;
     this.sizeBytes = file.sizeBytes();
     // A directory may hold many short segments.
-    this.bytes = new Uint8Array(Math.min(windowBytes, this.sizeBytes) + SLACK_BYTES);
+    this.bytes = new Uint8Array(Math.min(windowBytes, this.sizeBytes) + WORD_PADDING_BYTES);
     this.view = new DataView(this.bytes.buffer);
   }
 
@@ -120,11 +119,11 @@ export class FrameReader {
   #load(at: number, count: number): boolean {
     if (at >= this.#windowAt && at + count <= this.#windowAt + this.#windowBytes) return true;
     if (at + count > this.sizeBytes) return false;
-    if (this.bytes.length < count + SLACK_BYTES) {
-      this.bytes = new Uint8Array(count + SLACK_BYTES);
+    if (this.bytes.length < count + WORD_PADDING_BYTES) {
+      this.bytes = new Uint8Array(count + WORD_PADDING_BYTES);
       this.view = new DataView(this.bytes.buffer);
     }
-    const wanted = Math.min(this.bytes.length - SLACK_BYTES, this.sizeBytes - at);
+    const wanted = Math.min(this.bytes.length - WORD_PADDING_BYTES, this.sizeBytes - at);
     this.#windowBytes = this.#file.read(this.bytes.subarray(0, wanted), at);
     this.#windowAt = at;
     return this.#windowBytes >= count;

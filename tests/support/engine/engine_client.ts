@@ -2,7 +2,7 @@
 import type { Engine } from "../../../src/engine/engine.ts";
 import { WAIT } from "../../../src/engine/run_result.ts";
 import { READ_NO_WAIT, type ReadMode } from "../../../src/session.ts";
-import { ARGUMENTS_MAX, INLINE_BYTES_MAX } from "../../../src/limits.ts";
+import { ARGUMENTS_MAX, INLINE_BYTES_MAX, WORD_PADDING_BYTES } from "../../../src/limits.ts";
 import { JsonWriter, RESULT_FRAME } from "../../../src/protocol/json_writer.ts";
 import { ReplyBuffer } from "../../../src/protocol/reply_buffer.ts";
 import { type ParseLimits, RequestBatch } from "../../../src/protocol/request_batch.ts";
@@ -15,8 +15,6 @@ import { ErrorReply, type Reply, ReplyParser } from "../clients/reply_parser.ts"
 import type { ReplyWriter } from "../../../src/protocol/reply_writer.ts";
 import { takeJsonText } from "../../../src/server/http/json/json_body.ts";
 
-/** The parser reads whole words past the end. */
-const SLACK_BYTES = 8;
 const encoder = new TextEncoder();
 const LIMITS: ParseLimits = {
   bulkBytesMax: 2 ** 29,
@@ -54,7 +52,7 @@ export function encodeCommands(commands: readonly (readonly string[])[]): string
 }
 
 function latin1WithSlack(text: string): Uint8Array<ArrayBuffer> {
-  const bytes = new Uint8Array(text.length + SLACK_BYTES),
+  const bytes = new Uint8Array(text.length + WORD_PADDING_BYTES),
     { read, written } = encoder.encodeInto(text, bytes);
   const isAscii = read === text.length && written === read;
   for (let i = 0; !isAscii && i < text.length; i++) bytes[i] = text.charCodeAt(i);

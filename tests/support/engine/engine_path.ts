@@ -11,6 +11,7 @@ import {
   INLINE_BYTES_MAX,
   OUT_OF_LINE_BYTES_MIN,
   READ_BUFFER_BYTES_FULL_MAX,
+  WORD_PADDING_BYTES,
 } from "../../../src/limits.ts";
 import type { EffectLog } from "../../../src/wal/effects.ts";
 import {
@@ -58,9 +59,6 @@ async function keepingMessages(loading: Promise<unknown>): Promise<void> {
   for (const data of early) setTimeout(() => dispatchEvent(new MessageEvent("message", { data })));
 }
 
-/** The parser loads whole words past the end. */
-const SLACK_BYTES = 8;
-
 /** What the workers of one process share. */
 export interface SharedMemories {
   readonly store: StoreMemory;
@@ -75,7 +73,7 @@ export class EnginePath {
   readonly #out = new ReplyBuffer(this.#pool);
   readonly #resp = new RespWriter(this.#out);
   readonly #text = new TextWriter(this.#out);
-  #bytes = new Uint8Array(READ_BUFFER_BYTES_FULL_MAX + SLACK_BYTES);
+  #bytes = new Uint8Array(READ_BUFFER_BYTES_FULL_MAX + WORD_PADDING_BYTES);
   #view = new DataView(this.#bytes.buffer);
   readonly #session = new LoneSession(true, "", "", 0);
   readonly #limits: ParseLimits;
@@ -237,8 +235,8 @@ export class EnginePath {
 
   #parse(request: Uint8Array): number {
     const batch = this.#batch;
-    if (request.length + SLACK_BYTES > this.#bytes.length) {
-      this.#bytes = new Uint8Array(request.length + SLACK_BYTES);
+    if (request.length + WORD_PADDING_BYTES > this.#bytes.length) {
+      this.#bytes = new Uint8Array(request.length + WORD_PADDING_BYTES);
       this.#view = new DataView(this.#bytes.buffer);
     }
     this.#bytes.set(request);

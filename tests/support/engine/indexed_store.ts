@@ -3,6 +3,7 @@ import { ArgumentReader } from "../../../src/commands/search/argument_reader.ts"
 import { collect, MergedHits } from "../../../src/commands/search/query_plan.ts";
 import { readDefinition } from "../../../src/commands/search/schema_arguments.ts";
 import { planSearch } from "../../../src/commands/search/search_plan.ts";
+import { WORD_PADDING_BYTES } from "../../../src/limits.ts";
 import { encodeDefinition } from "../../../src/search/definition.ts";
 import { pendingWork } from "../../../src/search/index_maintenance.ts";
 import { createIndexMemory, SLOT } from "../../../src/search/memory/index_memory.ts";
@@ -21,7 +22,6 @@ import {
 } from "../../../src/store/store.ts";
 import { bytesOf, seededRandom } from "../data/synthetic_vectors.ts";
 
-const SLACK_BYTES = 8;
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 
 type Argument = string | ArrayBufferView;
@@ -106,7 +106,7 @@ export class IndexedStore {
         bytes,
         new DataView(bytes.buffer),
         0,
-        bytes.length - SLACK_BYTES,
+        bytes.length - WORD_PADDING_BYTES,
         0,
       );
     }
@@ -183,12 +183,12 @@ function toBytes(value: Argument): Uint8Array {
 
 function keyOf(store: Store, name: string): KeyRange {
   const bytes = padded(encoder.encode(name)), view = new DataView(bytes.buffer);
-  const end = bytes.length - SLACK_BYTES;
+  const end = bytes.length - WORD_PADDING_BYTES;
   return { hash: store.hash(view, 0, end, 0), database: 0, view, start: 0, end };
 }
 
 function padded(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
-  const longer = new Uint8Array(bytes.length + SLACK_BYTES);
+  const longer = new Uint8Array(bytes.length + WORD_PADDING_BYTES);
   longer.set(bytes);
   return longer;
 }

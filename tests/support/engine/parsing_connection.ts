@@ -1,5 +1,6 @@
 // What a connection does around the parser, without a socket: buffer, parse when enough is there, compact.
 import assert from "node:assert/strict";
+import { WORD_PADDING_BYTES } from "../../../src/limits.ts";
 import { type ParseLimits, RequestBatch } from "../../../src/protocol/request_batch.ts";
 import { parseRequests } from "../../../src/protocol/request_parser.ts";
 
@@ -27,7 +28,6 @@ export const LIMITS: ParseLimits = {
   authenticated: true,
 };
 
-const SLACK_BYTES = 8;
 /** Stale bytes behind what has arrived; they must not be believed, however much they look like a request. */
 const STALE = "\n\r\n$1\r\nx\r\n*1\r\n0\r\n\r\n";
 /** Where the unconsumed bytes begin in the buffer, so that offsets and counts are not the same numbers. */
@@ -75,7 +75,7 @@ export class ParsingConnection {
   }
 
   #append(piece: Uint8Array): void {
-    const size = BASE + this.#have + piece.length + SLACK_BYTES;
+    const size = BASE + this.#have + piece.length + WORD_PADDING_BYTES;
     if (size > this.#bytes.length) {
       const next = new Uint8Array(size * 2);
       next.set(this.#bytes);
@@ -88,7 +88,7 @@ export class ParsingConnection {
   #parse(): void {
     const bytes = this.#bytes;
     const to = BASE + this.#have;
-    for (let i = 0; i < SLACK_BYTES; i++) {
+    for (let i = 0; i < WORD_PADDING_BYTES; i++) {
       bytes[to + i] = STALE.charCodeAt((i + this.parserCalls * 5) % STALE.length);
     }
     const batch = this.batch;

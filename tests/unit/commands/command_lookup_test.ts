@@ -4,13 +4,13 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { CommandLookup } from "../../../src/commands/command_lookup.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
+import { WORD_PADDING_BYTES } from "../../../src/limits.ts";
 
 const NAMES = COMMANDS.topLevel.map((row) => row.name);
-const SLACK_BYTES = 8;
 
 /** Looks up a name that lies at `start` between bytes that must not be taken for it. */
 function find(lookup: CommandLookup, name: Uint8Array, start = 3, fill = 0x41): number {
-  const bytes = new Uint8Array(start + name.length + SLACK_BYTES).fill(fill);
+  const bytes = new Uint8Array(start + name.length + WORD_PADDING_BYTES).fill(fill);
   bytes.set(name, start);
   return lookup.find(new DataView(bytes.buffer), bytes, start, start + name.length);
 }

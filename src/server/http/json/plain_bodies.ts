@@ -2,12 +2,11 @@
 //
 // Parsing, validating and encoding again takes 40 µs for an mget of 100 keys, and 1 µs for a put.
 // Here the body is encoded once, and its strings become the arguments in place.
+import { WORD_PADDING_BYTES } from "../../../limits.ts";
 import { type RequestBatch, STYLE_RESP } from "../../../protocol/request_batch.ts";
 
 /** The offset of the body, after the command's name. */
 const BODY_AT = 8;
-/** The engine loads whole words past the end of an argument, and a sentinel follows the text. */
-const SLACK_BYTES = 8;
 const QUOTE = 34;
 const COMMA = 44;
 const OPEN_ARRAY = 91;
@@ -90,8 +89,9 @@ export function putPlainEntry(
  */
 function putText(bytes: Uint8Array, text: string): number {
   // UTF-8 takes at most three bytes for each UTF-16 unit, and rarely more than one.
-  if (BODY_AT + text.length + SLACK_BYTES > bytes.length) return -1;
-  const room = bytes.subarray(BODY_AT, bytes.length - SLACK_BYTES);
+  if (BODY_AT + text.length + WORD_PADDING_BYTES > bytes.length) return -1;
+  // The padding also holds the sentinel after the text.
+  const room = bytes.subarray(BODY_AT, bytes.length - WORD_PADDING_BYTES);
   const { read, written } = encoder.encodeInto(text, room);
   if (read < text.length) return -1;
   bytes[BODY_AT + written] = QUOTE;
