@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { connect, plain, type Reply, type RespClient } from "../support/clients/resp_client.ts";
+import { until } from "../support/polling.ts";
 import { needsReference, startReference } from "../support/servers/redis_server.ts";
-import { infoNumber, until } from "../support/servers/server_numbers.ts";
+import { infoNumber } from "../support/servers/server_numbers.ts";
 import { startServer } from "../support/servers/server.ts";
 
 /** Runs `act` against both servers, and returns both results. */

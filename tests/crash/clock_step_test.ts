@@ -2,9 +2,10 @@
 // and the WAL use the corrected clock, and syncs continue on schedule.
 import assert from "node:assert/strict";
 import { connect, plain } from "../support/clients/resp_client.ts";
+import { until } from "../support/polling.ts";
 import { ROOT } from "../support/servers/serve_task.ts";
 import { runMayfly, startServer } from "../support/servers/server.ts";
-import { infoNumber, until } from "../support/servers/server_numbers.ts";
+import { infoNumber } from "../support/servers/server_numbers.ts";
 import { STEP_MS, stepSoon } from "../support/faults/stepped_clock.ts";
 
 const SETS = 50;

@@ -3,11 +3,12 @@
 
 import assert from "node:assert/strict";
 import { crc32 } from "node:zlib";
+import { until } from "../support/polling.ts";
 import { DataDirectory } from "../support/servers/data_directory.ts";
 import { needsUnix } from "../support/needs.ts";
 import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
 import { freePort, runMayfly, startServer } from "../support/servers/server.ts";
-import { infoNumber, until, untilInfo } from "../support/servers/server_numbers.ts";
+import { infoNumber, untilInfo } from "../support/servers/server_numbers.ts";
 
 const COUNT = 2000;
 

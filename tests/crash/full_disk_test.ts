@@ -5,8 +5,9 @@ import assert from "node:assert/strict";
 import { needs, needsAll, needsTmpfs } from "../support/needs.ts";
 import { assertSameBytes, payload } from "../support/data/payload.ts";
 import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
+import { until } from "../support/polling.ts";
 import { freePort, runMayfly, startServer } from "../support/servers/server.ts";
-import { infoNumber, readInfo, until } from "../support/servers/server_numbers.ts";
+import { infoNumber, readInfo } from "../support/servers/server_numbers.ts";
 
 const TMPFS = needsTmpfs();
 const DISK_MIB = 48;

@@ -4,10 +4,10 @@
 // MAYFLY_TEST_SEED determines when the servers are killed.
 
 import assert from "node:assert/strict";
+import { until } from "../support/polling.ts";
 import { DataDirectory } from "../support/servers/data_directory.ts";
 import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
 import { startServer } from "../support/servers/server.ts";
-import { until } from "../support/servers/server_numbers.ts";
 import { randomFrom } from "../support/store/store_access.ts";
 import { SEED } from "../support/seed.ts";
 

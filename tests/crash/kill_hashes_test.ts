@@ -1,10 +1,10 @@
 // Hashes across a kill: acknowledged fields survive, old fields do not return, and large hashes
 // survive RENAME and COPY.
 import assert from "node:assert/strict";
+import { until } from "../support/polling.ts";
 import { DataDirectory, wholeState } from "../support/servers/data_directory.ts";
 import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
 import { startServer } from "../support/servers/server.ts";
-import { until } from "../support/servers/server_numbers.ts";
 
 const LARGE_FIELDS = 100_000;
 const FIELDS_PER_COMMAND = 5000;

@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { needs, needsAll, needsLinux } from "../support/needs.ts";
 import { connect, plain, type RespClient } from "../support/clients/resp_client.ts";
+import { until } from "../support/polling.ts";
 import { startServer } from "../support/servers/server.ts";
-import { until } from "../support/servers/server_numbers.ts";
 
 /** The number of extra clients that are waiting for a descriptor to become free. */
 const CLIENTS_WAITING = 20;

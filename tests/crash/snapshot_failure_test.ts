@@ -4,8 +4,9 @@
 import assert from "node:assert/strict";
 import { snapshotName } from "../../src/wal/files/segment.ts";
 import { connect, plain } from "../support/clients/resp_client.ts";
+import { until } from "../support/polling.ts";
 import { startServer } from "../support/servers/server.ts";
-import { readInfo, until } from "../support/servers/server_numbers.ts";
+import { readInfo } from "../support/servers/server_numbers.ts";
 
 Deno.test("INFO reports a failed first snapshot, a successful one, and a later failure", async () => {
   const dataDir = Deno.makeTempDirSync({ prefix: "mayfly-snapshot-" });

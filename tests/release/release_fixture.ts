@@ -6,7 +6,8 @@
 
 import assert from "node:assert/strict";
 import { resolve } from "node:path";
-import { ask, fill, groupsOf, NodeGroup, until } from "../support/servers/node_group.ts";
+import { until } from "../support/polling.ts";
+import { ask, fill, groupsOf, NodeGroup } from "../support/servers/node_group.ts";
 import {
   clusterCase,
   type Placement,
@@ -75,7 +76,7 @@ async function writeStreams(mainPath: string, path: string): Promise<void> {
     assert.equal(await ask(source, "CLUSTER", "GIVE", "2", slots), "+OK");
     await until(
       "the slots move",
-      async () => (await groupsOf(source)).includes(`2: ${all}`) || undefined,
+      async () => (await groupsOf(source)).includes(`2: ${all}`),
     );
     await new Promise((resolve) => setTimeout(resolve, 1000));
   }

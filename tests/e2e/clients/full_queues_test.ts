@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { Queue, Worker } from "bullmq";
+import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { needs } from "../../support/needs.ts";
-import { until } from "../../support/servers/node_group.ts";
 import { connect } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 
@@ -69,7 +69,7 @@ async function untilAllRan(accepted: readonly number[], ran: ReadonlySet<number>
   for (let left = missing().length; left > 0; left = missing().length) {
     await until(
       () => `the other ${left} of ${accepted.length} jobs run: ${missing()}`,
-      () => Promise.resolve(missing().length < left || undefined),
+      () => Promise.resolve(missing().length < left),
     );
   }
 }
@@ -109,7 +109,7 @@ Deno.test({
       // Meanwhile it promotes the delayed jobs at full memory.
       await new Promise((resolve) => setTimeout(resolve, 1500));
       await server.command("DEL", "ballast");
-      await until("some jobs run", () => Promise.resolve(ran.size > 50 || undefined));
+      await until("some jobs run", () => Promise.resolve(ran.size > 50));
       await server.restart();
       await untilAllRan(accepted, ran);
       console.log(`${accepted.length} jobs`);

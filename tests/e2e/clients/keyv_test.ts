@@ -4,9 +4,8 @@ import KeyvRedis from "@keyv/redis";
 import { createCache } from "cache-manager";
 import { Keyv } from "keyv";
 import { connect, plain } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
-
-const WAIT_MS = 10_000;
 
 function keyvOf(server: RunningServer, RESP: 2 | 3): Keyv {
   const store = new KeyvRedis({ RESP, url: `redis://127.0.0.1:${server.port}` });
@@ -35,7 +34,7 @@ for (const version of [2, 3] as const) {
       assert.ok(plain(await client.command("PTTL", name)) as number > 50_000);
       await client.command("SET", "other", "stays");
       await keyv.set("soon", 1, 50);
-      await until(async () => await keyv.get("soon") === undefined);
+      await until("the key expires", async () => await keyv.get("soon") === undefined);
       await keyv.clear();
       assert.equal(await keyv.get("k"), undefined);
       assert.equal(plain(await client.command("GET", "other")), "stays");
@@ -64,9 +63,4 @@ for (const version of [2, 3] as const) {
       await cache.disconnect();
     }
   });
-}
-
-async function until(holds: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + WAIT_MS;
-  while (!await holds()) assert.ok(performance.now() < deadlineMs, "it never came to hold");
 }

@@ -9,8 +9,8 @@ import { createClient } from "redis";
 import { Server } from "socket.io";
 import { io } from "socket.io-client";
 import { connect } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
-import { until } from "../../support/servers/server_numbers.ts";
 
 Deno.test("node-redis answers repeated reads out of its cache, and drops what others change", async () => {
   await using server = await startServer({ workers: 2 });

@@ -2,16 +2,10 @@
 // The tools on a real cluster of several groups: export, import, backup, restore and resharding.
 import assert from "node:assert/strict";
 import { VERSION } from "../../../src/version.ts";
+import { until } from "../../support/polling.ts";
 import { wholeState } from "../../support/servers/data_directory.ts";
 import { needs } from "../../support/needs.ts";
-import {
-  ask,
-  fill,
-  groupsOf,
-  NodeGroup,
-  until,
-  untilReply,
-} from "../../support/servers/node_group.ts";
+import { ask, fill, groupsOf, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { startRedisCluster } from "../../support/servers/redis_cluster.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
@@ -108,7 +102,7 @@ Deno.test("the tools cover a whole cluster", needs("nats-server", "redis-server"
     await tool(first, "cluster", "remove-group", "2");
     assert.equal(await ask(first, "CLUSTER", "GIVE", "2", "0-99"), "+OK");
     await until("the offer is withdrawn", async () => {
-      return !/migrating/.test(await tool(first, "cluster", "status")) || undefined;
+      return !/migrating/.test(await tool(first, "cluster", "status"));
     });
     assert.deepEqual([await ask(first, "DBSIZE"), await ask(second, "DBSIZE")], [KEYS, 0]);
     await writeAllKinds(first);
@@ -157,7 +151,7 @@ Deno.test("the tools cover a whole cluster", needs("nats-server", "redis-server"
     const slots = `${await groupsOf(first)}`;
     await until(
       "the slots are the same",
-      async () => `${await groupsOf(owner)}` === slots || undefined,
+      async () => `${await groupsOf(owner)}` === slots,
     );
     await group.kill(restored[1]);
     await using alone = await startServer({

@@ -6,8 +6,9 @@ import { Queue, Worker } from "bullmq";
 import { Redis } from "ioredis";
 import { LineClient, NodeClusterClient } from "../../support/clients/cluster_clients.ts";
 import { needs, needsAll, needsPythonModule, pythonWith } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
 import { openStreams } from "../../support/servers/nats_servers.ts";
-import { ask, NodeGroup, until, untilReply } from "../../support/servers/node_group.ts";
+import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import type { RunningServer } from "../../support/servers/server.ts";
 
@@ -79,7 +80,7 @@ Deno.test({
     await using nodeRedis = new NodeClusterClient(old.port);
     const useAll = async (text: string) => {
       await queue.add(text, {});
-      await until("BullMQ runs the job", () => Promise.resolve(done.has(text) || undefined));
+      await until("BullMQ runs the job", () => Promise.resolve(done.has(text)));
       for (const client of [celery, sidekiq]) assert.equal(await client.ask(text), text);
       await until(
         "node-redis writes",

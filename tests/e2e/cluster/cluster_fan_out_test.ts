@@ -2,7 +2,8 @@
 // Search commands in a cluster with two shard groups, compared with a standalone server that has the same keys.
 import assert from "node:assert/strict";
 import { needs } from "../../support/needs.ts";
-import { ask, groupsOf, NodeGroup, until } from "../../support/servers/node_group.ts";
+import { until } from "../../support/polling.ts";
+import { ask, groupsOf, NodeGroup } from "../../support/servers/node_group.ts";
 import { type Argument, connect, plain } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 import { bytesOf } from "../../support/data/synthetic_vectors.ts";
@@ -64,13 +65,13 @@ Deno.test("searches cover all shard groups, also while slots move, and fail if a
   await cluster.primary([second]);
   await until(
     "the groups know each other",
-    async () => (await groupsOf(first)).length === 2 || undefined,
+    async () => (await groupsOf(first)).length === 2,
   );
   assert.equal(await ask(first, "CLUSTER", "GIVE", "2", "0-8191"), "+OK");
   await until("the slots have moved", async () => {
     assert.deepEqual(await askAll(first, [["FT.SEARCH", "i", "*", "LIMIT", "0", "0"]]), [[COUNT]]);
     const sizes = await Promise.all([first, second].map((node) => ask(node, "DBSIZE"))) as number[];
-    return sizes[0] + sizes[1] === COUNT && sizes[1] > COUNT * 0.4 || undefined;
+    return sizes[0] + sizes[1] === COUNT && sizes[1] > COUNT * 0.4;
   });
   for (const node of [first, second]) assert.deepEqual(await askAll(node, QUERIES), expected);
   const info = await ask(second, "FT.INFO", "i") as unknown[];

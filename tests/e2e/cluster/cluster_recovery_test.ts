@@ -1,6 +1,7 @@
 // suite: long
 // Real nodes whose NATS server loses records, loses its store, rejects the login or goes away.
 import assert from "node:assert/strict";
+import { until } from "../../support/polling.ts";
 import { openStreams } from "../../support/servers/nats_servers.ts";
 import { needs } from "../../support/needs.ts";
 import {
@@ -9,7 +10,6 @@ import {
   fill,
   groupsOf,
   NodeGroup,
-  until,
   untilReply,
 } from "../../support/servers/node_group.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
@@ -73,11 +73,11 @@ async function lostStore(): Promise<void> {
   await untilReply(second, /role:master[^]*cluster_epoch:2/, "INFO", "replication");
   await untilReply(first, /cluster_epoch:2/, "INFO", "replication");
   const fresh = await group.add();
-  await until("all nodes serve again", async () => `${await sizes()}` === `${before}` || undefined);
+  await until("all nodes serve again", async () => `${await sizes()}` === `${before}`);
   assert.equal(await ask(fresh, "DBSIZE"), before[0]);
   await until(
     "the slots have kept their owners",
-    async () => `${await groupsOf(fresh)}` === "1: 1000-16383,2: 0-999" || undefined,
+    async () => `${await groupsOf(fresh)}` === "1: 1000-16383,2: 0-999",
   );
 }
 

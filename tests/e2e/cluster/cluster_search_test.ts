@@ -1,7 +1,8 @@
 // Search indexes in a group of real nodes: every node finds what the primary has taken, before and after it led itself.
 import assert from "node:assert/strict";
 import { needs } from "../../support/needs.ts";
-import { ask, NodeGroup, until } from "../../support/servers/node_group.ts";
+import { until } from "../../support/polling.ts";
+import { ask, NodeGroup } from "../../support/servers/node_group.ts";
 import type { RunningServer } from "../../support/servers/server.ts";
 
 async function find(node: RunningServer): Promise<string[]> {
@@ -14,7 +15,7 @@ async function addAnd(to: RunningServer, key: string, seen: RunningServer, all: 
   assert.equal(await ask(to, "HSET", key, "field", "value"), 1);
   await until(
     `${all} are found`,
-    async () => String(await find(seen)) === String(all) || undefined,
+    async () => String(await find(seen)) === String(all),
   );
 }
 
@@ -27,7 +28,7 @@ Deno.test({
     const first = await group.primary(), second = await group.add();
     assert.equal(await ask(first, "FT.CREATE", "i", "SCHEMA", "field", "TAG"), "+OK");
     await until("the index follows", async () => {
-      return (await ask(second, "FT._LIST") as string[]).length === 1 || undefined;
+      return (await ask(second, "FT._LIST") as string[]).length === 1;
     });
     assert.deepEqual(await find(second), []);
     await addAnd(first, "a", second, ["a"]);

@@ -2,6 +2,7 @@
 // Real nodes on NATS servers with storage limits, TLS and a domain, and with one of three servers down.
 import assert from "node:assert/strict";
 import { nkeys } from "@nats-io/transport-node";
+import { until } from "../../support/polling.ts";
 import { makeCertificates } from "../../support/servers/certificates.ts";
 import { NatsServers, openStreams } from "../../support/servers/nats_servers.ts";
 import { needs } from "../../support/needs.ts";
@@ -10,7 +11,6 @@ import {
   concurrently,
   fill,
   NodeGroup,
-  until,
   untilReply,
   WAIT_MS,
 } from "../../support/servers/node_group.ts";
@@ -43,7 +43,7 @@ async function serverLimit(): Promise<void> {
   const node = await group.primary([await group.add()]);
   await until("the interrupted upload is deleted", async () => {
     const { state } = await streams.manager.streams.info(SNAPSHOTS);
-    return state.bytes < 1000 || undefined;
+    return state.bytes < 1000;
   });
   await overwrite(node, 60);
   await fillUp(node);
@@ -157,7 +157,7 @@ async function serverDown(): Promise<void> {
     const copies = all.map(({ cluster }) =>
       cluster?.replicas?.filter(({ current }) => current).length
     );
-    return `${copies}` === "2,2" || undefined;
+    return `${copies}` === "2,2";
   });
   await group.nats.kill(2, "SIGTERM");
   await untilReply(node, /^\+OK$/, "SAVE");

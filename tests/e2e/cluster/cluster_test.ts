@@ -14,14 +14,8 @@ import {
   writeUntilEnd,
 } from "../../support/clients/cluster_writers.ts";
 import { needs, needsPythonModule } from "../../support/needs.ts";
-import {
-  ask,
-  groupsOf,
-  NodeGroup,
-  until,
-  untilReply,
-  WAIT_MS,
-} from "../../support/servers/node_group.ts";
+import { until } from "../../support/polling.ts";
+import { ask, groupsOf, NodeGroup, untilReply, WAIT_MS } from "../../support/servers/node_group.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 
@@ -105,7 +99,7 @@ Deno.test({
     const untilMoved = (slots: string) =>
       until(
         () => `group 2 has ${slots}\n${group.output}`,
-        async () => (await groupsOf(other)).includes(`2: ${slots}`) || undefined,
+        async () => (await groupsOf(other)).includes(`2: ${slots}`),
       );
 
     await test.step("a replica names its primary, and shows what was answered at ALL", async () => {
@@ -114,7 +108,7 @@ Deno.test({
       assert.equal((await fetch(url, { method: "PUT", body: "hello" })).status, 201);
       await until("the replica names its primary", async () => {
         const info = String(await ask(second, "INFO", "replication"));
-        return info.includes(`master_port:${first.port}\r`) || undefined;
+        return info.includes(`master_port:${first.port}\r`);
       });
       await writeAtAll(first, second);
       const slot = String(await ask(first, "CLUSTER", "KEYSLOT", "hash"));
@@ -141,7 +135,7 @@ Deno.test({
     await test.step("slots move while clients write, who do not notice", async () => {
       await until(
         "the groups know each other",
-        async () => (await groupsOf(first)).length === 2 || undefined,
+        async () => (await groupsOf(first)).length === 2,
       );
       const waiting = await connect(first.port, { timeoutMs: WAIT_MS }), list = "{18}list";
       const sent = waiting.command("BLPOP", list, "0");
@@ -244,7 +238,7 @@ Deno.test({
       // Its snapshot was made between the moves: the first of them it hears of from the other group's primary.
       await until(
         "the new node knows where all slots are",
-        async () => (await groupsOf(third)).join() === "1: 3001-16383,2: 0-3000" || undefined,
+        async () => (await groupsOf(third)).join() === "1: 3001-16383,2: 0-3000",
       );
       const moved = await ask(other, "DBSIZE");
       assert.ok(Number(moved) > 0 && Number(moved) < KEYS, `${moved} keys have moved`);

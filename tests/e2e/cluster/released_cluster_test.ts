@@ -2,7 +2,8 @@
 // The JetStream data that a released version has written opens intact.
 import assert from "node:assert/strict";
 import { needs } from "../../support/needs.ts";
-import { ask, groupsOf, NodeGroup, until, untilReply } from "../../support/servers/node_group.ts";
+import { until } from "../../support/polling.ts";
+import { ask, groupsOf, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { checkClusterDataset, RELEASES } from "../../support/data/release_dataset.ts";
 import { connect } from "../../support/clients/resp_client.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
@@ -44,7 +45,7 @@ for (const release of RELEASES) {
 
       await until(
         "the groups have their slots",
-        async () => `${await groupsOf(sharded[0])}` === "1: 2000-16383,2: 0-1999" || undefined,
+        async () => `${await groupsOf(sharded[0])}` === "1: 2000-16383,2: 0-1999",
       );
       const sizes = await Promise.all(sharded.map((each) => ask(each, "DBSIZE"))) as number[];
       assert.ok(sizes[1] > 0 && sizes[0] + sizes[1] === 200, `${sizes}`);

@@ -1,10 +1,11 @@
 // Expiry as clients see it: a storm of keys that expire at one moment, what is told of it, times by rule, and all of
 // that with a log under it and the server killed.
 import assert from "node:assert/strict";
+import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
-import { infoNumber, readInfo, readStats, until } from "../../support/servers/server_numbers.ts";
+import { infoNumber, readInfo, readStats } from "../../support/servers/server_numbers.ts";
 
 const STORM_KEYS = 30_000;
 const BATCH = 1000;

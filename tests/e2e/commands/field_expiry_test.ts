@@ -1,7 +1,7 @@
 // Fields that end before their hash does, as clients see them go: by reads, by writes, in the background, and moved.
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
-import { until } from "../../support/servers/server_numbers.ts";
+import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
 
 const SOON_MS = 60;

@@ -1,7 +1,7 @@
 // A real server: indexes on JSON, cursors, FT.HYBRID, and search in transactions, in scripts and at full memory.
 import assert from "node:assert/strict";
+import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { until } from "../../support/servers/node_group.ts";
 import { type Argument, connect, plain } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { bytesOf, syntheticVectors } from "../../support/data/synthetic_vectors.ts";
@@ -134,7 +134,7 @@ Deno.test("cursors work from any connection, and FT.HYBRID fuses two rankings", 
   await ask("FT.AGGREGATE i * WITHCURSOR COUNT 1 MAXIDLE 1");
   await until(
     "the idle cursor expires",
-    async () => String(await info("cursor_stats")) === "index_total,0" || undefined,
+    async () => String(await info("cursor_stats")) === "index_total,0",
   );
 
   const hybrid = async (words: string) =>
@@ -199,11 +199,11 @@ Deno.test("[long] an index under eviction stays within maxmemory, and finds each
   }));
   await until(
     "all vectors are linked",
-    async () => await info("unlinked_vectors") === 0 || undefined,
+    async () => await info("unlinked_vectors") === 0,
   );
   await until(
     "the index has the keys that remain",
-    async () => await info("num_docs") === await ask("DBSIZE") || undefined,
+    async () => await info("num_docs") === await ask("DBSIZE"),
   );
   assert.ok(
     Number(await ask("DBSIZE")) < 12_000 && Number(await info("total_index_memory_sz_mb")) > 2,

@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { SocketPeer } from "../../support/clients/http_client.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
-import { readInfo, until } from "../../support/servers/server_numbers.ts";
+import { readInfo } from "../../support/servers/server_numbers.ts";
 
 async function subscribed(port: number, ...channels: string[]): Promise<RespClient> {
   const client = await connect(port);

@@ -10,8 +10,9 @@ import {
   type Reply,
   type RespClient,
 } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
-import { readInfo, until } from "../../support/servers/server_numbers.ts";
+import { readInfo } from "../../support/servers/server_numbers.ts";
 
 const decoder = new TextDecoder();
 

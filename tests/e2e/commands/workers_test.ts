@@ -8,8 +8,9 @@ import {
   plain,
   type RespClient,
 } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
-import { readInfo, readStats, until } from "../../support/servers/server_numbers.ts";
+import { readInfo, readStats } from "../../support/servers/server_numbers.ts";
 
 const WORKERS = 2;
 const POOL = 8 * WORKERS;

@@ -1,9 +1,10 @@
 // The figures per prefix and per index: on the Inference page, in INFO and in /metrics.
 import assert from "node:assert/strict";
 import { TestBrowser } from "../../support/clients/browser.ts";
-import { rowsOf, until, untilText } from "../../support/clients/dashboard_page.ts";
+import { rowsOf, untilText } from "../../support/clients/dashboard_page.ts";
 import { needs } from "../../support/needs.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
 
 async function createAndQueryIndex(client: RespClient, name: string): Promise<void> {

@@ -6,11 +6,11 @@ import {
   goTo,
   openKey,
   rowsOf,
-  until,
   untilText,
 } from "../../support/clients/dashboard_page.ts";
 import { needs } from "../../support/needs.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
 
 Deno.test({

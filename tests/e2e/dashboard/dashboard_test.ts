@@ -2,16 +2,11 @@
 import assert from "node:assert/strict";
 import axe from "axe-core";
 import { TestBrowser } from "../../support/clients/browser.ts";
-import {
-  goTo,
-  openKey,
-  runInConsole,
-  until,
-  untilText,
-} from "../../support/clients/dashboard_page.ts";
+import { goTo, openKey, runInConsole, untilText } from "../../support/clients/dashboard_page.ts";
 import { SocketPeer } from "../../support/clients/http_client.ts";
 import { needs } from "../../support/needs.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { freePort, startServer } from "../../support/servers/server.ts";
 
 /** Reads, writes and misses, a few hundred each second, until the function that it gives is called. */

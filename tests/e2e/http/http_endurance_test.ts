@@ -6,21 +6,13 @@ import { connect as connectSocket } from "node:net";
 import { SocketPeer } from "../../support/clients/http_client.ts";
 import { needs, needsAll, needsLinux } from "../../support/needs.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
 
-const WAIT_MS = 20_000;
 const HOSTNAME = "127.0.0.1";
 const UPGRADE = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n" +
   "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n";
 const WS_REQUEST = `GET /ws HTTP/1.1\r\nHost: localhost\r\n${UPGRADE}\r\n`;
-
-async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + WAIT_MS;
-  while (!await isSo()) {
-    assert.ok(performance.now() < deadlineMs, `${what} did not come to pass`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 
 /** The status of the answer to a request as it is sent, byte for byte. */
 async function statusOf(port: number, request: string): Promise<number> {

@@ -1,8 +1,9 @@
 // The limits on WebSocket messages, with a real server.
 import assert from "node:assert/strict";
 import { connect } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
-import { infoNumber, until } from "../../support/servers/server_numbers.ts";
+import { infoNumber } from "../../support/servers/server_numbers.ts";
 
 async function open(port: number) {
   const socket = new WebSocket(`ws://127.0.0.1:${port}/ws`);

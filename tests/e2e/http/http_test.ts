@@ -2,9 +2,8 @@
 import assert from "node:assert/strict";
 import { postCommand, SocketPeer } from "../../support/clients/http_client.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
-
-const WAIT_MS = 20_000;
 
 /** What the server sends until it closes, or until `isEnough`. */
 async function answerOf(
@@ -19,14 +18,6 @@ async function answerOf(
     text += decoder.decode(buffer.subarray(0, count), { stream: true });
   }
   return text;
-}
-
-async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + WAIT_MS;
-  while (!await isSo()) {
-    assert.ok(performance.now() < deadlineMs, `${what} did not come to pass`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
 }
 
 const send = (socket: Deno.TcpConn, text: string) => socket.write(new TextEncoder().encode(text));

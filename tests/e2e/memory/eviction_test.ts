@@ -1,6 +1,7 @@
 // A cache that is full and lets entries go: by each policy, with a log under it, when maxmemory is lowered, and
 // when a directory holds more than fits.
 import assert from "node:assert/strict";
+import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { payload } from "../../support/data/payload.ts";
 import {
@@ -10,7 +11,7 @@ import {
   type RespClient,
 } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
-import { infoNumber, until } from "../../support/servers/server_numbers.ts";
+import { infoNumber } from "../../support/servers/server_numbers.ts";
 
 const MIB = 1 << 20;
 const LEAST = ["--maxmemory", String(16 * MIB)];

@@ -2,10 +2,11 @@
 // maxmemory is lowered and raised, and compression switched, under clients that write: every write is stored, every value
 // whole, what is in use fits soon, and a kill leaves nothing else.
 import assert from "node:assert/strict";
+import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { type Argument, connect, plain } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
-import { readInfo, until } from "../../support/servers/server_numbers.ts";
+import { readInfo } from "../../support/servers/server_numbers.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
 import { SEED } from "../../support/seed.ts";
 

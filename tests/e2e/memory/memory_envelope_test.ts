@@ -1,12 +1,13 @@
 // suite: long
 // The manual's bound on peak RSS holds under the loads of `envelope_loads.ts`, and RSS falls back afterwards.
 import assert from "node:assert/strict";
+import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { LOADS, withClients } from "../../support/servers/envelope_loads.ts";
 import { needsLinux } from "../../support/needs.ts";
 import { connect, encodeCommand, plain } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
-import { until, untilInfo } from "../../support/servers/server_numbers.ts";
+import { untilInfo } from "../../support/servers/server_numbers.ts";
 
 const LINUX = needsLinux("/proc");
 const FORMULA = "128 MiB + 1.5 × maxmemory + workers × (64 MiB + 6 × B) + connections × 16 KiB + O";

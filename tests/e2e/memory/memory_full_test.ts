@@ -4,8 +4,9 @@
 import assert from "node:assert/strict";
 import { assertSameBytes, payload } from "../../support/data/payload.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
-import { infoNumber, readInfo, until, untilInfo } from "../../support/servers/server_numbers.ts";
+import { infoNumber, readInfo, untilInfo } from "../../support/servers/server_numbers.ts";
 
 const MIB = 1 << 20;
 const MAXMEMORY = 16 * MIB;

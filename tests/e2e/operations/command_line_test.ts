@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { FLAG_NAMES, flagTerm } from "../../../src/config/flags.ts";
 import { needsLinux, needsUnix } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
 import { runMayfly, type RunningServer, startServer } from "../../support/servers/server.ts";
 import { connect } from "../../support/clients/resp_client.ts";
 import { mayflyArguments, ROOT } from "../../support/servers/serve_task.ts";
@@ -11,22 +12,12 @@ import { mayflyArguments, ROOT } from "../../support/servers/serve_task.ts";
 const READY =
   /^ready: .*1 worker, maxmemory [\d.]+ [MGT]iB, dashboard http:\/\/127\.0\.0\.1:\d+\/$/;
 const PASSWORD = "open-sesame-4711";
-const WAIT_MS_MAX = 20_000;
-const POLL_MS = 20;
 
 /** Asserts one line on standard error, none on standard output, and nothing like a stack trace. */
 function assertOneLine(output: { stdout: string; stderr: string }): void {
   assert.equal(output.stdout, "");
   assert.match(output.stderr, /^mayfly: [^\n]+\n$/);
   assert.doesNotMatch(output.stderr, /\.ts:\d|\n\s+at |Uncaught/);
-}
-
-async function until(what: string, holds: () => boolean): Promise<void> {
-  const deadline = performance.now() + WAIT_MS_MAX;
-  while (!holds()) {
-    assert.ok(performance.now() < deadline, `not within ${WAIT_MS_MAX} ms: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
 }
 
 function listenAnywhere(): { port: number; close(): void } {

@@ -2,12 +2,13 @@
 // worker at once with its error and exit code 70.
 
 import assert from "node:assert/strict";
+import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { needsUnix } from "../../support/needs.ts";
 import { assertSameBytes, payload } from "../../support/data/payload.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
-import { infoNumber, until, untilInfo } from "../../support/servers/server_numbers.ts";
+import { infoNumber, untilInfo } from "../../support/servers/server_numbers.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 
 const EXIT_MS_MAX = 10_000;

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import {
   infoNumber,
   readInfo,
   ServerInfo,
-  until,
   untilInfo,
 } from "../../support/servers/server_numbers.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";

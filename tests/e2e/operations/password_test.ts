@@ -4,8 +4,9 @@
 import assert from "node:assert/strict";
 import { needsPlatform } from "../../support/needs.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
-import { infoNumber, until } from "../../support/servers/server_numbers.ts";
+import { infoNumber } from "../../support/servers/server_numbers.ts";
 
 const PASSWORD = "correct-horse-0815";
 const NO_AUTH = "-NOAUTH Authentication required.";

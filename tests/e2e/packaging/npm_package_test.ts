@@ -7,11 +7,9 @@ import { runtimeFlags } from "../../../tools/build/runtime_flags.ts";
 import { currentBundle, filesIn } from "../../../tools/build/server_bundle.ts";
 import { needs, needsAll, needsUnix } from "../../support/needs.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 import { freePort } from "../../support/servers/server.ts";
-
-const TIMEOUT_MS = 60_000;
-const PROBE_PAUSE_MS = 50;
 
 Deno.test("package.json has this version, and the runtime that the tests run with", async () => {
   const { version, dependencies, optionalDependencies, scripts } = JSON.parse(
@@ -83,7 +81,7 @@ async function serve(
   let ended = false;
   const status = started.status.finally(() => ended = true);
   try {
-    await until(async () => {
+    await until("the server answers", async () => {
       assert.ok(!ended, "the server ended");
       return await answers(port);
     });
@@ -92,16 +90,8 @@ async function serve(
     if (!ended) started.kill("SIGTERM");
   }
   const end = { ...await status };
-  await until(async () => !await answers(port));
+  await until("the server ends after SIGTERM", async () => !await answers(port));
   return end;
-}
-
-async function until(isSo: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + TIMEOUT_MS;
-  while (!await isSo()) {
-    assert.ok(performance.now() < deadlineMs, "the server does not answer, or outlives SIGTERM");
-    await new Promise((resolve) => setTimeout(resolve, PROBE_PAUSE_MS));
-  }
 }
 
 async function answers(port: number): Promise<boolean> {

@@ -3,11 +3,12 @@
 // listener just as those systems do.
 import assert from "node:assert/strict";
 import { connect as connectTls } from "node:tls";
+import { until } from "../../support/polling.ts";
 import { makeCertificates, renewCertificate } from "../../support/servers/certificates.ts";
 import { needs, needsLinux } from "../../support/needs.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { freePort, runMayfly, startServer } from "../../support/servers/server.ts";
-import { readStats, until } from "../../support/servers/server_numbers.ts";
+import { readStats } from "../../support/servers/server_numbers.ts";
 
 const WORKERS = 3;
 

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
+import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
-import { readInfo, until } from "../../support/servers/server_numbers.ts";
+import { readInfo } from "../../support/servers/server_numbers.ts";
 
 Deno.test("CLIENT PAUSE holds commands of all workers until CLIENT UNPAUSE, and loses none", async () => {
   await using server = await startServer({ workers: 2 });

@@ -2,12 +2,13 @@
 
 import assert from "node:assert/strict";
 import net from "node:net";
+import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { needsLinux, needsPlatform, needsUnix } from "../../support/needs.ts";
 import { connect, plain, RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { socketTimer } from "../../support/servers/socket_timer.ts";
-import { infoNumber, readInfo, until, untilInfo } from "../../support/servers/server_numbers.ts";
+import { infoNumber, readInfo, untilInfo } from "../../support/servers/server_numbers.ts";
 
 const IDLE_COUNT = 10_000;
 /** Both ends of every connection, here and in the server, and what else a process has open. */

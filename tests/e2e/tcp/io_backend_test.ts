@@ -4,8 +4,9 @@ import { LIBC_PATHS } from "../../../src/runtime/libc.ts";
 import { needsLinux } from "../../support/needs.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { serverPermissions } from "../../../tools/build/runtime_flags.ts";
+import { until } from "../../support/polling.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
-import { readInfo, until } from "../../support/servers/server_numbers.ts";
+import { readInfo } from "../../support/servers/server_numbers.ts";
 
 const MIB = 2 ** 20;
 

@@ -1,17 +1,7 @@
 // Steps that the dashboard's browser tests share.
 import assert from "node:assert/strict";
 import type { Locator, Page } from "playwright-core";
-
-const WAIT_MS = 20_000;
-const POLL_MS = 50;
-
-export async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + WAIT_MS;
-  while (!await isSo()) {
-    assert.ok(performance.now() < deadlineMs, `timed out waiting for ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
-}
+import { until } from "../polling.ts";
 
 export async function untilText(place: Locator, pattern: RegExp): Promise<string> {
   let text = "";

@@ -23,21 +23,13 @@ import {
 } from "../../../src/process/shared_cluster_state.ts";
 import type { Store } from "../../../src/store/store.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
+import { until } from "../polling.ts";
 import { EnginePath } from "./engine_path.ts";
 import { SimulatedDisk } from "../faults/simulated_disk.ts";
 
 const RING_BYTES = 2 ** 20;
 const RECORD_BYTES_MAX = 100_000;
 const KEY_BYTES_MAX = 1024;
-/** Some milliseconds each. Not by the clock: while a busy machine holds the test up, the nodes get no further either. */
-const LOOKS_MAX = 5000;
-
-export async function until(what: string, isSo: () => boolean): Promise<void> {
-  for (let looks = 0; !isSo(); looks++) {
-    if (looks === LOOKS_MAX) throw new Error(`not after ${LOOKS_MAX} looks: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 2));
-  }
-}
 
 /** A log that never fails. */
 class ListLog implements ReplicationLog {
@@ -217,9 +209,9 @@ export class LocalNode {
   }
 
   /** Resolves once all of this node's writes are committed. */
-  committed(): Promise<void> {
+  async committed(): Promise<void> {
     const { tail } = this.#ring;
-    return until("the writes are committed", () => this.#ring.isSynced(tail));
+    await until("the writes are committed", () => this.#ring.isSynced(tail));
   }
 
   /** Replies to lines of text, which run at once. */

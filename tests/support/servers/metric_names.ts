@@ -1,7 +1,8 @@
 // The names under which a server reports its metrics, with all optional parts of a standalone server in use.
 import { connect, plain } from "../clients/resp_client.ts";
+import { until } from "../polling.ts";
 import { type ServerOptions, startServer } from "./server.ts";
-import { readStats, until } from "./server_numbers.ts";
+import { readStats } from "./server_numbers.ts";
 
 /** INFO names include their section and fields, and Prometheus names their type and labels. */
 export async function metricNames(options: ServerOptions = {}): Promise<Record<string, string[]>> {

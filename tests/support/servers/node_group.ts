@@ -1,4 +1,5 @@
 // A cluster of real nodes on a real nats-server. Each node has its own data directory.
+import { until } from "../polling.ts";
 import { type NatsConfig, NatsServers } from "./nats_servers.ts";
 import { connect, plain } from "../clients/resp_client.ts";
 import { type RunningServer, startServer } from "./server.ts";
@@ -82,21 +83,6 @@ export class NodeGroup implements AsyncDisposable {
   }
 }
 
-export async function until<Value>(
-  what: string | (() => string),
-  look: () => Promise<Value | undefined>,
-): Promise<Value> {
-  const endMs = performance.now() + WAIT_MS;
-  for (;;) {
-    const found = await look();
-    if (found !== undefined) return found;
-    if (performance.now() > endMs) {
-      throw new Error(`${typeof what === "string" ? what : what()}: not within ${WAIT_MS} ms`);
-    }
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-}
-
 export async function ask(node: { readonly port: number }, ...command: string[]): Promise<unknown> {
   const client = await connect(node.port, { timeoutMs: WAIT_MS });
   try {
@@ -117,7 +103,7 @@ export function untilReply(
     () => `${command[0]} gives ${reply}, not ${expected}\n${node.output?.().stderr ?? ""}`,
     async () => {
       reply = String(await ask(node, ...command).catch((error) => error));
-      return expected.test(reply) || undefined;
+      return expected.test(reply);
     },
   );
 }

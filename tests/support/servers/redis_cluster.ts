@@ -1,7 +1,8 @@
 // A real Redis Cluster on free ports, for comparisons.
 import { SLOTS } from "../../../src/bytes/slots.ts";
+import { until } from "../polling.ts";
 import { freePort } from "./free_port.ts";
-import { ask, until } from "./node_group.ts";
+import { ask } from "./node_group.ts";
 
 /** Starts `primaries` nodes with equal shares of the slots, and `replicas` replicas of the first. */
 export async function startRedisCluster(primaries: number, replicas = 0, program = "redis-server") {
@@ -29,7 +30,7 @@ export async function startRedisCluster(primaries: number, replicas = 0, program
   const untilAll = (some: typeof nodes, expected: RegExp, ...command: string[]) =>
     until(`Redis answers ${command} with ${expected}`, async () => {
       const replies = await Promise.all(some.map((node) => ask(node, ...command).catch(String)));
-      return replies.every((reply) => expected.test(`${reply}`)) || undefined;
+      return replies.every((reply) => expected.test(`${reply}`));
     });
   try {
     await untilAll(nodes, /PONG/, "PING");

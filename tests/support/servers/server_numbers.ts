@@ -3,9 +3,7 @@
 
 import assert from "node:assert/strict";
 import { plain, type RespClient } from "../clients/resp_client.ts";
-
-const UNTIL_MS_MAX = 15_000;
-const POLL_MS = 20;
+import { until } from "../polling.ts";
 
 /** INFO as name and value; numbers are read with `number()`. */
 export class ServerInfo {
@@ -51,27 +49,6 @@ export async function infoNumber(client: RespClient, name: string): Promise<numb
 /** STATS, parsed. */
 export async function readStats(client: RespClient): Promise<Record<string, unknown>> {
   return JSON.parse(plain(await client.command("STATS")) as string);
-}
-
-/**
- * Asks again and again until `holds` is true of what `look` gives, and gives that; throws with the
- * last of it after `timeoutMs`.
- */
-export async function until<Seen>(
-  what: string,
-  look: () => Seen | Promise<Seen>,
-  holds: (seen: Seen) => boolean,
-  timeoutMs: number = UNTIL_MS_MAX,
-): Promise<Seen> {
-  const deadlineMs = performance.now() + timeoutMs;
-  for (;;) {
-    const seen = await look();
-    if (holds(seen)) return seen;
-    if (performance.now() >= deadlineMs) {
-      throw new Error(`Not within ${timeoutMs} ms: ${what}: last seen ${JSON.stringify(seen)}`);
-    }
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
 }
 
 /** Waits until a number of INFO is `expected`, for what the server lets go of a moment later. */

@@ -7,7 +7,8 @@ import {
   SharedClusterState,
 } from "../../../src/process/shared_cluster_state.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
-import { LocalCluster, until } from "../../support/engine/local_node.ts";
+import { LocalCluster } from "../../support/engine/local_node.ts";
+import { until } from "../../support/polling.ts";
 
 // Waits on shared memory outlive a test.
 const OPTIONS = { sanitizeOps: false, sanitizeResources: false };

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { createInboxMemory, Inbox } from "../../../src/process/inbox.ts";
 import { InboxReader } from "../../../src/process/inbox_reader.ts";
 import { Outbox } from "../../../src/process/outbox.ts";
+import { until } from "../../support/polling.ts";
 
 const TOPIC = 1;
 
@@ -25,11 +26,6 @@ function open(inboxCount: number, inboxBytes = 1024) {
 }
 
 const bytesOf = (text: string) => new TextEncoder().encode(text);
-
-/** Resolves once `isSo()`. Its timers keep the event loop alive, which a wait in shared memory does not. */
-async function until(isSo: () => boolean): Promise<void> {
-  while (!isSo()) await new Promise((next) => setTimeout(next, 0));
-}
 
 Deno.test("Outbox.reserve() takes space in all inboxes or in none", () => {
   const { inboxes, outbox } = open(3);
@@ -54,7 +50,7 @@ Deno.test("Outbox.send() gives up after its time where a worker is busy, and lea
   assert.equal(await outbox.send([0, 1], TOPIC, long, 0), false);
   const waiting = outbox.send([0, 1], TOPIC, long, 60_000);
   for (const reader of readers) void reader.run();
-  await until(() => received[0].length === 1 && received[1].length === 65);
+  await until("the messages arrive", () => received[0].length === 1 && received[1].length === 65);
   assert.equal(await waiting, true);
   assert.deepEqual(received[0], ["x".repeat(3000)]);
   assert.deepEqual(received[1].slice(0, 64), Array.from({ length: 64 }, (_, i) => `${i}`));
@@ -68,7 +64,7 @@ Deno.test("Outbox.withdraw() of a long message that was begun leaves the next on
   const prepared = outbox.prepare([1], TOPIC, first, 60_000);
   void prepared.then(() => outbox.withdraw(1, first.length));
   void outbox.send([1], TOPIC, second, 60_000);
-  await until(() => received[1].length > 0);
+  await until("the messages arrive", () => received[1].length > 0);
   assert.equal(await prepared, true);
   assert.deepEqual(received[1], ["b".repeat(2001)]);
   readers[1].close();
@@ -89,7 +85,7 @@ Deno.test("InboxReader yields after a short time, however many messages there ar
   });
   for (let i = 0; i < 500; i++) await outbox.send([0], TOPIC, bytesOf("x"), 0);
   void reader.run();
-  await until(() => count === 500);
+  await until("all messages arrive", () => count === 500);
   reader.close();
   assert.ok(turns.length >= 15, `${turns}`);
   turns.reduce((before, now) => {

@@ -6,7 +6,7 @@ import {
   LogThreads,
   type LogThreadsOptions,
 } from "../../../src/process/wal_threads.ts";
-import { until } from "../../support/servers/server_numbers.ts";
+import { until } from "../../support/polling.ts";
 
 function open(isEmpty: boolean, canSpawn = () => true) {
   const threads = new Map<string, EventTarget>(), spawned: string[] = [];

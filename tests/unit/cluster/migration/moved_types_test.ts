@@ -1,7 +1,8 @@
 // suite: test
 // Values of all types move with their slots, whole, and with what belongs to them: times, scores, groups of readers.
 import assert from "node:assert/strict";
-import { LocalCluster, until } from "../../../support/engine/local_node.ts";
+import { LocalCluster } from "../../../support/engine/local_node.ts";
+import { until } from "../../../support/polling.ts";
 
 /** So many elements do not go in one piece. */
 const ELEMENTS = 3000;

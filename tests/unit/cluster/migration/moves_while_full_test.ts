@@ -3,9 +3,10 @@
 import assert from "node:assert/strict";
 import { slotOf } from "../../../../src/bytes/slots.ts";
 import { fill, holdTheSame, LocalClient } from "../../../support/engine/local_client.ts";
-import { LocalCluster, type LocalNode, until } from "../../../support/engine/local_node.ts";
+import { LocalCluster, type LocalNode } from "../../../support/engine/local_node.ts";
 import { ErrorReply, type Reply } from "../../../support/clients/reply_parser.ts";
 import { type Argument, plain } from "../../../support/clients/resp_client.ts";
+import { until } from "../../../support/polling.ts";
 import { randomFrom } from "../../../support/store/store_access.ts";
 import { SEED } from "../../../support/seed.ts";
 

@@ -2,7 +2,8 @@
 // Slots that move between two groups of whole nodes while their clients write: every key is where its slot is.
 import assert from "node:assert/strict";
 import { slotOf } from "../../../../src/bytes/slots.ts";
-import { LocalCluster, type LocalNode, until } from "../../../support/engine/local_node.ts";
+import { LocalCluster, type LocalNode } from "../../../support/engine/local_node.ts";
+import { until } from "../../../support/polling.ts";
 
 const KEYS = 400;
 const LAST_SLOT = 16_383;

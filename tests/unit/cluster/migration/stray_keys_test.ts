@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../../../src/bytes/slots.ts";
 import { SLOT_OWNED } from "../../../../src/cluster/migration/slot_table.ts";
-import { LocalCluster, type LocalNode, until } from "../../../support/engine/local_node.ts";
+import { LocalCluster, type LocalNode } from "../../../support/engine/local_node.ts";
+import { until } from "../../../support/polling.ts";
 
 // Waits on shared memory outlive a test.
 const OPTIONS = { sanitizeOps: false, sanitizeResources: false };

@@ -6,8 +6,9 @@ import type { MigrationRequest } from "../../../../src/cluster/migration/migrati
 import { SLOT_OWNED } from "../../../../src/cluster/migration/slot_table.ts";
 import { sleep } from "../../../../src/cluster/replication/sleep.ts";
 import { LocalClient } from "../../../support/engine/local_client.ts";
-import { LocalCluster, type LocalNode, until } from "../../../support/engine/local_node.ts";
+import { LocalCluster, type LocalNode } from "../../../support/engine/local_node.ts";
 import { plain } from "../../../support/clients/resp_client.ts";
+import { until } from "../../../support/polling.ts";
 
 // Waits on shared memory outlive a test.
 const OPTIONS = { sanitizeOps: false, sanitizeResources: false };

@@ -5,7 +5,8 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { commandSequences } from "../../../contract/random_commands.ts";
 import { fill, holdTheSame, latin1, LocalClient } from "../../../support/engine/local_client.ts";
-import { LocalCluster, type LocalNode, until } from "../../../support/engine/local_node.ts";
+import { LocalCluster, type LocalNode } from "../../../support/engine/local_node.ts";
+import { until } from "../../../support/polling.ts";
 import { randomFrom } from "../../../support/store/store_access.ts";
 import { SEED } from "../../../support/seed.ts";
 

@@ -5,7 +5,6 @@ import { HELD } from "../../../../src/process/slot_routes.ts";
 import { NODE_REPLICA } from "../../../../src/process/shared_cluster_state.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { ParkingClient } from "../../../support/engine/parking_client.ts";
-import { until } from "../../../support/servers/server_numbers.ts";
 import {
   connectNode,
   createBoard,
@@ -13,6 +12,7 @@ import {
   LocalPubSub,
   turn,
 } from "../../../support/engine/node_pair.ts";
+import { until } from "../../../support/polling.ts";
 
 function createPair(...flags: string[]) {
   const pubSub = new LocalPubSub();

@@ -11,10 +11,10 @@ import { parsedBytes } from "../../../../src/server/http/json/json_size.ts";
 import { firstIssue } from "../../../../src/server/http/json/json_validation.ts";
 import { ROUTES } from "../../../../src/server/http/routes.ts";
 import { CONSISTENCY_STRONG } from "../../../../src/session.ts";
-import { until } from "../../../support/servers/server_numbers.ts";
 import { ProcessState } from "../../../../src/config/settings.ts";
 import { COUNTER } from "../../../../src/telemetry/metrics.ts";
 import { HttpPath } from "../../../support/engine/http_path.ts";
+import { until } from "../../../support/polling.ts";
 
 const BEARER = { authorization: "Bearer secret" };
 const JSON_TYPE = { "content-type": "application/json" };

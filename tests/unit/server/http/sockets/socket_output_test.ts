@@ -5,8 +5,8 @@ import {
   HTTP_SOCKET_HANDED_BYTES_MAX,
 } from "../../../../../src/limits.ts";
 import { SocketOutput } from "../../../../../src/server/http/sockets/socket_output.ts";
+import { until } from "../../../../support/polling.ts";
 
-const WAIT_MS = 10_000;
 const HALF = "x".repeat(HTTP_SOCKET_HANDED_BYTES_MAX / 2);
 
 /** The part of a WebSocket that is used; it takes nothing by itself. */
@@ -30,14 +30,6 @@ class HeldSocket {
 function held(): { socket: HeldSocket; output: SocketOutput } {
   const socket = new HeldSocket();
   return { socket, output: new SocketOutput(socket as unknown as WebSocket) };
-}
-
-async function until(what: string, isSo: () => boolean): Promise<void> {
-  const deadlineMs = performance.now() + WAIT_MS;
-  while (!isSo()) {
-    assert.ok(performance.now() < deadlineMs, what);
-    await new Promise((resolve) => setTimeout(resolve, 1));
-  }
 }
 
 Deno.test("SocketOutput hands the runtime little at a time, in order, and tells of all", async () => {
