@@ -1,6 +1,7 @@
 // Cache rules: their syntax, and which one applies to a key.
 //
-// A rule is a prefix followed by options, as in `llm:* coalesce=3s max-age=1h`. Several rules simply follow each other.
+// A rule is a prefix followed by options, as in `llm:* coalesce=3s max-age=1h`. Several rules
+// simply follow each other.
 import { either } from "./flag_shapes.ts";
 import { spellingKey } from "./flag_spelling.ts";
 import { PREFIX_CHARACTERS_MAX, PREFIX_PATTERN, PrefixTable } from "./prefix_table.ts";
@@ -18,7 +19,10 @@ export interface CacheRule {
   fieldTtlMs: number;
   persists: boolean;
   evicts: boolean;
-  /** Clients share their connections through a pool, so a connection that holds a lease may wait too. */
+  /**
+   * Clients share their connections through a pool, so a connection that holds a lease may wait
+   * too.
+   */
   isPooled: boolean;
 }
 
@@ -47,7 +51,7 @@ const OPTION_NAMES = OPTIONS.join(", ");
 /** The rules of one version of the setting. */
 export class CacheRules extends PrefixTable<CacheRule> {
   static readonly NONE: CacheRules = new CacheRules([]);
-  /** Whether any rule changes what reads, writes or the evictor do. */
+  /** Whether any rule affects reads, writes or eviction. */
   readonly affectsReads: boolean;
   readonly affectsWrites: boolean;
   readonly affectsEviction: boolean;
@@ -63,7 +67,10 @@ export class CacheRules extends PrefixTable<CacheRule> {
     return this.all.map((rule) => rule.text).join(" ");
   }
 
-  /** The rules that apply to at least some keys of a namespace, which is "" for keys without a colon. */
+  /**
+   * The rules that apply to at least some keys of a namespace, which is "" for keys without a
+   * colon.
+   */
   ofNamespace(name: string): CacheRule[] {
     if (name === "") return this.all.filter(({ prefix }) => !prefix.includes(":"));
     const start = `${name}:`, bytes = new TextEncoder().encode(start);

@@ -1,14 +1,17 @@
-// client-output-buffer-limit: how much of its replies a client may leave unread, by the three classes of Redis. There are
-// no replicas here: their limits are remembered.
+// The parameter `client-output-buffer-limit`, with Redis's three client classes. The limits of
+// replicas are stored but have no effect.
 import { CLIENT_OUTPUT_BYTES_MIN } from "./flags.ts";
 import { LONG_MAX, parseLong, parseMemory } from "./value_kinds.ts";
 import type { Parameter } from "./parameter_kinds.ts";
 import { REPLICA_LIMITS_AT } from "./redis_parameters.ts";
 import type { Settings } from "./settings.ts";
 
-/** The most that the limit can be set to, which is none: a quarter of maxmemory is all that clients can leave together. */
+/**
+ * The largest limit, which stands for unlimited. All clients together are still limited to a
+ * quarter of maxmemory.
+ */
 const NO_LIMIT_BYTES = 1024 ** 4;
-/** By Redis's names, each with the numbers that come before it. */
+/** The client classes, in the order of CONFIG GET. */
 const NORMAL = 0;
 const REPLICA = 1;
 const SUBSCRIBER = 2;
@@ -20,7 +23,7 @@ const CLASSES: ReadonlyMap<string, number> = new Map([
 ]);
 const INVALID_NUMBER = "Error in hard, soft or soft_seconds setting in buffer limit configuration.";
 
-/** Hard limit, soft limit, and the seconds that a client may be past the soft one. */
+/** The hard limit, the soft limit, and the seconds that a client may stay above the soft limit. */
 type Limit = readonly [hardBytes: bigint, softBytes: bigint, softS: bigint];
 
 export function clientBufferLimits(settings: Settings): Parameter {
@@ -78,7 +81,7 @@ export function clientBufferLimits(settings: Settings): Parameter {
   };
 }
 
-/** The limits of the classes that `text` names, or why it is refused. */
+/** Returns the limits of the classes that `text` names, or an error message. */
 function parseLimits(text: string): Map<number, Limit> | string {
   const words = text.trim().split(/\s+/), limits = new Map<number, Limit>();
   if (words.length % 4 !== 0) return "Wrong number of arguments in buffer limit configuration.";
@@ -95,7 +98,7 @@ function parseLimits(text: string): Map<number, Limit> | string {
     ) {
       return INVALID_NUMBER;
     }
-    // Replies are looked at when this much was gathered, so that a smaller limit would not be kept.
+    // Output is checked only after this much has accumulated, so a lower limit would not hold.
     if (number === NORMAL && hard > 0n && hard < CLIENT_OUTPUT_BYTES_MIN) {
       return `the hard limit of normal clients must be 0 (unlimited) or at least ${CLIENT_OUTPUT_BYTES_MIN}`;
     }

@@ -1,4 +1,4 @@
-// The command line of `mayfly serve` to the text of each flag; it knows no values, and prints nothing itself.
+// Parses the command line of `mayfly serve` into the text of each flag, and builds its help.
 
 import { Argument, Command, CommanderError, Help, Option } from "commander";
 import { type Flag, FLAG_NAMES, type FlagName, FLAGS, flagTerm } from "./flags.ts";
@@ -15,19 +15,19 @@ const AFTER_FLAGS =
   "in the config file. Flags override variables, and variables override the file. " +
   "Other commands have their own flags: mayfly ping --help.";
 const EXAMPLES = ["mayfly --maxmemory 4gb", "mayfly import dump.rdb"];
-/** Flags that people type as commands. */
+/** Words that are accepted in place of these flags. */
 const FLAGS_OF_WORDS: ReadonlyMap<string, string> = new Map([
   ["help", "--help"],
   ["version", "--version"],
 ]);
 
-/** What a command line says: the texts given for each flag, what to print, or the error in one line. */
+/** A parsed command line: the text of each flag, a text to print, or a one-line error. */
 export type CommandLine =
   | { readonly texts: LineTexts }
   | { readonly print: string }
   | { readonly error: string };
 
-/** Reads any line; help is laid out for a terminal of `columns` characters, null without one. */
+/** Parses any command line. `columns` is the terminal's width for the help, or null without one. */
 export function readCommandLine(argv: readonly string[], columns: number | null): CommandLine {
   const spelled = spelledLine(argv);
   if ("error" in spelled) return spelled;
@@ -57,7 +57,7 @@ function programOf(print: (text: string) => void, columns: number): Command {
     )
     .addArgument(new Argument("[command]").choices(["serve"]).default("serve"))
     .configureHelp({
-      // They are run elsewhere: commander is to list them, and not to look for them among the words.
+      // Subcommands are dispatched elsewhere, so commander only lists them.
       visibleCommands: () =>
         Object.entries(SUBCOMMANDS).map(([name, help]) => new Command(name).description(help)),
       formatHelp: (command, help) =>
@@ -99,7 +99,7 @@ function optionOf(name: FlagName): Option {
   return option;
 }
 
-/** Commander's text in one line, with the next step. */
+/** Turns commander's error into one line that says what to do. */
 function errorLine(error: CommanderError, words: readonly string[]): string {
   const missing = /option '--([a-z-]+) /.exec(error.message);
   if (error.code === "commander.optionMissingArgument" && missing !== null) {
@@ -130,7 +130,7 @@ function errorLine(error: CommanderError, words: readonly string[]): string {
   return text;
 }
 
-/** What may have been meant by words that are neither a flag nor a value. */
+/** Suggests a correction for arguments that are neither flags nor values, or returns null. */
 function stepForWords(words: readonly string[]): string | null {
   for (const word of words) {
     const name = flagNamed(word.split("=", 1)[0]);

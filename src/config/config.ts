@@ -1,5 +1,5 @@
-// Turns what command line and environment say into a checked Config; it is pure: host facts, texts and
-// variables come in, a value or one line of error goes out, and nothing is read, printed or ended.
+// Builds a validated `Config` from the command line, the environment and the config file. It does
+// no I/O, and reports any error as one line.
 
 import { type Platform, platform } from "../runtime/platform.ts";
 import { counted } from "./counted.ts";
@@ -26,11 +26,13 @@ import {
 } from "./memory_budget.ts";
 import { hiddenTrouble, plainWord, quoted } from "./typed_text.ts";
 
-/** What main read from the machine. `memoryBytes`: the cgroup's grant if there is one, else all. */
+/**
+ * Facts about the machine. `memoryBytes` is the cgroup's limit if there is one, or else all memory.
+ */
 export interface HostFacts {
   readonly coreCount: number;
   readonly memoryBytes: number;
-  /** In a container that has no limit, or one that cannot be read, as those of cgroup v1. */
+  /** True in a container whose memory limit is unset or unreadable, as with cgroup v1. */
   readonly isLimitUnknown?: boolean;
   /** For tests; otherwise the platform of this process. */
   readonly platform?: Platform;
@@ -46,47 +48,51 @@ type ValueOf<Row> =
     : never)
   | (Row extends { readonly absent: infer Absent } ? Absent : never);
 
-/** What flags, variables and the file say, by the flags' table. */
+/** The parsed value of each flag, by its `field` name. */
 type Given = {
   readonly [Name in FlagName as FlagRows[Name]["field"]]: ValueOf<FlagRows[Name]>;
 };
 
-/** Everything that is decided at start. Plain data: it is sent to the workers as it is. */
+/** All settings as of startup. Plain data, because it is sent to the workers. */
 export interface Config extends Omit<Given, "memoryLimitBytes" | "workerCount"> {
   readonly workerCount: number;
-  /** What a maxmemory of 0 stands for. */
+  /** The value that a maxmemory of 0 stands for. */
   readonly maxmemoryDefaultBytes: number;
-  /** No maxmemory was given. */
+  /** True if maxmemory was not set. */
   readonly isMaxmemoryDefault: boolean;
   /** True if any of the hosts is not a loopback address. */
   readonly listensBeyondLoopback: boolean;
-  /** For the log at the start: what was read otherwise than the user may expect. */
+  /** Startup log messages about settings that may not work as the user expects. */
   readonly notices: readonly string[];
-  /** The same, to be logged as warnings. */
+  /** Like `notices`, but logged as warnings. */
   readonly warnings: readonly string[];
   readonly fileUsers: readonly FileUser[];
-  /** The password comes from a flag or a variable, and so overrides a `user default` line. */
+  /**
+   * True if the password comes from a flag or a variable, and so overrides a `user default` line.
+   */
   readonly isPasswordOverriding: boolean;
-  /** Set by main: `dataDir` as an absolute path. */
+  /** `dataDir` as an absolute path, set by the main thread. */
   readonly absoluteDataDir?: string;
-  /** What the file says by names that only CONFIG SET knows. */
+  /** The config file's parameters that have no flag. */
   readonly fileParameters: readonly FileParameter[];
 }
 
 /**
- * `error` is one line without a prefix, `isOfMachine` if the machine refuses what the command line says well.
+ * `error` is one line without a prefix. `isOfMachine` marks valid settings that this machine cannot
+ * satisfy.
  */
 type ParsedConfig =
   | { readonly ok: Config }
   | { readonly error: string; readonly isOfMachine?: true };
 
-/** Gives the text of the file that --config names. */
+/** Returns the text of the file that `--config` names. */
 type ReadFile = (
   path: string,
 ) => { readonly ok: string } | { readonly error: string; readonly isOfMachine?: true };
 
 /**
- * Flags win over variables, variables over the file, that over defaults; an empty variable counts as not given.
+ * Merges the settings. Flags override variables, which override the file, which overrides the
+ * defaults. An empty variable counts as unset.
  */
 export function parseConfig(
   line: LineTexts,
@@ -180,7 +186,7 @@ export function parseConfig(
   const trouble = portTrouble(settings) ?? tlsTrouble(settings) ?? clusterTrouble(settings);
   if (trouble !== null) return { error: trouble };
   const sizes = sizesFor(settings, memoryLimitBytes, facts, notices);
-  // The group's log is the one that counts.
+  // A cluster node persists to the replication log instead of a local WAL.
   const isPersistent = settings.isPersistent && settings.cluster === null;
   const listensBeyondLoopback = !settings.hosts.every(isLoopback);
   return {
@@ -200,7 +206,7 @@ export function parseConfig(
 
 type Settled = Omit<Given, "memoryLimitBytes">;
 
-/** Why the ports do not go together; null: they do. */
+/** Returns the error if two ports are equal or all are off, or else null. */
 function portTrouble({ port, httpPort, tlsPort, httpsPort, unixSocket }: Settled): string | null {
   const ports: [FlagName, number | null][] = [
     ["port", port],
@@ -238,7 +244,7 @@ function tlsTrouble(
     : "--tls-auth-clients applies only to --tls-port: turn --https-port off, or verify HTTPS clients in a proxy";
 }
 
-/** The value that a person meant, or why there is none; the error goes on from the setting's name. */
+/** Parses and validates a flag's text. An error is worded to follow the setting's name. */
 function readValue(flag: Flag<unknown>, text: string): { ok: unknown } | { error: string } {
   const meant = flag.isFree === true ? text : plainWord(text);
   const hidden = hiddenTrouble(meant);
@@ -257,7 +263,7 @@ type Sizes = Pick<
   "workerCount" | "maxmemoryBytes" | "maxmemoryDefaultBytes" | "isMaxmemoryDefault"
 >;
 
-/** Workers and cache as they are given, or as the machine bears them. */
+/** Returns the worker count and maxmemory, with defaults that fit the machine. */
 function sizesFor(
   given: Pick<Given, "workerCount" | "maxmemoryBytes">,
   limitBytes: number | null,

@@ -1,11 +1,11 @@
-// The text of a configuration file: a line for each setting, `name value`, `#` for comments; pure, no file is read.
+// The config file's parser. Each line is `name value`, and `#` starts a comment.
 import { type Flag, type FlagName, FLAGS } from "./flags.ts";
 import { type FileParameter, impliedSettings, meaningOf, nearestValue } from "./redis_file.ts";
 import { hasOnlyPathEscapes, QUOTED_VALUE, splitWords, unquote } from "./quoted_words.ts";
 import { flagNamed } from "./setting_names.ts";
 import { hiddenCharacter, hiddenTrouble, quoted } from "./typed_text.ts";
 
-/** A setting of the file and the number of its line, from 1. */
+/** A setting's text and its line number, counted from 1. */
 interface FileSetting {
   readonly text: string;
   readonly line: number;
@@ -19,7 +19,7 @@ export interface FileUser {
   readonly line: number;
 }
 
-/** What a file sets: flags, and parameters that only CONFIG SET knows. */
+/** The contents of a config file: flags, parameters that have no flag, and users. */
 interface FileTexts {
   readonly ok: FileSettings;
   readonly parameters: readonly FileParameter[];
@@ -28,15 +28,18 @@ interface FileTexts {
   readonly notices: readonly string[];
 }
 
-/** Settings that say where the file is cannot stand in it. */
+/** Flags that the file cannot set. */
 const NOT_IN_FILE: readonly FlagName[] = ["config"];
 
-/** Every end of a line that editors write: Unix, Windows, and the carriage return alone of old ones. */
+/** The line endings of Unix, Windows and classic Mac OS. */
 export const LINE_END = /(\r\n|\r|\n)/;
-/** Programs differ in whether these end a line. */
+/** Characters that only some programs treat as line endings. */
 const MAYBE_LINE_END = /[\v\f\x85\u2028\u2029]/;
 
-/** What the text sets, the last line of a name counts unless it may stand there several times; or the error with its line. */
+/**
+ * Parses a config file. The last line for a setting wins, unless the setting is repeatable. An
+ * error names its line.
+ */
 export function parseConfigFile(
   text: string,
 ): FileTexts | { readonly error: string } {
@@ -79,17 +82,17 @@ export function parseConfigFile(
   return { ok: settings, parameters, users, notices };
 }
 
-/** A line that sets something; its value is at `start..end`, without quotes. */
+/** A line that sets a flag. The value, without quotes, is at `[start, end)`. */
 interface SettingLine {
   readonly name: FlagName;
-  /** By the name that Redis has for it. */
+  /** Whether the line uses Redis's name for the setting. */
   readonly isRenamed: boolean;
   readonly value: string;
   readonly start: number;
   readonly end: number;
 }
 
-/** One that sets a parameter which only CONFIG SET knows. */
+/** A line that sets a parameter that has no flag. */
 interface ParameterLine {
   readonly parameter: string;
   readonly value: string;
@@ -97,8 +100,9 @@ interface ParameterLine {
 }
 
 /**
- * Null for a blank line or a comment. Also read are `name=value`, `name: value` and a comment behind a value; where that
- * could as well belong to a path or a password, the line is refused. No error shows a value.
+ * Parses one line. Returns null for a blank line or a comment. Also accepts `name=value`, `name:
+ * value` and trailing comments, but rejects them if they could be part of a path or password.
+ * Errors never show a value.
  */
 export function readLine(
   line: string,
@@ -117,7 +121,7 @@ export function readLine(
     return /^\s*(#|$)/.test(trimmed) ? null : { error: "expected a setting name" };
   }
   const [head, typed, parting] = match, own = flagNamed(typed);
-  // A mark at the line's beginning is left from files that were joined.
+  // Trimming ignores a leading byte order mark, which concatenated files may have.
   const hidden = hiddenTrouble(trimmed.trimStart());
   if (hidden !== null) return { error: `it ${hidden}` };
   if (typed.toLowerCase() === "user") {
@@ -167,7 +171,9 @@ export function readLine(
   return { name, isRenamed, value, start, end };
 }
 
-/** Where the value is in what follows the name; null if a free text leaves that open. */
+/**
+ * Returns the value's range in the text after the name, or null if free text makes it ambiguous.
+ */
 function valueOf(rest: string, isFree: boolean): { start: number; end: number } | null {
   // The second form is for a Windows path that ends with a backslash.
   const inQuotes = QUOTED_VALUE.exec(rest) ?? /^("[^"]*")(?:\s+#.*)?$/.exec(rest);

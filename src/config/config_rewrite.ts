@@ -1,4 +1,5 @@
-// CONFIG REWRITE: edits the text of a config file so that it loads the current settings. Comments, order and line endings stay.
+// CONFIG REWRITE: edits the text of a config file so that it loads the current settings. Comments,
+// order and line endings stay.
 import { COMPACT_BYTES_MIN, COMPACT_PERCENT } from "../limits.ts";
 import type { Config } from "./config.ts";
 import { LINE_END, readLine } from "./config_file.ts";
@@ -11,8 +12,8 @@ import { createSettingsMemory, Settings } from "./settings.ts";
 import { plainWord } from "./typed_text.ts";
 
 /**
- * Writes the values of flags. A flag without a line is appended, unless it has its default. `maxmemoryDefault` is what a
- * maxmemory of 0 stands for on this machine.
+ * Writes the values of flags. A flag without a line is appended, unless it has its default.
+ * `maxmemoryDefault` is what a maxmemory of 0 stands for on this machine.
  */
 export function rewriteConfigFile(
   text: string,
@@ -27,7 +28,8 @@ export function rewriteConfigFile(
     const value = left.get(read.name);
     if (value === undefined) continue;
     if ((FLAGS[read.name] as Flag<unknown>).isRepeatable === true) {
-      // A line stays if its value is still there. The others are removed, and new values are appended.
+      // A line stays if its value is still there. The others are removed, and new values are
+      // appended.
       const all = value.split("\n"), at = all.indexOf(read.value);
       if (at >= 0) left.set(read.name, all.toSpliced(at, 1).join("\n"));
       else parts.splice(i, 2, "", "");
@@ -46,8 +48,9 @@ export function rewriteConfigFile(
 }
 
 /**
- * Replaces the `user` lines with `lines`, which are in the format of ACL LIST. An unchanged default user is added only if the
- * file defines it, so that `requirepass` stays in effect. `passwordHash` is that of the password at startup.
+ * Replaces the `user` lines with `lines`, which are in the format of ACL LIST. An unchanged default
+ * user is added only if the file defines it, so that `requirepass` stays in effect. `passwordHash`
+ * is that of the password at startup.
  */
 export function rewriteUsers(
   text: string,
@@ -67,7 +70,7 @@ export function rewriteUsers(
   return withLines(kept, added, lineEnd);
 }
 
-/** Writes the parameters that have no flag, in the same way. `log` is null without a WAL on disk. */
+/** Like `rewriteConfigFile()`, for parameters that have no flag. `log` is null without a WAL. */
 export function rewriteParameters(
   text: string,
   config: Config,
@@ -76,7 +79,8 @@ export function rewriteParameters(
 ): string {
   const list = (of: Settings, log: LogSettings | null) =>
     withRedisParameters(listParameters(of, config, config.maxmemoryBytes, log), of);
-  // The settings of a restarted server before it applies these lines. It has read the rewritten flags by then.
+  // The settings of a restarted server before it applies these lines. It has read the rewritten
+  // flags by then.
   const { clientOutputBytesMax } = settings;
   const restarted = list(
     new Settings(createSettingsMemory({ ...config, clientOutputBytesMax })),
@@ -125,7 +129,10 @@ function withLines(text: string, lines: readonly string[], lineEnd: string): str
   return head + lines.map((line) => line + lineEnd).join("");
 }
 
-/** Returns the line that sets a flag. The value is quoted if it would otherwise be read differently, or looks like a comment. */
+/**
+ * Returns the line that sets a flag. The value is quoted if it would otherwise be read differently,
+ * or looks like a comment.
+ */
 function lineOf(name: FlagName, value: string): string {
   const plain = `${name} ${value}`, read = readLine(plain);
   if (read !== null && "name" in read && read.value === value && value[0] !== "#") return plain;

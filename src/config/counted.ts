@@ -1,6 +1,8 @@
-// Numbers with what they count, for messages; it knows no unit.
+// Pluralization for messages.
 
-/** `1 file`, `2 files`; `many` where an s is not enough: `counted(2, "entry", "entries")`. */
+/**
+ * Returns `1 file` or `2 files`. `many` is for irregular plurals: `counted(2, "entry", "entries")`.
+ */
 export function counted(count: number, one: string, many: string = `${one}s`): string {
   return `${count} ${count === 1 ? one : many}`;
 }

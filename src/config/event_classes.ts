@@ -1,9 +1,9 @@
-// Classes of keyspace events by Redis's letters, as the bits of one number; it knows no event.
+// The classes of `notify-keyspace-events`, parsed from Redis's letters into a bit mask.
 import type { LiveValue } from "./value_kinds.ts";
 
 /**
- * Bits by their place: what happens to keys, then where it is published, to a channel by key (K) or by event (E). New keys (n)
- * and those that are not found (m) are many, and no part of A.
+ * A letter's index is its bit. K and E select the keyspace and keyevent channels. The frequent
+ * events `n` (new key) and `m` (key miss) are not part of `A`.
  */
 const LETTERS = "g$lshzxetdnKEm";
 const ALL = 2 ** LETTERS.indexOf("n") - 1;

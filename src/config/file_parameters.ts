@@ -1,4 +1,4 @@
-// Applies what a file of settings says by names that only CONFIG SET knows; it reads no file.
+// Applies the config file's parameters that have no flag.
 import type { Config } from "./config.ts";
 import type { Parameter } from "./parameter_kinds.ts";
 import {
@@ -34,7 +34,10 @@ const NEEDED: ReadonlyMap<string, { readonly harmless: RegExp; readonly reason: 
   ],
 );
 
-/** The names that have no effect with their values, or the error with its line. `log` is null without one on disk. */
+/**
+ * Returns the names of the parameters that have no effect, or an error with its line. `log` is null
+ * without a WAL.
+ */
 export function applyFileParameters(
   config: Config,
   settings: Settings,
@@ -59,7 +62,9 @@ export function applyFileParameters(
   return { idle: [...idle] };
 }
 
-/** Null once it has the value, false where it cannot have it, else why the text is none. */
+/**
+ * Sets a parameter. Returns null on success, false if it cannot be changed, or an error message.
+ */
 function apply(parameter: Parameter, value: string): string | false | null {
   const { get, set, hasOneValue } = parameter;
   if (get() === value) return null;

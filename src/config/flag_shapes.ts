@@ -1,28 +1,28 @@
-// The kinds of values that flags take, with their help texts and parsers.
-// Words, numbers, sizes and lists have passed through `plainWord()`. Free texts arrive as they were typed.
+// The kinds of values that flags take, with their help texts and parsers. Words, numbers, sizes and
+// lists have passed through `plainWord()`. Free texts arrive as they were typed.
 
 import { liveChoice, liveMemory, liveNumber, type LiveValue } from "./value_kinds.ts";
 
 export interface Shape<Value> {
-  /** What stands for the value in the help text. */
+  /** The value's placeholder in the help text. */
   readonly placeholder: string;
-  /** What is accepted, for the error line. */
+  /** A description of the valid values, for error messages. */
   readonly accepts: string;
-  /** The value, or `undefined` for a text that is not accepted. */
+  /** Returns the value, or undefined if the text is invalid. */
   readonly parse: (text: string) => Value | undefined;
-  /** How CONFIG SET takes it, where it can change while the server runs. */
+  /** The parser for CONFIG SET, if the value can change at run time. */
   readonly live?: LiveValue;
-  /** Why a well-formed value is not taken, or `null`. */
+  /** Returns why a well-formed value is rejected, or null. */
   readonly refusal?: (value: Value) => string | null;
-  /** Quotes, dashes and blanks are part of the value, as in a path or a password. */
+  /** Free text such as a path or password, in which quotes, dashes and spaces are significant. */
   readonly isFree?: true;
-  /** One value may hold several, parted by commas: to give it again could mean to add or to replace. */
+  /** A comma-separated list. Repeating the flag is ambiguous, because it could add or replace. */
   readonly isList?: true;
 }
 
 const HOSTS_MAX = 16;
 const ORIGINS_MAX = 64;
-/** The system's own bound is 107. */
+/** Linux allows 107. */
 const UNIX_PATH_BYTES_MAX = 100;
 
 /** Parses as CONFIG SET does, but also accepts leading zeros. */
@@ -49,7 +49,7 @@ export function memorySize(
   return numeric("<size>", accepts, liveMemory(min, max, zeroIsDefault));
 }
 
-/** Other words for a choice, as other programs have them. */
+/** Synonyms that other programs use for a choice. */
 const ALIASES: Readonly<Record<string, readonly string[]>> = {
   yes: ["on", "true", "1"],
   on: ["yes", "true", "1"],
@@ -57,7 +57,7 @@ const ALIASES: Readonly<Record<string, readonly string[]>> = {
   off: ["no", "false", "0"],
   info: ["notice", "verbose"],
   warning: ["warn"],
-  // Redis's words for when it syncs.
+  // Redis's values of `appendfsync`.
   interval: ["everysec"],
   never: ["no"],
 };
@@ -78,7 +78,7 @@ export function oneOf<const Choice extends string>(
   };
 }
 
-/** Two words, of which `yes` is true and the other one false. */
+/** A boolean written as one of two words, of which `yes` means true. */
 export function either(choices: readonly [string, string], yes: string): Shape<boolean> {
   const { placeholder, accepts, parse } = oneOf(choices);
   return {
@@ -91,10 +91,13 @@ export function either(choices: readonly [string, string], yes: string): Shape<b
   };
 }
 
-/** Redis's words for all addresses of a kind. */
+/** Redis's wildcards for all IPv4 and all IPv6 addresses. */
 const ALL_ADDRESSES: ReadonlyMap<string, string> = new Map([["*", "0.0.0.0"], ["::*", "::"]]);
 
-/** Addresses parted by commas, as here, or by blanks, as in Redis's `bind`, where a dash marks one that may be missing. */
+/**
+ * Addresses separated by commas, or by spaces as in Redis's `bind`, whose leading dash for an
+ * optional address is ignored.
+ */
 export const hostList: Shape<readonly string[]> = {
   placeholder: "<addresses>",
   accepts: `one to ${HOSTS_MAX} addresses or names without a port, separated by commas`,
@@ -109,7 +112,7 @@ export const hostList: Shape<readonly string[]> = {
   isList: true,
 };
 
-/** As browsers send them: scheme, host, and the port unless it is the scheme's own; in small letters. */
+/** Origins, normalized as browsers send them: lowercase, and without the scheme's default port. */
 export const originList: Shape<readonly string[]> = {
   placeholder: "<origins>",
   accepts:
@@ -128,7 +131,7 @@ export const originList: Shape<readonly string[]> = {
   isList: true,
 };
 
-/** Servers of NATS; a user or a token may be in front of the first one's name, and counts for all. */
+/** NATS server URLs. Credentials in the first URL apply to all. */
 export const natsServers: Shape<readonly string[]> = {
   placeholder: "<urls>",
   accepts: `one to ${HOSTS_MAX} addresses such as nats://10.0.0.1:4222, separated by commas`,
@@ -143,7 +146,7 @@ export const natsServers: Shape<readonly string[]> = {
   isList: true,
 };
 
-/** The origin of an address that names nothing more; the slash at its end is what browsers show. */
+/** Returns a URL's origin, or null if the URL has anything more than a trailing slash. */
 function originOf(text: string): string | null {
   if (!URL.canParse(text)) return null;
   const { origin, href } = new URL(text);
@@ -172,7 +175,7 @@ export const socketPath: Shape<string> = {
       : text,
 };
 
-/** Where a shell would have changed the path, or a person did not mean it so, a folder of that name would be made. */
+/** Rejects paths with `~`, variables, quotes or outer spaces, which would be taken literally. */
 function pathRefusal(text: string): string | null {
   if (/^~/.test(text)) return "starts with ~, which only a shell expands: use the full path";
   if (/^\$[\w({]/.test(text)) {

@@ -1,34 +1,37 @@
-// Flags as people type them, put into the one form that the parser of command lines knows: `-port`, `—port`,
-// `--max_clients=5`, `--no-persistence`; pure, and it knows the forms only.
+// Normalizes the spelling of flags, such as `-port`, `—port`, `--max_clients=5` and
+// `--no-persistence`, before the command line is parsed.
 
-/** What has to be known of a flag to find it in a command line. */
+/** The syntax of one flag. */
 export interface FlagForm {
   readonly name: string;
-  /** Whether a value follows; `may`: unless the next word is a flag. */
+  /** Whether a value follows. With `may` it does unless the next argument is a flag. */
   readonly takesValue: "no" | "may" | "must";
   /** The value that `--no-NAME` stands for, if there is one. */
   readonly offWord?: string;
 }
 
 interface SpelledLine {
-  /** `--name=value`, `--name`, and the bare names, as they were typed, of those that no form fits. */
+  /** Known flags as `--name=value` or `--name`, and unknown ones as typed but without a value. */
   readonly flags: readonly string[];
-  /** What is neither a flag nor its value. */
+  /** The arguments that are neither flags nor their values. */
   readonly words: readonly string[];
 }
 
-/** As in other clients and servers. `-h` is help everywhere here. */
+/** Short flags that other clients and servers have. `-h` always means help. */
 const LETTERS: Readonly<Record<string, string>> = { p: "port" };
 
-/** Dashes, name, and the value where it is in the same word, as files of containers have it: `--port 6380`. */
+/**
+ * Matches dashes, name and value. A space may separate them, as in container manifests that pass
+ * `--port 6380` as one argument.
+ */
 const FLAG = /^([-\u2010-\u2015\u2212]+)([^=\s]+)(?:(?:=|\s+)(.*))?$/s;
 
-/** Equal for all spellings of a name: `max-clients`, `max_clients`, `maxClients`. */
+/** Returns the same key for all spellings of a name: `max-clients`, `max_clients`, `maxClients`. */
 export function spellingKey(name: string): string {
   return name.toLowerCase().replace(/[-_\u2010-\u2015\u2212]/g, "");
 }
 
-/** `argv` with its known flags spelled out; the error is one line, and shows no value. */
+/** Splits `argv` into normalized flags and other arguments. An error never shows a value. */
 export function spellFlags(
   argv: readonly string[],
   forms: readonly FlagForm[],
@@ -36,7 +39,7 @@ export function spellFlags(
   const byKey = new Map(forms.map((form) => [spellingKey(form.name), form]));
   const flags: string[] = [], words: string[] = [];
   for (let i = 0; i < argv.length; i++) {
-    // What follows belongs to no flag.
+    // Nothing after `--` is a flag.
     if (argv[i] === "--") return { ok: { flags, words: [...words, ...argv.slice(i)] } };
     const match = FLAG.exec(argv[i]);
     if (match === null) {
@@ -52,7 +55,7 @@ export function spellFlags(
     if (negated?.offWord !== undefined && given === undefined) {
       flags.push(`--${negated.name}=${negated.offWord}`);
     } else if (form === undefined) {
-      // Without its value, which may be a password.
+      // Omit the value, which may be a password.
       flags.push(dashes + typed);
     } else if (given !== undefined) {
       flags.push(`--${form.name}=${given}`);

@@ -1,6 +1,8 @@
-// The one table of settings: flag, default, accepted values and help of each, its name in `Config`, and the one under
-// which CONFIG SET changes it. Variables, the file, shared memory, CONFIG and the manual follow from it. It reads neither
-// the command line nor the environment, config.ts does. Long, because each setting is one row, and all rows are read together.
+// The table of settings. Each row has a flag's default, valid values, help, and names in `Config`
+// and CONFIG SET. Environment variables, the config file, the shared settings and the manual are
+// derived from it.
+//
+// The file is long because it is one table, with a row per setting in the order of `--help`.
 
 import {
   ADMISSIONS,
@@ -32,17 +34,17 @@ const MIB = 1024 ** 2;
 export const MAXMEMORY_BYTES_MAX = 1024 ** 4;
 const CLIENTS_MAX_BOUND = 1_000_000;
 const SECONDS_MAX = 2 ** 31 - 1;
-export const KEY_BYTES_BOUND = 32_768; // With the longest value beside it, a record still fits a page.
-export const VALUE_BYTES_BOUND = 512 * MIB; // Redis's own bound for a string.
+export const KEY_BYTES_BOUND = 32_768; // A record with this key and the longest inline value fits a page.
+export const VALUE_BYTES_BOUND = 512 * MIB; // Redis's limit for a string.
 export const CLIENT_OUTPUT_BYTES_MIN = MIB;
-/** Threads beyond this are a mistake in a flag, not a machine. */
+/** A higher count is more likely a typo than a real machine. */
 export const WORKERS_MAX = 128;
 const PASSWORD_CHARACTERS_MAX = 512;
 
 export const LOG_LEVELS = ["debug", "info", "warning", "error"] as const;
 export type LogLevel = typeof LOG_LEVELS[number];
 
-/** Headings of --help and of the manual, in their order. */
+/** The headings of `--help` and of the manual's table, in order. */
 export const FLAG_GROUPS = [
   "Network",
   "HTTP",
@@ -58,34 +60,34 @@ export const FLAG_GROUPS = [
 export interface Flag<Value> extends Shape<Value> {
   /** The name of its value in `Config`. */
   readonly field: string;
-  /** The name under which CONFIG SET changes it in the settings that all threads share; absent: it does not. */
+  /** Its name in CONFIG SET. Absent if it is not one of the shared run-time settings. */
   readonly parameter?: string;
-  /** The name of its value in `Settings`, where it is not that in `Config`. */
+  /** Its name in `Settings`, if that differs from `field`. */
   readonly cell?: string;
   readonly group: typeof FLAG_GROUPS[number];
-  /** Text taken when the flag stands without a value; absent: it has to have one. */
+  /** The text to use if the flag has no value. Absent if a value is required. */
   readonly alone?: string;
-  /** Text taken for quotes with nothing between them, in the file. */
+  /** The text to use for an empty quoted value in the config file. */
   readonly empty?: string;
-  /** Text taken when neither flag nor variable is given; `null`: there is none. */
+  /** The default, as text. Null if there is none. */
   readonly fallback: string | null;
-  /** The value where `fallback` is null and no text is given. */
+  /** The value if `fallback` is null and the setting is not given. */
   readonly absent?: Value | null;
-  /** What the help calls the default, where `fallback` is null. */
+  /** How the help describes the default if `fallback` is null. */
   readonly byDefault?: string;
   readonly help: string;
-  /** It may be given several times; the texts are joined by a blank. */
+  /** Whether it may be given several times. The texts are joined with spaces. */
   readonly isRepeatable?: boolean;
-  /** Why the flag must not stand on the command line, where every user of the machine reads it. */
+  /** Why it is not allowed on the command line, which every user of the machine can see. */
   readonly commandLineRefusal?: string;
-  /** What a person should know of an accepted text that may not be what was meant, or `null`. */
+  /** Returns a notice if a valid text is probably a mistake, or else null. */
   readonly doubt?: (text: string) => string | null;
 }
 
-/** Redis's bound for both. */
+/** Redis's maximum for `lfu-log-factor` and `lfu-decay-time`. */
 const LFU_NUMBER_MAX = 2 ** 31 - 1;
 
-/** As Redis's `lfu-decay-time`, or the word for what it has not. */
+/** Parses minutes as Redis's `lfu-decay-time` does, and also accepts `auto`. */
 function parseDecayTime(text: string): number | undefined {
   if (text.toLowerCase() === LFU_DECAY_AUTO) return LFU_DECAY_BY_TURNOVER;
   return wholeNumber("<minutes>", 0, LFU_NUMBER_MAX).parse(text);
@@ -668,20 +670,22 @@ export type FlagRows = typeof FLAGS;
 export type FlagName = keyof FlagRows;
 export const FLAG_NAMES = Object.keys(FLAGS) as readonly FlagName[];
 
-/** The flag with its value, as people write it; a variable where the command line refuses it. */
+/**
+ * Returns a flag with its placeholder, or its variable if it is not allowed on the command line.
+ */
 export function flagTerm(name: FlagName): string {
   const { placeholder, commandLineRefusal } = FLAGS[name] as Flag<unknown>;
   return commandLineRefusal === undefined ? `--${name} ${placeholder}` : environmentName(name);
 }
 
-/** `MAYFLY_MAX_KEY_BYTES` for `max-key-bytes`. */
+/** Returns a flag's environment variable: `MAYFLY_MAX_KEY_BYTES` for `max-key-bytes`. */
 export function environmentName(flagName: FlagName): string {
   return `MAYFLY_${flagName.toUpperCase().replaceAll("-", "_")}`;
 }
 
 /**
- * That name first, then others that people write: `MAYFLY_MAXCLIENTS`, `MAYFLY_MAX_MEMORY`. A password has one name alone,
- * because health checks read it too.
+ * Returns a flag's variable, followed by variants such as `MAYFLY_MAXCLIENTS` and
+ * `MAYFLY_MAX_MEMORY`. The password has no variants, because health checks read it too.
  */
 export function environmentSpellings(flagName: FlagName): readonly string[] {
   const name = environmentName(flagName);
@@ -691,7 +695,7 @@ export function environmentSpellings(flagName: FlagName): readonly string[] {
   return [...new Set([name, joined, parted])];
 }
 
-/** True for a text that AUTH can carry as a password: 1 to 512 characters, none a line end or NUL. */
+/** Returns whether a text is a valid password: 1 to 512 characters, without line breaks or NUL. */
 export function isPassword(text: string): boolean {
   return text.length >= 1 && text.length <= PASSWORD_CHARACTERS_MAX && !/[\r\n\0]/.test(text);
 }

@@ -1,23 +1,23 @@
-// How every --help is laid out: within the width that the terminal has; it knows no flag and asks no terminal.
+// The layout of every `--help`, wrapped to the terminal's width.
 import { type Command, Help, type HelpConfiguration } from "commander";
 
-/** The width where no terminal tells one. */
+/** The width if there is no terminal. */
 export const HELP_COLUMNS = 80;
-/** Below this a word may pass the edge. */
+/** The narrowest layout. In a narrower terminal, lines overflow. */
 const COLUMNS_MIN = 40;
-/** From here on texts stand beside the flags, else below them. */
+/** From this width, descriptions are printed next to the flags instead of below them. */
 const BESIDE_COLUMNS_MIN = 72;
-/** A longer flag has its text on the next line, so that it takes no width from the others. */
+/** A longer flag has its description on the next line, so that it does not widen the column. */
 const TERM_CHARACTERS_MAX = 28;
 const INDENT_BELOW = 6;
 
-/** Stands for a blank at which no line ends. */
+/** A placeholder for a non-breaking space. */
 const JOINT = "\0";
 
-/** `text` in lines of at most `columns` characters. */
+/** Wraps `text` to lines of at most `columns` characters. */
 export function wrapped(text: string, columns: number): string {
   const help = new Help();
-  // Commander leaves lines of less than 40 as they are.
+  // By default, commander does not wrap to fewer than 40 columns.
   help.minWidthToWrap = 1;
   return help.boxWrap(text.replace("(default: ", `(default:${JOINT}`), columns)
     .replaceAll(JOINT, " ");
@@ -44,7 +44,10 @@ function layout(columns: number): HelpConfiguration {
   };
 }
 
-/** Lets `command` and those below it print their help with `print`, errors with nothing, and end by an exception. */
+/**
+ * Configures `command` and its subcommands to print help through `print`, to print no errors, and
+ * to throw instead of exiting.
+ */
 export function layOutHelp(
   command: Command,
   columns: number,
@@ -55,7 +58,7 @@ export function layOutHelp(
   return command.exitOverride()
     .helpOption("-h, --help", "print this help")
     .configureHelp({ ...layout(width), ...command.configureHelp() })
-    // Without these, commander asks the terminal and the environment.
+    // Otherwise commander would query the terminal and the environment.
     .configureOutput({
       writeOut: print,
       writeErr: () => {},

@@ -1,5 +1,5 @@
-// Every setting that CONFIG SET changes for all threads, in one list: those of flags, by the flags' own table, and those
-// that only CONFIG knows. It holds no value.
+// The list of run-time settings that all threads share: flags with a `parameter`, and parameters
+// that have no flag.
 import type { Config } from "./config.ts";
 import { type Flag, FLAG_NAMES, type FlagName, type FlagRows, FLAGS } from "./flags.ts";
 import type { LiveValue } from "./value_kinds.ts";
@@ -12,14 +12,14 @@ type CellOf<Row> = Row extends { readonly cell: infer Name extends string } ? Na
   : Row extends { readonly field: infer Name extends string } ? Name
   : never;
 
-/** The values as every thread reads them, a word as its place among the choices. */
+/** The shared settings as numbers. A choice is stored as its index. */
 export type LiveCells =
   & { -readonly [Name in LiveFlag as CellOf<FlagRows[Name]>]: number }
   & { -readonly [Name in keyof typeof WITHOUT_FLAG]: number };
 
 interface LiveSetting {
   readonly cell: keyof LiveCells;
-  /** Under which CONFIG knows it. */
+  /** Its names in CONFIG GET and CONFIG SET. */
   readonly names: readonly string[];
   readonly flag?: FlagName;
   readonly live: LiveValue;

@@ -1,8 +1,8 @@
-// Says whether an address stays on this machine; it knows no sockets and resolves no names.
+// Recognizes loopback addresses, without resolving names.
 
 /**
- * True for 127.0.0.0/8, `::1`, either of them written as an IPv4-mapped IPv6 address, and the name
- * `localhost`. Every other text, names that might resolve to loopback included, counts as remote.
+ * Returns true for 127.0.0.0/8, also IPv4-mapped, for `::1` and for `localhost`. Any other name
+ * counts as remote, even if it would resolve to loopback.
  */
 export function isLoopback(address: string): boolean {
   const bare = address.toLowerCase().replace(/^\[(.*)\]$/, "$1").replace(/%.*$/, "");

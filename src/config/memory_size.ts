@@ -1,8 +1,8 @@
-// Sizes in bytes as people write them (`100mb`, `1.5 GiB`) and as they read them; it knows no flags.
+// Parsing and formatting of sizes such as `100mb` and `1.5 GiB`.
 
 import { counted } from "./counted.ts";
 
-/** `k` is 1000 and `kb` is 1024, as in Redis; `Ki` and `KiB` are 1024 everywhere. */
+/** `k` is 1000 and `kb` is 1024, as in Redis. `Ki` and `KiB` are 1024. */
 const UNIT_BYTES: ReadonlyMap<string, number> = new Map([
   ["", 1],
   ["b", 1],
@@ -20,9 +20,9 @@ const UNIT_BYTES: ReadonlyMap<string, number> = new Map([
 ]);
 
 /**
- * The bytes that `text` names: digits and a unit in any case, with a blank between them or none (`64mb`, `64 MiB`,
- * `512Mi`), and up to two decimals where there is a unit (`1.5gb`). With three, a point might part thousands. `null`
- * for anything else and past 2^53 - 1.
+ * Parses a size such as `64mb`, `64 MiB`, `512Mi` or `1.5gb`, ignoring case. At most two decimals
+ * are allowed, because a point before three digits could be a thousands separator. Returns null for
+ * any other text, and above 2^53 - 1.
  */
 export function parseMemorySize(text: string): number | null {
   const match = /^(\d{1,16})(?:\.(\d{1,2}))? ?([a-z]*)$/i.exec(text);
@@ -37,7 +37,7 @@ export function parseMemorySize(text: string): number | null {
 
 const STEPS = ["KiB", "MiB", "GiB", "TiB", "PiB"] as const;
 
-/** `bytes` for people in powers of 1024 with at most one decimal: `512 bytes`, `64 MiB`, `11.7 GiB`. */
+/** Formats a size in binary units with at most one decimal: `512 bytes`, `64 MiB`, `11.7 GiB`. */
 export function formatMemorySize(bytes: number): string {
   if (bytes < 1024) return counted(bytes, "byte");
   let value = bytes / 1024;

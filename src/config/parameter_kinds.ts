@@ -1,4 +1,4 @@
-// What CONFIG GET and CONFIG SET know of a parameter, and the kinds of them; it knows no parameter.
+// The interface of a CONFIG parameter, and constructors for its common kinds.
 import type { FlagName } from "./flags.ts";
 import type { LiveValue } from "./value_kinds.ts";
 
@@ -9,15 +9,18 @@ export interface Parameter {
   readonly get: () => string;
   /** The value as lines of the config file, if it has parts that are set separately. */
   readonly parts?: () => string[];
-  /** The value in the flag's own words, for CONFIG REWRITE, where they are not those of `get()`. A repeatable flag has one value per line. */
+  /**
+   * The value in the flag's syntax, for CONFIG REWRITE, if that differs from `get()`. A repeatable
+   * flag has one value per line.
+   */
   readonly flagText?: () => string;
-  /** The flag of the same setting, if it can change while the server runs. */
+  /** The flag of the same setting, if it can change at run time. */
   readonly flag?: FlagName;
-  /** Applies `text`, or changes nothing and returns why. Absent: fixed at start. */
+  /** Applies `text`, or changes nothing and returns why. Absent if the parameter is immutable. */
   readonly set?: (text: string) => string | null;
-  /** Quotes, dashes and blanks are part of the value. */
+  /** Free text, in which quotes, dashes and spaces are significant. */
   readonly isFree?: true;
-  /** Every other value than the one that it has is refused. */
+  /** Whether `set()` accepts only the current value. */
   readonly hasOneValue?: true;
 }
 
@@ -31,7 +34,7 @@ export function changeable(
   return exactlyChangeable(name, live, get, (value) => apply(Number(value)));
 }
 
-/** The same without rounding above 2^53. */
+/** Like `changeable()`, but without rounding above 2^53. */
 export function exactlyChangeable(
   name: string,
   { read, write }: LiveValue,
@@ -53,7 +56,7 @@ export function fixed(name: string, value: string | number): Parameter {
   return { name, get: () => text };
 }
 
-/** A parameter that takes the one value which this build can have. */
+/** A parameter that accepts only `value`, and rejects others with `refusal`. */
 export function only(name: string, value: string, refusal: string): Parameter {
   return {
     name,

@@ -1,5 +1,4 @@
-// What CONFIG GET and CONFIG SET show and change, under Redis's names and with Redis's error texts;
-// it knows settings and start configuration, and nothing of patterns, replies or connections.
+// The parameters of CONFIG GET and CONFIG SET, with Redis's names and error texts.
 
 import { COMPACT_BYTES_MIN, COMPACT_PERCENT, DATABASE_COUNT } from "../limits.ts";
 import { clientBufferLimits } from "./client_buffer_limits.ts";
@@ -17,7 +16,7 @@ import { plainWord } from "./typed_text.ts";
 
 export const WITHOUT_LOG = "the server was started with --persistence off";
 
-/** What can be changed of the log while the server runs. */
+/** The WAL settings that can change at run time. */
 export interface LogSettings {
   fsync: number;
   intervalMs: number;
@@ -26,14 +25,14 @@ export interface LogSettings {
 }
 
 const FSYNC_NAMES = ["always", "interval", "never"];
-/** Redis's words for the policies, in the order of theirs here, which are taken too. */
+/** Redis's names in the order of FSYNC_NAMES, which are accepted too. */
 const FSYNC = liveChoice(["always", "everysec", "no"], { interval: "everysec", never: "no" });
 const FSYNC_NEVER = 2;
 
 /**
- * Every parameter, sorted by nothing in particular. `maxmemoryBytesCeiling` is the most that the
- * memory reserved at start can hold: a greater maxmemory has the effect of this one. `log` is null without persistence.
- * `clientsAllowed` gives as many clients as it is asked for, or how many the limit of open files leaves room for.
+ * Returns mayfly's parameters, in no particular order. A maxmemory above `maxmemoryBytesCeiling`,
+ * which is what the memory reserved at startup can hold, is clamped to it. `log` is null without
+ * persistence. `clientsAllowed` clamps a client count to the limit of open files.
  */
 export function listParameters(
   settings: Settings,
@@ -61,7 +60,7 @@ export function listParameters(
       ),
       flagText: () => EVENT_CLASSES.write(settings.eventClasses) || "none",
     },
-    // The store was laid out for the start's limit: it may shrink, and return there.
+    // The store is sized for the limit at startup, so the limit cannot be raised above that.
     "proto-max-bulk-len": changeable(
       "proto-max-bulk-len",
       liveMemory(1, config.valueBytesMax),
@@ -80,7 +79,7 @@ export function listParameters(
       set: (text) => settings.setCacheRules(text),
     },
     fixed("ttl-rule", formatTtlRules(config.ttlRules)),
-    // Times are always kept: they cost nothing that can be measured.
+    // Latency tracking is always on, because it has no measurable cost.
     only("latency-tracking", "yes", "argument(s) must be one of the following: yes"),
     only(
       "latency-tracking-info-percentiles",
@@ -94,11 +93,11 @@ export function listParameters(
     fixed("tls-ca-cert-file", config.tlsCaFile ?? ""),
     fixed("tls-auth-clients", config.tlsAuthClients),
     fixed("bind", config.hosts.join(" ")),
-    // The password is never shown, not even whether there is one.
+    // Reveals neither the password nor whether there is one.
     fixed("requirepass", ""),
     fixed("aclfile", config.userFile ?? ""),
     fixed("databases", DATABASE_COUNT),
-    // Snapshots are made as the log grows, not by a schedule.
+    // Snapshots are triggered by the WAL's size, not by a schedule.
     only("save", "", "snapshots are triggered by WAL size: use BGSAVE to take one now"),
     log === null
       ? only("appendonly", "no", WITHOUT_LOG)
@@ -120,10 +119,10 @@ export function listParameters(
 }
 
 function maxmemory(settings: Settings, config: Config, ceilingBytes: number): Parameter {
-  // A server that was started with next to nothing has the memory of a small one.
+  // Even a server started with a tiny maxmemory has reserved CACHE_BYTES_MIN.
   const bytesMax = Math.min(MAXMEMORY_BYTES_MAX, Math.max(ceilingBytes, CACHE_BYTES_MIN));
   const set = (asked: number) => {
-    // 0 is no limit in Redis; here it is the default, as on the command line.
+    // In Redis 0 means no limit. Here it means the default, as on the command line.
     const bytes = Math.min(asked === 0 ? config.maxmemoryDefaultBytes : asked, bytesMax);
     settings.maxmemoryBytes = bytes;
     settings.maxmemoryAskedBytes = asked === 0 ? bytes : asked;
@@ -179,15 +178,16 @@ function logParameters(config: Config, log: LogSettings | null): Parameter[] {
 }
 
 /**
- * Whether a line of the config file is not applied as a parameter. `appendonly` and `save` decide a flag. Redis's own config
- * file gives normal clients no output limit, which nobody has chosen.
+ * Returns whether a config file line is skipped as a parameter. `appendonly` and `save` only decide
+ * `--persistence`. `normal 0 0 0` is in Redis's stock config file, so it is not a deliberate choice
+ * of unlimited output.
  */
 export function isSettled(name: string, value: string): boolean {
   return name === "appendonly" || name === "save" ||
     name === "client-output-buffer-limit" && value === "normal 0 0 0";
 }
 
-/** With those that only clients of Redis ask for, as CONFIG GET and CONFIG SET know them. */
+/** Adds the parameters that exist only for compatibility with Redis. */
 export function withRedisParameters(
   parameters: readonly Parameter[],
   settings: Settings,
@@ -196,8 +196,8 @@ export function withRedisParameters(
 }
 
 /**
- * CONFIG SET: applies all pairs of name and value or none. Names count in any case. Returns `null`,
- * or Redis's error text without its leading `ERR`.
+ * Applies all pairs or none, for CONFIG SET. Names are case-insensitive. Returns null, or Redis's
+ * error text without its leading `ERR`.
  */
 export function setParameters(
   parameters: readonly Parameter[],

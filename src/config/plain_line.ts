@@ -1,5 +1,5 @@
-// Reads the command lines of `mayfly serve` that have flags and their values alone, without the library: that one takes
-// 4 MB and a tenth of a second, and only help and mistakes need it.
+// A fast parser for `mayfly serve` command lines that have only known flags. It avoids loading
+// commander, which takes 4 MB and 0.1 s and is needed only for help and errors.
 import { type Flag, FLAG_NAMES, type FlagName, FLAGS } from "./flags.ts";
 import { type FlagForm, spellFlags } from "./flag_spelling.ts";
 
@@ -18,13 +18,15 @@ const FORMS: readonly FlagForm[] = FLAG_NAMES.map((name) => {
   };
 });
 
-/** The line with its known flags spelled out. */
+/** Normalizes the flags of a `serve` command line. */
 export function spelledLine(argv: readonly string[]): ReturnType<typeof spellFlags> {
-  // Tools that start others hand this sign on; no word here could be taken for a flag without it.
+  // Task runners pass `--` through. No argument of `serve` needs it, so it is dropped.
   return spellFlags(argv.filter((argument) => argument !== "--"), FORMS);
 }
 
-/** The texts of a line that has nothing but known flags, each with its value; null: `readCommandLine()` has to read it. */
+/**
+ * Returns the text of each flag, or null if the line needs the full parser, `readCommandLine()`.
+ */
 export function readPlainLine(argv: readonly string[]): LineTexts | null {
   const spelled = spelledLine(argv);
   if ("error" in spelled) return null;

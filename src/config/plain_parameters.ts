@@ -1,10 +1,10 @@
-// Settings that CONFIG SET changes for all threads, and that are no flags; it holds no value.
+// The run-time settings that have no flag.
 import { SLOW_LOG_ENTRIES_MAX } from "../limits.ts";
 import { INT_MAX, liveChoice, liveMemory, liveNumber, LONG_MAX } from "./value_kinds.ts";
 
-/** By the name in `Settings`: names for CONFIG, kind, and the value at the start, which is Redis's. */
+/** Keyed by the name in `Settings`. `names` are for CONFIG, and `start` is Redis's default. */
 export const WITHOUT_FLAG = {
-  /** In µs; below 0: none. */
+  /** Negative disables the slow log. */
   slowLogSlowerThanUs: {
     names: ["slowlog-log-slower-than"],
     live: liveNumber(-1, LONG_MAX),
@@ -15,33 +15,35 @@ export const WITHOUT_FLAG = {
     live: liveNumber(0, SLOW_LOG_ENTRIES_MAX),
     start: 128,
   },
-  /** Entries of ACL LOG. */
+  /** The length of ACL LOG. */
   denialsMax: { names: ["acllog-max-len"], live: liveNumber(0, LONG_MAX), start: 128 },
-  /** Whether new users, and those that are reset, may use all channels. */
+  /** Whether new and reset users may use all channels. */
   newUsersHaveChannels: {
     names: ["acl-pubsub-default"],
     live: liveChoice(["resetchannels", "allchannels"], {}, ["allchannels", "resetchannels"]),
     start: 0,
   },
-  /** 0: LATENCY keeps no events. */
+  /** 0 disables the latency monitor. */
   latencyThresholdMs: {
     names: ["latency-monitor-threshold"],
     live: liveNumber(0, LONG_MAX),
     start: 0,
   },
-  /** How long a script may run; 0, and what is beyond `SCRIPT_MS_MAX`, stand for that. */
+  /** The time limit of a script. 0 and values above `SCRIPT_MS_MAX` mean `SCRIPT_MS_MAX`. */
   scriptMsMax: {
     names: ["busy-reply-threshold", "lua-time-limit"],
     live: liveNumber(0, LONG_MAX),
     start: 5000,
   },
-  /** Keys that clients may have copies of before some of them are told that theirs have changed; 0: no limit. */
+  /**
+   * The keys tracked for client-side caching, above which some are invalidated. 0 means no limit.
+   */
   trackedKeysMax: {
     names: ["tracking-table-max-keys"],
     live: liveNumber(0, LONG_MAX),
     start: 1_000_000,
   },
-  // What OBJECT ENCODING calls a hash, under the names since Redis 7 and before.
+  // The thresholds by which OBJECT ENCODING reports a hash as a listpack.
   hashListpackFieldsMax: {
     names: ["hash-max-listpack-entries", "hash-max-ziplist-entries"],
     live: liveNumber(0, INT_MAX),
@@ -52,7 +54,7 @@ export const WITHOUT_FLAG = {
     live: liveMemory(0, INT_MAX),
     start: 64,
   },
-  // The same of a set: as numbers in order, and as a list.
+  // The thresholds by which it reports a set as an intset or a listpack.
   setNumbersMax: {
     names: ["set-max-intset-entries"],
     live: liveNumber(0, LONG_MAX),
@@ -68,13 +70,13 @@ export const WITHOUT_FLAG = {
     live: liveMemory(0, INT_MAX),
     start: 64,
   },
-  // From which length on a HyperLogLog has all its registers.
+  // The size above which a HyperLogLog changes from the sparse to the dense encoding.
   sparseSketchBytesMax: {
     names: ["hll-sparse-max-bytes"],
     live: liveMemory(0, LONG_MAX),
     start: 3000,
   },
-  // And of a sorted set.
+  // The thresholds by which OBJECT ENCODING reports a sorted set as a listpack.
   zsetListpackMembersMax: {
     names: ["zset-max-listpack-entries", "zset-max-ziplist-entries"],
     live: liveNumber(0, INT_MAX),
@@ -90,10 +92,10 @@ export const WITHOUT_FLAG = {
   dedupRecordsMax: { names: ["stream-idmp-maxsize"], live: liveNumber(1, 10_000), start: 100 },
   /** Not a setting: 1 once the eviction of a queue has been logged. */
   hasEvictedQueue: { names: [], live: liveNumber(0, 1), start: 0 },
-  // Parts of client-output-buffer-limit: past so many unread bytes for so long a client is dropped too; 0: no such limit.
+  // The soft limit of `client-output-buffer-limit` for normal clients. 0 disables it.
   clientOutputSoftBytes: { names: [], live: liveNumber(0, LONG_MAX), start: 0 },
   clientOutputSoftS: { names: [], live: liveNumber(0, INT_MAX), start: 0 },
-  // The same for clients that listen to channels.
+  // The hard and soft limits for Pub/Sub clients.
   subscriberOutputBytesMax: { names: [], live: liveNumber(0, LONG_MAX), start: 33_554_432 },
   subscriberOutputSoftBytes: { names: [], live: liveNumber(0, LONG_MAX), start: 8_388_608 },
   subscriberOutputSoftS: { names: [], live: liveNumber(0, INT_MAX), start: 60 },

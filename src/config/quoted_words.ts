@@ -8,7 +8,7 @@ const WORD = new RegExp(`\\s*(?=\\S)([^\\s"']*)(${DOUBLE_QUOTED}|${SINGLE_QUOTED
 /** A quoted value at the start of a text, followed by nothing but a comment. */
 export const QUOTED_VALUE: RegExp = new RegExp(`^(${DOUBLE_QUOTED}|${SINGLE_QUOTED})(?:\\s+#.*)?$`);
 
-/** The text within the quotes, with its escapes resolved. Null if `\x` escapes yield invalid UTF-8. */
+/** Returns the text within the quotes, unescaped, or null if `\x` escapes yield invalid UTF-8. */
 export function unquote(quoted: string): string | null {
   const inner = quoted.slice(1, -1);
   if (quoted[0] === "'") return inner.replaceAll("\\'", "'");
@@ -25,12 +25,15 @@ export function unquote(quoted: string): string | null {
   }
 }
 
-/** Whether each backslash starts an escape that Redis writes for a path. Otherwise it is a Windows path. */
+/**
+ * Whether each backslash starts an escape that Redis writes for a path. Otherwise it is a Windows
+ * path.
+ */
 export function hasOnlyPathEscapes(quoted: string): boolean {
   return /^(?:[^\\]|\\[\\"]|\\x[89a-f][\da-f])*$/.test(quoted);
 }
 
-/** Splits a line into words. Null if a quote is unbalanced. */
+/** Splits a line into words. Returns null if a quote is unbalanced. */
 export function splitWords(line: string): string[] | null {
   const words: string[] = [], text = line.trim();
   for (WORD.lastIndex = 0; WORD.lastIndex < text.length;) {

@@ -1,18 +1,20 @@
-// What lines of Redis's own file of settings mean here, for names that are no flags; pure, and it reads no file.
+// Maps the directives of `redis.conf` and `valkey.conf` to flags and parameters.
 import { type FlagName, VALUE_BYTES_BOUND } from "./flags.ts";
 import { parseMemorySize } from "./memory_size.ts";
 import { WITHOUT_FLAG } from "./plain_parameters.ts";
 import { redisParameters } from "./redis_parameters.ts";
 import { otherName } from "./setting_names.ts";
 
-/** A parameter that only CONFIG SET knows, as a line of the file gives it. */
+/** A config file line that sets a parameter that has no flag. */
 export interface FileParameter {
   readonly name: string;
   readonly text: string;
   readonly line: number;
 }
 
-/** What a name of the file stands for: a flag with another name, a parameter, or nothing that could be left out. */
+/**
+ * What a directive maps to: a flag of another name, a parameter, or an error that stops startup.
+ */
 type Meaning =
   | { readonly flag: FlagName }
   | { readonly parameter: string }
@@ -53,7 +55,9 @@ const OTHER_PARAMETERS: readonly string[] = [
 /** The settings of the modules that Redis 8 ships with. */
 const MODULE_PARAMETER = /^(?:search|ts|bf|cf)-[a-z]/;
 
-/** Values that mayfly lacks, with the closest that it has. None of them concerns security. */
+/**
+ * Replaces a value that mayfly lacks with the closest that it has. None of them concerns security.
+ */
 export function nearestValue(name: FlagName, text: string): string {
   if (name === "max-value-bytes" && (parseMemorySize(text) ?? 0) > VALUE_BYTES_BOUND) {
     return "512mb";
@@ -75,7 +79,7 @@ function parameterNames(): ReadonlySet<string> {
   ]);
 }
 
-/** The meaning of a name that is no flag, or null for one that nobody knows. */
+/** Returns the meaning of a directive that is not a flag, or null if it is unknown. */
 export function meaningOf(typed: string): Meaning | null {
   const name = VALKEY_ALIASES.get(typed.toLowerCase()) ?? typed.toLowerCase(),
     refusal = REFUSALS.get(name);
@@ -88,15 +92,15 @@ export function meaningOf(typed: string): Meaning | null {
 }
 
 /**
- * What a file of Redis says by other words than this server's, or by leaving it out: texts for flags, each with the line
- * that it comes from. `textOf` gives what the file sets by a flag's name.
+ * Returns the flags that a Redis config file implies through other values or Redis's defaults, each
+ * with the line that causes it. `textOf` returns what the file sets explicitly.
  */
 export function impliedSettings(
   parameters: readonly FileParameter[],
   textOf: (name: FlagName) => { readonly text: string; readonly line: number } | undefined,
 ): ReadonlyMap<FlagName, { readonly text: string; readonly line: number }> {
   const implied = new Map<FlagName, { readonly text: string; readonly line: number }>();
-  // 0 is no port there, and a free one here.
+  // Port 0 disables the listener in Redis, but picks a free port here.
   for (const name of ["port", "tls-port"] as const) {
     const given = textOf(name);
     if (given?.text === "0") implied.set(name, { ...given, text: "off" });
@@ -105,7 +109,7 @@ export function impliedSettings(
   if (tls !== undefined && tls.text !== "0" && textOf("tls-auth-clients") === undefined) {
     implied.set("tls-auth-clients", { text: "yes", line: tls.line });
   }
-  // Redis keeps entries by a log, by snapshots, or by both.
+  // Persistence is off only if the file disables both snapshots and the AOF.
   const last = (name: string) => parameters.findLast((parameter) => parameter.name === name);
   const save = last("save"), log = last("appendonly");
   const isKept = save?.text !== "" || log?.text.toLowerCase() === "yes";

@@ -1,5 +1,5 @@
-// Settings of Redis 8.8 that nothing here depends on: tools read and set them, so each is checked as Redis checks it
-// and told as it was set. One that would switch on what this server has not is refused.
+// Redis 8.8's settings that have no effect here. Tools read and set them, so each is validated as
+// in Redis and reported as it was set. A value that would enable a missing feature is rejected.
 import {
   INT_MAX,
   LIVE_SWITCH,
@@ -11,14 +11,14 @@ import {
 } from "./value_kinds.ts";
 import { exactlyChangeable, fixed, only, type Parameter } from "./parameter_kinds.ts";
 
-/** Where the values are kept, by the row's place in ROWS: every thread sees them. */
+/** Shared storage for the values, indexed by their row in ROWS. */
 interface RememberedValues {
   remembered(index: number): bigint;
   remember(index: number, value: bigint): void;
 }
 
 interface Row {
-  /** The name, and older ones for the same setting. */
+  /** The name and its older aliases, separated by spaces. */
   readonly names: string;
   readonly start: number;
   readonly live: LiveValue;
@@ -51,7 +51,7 @@ const HERTZ: LiveValue = {
 };
 
 const ROWS: readonly Row[] = [
-  // Eviction, expiry and memory, which go by other rules here.
+  // Eviction, expiry and memory.
   number("maxmemory-samples", 5, 1, 64),
   number("maxmemory-eviction-tenacity", 10, 0, 100),
   { names: "hz", start: 10, live: HERTZ },
@@ -69,12 +69,12 @@ const ROWS: readonly Row[] = [
   number("active-defrag-threshold-upper", 100, 0, 1000),
   memory("active-defrag-ignore-bytes", 100 * 1024 ** 2, 1),
   number("active-defrag-max-scan-fields", 1000, 1, LONG_MAX),
-  // How types are encoded that are not here.
+  // The encodings of lists and streams.
   number("list-max-listpack-size list-max-ziplist-size", -2, -(2 ** 31)),
   number("list-compress-depth", 0),
   memory("stream-node-max-bytes", 4096),
   number("stream-node-max-entries", 100, 0, LONG_MAX),
-  // Snapshots and the log, which are made in other ways.
+  // RDB and AOF files.
   yes("stop-writes-on-bgsave-error"),
   yes("rdbcompression"),
   yes("rdb-save-incremental-fsync"),
@@ -83,13 +83,13 @@ const ROWS: readonly Row[] = [
   yes("aof-use-rdb-preamble"),
   no("no-appendfsync-on-rewrite"),
   choice("sanitize-dump-payload", ["no", "yes", "clients"]),
-  // Reports of crashes, and others.
+  // Crash reports and miscellaneous.
   memory("client-query-buffer-limit", 1024 ** 3, 1024 ** 2),
   yes("crash-log-enabled"),
   yes("crash-memcheck-enabled"),
   choice("propagation-error-behavior", ["ignore", "panic", "panic-on-replicas"]),
   number("shutdown-timeout", 10),
-  // Replicas.
+  // Replication.
   memory("repl-backlog-size", 1024 ** 2, 1),
   number("repl-backlog-ttl", 3600, 0, LONG_MAX),
   number("repl-timeout", 60, 1),
@@ -109,7 +109,7 @@ const ROWS: readonly Row[] = [
   yes("replica-ignore-maxmemory slave-ignore-maxmemory"),
   no("replica-lazy-flush slave-lazy-flush"),
   no("replica-ignore-disk-write-errors"),
-  // A cluster's nodes.
+  // Redis Cluster.
   number("cluster-node-timeout", 15_000, 0, LONG_MAX),
   number("cluster-migration-barrier", 1),
   number("cluster-replica-validity-factor cluster-slave-validity-factor", 10),
@@ -126,7 +126,7 @@ const ROWS: readonly Row[] = [
   number("cluster-compatibility-sample-ratio", 0, 0, 100),
   memory("cluster-slot-migration-handoff-max-lag-bytes", 1024 ** 2),
   number("cluster-slot-migration-write-pause-timeout", 10_000, 0, LONG_MAX),
-  // Others since Redis 7.2.
+  // Miscellaneous, since Redis 7.2.
   no("hide-user-data-from-log"),
   no("vset-force-single-threaded-execution"),
   number("aof-load-corrupt-tail-max-size", 0, 0, LONG_MAX),
@@ -141,12 +141,15 @@ const ROWS: readonly Row[] = [
   number("tls-session-cache-timeout", 300),
 ];
 
-/** Redis's limits for the output of replicas: hard and soft in bytes, and seconds past the soft one. */
+/**
+ * Redis's default output limits for replicas: hard and soft bytes, and seconds above the soft
+ * limit.
+ */
 const REPLICA_LIMITS = [268_435_456n, 67_108_864n, 60n];
-/** Where they are kept, behind those of ROWS. */
+/** Their index among the stored values, after those of ROWS. */
 export const REPLICA_LIMITS_AT: number = ROWS.length;
 
-/** What each remembered value is at the start. */
+/** The initial stored values. */
 export const REMEMBERED_START: readonly bigint[] = [
   ...ROWS.map(({ start }) => BigInt(start)),
   ...REPLICA_LIMITS,
@@ -160,7 +163,7 @@ const FIXED_SLOW_LOG = "the size of slow log entries is fixed";
 const NO_DEFRAG = "memory is always defragmented automatically";
 const BY_SYSTEM = "it is determined by the system and cannot be changed";
 
-/** Names of settings whose only value is the empty one, by the reason. */
+/** Settings that accept only the empty value, grouped by the error for other values. */
 const EMPTY: readonly (readonly [refusal: string, names: string])[] = [
   [NO_REPLICATION, "masterauth masteruser replica-announce-ip slave-announce-ip"],
   [NO_CLUSTER, "cluster-announce-ip cluster-announce-hostname cluster-announce-human-nodename"],
@@ -209,7 +212,7 @@ const ONLY: readonly (readonly [name: string, value: string, refusal: string])[]
   ],
 ];
 
-/** Fixed at the start in Redis too. */
+/** Settings that are immutable in Redis too. */
 const FIXED: Readonly<Record<string, string>> = {
   "always-show-logo": "no",
   "aof_rewrite_cpulist": "",
@@ -243,7 +246,7 @@ const FIXED: Readonly<Record<string, string>> = {
   "tcp-backlog": "511",
 };
 
-/** All of them, each under every name that it has. */
+/** Returns these parameters, with one entry for each alias. */
 export function redisParameters(values: RememberedValues): readonly Parameter[] {
   return [
     ...ROWS.flatMap(({ names, live }, index) => {

@@ -1,45 +1,53 @@
-// Chooses how much address space to reserve at startup, given what the system grants. Pure: sizes and probes are arguments.
+// Chooses how much address space to reserve at startup, given what the system grants. Pure: sizes
+// and probes are arguments.
 //
-// Reserved pages cost nothing until they are used, unless the system enforces a commit limit: Windows always does, Linux
-// under `ulimit -d` or `vm.overcommit_memory=2`.
+// Reserved pages cost nothing until they are used, unless the system enforces a commit limit:
+// Windows always does, Linux under `ulimit -d` or `vm.overcommit_memory=2`.
 import { CACHE_BYTES_MIN } from "./memory_budget.ts";
 import { formatMemorySize } from "./memory_size.ts";
 
 export interface Reservation {
   readonly maxmemoryBytes: number;
-  /** CONFIG SET cannot raise maxmemory above its value at startup. */
+  /** If true, CONFIG SET cannot raise maxmemory above its value at startup. */
   readonly isCompact: boolean;
-  /** Size of the data files for which there is room even if their data exceeds maxmemory. */
+  /** The size of the data files, for whose data there is space even if it exceeds maxmemory. */
   readonly loadBytes: number;
 }
 
 export interface ReservationRequest {
   readonly maxmemoryBytes: number;
-  /** The user gave no --maxmemory, so a smaller one will do. */
+  /** True if the user gave no --maxmemory, so that it may be lowered. */
   readonly isDefault: boolean;
   readonly loadBytes: number;
-  /** Where every reservation is committed, the memory of the machine; otherwise null. */
+  /** The machine's memory if the system commits every reservation, or else null. */
   readonly committedFromBytes: number | null;
   bytesOf(reservation: Reservation): number;
-  /** Whether the system would grant so many bytes and still leave the runtime its share. */
+  /** Returns whether the system would grant `bytes` and still leave the runtime its share. */
   isGranted(bytes: number): boolean;
 }
 
-/** CONFIG SET can raise maxmemory to this multiple of its value at startup, unless the reservation is compact. */
+/**
+ * CONFIG SET can raise maxmemory to this multiple of its value at startup, unless the reservation
+ * is compact.
+ */
 const GROWTH_MAX = 2;
 /** A default maxmemory that does not fit shrinks in steps of this factor. */
 const SHRINK_FACTOR = 7 / 8;
-/** A default leaves the rest of a committed machine's memory to other programs. */
+/** If reservations are committed, a default maxmemory takes at most this fraction of memory. */
 const COMMITTED_PART = 1 / 2;
 
-/** The largest reservation that the system grants, with a line for the server log if that is less than the usual one. */
+/**
+ * Returns the largest reservation that the system grants, with a notice for the server log if it is
+ * smaller than usual.
+ */
 export function chooseReservation(
   request: ReservationRequest,
 ): { readonly ok: Reservation; readonly notice: string | null } | { readonly error: string } {
   const { maxmemoryBytes, committedFromBytes, bytesOf, isGranted } = request;
   const all = candidates(request);
   const share = (committedFromBytes ?? Infinity) * COMMITTED_PART;
-  // A given maxmemory is never lowered, and the size of the data files is no reason to lower a default.
+  // A given maxmemory is never lowered, and the size of the data files is no reason to lower a
+  // default.
   const isModest = (each: Reservation) =>
     (!request.isDefault && each.isCompact) || each === all.at(-1) ||
     bytesOf({ ...each, loadBytes: 0 }) <= share;
@@ -57,7 +65,7 @@ export function chooseReservation(
   };
 }
 
-/** The most that CONFIG SET maxmemory can grant. */
+/** Returns the highest maxmemory that CONFIG SET can apply. */
 export function maxmemoryCeiling({ maxmemoryBytes, isCompact }: Reservation): number {
   return isCompact ? maxmemoryBytes : maxmemoryBytes * GROWTH_MAX;
 }
@@ -69,7 +77,7 @@ export function reservationError({ maxmemoryBytes }: Reservation, bytes: number)
     "choose a smaller --maxmemory, or raise the limit (ulimit -d, ulimit -v, vm.overcommit_memory, or the page file on Windows)";
 }
 
-/** In order of preference. */
+/** Returns the possible reservations in order of preference. */
 function candidates({ maxmemoryBytes, isDefault, loadBytes }: ReservationRequest): Reservation[] {
   const sizes = [maxmemoryBytes];
   while (isDefault && sizes.at(-1)! > CACHE_BYTES_MIN) {

@@ -1,17 +1,18 @@
-// Variables that Kubernetes makes for services, where their names are those of our settings; pure.
+// Ignores the environment variables that Kubernetes creates for services if they collide with
+// mayfly's.
 //
-// For a service NAME each container of its namespace is given, among others, NAME_PORT=tcp://10.0.0.1:6379. A service
-// `mayfly` makes MAYFLY_PORT that way, and `mayfly-http` MAYFLY_HTTP_PORT; old links of Docker make the same. All other
-// names that they make (NAME_SERVICE_HOST, NAME_SERVICE_PORT_..., NAME_PORT_6379_TCP_ADDR, ...) are no settings.
+// For a service NAME, each container in its namespace gets NAME_PORT=tcp://10.0.0.1:6379, as with
+// Docker's legacy links. The services `mayfly` and `mayfly-http` thus set MAYFLY_PORT and
+// MAYFLY_HTTP_PORT. The other generated names, such as NAME_SERVICE_HOST, match no setting.
 
 const LINK = /^(tcp|udp|sctp):\/\//i;
 
-/** Whether a variable holds what the cluster tells of a service, and nothing that a person set. */
+/** Returns whether a variable is such a service link. */
 export function isServiceLink(name: string, value: string | undefined): boolean {
   return name.endsWith("_PORT") && value !== undefined && LINK.test(value);
 }
 
-/** The variables without such links, and a notice for each of these. */
+/** Returns the variables without service links, and a notice for each link. */
 export function withoutServiceLinks(
   environment: Readonly<Record<string, string | undefined>>,
 ): { readonly own: Record<string, string | undefined>; readonly notices: string[] } {

@@ -1,4 +1,4 @@
-// Names of settings as people know them from elsewhere, and which of ours they mean; pure.
+// Resolves alternative spellings and Redis's names of settings to flags.
 
 import { FLAG_NAMES, type FlagName } from "./flags.ts";
 import { spellingKey } from "./flag_spelling.ts";
@@ -7,7 +7,7 @@ const BY_KEY: ReadonlyMap<string, FlagName> = new Map(
   FLAG_NAMES.map((name) => [spellingKey(name), name]),
 );
 
-/** Redis's names for settings that are called otherwise here, and that take other words in part. */
+/** Redis's names for flags that are named differently here. Their values may differ too. */
 const REDIS_NAMES: ReadonlyMap<string, FlagName> = new Map([
   ["appendfsync", "fsync"],
   ["appendonly", "persistence"],
@@ -18,13 +18,13 @@ const REDIS_NAMES: ReadonlyMap<string, FlagName> = new Map([
   ["timeout", "idle-timeout"],
 ]);
 
-/** The setting that `text` names in any spelling: `max-clients`, `maxclients`, `MAYFLY_MAX_CLIENTS`. */
+/** Returns the flag for any spelling, such as `maxclients` or `MAYFLY_MAX_CLIENTS`, or null. */
 export function flagNamed(text: string): FlagName | null {
   const key = spellingKey(text);
   return BY_KEY.get(key) ?? BY_KEY.get(key.replace(/^mayfly/, "")) ?? null;
 }
 
-/** What a setting of Redis is called here, if it has another name. */
+/** Returns the flag for a Redis setting that has another name here, or null. */
 export function otherName(text: string): FlagName | null {
   return REDIS_NAMES.get(spellingKey(text)) ?? null;
 }

@@ -1,5 +1,4 @@
-// Run-time settings and process-wide counters in one piece of shared memory, which every thread
-// views; it must not know commands, protocols or where a value came from.
+// Run-time settings and process-wide counters, in one buffer that all threads share.
 
 import { type Config } from "./config.ts";
 import {
@@ -17,30 +16,29 @@ import { REMEMBERED_START } from "./redis_parameters.ts";
 import { SharedText } from "../runtime/shared_text.ts";
 import { CACHE_RULES_BYTES_MAX, CacheRules, parseCacheRules } from "./cache_rules.ts";
 
-/** What the process is at; the numbers are what stands in the shared state word. */
+/** The lifecycle state of the process, as stored in the shared state word. */
 export const ProcessState = { STARTING: 0, READY: 1, STOPPING: 2, FAILED: 3 } as const;
 export type ProcessState = typeof ProcessState[keyof typeof ProcessState];
 
 const INT32_SETTINGS = LIVE_SETTINGS.filter(({ live }) => !live.isWide);
 const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 
-// Layout, in cache lines of 64 bytes; what every command reads shares no line with what every
-// connection writes:
+// The layout, in 64-byte cache lines. Words that every command reads do not share a line with words
+// that every connection writes.
 //
-//   from line 0    int32 state, then a cell for each of INT32_SETTINGS
-//   from the next  float64 maxmemory as it was asked for, then a cell for each of WIDE_SETTINGS
-//   a line         int64 last client id, int32 connected clients, int32 log lines on their way to main
-//   a line         int32 database version, then the table of databases, one byte by number; int32 whether
-//                  expired entries are removed in the background, the next pause ticket and the one whose turn it is,
-//                  float64 when the pause of all commands ends, and when that of writes does
-//   from the next  the cache rules, as text
-//   from the next  a line per worker: int32 heartbeat, int32 1 while it runs commands, int32 connections + 1 (0 while it
-//                  takes none from others)
-//   at the end     int64 settings of Redis without effect here
+//   settings    int32 state, then a cell for each of INT32_SETTINGS
+//   wide        float64 requested maxmemory, then a cell for each of WIDE_SETTINGS
+//   counts      int64 last client ID, int32 connected clients, int32 pending log lines
+//   databases   int32 version, the database table (a byte each), int32 active expiry flag,
+//               int32 next pause ticket and current turn, float64 end of each kind of pause
+//   rules       the cache rules, as text
+//   workers     a line each: int32 heartbeat, int32 1 while running commands,
+//               int32 connections + 1 (0 until it accepts connections from other workers)
+//   the end     int64 values of the Redis settings that have no effect
 //
-// The float64 cells hold whole numbers and are read and written by plain, aligned, 8-byte moves,
-// which both x86-64 and arm64 do not tear; Atomics has no float64. Settings are read by plain loads,
-// which may be hoisted out of a loop: nobody may spin on them.
+// The float64 cells hold integers. Atomics has no float64, so they use plain aligned 8-byte moves,
+// which do not tear on x86-64 or arm64. Settings are read with plain loads, which may be hoisted
+// out of a loop, so nothing may spin on them.
 const LINE_BYTES = 64;
 const STATE = 0;
 const WIDE_BYTES_AT = inLines(4 * (1 + INT32_SETTINGS.length));
@@ -66,15 +64,17 @@ function inLines(bytes: number): number {
   return Math.ceil(bytes / LINE_BYTES) * LINE_BYTES;
 }
 
-/** What all clients together may always leave unread, where maxmemory is tiny. */
+/** The minimum limit for the unread replies of all clients, however small maxmemory is. */
 const ALL_OUTPUT_BYTES_MIN = 4 * 1024 ** 2;
-/** `client-output-bytes-max` where it was not changed. */
+/** The default of `client-output-bytes-max`. */
 const CLIENT_OUTPUT_BYTES_DEFAULT = 256 * 1024 ** 2;
 
-/** Log lines that may be on their way from the workers to main; later ones are dropped. */
+/**
+ * Log lines that may be in flight from the workers to the main thread. Further ones are dropped.
+ */
 export const LOG_LINES_PENDING_MAX = 10_000;
 
-/** Shared memory for `workerCount` workers, holding what `config` says, in the state STARTING. */
+/** Allocates the shared settings with the values of `config`, in the state STARTING. */
 export function createSettingsMemory(config: Config): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(
     HEARTBEATS_BYTES_AT + LINE_BYTES * config.workerCount + 8 * REMEMBERED_START.length,
@@ -89,11 +89,11 @@ export function createSettingsMemory(config: Config): SharedArrayBuffer {
   return memory;
 }
 
-/** One thread's view of the shared settings; setters are seen by every thread's next getter. */
+/** One thread's view of the shared settings. A change is visible to every thread's next read. */
 export interface Settings extends LiveCells {}
 export class Settings {
   static {
-    // A getter of its own for each cell, whose place the compiler knows: as fast as one written by hand.
+    // Each cell gets its own getter with a constant index, which is as fast as a handwritten one.
     INT32_SETTINGS.forEach(({ cell }, i) => {
       const at = STATE + 1 + i;
       Object.defineProperty(this.prototype, cell, {
@@ -156,7 +156,7 @@ export class Settings {
     this.logLevelNumber = LOG_LEVELS.indexOf(level);
   }
 
-  /** Whether clients of other machines are refused while there is no password. */
+  /** Whether remote clients are rejected while no password is set. */
   get isProtected(): boolean {
     return this.protectedModeNumber !== 0;
   }
@@ -164,7 +164,7 @@ export class Settings {
     this.protectedModeNumber = isOn ? 1 : 0;
   }
 
-  /** What CONFIG SET was given, which may be more than the memory reserved at the start can hold. */
+  /** The maxmemory given to CONFIG SET, which may exceed what the reserved memory can hold. */
   get maxmemoryAskedBytes(): number {
     return this.#float64[MAXMEMORY_ASKED_BYTES]!;
   }
@@ -172,19 +172,20 @@ export class Settings {
     this.#float64[MAXMEMORY_ASKED_BYTES] = bytes;
   }
 
-  /** Whether uses are counted, so that a new entry may be refused; plain loads, once per batch. */
+  /** Whether the admission filter is active. Uses plain loads, and is read once per batch. */
   get isAdmitting(): boolean {
     return isAdmissionOf(this.evictionPolicy, this.admission);
   }
 
-  /** Unread replies that all clients together may leave: a quarter of maxmemory. */
+  /** The limit for the unread replies of all clients together: a quarter of maxmemory. */
   get allClientsOutputBytesMax(): number {
     return Math.max(ALL_OUTPUT_BYTES_MIN, Math.floor(this.maxmemoryBytes / 4));
   }
 
   /**
-   * What replies of one moment may take until they are sent: the limit for one client, or half of maxmemory if that is more and
-   * the limit was not lowered. Who stores a collection of hundreds of megabytes has to get it back.
+   * The limit for a reply that is built atomically. It is the per-client limit, or half of
+   * maxmemory if that is more and the limit was not lowered, so that a client can read back a
+   * collection of hundreds of megabytes.
    */
   get momentReplyBytesMax(): number {
     const { clientOutputBytesMax } = this;
@@ -193,21 +194,18 @@ export class Settings {
       : Math.max(clientOutputBytesMax, Math.floor(this.maxmemoryBytes / 2));
   }
 
-  /**
-   * What one worker's clients may hold in watched keys, and again in subscriptions and in keys that
-   * they block on.
-   */
+  /** Returns a worker's memory limit for each of watched keys, subscriptions and blocking keys. */
   clientStateBytesMax(workerCount: number): number {
     return Math.max(CLIENT_STATE_BYTES_MIN, Math.floor(this.maxmemoryBytes / workerCount / 4));
   }
 
-  /** The longest value that one of so many workers gathers outside the store. */
+  /** Returns the longest value that a worker buffers outside the store. */
   gatheredValueBytesMax(workerCount: number): number {
     const part = Math.floor(this.maxmemoryBytes / workerCount / 2);
     return Math.min(this.valueBytesMax, Math.max(GATHERED_VALUE_BYTES_MIN, part));
   }
 
-  /** What the scripts of one of so many workers may take: past it, they fail for lack of memory. */
+  /** Returns the memory limit of a worker's scripts. */
   scriptBytesMax(workerCount: number): number {
     const part = Math.floor(this.maxmemoryBytes / workerCount / 2);
     return Math.min(SCRIPT_MEMORY_BYTES_MAX, Math.max(SCRIPT_MEMORY_BYTES_MIN, part));
@@ -231,7 +229,7 @@ export class Settings {
     return null;
   }
 
-  /** A setting of Redis that only CONFIG knows. */
+  /** Returns the stored value of a Redis setting that has no effect here. */
   remembered(index: number): bigint {
     return Atomics.load(this.#remembered, index);
   }
@@ -239,7 +237,7 @@ export class Settings {
     Atomics.store(this.#remembered, index, value);
   }
 
-  /** Whether what has expired is removed in the background. */
+  /** Whether expired keys are deleted in the background. */
   get isActiveExpire(): boolean {
     return Atomics.load(this.#int32, ACTIVE_EXPIRE) !== 0;
   }
@@ -247,16 +245,19 @@ export class Settings {
     Atomics.store(this.#int32, ACTIVE_EXPIRE, isOn ? 1 : 0);
   }
 
-  /** When CLIENT PAUSE ends for writes, and thereby for all commands, in ms since 1970. Read once per batch. */
+  /** When CLIENT PAUSE ends for writes, in Unix ms. No pause ends later. Read once per batch. */
   get pauseEndsAtMs(): number {
     return loadFloat(this.#float64, PAUSE_ENDS_AT);
   }
-  /** When it ends for the other commands, which is never later. */
+  /** When it ends for commands other than writes. */
   get pauseOfAllEndsAtMs(): number {
     return loadFloat(this.#float64, PAUSE_OF_ALL_ENDS_AT);
   }
 
-  /** Pauses writes, or all commands. As in Redis, no pause is shortened, and ALL lasts as long as the longest. */
+  /**
+   * Pauses writes, or all commands. As in Redis, no pause is shortened, and ALL lasts as long as
+   * the longest.
+   */
   pause(endsAtMs: number, onlyWrites: boolean): void {
     this.#raise(PAUSE_ENDS_AT, endsAtMs);
     if (!onlyWrites) this.#raise(PAUSE_OF_ALL_ENDS_AT, this.pauseEndsAtMs);
@@ -283,23 +284,25 @@ export class Settings {
   get pauseTurn(): number {
     return Atomics.load(this.#int32, PAUSE_TURN);
   }
-  /** Returns whether a command has that ticket. */
+  /** Advances the turn to `ticket`. Returns whether a paused command holds that ticket. */
   passPauseTurn(ticket: number): boolean {
     Atomics.store(this.#int32, PAUSE_TURN, ticket);
     return Atomics.load(this.#int32, PAUSE_TICKET) !== ticket;
   }
 
-  /** Changes whenever the table of databases does; read once per batch. */
+  /** Changes whenever the database table does. Read once per batch. */
   get databaseVersion(): number {
     return loadAcquire(this.#int32, DATABASE_VERSION);
   }
 
-  /** The database, as entries know it, that clients mean by `number` (0 to 15). */
+  /**
+   * Returns the store's number for the database that clients select as `number`. SWAPDB changes it.
+   */
   databaseAt(number: number): number {
     return this.#table[number]!;
   }
 
-  /** A copy of the whole table. */
+  /** Returns a copy of the database table. */
   databaseTable(): Uint8Array {
     return this.#table.slice();
   }
@@ -309,14 +312,14 @@ export class Settings {
     Atomics.add(this.#int32, DATABASE_VERSION, 1);
   }
 
-  /** With all shards locked, so that no two swaps mix. */
+  /** The caller must hold all shard locks, so that concurrent swaps cannot interleave. */
   swapDatabases(first: number, second: number): void {
     const table = this.databaseTable();
     [table[first], table[second]] = [table[second]!, table[first]!];
     this.setDatabaseTable(table);
   }
 
-  /** A number that no connection of any worker has had: 1, 2, 3, ... */
+  /** Returns a client ID that is unique across workers, starting at 1. */
   nextClientId(): number {
     return Number(Atomics.add(this.#int64, LAST_CLIENT_ID, 1n)) + 1;
   }
@@ -325,40 +328,45 @@ export class Settings {
     return Atomics.load(this.#int32, CONNECTED_CLIENTS);
   }
 
-  /** Counts one more connection, or leaves the count and returns false at `clientsMax`. */
+  /** Counts a new connection. Returns false, without counting it, if `clientsMax` is reached. */
   connectClient(): boolean {
     if (Atomics.add(this.#int32, CONNECTED_CLIENTS, 1) < this.clientsMax) return true;
     Atomics.sub(this.#int32, CONNECTED_CLIENTS, 1);
     return false;
   }
 
-  /** Takes back one `connectClient` that returned true. */
+  /** Undoes a successful `connectClient()`. */
   disconnectClient(): void {
     Atomics.sub(this.#int32, CONNECTED_CLIENTS, 1);
   }
 
-  /** Takes a place for one log line on its way to main, or returns false: drop the line. */
+  /**
+   * Reserves space for a log line to the main thread. Returns false if the line must be dropped.
+   */
   takeLogPlace(): boolean {
     if (Atomics.add(this.#int32, LOG_LINES_PENDING, 1) < LOG_LINES_PENDING_MAX) return true;
     Atomics.sub(this.#int32, LOG_LINES_PENDING, 1);
     return false;
   }
 
-  /** Main's answer to one `takeLogPlace` that returned true. */
+  /** Releases that space. The main thread calls it for each line that it receives. */
   giveLogPlace(): void {
     Atomics.sub(this.#int32, LOG_LINES_PENDING, 1);
   }
 
   /**
-   * Called by each worker once a second from its event loop. The word is a count and not a time:
-   * main counts its own checks since it last changed, so that neither a clock step nor a suspended
-   * machine looks like a dead worker. The count may wrap.
+   * Records a heartbeat. Each worker calls it once a second from its event loop. The word is a
+   * wrapping count, not a time. The main thread counts its own checks since the last change, so a
+   * clock step or a suspended machine does not look like a dead worker.
    */
   beat(workerIndex: number): void {
     Atomics.add(this.#int32, HEARTBEATS + WORKER_WORDS * workerIndex, 1);
   }
 
-  /** Marks the start or the end of a batch of commands. Both count as heartbeats. Plain stores, because every batch calls it. */
+  /**
+   * Marks the start or the end of a batch of commands. Both count as heartbeats. Plain stores,
+   * because every batch calls it.
+   */
   setRunning(workerIndex: number, isRunning: boolean): void {
     this.#int32[HEARTBEATS + WORKER_WORDS * workerIndex]++;
     this.#int32[IS_RUNNING + WORKER_WORDS * workerIndex] = isRunning ? 1 : 0;
@@ -372,7 +380,7 @@ export class Settings {
     return Atomics.load(this.#int32, HEARTBEATS + WORKER_WORDS * workerIndex);
   }
 
-  /** From now on other workers may pass connections to this one. */
+  /** Lets other workers pass connections to this one. */
   joinBalancing(workerIndex: number): void {
     this.addWorkerClients(workerIndex, 1);
   }
@@ -381,7 +389,10 @@ export class Settings {
     Atomics.add(this.#int32, WORKER_CLIENTS + WORKER_WORDS * workerIndex, change);
   }
 
-  /** A worker's connections, including those on their way to it. Infinity before `joinBalancing()`. */
+  /**
+   * Returns a worker's connections, including those being passed to it, or Infinity before
+   * `joinBalancing()`.
+   */
   workerClients(workerIndex: number): number {
     const stored = Atomics.load(this.#int32, WORKER_CLIENTS + WORKER_WORDS * workerIndex);
     return stored === 0 ? Infinity : stored - 1;

@@ -1,4 +1,4 @@
-// The executable's subcommands: their names, and what --help says of each; it runs none.
+// The names and descriptions of the executable's subcommands.
 
 export const SUBCOMMANDS = {
   serve: "Run the server (the default)",
@@ -10,5 +10,5 @@ export const SUBCOMMANDS = {
   wal: "Verify, dump, load or repair a data directory",
 } as const;
 
-/** Those that have flags of their own and end by themselves. */
+/** The subcommands other than `serve`, which have their own flags. */
 export const TOOLS: readonly string[] = Object.keys(SUBCOMMANDS).filter((name) => name !== "serve");

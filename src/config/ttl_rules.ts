@@ -11,7 +11,10 @@ export const TTL_RULES_MAX = 64;
 const SECONDS_MAX = 2 ** 31 - 1;
 const RULE = new RegExp(String.raw`^${PREFIX_PATTERN}=(\d{1,10})$`);
 
-/** Parses rules of the form `prefix*=SECONDS`, separated by spaces. Returns undefined for any other text. */
+/**
+ * Parses rules of the form `prefix*=SECONDS`, separated by spaces. Returns undefined for any other
+ * text.
+ */
 export function parseTtlRules(text: string): readonly TtlRule[] | undefined {
   const rules: TtlRule[] = [];
   for (const word of text.trim().split(/\s+/)) {

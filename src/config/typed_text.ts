@@ -1,14 +1,14 @@
-// Text that people typed or saved, as they meant it: blanks, quotes and dashes of word processors, and the
-// encodings of editors; it knows no setting and reads no file.
+// Normalizes text that was typed or pasted by hand: typographic quotes and dashes, invisible
+// characters, and the encodings of editors.
 
 const DASHES = /[\u2010-\u2015\u2212\ufe58\ufe63]/g;
-/** Letters, digits and signs as East Asian keyboards write them, 0xfee0 above their ASCII. */
+/** The full-width forms of East Asian keyboards, which are 0xfee0 above their ASCII equivalents. */
 const FULL_WIDTH = /[\uff01-\uff5e]/g;
 const IN_QUOTES = /^["'“”„‘’‚]\s*(.*?)\s*["'“”‘’]$/;
 
 /**
- * A text in which blanks around it, quotes and the kind of a dash mean nothing, as a word, a number or a size: with
- * plain dashes, single plain blanks and no quotes.
+ * Normalizes a word, number or size: converts dashes and full-width forms to ASCII, collapses
+ * spaces, and removes surrounding spaces and quotes.
  */
 export function plainWord(text: string): string {
   return text
@@ -19,17 +19,19 @@ export function plainWord(text: string): string {
     .replace(IN_QUOTES, "$1");
 }
 
-/** What no screen shows, line ends included, and the sign for bytes that were lost. Joiners are part of written words. */
+/** Invisible characters, line breaks and U+FFFD. Joiners are allowed, as some scripts need them. */
 const HIDDEN =
   /(?!\t)[\p{Cc}\u00ad\u200b\u200e\u200f\u2028-\u202e\u2060-\u2064\u2066-\u2069\ufeff\ufffd]/u;
 
-/** The code of the first character of `text` that nobody sees or means, such as `U+200B`; null if there is none. */
+/** Returns the code of the first invisible character in `text`, such as `U+200B`, or null. */
 export function hiddenCharacter(text: string): string | null {
   const found = HIDDEN.exec(text);
   return found === null ? null : codeOf(found[0]);
 }
 
-/** Why such a text is refused, going on from its name; null if it holds no such character. */
+/**
+ * Returns an error if `text` has an invisible character, or null. It is worded to follow a name.
+ */
 export function hiddenTrouble(text: string): string | null {
   const hidden = hiddenCharacter(text);
   if (hidden === null) return null;
@@ -42,7 +44,7 @@ function codeOf(character: string): string {
   return `U+${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}`;
 }
 
-/** For messages: bounded and on one line, whatever was typed, with codes for what no screen shows. */
+/** Quotes `text` for a message: truncated, on one line, and with invisible characters escaped. */
 export function quoted(text: string): string {
   const shown = text.length > 100 ? `${text.slice(0, 100)}...` : text;
   return JSON.stringify(shown).replace(
@@ -53,7 +55,7 @@ export function quoted(text: string): string {
 
 type Encoding = "utf-8" | "utf-16le" | "utf-16be";
 
-/** The encoding that a file's mark names, and the mark's length; without one it is UTF-8. */
+/** Returns the encoding and length of a file's byte order mark. The default is UTF-8. */
 function encodingOf(bytes: Uint8Array): { readonly name: Encoding; readonly markBytes: number } {
   const [first, second, third] = bytes;
   if (first === 0xff && second === 0xfe) return { name: "utf-16le", markBytes: 2 };
@@ -63,8 +65,8 @@ function encodingOf(bytes: Uint8Array): { readonly name: Encoding; readonly mark
 }
 
 /**
- * A small file's text without its byte-order mark: UTF-8, or UTF-16 with its mark. Code pages are not guessed at: the
- * error says why the bytes are no text, and what to do.
+ * Decodes a small file that is UTF-8, or UTF-16 with a byte order mark. Other encodings are not
+ * guessed, and give an error that says what to do.
  */
 export function decodeText(
   bytes: Uint8Array,
@@ -86,7 +88,7 @@ export function decodeText(
   };
 }
 
-/** `text` in the encoding, and with the mark, of the file that holds `before`. */
+/** Encodes `text` with the encoding and byte order mark of the file contents `before`. */
 export function encodeLike(before: Uint8Array, text: string): Uint8Array {
   const { name, markBytes } = encodingOf(before), mark = before.subarray(0, markBytes);
   if (name === "utf-8") return joined(mark, new TextEncoder().encode(text));

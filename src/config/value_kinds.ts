@@ -1,7 +1,7 @@
 // The parsers of integers, sizes, choices and times, for all settings.
 //
-// CONFIG SET uses them as they are, with Redis's strict syntax and error texts. `flag_shapes.ts` adds the spellings that
-// flags, variables, the config file and cache rules also accept.
+// CONFIG SET uses them as they are, with Redis's strict syntax and error texts. `flag_shapes.ts`
+// adds the spellings that flags, variables, the config file and cache rules also accept.
 import { parseMemorySize } from "./memory_size.ts";
 
 /** A kind of setting whose value is stored as a number in shared memory. */
@@ -46,7 +46,9 @@ function ranged(
   };
 }
 
-/** A word, stored as its index in `choices`. `aliases` are accepted too. The error lists `named`. */
+/**
+ * A word, stored as its index in `choices`. `aliases` are accepted too. The error lists `named`.
+ */
 export function liveChoice(
   choices: readonly string[],
   aliases: Readonly<Record<string, string>> = {},

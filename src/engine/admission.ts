@@ -1,6 +1,6 @@
-// Decides whether a command may run. Every way in calls `admit()`, so the checks and their order are the same for all:
-// arity, authentication, permissions, server state, limits, slot, role, memory, and space in the WAL. It takes no lock for
-// changes and runs nothing.
+// Decides whether a command may run. Every entry path calls `admit()`, so the checks and their
+// order are the same for all: arity, authentication, permissions, server state, limits, slot, role,
+// memory, and space in the WAL. It takes no write lock and runs nothing.
 import { defaultLevel } from "../commands/cluster/consistency_choice.ts";
 import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
@@ -38,7 +38,10 @@ const { FROM_CLIENT, QUEUEING, IN_EXEC, IN_SCRIPT, UNBLOCKING } = paths;
 const TABLE = COMMANDS.all, EXEC = COMMANDS.get("exec");
 const FLUSHALL = COMMANDS.get("flushall"), FLUSHDB = COMMANDS.get("flushdb");
 
-/** Ring space for a script. A longer record spills into a block; this then holds its references to 3,000 large values. */
+/**
+ * The ring space reserved for a script. A longer WAL record spills into a block, and this space
+ * then holds its references to up to 3,000 large values.
+ */
 const SCRIPT_LOG_BYTES = 65_536;
 const SCRIPT_UNKNOWN = "ERR Unknown Redis command called from script";
 const SCRIPT_WRONG_ARITY = "ERR Wrong number of args calling Redis command from script";
@@ -51,7 +54,7 @@ const QUOTED_ARGUMENTS_MAX = 32;
 export class Admission {
   /** The WAL space that the last command admitted for a blocked client needed. */
   unblockingLogBytes = 0;
-  /** Scripts and transactions ask it again before their first write. */
+  /** Scripts and transactions check it again before their first write. */
   readonly memory: MemoryAdmission;
   readonly pause: ClientPause;
 
@@ -60,7 +63,7 @@ export class Admission {
   readonly #room: MemoryReservation;
   readonly #router: Router | null;
   readonly #keyBytesMax: number;
-  /** The longest argument on a line of text; 0 if only the usual limits apply. */
+  /** The longest argument in the text protocol, or 0 if only the usual limits apply. */
   readonly #textBytesMax: number;
   readonly #defaultLevel: number;
   #isLoading = false;
@@ -108,8 +111,8 @@ export class Admission {
   }
 
   /**
-   * Checks the command, which is null if its name is unknown. An admitted write has its WAL space reserved. The keys
-   * must be hashed. Commands in EXEC or a script are never deferred.
+   * Checks the command, which is null if its name is unknown. An admitted write has its WAL space
+   * reserved. The keys must be hashed. Commands in EXEC or a script are never deferred.
    */
   admit(command: Command | null, path: EntryPath): Decision {
     const c = this.#context;
@@ -147,7 +150,8 @@ export class Admission {
     const failure = effects !== null && command.mayWrite ? effects.rejectionReason() : null;
     const mayRead = !this.#isReplica || !isSent || this.#mayReadFromReplica(command);
     if (router !== null && router.isActive) {
-      // A redirection comes before the pause, as in Redis, but forwarding would get around it.
+      // A redirection takes precedence over the pause, as in Redis, but forwarding must not bypass
+      // it.
       const paused = this.#isPaused && isSent && router.mayForward(command)
         ? this.#checkPause(command, path)
         : null;
@@ -182,8 +186,8 @@ export class Admission {
   }
 
   /**
-   * Admits a read of the key in argument 1, between batches. Returns true, an error, or false if the read has to wait or be
-   * routed, which only a batch can do.
+   * Admits a read of the key in argument 1, between batches. Returns true, an error, or false if
+   * the read has to wait or be routed, which only a batch can do.
    */
   admitSingleRead(
     command: Command,
@@ -207,15 +211,18 @@ export class Admission {
     return false;
   }
 
-  /** Whether the command needs no check of its own after `admitNext()` has accepted the one before it. */
+  /**
+   * Whether the command needs no check of its own after `admitNext()` has accepted the one before
+   * it.
+   */
   get allowsGroups(): boolean {
     return !this.#isPaused && (!this.#context.isText || this.#textBytesMax === 0);
   }
 
   /**
-   * The fast path for pipelines. Returns command `index` of the batch if it has the same kind as the running command,
-   * which precedes it, and `admit()` would accept it for the same reasons. Otherwise returns null, and the engine
-   * calls `admit()`. The caller reserves WAL space.
+   * The fast path for pipelines. Returns command `index` of the batch if it has the same kind as
+   * the running command, which precedes it, and `admit()` would accept it for the same reasons.
+   * Otherwise returns null, and the engine calls `admit()`. The caller reserves WAL space.
    */
   admitNext(running: Command, numbers: Int16Array, index: number): Command | null {
     const c = this.#context, { batch } = c, { commandArg, commandStyle } = batch;
@@ -295,7 +302,9 @@ export class Admission {
     }`;
   }
 
-  /** A flush needs a few bytes and ends the shortage, so it may use the end of a nearly full log. */
+  /**
+   * A flush needs a few bytes and ends the shortage, so it may use the end of a nearly full log.
+   */
   #isRescue(command: Command, path: EntryPath): boolean {
     return (command === FLUSHALL || command === FLUSHDB) && path === FROM_CLIENT &&
       this.#context.services.cluster?.logState === LOG_NEARLY_FULL;
@@ -348,7 +357,7 @@ export class Admission {
       return command.isWrite && effects.isTooLong(ownBytes) ? errors.OUT_OF_MEMORY : null;
     }
     this.unblockingLogBytes = bytes;
-    // What no record can hold is rejected by the command itself.
+    // A command that is too long for any WAL record rejects itself when it runs.
     if (!effects.admitHeld(bytes) && !effects.isTooLong(bytes)) return waitForLogSpace(effects);
     this.#room.evictionLog!.keptBytes = bytes;
     return null;

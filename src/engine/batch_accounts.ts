@@ -1,9 +1,11 @@
-// The statistics of each batch of commands: calls, errors, times, the slow log, lookups by namespace, and MONITOR.
+// The statistics of each batch of commands: calls, errors, times, the slow log, lookups by
+// namespace, and MONITOR.
 //
-// This is on every command's path, so it works per batch. A batch's time is divided among its commands, except for those
-// that may be slow, and calls are counted by runs of the same command. One batch in eight is timed exactly. The others
-// use the wall clock in ms, which costs half as much and still shows stalls. The file is long because all of this shares
-// the state of the running batch.
+// This is on every command's path, so it works per batch. A batch's time is divided among its
+// commands, except for those that may be slow, and calls are counted by runs of the same command.
+// One batch in eight is timed exactly. The others use the wall clock in ms, which costs half as
+// much and still shows stalls. The file is long because all of this shares the state of the running
+// batch.
 import { toWallMs } from "../clock.ts";
 import { MISS_EVENTS } from "../config/event_classes.ts";
 import { COUNTED_ERROR, COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
@@ -24,7 +26,7 @@ import { ALONE_FROM, QUEUED } from "./command_numbers.ts";
  */
 const TIMED_ALWAYS = 4096;
 const TIMED_EVERY = 8;
-/** Lookups by namespace are sampled in other batches than the timed ones. A key takes 0.3 µs. */
+/** Lookups by namespace cost 0.3 µs per key, so they are sampled, in batches that are not timed. */
 const LOOKUPS_EVERY = 32;
 const LOOKUPS_PHASE = 4;
 /** With a slow log threshold below this, each command is timed alone. */
@@ -66,18 +68,20 @@ export class BatchAccounts {
   /** The batch's commands that were rejected. */
   readonly #isRefused = new Uint8Array(BATCH_COMMANDS_MAX);
   #refusedCount = 0;
-  /** The first command that is not in the slow log yet, or −1 at the start, and when it began. */
+  /** The first command that is not in the slow log yet (-1 at first), and its start time. */
   #unloggedFrom = -1;
   #unloggedSinceMs = 0;
-  /** For `flush()`: the batch of the last command that ran alone, its first command, and that command. */
+  /** For `flush()`: the current batch, its first command, and the last command that ran alone. */
   #batch!: RequestBatch;
   #numberOf!: Int16Array;
   #from = 0;
   #running = 0;
-  /** The commands before this one are counted, and so many of them have had their share of the time. */
+  /**
+   * The index of the first uncounted command, and how many grouped commands before it are timed.
+   */
   #countedTo = 0;
   #countedRest = 0;
-  /** The last error that a call of the running script got. */
+  /** The last error that a call from the running script received. */
   #scriptError: string | null = null;
 
   constructor(readonly services: Services, readonly metrics: WorkerMetrics) {}
@@ -143,8 +147,8 @@ export class BatchAccounts {
   }
 
   /**
-   * Counts the commands before the running one, which must run alone, with their errors and lookups. INFO and STATS call
-   * this, also from a transaction or script.
+   * Counts the commands before the running one, which must run alone, with their errors and
+   * lookups. INFO and STATS call this, also from a transaction or script.
    */
   flush(c: CommandContext, silent: ReplyWriter): void {
     const { counters } = this.metrics, from = this.#from, next = this.#running;
@@ -217,13 +221,19 @@ export class BatchAccounts {
     this.#noteSlow(c.session, c.batch, command, number, ms);
   }
 
-  /** Call before a command of a transaction or script runs. Returns its start time, or 0 if it is not timed. */
+  /**
+   * Call before a command of a transaction or script runs. Returns its start time, or 0 if it is
+   * not timed.
+   */
   beginNested(c: CommandContext, command: Command): number {
     if (this.#isMonitored) this.#monitorScript(c, 0, command);
     return this.#isTimed || this.#isAlwaysTimed(c, command) ? performance.now() : 0;
   }
 
-  /** Call after that command has run. It is alone in the context's batch, and `reply` had `errorsBefore` errors. */
+  /**
+   * Call after that command has run. It is alone in the context's batch, and `reply` had
+   * `errorsBefore` errors.
+   */
   endNested(
     c: CommandContext,
     command: Command,
@@ -252,7 +262,9 @@ export class BatchAccounts {
     return this.isEach || this.logsAll || c.argCount >= ALONE_FROM[number];
   }
 
-  /** Counts a command of a transaction or script that was not allowed to run, and returns its error. */
+  /**
+   * Counts a command of a transaction or script that was not allowed to run, and returns its error.
+   */
   rejectNested(command: Command | null, error: string): string {
     if (command !== null) {
       this.metrics.commands.count(command.number, 1);
@@ -267,7 +279,7 @@ export class BatchAccounts {
     const error = this.#scriptError;
     this.#scriptError = null;
     if (errors.length === errorsBefore) return;
-    // The context described the script's last call when these were written.
+    // These errors were attributed to the script's last call, but belong to the script itself.
     errors.firsts.fill(first, errorsBefore);
     if (error !== null && errors.texts[errorsBefore]?.startsWith(error)) {
       errors.texts[errorsBefore] = COUNTED_ERROR;
@@ -304,7 +316,10 @@ export class BatchAccounts {
     return this.#isMonitored;
   }
 
-  /** Reports a command that has run to the monitors, in the database in which it ended, as Redis does. */
+  /**
+   * Reports a command that has run to the monitors, in the database in which it ended, as Redis
+   * does.
+   */
   noteMonitored(c: CommandContext, index: number, number: number, isInScript = false): void {
     const command = TABLE[number];
     if (command.has("admin") || command.has("skip_monitor")) return;
@@ -362,7 +377,10 @@ export class BatchAccounts {
     }
   }
 
-  /** Counts the commands before `next` that are not counted yet. `restCount` of all were not timed alone. */
+  /**
+   * Counts the uncounted commands before `next`. `restCount` is the number of the batch's commands
+   * that were not timed alone, and `restNs` is their mean time.
+   */
   #count(
     session: Session,
     numberOf: Int16Array,
@@ -374,7 +392,7 @@ export class BatchAccounts {
     const untimed = restCount - this.#countedRest;
     if (this.#isTimed && untimed > 0) this.metrics.observe(restNs * untimed, untimed, this.#weight);
     let count = 0;
-    // Pipelines repeat one command, so each run needs one store.
+    // Pipelines repeat one command, so a whole run is counted with one update.
     for (let first = Math.max(from, this.#countedTo); first < next;) {
       const number = numberOf[first];
       let end = first + 1;

@@ -1,7 +1,8 @@
 // Runs write commands with their shards locked, and retries them.
 //
-// A handler that cannot finish requests a retry for memory, WAL space or a staged value. What can be provided under the
-// lock is provided at once. For the rest the lock is released first, except in EXEC and scripts.
+// A handler that cannot finish requests a retry for memory, WAL space or a staged value. What can
+// be provided under the lock is provided at once. For the rest the lock is released first, except
+// in EXEC and scripts.
 import type { Command } from "../commands/command.ts";
 import { CHANGE } from "../commands/command_definition.ts";
 import type { CommandContext } from "../commands/context/context.ts";
@@ -58,7 +59,7 @@ export class ChangeRunner {
   readonly #room: MemoryReservation;
   readonly #metrics: WorkerMetrics;
   readonly #shards: HeldShards;
-  /** Set under the lock if the running write will fail whatever is evicted. */
+  /** Set under the lock if no amount of eviction can make the running write fit. */
   #isHopeless = false;
 
   constructor(
@@ -82,9 +83,9 @@ export class ChangeRunner {
   }
 
   /**
-   * Runs a single-key write and those that directly follow it, and returns the index at which to continue. Consecutive
-   * writes to one shard share its lock: the micro-batch. Nothing is reordered, so no client sees a later write before an
-   * earlier one.
+   * Runs a single-key write and those that directly follow it, and returns the index at which to
+   * continue. Consecutive writes to one shard share its lock: the micro-batch. Nothing is
+   * reordered, so no client sees a later write before an earlier one.
    */
   run(command: Command, next: number, count: number): number {
     const c = this.#context, store = this.#store, { account } = store;
@@ -181,7 +182,10 @@ export class ChangeRunner {
     c.targetIndex = 0;
   }
 
-  /** Runs a write whose shards are already held. Returns false if it was rejected for lack of memory. */
+  /**
+   * Runs a write whose shards are already held. Returns false if it was rejected for lack of
+   * memory.
+   */
   runHeld(command: Command): boolean {
     const c = this.#context, { account } = this.#store, { overdraft } = account;
     c.reply.mark();
@@ -193,14 +197,17 @@ export class ChangeRunner {
     return this.#endTries();
   }
 
-  /** A write that works at full memory may overdraw it. RENAME and MOVE only borrow the memory for their copy. */
+  /**
+   * Lets a write that is allowed at full memory overdraw it. RENAME and MOVE only borrow the memory
+   * for their copy.
+   */
   #allowOverdraft(command: Command): void {
     if (command.deniesOom) return;
     this.#store.account.overdraft = DRAINING;
     if (command.copiesValue) this.#store.account.beginLoan();
   }
 
-  /** Large values are freed lazily, and other keys would be evicted meanwhile for a moved original or a failed copy. */
+  /** Frees a moved original or a failed copy now. Lazy freeing would evict other keys meanwhile. */
   #releaseMemory(command: Command): void {
     const c = this.#context,
       store = this.#store,
@@ -213,8 +220,8 @@ export class ChangeRunner {
   }
 
   /**
-   * Retries a write as long as it asks for something that can be provided. Under a shard's lock that is only memory,
-   * and the caller continues without the lock.
+   * Retries a write as long as what it requests can be provided. Under a shard's lock only memory
+   * can, and for anything else the caller calls this again without the lock.
    */
   #runAgain(command: Command): void {
     const c = this.#context;
@@ -238,7 +245,10 @@ export class ChangeRunner {
     }
   }
 
-  /** Evicts keys for a write that lacked memory. `tries` counts from 0. Returns false if nothing could be evicted. */
+  /**
+   * Evicts keys for a write that lacked memory. `tries` counts from 0. Returns false if nothing
+   * could be evicted.
+   */
   #evict(command: Command, tries: number): boolean {
     const c = this.#context, room = this.#room;
     if (!c.isLocked || (c.isInTransaction && (tries > 0 || c.retry.bytes > 0))) {
@@ -248,7 +258,7 @@ export class ChangeRunner {
     if (c.isInTransaction) return room.evictHeld(command, tries) || room.reclaim(command, tries);
     if (room.evictionLog !== null) room.evictionLog.keptBytes = room.logBytes;
     const isMade = room.evictHeld(command, tries);
-    // The evictions and the earlier commands form their own record. This command's reservation remains.
+    // Publish the evictions and earlier commands as one record. This command keeps its reservation.
     this.#effects?.publish();
     return isMade;
   }
@@ -261,7 +271,8 @@ export class ChangeRunner {
   #make(command: Command): boolean {
     const { retry, staging } = this.#context;
     if (retry.needsLogSpace) return this.#room.admitMore();
-    // With one key the staged block may be an argument. With several it is a result, which is computed again.
+    // With one key the staged block may be an argument. With several it is a result, which is
+    // computed again.
     if (command.kind !== CHANGE) staging.discard();
     return retry.prepare();
   }
@@ -276,7 +287,10 @@ export class ChangeRunner {
     return !hasFailed;
   }
 
-  /** Call it before keys of any shard may be evicted. Starts a wait if the WAL has no space for the evictions. */
+  /**
+   * Starts a wait and returns true if the WAL has no space for evictions. Call it before keys of
+   * any shard may be evicted.
+   */
   #isToWait(): boolean {
     if (this.#room.admitsRemovals(this.#room.logBytes)) return false;
     this.#context.wait = waitForLogSpace(this.#effects!);
@@ -295,7 +309,10 @@ export class ChangeRunner {
     this.#metrics.counters[writesGrouped] += changes;
   }
 
-  /** Like `Admission.admitNext()`, and reserves WAL space. A write with a long value runs separately. */
+  /**
+   * Like `Admission.admitNext()`, and reserves WAL space. A write with a long value runs
+   * separately.
+   */
   #following(running: Command, index: number): Command | null {
     const command = this.#admission.admitNext(running, this.#numbers, index);
     if (command === null) return null;

@@ -1,7 +1,7 @@
 // Handles an exception from a command handler, so that it costs one command instead of the process.
 //
-// An exception in the middle of a store mutation is different: memory may be inconsistent or ahead of the WAL, so the
-// process ends and the WAL restores the data.
+// An exception in the middle of a store mutation is different: memory may be inconsistent or ahead
+// of the WAL, so the process ends and the WAL restores the data.
 import type { CommandContext, Finish } from "../commands/context/context.ts";
 import { INTERNAL_ERROR } from "../protocol/error_replies.ts";
 import { failureText } from "../process/thread_failure.ts";
@@ -21,7 +21,10 @@ export class CommandFailures {
     this.#metrics = metrics;
   }
 
-  /** Logs and counts the exception, and releases the read locks that the handler took. Ends the process in a mutation. */
+  /**
+   * Logs and counts the exception, and releases the read locks that the handler took. Ends the
+   * process in a mutation.
+   */
   report(error: unknown, name: string): void {
     const { store, services } = this.#context;
     if (store.isMutating) {
@@ -32,7 +35,10 @@ export class CommandFailures {
     services.log("error", `${HANDLER_EXCEPTION} ${name}: ${failureText(error)}`);
   }
 
-  /** Clears what the handler left in the context. Its shards must be unlocked, or held for a transaction. */
+  /**
+   * Clears what the handler left in the context. Its shards must be unlocked, or held for a
+   * transaction.
+   */
   clearContext(): void {
     const c = this.#context;
     c.reply.rewind();
@@ -61,7 +67,9 @@ export class CommandFailures {
     }
   }
 
-  /** `report()` between two batches, where a shard that is still locked means an interrupted change. */
+  /**
+   * Like `report()`, between batches. A shard that is still locked then means an interrupted write.
+   */
   reportLate(error: unknown, name: string): Finish {
     const c = this.#context;
     if (c.store.hasWriteLocks) c.store.beginUnloggedChange();

@@ -1,14 +1,14 @@
-// The keys of the command that is loaded in the context.
+// The keys of the loaded command, which is the one that the context currently describes.
 import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { type ArgumentList, findArguments } from "../protocol/key_spec.ts";
 
-/** The positions of its keys, valid until the key finder is called again. */
+/** Returns the positions of its keys, valid until the key finder is called again. */
 export function keysOf({ batch, first, argCount }: CommandContext, command: Command): ArgumentList {
   return findArguments(command.keys, batch, first, argCount);
 }
 
-/** For the kinds `*_EACH`, whose keys form one range: the position of the last key. */
+/** Returns the position of the last key, for the kinds `*_EACH`, whose keys form one range. */
 export function lastKeyOf(c: CommandContext, command: Command): number {
   const { count, positions } = keysOf(c, command);
   return positions[count - 1];
@@ -24,7 +24,7 @@ export function hashKeys(c: CommandContext, command: Command, database: number):
   }
 }
 
-/** The hashes of its keys, which have been hashed. */
+/** Returns the hashes that `hashKeys()` has computed. */
 export function keyHashesOf(c: CommandContext, command: Command): number[] {
   const { count, positions } = keysOf(c, command), hashes: number[] = [];
   for (let i = 0; i < count; i++) hashes.push(c.batch.argHash[c.first + positions[i]]);

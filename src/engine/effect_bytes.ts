@@ -1,17 +1,19 @@
-// How much the effects of a command may take in the log: a bound that is asked for before anything is locked.
+// Upper bounds on the WAL size of a command's effects, for reserving space before locking.
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { INLINE_VALUE_BYTES_MAX, LONG_VALUE_BYTES_MAX } from "../store/store.ts";
 
-/** What an effect takes beside the arguments of its command: heads, and a value that is not among them. */
+/**
+ * The WAL size in addition to the arguments: effect headers, and a value that is not an argument.
+ */
 const EFFECT_BYTES_PER_ARGUMENT = 32;
 const EFFECT_BYTES_PER_COMMAND = INLINE_VALUE_BYTES_MAX + 256;
-/** Commands whose arguments are longer than this are looked at closer for what their effects take. */
+/** Up to this total length the bound simply includes all arguments. Above it, each is examined. */
 const EFFECT_BYTES_GUESSED_MAX = 262_144;
-/** Arguments of up to this length are copied into the log. */
+/** Arguments up to this length are copied into the ring. */
 const COPIED_BYTES_MAX = Math.max(KEY_BYTES_BOUND, LONG_VALUE_BYTES_MAX);
 
-/** The most that the effects of a command with these arguments of the batch, one behind the other, take in the log. */
+/** Returns the bound for a command whose arguments are consecutive in the batch's buffer. */
 export function effectBytes(batch: RequestBatch, first: number, argCount: number): number {
   const { argStart, argEnd } = batch;
   const bytes = argEnd[first + argCount - 1] - argStart[first] +
@@ -26,7 +28,7 @@ export function fixedBytes(argCount: number): number {
   return argCount * EFFECT_BYTES_PER_ARGUMENT + EFFECT_BYTES_PER_COMMAND;
 }
 
-/** The same for arguments in any places, as those of a script's command, which are where Lua keeps them. */
+/** Like `effectBytes()`, for arguments at arbitrary offsets, such as those in Lua's memory. */
 export function scatteredEffectBytes(
   batch: RequestBatch,
   first: number,
@@ -36,13 +38,13 @@ export function scatteredEffectBytes(
   let sum = receivedBytes(batch, first, argCount);
   for (let at = first; at < first + argCount; at++) {
     const length = argEnd[at] - argStart[at];
-    // Values in blocks are referred to, not copied.
+    // Longer values are in blocks, which the ring only refers to.
     if (length <= COPIED_BYTES_MAX) sum += length;
   }
   return sum + fixedBytes(argCount);
 }
 
-/** What was received into a block, and is too short to stay there. */
+/** Returns the length of a value that was received into a block but will be stored in a record. */
 function receivedBytes(batch: RequestBatch, first: number, argCount: number): number {
   const { stagedArg, stagedValue } = batch;
   if (stagedArg < first || stagedArg >= first + argCount) return 0;
@@ -53,7 +55,7 @@ function receivedBytes(batch: RequestBatch, first: number, argCount: number): nu
 /** What a command flagged `small_effects` logs in addition to its arguments. */
 const SHORT_EFFECT_BYTES = 320;
 
-/** The same for a command among others in a group, which may be many. */
+/** Like `effectBytes()`, but tighter, because a transaction may add up many commands. */
 export function queuedEffectBytes(
   batch: RequestBatch,
   first: number,
@@ -64,7 +66,7 @@ export function queuedEffectBytes(
   return hasSmallEffects ? bytes - EFFECT_BYTES_PER_COMMAND + SHORT_EFFECT_BYTES : bytes;
 }
 
-/** What large arguments take on the disk, though the log only refers to them in memory. */
+/** Returns the disk space of large arguments, which the ring only refers to. */
 export function referredBytes(batch: RequestBatch, first: number, argCount: number): number {
   const { argStart, argEnd, stagedArg, stagedValue } = batch, last = first + argCount - 1;
   const bytes = argEnd[last] - argStart[first];

@@ -1,8 +1,11 @@
 // Runs every command of every protocol, in the order in which its client sent it.
 //
-// The loop loads a command, admits it, and passes it to the runner for its kind, which takes the locks. Nothing is
-// awaited under a lock: `run()` returns a `Wait` instead, and its caller continues the batch later. The file is long
-// because the steps of this one loop share its state.
+// Each worker has one engine. Its loop loads a command into the shared context, admits it, and
+// passes it to the runner for its kind, which takes the locks. The caller therefore holds no lock,
+// and must not change the batch during the call. Nothing is awaited under a lock: `run()` returns a
+// `Wait` instead, and the caller continues the batch later.
+//
+// The file is long because the steps of this one loop share its state.
 import { BatchAccounts } from "./batch_accounts.ts";
 import { ALONE_FROM, QUEUED } from "./command_numbers.ts";
 import { ChangeRunner } from "./change_runner.ts";
@@ -82,7 +85,7 @@ export class Engine implements Runners {
   readonly waits: Unblocker;
   /** Holds one group of the remaining keys of an MGET. Allocated lazily. */
   #batchLeft: RequestBatch | null = null;
-  /** Where the reply of the running command starts, and how many elements of its array are missing; for `#recover()`. */
+  /** For `#recover()`: the start of the running command's reply, and its missing array elements. */
   #replyStart = 0;
   #repliesOwed = 0;
   #followedRules: CacheRules;
@@ -357,7 +360,9 @@ export class Engine implements Runners {
     this.countLookups(c.hits, c.misses);
   }
 
-  /** Admits the loaded command, and has it wait for the interpreter or for what EXEC needs before it locks. */
+  /**
+   * Admits the loaded command. May return a wait for the interpreter, or for EXEC's preparation.
+   */
   #admit(command: Command | null, isQueueing: boolean): Decision {
     const path = isQueueing && command?.isQueued ? QUEUEING : FROM_CLIENT;
     const decision = this.#admission.admit(command, path);
@@ -376,8 +381,9 @@ export class Engine implements Runners {
   }
 
   /**
-   * Runs, queues, forwards or rejects the loaded command, which is number `index` of the batch that began at `from`.
-   * Commands that follow it may run in the same group. Returns the index of the command to continue with.
+   * Runs, queues, forwards or rejects the loaded command, which is number `index` of the batch that
+   * began at `from`. Commands that follow it may run in the same group. Returns the index of the
+   * command to continue with.
    */
   #runLoaded(command: Command | null, index: number, from: number): number {
     const c = this.#context, { session } = c, { replyMode, transaction } = session;
@@ -410,7 +416,7 @@ export class Engine implements Runners {
     const isAlone = accounts.isEach || c.argCount >= ALONE[command.number], { kind } = command;
     const aloneAtMs = isAlone ? accounts.beginAlone(c, this.#numberOf, from, index) : 0;
     if (session.tracking !== null) noteReads(c, command);
-    // A skipped reply and a tracked read concern one command, so these form no group.
+    // CLIENT REPLY SKIP and tracking work per command, so such commands are not grouped.
     const isGroup = isSameLevel && !isAlone && session.tracking === null && replyMode !== SKIP &&
       this.#admission.allowsGroups;
     let next = index + 1;
@@ -465,8 +471,8 @@ export class Engine implements Runners {
   }
 
   /**
-   * Handles an exception from command `index` of the batch, or from a later one in its group. Completed changes stay and
-   * are logged. Returns the index of the command to continue with.
+   * Handles an exception from command `index` of the batch, or from a later one in its group.
+   * Completed changes stay and are logged. Returns the index of the command to continue with.
    */
   #recover(
     error: unknown,
@@ -554,7 +560,8 @@ export class Engine implements Runners {
   }
 
   /**
-   * Whether the rest of the batch must wait, because its time slice is used up or its replies exceed the output limit.
+   * Whether the rest of the batch must wait, because its time slice is used up or its replies
+   * exceed the output limit.
    */
   #hasHadItsTurn({ out }: ReplyWriter): boolean {
     return this.#accounts.aloneMs >= BATCH_TURN_MS ||
@@ -562,8 +569,9 @@ export class Engine implements Runners {
   }
 
   /**
-   * Allocates a block for the large value that is arriving at the end of the batch. Returns null if the command cannot
-   * take a block or memory is short. The value is then received into the read buffer.
+   * Allocates a block for the large value that is arriving at the end of the batch. Returns null if
+   * the command cannot take a block or memory is short. The value is then received into the read
+   * buffer.
    */
   stageOpenBulk(session: Session, batch: RequestBatch): StagedBlock | null {
     const first = batch.argCount, command = COMMANDS.resolve(batch, first, 1);
@@ -592,12 +600,18 @@ export class Engine implements Runners {
     this.#waiting.retry(({ kind }) => kind.isBlocked);
   }
 
-  /** Call when a waiting client has disconnected or half-closed its socket. The session may be closing afterwards. */
+  /**
+   * Call when a waiting client has disconnected or half-closed its socket. The session may be
+   * closing afterwards.
+   */
   endInput(session: Session): void {
     this.#waiting.endInput(session);
   }
 
-  /** Cancels the wait of a closed session, and releases its transaction, watches, subscriptions and leases. */
+  /**
+   * Cancels the wait of a closed session, and releases its transaction, watches, subscriptions and
+   * leases.
+   */
   forget(session: Session): void {
     this.#waiting.cancel(session);
     this.#context.leases.forget(session);
@@ -621,7 +635,10 @@ export class Engine implements Runners {
     return isMore;
   }
 
-  /** Evicts until this many bytes are free, if the policy allows it. For keys that arrive by slot migration. */
+  /**
+   * Evicts until this many bytes are free, if the policy allows it. For keys that arrive by slot
+   * migration.
+   */
   makeRoom(bytes: number): void {
     this.#room.begin(this.clock.nowMs());
     if (this.#effects?.rejectionReason() != null || !this.#room.admitsRemovals(0)) return;

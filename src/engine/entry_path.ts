@@ -1,4 +1,4 @@
-// The ways in which a command reaches admission.
+// The entry paths by which a command reaches admission.
 
 /** Sent by a client over any protocol, or forwarded by another node. */
 export const FROM_CLIENT = 0;

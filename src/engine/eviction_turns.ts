@@ -1,4 +1,5 @@
-// Evicts ahead of need, in turns between a worker's commands: each shard has one worker that does so.
+// Background eviction, in time slices between a worker's commands. Each shard belongs to one
+// worker.
 import {
   EVICTION_LOOK_MS,
   EVICTION_QUIET_MS,
@@ -14,18 +15,18 @@ export interface EvictionParts {
   readonly shards: readonly Shard[];
   readonly workerIndex: number;
   readonly workerCount: number;
-  /** Evicts a little in this shard if memory is short; gives whether more is to be done there. */
+  /** Evicts a few keys from the shard if memory is short. Returns whether there is more to do. */
   readonly evict: (shard: Shard) => boolean;
   /** A number that changes whenever any worker runs a command or memory use changes. */
   readonly activity: () => number;
-  /** Told how long each turn took. */
+  /** Receives the duration of each slice. */
   readonly onTurn: (tookMs: number) => void;
 }
 
-/** The task that takes the turns. */
+/** Returns the periodic task that runs the slices. */
 export function evictionTask(parts: EvictionParts): Task {
   const { shards, workerIndex, workerCount } = parts, count = shards.length;
-  // Where the next turn begins, and how many shards are left of this walk over the worker's own.
+  // The shard at which the next slice starts, and the shards that remain in the current pass.
   let shardNumber = workerIndex, left = 0;
   let activity = NaN, skippedMs = 0;
   return () => {

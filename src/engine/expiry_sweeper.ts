@@ -1,10 +1,12 @@
-// Removes what has expired before anybody asks for it: slices of work between a worker's commands.
+// Active expiry: deletes expired keys in time slices between a worker's commands.
 //
 // Each shard is swept by one worker. The snapshot thread would not do: it exists only with a WAL,
-// is busy during snapshots, and would contend with all workers for locks. The effort follows the
-// load. Nothing is scanned before the earliest time in the expiry index. An idle worker sweeps at
-// full speed. A busy one spends a share of its time, which grows if the sweep is behind or memory
-// is short. It prefers idle moments: a slice runs when the poll after a batch finds no new request.
+// is busy during snapshots, and would contend with all workers for locks.
+//
+// The effort follows the load. Nothing is scanned before the earliest time in the expiry index. An
+// idle worker sweeps at full speed. A busy one spends a share of its time, which grows if the sweep
+// lags or memory is short. It prefers idle moments: a slice runs when the poll after a batch finds
+// no new request.
 import {
   EXPIRY_BEHIND_MS,
   EXPIRY_IDLE_MS,
@@ -25,7 +27,7 @@ import { COUNTER } from "../telemetry/metrics.ts";
 import { ProcessState, type Settings } from "../config/settings.ts";
 import type { Shard, Store } from "../store/store.ts";
 
-/** Lateness is told as the worst of so long. */
+/** The reported expiry lag is the maximum over this window. */
 const LATE_WINDOW_MS = 1000;
 
 export interface SweeperParts {
@@ -34,39 +36,41 @@ export interface SweeperParts {
     Settings,
     "isActiveExpire" | "activeExpireEffort" | "state" | "pauseEndsAtMs"
   >;
-  /** The worker's own; those of expiry are written. */
+  /** The worker's counters. The sweeper updates those for expiry. */
   readonly counters: Float64Array;
   readonly workerIndex: number;
   readonly workerCount: number;
-  /** The moment by which entries expire, and a clock for how long work takes, both in ms. */
+  /** The clock for expiry times, and a monotonic one for durations. */
   readonly nowMs: () => number;
   readonly elapsedMs: () => number;
-  /** Calls back once, when the worker's sockets were looked at and what they had waiting was served. */
+  /** Calls back once, after the worker has polled its sockets and served the ready ones. */
   readonly onTurnEnd: (callback: () => void) => void;
-  /** Told how long each slice took. */
+  /** Receives the duration of each slice. */
   readonly onSlice: (tookMs: number) => void;
 }
 
 export class ExpirySweeper {
-  /** Something is left, and commands come: `runBetween()` is to be called after each batch. */
+  /**
+   * True while expired keys remain on a busy worker, which must call `runBetween()` after batches.
+   */
   isWaiting = false;
 
   readonly #parts: SweeperParts;
   readonly #shards: readonly Shard[];
-  /** Where the next slice begins. */
+  /** The index of the shard at which the next slice starts. */
   #shard = 0;
-  /** The worker's commands by then, and when a look last found that some had come. */
+  /** The worker's command count at the last check, and when it last increased. */
   #commands = 0;
   #busyAtMs = -Infinity;
   #lateMsMax = 0;
   #windowFromMs = 0;
-  /** While something is left and commands come: the next slice begins no sooner, and no later if it can be helped. */
+  /** On a busy worker: the earliest time for the next slice, and the time when it is overdue. */
   #nextAtMs = 0;
   #latestAtMs = 0;
-  /** Whether `#onTurnEnd()` is to be called; the worker's commands when the turn began. */
+  /** Whether `#onTurnEnd()` is scheduled, and the worker's command count at that time. */
   #isAsked = false;
   #turnCommands = 0;
-  /** When old leases are looked for next. */
+  /** The time of the next cleanup of expired leases. */
   #leasesAtMs = 0;
 
   constructor(parts: SweeperParts) {
@@ -76,7 +80,7 @@ export class ExpirySweeper {
     );
   }
 
-  /** A batch has been answered: sees to it that a slice is done soon, if it is time for one. */
+  /** Call after a batch. Schedules a slice if one is due. */
   runBetween(): void {
     if (this.#isAsked || this.#parts.elapsedMs() < this.#nextAtMs) return;
     this.#isAsked = true;
@@ -84,7 +88,7 @@ export class ExpirySweeper {
     this.#parts.onTurnEnd(this.#onTurnEnd);
   }
 
-  /** The sockets were looked at: a slice if that brought no command, or if each look has brought some for long. */
+  /** Runs a slice if the last poll of the sockets found no command, or if the slice is overdue. */
   readonly #onTurnEnd = (): void => {
     const { counters, elapsedMs, onTurnEnd } = this.#parts;
     const commands = counters[COUNTER.commands], isIdle = commands === this.#turnCommands;
@@ -96,7 +100,7 @@ export class ExpirySweeper {
     this.#run(false);
   };
 
-  /** Does one slice of work, if it is time for one; gives the time until the next call, in ms. */
+  /** Runs a slice if one is due. Returns the delay until the next call, in ms. */
   slice(): number {
     const { counters, nowMs, elapsedMs, store } = this.#parts;
     const commands = counters[COUNTER.commands], beganMs = elapsedMs();
@@ -118,18 +122,21 @@ export class ExpirySweeper {
     return isIdle ? 0 : EXPIRY_REST_MS;
   }
 
-  /** Nothing expires during CLIENT PAUSE, or while the WAL is loaded, where a later effect may extend a TTL. */
+  /**
+   * Nothing expires during CLIENT PAUSE, or while the WAL is loaded, where a later effect may
+   * extend a TTL.
+   */
   get #isOn(): boolean {
     const { settings, nowMs } = this.#parts;
     return settings.isActiveExpire && settings.state !== ProcessState.STARTING &&
       !(settings.pauseEndsAtMs > nowMs());
   }
 
-  /** One slice; gives whether something is left. */
+  /** Runs one slice. Returns whether expired keys remain. */
   #run(isIdle: boolean): boolean {
     const { counters, store, nowMs, elapsedMs, onSlice } = this.#parts;
     const atMs = nowMs(), beganMs = elapsedMs();
-    // For one millisecond of work so many of rest.
+    // The milliseconds of rest per millisecond of work.
     const rest = isIdle ? 0 : 1 / this.#part(atMs) - 1;
     const sliceMs = isIdle ? EXPIRY_SLICE_MS_MAX : this.#busyMs(beganMs, rest);
     const isLeft = this.#sweep(atMs, beganMs + sliceMs);
@@ -140,20 +147,23 @@ export class ExpirySweeper {
     onSlice(tookMs);
     if (isLeft) counters[COUNTER.expirySlicesCut]++;
     this.isWaiting = isLeft;
-    // What took far longer did not have the processor all the time: that is not held against it.
+    // A slice that overran was probably preempted, so the excess does not lengthen the rest.
     const restMs = Math.min(tookMs, sliceMs + EXPIRY_SLICE_MS_MIN) * rest;
     this.#nextAtMs = endedMs + restMs;
     this.#latestAtMs = this.#nextAtMs + restMs;
     return isLeft;
   }
 
-  /** How long a slice may take while commands come: longer the later it comes. */
+  /** Returns the length of a slice on a busy worker. The later it starts, the longer it is. */
   #busyMs(nowMs: number, rest: number): number {
     const lateMs = this.isWaiting ? nowMs - this.#nextAtMs : 0;
     return Math.min(EXPIRY_SLICE_BUSY_MS_MAX, EXPIRY_SLICE_MS_MIN + Math.max(0, lateMs) / rest);
   }
 
-  /** Removes what has expired at `nowMs`, until the clock shows `endMs`, a little at least; gives whether more may be left. */
+  /**
+   * Deletes keys that are expired at `nowMs`, until `endMs` on the monotonic clock. Always makes
+   * progress. Returns whether more may remain.
+   */
   #sweep(nowMs: number, endMs: number): boolean {
     const { store, elapsedMs } = this.#parts, shards = this.#shards;
     for (let done = 0; done < shards.length; done++) {
@@ -168,7 +178,7 @@ export class ExpirySweeper {
     return false;
   }
 
-  /** The part of the worker's time that goes into the sweep while commands come, from 0 to 1. */
+  /** Returns the fraction of a busy worker's time to spend on expiry. */
   #part(nowMs: number): number {
     const { store, settings } = this.#parts;
     let part = EXPIRY_PART_BASE + EXPIRY_PART_PER_EFFORT * settings.activeExpireEffort;
@@ -182,7 +192,7 @@ export class ExpirySweeper {
     return Math.min(EXPIRY_LOOK_MS, Math.max(EXPIRY_LOOK_MS_MIN, leftMs));
   }
 
-  /** Nothing in the worker's shards expires before; Infinity where nothing does at all. */
+  /** Returns a lower bound on the next expiry time in the worker's shards, or Infinity. */
   #earliestMs(): number {
     let earliestMs = Infinity;
     for (const shard of this.#shards) {
@@ -192,7 +202,7 @@ export class ExpirySweeper {
     return earliestMs;
   }
 
-  /** Worse is told at once, better after a whole window. */
+  /** Updates the lag metric. An increase shows immediately, and a decrease after a whole window. */
   #tellLateness(nowMs: number): void {
     const { counters } = this.#parts, cell = COUNTER.expiryLateMsMaxNow;
     if (this.#lateMsMax > counters[cell]) counters[cell] = this.#lateMsMax;

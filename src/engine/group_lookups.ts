@@ -1,5 +1,5 @@
-// Hits and misses of each command or key of a group that is read at once, counted by namespace once the group stands;
-// a group that is read again writes over them. Used only while look-ups are counted so.
+// Counts the hits and misses of a group of lock-free reads by namespace. They are buffered until
+// the group is validated, and overwritten if it is retried.
 import { KEYS_PER_GROUP } from "../limits.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import type { BatchAccounts } from "./batch_accounts.ts";
@@ -7,14 +7,14 @@ import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { COMMANDS } from "../commands/table.ts";
 
-/** Two counts in one number: hits, and above them misses. */
+/** Packs two counts into one number, as `hits + misses * MISS`. */
 const MISS = 2 ** 20;
 
 export class GroupLookups {
   readonly #accounts: BatchAccounts;
-  /** Hits and misses after each look-up of the group. */
+  /** The cumulative hits and misses after each lookup of the group. */
   readonly #after = new Float64Array(KEYS_PER_GROUP);
-  /** The same before the one that is counted next. */
+  /** The cumulative counts before the lookup that is counted next. */
   #hits = 0;
   #misses = 0;
 
@@ -22,12 +22,12 @@ export class GroupLookups {
     this.#accounts = accounts;
   }
 
-  /** Look-up `index` of the group is done. */
+  /** Records the counts after the group's lookup number `index`. */
   note(index: number, { hits, misses }: CommandContext): void {
     this.#after[index] = hits + misses * MISS;
   }
 
-  /** Counts a group of commands of one key each; `hits` and `misses` are from before it. */
+  /** Counts a group of single-key commands. `hits` and `misses` are the totals before the group. */
   countCommands(
     batch: RequestBatch,
     numberOf: Int16Array,
@@ -44,7 +44,7 @@ export class GroupLookups {
     }
   }
 
-  /** The same for a group of keys of one command. */
+  /** Like `countCommands()`, for a group of keys of one command. */
   countKeys(
     { batch, first }: CommandContext,
     command: Command,

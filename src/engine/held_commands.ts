@@ -1,5 +1,5 @@
-// Runs one admitted command whose shards are already held: in EXEC, in a script, or for a blocked client. It takes no
-// lock and waits for nothing.
+// Runs one admitted command whose shards are already held: in EXEC, in a script, or for a blocked
+// client. It takes no lock and waits for nothing.
 import type { Command } from "../commands/command.ts";
 import * as K from "../commands/command_definition.ts";
 import type { CommandContext, Finish } from "../commands/context/context.ts";
@@ -25,8 +25,9 @@ export class HeldCommands {
   }
 
   /**
-   * Runs the loaded command. Returns false if it was rejected for lack of memory. `finish` is the reply of a command that
-   * has queried other workers beforehand. A read of many keys stops when the replies exceed `outputBytesMax`.
+   * Runs the loaded command. Returns false if it was rejected for lack of memory. `finish` is the
+   * reply of a command that has queried other workers beforehand. A read of many keys stops when
+   * the replies exceed `outputBytesMax`.
    */
   run(command: Command, finish: Finish | null, outputBytesMax: number): boolean {
     const c = this.#context, { misses } = c;
@@ -73,7 +74,7 @@ export class HeldCommands {
     }
   }
 
-  /** The transaction that starts depends on the key's value. */
+  /** Records that the starting transaction depends on a watched key's value. */
   noteWatched(key: KeyRange): void {
     if (this.#changes.rules.isActive) this.#changes.rules.noteSeen(key);
   }

@@ -1,20 +1,22 @@
-// A set of shards that one command, or one transaction, needs at once; runs nothing.
+// The set of shards that one command or transaction locks together.
 //
-// Locks are always taken in ascending order of the shards' numbers, so that no two workers wait for each other.
+// Locks are always taken in ascending shard order, so workers cannot deadlock.
 import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import type { Shard, Store } from "../store/store.ts";
 import { keysOf } from "./command_keys.ts";
 
-/** Filled anew for each use, by `setKeys()` or by `clear()` and `add()`; then one of the pairs below. */
+/** Reused. Fill it with `setKeys()`, or `clear()` and `add()`, and then lock it or read it. */
 export class HeldShards {
   readonly #store: Store;
-  /** By shard: the round in which it was added last. Only those of the current round are in the set. */
+  /** The round in which each shard was last added. A shard is in the set if that is `#round`. */
   readonly #roundOf: Uint32Array;
-  /** The sequences as `beginRead()` found them. */
+  /** Each shard's sequence number at `beginRead()`. */
   readonly #begun: Int32Array;
   #round = 0;
-  /** Those of the set are among these: a script has mostly one. */
+  /**
+   * The range of shard numbers to visit. It saves time for scripts, which usually have one shard.
+   */
   #low = 0;
   #high = -1;
 
@@ -38,7 +40,7 @@ export class HeldShards {
     if (number > this.#high) this.#high = number;
   }
 
-  /** Instead of what was there: the shards of keys `from` to `to` of the loaded command. */
+  /** Replaces the set with the shards of keys `from` to `to` of the loaded command. */
   setRange(
     { batch: { argHash }, first }: CommandContext,
     command: Command,
@@ -47,7 +49,7 @@ export class HeldShards {
   ): void {
     this.clear();
     this.#span();
-    // Not by `add()`: a key of MGET takes about 200 ns, and its loads are a few of them.
+    // `add()` is inlined here, because its field loads are noticeable in MGET's 200 ns per key.
     const roundOf = this.#roundOf, round = this.#round, mask = this.#store.shardMask;
     for (let key = from; key <= to; key += command.keyStep) {
       roundOf[argHash[first + key] & mask] = round;
@@ -75,15 +77,16 @@ export class HeldShards {
     this.#span();
   }
 
-  /** All may be in the set. */
+  /** Widens the range to all shards. */
   #span(): void {
     this.#low = 0;
     this.#high = this.#roundOf.length - 1;
   }
 
-  // ---- reading without lock -------------------------------------------------------------------------
+  // ---- lock-free reads
+  // ----------------------------------------------------------------------------
 
-  /** Notes the sequences; false: one of the shards is being changed. */
+  /** Records the sequence numbers. Returns false if one of the shards is being written. */
   beginRead(): boolean {
     const store = this.#store, roundOf = this.#roundOf, begun = this.#begun, round = this.#round;
     let isFree = true;
@@ -95,7 +98,7 @@ export class HeldShards {
     return isFree;
   }
 
-  /** Whether none of them has changed since `beginRead()`; counts a retry of each that has. */
+  /** Returns whether no shard has changed since `beginRead()`. Counts a retry for each that has. */
   validateRead(): boolean {
     const store = this.#store, roundOf = this.#roundOf, begun = this.#begun, round = this.#round;
     let isWhole = true;
@@ -107,9 +110,9 @@ export class HeldShards {
     return isWhole;
   }
 
-  // ---- locks ----------------------------------------------------------------------------------------
+  // ---- locks ------------------------------------------------------------------------------------
 
-  /** For what is called with them locked for changes, and would take these locks itself: it goes through. */
+  /** Runs `use` with the write locks made reentrant, for code that would take them again. */
   within(use: () => void): void {
     const store = this.#store, kept: Shard[] = [];
     this.#each((_, shard) => {
@@ -124,7 +127,7 @@ export class HeldShards {
     }
   }
 
-  /** Keeps others from changing them. */
+  /** Locks the shards against writers. */
   lockRead(): void {
     this.#each((store, shard) => store.lockRead(shard));
   }
@@ -133,7 +136,7 @@ export class HeldShards {
     this.#each((store, shard) => store.unlockRead(shard));
   }
 
-  /** For one command that changes them. */
+  /** Locks the shards for one write command. */
   lockWrite(): void {
     this.#each((store, shard) => store.lockWrite(shard));
   }
@@ -142,14 +145,14 @@ export class HeldShards {
     this.#each((store, shard) => store.unlockWrite(shard));
   }
 
-  /** For several commands in a row: what these call may ask for the same locks again. */
+  /** Locks the shards reentrantly, for several commands in a row. */
   hold(): void {
     this.#each((store, shard) => store.hold(shard));
   }
 
   release(): void {
     const store = this.#store, roundOf = this.#roundOf, round = this.#round;
-    // The last one first: those that are held are a list.
+    // Release in reverse order, because the held shards form a stack.
     for (let i = this.#high; i >= this.#low; i--) {
       if (roundOf[i] === round) store.release(store.shards[i]);
     }

@@ -1,9 +1,9 @@
-// Makes arguments that were kept the command that is loaded, as if a client had just sent them.
+// Loads saved arguments into the context as if a client had just sent them.
 import type { CommandContext } from "../commands/context/context.ts";
 import { WORD_PADDING_BYTES } from "../limits.ts";
 import { type RequestBatch, STYLE_RESP } from "../protocol/request_batch.ts";
 
-/** Puts them alone into `batch`, the command's name first; their keys are yet to be hashed. */
+/** Makes `args`, which start with the name, the only command of `batch`. Does not hash the keys. */
 export function loadArguments(
   c: CommandContext,
   batch: RequestBatch,

@@ -1,7 +1,7 @@
-// Reads of large values in pieces: between them the worker serves its other clients, and the reply is still of one moment.
+// Atomic reads of large values that yield to other clients between pieces.
 //
-// Replies are gathered aside while the key is watched. If it was changed before the last piece, what was gathered is
-// dropped, and the command runs anew; after some changes it runs to its end at once.
+// The reply is built in a separate buffer while the key is watched. If the key changes before the
+// last piece, the buffer is dropped and the command runs again. The last attempt does not yield.
 import type { Command } from "../commands/command.ts";
 import type { CommandContext, Finish, LongRead, LongReads } from "../commands/context/context.ts";
 import { readWhole } from "../commands/context/long_read.ts";
@@ -18,42 +18,44 @@ import { hashKeys } from "./command_keys.ts";
 import { loadArguments } from "./loaded_arguments.ts";
 import { untilDone } from "../runtime/pacing.ts";
 
-/** A command that reads much, with its arguments copied: its request makes room for the next. */
+/** A long read's command. Its arguments are copied, because the read buffer is reused. */
 interface Reader {
   readonly session: Session;
   readonly command: Command;
   readonly args: readonly Uint8Array[];
-  /** What it took so far. */
+  /** The time spent so far. */
   ms: number;
 }
 
-/** How far one try has come. */
+/** The progress of one attempt. */
 interface Course {
-  /** Null: the handler has not run, or had a short reply. */
+  /** Null if the handler has not run yet, or has replied directly. */
   read: LongRead | null;
   /** The next piece. */
   at: number;
-  /** Those of the shard when the handler ran. */
+  /** The shard's change count when the handler ran. */
   changes: number;
   isChanged: boolean;
 }
 
-/** For the commands of one worker. One of them reads at a time, so that one reply at most is gathered here. */
+/** Runs a worker's long reads one at a time, so that it buffers at most one such reply. */
 export class LongReader implements LongReads {
   readonly #context: CommandContext;
   readonly #accounts: BatchAccounts;
   readonly #silent: DroppingWriter;
   readonly #prepare: () => void;
   readonly #batch = new RequestBatch();
-  /** What replies are gathered in; made when it is first needed. */
+  /** The buffer for the reply. Allocated lazily. */
   #reply: ReplyWriter | null = null;
-  /** Resolves when all have ended that came so far. */
+  /** Resolves when all queued reads have ended. */
   #last: Promise<unknown> = Promise.resolve();
-  /** While a handler runs for a reader, what it asks to be read in pieces. */
+  /**
+   * Set while `#ask()` runs a handler, whose call of `run()` then only stores its read in `#asked`.
+   */
   #isAsking = false;
   #asked: LongRead | null = null;
 
-  /** `prepare` makes the context ready for commands between two batches. */
+  /** `prepare` sets up the context for commands that run between two batches. */
   constructor(
     context: CommandContext,
     accounts: BatchAccounts,
@@ -101,7 +103,7 @@ export class LongReader implements LongReads {
         LONG_READ_TURN_MS,
       );
     }
-    // Of a client that left before its turn nothing was read.
+    // Nothing has run if the client disconnected while it was queued.
     if (reader.ms > 0) this.#accounts.noteLate(session, this.#batch, reader.command, reader.ms);
     if (session.isClosing) out.discard();
     const errors = out.errors.texts.splice(0), segments = out.takeSegments();
@@ -112,7 +114,10 @@ export class LongReader implements LongReads {
     };
   }
 
-  /** Reads all pieces; gives what was read, null if the command had a short reply, undefined if the value was changed. */
+  /**
+   * Makes one attempt. Returns the read, null if the handler replied directly, or undefined if the
+   * value changed.
+   */
   async #try(
     reader: Reader,
     reply: ReplyWriter,
@@ -149,7 +154,10 @@ export class LongReader implements LongReads {
     }
   }
 
-  /** Reads pieces until it is time, with the shard locked; it changes nothing, so the lock is released also where it throws. */
+  /**
+   * Reads pieces under the shard's lock until `endsAtMs`. A read changes nothing, so the lock is
+   * released even after an exception.
+   */
   #readSome(
     course: Course,
     command: Command,
@@ -179,7 +187,7 @@ export class LongReader implements LongReads {
     }
   }
 
-  /** Runs the handler: it replies, or gives what it reads in pieces. */
+  /** Runs the handler. Returns its long read, or null if it replied directly. */
   #ask(command: Command): LongRead | null {
     this.#isAsking = true;
     this.#asked = null;
@@ -215,7 +223,7 @@ export class LongReader implements LongReads {
     c.store.unlockRead(shard);
   }
 
-  /** Changes that a replica applies from the group's log break no watch. */
+  /** On a replica, changes from the replication log do not break watches. */
   get #isFollowing(): boolean {
     return this.#context.runners.isReplica;
   }

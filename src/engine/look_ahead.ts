@@ -1,5 +1,6 @@
-// Passes over a batch before any of it runs: finds rows, hashes keys, and starts loading what the keys lead to, so that
-// the cache misses overlap (8 % on pipelines, more on large data). Runs nothing and takes no lock.
+// A pass over a batch before it runs. It resolves the command names, hashes the keys and prefetches
+// their records, so that the cache misses overlap. This gains 8 % on pipelines, and more on large
+// data sets. It takes no lock.
 import { BATCH_COMMANDS_MAX, type RequestBatch } from "../protocol/request_batch.ts";
 import type { KeyPrefetcher, Store } from "../store/store.ts";
 import type { Command } from "../commands/command.ts";
@@ -17,16 +18,16 @@ const KEY_AT = Int8Array.from(TABLE, ({ subcommands, hasOneKey, firstKey, keys }
 const PREFETCH = Int8Array.from(TABLE, ({ definition }) => definition.prefetch ?? 0);
 
 export class LookAhead {
-  /** Row of each command of the batch, −1 if there is none of that name. */
+  /** The command number of each request of the batch, or -1 if its name is unknown. */
   readonly numberOf = new Int16Array(BATCH_COMMANDS_MAX);
-  /** The last argument of the batch that was loaded ahead. */
+  /** The last argument of the batch that was prefetched. */
   loadedTo = 0;
 
   readonly #store: Store;
   readonly #loader: KeyPrefetcher;
-  /** Arguments that are keys, of the batch or of a group: those that are loaded together. */
+  /** The argument indexes of the keys to prefetch together. */
   readonly #keyArg = new Int32Array(BATCH_COMMANDS_MAX);
-  /** Arguments that are keys of hashes: four times the argument, and what is loaded of the hash. */
+  /** The keys of hash commands, each as its argument index times 4 plus its prefetch kind. */
   readonly #hashArg = new Int32Array(BATCH_COMMANDS_MAX);
 
   constructor(store: Store) {
@@ -34,7 +35,7 @@ export class LookAhead {
     this.#loader = store.createPrefetcher(BATCH_COMMANDS_MAX);
   }
 
-  /** Finds each command's row and hashes its keys; and, when there are several keys, starts loading them. */
+  /** Resolves each command and hashes its keys. Prefetches them if there are several. */
   pass(batch: RequestBatch, from: number, database: number): void {
     const { view, bytes, argStart, argEnd, argHash, argSlot, commandArg, commandCount } = batch;
     const store = this.#store, numberOf = this.numberOf, keyArg = this.#keyArg;
@@ -60,7 +61,7 @@ export class LookAhead {
         argHash[at] = store.hash(view, argStart[at], argEnd[at], database);
         argSlot[at] = 0;
         if (keys < keyArg.length) keyArg[keys++] = at;
-        // A field name makes three arguments; a whole hash needs two.
+        // A field is prefetched only with at least three arguments, and a whole hash with two.
         if (prefetch !== 0 && argCount > 3 - prefetch) hashArg[hashes++] = at * 4 + prefetch;
       } else if (keyAt === SEVERAL_KEYS) {
         const { count, positions } = findArguments(TABLE[number].keys, batch, first, argCount);
@@ -73,25 +74,29 @@ export class LookAhead {
       }
     }
     this.loadedTo = keys < keyArg.length ? batch.argCount : keyArg[keys - 1];
-    // In loops of their own, short enough that many loads are under way at once.
+    // Separate short loops keep many memory loads in flight at once.
     if (keys <= 1) return;
     this.#load(batch, keys);
     if (hashes > 0) this.#loadHashes(batch, hashes);
   }
 
-  /** Loads keys `from` to `to` of the command whose name is argument `first`, as the pass did with its first ones. */
+  /** Prefetches keys `from` to `to` of the command whose name is argument `first`. */
   loadGroup(batch: RequestBatch, command: Command, first: number, from: number, to: number): void {
     let keys = 0;
     for (let key = from; key <= to; key += command.keyStep) this.#keyArg[keys++] = first + key;
     this.#load(batch, keys);
   }
 
-  /** Starts loading index lines, then records, of the keys listed in `#keyArg`; leaves hints in `argSlot`. */
+  /**
+   * Prefetches the buckets and then the records of the keys in `#keyArg`. Sets hints in `argSlot`.
+   */
   #load({ argHash, argSlot }: RequestBatch, keys: number): void {
     this.#loader.prefetchRecords(argHash, argSlot, this.#keyArg, keys);
   }
 
-  /** Loads what commands read of hashes, once their records are there; of one field it leaves a hint in `argSlot`. */
+  /**
+   * Prefetches hash contents after their records. For a single field it sets a hint in `argSlot`.
+   */
   #loadHashes(batch: RequestBatch, hashes: number): void {
     const { view, argStart, argEnd, argHash, argSlot } = batch;
     const hashArg = this.#hashArg, loader = this.#loader;

@@ -1,7 +1,9 @@
-// Decides, before the first write, whether a command, transaction or script may run with the memory that is left.
+// Decides, before the first write, whether a command, transaction or script may run with the memory
+// that is left.
 //
-// Admitted work is never stopped at `maxmemory`: it overdraws it, and eviction or rejection catches up here, before the
-// next work is admitted. As in Redis, only commands flagged `denyoom` are rejected while memory is overdrawn.
+// Admitted work is never stopped at `maxmemory`: it overdraws it, and eviction or rejection catches
+// up here, before the next work is admitted. As in Redis, only commands flagged `denyoom` are
+// rejected while memory is overdrawn.
 import type { CommandContext } from "../commands/context/context.ts";
 import { OUT_OF_MEMORY } from "../protocol/error_replies.ts";
 import type { Store } from "../store/store.ts";
@@ -10,7 +12,9 @@ import type { MemoryReservation } from "./memory_reservation.ts";
 
 /** How long eviction catches up before other clients are served. */
 const SLICE_MS = 2;
-/** Scripts and transactions wait while eviction is behind by more than this fraction of the limit. */
+/**
+ * Scripts and transactions wait while eviction is behind by more than this fraction of the limit.
+ */
 const LAG_PART = 1 / 16;
 
 export class MemoryAdmission {
@@ -18,7 +22,10 @@ export class MemoryAdmission {
   readonly #account: Store["account"];
   readonly #room: MemoryReservation;
   readonly #metrics: WorkerMetrics;
-  /** The state of memory when the running script or transaction started. It counts until the first write. */
+  /**
+   * The state of memory at the start of the script or transaction. It applies until the first
+   * write.
+   */
   #isFull = false;
   #hasHeadroom = true;
   #storageError: string | null = null;
@@ -30,7 +37,10 @@ export class MemoryAdmission {
     this.#metrics = metrics;
   }
 
-  /** The error for a single `denyoom` command, or null. Under an evicting policy the command frees memory itself. */
+  /**
+   * Returns the error for a single `denyoom` command, or null. With an eviction policy, the command
+   * frees memory itself.
+   */
   checkCommand(): string | null {
     if (!this.#account.isOverdrawn || this.#room.evictor.isOn) return null;
     this.#context.staging.reclaim(this.#context.nowMs, 0);
@@ -38,9 +48,9 @@ export class MemoryAdmission {
   }
 
   /**
-   * Call it before a script or transaction locks. It frees some of the overdraft and records the state of memory. Returns
-   * false if the caller must yield and call it again, because eviction is still catching up. A `storageError` rejects
-   * the same writes as full memory does.
+   * Call it before a script or transaction locks. It frees some of the overdraft and records the
+   * state of memory. Returns false if the caller must yield and call it again, because eviction is
+   * still catching up. A `storageError` rejects the same writes as full memory does.
    */
   beginAtomic(storageError: string | null): boolean {
     const account = this.#account;
@@ -58,7 +68,10 @@ export class MemoryAdmission {
       this.#hasHeadroom && account.overdraftBytes <= account.limitBytes * LAG_PART;
   }
 
-  /** Frees memory for one time slice, or until the overdraft is gone. Returns whether eviction is making progress. */
+  /**
+   * Frees memory for one time slice, or until the overdraft is gone. Returns whether eviction is
+   * making progress.
+   */
   #catchUp(): boolean {
     const { staging, nowMs } = this.#context, endsAtMs = performance.now() + SLICE_MS;
     while (staging.reclaim(nowMs, 0) && this.#room.evictor.isOn) {
@@ -67,7 +80,7 @@ export class MemoryAdmission {
     return false;
   }
 
-  /** The error for a transaction whose `denyoom` commands store about `bytes`, or null. */
+  /** Returns the error for a transaction whose `denyoom` commands store about `bytes`, or null. */
   checkTransaction(bytes: number): string | null {
     if (bytes > 0 && this.#storageError !== null) return this.#storageError;
     const fits = bytes === 0 ||
@@ -75,7 +88,10 @@ export class MemoryAdmission {
     return fits && this.#hasHeadroom ? null : this.#reject();
   }
 
-  /** The error for a write of a script, or null. Only the first write of the script, or of its transaction, can fail. */
+  /**
+   * Returns the error for a script's write, or null. Only the first write of the script, or of its
+   * transaction, can fail.
+   */
   checkWrite(deniesOom: boolean): string | null {
     if (deniesOom && this.#storageError !== null) return this.#storageError;
     if (deniesOom && this.#isFull || !this.#hasHeadroom) return this.#reject();
@@ -83,7 +99,7 @@ export class MemoryAdmission {
     return null;
   }
 
-  /** The running script or transaction has started to write. */
+  /** Records that the running script or transaction has started to write. */
   noteWrite(): void {
     this.#storageError = null;
     this.#isFull = false;

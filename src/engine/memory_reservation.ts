@@ -21,7 +21,9 @@ import { EvictionLog } from "./eviction_log.ts";
 import { keyHashesOf, keysOf } from "./command_keys.ts";
 import { CHANGE_ALL } from "../commands/command_definition.ts";
 
-/** Enough for over a thousand evictions. An idle worker keeps its reservation, so it is no larger. */
+/**
+ * Enough for over a thousand evictions. An idle worker keeps its reservation, so it is no larger.
+ */
 const REMOVALS_RESERVED_BYTES = RECORDER_CREDIT_BYTES / 2;
 /** Memory to free beyond a write's own size: at first, and at most as a fraction of the limit. */
 const SPARE_BYTES = 2 ** 15;
@@ -38,7 +40,10 @@ export class MemoryReservation {
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
   readonly #metrics: WorkerMetrics;
-  /** Set by `cannotFit()`: the memory that the running write needs, and whether its keys are sources that must stay. */
+  /**
+   * Set by `cannotFit()`: the memory that the running write needs, and whether its keys are sources
+   * that must stay.
+   */
   #neededBytes = 0;
   #hasSources = false;
 
@@ -68,7 +73,7 @@ export class MemoryReservation {
     return accessStamp(kind, store.accessClock.at(nowMs), isAdmitting);
   }
 
-  // ---- WAL space ------------------------------------------------------------------------------------
+  // ---- WAL space --------------------------------------------------------------------------------
 
   /** An upper bound on the effects of the running command. */
   get logBytes(): number {
@@ -76,7 +81,7 @@ export class MemoryReservation {
     return (c.isInTransaction ? scatteredEffectBytes : effectBytes)(c.batch, c.first, c.argCount);
   }
 
-  /** The additional size of the value that it copies or moves. */
+  /** Returns the WAL size of the value that the running command copies or moves. */
   copiedBytes(command: Command): number {
     const c = this.#context;
     return copiedBytes(c, command.firstKey, c.session.database);
@@ -95,17 +100,20 @@ export class MemoryReservation {
   }
 
   /**
-   * Reserves WAL space for the evictions that a large value may cause, in addition to `keptBytes` for the command. If
-   * that fails the command should wait before it starts, because afterwards the evictor can only block the worker.
+   * Reserves WAL space for the evictions that a large value may cause, in addition to `keptBytes`
+   * for the command. If that fails the command should wait before it starts, because afterwards the
+   * evictor can only block the worker.
    */
   admitsRemovals(keptBytes: number): boolean {
     if (this.#effects === null || !this.evictor.isOn) return true;
     return this.#effects.admitAdditional(keptBytes, REMOVALS_RESERVED_BYTES, this.#context.nowMs);
   }
 
-  // ---- memory ---------------------------------------------------------------------------------------
+  // ---- memory -----------------------------------------------------------------------------------
 
-  /** Stages the command's large values. Replies with an error and returns false if out of memory. */
+  /**
+   * Stages the command's large values. Replies with an error and returns false if out of memory.
+   */
   stageArguments(command: Command): boolean {
     const c = this.#context;
     if (this.tryToStage(command)) return true;
@@ -114,7 +122,7 @@ export class MemoryReservation {
     return false;
   }
 
-  /** The same without a reply. */
+  /** Like `stageArguments()`, but without an error reply. */
   tryToStage(command: Command): boolean {
     const { staging, batch, first, argCount, nowMs } = this.#context;
     const isStaged = this.sparing(
@@ -125,7 +133,10 @@ export class MemoryReservation {
     return isStaged;
   }
 
-  /** Evicts from the command's locked shards. `tries` counts from 0. Returns false if nothing could be evicted. */
+  /**
+   * Evicts from the command's locked shards. `tries` counts from 0. Returns false if nothing could
+   * be evicted.
+   */
   evictHeld(command: Command, tries: number): boolean {
     const { evictor } = this;
     evictor.spared = this.#keysOf(command);
@@ -151,8 +162,8 @@ export class MemoryReservation {
   }
 
   /**
-   * Frees memory in all shards and reserves it until `endChange()`. `tries` counts from 0. Returns false if nothing
-   * could be freed.
+   * Frees memory in all shards and reserves it until `endChange()`. `tries` counts from 0. Returns
+   * false if nothing could be freed.
    */
   reclaim(command: Command, tries: number): boolean {
     // The number of pages that a write needs is not known in advance, so each attempt frees more.
@@ -169,7 +180,10 @@ export class MemoryReservation {
     return isMade;
   }
 
-  /** A script or transaction starts. It may overdraw `maxmemory`, and evicts only if that is not enough. */
+  /**
+   * Starts a script or transaction, which may overdraw `maxmemory` and evicts only if that is not
+   * enough.
+   */
   beginAtomic(): void {
     this.#context.store.account.overdraft = ATOMIC_OVERDRAFT;
     this.evictor.beginBeside();
@@ -180,7 +194,10 @@ export class MemoryReservation {
     this.evictor.endBeside();
   }
 
-  /** Whether the retry needs more memory than there would be if all other keys were evicted. The keys must be locked. */
+  /**
+   * Whether the retry needs more memory than there would be if all other keys were evicted. The
+   * keys must be locked.
+   */
   cannotFit(command: Command): boolean {
     const c = this.#context, { store, retry } = c;
     if (!retry.needsMemory) return false;
@@ -205,7 +222,10 @@ export class MemoryReservation {
     this.#context.store.account.endReserve();
   }
 
-  /** The keys to spare. A large hash may be most of its shard, and must not be evicted for its own write. */
+  /**
+   * The keys to spare. A large hash may be most of its shard, and must not be evicted for its own
+   * write.
+   */
   #keysOf(command: Command): readonly number[] {
     // MSET and similar commands replace all their keys.
     return command.valueArgument < 0 ? NONE_SPARED : keyHashesOf(this.#context, command);
@@ -213,7 +233,8 @@ export class MemoryReservation {
 
   #reclaim(spareBytes: number, tries = 0): boolean {
     const c = this.#context, { logBytes } = this;
-    // Evictions must leave the WAL space that the command has reserved. A transaction has set that already.
+    // Evictions must leave the WAL space that the command has reserved. A transaction has set that
+    // already.
     if (this.evictionLog !== null && !c.isInTransaction) this.evictionLog.keptBytes = logBytes;
     const bytes = c.retry.needsMemory
       ? this.#neededBytes * (1 + tries * ESTIMATE_STEP) + fixedBytes(1)
@@ -241,7 +262,7 @@ export class MemoryReservation {
   }
 }
 
-/** The command is admitted again when the WAL may have space. */
+/** Returns a wait after which the WAL may have space, and the command is admitted again. */
 export function waitForLogSpace(effects: EffectLog): Wait {
   return Wait.toRetry(RESOURCE, effects.waitForSpace());
 }

@@ -4,8 +4,8 @@ import type { CommandContext } from "../commands/context/context.ts";
 import { keysOf } from "./command_keys.ts";
 
 /**
- * Call after the loaded command has counted a miss. Its keys are looked up again to find the missing ones, so a key that
- * another client has stored meanwhile raises no event.
+ * Call after the loaded command has counted a miss. Its keys are looked up again to find the
+ * missing ones, so a key that another client has stored meanwhile raises no event.
  */
 export function tellMisses(c: CommandContext, command: Command): void {
   const { batch, first, session, store, services: { messages: { keyEvents } } } = c;

@@ -1,4 +1,5 @@
-// Saves the running command while others run inside it: the commands of EXEC, a script, or a blocked client.
+// Saves the running command while others run inside it: the commands of EXEC, a script, or a
+// blocked client.
 import type { CommandContext } from "../commands/context/context.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";

@@ -1,10 +1,13 @@
-// Client-side caching: records the keys that a tracking client reads, before the command reads them.
+// Client-side caching: records the keys that a tracking client reads, before the command reads
+// them.
 import type { Command } from "../commands/command.ts";
 import { READ } from "../commands/command_definition.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { keysOf } from "./command_keys.ts";
 
-/** Call before the loaded command runs. A script's keys are recorded by the commands that it calls. */
+/**
+ * Call before the loaded command runs. A script's keys are recorded by the commands that it calls.
+ */
 export function noteReads(c: CommandContext, command: Command): void {
   const { session, services: { messages: { tracking } }, batch, first } = c;
   if (!session.tracking!.notesReads || command.needsLua) return;
@@ -16,7 +19,10 @@ export function noteReads(c: CommandContext, command: Command): void {
   }
 }
 
-/** Call after each command. CLIENT CACHING applies to the next command or transaction, CLIENT itself excepted. */
+/**
+ * Call after each command. CLIENT CACHING applies to the next command or transaction, CLIENT itself
+ * excepted.
+ */
 export function endCaching({ session }: CommandContext, command: Command | null): void {
   const { tracking, transaction } = session;
   if (tracking === null || transaction?.isOpen === true) return;

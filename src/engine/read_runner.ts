@@ -1,7 +1,7 @@
 // Runs read commands without a lock.
 //
-// A handler runs between two loads of its shard's sequence number. If that has changed, the reply is discarded and the
-// handler runs again, eventually under the lock.
+// A handler runs between two loads of its shard's sequence number. If that has changed, the reply
+// is discarded and the handler runs again, eventually under the lock.
 import type { Command } from "../commands/command.ts";
 import * as K from "../commands/command_definition.ts";
 import type { CommandContext } from "../commands/context/context.ts";
@@ -61,8 +61,8 @@ export class ReadRunner {
   }
 
   /**
-   * Runs a read and the reads that follow it, and validates them all with one Atomics operation at the end. Returns the
-   * index at which to continue. The last command may wait.
+   * Runs a read and the reads that follow it, and validates them all with one Atomics operation at
+   * the end. Returns the index at which to continue. The last command may wait.
    */
   run(command: Command, next: number, count: number): number {
     const c = this.#context, store = this.#store, batch = c.batch, shards = this.#groupShard;
@@ -117,8 +117,8 @@ export class ReadRunner {
   }
 
   /**
-   * Runs commands `[first, next)` separately after their group failed validation. Stops after one that waits, and
-   * returns the index at which to continue.
+   * Runs commands `[first, next)` separately after their group failed validation. Stops after one
+   * that waits, and returns the index at which to continue.
    */
   #runOneByOne(first: number, next: number): number {
     const c = this.#context, { batch } = c;
@@ -139,7 +139,10 @@ export class ReadRunner {
     this.#limitReply();
   }
 
-  /** Reads until the handler asks for no more compressed values. `from` and `to` are the keys of a READ_EACH command. */
+  /**
+   * Reads until the handler asks for no more compressed values. `from` and `to` are the keys of a
+   * READ_EACH command.
+   */
   #readExpanding(command: Command, from: number, to: number): void {
     const c = this.#context, values = c.decompressedValues, { hits, misses, count } = c;
     for (let rounds = 1;; rounds++) {
@@ -164,7 +167,10 @@ export class ReadRunner {
     c.reply.error(atomicReplyTooLarge(c.services.settings));
   }
 
-  /** Torn data can make a handler throw. It then runs again under the lock, where an exception is a real fault. */
+  /**
+   * Torn data can make a handler throw. It then runs again under the lock, where an exception is a
+   * real fault.
+   */
   #runUnlocked(command: Command): void {
     try {
       command.run(this.#context);
@@ -285,7 +291,9 @@ export class ReadRunner {
     rest?.();
   }
 
-  /** Reads under CLIENT NO-TOUCH, such as the key browser's, must not count as saved model calls. */
+  /**
+   * Reads under CLIENT NO-TOUCH, such as the key browser's, must not count as saved model calls.
+   */
   #notesLookups(): boolean {
     return this.#accounts.notesLookups && !this.#context.session.isNoTouch;
   }

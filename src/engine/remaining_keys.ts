@@ -1,4 +1,5 @@
-// The remaining keys of an MGET that was paused for a slow client. They are copied, because the read buffer is reused.
+// The remaining keys of an MGET that was paused for a slow client. They are copied, because the
+// read buffer is reused.
 import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { KEYS_PER_GROUP, WORD_PADDING_BYTES } from "../limits.ts";

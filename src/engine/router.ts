@@ -1,14 +1,18 @@
-// What the engine asks of a cluster node about each command. A standalone server has no router.
+// The interface through which the engine routes commands in a cluster. A standalone server has no
+// router.
 import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import type { Wait } from "../commands/context/wait.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import type { EntryPath } from "./entry_path.ts";
 
-/** Null: the command runs here and now. A string: it is rejected with this error, which may be a redirection. */
+/** Null runs the command here and now. A string rejects it with that error or redirection. */
 export type Decision = null | string | Wait;
 
-/** What this node may do for the client with the keys of its own shard group. Only the primary has "write". */
+/**
+ * What this node may do for the client with the keys of its own shard group. Only the primary has
+ * "write".
+ */
 export type Access = "none" | "read" | "write";
 
 /** The blocked clients of one worker. */
@@ -18,11 +22,17 @@ export interface BlockedClientList {
 }
 
 export interface Router {
-  /** Whether this node is not its group's primary now. It then changes no key, expires none, and grants no lease. */
+  /**
+   * Whether this node is not its group's primary now. It then changes no key, expires none, and
+   * grants no lease.
+   */
   readonly isReplica: boolean;
-  /** Whether `route()` and `owns()` have to be asked until `leave()`. */
+  /** Whether `route()` and `owns()` must be called until `leave()`. */
   readonly isActive: boolean;
-  /** Commands run between these two calls. A slot migration waits for `leave()` before it copies the last changes. */
+  /**
+   * Commands run between these two calls. A slot migration waits for `leave()` before it copies the
+   * last changes.
+   */
   enter(): void;
   leave(): void;
   /** Whether `route()` may send the command to other nodes, instead of redirecting its client. */
@@ -31,6 +41,9 @@ export interface Router {
   route(c: CommandContext, command: Command, path: EntryPath, access: Access): Decision;
   /** Whether the key at argument `at` of the batch belongs to this node's shard group. */
   owns(batch: RequestBatch, at: number): boolean;
-  /** Redirects blocked clients after a failover or a slot migration. Returns false if neither has happened. */
+  /**
+   * Redirects blocked clients after a failover or a slot migration. Returns false if neither has
+   * happened.
+   */
   redirectClients(blocked: BlockedClientList): boolean;
 }

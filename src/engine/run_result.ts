@@ -13,9 +13,14 @@ export class RunResult {
   outcome: typeof DONE | typeof WAIT | typeof CLOSE | typeof FULL = DONE;
   /** The index of the command to continue with. */
   next = 0;
-  /** After WAIT: await `wait.done`, call `writeReply()`, which uses the writers passed to `run()`, and continue. */
+  /**
+   * After WAIT: await `wait.done`, call `writeReply()`, which uses the writers passed to `run()`,
+   * and continue.
+   */
   wait!: Wait;
   writeReply!: () => void;
-  /** After FULL: the remaining keys of an MGET, for `Engine.resume()`. The caller resets it to null. */
+  /**
+   * After FULL: the remaining keys of an MGET, for `Engine.resume()`. The caller resets it to null.
+   */
   remainingKeys: RemainingKeys | null = null;
 }

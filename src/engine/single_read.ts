@@ -1,7 +1,8 @@
 // GET of one key without a batch or a reply writer, for HTTP's hottest routes.
 //
-// It passes admission, and handles the common cases: a string that is stored in its record, or a miss. Everything else is
-// left to the engine, whose work for a batch takes twice as long as this lookup.
+// It passes admission, and handles the common cases: a string that is stored in its record, or a
+// miss. Everything else is left to the engine, whose work for a batch takes twice as long as this
+// lookup.
 import { clockKindOf } from "../config/eviction_policies.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import { isPlain, lastSpecialBits, specialBits } from "../bytes/json_words.ts";
@@ -27,7 +28,10 @@ export const MISSING = 0;
 export const UNSURE = -1;
 export const REJECTED = -2;
 
-/** The key's offset in the buffer, and the gap before the value. The caller may put text around both. */
+/**
+ * The key's offset in the buffer, and the gap before the value. The caller may put text around
+ * both.
+ */
 export const SINGLE_KEY_AT = 32;
 const SINGLE_VALUE_GAP = 11;
 /** Longer keys are rare. */
@@ -35,12 +39,12 @@ const KEY_BYTES_MAX = 256;
 /** Space for the text after the value, and padding for word loads and stores. */
 const TRAILER_BYTES = 16;
 const GET = COMMANDS.get("get");
-/** Characters that stand for something else in URLs, or have to be quoted in JSON: `"`, `%`, `&`, `+`, `?`, `\`. */
+/** Characters that are special in URLs or need escaping in JSON. */
 const IS_SPECIAL = new Uint8Array(128).fill(1, 0, 32);
 for (const special of '"%&+?\\\x7f') IS_SPECIAL[special.charCodeAt(0)] = 1;
 
 export class SingleReader {
-  /** The key's bytes stand at SINGLE_KEY_AT. After FOUND the value is `bytes[start..end)`. */
+  /** The key is at SINGLE_KEY_AT. After FOUND the value is `bytes[start..end)`. */
   readonly bytes = new Uint8Array(
     SINGLE_KEY_AT + KEY_BYTES_MAX + SINGLE_VALUE_GAP + INLINE_VALUE_BYTES_MAX + TRAILER_BYTES,
   );
@@ -78,8 +82,8 @@ export class SingleReader {
   }
 
   /**
-   * Looks up the key that a URL has from `from` to its end, in the session's database. Returns UNSURE, counting
-   * nothing, if the key needs decoding or escaping.
+   * Looks up the key that a URL has from `from` to its end, in the session's database. Returns
+   * UNSURE, counting nothing, if the key needs decoding or escaping.
    */
   look(session: Session, url: string, from: number): number {
     const length = url.length - from, { settings } = this.services, batch = this.#batch;

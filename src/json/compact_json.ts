@@ -1,5 +1,5 @@
-// Brings JSON from clients into the stored form: no blanks, no needless escapes and no duplicate names. Numbers keep
-// their digits, and members their order.
+// Converts JSON from clients to the stored form, without whitespace, needless escapes or duplicate
+// names. Numbers keep their digits, and members their order.
 import { JSON_DEPTH_MAX, jsonErrorOffset } from "../bytes/json_syntax.ts";
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
 import { JsonError, JsonNode, quotedName, skipString } from "./json_node.ts";
@@ -20,7 +20,9 @@ export class CompactJson {
     return JsonNode.root(this.bytes);
   }
 
-  /** The bytes, after checking that they may be stored inside this many containers. */
+  /**
+   * Returns the bytes. Throws a JsonError if they are too deep to store inside `depth` containers.
+   */
   at(depth: number): Uint8Array {
     if (depth + this.depth <= JSON_DEPTH_MAX) return this.bytes;
     throw new JsonError(`ERR the document would be nested more than ${JSON_DEPTH_MAX} levels deep`);

@@ -1,8 +1,12 @@
-// Finds the end of a long JSON array or object with `container_end.wat`, ten times faster than a loop over bytes.
+// Finds the end of a long JSON array or object with `container_end.wat`, ten times faster than a
+// loop over bytes.
 import { CONTAINER_END_CODE } from "./container_end_code.ts";
 
 const BLOCK_BYTES = 64;
-/** The text is copied in windows that double, so little is copied beyond the end. Both are multiples of a block. */
+/**
+ * The text is copied in windows that double, so little is copied beyond the end. Both are multiples
+ * of a block.
+ */
 const WINDOW_BYTES_MIN = 1024, WINDOW_BYTES_MAX = 16_384;
 
 interface Scanner {
@@ -20,7 +24,10 @@ function createScanner(): Scanner {
   return { ...exports as unknown as Scanner, window };
 }
 
-/** The offset after the bracket that closes `depth` open containers. `at` must be outside of strings. */
+/**
+ * The offset after the bracket that closes `depth` open containers. `at` must be outside of
+ * strings.
+ */
 export function containerEnd(text: Uint8Array, at: number, depth: number): number {
   const { window, start, scan } = scanner ??= createScanner();
   start(depth);

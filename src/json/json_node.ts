@@ -1,5 +1,5 @@
-// A value inside a JSON text, found by skipping over bytes. No tree is built, so reading one field of a large
-// document allocates almost nothing. The text must be valid JSON.
+// A value inside a JSON text, found by skipping over bytes. No tree is built, so reading one field
+// of a large document allocates almost nothing. The text must be valid JSON.
 import { containerEnd } from "./container_end.ts";
 
 export type JsonType = "object" | "array" | "string" | "integer" | "number" | "boolean" | "null";
@@ -20,7 +20,9 @@ export class JsonError extends Error {}
 export class JsonNode {
   #end = -1;
 
-  /** `memberStart` is the offset of the member's name in an object, and equals `start` elsewhere. */
+  /**
+   * `memberStart` is the offset of the member's name in an object, and equals `start` elsewhere.
+   */
   constructor(
     readonly text: Uint8Array,
     readonly start: number,

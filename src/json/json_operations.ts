@@ -70,7 +70,10 @@ export const FLOAT_ROUNDINGS: ReadonlyMap<string, (value: number) => number> = n
   }],
 ]);
 
-/** Rounds the arrays of floats in a value. Each number gets the fewest digits that identify it in that precision. */
+/**
+ * Rounds the arrays of floats in a value. Each number gets the fewest digits that identify it in
+ * that precision.
+ */
 export function roundFloatArrays(root: JsonNode, round: (value: number) => number): Uint8Array {
   return rebuild(root, (node, output) => {
     const isFloats = node.isArray && node.children().every(({ isNumber }) => isNumber) &&

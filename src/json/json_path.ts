@@ -1,4 +1,5 @@
-// A parsed JSONPath. Search index definitions store it as JSON, so its shape is part of the file format.
+// A parsed JSONPath. Search index definitions store it as JSON, so its shape is part of the file
+// format.
 
 export type JsonPath = readonly Segment[];
 

@@ -1,4 +1,5 @@
-// Parses the paths of RedisJSON. They are rewritten into RFC 9535, which json-p3 parses. Loaded on first use.
+// Parses the paths of RedisJSON. They are rewritten into RFC 9535, which json-p3 parses. Loaded on
+// first use.
 import {
   jsonpath,
   JSONPathEnvironment,
@@ -26,7 +27,9 @@ const environment = new JSONPathEnvironment();
 const paths = new Map<string, ParsedPath>();
 
 export class ParsedPath {
-  /** A legacy path does not start with `$`. Its commands reply with one value instead of an array. */
+  /**
+   * A legacy path does not start with `$`. Its commands reply with one value instead of an array.
+   */
   readonly isLegacy: boolean;
 
   constructor(readonly source: string, readonly segments: JsonPath) {

@@ -1,4 +1,5 @@
-// Evaluates a JSONPath against a JSON text, with the semantics of RFC 9535. Paths are data and never run as code.
+// Evaluates a JSONPath against a JSON text, with the semantics of RFC 9535. Paths are data and
+// never run as code.
 import { JSON_PATH_MATCHES_MAX, JSON_PATH_STEPS_MAX } from "../limits.ts";
 import { JsonError, JsonNode } from "./json_node.ts";
 import type { Expression, JsonPath, Selector, Slice } from "./json_path.ts";
@@ -39,7 +40,9 @@ export class StepCounter {
   }
 }
 
-/** The matches in document order. Throws a JsonError if the path takes too long or matches too much. */
+/**
+ * The matches in document order. Throws a JsonError if the path takes too long or matches too much.
+ */
 export function select(
   root: JsonNode,
   path: JsonPath,

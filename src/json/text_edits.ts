@@ -1,4 +1,5 @@
-// Changes to a JSON text, collected as replacements of byte ranges. The rest of the text is copied as it is.
+// Changes to a JSON text, collected as replacements of byte ranges. The rest of the text is copied
+// as it is.
 import { afterComma, type JsonNode } from "./json_node.ts";
 import { JsonOutput } from "./json_output.ts";
 

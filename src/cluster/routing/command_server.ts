@@ -24,7 +24,9 @@ class NodeSession extends HttpSession {
   holders?: LeaseHolders;
   #signal: AbortSignal | null = null;
 
-  /** A paused or starved command is cancelled when the other node has stopped waiting for its reply. */
+  /**
+   * A paused or starved command is cancelled when the other node has stopped waiting for its reply.
+   */
   override abortSignal({ kind }: Wait): AbortSignal | null {
     if (kind.atInputEnd === "unwatched") return null;
     return this.#signal ??= AbortSignal.timeout(FORWARD_ANSWER_MS);

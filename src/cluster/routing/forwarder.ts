@@ -1,5 +1,5 @@
-// Proxies commands to other nodes: a command for another shard group, the parts of a multi-key command, and commands
-// for all groups. It retries while slots migrate or a primary fails over.
+// Proxies commands to other nodes: a command for another shard group, the parts of a multi-key
+// command, and commands for all groups. It retries while slots migrate or a primary fails over.
 import { slotOf } from "../../bytes/slots.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
@@ -19,7 +19,9 @@ import { errorReply } from "./command_server.ts";
 import type { NodeQuestions } from "./node_questions.ts";
 import { JoinedReply, type Joining } from "./split_commands.ts";
 
-/** Nothing has run: the slot or the primary is another's by now. */
+/**
+ * Errors after which the command has not run and may be retried, as the slot or primary changes.
+ */
 const IS_ELSEWHERE = /^-(?:MOVED|CLUSTERDOWN|TRYAGAIN|READONLY|LOADING) /;
 const MINUS = 45;
 const HEAD_BYTES = 16;
@@ -58,7 +60,10 @@ export class Forwarder implements ShardGroups {
     this.#usualLevel = defaultLevel(config);
   }
 
-  /** Proxies the loaded command to the owner of `slot`, or to this group's primary. Null if it must not be proxied. */
+  /**
+   * Proxies the loaded command to the owner of `slot`, or to this group's primary. Returns null if
+   * it must not be proxied.
+   */
   toSlot(c: CommandContext, command: Command, slot: number | null): Wait | null {
     if (command.definition.mergeReplies !== undefined) return this.split(c, command);
     if (!this.#mayForward(c, command)) return null;
@@ -71,7 +76,10 @@ export class Forwarder implements ShardGroups {
     return waitForReply(c, this.#ask(slot, args, this.#question(c, command.has("readonly"))));
   }
 
-  /** Proxies each key of the loaded command to its owner. Null if the command cannot be split. */
+  /**
+   * Proxies each key of the loaded command to its owner. Returns null if the command cannot be
+   * split.
+   */
   split(c: CommandContext, command: Command): Wait | null {
     const { mergeReplies } = command.definition, step = command.keyStep;
     if (mergeReplies === undefined || !this.#mayForward(c, command)) return null;
@@ -116,7 +124,7 @@ export class Forwarder implements ShardGroups {
     };
   }
 
-  /** One command for one slot; null: for this node's own group. */
+  /** Sends a command to the owner of `slot`, or to this node's own group if `slot` is null. */
   async #ask(
     slot: number | null,
     args: readonly Uint8Array[],
@@ -130,7 +138,7 @@ export class Forwarder implements ShardGroups {
     }
   }
 
-  /** The commands' parts go to the groups that have their keys; those whose keys were on their way go again. */
+  /** Sends each group the part of a command with its keys. Retries keys whose slots were moving. */
   async #askEach(
     [name, ...rest]: readonly Uint8Array[],
     step: number,
@@ -173,7 +181,10 @@ export class Forwarder implements ShardGroups {
     return joined.bytes;
   }
 
-  /** The group's reply, or the error where the time is over; null: it has not run, and may a little later. */
+  /**
+   * Makes one attempt. Returns the group's reply, an error after the deadline, or null if the
+   * caller should retry.
+   */
   async #try(
     group: number,
     args: readonly Uint8Array[],
@@ -201,12 +212,12 @@ function waitForReply({ session }: CommandContext, reply: Promise<Uint8Array>): 
   return Wait.forReply(WORK, task);
 }
 
-/** Copies: the batch is another client's once this command waits. */
+/** Copies the arguments, because the batch is reused for other clients while this command waits. */
 function argumentsOf({ batch, first, argCount }: CommandContext): Uint8Array[] {
   const { bytes, argStart, argEnd, stagedArg, stagedValue } = batch;
   return Array.from({ length: argCount }, (_, i) => {
     if (first + i !== stagedArg) return bytes.slice(argStart[first + i], argEnd[first + i]);
-    // It was received straight into the store.
+    // This argument was received directly into the store.
     const value = stagedValue as unknown as PiecewiseBytes & { readonly lengthBytes: number };
     return joinPieces(value, 0, value.lengthBytes);
   });

@@ -1,4 +1,5 @@
-// Relays Pub/Sub messages between nodes. Each worker sends its own, and one worker per node delivers those that arrive.
+// Relays Pub/Sub messages between nodes. Each worker sends its own, and one worker per node
+// delivers those that arrive.
 import { MESSAGES_WAITING_BYTES_MAX, NODE_DELIVERY_MS } from "../../limits.ts";
 import { MessageReader, MessageWriter } from "../../messages/message_frame.ts";
 import { CHANNEL, type Messages, SHARD_CHANNEL } from "../../messages/messages.ts";
@@ -6,7 +7,7 @@ import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 
 export class MessageRelay {
   readonly #inboxes: NodeInboxes;
-  /** For all nodes, and for those of this shard group. */
+  /** Pending messages for all nodes, and for the nodes of this shard group. */
   readonly #forAll = new MessageWriter();
   readonly #forGroup = new MessageWriter();
   #isDue = false;

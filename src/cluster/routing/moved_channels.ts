@@ -1,5 +1,5 @@
-// Unsubscribes clients from shard channels whose slots have moved, as Redis does, so that they subscribe on the new
-// owner.
+// Unsubscribes clients from shard channels whose slots have moved, as Redis does, so that they
+// subscribe on the new owner.
 import { slotOf } from "../../bytes/slots.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { type Messages, SHARD_CHANNEL } from "../../messages/messages.ts";

@@ -1,5 +1,5 @@
-// Flushes client-side caches when slots move to another shard group, because the new owner does not track those
-// clients.
+// Flushes client-side caches when slots move to another shard group, because the new owner does not
+// track those clients.
 import { SLOTS } from "../../bytes/slots.ts";
 import type { Tracking } from "../../messages/tracking.ts";
 import { HELD, type SlotRoutes } from "../../process/slot_routes.ts";

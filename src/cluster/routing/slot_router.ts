@@ -1,4 +1,5 @@
-// Decides where a command runs in a cluster: here, after a slot migration, on another node, or not at all.
+// Decides where a command runs in a cluster: here, after a slot migration, on another node, or not
+// at all.
 import { slotOf } from "../../bytes/slots.ts";
 import { redirection, SEVERAL_SLOTS, slotOfPrefix } from "../../commands/cluster/slot_owner.ts";
 import type { Command } from "../../commands/command.ts";
@@ -23,7 +24,7 @@ import type { Forwarder } from "./forwarder.ts";
 
 /** The slot of a command without keys. */
 const NO_SLOT = -1;
-/** How often a migrating slot is polled if no notification arrives. */
+/** The polling interval for a migrating slot, in case no notification arrives. */
 const POLL_MS = 100;
 const EXEC = COMMANDS.get("exec");
 const NON_LOCAL_KEY = "ERR Script attempted to access a non local key in a cluster node";
@@ -41,7 +42,9 @@ export class SlotRouter implements Router {
   #wasPrimary = false;
   /** Whether this node has stepped down since `redirectClients()`. */
   #isDemoted = false;
-  /** The slot of the running command. It stays here until `leave()`, even if its migration starts meanwhile. */
+  /**
+   * The running command's slot. This group keeps it until `leave()`, even if its migration starts.
+   */
   #admittedSlot = NO_SLOT;
   /** The version of the slot map for which all blocked clients have been redirected. */
   #redirectedVersion = 0;
@@ -97,7 +100,7 @@ export class SlotRouter implements Router {
     return forwarded ?? this.#redirectToPrimary(c, command, path, access);
   }
 
-  /** In a cluster of one shard group, whose commands may have keys of several slots. */
+  /** Redirects a replica's clients in a cluster of one shard group, where keys may span slots. */
   #redirectToPrimary(
     c: CommandContext,
     command: Command,
@@ -106,7 +109,7 @@ export class SlotRouter implements Router {
   ): Decision {
     if (this.#isShared || !this.#cluster.redirectsWrites) return null;
     if (path !== FROM_CLIENT && path !== QUEUEING) return null;
-    // A script may only read. If it does not, the client should have been redirected.
+    // A script might only read, so it is proxied if possible. Otherwise its client is redirected.
     const writes = command.isWrite || command.mayWrite && !this.#forwarder.isEnabled;
     if (access === "write" || access === "read" && !writes) return null;
     const { count, positions } = findArguments(command.keys, c.batch, c.first, c.argCount);
@@ -129,7 +132,7 @@ export class SlotRouter implements Router {
       if (path === IN_SCRIPT) return NON_LOCAL_KEY;
     }
     if (owner === HELD) {
-      // EXEC waits for a queued command.
+      // A command that is only being queued need not wait, because EXEC will.
       if (path === QUEUEING) return null;
       return Wait.toRetry(RESOURCE, slots.changed(version, POLL_MS));
     }
@@ -158,7 +161,8 @@ export class SlotRouter implements Router {
     if (path !== FROM_CLIENT) return errors.CROSS_SLOT;
     if (c.session.isNode !== true) return this.#forwarder.split(c, command) ?? errors.CROSS_SLOT;
     if (command.definition.mergeReplies === undefined) return errors.CROSS_SLOT;
-    // Another node has split a command by shard group, and retries the part whose slots have moved since.
+    // Another node has split a command by shard group, and retries the part whose slots have moved
+    // since.
     const { count, positions } = findArguments(command.keys, c.batch, c.first, c.argCount);
     const ownsAll = positions.subarray(0, count).every((key) => this.owns(c.batch, c.first + key));
     return ownsAll && access === "write" ? null : errors.TRY_AGAIN;
@@ -168,7 +172,10 @@ export class SlotRouter implements Router {
     return this.#slots.ownerOf(slotOf(bytes, argStart[at], argEnd[at])) === this.#slots.ownGroup;
   }
 
-  /** Computed at EXEC, because the cluster may have had one shard group while the commands were queued. */
+  /**
+   * Computed at EXEC, because the cluster may have had one shard group while the commands were
+   * queued.
+   */
   #slotOfTransaction({ session }: CommandContext): number {
     const transaction = session.transaction;
     if (transaction === null || transaction.isAborted) return NO_SLOT;
@@ -186,7 +193,7 @@ export class SlotRouter implements Router {
     this.#checkRole();
     const { version, isShared } = this.#slots, isDemoted = this.#isDemoted;
     this.#isDemoted = false;
-    // These are HTTP requests. Connections have been closed.
+    // Only HTTP requests can still be blocked, because the demotion has closed all connections.
     if (isDemoted) blocked.refuse(() => errors.UNBLOCKED_BY_ROLE);
     if (version === this.#redirectedVersion || !isShared) return isDemoted;
     let isComplete = true;
@@ -201,7 +208,9 @@ export class SlotRouter implements Router {
     return true;
   }
 
-  /** The error for a client blocked on these keys, or null if they are here or still migrating. */
+  /**
+   * Returns the error for a client blocked on `keys`, or null if they are local or still migrating.
+   */
   #errorForBlocked(keys: readonly Uint8Array[]): string | null {
     const slots = keys.map((key) => slotOf(key));
     const moved = slots.find((slot) => {
@@ -213,7 +222,10 @@ export class SlotRouter implements Router {
     return redirection(this.#cluster, moved, this.#slots.ownerOf(moved));
   }
 
-  /** Returns whether this node is the primary. A demoted primary disconnects its clients, so they find the new one. */
+  /**
+   * Returns whether this node is the primary. A demoted primary disconnects its clients, so they
+   * find the new one.
+   */
   #checkRole(): boolean {
     const isPrimary = !this.isReplica;
     if (this.#wasPrimary && !isPrimary) {
@@ -224,7 +236,10 @@ export class SlotRouter implements Router {
   }
 }
 
-/** The slot of all keys, key prefixes and shard channels of a command; or NO_SLOT, or SEVERAL_SLOTS. */
+/**
+ * Returns the common slot of a command's keys, key prefixes and shard channels, or NO_SLOT or
+ * SEVERAL_SLOTS.
+ */
 function slotOfCommand(command: Command, { batch, first, argCount }: Invocation): number {
   const { keySpecs } = command, { bytes, argStart, argEnd } = batch;
   if (keySpecs.length === 0 || command.has("any_slot")) return NO_SLOT;

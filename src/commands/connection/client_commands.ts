@@ -1,4 +1,4 @@
-// CLIENT and its subcommands; other workers' clients are asked for over the bus.
+// CLIENT and its subcommands. The clients of other workers are queried over the bus.
 import { BAD_CLIENT_NAME, NO_SUCH_CLIENT } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import { CLIENT_MODE_COMMANDS } from "./client_modes.ts";
@@ -22,7 +22,7 @@ function getName(c: CommandContext): void {
   else c.reply.bulkText(c.session.name);
 }
 
-/** CLIENT SETNAME name; the empty name takes it away. */
+/** CLIENT SETNAME name. An empty name removes the current one. */
 function setName(c: CommandContext): void {
   if (isNameTooLong(c, 2)) return;
   if (!isClientName(c.argBytes(2))) return c.reply.error(BAD_CLIENT_NAME);
@@ -63,7 +63,7 @@ function list(c: CommandContext): void {
   ));
 }
 
-/** In the order of the ids asked for, else by id. */
+/** Orders the lines by `ids` if given, and otherwise by ascending ID. */
 function listText(clients: ClientListAnswer, ids?: readonly number[]): string {
   const lines = new Map(clients.map(({ id, line }) => [id, line]));
   const order = ids ?? [...lines.keys()].sort((a, b) => a - b);

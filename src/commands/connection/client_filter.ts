@@ -9,7 +9,7 @@ import { flagsOf, secondsSince } from "./client_line.ts";
 type Operand = string | number | readonly number[];
 
 interface Criterion {
-  /** Reads the operand at argument `index`. An Error has the error reply as its message. */
+  /** Parses the operand at argument `index`. A returned Error's message is the error reply. */
   readonly read?: (c: CommandContext, index: number) => Operand | Error;
   readonly matches: (session: Session, operand: never, nowMs: number) => boolean;
 }
@@ -112,7 +112,10 @@ export function isChosen(session: Session, filter: ClientFilter, nowMs: number):
   );
 }
 
-/** Reads the filters from argument 2 on; of a repeated one the last counts. Returns null after an error reply. */
+/**
+ * Parses the filters from argument 2 on. A repeated filter overrides the earlier one. Returns null
+ * after replying with an error.
+ */
 export function readClientFilter(c: CommandContext, isKill: boolean): ClientFilter | null {
   const fail = (error: string): null => (c.reply.error(error), null);
   const conditions = new Map<string, ClientFilter[number]>();
@@ -137,7 +140,7 @@ export function readClientFilter(c: CommandContext, isKill: boolean): ClientFilt
   return [...conditions.values()];
 }
 
-/** The integers from argument `from` on. */
+/** Parses consecutive client IDs, starting at argument `from`. */
 function readIds(c: CommandContext, from: number, isKill: boolean): number[] | Error {
   const ids: number[] = [];
   for (let i = from; i < c.argCount && !Number.isNaN(argPosition(c, i)); i++) {
@@ -146,7 +149,7 @@ function readIds(c: CommandContext, from: number, isKill: boolean): number[] | E
   if (isKill && !(ids.length > 0 && ids.every((id) => id > 0))) {
     return new Error("ERR client-id should be greater than 0");
   }
-  // Another filter needs two more arguments.
+  // A single argument after the IDs cannot be another filter, which needs two.
   const isMalformed = ids.length === 0 || !isKill && from + ids.length === c.argCount - 1;
   return isMalformed ? new Error("ERR Invalid client ID") : ids;
 }

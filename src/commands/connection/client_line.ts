@@ -1,7 +1,9 @@
-// A client as CLIENT LIST shows it.
+// The format of a client's line in CLIENT LIST and CLIENT INFO.
 import type { Session } from "../../session.ts";
 
-/** Returns the line without its terminator. Fields for which mayfly has no equivalent are constant. */
+/**
+ * Returns the line without its terminator. Fields for which mayfly has no equivalent are constant.
+ */
 export function clientLine(session: Session, nowMs: number, workerIndex = 0): string {
   const { input, output } = session.bufferedBytes();
   const { transaction, subscriptions, traffic, capabilities } = session;
@@ -53,8 +55,8 @@ export function clientLine(session: Session, nowMs: number, workerIndex = 0): st
 }
 
 /**
- * O: MONITOR, P: subscribed, x: in MULTI, b: blocked, t: tracking, R: its tracking redirection is broken, B: broadcast
- * tracking, e: NO-EVICT, T: NO-TOUCH, N: none of these.
+ * O: MONITOR, P: subscribed, x: in MULTI, b: blocked, t: tracking, R: its tracking redirection is
+ * broken, B: broadcast tracking, e: NO-EVICT, T: NO-TOUCH, N: none of these.
  */
 export function flagsOf(session: Session): string {
   const { isWaiting, isMonitor, subscriptions, transaction, tracking } = session;
@@ -76,7 +78,7 @@ export function secondsSince(momentMs: number, nowMs: number): number {
   return Math.max(0, Math.floor((nowMs - momentMs) / 1000));
 }
 
-/** Whether the bytes may be a client's or a library's name: they must not break CLIENT LIST's line. */
+/** Returns whether `bytes` is a valid client or library name: printable ASCII without spaces. */
 export function isClientName(bytes: Uint8Array): boolean {
   return bytes.every((byte) => byte >= 33 && byte <= 126);
 }

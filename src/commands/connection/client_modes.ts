@@ -1,4 +1,5 @@
-// Subcommands of CLIENT that change how a client is served: paused, silent, without a trace.
+// CLIENT subcommands that change how clients are served: REPLY, PAUSE, NO-EVICT, NO-TOUCH,
+// CONSISTENCY and UNBLOCK.
 import { NO_SUCH_LEVEL, SYNTAX, wrongSubcommand } from "../../protocol/error_replies.ts";
 import { REPLY_OFF, REPLY_ON, REPLY_SKIP } from "../../session.ts";
 import { NOT_NOTED } from "../../store/store.ts";
@@ -6,13 +7,13 @@ import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
 import { ConsistencyChoice, defaultLevel, levelNamed } from "../cluster/consistency_choice.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 
-/** CLIENT REPLY ON | OFF | SKIP; only ON is answered. */
+/** CLIENT REPLY ON | OFF | SKIP. Only ON gets a reply. */
 function reply(c: CommandContext): void {
   if (c.argIs(2, "ON")) {
     c.session.replyMode = REPLY_ON;
     c.loudReply.ok();
   } else if (c.argIs(2, "OFF")) c.session.replyMode = REPLY_OFF;
-  // A client that is silent anyway stays so.
+  // SKIP has no effect while replies are off.
   else if (!c.argIs(2, "SKIP")) c.reply.error(SYNTAX);
   else if (c.session.replyMode === REPLY_ON) c.session.replyMode = REPLY_SKIP;
 }
@@ -31,12 +32,13 @@ function pause(c: CommandContext): void {
   }
   if (timeoutMs < 0) return c.reply.error("ERR timeout is negative");
   const { settings, bus } = c.services;
-  // Redis would have delayed this command until the end of PAUSE ALL, except in a transaction.
+  // Only a transaction cannot weaken PAUSE ALL. Outside one, Redis would have delayed this command
+  // until the pause ended.
   const staysAll = c.isInTransaction && settings.pauseOfAllEndsAtMs > c.nowMs;
   settings.pause(c.nowMs + timeoutMs, onlyWrites && !staysAll);
   c.runners.announceSettings();
   if (c.isInTransaction || bus.outbox.others.length === 0) return c.reply.ok();
-  // A worker answers between two batches, so no write is in progress when the client gets its reply.
+  // Workers answer between batches, so no write is in progress once the client has its reply.
   const ok = (): Finish => (reply) => reply.ok();
   c.park(bus.ask("client-pause", null).then(ok, ok));
 }
@@ -58,7 +60,10 @@ function toggle(set: (c: CommandContext, isOn: boolean) => void): (c: CommandCon
   };
 }
 
-/** The bus's payload of `client-unblock`; each worker answers whether such a client of it waited. */
+/**
+ * The payload of the bus request `client-unblock`. Each worker answers whether it unblocked the
+ * client.
+ */
 export interface UnblockQuestion {
   readonly id: number;
   readonly isError: boolean;
@@ -87,7 +92,7 @@ function consistency(c: CommandContext): void {
   if (c.argCount > 4 || c.argCount === 4 && !isForNext) return c.reply.error(SYNTAX);
   const level = levelNamed(c.argText(c.argCount - 1));
   if (level === null) return c.reply.error(NO_SUCH_LEVEL);
-  // A server by itself has the newest value and no replica: what its replies wait for is up to its log.
+  // The level has no effect on a standalone server, where only the fsync policy delays replies.
   if (services.cluster !== null) {
     if (!(session.consistency instanceof ConsistencyChoice)) {
       const usual = defaultLevel(services.config);

@@ -1,23 +1,23 @@
-// What a worker answers when another asks about its clients: CLIENT LIST and CLIENT KILL over the bus.
+// The bus requests through which CLIENT LIST and CLIENT KILL reach the clients of all workers.
 import type { Bus } from "../../process/bus.ts";
 import type { Sessions } from "../../session.ts";
 import { type ClientFilter, isChosen } from "./client_filter.ts";
 import { clientLine } from "./client_line.ts";
 import type { Services } from "../services.ts";
 
-/** The bus's payload of `client-list` and `client-kill`. */
+/** The payload of `client-list` and `client-kill`. */
 export interface ClientQuestion {
   readonly filter: ClientFilter;
-  /** The connection that asks: it closes by itself, after its reply. */
+  /** The client that sent the command. If it matches, it is closed only after its reply. */
   readonly askerId: number;
-  /** The asking command's moment: ages are counted to it. */
+  /** The time of the command, from which ages and idle times are computed. */
   readonly nowMs: number;
 }
 
 export type ClientListAnswer = readonly { readonly id: number; readonly line: string }[];
 
 export interface ClientKillAnswer {
-  /** Clients that were chosen, the asker included. */
+  /** The number of matching clients, including the caller. */
   readonly count: number;
   readonly isAskerChosen: boolean;
 }
@@ -43,7 +43,7 @@ export function answerClientKill(
   return { count: chosen.length, isAskerChosen: chosen.some((each) => each.id === askerId) };
 }
 
-/** Has a worker answer for its own clients. */
+/** Registers this worker's handlers for `client-list` and `client-kill`. */
 export function registerClientAnswers(
   bus: Bus,
   { sessions, workerIndex }: Pick<Services, "sessions" | "workerIndex">,

@@ -1,4 +1,4 @@
-// Subcommands of CLIENT for those that keep copies of keys: what they are told of, and how; with Redis's checks and words.
+// CLIENT subcommands for client-side caching, with Redis's checks and error messages.
 import {
   CACHING_WITHOUT_TRACKING,
   nameTooLong,
@@ -66,7 +66,7 @@ function tracking(c: CommandContext): void {
   }
 }
 
-/** Why the options do not go together, or with what is on already; null: they do. */
+/** Returns the error for options that conflict with each other or the current mode, or null. */
 function refusalOf(asked: TrackingOptions, known: Tracker | null): string | null {
   const { isBroadcast, isOptIn, isOptOut, prefixes } = asked, before = known?.options;
   if (!isBroadcast && prefixes.length > 0) return "PREFIX option requires BCAST mode to be enabled";
@@ -81,7 +81,7 @@ function refusalOf(asked: TrackingOptions, known: Tracker | null): string | null
   return overlap(prefixes, before?.prefixes ?? []);
 }
 
-/** A client would be told twice of a key with both prefixes. */
+/** Returns the error for overlapping prefixes, which would invalidate a key twice, or null. */
 function overlap(asked: readonly Uint8Array[], known: readonly Uint8Array[]): string | null {
   const colliding = collidingOf([...known, ...asked]);
   const prefix = asked.find((each) => colliding.has(each));
@@ -94,7 +94,7 @@ function overlap(asked: readonly Uint8Array[], known: readonly Uint8Array[]): st
     "Prefixes for a single client must not overlap.";
 }
 
-/** Those that another one begins with, or that begin with another one. In order, such are next to each other. */
+/** Returns the prefixes that overlap another one. Sorting makes them adjacent. */
 function collidingOf(prefixes: readonly Uint8Array[]): ReadonlySet<Uint8Array> {
   const colliding = new Set<Uint8Array>();
   let shortest: Uint8Array | null = null;
@@ -105,7 +105,7 @@ function collidingOf(prefixes: readonly Uint8Array[]): ReadonlySet<Uint8Array> {
   return colliding;
 }
 
-/** CLIENT CACHING YES | NO: for the next command, or the next transaction. */
+/** CLIENT CACHING YES | NO. Applies to the next command or transaction. */
 function caching(c: CommandContext): void {
   const tracker = trackerOf(c.session), isYes = c.argIs(2, "YES");
   if (tracker === null) return c.reply.error(CACHING_WITHOUT_TRACKING);
@@ -146,7 +146,7 @@ function flagsOf({ options, isCaching, isBroken }: Tracker): string[] {
   return flags;
 }
 
-/** By their bytes. */
+/** Compares bytewise. */
 function inOrder(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i++) if (a[i] !== b[i]) return a[i] - b[i];

@@ -1,4 +1,4 @@
-// Commands about the connection itself: who it is, which database it uses, whether it lives.
+// Connection commands: PING, ECHO, QUIT, SELECT, AUTH, HELLO and RESET.
 import * as errors from "../../protocol/error_replies.ts";
 import { parseBigInteger } from "../../bytes/number_format.ts";
 import { REPLY_ON } from "../../session.ts";
@@ -21,7 +21,7 @@ import { isNameTooLong } from "./client_name.ts";
 function ping(c: CommandContext): void {
   if (c.argCount > 2) c.reply.error(errors.wrongArity("ping"));
   else if (c.session.subscriptions?.isRestricted) {
-    // Where all else is a message, this looks like one too.
+    // A RESP2 subscriber expects every reply in the shape of a message.
     c.reply.array(2);
     c.reply.bulkText("pong");
     if (c.argCount === 1) c.reply.bulkText("");
@@ -57,15 +57,18 @@ function auth(c: CommandContext): void {
   else refusePassword(c);
 }
 
-/** The answer to a wrong password comes late, and the client's next command after it. */
+/** Delays the error reply, and so the client's next command, to throttle password guessing. */
 function refusePassword(c: CommandContext): void {
   const waiting = c.services.wrongPassword();
-  // Who may queue commands has given the right one before.
+  // EXEC cannot wait, and a client in a transaction has already authenticated.
   if (c.isInTransaction) c.reply.error(errors.WRONG_PASSWORD);
   else c.park(waiting.then(() => (reply) => reply.error(errors.WRONG_PASSWORD)));
 }
 
-/** Checks the arguments that hold user (0: the default one) and password, and lets the session in. */
+/**
+ * Authenticates the session with the user and password at these argument indexes. A `userIndex` of
+ * 0 means the default user. Returns false, and adds to the ACL log, on a wrong password.
+ */
 function authenticate(c: CommandContext, userIndex: number, passwordIndex: number): boolean {
   const user = userIndex === 0 ? DEFAULT_USER : c.argText(userIndex);
   const { services: { users, denials }, session } = c;
@@ -115,7 +118,7 @@ function hello(c: CommandContext): void {
   replyHello(c);
 }
 
-/** The reply that says so is in the new version already. */
+/** Switches the protocol version, starting with the reply to the current command. */
 function useVersion(c: CommandContext, version: 2 | 3): void {
   c.session.protocolVersion = version;
   c.reply.useVersion(version);
@@ -141,7 +144,7 @@ function replyHello({ reply, session, services }: CommandContext): void {
   reply.array(0);
 }
 
-/** RESET: as if the client had just connected. */
+/** RESET. Restores the state of a new connection. */
 function reset(c: CommandContext): void {
   const session = c.session;
   selectDatabase(session, c.services.settings, 0);
@@ -163,7 +166,7 @@ function reset(c: CommandContext): void {
   c.reply.status("RESET");
 }
 
-/** The user name and password after each AUTH option of HELLO. */
+/** Returns the positions of the user name and password after each AUTH option of HELLO. */
 function helloSecrets({ batch, first, argCount }: Invocation): number[] {
   const positions: number[] = [];
   for (let position = 2; position < argCount; position++) {

@@ -1,4 +1,4 @@
-// MULTI, EXEC, DISCARD, WATCH, UNWATCH: what they say; queueing and running are others'.
+// MULTI, EXEC, DISCARD, WATCH and UNWATCH. `engine/transactions/` queues and runs the commands.
 import * as errors from "../../protocol/error_replies.ts";
 import { WATCHED_KEYS_MAX } from "../../limits.ts";
 import { type Command, defineCommand, keyRange } from "../define_command.ts";

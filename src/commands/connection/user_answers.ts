@@ -1,10 +1,10 @@
-// What a worker does when users have changed, and tells of what it refused them, as other workers ask over the bus.
+// The bus requests that apply ACL changes to a worker's clients and collect its ACL log.
 import { CHANNEL, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
 import type { Session } from "../../session.ts";
 import type { UserPermissions } from "../../users/user_permissions.ts";
 import type { Services } from "../services.ts";
 
-/** Has a worker answer for its own clients. */
+/** Registers this worker's handlers for `users-changed` and `denials`. */
 export function registerUserAnswers(services: Services): void {
   const { bus, denials } = services;
   bus.answer("users-changed", (askerId) => renewSessions(services, askerId as number));
@@ -12,8 +12,9 @@ export function registerUserAnswers(services: Services): void {
 }
 
 /**
- * Goes by what users may do now. Clients whose user is gone, or may no longer listen to what they listen to, are closed;
- * the one that asks closes by itself, after its reply: gives whether it has to.
+ * Reloads the permissions of all sessions. Disconnects clients whose user was deleted or may no
+ * longer have their subscriptions. Returns true if that applies to the caller, which must then be
+ * closed after its reply.
  */
 export function renewSessions(services: Services, askerId: number): boolean {
   const { users, sessions } = services;
@@ -38,7 +39,10 @@ const SUBSCRIBE_COMMANDS = [
   [PATTERN, "psubscribe"],
 ] as const;
 
-/** Whether the client may still run the commands that started its MONITOR feed and its subscriptions. */
+/**
+ * Returns whether the client may still run the commands that started its MONITOR feed and its
+ * subscriptions.
+ */
 function mayListenOn(
   { messages }: Services,
   session: Session,

@@ -3,7 +3,10 @@ import { BulkDelete } from "../../keyspace/bulk_delete.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import type { CommandContext } from "./context.ts";
 
-/** The deletion stops if the WAL fails or the node stops being the primary. `writeFailure()` then has the reason. */
+/**
+ * The deletion stops if the WAL fails or the node stops being the primary. `writeFailure()` then
+ * has the reason.
+ */
 export function createBulkDelete(c: CommandContext): BulkDelete {
   const { store, services, runners } = c, { clock } = runners;
   return new BulkDelete({

@@ -1,6 +1,7 @@
 // What a handler sees: its arguments, reply, session and keys, and the interfaces to the engine.
 //
-// The engine has taken the locks or will validate the reads. There is one context per worker, reused for every command.
+// The engine has taken the locks or will validate the reads. There is one context per worker,
+// reused for every command.
 import type { Clock } from "../../clock.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { Session } from "../../session.ts";
@@ -24,18 +25,20 @@ import { type Finish, Wait, WORK } from "./wait.ts";
 export type { Finish };
 
 export interface Transactions {
-  /** MULTI. */
+  /** Starts a transaction, for MULTI. */
   open(c: CommandContext): void;
   /** WATCH. All arguments are keys, and are already hashed. Returns false at the memory limit. */
   watch(c: CommandContext): boolean;
   unwatch(session: Session): void;
   /** Discards the queue and the watches. */
   end(session: Session): void;
-  /** EXEC. */
+  /** Runs the queued commands, for EXEC. */
   run(c: CommandContext): void;
 }
 
-/** Whether a script is given by its SHA-1, and whether it may write. */
+/**
+ * How a script is called: by its SHA-1 (`isNamed`), and through an `_RO` command (`isReadOnly`).
+ */
 export interface ScriptCall {
   readonly isNamed: boolean;
   readonly isReadOnly: boolean;
@@ -59,14 +62,17 @@ export interface Scripts {
   prepare(): Promise<void> | null;
   /** Runs the script in argument 1, with the keys and arguments that follow. */
   run(c: CommandContext, call: ScriptCall): void;
-  /** SCRIPT LOAD. */
+  /** Compiles and stores a script, for SCRIPT LOAD. */
   load(c: CommandContext): void;
   /** Runs the function that argument 1 names. */
   callFunction(c: CommandContext, isReadOnly: boolean): void;
   /** Whether this call of EVAL, EVALSHA or FCALL runs code with the flag `no-writes`. */
   declaresNoWrites(commandName: string, call: Invocation): boolean;
   readonly libraries: readonly FunctionLibrary[];
-  /** Adds all libraries or none. Returns the name of the last one, or null after replying with an error. */
+  /**
+   * Adds all libraries or none. Returns the name of the last one, or null after replying with an
+   * error.
+   */
   addLibraries(
     c: CommandContext,
     codes: readonly Uint8Array[],
@@ -80,7 +86,9 @@ export interface Scripts {
 export interface WaitedKey {
   /** Its argument index in the running command. */
   readonly index: number;
-  /** The arguments, after the name, of the command that runs for the client when the key is ready. */
+  /**
+   * The arguments, after the name, of the command that runs for the client when the key is ready.
+   */
   readonly args: readonly Uint8Array[];
   /** The key's argument index in that command, whose name is argument 0. */
   readonly keyArgument: number;
@@ -89,9 +97,15 @@ export interface WaitedKey {
 export interface WaitRequest {
   /** 0 means no timeout. */
   readonly timeoutMs: number;
-  /** The type of value to wait for. With TYPE_STRING the client is also woken while the key is missing. */
+  /**
+   * The type of value to wait for. With TYPE_STRING the client is also woken while the key is
+   * missing.
+   */
   readonly type: number;
-  /** The command that runs for a ready key. It must not block, and its reply must not depend on the RESP version. */
+  /**
+   * The command that runs for a ready key. It must not block, and its reply must not depend on the
+   * RESP version.
+   */
   readonly command: string;
   readonly keys: readonly WaitedKey[];
   /** The reply is a map, which RESP2 clients receive as an array of pairs. */
@@ -104,15 +118,18 @@ export interface WaitRequest {
 /** The interface for blocking commands. */
 export interface Waits {
   /**
-   * Blocks the client until a key is ready or the timeout passes. For CHANGE_ALL commands that found nothing, outside
-   * transactions and scripts.
+   * Blocks the client until a key is ready or the timeout passes. For CHANGE_ALL commands that
+   * found nothing, outside transactions and scripts.
    */
   begin(c: CommandContext, request: WaitRequest): void;
-  /** Checks the clients blocked on the key at argument `index` although its value is unchanged. Its shard is locked. */
+  /**
+   * Checks the clients blocked on the key at argument `index` although its value is unchanged. Its
+   * shard is locked.
+   */
   note(c: CommandContext, index: number): void;
-  /** The same with no lock held. `database` is the store's number. */
+  /** Like `note()`, for callers that hold no lock. `database` is the store's number. */
   wake(key: Uint8Array, database: number): void;
-  /** The same for every blocked client of every worker. */
+  /** Checks every blocked client of every worker. */
   wakeAll(): void;
 }
 
@@ -120,18 +137,22 @@ export interface Waits {
 export interface LongRead {
   readonly pieces: number;
   /**
-   * Reads the pieces `[from, to)`, reopening the value because it may have moved. The first piece also writes the
-   * reply's header. Returns false if elements have expired and the read must restart.
+   * Reads the pieces `[from, to)`, reopening the value because it may have moved. The first piece
+   * also writes the reply's header. Returns false if elements have expired and the read must
+   * restart.
    */
   read(from: number, to: number): boolean | void;
-  /** Work that remains after the last piece and does not need the value. Called until it returns true. */
+  /**
+   * Work that remains after the last piece and does not need the value. Called until it returns
+   * true.
+   */
   end?(reply: ReplyWriter): boolean;
 }
 
 export interface LongReads {
   /**
-   * Runs a long read as the last step of a READ command, under the lock. It yields to other clients where possible, and
-   * stays atomic. The handler must not have replied yet, and may run again.
+   * Runs a long read as the last step of a READ command, under the lock. It yields to other clients
+   * where possible, and stays atomic. The handler must not have replied yet, and may run again.
    */
   run(c: CommandContext, read: LongRead): void;
 }
@@ -149,7 +170,10 @@ export interface Runners {
   countLookups(hits: number, misses: number): void;
   /** Counts the commands that precede the running one now, instead of at the end of the batch. */
   flushCounts(): void;
-  /** Call after changing the pause or the cache rules. Every worker then checks the commands that wait for them. */
+  /**
+   * Call after changing the pause or the cache rules. Every worker then checks the commands that
+   * wait for them.
+   */
   announceSettings(): void;
   /** Resolves when no CLIENT PAUSE forbids changes. */
   whenWritable(): Promise<void>;
@@ -162,7 +186,9 @@ export class CommandContext extends KeyAccess {
   loudReply!: ReplyWriter;
   /** For the kinds `*_EACH`: a sum over the keys. It is restored when a group is read again. */
   count = 0;
-  /** Set by a read under the lock: work on its pinned values, to be done after the lock is released. */
+  /**
+   * Set by a read under the lock: work on its pinned values, to be done after the lock is released.
+   */
   afterUnlock: (() => void) | null = null;
   readonly string = new StringAccess(this);
   readonly hash = new HashAccess(this, this.staging);
@@ -198,13 +224,14 @@ export class CommandContext extends KeyAccess {
   }
 
   /**
-   * For `prepare()`, which must then return false: the command runs again after the task. Not allowed in a transaction.
+   * For `prepare()`, which must then return false: the command runs again after the task. Not
+   * allowed in a transaction.
    */
   parkBefore(task: Promise<void>): void {
     this.wait = Wait.toRetry(WORK, task);
   }
 
-  /** `ERR value is not an integer or out of range`. */
+  /** Replies with `ERR value is not an integer or out of range`. */
   failNotInteger(): void {
     this.reply.error(NOT_AN_INTEGER);
   }

@@ -1,4 +1,4 @@
-// What commands that wait for keys have in common: their timeout, and that they do not wait where nobody could serve them.
+// Shared parts of blocking commands: parsing the timeout, and blocking on keys.
 import { BLOCKED_KEY_BYTES } from "../../limits.ts";
 import { formatLongDouble, parseLongDoubleBytes } from "../../bytes/long_double.ts";
 import {
@@ -12,8 +12,8 @@ const MINUS = 45;
 const TIMEOUT_MS_MAX = 2 ** 63;
 
 /**
- * Nothing was found for a command: its client waits; but within a transaction or a script, where `replyNothing` is all. A client
- * that waits is served by a command again, for the one key that has got something, and without waiting.
+ * Blocks a client whose command found nothing. In a transaction or script it calls `replyNothing`
+ * instead. Once a key is ready, `request.command` runs for that key alone, without blocking.
  */
 export function waitForKeys(
   c: CommandContext,
@@ -24,21 +24,24 @@ export function waitForKeys(
   c.runners.waits.begin(c, { ...request, onTimeout: (reply) => reply.nilArray() });
 }
 
-/** What that command gets in the place of a timeout. */
+/** The timeout argument of the command that runs for a ready key. */
 export const NO_TIMEOUT: Uint8Array = new TextEncoder().encode("0");
 
 const ONE: Uint8Array = new TextEncoder().encode("1");
 
 /**
- * Returns how many of `count` keys to list in a request. A list that is cut short exceeds the worker's limit as the whole
- * one would, so the request is refused either way.
+ * Returns how many of `count` keys to put into a wait request. A truncated list still exceeds the
+ * worker's memory limit, so the request is rejected without building the whole list.
  */
 export function keysToList({ services }: CommandContext, count: number): number {
   const bytesMax = services.settings.clientStateBytesMax(services.config.workerCount);
   return Math.min(count, Math.floor(bytesMax / BLOCKED_KEY_BYTES) + 1);
 }
 
-/** The keys from argument `from` up to `end`, each to be served alone, between these arguments. */
+/**
+ * Describes the keys at arguments `[from, end)`. Each gets its own command, which has the key
+ * between the given arguments.
+ */
 function servedAlone(
   c: CommandContext,
   from: number,
@@ -53,19 +56,25 @@ function servedAlone(
   }));
 }
 
-/** The keys of `BLPOP key [key ...] timeout` and its like. */
+/** Returns the keys of commands like `BLPOP key [key ...] timeout`. */
 export function keysBeforeTimeout(c: CommandContext): WaitedKey[] {
   return servedAlone(c, 1, c.argCount - 1, [], [NO_TIMEOUT]);
 }
 
-/** The keys of `BLMPOP timeout numkeys key [key ...] ...` and its like; from argument `end` on it says what to pop. */
+/**
+ * Returns the keys of commands like `BLMPOP timeout numkeys key [key ...] ...`, whose options start
+ * at argument `end`.
+ */
 export function keysAfterCount(c: CommandContext, end: number): WaitedKey[] {
   const behind: Uint8Array[] = [];
   for (let i = end; i < c.argCount; i++) behind.push(c.argBytes(i).slice());
   return servedAlone(c, 3, end, [NO_TIMEOUT, ONE], behind);
 }
 
-/** A timeout in seconds, with a fraction if need be: in ms, rounded up; 0: for as long as it takes; −1: the error is the reply. */
+/**
+ * Parses a timeout in fractional seconds. Returns milliseconds, rounded up, where 0 means no
+ * timeout. Returns -1 after replying with an error.
+ */
 export function readTimeout(c: CommandContext, index: number): number {
   const seconds = parseLongDoubleBytes(c.argBytes(index));
   let error = "", timeoutMs = 0;

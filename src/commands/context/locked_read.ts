@@ -1,7 +1,10 @@
 // For write commands that only read unless they have a STORE option, such as SORT and GEORADIUS.
 import type { CommandContext } from "./context.ts";
 
-/** Runs `read` from `prepare()` with the shard of argument 1 locked for reading, then any `afterUnlock` work. */
+/**
+ * Runs `read` from `prepare()` with the shard of argument 1 locked for reading, then any
+ * `afterUnlock` work.
+ */
 export function runReading<T>(c: CommandContext, read: () => T): T {
   const shard = c.lockRead(1);
   const result = read();

@@ -1,4 +1,4 @@
-// What DUMP replies with, and how the payload of a long value is made in pieces; knows no type of value.
+// The reply of DUMP, and building the payload of a large value in pieces.
 import { LongFooter } from "../../rdb/footer.ts";
 import { RDB_VERSION, withFooterSpace } from "../../rdb/payload.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
@@ -6,7 +6,7 @@ import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "./context.ts";
 import { elementOf, piecesOf } from "./long_read.ts";
 
-/** Longer payloads are sent from where they were made. */
+/** Payloads from this size are sent without being copied into the reply buffer. */
 const SOURCE_BYTES_MIN = 65_536;
 
 export function replyPayload(reply: ReplyWriter, payload: Uint8Array): void {
@@ -16,8 +16,8 @@ export function replyPayload(reply: ReplyWriter, payload: Uint8Array): void {
 }
 
 /**
- * Replies with what `write` has written of all pieces, as `LongRead` has them, in about `bytes`. Each try has a writer of its
- * own.
+ * Replies with a payload of about `bytes`, which `write` produces as a `LongRead` of `pieces`
+ * pieces. Each attempt gets a new writer.
  */
 export function dumpLong(
   c: CommandContext,
@@ -36,7 +36,10 @@ export function dumpLong(
   c.runners.longReads.run(c, { pieces, read, end });
 }
 
-/** The same for more than LONG_READ_ELEMENTS elements, from number `from` to before `end`. */
+/**
+ * Like `dumpLong()`, for more than LONG_READ_ELEMENTS elements. `write` receives ranges of elements
+ * `[from, end)`.
+ */
 export function dumpElements(
   c: CommandContext,
   bytes: number,

@@ -1,13 +1,13 @@
-// Reads that take long, for the handlers that have them: what they read of a value is in pieces.
+// Splits the read of a large value into pieces, between which other clients can run.
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext, LongRead } from "./context.ts";
 
-/** So many elements are read in well below a millisecond. */
+/** A piece takes well under a millisecond. */
 const ELEMENTS_PER_PIECE = 128;
 
 /**
- * Reads more than LONG_READ_ELEMENTS elements of a value: `read` is called for those from number `from` to before `end`, as
- * `LongRead` has it.
+ * Reads more than LONG_READ_ELEMENTS elements of a value. `read` is like `LongRead.read()`, but
+ * receives ranges of elements instead of pieces.
  */
 export function readElements(c: CommandContext, count: number, read: LongRead["read"]): void {
   c.runners.longReads.run(c, {
@@ -16,17 +16,17 @@ export function readElements(c: CommandContext, count: number, read: LongRead["r
   });
 }
 
-/** In how many pieces so many elements are read. */
+/** Returns the number of pieces for `count` elements. */
 export function piecesOf(count: number): number {
   return Math.ceil(count / ELEMENTS_PER_PIECE);
 }
 
-/** The number of the element, of `count`, with which a piece begins. */
+/** Returns the index of a piece's first element, at most `count`. */
 export function elementOf(piece: number, count: number): number {
   return Math.min(count, piece * ELEMENTS_PER_PIECE);
 }
 
-/** All of it at once. */
+/** Runs a long read to its end without yielding. */
 export function readWhole(read: LongRead, reply: ReplyWriter): void {
   read.read(0, read.pieces);
   while (read.end?.(reply) === false);

@@ -17,8 +17,8 @@ export function failReplyTooLarge({ reply, services }: CommandContext): void {
 }
 
 /**
- * The same for a read. Without the lock its reply may be one of a group, so it first runs again on
- * its own.
+ * Like `failReplyTooLarge()`, for a read. A lock-free read may be one of a group, so it first runs
+ * again alone under the lock.
  */
 export function failReadTooLarge(c: CommandContext): void {
   if (c.isLocked) c.afterUnlock = () => failReplyTooLarge(c);

@@ -5,7 +5,10 @@ import type { Services } from "../services.ts";
 import type { CommandContext, Finish } from "./context.ts";
 
 const TURN_MS = 2;
-/** While other commands are queued, a new one starts with this part of a slice, because many may arrive at once. */
+/**
+ * While other commands are queued, a new one starts with this fraction of a slice, because many may
+ * arrive at once.
+ */
 const FIRST_SLICE_PART = 1 / 8;
 export const DISCONNECTED = "ERR the client has disconnected";
 
@@ -14,8 +17,9 @@ const queue: (() => void)[] = [];
 let isServingQueue = false;
 
 /**
- * Runs `work` as the last act of a command that holds no lock, and replies with its result. The work must not use the
- * context, which serves other commands meanwhile. It is cancelled if the client leaves. In a transaction it runs at once.
+ * Runs `work` as the last step of a command that holds no lock, and replies with its result. The
+ * work must not use the context, which serves other commands meanwhile. It is cancelled if the
+ * client disconnects. In a transaction it runs without yielding.
  */
 export function inTurns(c: CommandContext, work: Work<Finish>, turnMs = TURN_MS): void {
   const first = begin(c, work, isServingQueue ? turnMs * FIRST_SLICE_PART : turnMs);
@@ -27,8 +31,8 @@ export function inTurns(c: CommandContext, work: Work<Finish>, turnMs = TURN_MS)
 }
 
 /**
- * The same for a command's `prepare()`. Returns false if the work continues later. When it ends, `keep` is called to save
- * the result, and the command runs again.
+ * Like `inTurns()`, for a command's `prepare()`. Returns false if the work continues later. When it
+ * ends, `keep` is called to save the result, and the command runs again.
  */
 export function inTurnsBefore(c: CommandContext, work: Work, keep: () => void): boolean {
   if (begin(c, work, TURN_MS).done) return true;
@@ -36,7 +40,10 @@ export function inTurnsBefore(c: CommandContext, work: Work, keep: () => void): 
   return false;
 }
 
-/** The same for a command that is waiting already. It yields first. Resolves to undefined if the client has left. */
+/**
+ * Like `inTurns()`, for a command that is already waiting. Yields first. Resolves to undefined if
+ * the client has disconnected.
+ */
 export async function withTurns<Result>(
   services: Services,
   session: Session,
@@ -59,7 +66,10 @@ function begin<Result>(
     : runSlice(work, sliceMs);
 }
 
-/** Resolves for one command each time that other clients were served, so they wait for one slice however many are queued. */
+/**
+ * Resolves when it is this command's turn. Other clients run between any two turns, so they wait
+ * for only one slice however many commands are queued.
+ */
 function ownTurn(services: Services): Promise<void> {
   const turn = new Promise<void>((resolve) => queue.push(resolve));
   if (!isServingQueue) void serveQueue(services);

@@ -1,15 +1,18 @@
 // A command that cannot finish now, and the kinds of things that it can wait for.
 //
-// A handler or admission creates a `Wait`, and `Engine.run()` returns it. The client's later commands stay unread until
-// `done` resolves. The creator calls `end()` when the awaited event happens. Everything else (a timeout, CLIENT UNBLOCK,
-// a disconnect, a slot migration) calls `cancel()`.
+// A handler or admission creates a `Wait`, and `Engine.run()` returns it. The client's later
+// commands stay unread until `done` resolves. The creator calls `end()` when the awaited event
+// happens. Everything else (a timeout, CLIENT UNBLOCK, a disconnect, a slot migration) calls
+// `cancel()`.
 //
 // To add a kind of wait:
 //   1. Choose a `WaitKind` below, or add one.
-//   2. Create the wait with `Wait.forReply()` or `Wait.toRetry()`. Assign it to `c.wait` in a handler, or return it
-//      from `Admission.admit()`. For a plain promise, `c.park()` and `c.parkBefore()` do this.
+//   2. Create the wait with `Wait.forReply()` or `Wait.toRetry()`. Assign it to `c.wait` in a
+//      handler, or return it from `Admission.admit()`. For a plain promise, `c.park()` and
+//      `c.parkBefore()` do this.
 //   3. Release resources in `onEnd()`, which runs exactly once however the wait ends.
-// Nothing may wait while `c.isInTransaction`, and the context serves other commands as soon as the handler returns.
+// Nothing may wait while `c.isInTransaction`, and the context serves other commands as soon as the
+// handler returns.
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 
 /** Writes the reply of a command that has waited. */
@@ -18,10 +21,11 @@ export type Finish = (reply: ReplyWriter) => void;
 export interface WaitKind {
   /** Whether the client counts in `blocked_clients`. */
   readonly isBlocked: boolean;
-  /** Whether it may end by a promise that the native event loop does not notice, unlike a timer or an inbox message. */
+  /** Whether a promise may end it. The native event loop notices only timers and inbox messages. */
   readonly needsRuntime: boolean;
   /**
-   * What happens when a TCP client stops sending, by a disconnect or a half-close, which look the same.
+   * What happens when a TCP client stops sending, by a disconnect or a half-close, which look the
+   * same.
    * - `unwatched`: the wait is short, so the socket is not read meanwhile.
    * - `continue`: the command is still answered. A connection reset cancels it.
    * - `time out`: the same, but `onTimeout` replies after a second.
@@ -31,7 +35,10 @@ export interface WaitKind {
   readonly atInputEnd: "unwatched" | "continue" | "time out" | "retry" | "close";
 }
 
-/** Work of this or another thread or node: a long scan, loading code, a forwarded command, other clients' turn. */
+/**
+ * Work in this or another thread or node: a long scan, loading code, a forwarded command, or a
+ * yield to other clients.
+ */
 export const WORK: WaitKind = { isBlocked: false, needsRuntime: true, atInputEnd: "unwatched" };
 /** Memory, WAL space, or the end of a slot's handover. */
 export const RESOURCE: WaitKind = { isBlocked: false, needsRuntime: true, atInputEnd: "continue" };
@@ -55,7 +62,10 @@ export class Wait {
   finish: Finish | null = null;
   /** The reply after a timeout. CLIENT UNBLOCK only ends waits that have one. */
   onTimeout: Finish | null = null;
-  /** Called by `cancel()`. Returns false if another thread has already produced the result, which `end()` delivers. */
+  /**
+   * Called by `cancel()`. Returns false if another thread has already produced the result, which
+   * `end()` delivers.
+   */
   claim: (() => boolean) | null = null;
   /** Turns a rejection of the task into the reply. */
   onFailure = (error: unknown): Finish => () => {
@@ -103,7 +113,10 @@ export class Wait {
     this.#resolve();
   }
 
-  /** Ends the wait early, optionally with a reply. Returns false if it is over, or its result is in flight. */
+  /**
+   * Ends the wait early, optionally with a reply. Returns false if it is over, or its result is in
+   * flight.
+   */
   cancel(finish: Finish | null = null): boolean {
     if (this.isOver || this.claim?.() === false) return false;
     this.end(finish);

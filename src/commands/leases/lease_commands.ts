@@ -1,4 +1,5 @@
-// GETLEASE and LEASE: of many clients that miss the same value one computes it, and the others wait for it or take the old one.
+// GETLEASE and LEASE, which prevent cache stampedes. Of the clients that miss a key, one gets a
+// lease to compute the value. The others wait for it, or get the stale value.
 import {
   LEASE_TIME,
   NOT_AN_INTEGER,
@@ -16,17 +17,17 @@ const LEASE_MS = 10_000;
 const encoder = new TextEncoder();
 const HIT = encoder.encode("hit"), STALE = encoder.encode("stale");
 const LEASE = encoder.encode("lease"), BUSY = encoder.encode("busy");
-/** What PTTL says of a key that holds nothing. */
+/** PTTL's reply for a missing key. */
 const NO_KEY_TTL = -2;
 
-/** What GETLEASE asks for; one per worker. */
+/** The options of the running GETLEASE, reused to avoid allocation. */
 const options = { leaseMs: LEASE_MS, waitMs: 0, isTied: false, token: 0 };
 
-/** GETLEASE key [LEASE ms] [WAIT ms] [TIED]: state, value, token, time to live in ms. */
+/** GETLEASE key [LEASE ms] [WAIT ms] [TIED]. Replies with state, value, token and TTL in ms. */
 function getlease(c: CommandContext): void {
   if (!readOptions(c)) return;
   if (options.token === 0) return answer(c);
-  // For a client that waits: no other place counts it by namespace.
+  // This call runs on behalf of a blocked client, which the namespace metrics would otherwise miss.
   const { hits, misses } = c;
   answer(c);
   c.leases.noteAnswer(c.argBytes(1), c.hits - hits, c.misses - misses);
@@ -40,7 +41,7 @@ function answer(c: CommandContext): void {
     const softEndsAtMs = record.softEndsAtMsOf(c.shard, c.ref);
     if (softEndsAtMs === 0 || softEndsAtMs > c.nowMs) return replyFound(c, HIT, 0);
   }
-  // What follows needs the shard's lock.
+  // Leases can only be read or taken under the shard's lock.
   if (!c.isLocked) {
     c.needsLock = true;
     return;
@@ -56,7 +57,7 @@ function answer(c: CommandContext): void {
   else wait(c, key, endsAtMs);
 }
 
-/** False: they are wrong, and the error is the reply. */
+/** Parses the options into `options`. Returns false after replying with an error. */
 function readOptions(c: CommandContext): boolean {
   options.leaseMs = LEASE_MS;
   options.waitMs = options.token = 0;
@@ -67,7 +68,7 @@ function readOptions(c: CommandContext): boolean {
       continue;
     }
     const isLease = c.argIs(i, "LEASE"), isWait = c.argIs(i, "WAIT");
-    // The token was drawn when the client began to wait; only the engine asks in its name.
+    // TOKEN is internal. It passes the token that a blocked client was assigned when it blocked.
     const isToken = c.session.id === 0 && c.argIs(i, "TOKEN");
     if (!(isLease || isWait || isToken) || i + 1 === c.argCount) return failed(c, SYNTAX);
     const number = c.argInteger(++i);
@@ -85,7 +86,7 @@ function failed(c: CommandContext, text: string): false {
   return false;
 }
 
-/** With its own bytes, for what is kept beyond the command. */
+/** Returns a copy of the key, which may outlive the command. */
 function leasedKey(c: CommandContext): LeasedKey {
   const { hash, database } = c.key(1);
   return { hash, database, bytes: c.argBytes(1).slice() };
@@ -94,7 +95,7 @@ function leasedKey(c: CommandContext): LeasedKey {
 function takeLease(c: CommandContext, key: LeasedKey, exists: boolean): void {
   // A replica could not store the value.
   if (c.runners.isReplica) return c.reply.error(READ_ONLY_REPLICA);
-  // A compressed value is not there yet: the command runs again.
+  // A compressed value must be decompressed first, and the command then runs again.
   if (exists && c.openRead() < 0) return;
   const { leases } = c.store, token = options.token || leases.takeToken(), { leaseMs } = options;
   if (!leases.take(c.shard, key, token, leaseMs)) return c.reply.error(TOO_MANY_LEASES);
@@ -102,11 +103,11 @@ function takeLease(c: CommandContext, key: LeasedKey, exists: boolean): void {
   else replyState(c.reply, LEASE, token);
   const endsAtMs = leases.nowMs() + leaseMs;
   if (options.token === 0 && options.isTied) c.leases.tie(c.session, key, token, endsAtMs);
-  // Others may wait behind the client that this was run for.
+  // The lease went to a blocked client. Others may still be blocked, and must notice its expiry.
   if (options.token !== 0) c.leases.watch(key, endsAtMs, 0);
 }
 
-/** Most of all: a short value without a soft end. */
+/** The fast path: a short value without a soft TTL. */
 function replyFresh(c: CommandContext): void {
   const { reply, expiresAtMs } = c;
   reply.array(4);
@@ -127,7 +128,7 @@ function replyFound(c: CommandContext, state: Uint8Array, token: number): void {
   replyTtl(c, 1);
 }
 
-/** Without a value. */
+/** Writes a reply that has no value. */
 function replyState(reply: ReplyWriter, state: Uint8Array, token: number): void {
   reply.array(4);
   reply.bulk(state, 0, state.length);
@@ -140,7 +141,7 @@ function replyBusy(reply: ReplyWriter): void {
   replyState(reply, BUSY, 0);
 }
 
-/** Until the value comes, or the lease, or the time is over. */
+/** Blocks the client until the value is stored, the lease ends, or WAIT times out. */
 function wait(c: CommandContext, key: LeasedKey, endsAtMs: number): void {
   const { session, leases } = c, { leaseMs, waitMs, isTied } = options;
   const token = c.store.leases.takeToken();
@@ -154,7 +155,7 @@ function wait(c: CommandContext, key: LeasedKey, endsAtMs: number): void {
   });
   const { wait } = c;
   if (wait === null) return;
-  // It counts as a hit or a miss once it is known which.
+  // The lookup is counted as a hit or a miss when the client is unblocked.
   c.misses--;
   leases.watch(key, endsAtMs, 1);
   leases.noteWaiters(key.bytes, 1);
@@ -168,19 +169,20 @@ function wait(c: CommandContext, key: LeasedKey, endsAtMs: number): void {
     if (!keepsCopies || finish === null) return;
     wait.finish = (reply) => {
       finish(reply);
-      // The change that has brought the value has also ended the note that the client reads the key.
+      // The write that stored the value has ended the key's tracking, so the client must not cache
+      // it.
       tracking.dropRead(session, key.bytes);
     };
   });
 }
 
-/** Whether a client that waits has its reply: the value, or the lease. */
+/** Returns whether a blocked client can be served, with either the value or the lease. */
 function hasReply(c: CommandContext): boolean {
   if (c.peek(1) !== 0) return c.type === TYPE_STRING;
   return c.store.leases.endsAtMs(c.shard, leasedKey(c)) === 0;
 }
 
-/** LEASE key token ms: 1, or 0 if the token is void. */
+/** LEASE key token ms. Replies 1, or 0 if the token is no longer valid. */
 function lease(c: CommandContext): void {
   const token = c.argInteger(2), lastsMs = c.argInteger(3);
   if (token !== token || lastsMs !== lastsMs) return c.failNotInteger();

@@ -1,7 +1,10 @@
-// Ends the lease of a key that is deleted though it holds nothing; what changes a key ends it by itself.
+// Ends the lease of a missing key that a client deletes. Changes of existing keys end their leases
+// automatically.
 import type { CommandContext } from "../context/context.ts";
 
-/** The key at argument `index` holds nothing, and what a client computes for it now is not to be stored. */
+/**
+ * Ends the lease of the missing key at argument `index`, so that its holder cannot store a value.
+ */
 export function endLease(c: CommandContext, index: number): void {
   const { hash, database } = c.key(index), { leases } = c.store, shard = c.store.shardOf(hash);
   if (!leases.mayWant(shard.number, hash)) return;

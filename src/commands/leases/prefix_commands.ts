@@ -1,4 +1,4 @@
-// DELPREFIX: a new version of a model makes all that the old one has answered worthless.
+// DELPREFIX, which deletes keys by prefix, such as all results of an outdated model.
 import { type Command, defineCommand, keyPrefixes, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { EMPTY_PREFIX, walFailed } from "../../protocol/error_replies.ts";
@@ -11,7 +11,7 @@ function delprefix(c: CommandContext): void {
   for (let i = 1; i < c.argCount; i++) prefixes.push(c.argBytes(i).slice());
   if (prefixes.some(({ length }) => length === 0)) return c.reply.error(EMPTY_PREFIX);
   const { database } = c.session, deletion = createBulkDelete(c);
-  // First, because a value that is stored under an older lease would otherwise survive the scan.
+  // End the leases first. A value stored under an older lease could otherwise survive the scan.
   endLeases(c, prefixes);
   const hasPrefix = (shard: Shard, ref: number) => {
     const start = record.keyStartOf(shard, ref), length = record.keyBytesOf(shard, ref);

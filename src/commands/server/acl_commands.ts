@@ -1,4 +1,4 @@
-// ACL and its subcommands: users, their rules, and what they were refused.
+// ACL and its subcommands.
 import { argumentsFrom, type Command, defineCommand, defineContainer } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { NOT_AN_INTEGER, wrongArity, wrongSubcommand } from "../../protocol/error_replies.ts";
@@ -22,7 +22,10 @@ function replyTexts(reply: ReplyWriter, texts: readonly string[]): void {
   for (const text of texts) reply.bulkText(text);
 }
 
-/** Arguments from number `from` on as text; null if one is no UTF-8, and then the error is the reply. */
+/**
+ * Decodes the arguments from index `from` on. Returns null after replying with an error if one is
+ * not valid UTF-8.
+ */
 function textsFrom(c: CommandContext, from: number): string[] | null {
   const texts: string[] = [];
   for (let i = from; i < c.argCount; i++) {
@@ -36,7 +39,10 @@ function textsFrom(c: CommandContext, from: number): string[] | null {
   return texts;
 }
 
-/** Replies once every worker goes by what was changed; a client whose own user is gone leaves then. */
+/**
+ * Replies once every worker has applied the change of users. Then closes the connection if its own
+ * user was deleted.
+ */
 export function whenAllKnow(c: CommandContext, reply: (reply: ReplyWriter) => void): void {
   const { services, session } = c;
   services.cluster?.noteCatalogChange();
@@ -243,7 +249,7 @@ const ACL_SUBCOMMANDS: readonly Command[] = [
     name: "acl|dryrun",
     syntax: "username command [arg...]",
     arity: -4,
-    // The command that is tried may have secrets of its own.
+    // The tested command may contain secrets too.
     secrets: argumentsFrom(4),
     flags: ["admin", "noscript", "loading", "stale"],
     group: "server",

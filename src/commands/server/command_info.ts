@@ -37,7 +37,10 @@ const CATEGORY_ORDER: readonly Category[] = [
   "search",
 ];
 
-/** Redis's ten fields: name, arity, flags, first key, last key, step, categories, tips, keys, subcommands. */
+/**
+ * Writes Redis's ten fields: name, arity, flags, first key, last key, step, categories, tips, key
+ * specifications and subcommands.
+ */
 export function writeInfo(reply: ReplyWriter, command: Command): void {
   const specs = listedKeySpecs(command), subcommands = listedSubcommands(command);
   const { categories } = command, tips = command.definition.tips?.split(" ") ?? [];

@@ -1,4 +1,4 @@
-// CONFIG and its subcommands: the parameters by Redis's names.
+// CONFIG and its subcommands, which use Redis's parameter names.
 import { CACHE_RULES_BYTES_MAX } from "../../config/cache_rules.ts";
 import { failed, setParameters, withRedisParameters } from "../../config/parameters.ts";
 import { MAXMEMORY_WHILE_LOADING, NO_CONFIG_FILE, SYNTAX } from "../../protocol/error_replies.ts";
@@ -26,11 +26,15 @@ const SECRET_PARAMETERS = [
 /** Several times the number of parameters. */
 const ARGUMENTS_MAX = 4096;
 const TOO_MANY_ARGUMENTS = `ERR CONFIG takes at most ${ARGUMENTS_MAX} arguments`;
-/** For names, and for all values except cache rules. The longest is a password of 512 characters. */
+/**
+ * For names, and for all values except cache rules. The longest is a password of 512 characters.
+ */
 const ARGUMENT_BYTES_MAX = 4096;
 const encoder = new TextEncoder();
 
-/** CONFIG GET pattern [pattern ...]; a plain name comes back as it was written. */
+/**
+ * CONFIG GET pattern [pattern ...]. A name without wildcards is echoed in the client's spelling.
+ */
 function get(c: CommandContext): void {
   if (c.argCount - 2 > ARGUMENTS_MAX) return c.reply.error(TOO_MANY_ARGUMENTS);
   const patterns: Uint8Array[] = [], plain = new Map<string, string>();
@@ -52,19 +56,19 @@ function get(c: CommandContext): void {
   }
 }
 
-/** CONFIG SET parameter value [parameter value ...], all or none */
+/** CONFIG SET parameter value [parameter value ...]. Sets all or none. */
 function set(c: CommandContext): void {
   if ((c.argCount & 1) !== 0) return c.reply.error(SYNTAX);
   const excess = excessOf(c);
   if (excess !== null) return c.reply.error(excess);
   const pairs: [string, string][] = [];
   for (let i = 2; i < c.argCount; i += 2) pairs.push([c.argText(i), c.argText(i + 1)]);
-  // Last, since the old password is not known any more if a later pair is refused.
+  // The password is set last, because it could not be restored if a later pair were rejected.
   const isPassword = ([name]: [string, string]) => name.toLowerCase() === PASSWORD_PARAMETER;
   const setsPassword = pairs.some(isPassword);
   if (setsPassword) pairs.sort((a, b) => Number(isPassword(a)) - Number(isPassword(b)));
   const { parameters, settings } = c.services;
-  // What is loaded may be more than maxmemory until the end: the account has no limit then, and none must be set.
+  // The store has no limit while loading, because the data may exceed maxmemory until the end.
   const isLoading = settings.state === ProcessState.STARTING;
   if (isLoading && pairs.some(([name]) => name.toLowerCase() === "maxmemory")) {
     return c.reply.error(MAXMEMORY_WHILE_LOADING);
@@ -74,7 +78,7 @@ function set(c: CommandContext): void {
   );
   const reason = setParameters(known, pairs);
   if (reason !== null) return c.reply.error(`ERR ${reason}`);
-  // The store's account is what limits memory; the setting is what was asked for.
+  // The store enforces the limit of its memory account, so that must follow the setting.
   if (!isLoading && c.store.account.limitBytes !== settings.maxmemoryBytes) {
     c.store.account.limitBytes = settings.maxmemoryBytes;
   }
@@ -83,12 +87,15 @@ function set(c: CommandContext): void {
   if (!setsPassword) return c.reply.ok();
   if (c.session.transaction === null) return whenAllKnow(c, (reply) => reply.ok());
   c.services.cluster?.noteCatalogChange();
-  // EXEC waits for no other worker: they learn of it some milliseconds later.
+  // EXEC cannot wait, so other workers apply the new password a few milliseconds later.
   void c.services.bus.ask("users-changed", c.session.id).catch(() => {});
   c.reply.ok();
 }
 
-/** Checks the number and sizes of CONFIG SET's arguments before any is decoded. Returns the error, or null. */
+/**
+ * Checks the number and sizes of CONFIG SET's arguments before any is decoded. Returns the error,
+ * or null.
+ */
 function excessOf(c: CommandContext): string | null {
   if (c.argCount - 2 > ARGUMENTS_MAX) return TOO_MANY_ARGUMENTS;
   let rulesBytesMax = CACHE_RULES_BYTES_MAX;
@@ -101,7 +108,7 @@ function excessOf(c: CommandContext): string | null {
     if (c.argLength(i + 1) > bytesMax) {
       return `ERR ${failed(name, `the value is longer than ${bytesMax} bytes`)}`;
     }
-    // A repetition is an error anyway.
+    // A second `cache-rule` is rejected anyway, so it need not be allowed the larger size.
     if (isRules) rulesBytesMax = ARGUMENT_BYTES_MAX;
   }
   return null;
@@ -118,7 +125,7 @@ function resetStatistics(c: CommandContext): void {
   );
 }
 
-/** CONFIG REWRITE: what may have changed since the start, into the file of --config. */
+/** CONFIG REWRITE. Writes the settings that can change at run time to the file of `--config`. */
 function rewrite(c: CommandContext): void {
   const { config, parameters, bus } = c.services;
   if (config.configPath === null) return c.reply.error(NO_CONFIG_FILE);
@@ -134,7 +141,7 @@ function rewrite(c: CommandContext): void {
   );
 }
 
-/** The arguments of CONFIG SET that follow the name of a secret parameter. */
+/** Returns the positions of CONFIG SET's arguments that follow the name of a secret parameter. */
 function secretValues({ batch, first, argCount }: Invocation): number[] {
   const positions: number[] = [];
   for (let position = 2; position < argCount; position++) {

@@ -6,7 +6,7 @@ import { idleS } from "../keys/key_access.ts";
 import { kindOf } from "../value_kinds.ts";
 import { debugProtocol } from "./debug_protocol.ts";
 
-/** The supervisor would take a worker that sleeps longer for dead. */
+/** Bounds how long a mistyped argument can stall a worker. */
 const SLEEP_S_MAX = 20;
 
 /** DEBUG SLEEP seconds: blocks this worker and all its clients. */

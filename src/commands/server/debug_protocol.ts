@@ -1,8 +1,8 @@
-// DEBUG PROTOCOL: one reply of each kind, for those who test how a client reads them; it touches nothing.
+// DEBUG PROTOCOL, which sends a sample of each RESP type for testing client libraries.
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "../context/context.ts";
 
-/** Redis's examples, but for its attribute and push: nothing here sends either. */
+/** Redis's samples, except `attrib` and `push`. */
 const KINDS: Readonly<Record<string, (reply: ReplyWriter) => void>> = {
   string: (reply) => reply.bulkText("Hello World"),
   integer: (reply) => reply.integer(12345),
@@ -29,7 +29,10 @@ const KINDS: Readonly<Record<string, (reply: ReplyWriter) => void>> = {
   false: (reply) => reply.boolean(false),
 };
 
-/** DEBUG PROTOCOL string | integer | double | bignum | null | array | set | map | verbatim | true | false */
+/**
+ * DEBUG PROTOCOL string | integer | double | bignum | null | array | set | map | verbatim | true |
+ * false
+ */
 export function debugProtocol(c: CommandContext): void {
   const name = c.argText(2).toLowerCase();
   if (Object.hasOwn(KINDS, name)) return KINDS[name](c.reply);

@@ -1,4 +1,5 @@
-// INFO: sections of `name:value` lines. Figures come from the metric table, and this file adds the server's settings.
+// INFO: sections of `name:value` lines. Figures come from the metric table, and this file adds the
+// server's settings.
 import { toWallMs } from "../../clock.ts";
 import { withRedisParameters } from "../../config/parameters.ts";
 import { type InfoLine, infoLines, METRIC_GROUPS } from "../../telemetry/metric_table.ts";
@@ -54,13 +55,19 @@ export function replyInfo(c: CommandContext): void {
   ));
 }
 
-/** Returns the metrics, including the commands that precede the running one in its pipeline, transaction or script. */
+/**
+ * Returns the metrics, including the commands that precede the running one in its pipeline,
+ * transaction or script.
+ */
 export function currentMetrics(c: CommandContext): MetricSource {
   c.runners.flushCounts();
   return new MetricSource(c.services, c.store, c.nowMs);
 }
 
-/** Returns the sections that the arguments select, ignoring case. No argument selects the default sections. */
+/**
+ * Returns the sections that the arguments select, ignoring case. No argument selects the default
+ * sections.
+ */
 export function wantedTitles(asked: readonly string[]): string[] {
   const words = asked.map((word) => word.toLowerCase());
   if (words.some((word) => ASKS_ALL.test(word))) return [...SECTION_TITLES];

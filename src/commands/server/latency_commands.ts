@@ -1,4 +1,4 @@
-// LATENCY and its subcommands: the times of commands out of the histograms, and the moments that took long.
+// LATENCY and its subcommands: command latency histograms and latency spikes.
 import { toWallMs } from "../../clock.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import { bucketAbove, type Latency } from "../../telemetry/histogram.ts";
@@ -11,11 +11,13 @@ import {
 } from "../../telemetry/latency_events.ts";
 import { latencyAdvice, latencyGraph } from "../../telemetry/latency_report.ts";
 
-/** Powers of two of ns between which LATENCY HISTOGRAM counts: 1 µs to about 34 s. */
+/** LATENCY HISTOGRAM's buckets end at powers of two of nanoseconds, from 1 µs to about 34 s. */
 const EXPONENT_FIRST = 10;
 const EXPONENT_LAST = 35;
 
-/** LATENCY LATEST: event, second of its last moment, ms of it, ms of the worst */
+/**
+ * LATENCY LATEST. For each event: its name, the time and ms of its last spike, and the worst ms.
+ */
 function latest(c: CommandContext): void {
   ask(c, { resets: null }, (reply, events) => {
     reply.array(events.length);
@@ -70,7 +72,7 @@ function doctor(c: CommandContext): void {
   });
 }
 
-/** LATENCY HISTOGRAM [command ...]: containers stand for their subcommands. */
+/** LATENCY HISTOGRAM [command ...]. A container command selects all its subcommands. */
 function histogram(c: CommandContext): void {
   const { commandNames, metrics } = c.services;
   const chosen = new Set<number>();
@@ -103,7 +105,7 @@ function replyHistogram(reply: ReplyWriter, latency: Latency): void {
   }
 }
 
-/** Commands that took at most so many µs, at powers of two of ns; only where the count changes. */
+/** Returns cumulative counts by upper bound in µs. Buckets that add nothing are omitted. */
 function cumulative(latency: Latency): [us: number, count: number][] {
   const steps: [number, number][] = [];
   let count = 0, bucket = 0, told = 0;
@@ -111,7 +113,7 @@ function cumulative(latency: Latency): [us: number, count: number][] {
     const end = exponent === EXPONENT_LAST ? latency.counts.length : bucketAbove(exponent);
     for (; bucket < end; bucket++) count += latency.counts[bucket];
     if (count === told) continue;
-    // Redis tells the end of its own bucket, which is an 128th wide.
+    // Redis reports the upper edge of its own bucket, whose width is 1/128 of the value.
     const edgeNs = 2 ** exponent + 2 ** (exponent - 7) - 1;
     steps.push([Math.floor(edgeNs / 1000), count]);
     told = count;

@@ -3,7 +3,9 @@ import { VERSION } from "../../version.ts";
 import type { CommandContext } from "../context/context.ts";
 import { type Command, defineCommand } from "../define_command.ts";
 
-/** LOLWUT [VERSION version]: draws a mayfly's wings with a cellular automaton seeded by the time. */
+/**
+ * LOLWUT [VERSION version]: draws a mayfly's wings with a cellular automaton seeded by the time.
+ */
 function lolwut(c: CommandContext): void {
   if (c.argCount > 1 && c.argIs(1, "VERSION") && c.argCount >= 3) {
     const version = c.argInteger(2);

@@ -1,4 +1,4 @@
-// MONITOR: from here on the client is told every command that anybody runs.
+// MONITOR, which streams every command that the server runs to the client.
 import { MONITOR_IN_MULTI } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";

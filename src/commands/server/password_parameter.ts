@@ -1,4 +1,4 @@
-// `requirepass` as CONFIG SET changes it: the password of the default user, whom ACL SETUSER changes too.
+// CONFIG SET `requirepass`, which changes the default user's password as ACL SETUSER does.
 import type { CommandContext } from "../context/context.ts";
 import { sha256Hex } from "../../bytes/digest.ts";
 import { isPassword } from "../../config/flags.ts";
@@ -11,7 +11,7 @@ const UNKEPT =
   "the password was changed by CONFIG SET, which lasts until the next restart: put it in " +
   "--requirepass-file or MAYFLY_REQUIREPASS, or run ACL SAVE or CONFIG REWRITE";
 
-/** An empty text lets everybody in, as in Redis. It is never shown. */
+/** Returns the parameter. An empty value removes the password, as in Redis. CONFIG GET hides it. */
 export function passwordParameter({ services }: CommandContext): Parameter {
   return {
     name: PASSWORD_PARAMETER,

@@ -3,18 +3,20 @@ import { SYNTAX } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 
-/** A snapshot of a large store takes seconds; who waits for one waits as long as main lets him. */
+/** The timeout of the bus request. It is long, because a large snapshot may take minutes. */
 const SNAPSHOT_MS_MAX = 3_600_000;
 const OFF = "ERR persistence is disabled: the server was started with --persistence off";
-/** Redis's words. */
+/** Redis's error text. */
 const RUNNING = "ERR Background save already in progress";
 
-/** Whether there is a log, on disk or of the group that this server belongs to. */
+/** Returns whether writes are persisted, to the WAL or to a cluster's replication log. */
 export function keepsEntries({ services }: CommandContext): boolean {
   return services.ring !== null || services.cluster !== null;
 }
 
-/** Asks for a snapshot; resolves with why there is none, or null. */
+/**
+ * Requests a snapshot. Resolves with null once it is complete, or with the reason for its failure.
+ */
 export function askSnapshot(c: CommandContext): Promise<string | null> {
   return c.services.bus.ask<string | null>("snapshot", null, SNAPSHOT_MS_MAX).then(
     ([error]) => error,
@@ -22,7 +24,7 @@ export function askSnapshot(c: CommandContext): Promise<string | null> {
   );
 }
 
-/** The reply is written when the snapshot stands. */
+/** Replies once the snapshot is complete. */
 function parkForSnapshot(c: CommandContext): void {
   if (!keepsEntries(c)) return c.reply.error(OFF);
   c.park(
@@ -60,7 +62,9 @@ function bgrewriteaof(c: CommandContext): void {
   c.reply.status(`Background append only file rewriting ${isLater ? "scheduled" : "started"}`);
 }
 
-/** LASTSAVE: when the last snapshot was made, in s since 1970; before the first, when the server started. */
+/**
+ * LASTSAVE. Replies with the Unix time of the last snapshot, or of startup if there is none yet.
+ */
 function lastsave(c: CommandContext): void {
   c.reply.integer(lastSaveS(c));
 }

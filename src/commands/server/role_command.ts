@@ -18,7 +18,9 @@ function role(c: CommandContext): void {
   c.reply.array(0);
 }
 
-/** Replies as a Redis primary or replica does. Offsets are sequence numbers of the replication log. */
+/**
+ * Replies as a Redis primary or replica does. Offsets are sequence numbers of the replication log.
+ */
 function groupRole({ reply }: CommandContext, { members }: GroupFacts): void {
   const [own, ...others] = members, primary = others.find(isLeading);
   if (own!.role === "primary") {

@@ -1,4 +1,4 @@
-// Commands about the server as a whole: its size, emptying it, its clock, its end.
+// Server-wide commands: DBSIZE, FLUSHDB, FLUSHALL, INFO, STATS, TIME and SHUTDOWN.
 import { toWallMs } from "../../clock.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
@@ -16,7 +16,10 @@ function dbsize(c: CommandContext): void {
   c.reply.integer(c.store.entryCounts(c.session.database).entries);
 }
 
-/** FLUSHDB [ASYNC | SYNC], FLUSHALL [ASYNC | SYNC]; both forms are done when they are answered. */
+/**
+ * FLUSHDB [ASYNC | SYNC], FLUSHALL [ASYNC | SYNC]. In both modes the keys are gone before the
+ * reply.
+ */
 function flush(all: boolean): (c: CommandContext) => void {
   return (c) => {
     const isPlain = c.argCount === 1;
@@ -36,7 +39,9 @@ function time(c: CommandContext): void {
   c.reply.bulkText(String(Math.floor((nowMs % 1000) * 1000)));
 }
 
-/** SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]; no reply, the connection ends. */
+/**
+ * SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]. On success the connection closes without a reply.
+ */
 function shutdown(c: CommandContext): void {
   let saves = false, skipsSave = false, forces = false, aborts = false, now = false;
   for (let i = 1; i < c.argCount; i++) {
@@ -51,7 +56,7 @@ function shutdown(c: CommandContext): void {
     return c.reply.error(SYNTAX);
   }
   if (aborts) return c.reply.error("ERR No shutdown in progress.");
-  // The log is written and synced in any case; SAVE makes a snapshot besides, so that the next start is quick.
+  // The WAL is always synced. SAVE also writes a snapshot, which makes the next start faster.
   if (saves && !keepsEntries(c) && !forces) {
     return c.reply.error("ERR Cannot save: started with --persistence off; use SHUTDOWN NOSAVE");
   }

@@ -1,4 +1,4 @@
-// SLOWLOG and its subcommands: the slow commands of all workers as one log.
+// SLOWLOG and its subcommands, which merge the slow logs of all workers.
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
@@ -13,7 +13,7 @@ import {
 const ENTRIES_TOLD = 10;
 const ENTRY_FIELDS = 6;
 
-/** SLOWLOG GET [count]; −1 asks for all. */
+/** SLOWLOG GET [count]. A count of -1 returns all entries. */
 function get(c: CommandContext): void {
   if (c.argCount > 3) {
     return c.reply.error(wrongSubcommand("SLOWLOG", c.argText(1)));

@@ -8,7 +8,7 @@ import { SYNC, Wait } from "../context/wait.ts";
 import { type Command, defineCommand } from "../define_command.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 
-/** How often the health of the WAL is checked. */
+/** The interval between checks for a WAL failure. */
 const LOOK_MS = 20;
 
 /** Reads a timeout in ms. Returns Infinity for 0, and NaN after an error reply. */
@@ -29,7 +29,10 @@ function wait(c: CommandContext): void {
   else waitForReplicas(c, c.services.cluster, wanted, timeoutMs);
 }
 
-/** WAITAOF numlocal numreplicas timeout. Replicas have no WAL of their own, so their count is always 0. */
+/**
+ * WAITAOF numlocal numreplicas timeout. Replicas have no WAL of their own, so their count is always
+ * 0.
+ */
 function waitaof(c: CommandContext): void {
   const { reply, services } = c, local = argPosition(c, 1);
   if (Number.isNaN(local)) return c.failNotInteger();
@@ -61,7 +64,10 @@ function replySynced(isSynced: boolean): Finish {
   };
 }
 
-/** Replies whether everything written so far is on disk. If `isWanted`, requests an fsync and waits for it. */
+/**
+ * Replies whether everything written so far is on disk. If `isWanted`, requests an fsync and waits
+ * for it.
+ */
 async function endWhenSynced(wait: Wait, ring: Ring, isWanted: boolean): Promise<void> {
   const { tail, failures } = ring, isIntact = () => !ring.isFailed && ring.failures === failures;
   if (isWanted && !ring.isSynced(tail)) ring.request(REQUEST_SYNC);

@@ -1,4 +1,4 @@
-// Results of SORT that took several turns, for the command that runs anew to store them; it sorts nothing.
+// Holds the result of a SORT ... STORE that has yielded, until the command runs again to store it.
 import { latin1 } from "../../bytes/latin1.ts";
 import type { Session } from "../../session.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -10,15 +10,17 @@ interface KeptJob {
   readonly timer: ReturnType<typeof setTimeout>;
 }
 
-/** A command that is refused in the meantime leaves its result behind: it is dropped then. */
+/**
+ * A result is dropped after this long, because its command may be rejected and never collect it.
+ */
 const KEPT_MS_MAX = 5000;
 const kept = new Map<Session, KeptJob>();
 
-/** Gives what keeps the job for the command that runs now, until that comes again. */
+/** Returns a function that saves `job` for the next run of the current command. */
 export function keepSorted(c: CommandContext, job: SortJob): () => void {
   const { session } = c, call = callOf(c);
   return () => {
-    // Of a client that has gone nothing comes again.
+    // The command of a disconnected client does not run again.
     if (session.isClosing) return job.reader.release();
     drop(session);
     kept.set(session, { call, job, timer: setTimeout(() => drop(session), KEPT_MS_MAX) });
@@ -33,7 +35,7 @@ function drop(session: Session): void {
   kept.delete(session);
 }
 
-/** The job that was kept for this command; null: it comes for the first time. */
+/** Returns and removes the job saved for this command, or null on its first run. */
 export function takeSorted(c: CommandContext): SortJob | null {
   const found = kept.get(c.session);
   if (found === undefined || found.call !== callOf(c)) {
@@ -45,7 +47,7 @@ export function takeSorted(c: CommandContext): SortJob | null {
   return found.job;
 }
 
-/** The arguments, and the database that they are for. */
+/** Returns a string that identifies the command by its database and arguments. */
 function callOf(c: CommandContext): string {
   const words = [String(c.session.database)];
   for (let i = 1; i < c.argCount; i++) words.push(`${c.argLength(i)}:${latin1(c.argBytes(i))}`);

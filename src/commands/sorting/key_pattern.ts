@@ -1,17 +1,19 @@
-// What SORT's BY and GET name: for each element a key, or a field of a hash; it looks nothing up.
+// The patterns of SORT's BY and GET options, which map an element to a key or a hash field.
 
 const ASTERISK = 42, NUMBER_SIGN = 35, MINUS = 45, GREATER = 62;
 
 export interface KeyPattern {
-  /** `#`: the element itself. */
+  /** Whether the pattern is `#`, which stands for the element itself. */
   readonly isElement: boolean;
-  /** What is before and behind the element in the key; null: the pattern has no asterisk, and names nothing. */
+  /**
+   * The key's text around the element. Null if the pattern has no asterisk and so matches no key.
+   */
   readonly key: { readonly prefix: Uint8Array; readonly suffix: Uint8Array } | null;
-  /** The field whose value is meant; null: the key's string. */
+  /** The hash field to read, or null to read the key as a string. */
   readonly field: Uint8Array | null;
 }
 
-/** Reads `prefix*suffix->field`; the bytes are copied. */
+/** Parses `prefix*suffix->field`. Copies the bytes. */
 export function parseKeyPattern(given: Uint8Array): KeyPattern {
   const pattern = given.slice(), asterisk = pattern.indexOf(ASTERISK);
   if (asterisk < 0) {

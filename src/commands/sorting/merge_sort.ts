@@ -1,7 +1,7 @@
 // A stable merge sort of indexes that yields between short steps.
 import type { Work } from "../../runtime/pacing.ts";
 
-/** Sorted, or merged, in one step. Either takes a fraction of a millisecond. */
+/** The items sorted, and merged, in one step. Either takes a fraction of a millisecond. */
 const RUN_ITEMS = 512;
 const MERGED_PER_STEP = 4096;
 

@@ -1,4 +1,5 @@
-// One SORT as long work: it copies the elements, weighs and sorts them, and looks up the values that GET names.
+// One SORT as long work: it copies the elements, weighs and sorts them, and looks up the values
+// that GET names.
 import { parseDouble } from "../../bytes/double_text.ts";
 import { SORTED_BYTES_MAX, SORTED_VALUES_BYTES_MIN } from "../../limits.ts";
 import { NOT_SORTABLE, sortTooLarge } from "../../protocol/error_replies.ts";
@@ -11,12 +12,12 @@ import type { SortRequest } from "./sort_request.ts";
 import { ValueLookup } from "./value_lookup.ts";
 import { ValueTexts } from "./value_texts.ts";
 
-/** Each takes about a microsecond. */
+/** A lookup takes about a microsecond. */
 const LOOKUPS_PER_STEP = 256;
-/** The offset and the flag that each value takes, even a missing one. */
+/** The overhead of each value, even a missing one: its offset and its flag. */
 const BYTES_PER_TEXT = 9;
 
-/** Item `i` of the result is number `indexAt(i)` of `texts`. */
+/** The result of a sort. Its item `i` is at index `indexAt(i)` of `texts`. */
 export interface Sorted {
   readonly count: number;
   readonly texts: ValueTexts;
@@ -71,7 +72,9 @@ export class SortJob {
       : { count: texts.count, texts, indexAt: (i) => i };
   }
 
-  /** Returns the value of each pattern for each of `count` elements, or null if they are too large. */
+  /**
+   * Returns the value of each pattern for each of `count` elements, or null if they are too large.
+   */
   *#lookUp(
     patterns: readonly KeyPattern[],
     elements: ValueTexts,
@@ -89,7 +92,7 @@ export class SortJob {
     return texts;
   }
 
-  /** A missing value comes first. */
+  /** Returns the comparison for ALPHA, or an error reply. A missing value sorts first. */
   *#byText(elements: ValueTexts, by: KeyPattern | null): Work<Comparison | string> {
     if (by === null) return (a, b) => elements.compareBytes(a, b);
     const texts = yield* this.#lookUp([by], elements, elements.count, (i) => i);
@@ -98,7 +101,10 @@ export class SortJob {
       Number(texts.isAbsent(b)) - Number(texts.isAbsent(a)) || texts.compareBytes(a, b);
   }
 
-  /** A missing value counts as 0. Equal weights are ordered by the elements' bytes. */
+  /**
+   * Returns the numeric comparison, or an error reply. A missing value counts as 0. Equal weights
+   * are ordered by the elements' bytes.
+   */
   *#byNumber(elements: ValueTexts, by: KeyPattern | null): Work<Comparison | string> {
     const weights = new Float64Array(elements.count),
       values = by === null ? elements : new ValueTexts();

@@ -1,5 +1,5 @@
-// Copies the elements of a list, set or sorted set for SORT, in slices that each hold the shard's read lock. If the key changes
-// between two slices it starts again, so the copy is consistent.
+// Copies the elements of a list, set or sorted set for SORT, in slices that each hold the shard's
+// read lock. If the key changes between two slices it starts again, so the copy is consistent.
 import {
   type KeyRange,
   type KeyWatch,
@@ -22,24 +22,24 @@ import type { SortRequest } from "./sort_request.ts";
 import { ValueTexts } from "./value_texts.ts";
 import type { Work } from "../../runtime/pacing.ts";
 
-/** Copied under one hold of the lock, which takes about 0.2 ms; and how many bytes of long ones. */
+/** The elements and bytes copied per lock acquisition, which takes about 0.2 ms. */
 const ELEMENTS_PER_SLICE = 1024;
 const BYTES_PER_SLICE = 1_048_576;
-/** Made ahead for a slice: enough where elements are short. */
+/** Allocated before a slice takes the lock. It is enough for short elements. */
 const RESERVED_BYTES = 65_536;
-/** A key that changes all the time is read under one hold after so many tries. */
+/** After this many restarts, a key that keeps changing is read under a single lock acquisition. */
 const TRIES_MAX = 3;
 
 export interface SortSource {
   readonly elements: ValueTexts;
-  /** Which of them, once they are in order, are asked for. */
+  /** The range of the sorted elements that LIMIT selects. */
   readonly from: number;
   readonly to: number;
   readonly isSorted: boolean;
   readonly isAlphabetic: boolean;
 }
 
-/** What one thread opens values with; each slice opens them anew. */
+/** A thread's reusable cursors. Each slice reopens the value, because it may have moved. */
 interface Openers {
   readonly list: List;
   readonly set: MemberSet;
@@ -58,17 +58,17 @@ export class SortReader {
   readonly #key: KeyRange;
   readonly #nowMs: number;
   readonly #request: SortRequest;
-  /** Whether all shards are held: nothing changes between two slices. */
+  /** Whether a transaction holds all shards, so that nothing can change between slices. */
   readonly #isHeld: boolean;
   readonly #openers: Openers;
   #elements = new ValueTexts();
   #watch: KeyWatch | null = null;
-  /** Whether a slice is all that there is. */
+  /** Whether the whole value is read in one slice. */
   #isAtOnce = false;
-  /** Of a set: where its scan goes on. */
+  /** The scan cursor, if the value is a set. */
   #cursor = 0;
 
-  /** Of the key at argument 1; nothing is read yet. */
+  /** Prepares to read the key at argument 1. */
   constructor(c: CommandContext, request: SortRequest) {
     const { store } = c,
       given = c.key(1),
@@ -93,18 +93,18 @@ export class SortReader {
     this.#openers = openers;
   }
 
-  /** From now on `isCurrent()` can be asked, also of what one slice has read. */
+  /** Starts watching the key, so that `isCurrent()` works even after a read of only one slice. */
   watch(): void {
     if (!this.#isHeld) this.#watch ??= this.#store.watch(this.#shard, this.#key, this.#nowMs);
   }
 
-  /** With the shard locked, after `watch()`: whether the key still has what was read. */
+  /** Returns whether the key is unchanged since `watch()`. The shard must be locked. */
   isCurrent(): boolean {
     return this.#watch === null ||
       !this.#store.isWatchBroken(this.#watch, this.#key, this.#nowMs);
   }
 
-  /** To be called at the end, with no lock held; once is enough. */
+  /** Stops watching the key. No lock may be held. Calling it again does nothing. */
   release(): void {
     if (this.#watch !== null) this.#store.unwatch(this.#watch);
     this.#watch = null;
@@ -115,7 +115,7 @@ export class SortReader {
     const store = this.#store, shard = this.#shard;
     for (let tries = 0;; yield null) {
       this.#isAtOnce = this.#isHeld || tries > TRIES_MAX;
-      // The first slice is often short, and the only one.
+      // Nothing is reserved for the first slice, which is often short and the only one.
       if (this.#elements.count > 0) this.#elements.reserve(ELEMENTS_PER_SLICE, RESERVED_BYTES);
       store.lockRead(shard);
       const isUnchanged = this.#isAtOnce || this.isCurrent();
@@ -159,12 +159,12 @@ export class SortReader {
       if (elements.lengthBytes <= SORTED_BYTES_MAX) elements.append(set.bytes, set.start, set.end);
     });
     if (elements.lengthBytes > SORTED_BYTES_MAX) return sortTooLarge(SORTED_BYTES_MAX);
-    // It has no order that a list could keep, or a script rely on.
+    // A set has no order, so it is sorted anyway for STORE and scripts, whose result must not vary.
     const isOrdered = !isSorted && (storeIndex > 0 || this.#isHeld);
     return this.#cursor === 0 ? this.#end(elements.count, 0, isOrdered) : null;
   }
 
-  /** Where the order is known, no more is copied than is asked for. */
+  /** Reads a slice of a list or sorted set. If no sorting is needed, copies only LIMIT's range. */
   #readOrdered(count: number, elementsMax: number, value: List | SortedSet): Outcome {
     const elements = this.#elements, { isSorted, isDescending } = this.#request;
     const [from, to] = isSorted ? [0, count] : this.#places(count), wanted = to - from;
@@ -208,13 +208,16 @@ export class SortReader {
     }
   }
 
-  /** The places `[from, to)` that LIMIT leaves of so many. */
+  /** Returns the range `[from, to)` that LIMIT selects from `count` elements. */
   #places(count: number): [number, number] {
     const { offset, limit } = this.#request, from = Math.min(count, Math.max(0, offset));
     return [from, limit < 0 ? count : Math.min(count, from + limit)];
   }
 
-  /** All is read: of a value of `count` elements those from place `first` on. */
+  /**
+   * Returns the finished copy. The value has `count` elements, and the copy starts at index
+   * `first`.
+   */
   #end(count: number, first: number, isOrdered = false): SortSource {
     const [from, to] = this.#places(count), { isSorted, isAlphabetic } = this.#request;
     return {

@@ -1,4 +1,4 @@
-// What the options of SORT ask for; it reads no key.
+// Parses the options of SORT.
 import { slotOf } from "../../bytes/slots.ts";
 import { slotOfPrefix } from "../cluster/slot_owner.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -13,25 +13,25 @@ import { argPosition } from "../strings/string_ranges.ts";
 import { type KeyPattern, parseKeyPattern } from "./key_pattern.ts";
 
 export interface SortRequest {
-  /** False after BY without an asterisk: elements stay in the order that they have. */
+  /** False after a BY pattern without an asterisk, which keeps the stored order. */
   isSorted: boolean;
-  /** What elements are sorted by; null: by themselves. */
+  /** The pattern of the weights, or null to sort by the elements themselves. */
   by: KeyPattern | null;
   isDescending: boolean;
-  /** By bytes, not as numbers. */
+  /** Whether to compare bytes instead of numbers. */
   isAlphabetic: boolean;
   offset: number;
-  /** Below 0: all. */
+  /** Negative means no limit. */
   limit: number;
-  /** What is replied for each element; none: the element. */
+  /** The GET patterns. If there are none, the result has the elements themselves. */
   readonly gets: KeyPattern[];
-  /** Argument that names the list for the result; 0: it is the reply. */
+  /** The argument index of STORE's destination, or 0 without STORE. */
   storeIndex: number;
 }
 
 /**
- * [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA] [STORE destination] from argument 2 on;
- * null: the error is the reply.
+ * Parses `[BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] [STORE
+ * destination]` from argument 2 on. Returns null after replying with an error.
  */
 export function readSortRequest(c: CommandContext, mayStore: boolean): SortRequest | null {
   const request: SortRequest = {
@@ -71,7 +71,10 @@ export function readSortRequest(c: CommandContext, mayStore: boolean): SortReque
   return request;
 }
 
-/** Whether the user may read any key, and the pattern's keys are in this node's shard group. If not, replies. */
+/**
+ * Checks that the user may read every key, and that the pattern's keys are in the sorted key's slot
+ * if there are several shard groups. Returns false after replying with an error.
+ */
 function mayFollow(c: CommandContext, option: "BY" | "GET", { key }: KeyPattern): boolean {
   if (!mayUsePrefixes(c, EVERY_KEY, READS, patternDenied(option))) return false;
   if (key === null || c.services.cluster?.slots.isShared !== true) return true;

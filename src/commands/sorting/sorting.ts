@@ -1,5 +1,5 @@
-// SORT and SORT_RO. They read and sort in turns with the worker's other clients, and hold the lock of their key for short slices;
-// only what STORE names is written under locks as a whole.
+// SORT and SORT_RO. They copy and sort in time slices, and lock their key only briefly. STORE
+// writes its result atomically.
 import { TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from "../../store/store.ts";
 import {
   CHANGE_ALL,
@@ -23,17 +23,19 @@ import { runNow, type Work } from "../../runtime/pacing.ts";
 /** The options that take values, for the key finder. */
 const SORT_OPTIONS = { BY: 1, LIMIT: 2, GET: 1, STORE: 1 };
 const SORTABLE = [TYPE_LIST, TYPE_SET, TYPE_SORTED_SET];
-/** So often a key that is sorted in place is read anew because it was changed meanwhile. */
+/** How often a key that is sorted in place is read again after a concurrent change. */
 const READ_AGAIN_MAX = 3;
 
-/** Whether the key at argument 1 can be sorted, or is absent; counts the look-up. False: the error is the reply. */
+/**
+ * Looks up the key at argument 1. Returns false after replying with an error if its type is wrong.
+ */
 function isSortable(c: CommandContext): boolean {
   if (c.find(1) === 0 || SORTABLE.includes(c.type)) return true;
   c.reply.error(WRONG_TYPE);
   return false;
 }
 
-/** Sorts and replies, with no lock held but those of a transaction. */
+/** Sorts, and returns the reply. No lock is held, except those of a transaction. */
 function* sortAndReply(c: CommandContext, request: SortRequest): Work<Finish> {
   const { runners, services: { settings } } = c, job = new SortJob(c, request);
   try {
@@ -56,7 +58,10 @@ function* sortAndReply(c: CommandContext, request: SortRequest): Work<Finish> {
   };
 }
 
-/** SORT_RO key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA] */
+/**
+ * SORT_RO key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC]
+ * [ALPHA]
+ */
 function sortReadOnly(c: CommandContext): void {
   const request = readSortRequest(c, false);
   if (request === null) return;
@@ -64,11 +69,11 @@ function sortReadOnly(c: CommandContext): void {
   else if (isSortable(c)) c.afterUnlock = () => inTurns(c, sortAndReply(c, request));
 }
 
-/** What the running SORT stores, and how often its key was read again. */
+/** The job that the running SORT stores, and how often its key has been read again. */
 let stored: SortJob | null = null;
 let readAgain = 0;
 
-/** SORT key [BY pattern] ... [STORE destination]: all of it, but for storing. */
+/** SORT key [BY pattern] ... [STORE destination]. Does everything except storing the result. */
 function prepareSort(c: CommandContext): boolean {
   const request = readSortRequest(c, true);
   if (request === null) return false;
@@ -83,7 +88,7 @@ function prepareSort(c: CommandContext): boolean {
   if (!inTurnsBefore(c, job.work, keepSorted(c, job))) return false;
   readAgain = 0;
   c.runners.countLookups(job.lookup.hits, job.lookup.misses);
-  // Nothing is locked any more then, whatever becomes of the command.
+  // A microtask runs after the locks are released, however the command ends.
   queueMicrotask(() => job.reader.release());
   if (typeof job.result !== "string") return true;
   c.reply.error(job.result);
@@ -113,8 +118,8 @@ function storeSorted(c: CommandContext): void {
 }
 
 /**
- * A key that is sorted in place was changed since it was read: it is sorted again, so that no client's change is lost. False:
- * the handler runs again for that, return without reply.
+ * Sorts a key again that changed while it was being sorted in place, so that the change is not
+ * lost. Returns false if the handler must return without a reply and will run again.
  */
 function sortAnew(c: CommandContext): boolean {
   const { request } = stored!, { by, gets } = request;

@@ -1,4 +1,4 @@
-// Looks up the values that patterns of SORT name, each with its shard locked for reading for that moment.
+// Looks up the values of SORT's BY and GET patterns, taking the read lock for each.
 import { decompressValue } from "../../bytes/value_codec.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
 import {
@@ -23,7 +23,7 @@ export class ValueLookup {
   #bytes = new Uint8Array(KEY_BYTES_START);
   #view = new DataView(this.#bytes.buffer);
 
-  /** `stamp`: what it leaves on the entries that it reads. */
+  /** `stamp` is the access clock to record on the keys that are read. */
   constructor(
     readonly store: Store,
     readonly database: number,
@@ -33,13 +33,13 @@ export class ValueLookup {
     this.#hash = store.createHash();
   }
 
-  /** Adds to `found` what the pattern names for element `index`, or that there is none. */
+  /** Appends the pattern's value for element `index` to `found`, or a missing value. */
   add(pattern: KeyPattern, elements: ValueTexts, index: number, found: ValueTexts): void {
     const { bytes } = elements, start = elements.startOf(index), end = elements.endOf(index);
     if (pattern.isElement) return found.append(bytes, start, end);
     if (pattern.key === null) return found.addAbsent();
     const { prefix, suffix } = pattern.key, field = pattern.field ?? suffix.subarray(0, 0);
-    // The field's name begins with a whole word, as names in a batch may not: so it is read either way.
+    // The buffer holds the key, then padding, then the field name at a word boundary.
     const elementAt = prefix.length, suffixAt = elementAt + end - start;
     const keyEnd = suffixAt + suffix.length, fieldAt = (keyEnd + WORD_PADDING_BYTES) & ~3;
     this.#makeRoom(fieldAt + field.length + WORD_PADDING_BYTES);
@@ -56,7 +56,10 @@ export class ValueLookup {
     this.#view = new DataView(this.#bytes.buffer);
   }
 
-  /** The key is the first `keyEnd` bytes; `fieldAt`: where the field's name is, −1: its string is meant. */
+  /**
+   * Appends a value to `found`. The key is the buffer's first `keyEnd` bytes. The field name is at
+   * `[fieldAt, fieldEnd)`, and a `fieldAt` of -1 reads the key as a string.
+   */
   #addValue(keyEnd: number, fieldAt: number, fieldEnd: number, found: ValueTexts): void {
     const { store, database, nowMs } = this, view = this.#view;
     const hash = store.hash(view, 0, keyEnd, database), shard = store.shardOf(hash);

@@ -3,7 +3,7 @@ import { joinPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts"
 import { PackedStrings } from "../../keyspace/packed_strings.ts";
 
 export class ValueTexts extends PackedStrings {
-  /** 1 for each missing value. It ends at or after the last one. */
+  /** 1 for each missing value. Values beyond the array's end are present. */
   #absent = new Uint8Array(0);
 
   addPieces(from: PiecewiseBytes, lengthBytes: number): void {

@@ -1,5 +1,5 @@
-// The clients of one worker that wait for keys, and their entries in the shared wait table. `unblocker.ts` serves them,
-// on the worker that changes the key.
+// The clients of one worker that wait for keys, and their entries in the shared wait table.
+// `unblocker.ts` serves them, on the worker that changes the key.
 import { BLOCKED_KEY_BYTES } from "../../limits.ts";
 import type { CommandContext, WaitRequest } from "../../commands/context/context.ts";
 import { COALESCED, KEYS, Wait } from "../../commands/context/wait.ts";
@@ -15,9 +15,9 @@ import {
   TYPE_STRING,
 } from "../../store/store.ts";
 
-/** In place of a command's number: a coalesced read, which is only woken, and runs on its own worker. */
+/** A pseudo command number for a coalesced read, which is only woken and runs on its own worker. */
 export const COALESCED_READ = -1;
-/** Types whose deletion also wakes clients: leases are strings, and consumers read streams. */
+/** Types whose deletion also wakes clients: strings for GETLEASE, and streams for XREADGROUP. */
 const HEARD_TO_GO: readonly number[] = [TYPE_STRING, TYPE_STREAM];
 const encoder = new TextEncoder();
 
@@ -57,7 +57,10 @@ export class BlockedClients {
     this.#worker = worker;
   }
 
-  /** Blocks the client of the loaded command. The shards of its keys must be locked. Returns null if the table is full. */
+  /**
+   * Blocks the client of the loaded command. The shards of its keys must be locked. Returns null if
+   * the table is full.
+   */
   add(c: CommandContext, request: BlockRequest): Wait | null {
     const { session, batch, first } = c, { database, databaseNumber } = session;
     const { settings, config } = c.services;
@@ -91,7 +94,10 @@ export class BlockedClients {
     return wait;
   }
 
-  /** The shards of all keys must be locked. Returns null, having registered nothing, if the table is full. */
+  /**
+   * The shards of all keys must be locked. Returns null, having registered nothing, if the table is
+   * full.
+   */
   #enter(
     session: Session,
     { keys, command }: BlockRequest,
@@ -124,7 +130,10 @@ export class BlockedClients {
     return places;
   }
 
-  /** Unblocks each client for whose keys `errorOf` returns an error, with that error. Coalesced reads are left alone. */
+  /**
+   * Unblocks each client for whose keys `errorOf` returns an error, with that error. Coalesced
+   * reads are left alone.
+   */
   refuse(errorOf: (keys: readonly Uint8Array[]) => string | null): void {
     for (const { wait, keys } of [...this.#byTicket.values()]) {
       const error = wait.isRetry ? null : errorOf(keys);
@@ -132,7 +141,7 @@ export class BlockedClients {
     }
   }
 
-  /** The keys that the command of a blocked client may write. */
+  /** Returns the keys that the command of a blocked client may write. */
   writtenKeys(ticket: number): readonly Uint8Array[] {
     const client = this.#byTicket.get(ticket);
     if (client?.request.command == null || client.session.tracking === null) return [];
@@ -143,7 +152,10 @@ export class BlockedClients {
       : [...client.keys, client.request.keys[0].args[destination.first - 1]];
   }
 
-  /** Delivers the reply for a claimed ticket. With `hasPairs`, a map becomes an array of pairs in RESP2. */
+  /**
+   * Delivers the reply for a claimed ticket. With `hasPairs`, a map becomes an array of pairs in
+   * RESP2.
+   */
   served(
     ticket: number,
     finish: (reply: ReplyWriter, hasPairs: boolean) => void,
@@ -158,8 +170,8 @@ export class BlockedClients {
   }
 
   /**
-   * Call it after SWAPDB or a flush. Returns the keys to check again: those now in another database, and those whose
-   * deletion wakes clients.
+   * Call it after SWAPDB or a flush. Returns the keys to check again: those now in another
+   * database, and those whose deletion wakes clients.
    */
   moveDatabases(databaseAt: (number: number) => number): AwaitedKey[] {
     const moved: AwaitedKey[] = [];

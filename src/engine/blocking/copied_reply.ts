@@ -12,7 +12,10 @@ export function copyReply(bytes: Uint8Array, start: number, reply: ReplyWriter):
   for (let left = 1; left > 0; left--) left += copyPart(cursor, reply);
 }
 
-/** Copies a scalar or the header of an aggregate. Returns the number of values that the aggregate holds. */
+/**
+ * Copies a scalar or the header of an aggregate. Returns the number of values that the aggregate
+ * holds.
+ */
 function copyPart(cursor: ReplyCursor, reply: ReplyWriter): number {
   const type = String.fromCharCode(cursor.type());
   if (type !== "*" && type !== "~" && type !== "%") {

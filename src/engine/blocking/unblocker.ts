@@ -1,8 +1,9 @@
-// Serves the clients that are blocked on a key when it changes, oldest first, whichever worker they are on. Their
-// commands run before the key's shard is unlocked, so no other command gets in between.
+// Serves the clients that are blocked on a key when it changes, oldest first, whichever worker they
+// are on. Their commands run before the key's shard is unlocked, so no other command gets in
+// between.
 //
-// Nothing is awaited under a lock. If WAL space or another shard's lock is unavailable, no client is claimed, and the
-// key is served right afterwards with all shards held.
+// Nothing is awaited under a lock. If WAL space or another shard's lock is unavailable, no client
+// is claimed, and the key is served right afterwards with all shards held.
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext, WaitRequest, Waits } from "../../commands/context/context.ts";
 import { Wait, WORK } from "../../commands/context/wait.ts";
@@ -37,13 +38,16 @@ import { type BlockedClients, COALESCED_READ } from "./blocked_clients.ts";
 /** The header of a message to another worker: the ticket, and the WAL's failure count. */
 const HEAD_BYTES = 8;
 
-/** Consumer groups of one key that are remembered as drained. Each blocked client is compared with all of them. */
+/**
+ * How many consumer groups of one key are remembered as having nothing to read. Each blocked client
+ * is compared with all of them.
+ */
 const UNSERVED_MAX = 32;
 
-/** How often clients are checked that the passing of time can unblock. Redis does so at the same rate. */
+/** The polling interval for clients that time alone can unblock. Redis uses the same. */
 const POLL_MS = 100;
 
-/** How long a lock is tried out of order. Its holder may be waiting for one of ours. */
+/** How long to try for a lock out of order. Its holder may be waiting for one of this worker's. */
 const LOCK_TRY_MS = 0.2;
 
 /** The first byte of a RESP3 map. */
@@ -62,7 +66,10 @@ interface Served {
 }
 
 export class Unblocker implements ChangeListener, Waits {
-  /** Whether a key with blocked clients has changed. `serve()` must be called before its shard is unlocked. */
+  /**
+   * Whether a key with blocked clients has changed. `serve()` must be called before its shard is
+   * unlocked.
+   */
   isDue = false;
 
   readonly #context: CommandContext;
@@ -117,7 +124,7 @@ export class Unblocker implements ChangeListener, Waits {
     });
   }
 
-  // ---- change listener ------------------------------------------------------------------------------
+  // ---- change listener --------------------------------------------------------------------------
 
   mayWant(shard: number, hash: number): boolean {
     const { store } = this.#context;
@@ -158,7 +165,8 @@ export class Unblocker implements ChangeListener, Waits {
     const { store } = this.#context;
     if (!store.waits.isAwaited(store.shardOf(key.hash), key)) return;
     this.isDue = true;
-    // Each consumer that is served changes its stream again. One more pass over the key covers them all.
+    // Each consumer that is served changes its stream again. One more pass over the key covers them
+    // all.
     const last = this.#due.at(-1);
     const isRepeated = last?.hash === key.hash && last.database === key.database &&
       last.bytes.length === key.bytes.length &&
@@ -210,7 +218,7 @@ export class Unblocker implements ChangeListener, Waits {
     if (ring !== null && ring.failures !== failures) session?.kill();
   }
 
-  // ---- serving --------------------------------------------------------------------------------------
+  // ---- serving ----------------------------------------------------------------------------------
 
   /** On a replica, clients may block to read, but nothing is changed or expired. */
   get #isFollowing(): boolean {
@@ -266,7 +274,7 @@ export class Unblocker implements ChangeListener, Waits {
     this.#wakeReadsOfOtherTypes(shard, key, findType());
     for (let hasAskedReaders = false;;) {
       const found = findType(), isGone = found !== TYPE_STREAM && !hasAskedReaders;
-      // XREADGROUP clients are told when their stream is deleted.
+      // XREADGROUP clients get an error when their stream is deleted.
       const type = isGone ? TYPE_STREAM : found, awaited = { ...key, type: type || TYPE_STRING };
       let entry = waits.first(shard, awaited), outcome: Outcome = NOTHING;
       hasAskedReaders = true;
@@ -294,7 +302,10 @@ export class Unblocker implements ChangeListener, Waits {
     }
   }
 
-  /** Coalesced reads share the queue of GETLEASE, which waits for a string, but any value ends their wait. */
+  /**
+   * Coalesced reads share the queue of GETLEASE, which waits for a string, but any value ends their
+   * wait.
+   */
   #wakeReadsOfOtherTypes(shard: Shard, key: AwaitedKey, type: number): void {
     if (type === 0 || type === TYPE_STRING) return;
     const { waits } = this.#context.store, awaited = { ...key, type: TYPE_STRING };
@@ -304,7 +315,10 @@ export class Unblocker implements ChangeListener, Waits {
     }
   }
 
-  /** Wakes a coalesced read if its key exists, or if the lease is free. In that case the read gets the lease. */
+  /**
+   * Wakes a coalesced read if its key exists, or if the lease is free. In that case the read gets
+   * the lease.
+   */
   #wakeRead(shard: Shard, entry: number, key: AwaitedKey, exists: boolean): Outcome {
     const c = this.#context, { waits, leases } = c.store, ticket = waits.ticketOf(entry);
     if (!exists && leases.findRunning(shard, key) !== 0) return NOTHING;
@@ -355,7 +369,10 @@ export class Unblocker implements ChangeListener, Waits {
     return NEXT;
   }
 
-  /** Tries to lock the shards of the command's other keys, in any order. Returns false if another thread holds one. */
+  /**
+   * Tries to lock the shards of the command's other keys, in any order. Returns false if another
+   * thread holds one.
+   */
   #holdOthers(command: Command, shards: HeldShards): boolean {
     const { store } = this.#context;
     for (const hash of keyHashesOf(this.#context, command)) {
@@ -369,8 +386,8 @@ export class Unblocker implements ChangeListener, Waits {
   }
 
   /**
-   * Their changes must be in the WAL before another thread can change them. The caller of `serve()` publishes the
-   * record next, and adds nothing to it.
+   * Unlocks the additional shards. Their changes are published first, because other threads may
+   * change them next. The caller of `serve()` adds nothing more to the WAL record.
    */
   #releaseOthers(): void {
     if (this.#others.length === 0) return;
@@ -396,11 +413,12 @@ export class Unblocker implements ChangeListener, Waits {
     new Int32Array(message.buffer, 0, 2).set([ticket, c.services.ring?.failures ?? 0]);
     message.set(bytes, HEAD_BYTES);
     this.#served.push({ worker, message });
-    // Set explicitly, because the command may have changed no key: it may only have released a lease.
+    // Set explicitly, because the command may have changed no key: it may only have released a
+    // lease.
     c.store.listeners.hasPendingEvents = true;
   }
 
-  // ---- postponed keys -------------------------------------------------------------------------------
+  // ---- postponed keys ---------------------------------------------------------------------------
 
   /** Serves these keys and the postponed ones as soon as possible. */
   #serveLate(keys: readonly AwaitedKey[]): void {

@@ -13,8 +13,8 @@ export const TRANSFERRED = 4;
 export const NO_DEADLINES: Deadlines = { expiresAtMs: 0, softEndsAtMs: 0, ageEndsAtMs: 0 };
 
 /**
- * `before` belongs to the key itself, or to the source if it was TRANSFERRED. `current` is what the command has left in
- * the record.
+ * `before` belongs to the key itself, or to the source if it was TRANSFERRED. `current` is what the
+ * command has left in the record.
  */
 export function deadlinesAfter(
   change: number,
@@ -41,8 +41,9 @@ export function deadlinesAfter(
 }
 
 /**
- * A key without a TTL of its own expires exactly at its maximum age, and one whose TTL was cut short a millisecond
- * earlier. So a replacement that keeps the TTL can extend the former, and never outlives what the client asked for.
+ * Caps the expiry time at the maximum age. A key without its own TTL expires exactly then, and a
+ * key whose TTL was capped expires a millisecond earlier. The difference lets a replacement with
+ * KEEPTTL extend only the former, so that no key outlives the TTL that its client set.
  */
 function limitExpiry(before: Deadlines, current: Deadlines, ageEndsAtMs: number): number {
   const isImposed = current.expiresAtMs === before.ageEndsAtMs &&

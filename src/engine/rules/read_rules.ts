@@ -1,8 +1,9 @@
 // Applies cache rules to plain reads: `coalesce` and `soft-ttl`.
 //
-// The first reader of a missing or stale key gets a miss and an implicit lease. Later readers wait for the missing key,
-// or get the stale value. The worst outcome for any client is a delayed miss. Waiting reads are in the same queue as
-// those of GETLEASE. If a lease ends without a value, the worker that notices it gives the next one to the oldest.
+// The first reader of a missing or stale key gets a miss and an implicit lease. Later readers wait
+// for the missing key, or get the stale value. The worst outcome for any client is a delayed miss.
+// Waiting reads are in the same queue as those of GETLEASE. If a lease ends without a value, the
+// worker that notices it gives the next one to the oldest.
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { COMMANDS } from "../../commands/table.ts";
@@ -17,12 +18,12 @@ import { holderOf, isStale } from "./stale_keys.ts";
 
 /** How long one client may take to refresh a stale value, if the rule has no `coalesce` time. */
 const REFRESH_MS = 10_000;
-/** A bit of the key's hash that does not select its shard. */
+/** A hash bit that does not select the shard. Flipping it makes the handler miss the key. */
 const HIDING_BIT = 1 << 30;
 
 type PlainRead = NonNullable<Command["definition"]["cachedRead"]>;
 
-/** The implicit leases that a connection has taken. Those that have ended are dropped at the length `pruneAt`. */
+/** A connection's implicit leases. Ended ones are removed when the list reaches `pruneAt`. */
 interface HeldLeases {
   leases: { readonly lease: number; readonly token: number }[];
   pruneAt: number;
@@ -64,14 +65,17 @@ export class ReadRules {
     context.store.leases.onFilled = (key, ms) => metrics.noteComputed(key, 0, key.length, ms);
   }
 
-  /** A batch starts. */
+  /** Call at the start of a batch. */
   begin(rules: CacheRules): void {
     this.#rules = rules;
     this.#nextRuled = 0;
     this.isActive = rules.affectsReads;
   }
 
-  /** The index of the first command from `index` on that needs `check()`. A group of commands must end before it. */
+  /**
+   * The index of the first command from `index` on that needs `check()`. A group of commands must
+   * end before it.
+   */
   groupEnd(index: number): number {
     const count = this.#context.batch.commandCount;
     let next = Math.max(index, this.#nextRuled);
@@ -80,8 +84,8 @@ export class ReadRules {
   }
 
   /**
-   * Prepares the admitted command number `index` of the batch. Returns null if it runs now; it may then miss a stale key.
-   * Otherwise it is admitted again after the wait.
+   * Prepares the admitted command number `index` of the batch. Returns null if it runs now; it may
+   * then miss a stale key. Otherwise it is admitted again after the wait.
    */
   check(command: Command, index: number): Wait | null {
     const c = this.#context, { store, session } = c, rule = this.#ruleOf(index);
@@ -193,7 +197,7 @@ export class ReadRules {
     return ref !== 0;
   }
 
-  /** The write may be the one that would end the wait. */
+  /** Returns whether a write follows in the batch. It might be the one that would end the wait. */
   #hasWriteAfter(index: number): boolean {
     for (let i = index + 1; i < this.#context.batch.commandCount; i++) {
       const number = this.#numbers[i];
@@ -216,7 +220,10 @@ export class ReadRules {
     this.#held.set(session, held);
   }
 
-  /** Two holders that waited for each other would both be delayed, and so would a holder that reads its key twice. */
+  /**
+   * Returns whether the client holds a lease, and so must not wait. Two holders could wait for each
+   * other, and a holder that reads its key twice would wait for itself.
+   */
   #holdsLease(nowMs: number): boolean {
     const { session, store: { leases } } = this.#context,
       held = this.#held.get(session)?.leases ?? [];

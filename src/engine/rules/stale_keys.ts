@@ -1,7 +1,9 @@
-// Makes a miss under `soft-ttl` real for the client that got it: its next write to the key starts from an absent key.
+// Keeps a `soft-ttl` miss consistent for the client that got it: its next write sees the key as
+// absent.
 //
-// The stale key is hidden while the handler runs, under the same lock. If the handler creates the key, it logs a whole
-// value, and the stale one is dropped. If it fails or stores nothing, other clients keep getting the stale value.
+// The stale key is hidden while the handler runs, under the same lock. If the handler creates the
+// key, it logs a whole value, and the stale one is dropped. If it fails or stores nothing, other
+// clients keep getting the stale value.
 import type { CommandContext } from "../../commands/context/context.ts";
 import type { CacheRule } from "../../config/cache_rules.ts";
 import type { LeaseHolders, Session } from "../../session.ts";
@@ -23,7 +25,10 @@ export function holdersOf(session: Session): LeaseHolders {
   ];
 }
 
-/** Identifies a client in its lease. With a pool, the write may arrive over another connection than the read. */
+/**
+ * Identifies a client in its lease. With a pool, the write may arrive over another connection than
+ * the read.
+ */
 export function holderOf(session: Session, rule: CacheRule): number {
   return (session.holders ?? holdersOf(session))[rule.isPooled ? 1 : 0];
 }
@@ -34,7 +39,7 @@ export function isStale({ shard, ref, nowMs }: CommandContext): boolean {
   return softEndsAtMs !== 0 && softEndsAtMs <= nowMs;
 }
 
-/** Whether the client was told that the key at argument `index`, which was found last, is missing. */
+/** Returns whether the client got a miss for the key at argument `index`, which was found last. */
 export function isMissingForClient(c: CommandContext, index: number, rule: CacheRule): boolean {
   if (rule.softTtlMs === 0 || !isStale(c)) return false;
   const { hash, database, start, end } = c.key(index), bytes = c.batch.bytes.subarray(start, end);
@@ -49,7 +54,10 @@ export function isMissingForClient(c: CommandContext, index: number, rule: Cache
 export class HiddenKey {
   readonly #hidden: KeyRange;
 
-  /** `deletes`: whether the command removes data from the key, which must then not stay visible to others. */
+  /**
+   * `deletes`: whether the command removes data from the key, which must then not stay visible to
+   * others.
+   */
   constructor(c: CommandContext, readonly index: number, readonly deletes: boolean) {
     const key = c.key(index);
     this.#hidden = entries.toggleHidden(c.store.shardOf(key.hash), key);

@@ -1,7 +1,8 @@
 // Applies cache rules to writes: `persist`, `max-age`, `soft-ttl` and `field-ttl`.
 //
-// It wraps the handler under the same locks, so handlers know nothing of rules. The outcome is stored in each record and
-// logged in the command's own WAL record. Recovery and replicas therefore never consult the rules.
+// It wraps the handler under the same locks, so handlers know nothing of rules. The outcome is
+// stored in each record and logged in the command's own WAL record. Recovery and replicas therefore
+// never consult the rules.
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { kindOf } from "../../commands/value_kinds.ts";
@@ -81,18 +82,23 @@ export class WriteRules {
     return this.rules.affectsWrites || this.#state.hasMarkedKeys;
   }
 
-  /** The running transaction or script depends on the key's value, so its writes must not hide a stale one. */
+  /**
+   * Records that the transaction or script depends on the key, so its writes must not hide a stale
+   * value.
+   */
   noteSeen(key: EffectKey): void {
     const bytes = bytesOf(key), rule = this.rules.find(bytes, 0, bytes.length);
     if (rule !== null && rule.softTtlMs > 0) this.#seen.add(nameOf(key));
   }
 
-  /** The transaction or script has ended. */
+  /** Call when the transaction or script has ended. */
   forgetSeen(): void {
     if (this.#seen.size > 0) this.#seen.clear();
   }
 
-  /** Runs the handler of a write whose shards are locked. Like a handler, it may request a retry. */
+  /**
+   * Runs the handler of a write whose shards are locked. Like a handler, it may request a retry.
+   */
   run(command: Command): void {
     const c = this.#context, keys = this.#keys = this.#inspect(command);
     if (!keys.some((key) => key.isRuled)) return command.run(c);
@@ -167,7 +173,10 @@ export class WriteRules {
     };
   }
 
-  /** Reserves WAL space, moves keys into or out of persistence, and hides transient keys from the WAL. */
+  /**
+   * Reserves WAL space, moves keys into or out of persistence, and hides transient keys from the
+   * WAL.
+   */
   #prepareLog(effects: EffectSink, keys: readonly WrittenKey[]): boolean {
     const c = this.#context;
     let transient = 0;
@@ -188,12 +197,14 @@ export class WriteRules {
     return true;
   }
 
-  /** In addition to what the command itself has reserved. */
+  /** Returns whether the WAL has space for `bytes` in addition to the command's own effects. */
   #hasLogSpace(bytes: number): boolean {
     return this.#context.hasLogSpace(bytes + this.#room.logBytes);
   }
 
-  /** A key that leaves persistence is logged as deleted, and one that enters it is logged in full. */
+  /**
+   * A key that leaves persistence is logged as deleted, and one that enters it is logged in full.
+   */
   #adoptPersistence(effects: EffectSink, { index, isTransient, before }: WrittenKey): boolean {
     const c = this.#context, ref = c.peek(index);
     if (ref === 0 || record.isTransient(c.shard, ref) === isTransient) return true;

@@ -39,7 +39,7 @@ export class FunctionCatalog {
     return this.#functions.get(name.toLowerCase())?.registered;
   }
 
-  /** Before a look-up. */
+  /** Reloads the libraries that have changed. Call it before a lookup. */
   begin(interpreter: Interpreter): void {
     const { changes } = this.#table;
     if (this.#interpreter === interpreter && this.#changes === changes) return;
@@ -53,7 +53,8 @@ export class FunctionCatalog {
       const code = this.#table.find(name);
       if (code === null) continue;
       const library = this.load(code);
-      // It was loaded before it was put there; only memory can be missing now, and then its functions are not found.
+      // A stored library has loaded before, so this means out of memory. Its functions are not
+      // found.
       if (typeof library === "string") {
         this.#failed.push(name);
         continue;
@@ -111,7 +112,9 @@ export class FunctionCatalog {
     for (const { callback } of functions) this.#interpreter!.drop(callback);
   }
 
-  /** A function of these libraries that another one has, which none of them replaces; null: there is none. */
+  /**
+   * Returns a function name that `added` would duplicate, or null. Replaced libraries do not count.
+   */
   clash(added: readonly LoadedLibrary[]): string | null {
     const replaced = new Set(added.map(({ name }) => name)), taken = new Set<string>();
     for (const { functions } of added) {

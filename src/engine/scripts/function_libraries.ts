@@ -1,4 +1,4 @@
-// Changes the libraries of functions that all workers share, and logs that; it runs no function.
+// Adds and removes the function libraries that all workers share, and logs the changes.
 import * as errors from "../../protocol/error_replies.ts";
 import type { CommandContext, LibraryPolicy } from "../../commands/context/context.ts";
 import type { Interpreter } from "../../scripts/interpreter.ts";
@@ -6,15 +6,18 @@ import type { EffectLog } from "../../wal/effects.ts";
 import type { MemoryReservation } from "../memory_reservation.ts";
 import type { FunctionCatalog, LoadedLibrary } from "./function_catalog.ts";
 
-/** What an effect takes beside the library's name and code. */
+/** The WAL size of a library's effect, without its name and code. */
 const OVERHEAD_BYTES = 32;
 const NO_CODE = new Uint8Array(0);
 const encoder = new TextEncoder();
 
-/** A library's name and its code, or none: it is removed. */
+/** A library's name and code. Empty code removes it. */
 type Change = readonly [string, Uint8Array];
 
-/** Every change is made with all shards locked, so that the log has them in their order. Functions give what is wrong, or null. */
+/**
+ * Changes are made with all shards locked, so the WAL has them in order. Methods return an error
+ * reply, or null.
+ */
 export class FunctionLibraries {
   readonly #catalog: FunctionCatalog;
   readonly #effects: EffectLog | null;
@@ -35,14 +38,14 @@ export class FunctionLibraries {
   ): string | null {
     let problem: string | null = null;
     c.store.withAllLocked(() => {
-      // Another worker may have changed them since they were looked at.
+      // Another worker may have changed the libraries since they were last read.
       this.#catalog.begin(interpreter);
       problem = this.#refusal(added, policy) ?? this.#keep(c, added, policy === "clears");
     });
     return problem;
   }
 
-  /** Null: all. */
+  /** Removes one library, or all if `name` is null. */
   remove(c: CommandContext, name: string | null): string | null {
     const { functions } = c.store;
     let problem: string | null = null;
@@ -82,7 +85,7 @@ export class FunctionLibraries {
     return null;
   }
 
-  /** Logs changes as one group, or as part of their transaction. */
+  /** Logs changes as one WAL record, or as part of their transaction's. */
   #tell({ isInTransaction }: CommandContext, changes: readonly Change[]): string | null {
     const effects = this.#effects;
     if (effects === null) return null;

@@ -13,14 +13,14 @@ import {
 import type { StringTable } from "../../store/store.ts";
 
 const SHA1_CHARACTERS = 40;
-/** Turns ASCII capitals into small letters, in each of four bytes, and leaves digits as they are. */
+/** Lowercases four hexadecimal digits at once. */
 const SMALL = 0x20202020;
 /** A script in use is marked once per this many new scripts, since that takes the table's lock. */
 const CHANGES_PER_TOUCH = 16;
 
 export interface CachedScript {
   readonly sha1: string;
-  /** The same as words. */
+  /** The SHA-1's text as 32-bit words. */
   readonly sha1Words: Int32Array;
   readonly text: Uint8Array;
   readonly flags: ScriptFlags;
@@ -55,7 +55,9 @@ export class ScriptCache {
     this.#generation = generation;
   }
 
-  /** The script whose SHA-1 is argument `at` of the batch; null if there is none. */
+  /**
+   * Returns the script whose SHA-1 is argument `at`, an error message, or null if it is unknown.
+   */
   named(batch: RequestBatch, at: number): CachedScript | string | null {
     const start = batch.argStart[at], { view } = batch;
     if (batch.argEnd[at] - start !== SHA1_CHARACTERS) return null;
@@ -159,7 +161,7 @@ function isNamed({ sha1Words }: CachedScript, view: DataView, start: number): bo
   return true;
 }
 
-/** A quick hash; whatever has it is compared. `view` is readable to 3 bytes past `end`. */
+/** A fast hash. Matches are compared in full, so collisions only cost time. */
 function hashText(view: DataView, start: number, end: number): number {
   let hash = end - start;
   for (let at = start; at + 4 <= end; at += 4) {

@@ -1,9 +1,11 @@
 // Runs scripts and functions atomically, with their effects in one WAL record.
 //
-// A script holds every shard, unless its text shows that all its keys come from KEYS. Memory is checked before its
-// first write. From then on it runs to its end: it may overdraw `maxmemory`, and only the hard time limit stops it.
+// A script holds every shard, unless its text shows that all its keys come from KEYS. Memory is
+// checked before its first write. From then on it runs to its end: it may overdraw `maxmemory`, and
+// only the hard time limit stops it.
 //
-// The file is long because the commands that start a script and the calls that it makes share the state of its run.
+// The file is long because the commands that start a script and the calls that it makes share the
+// state of its run.
 import { JSON_HANDLERS } from "../../commands/json/json_commands.ts";
 import * as errors from "../../protocol/error_replies.ts";
 import type { Command } from "../../commands/command.ts";
@@ -84,7 +86,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   #errorsBefore = 0;
   #isListedAsLong = false;
   #isInterrupted = false;
-  /** It ended before the first check of the time. */
+  /** Whether it ended before the first check of the time. */
   #isShort = false;
   #isStarved = false;
   /** Whether it runs in EXEC, which holds the shards, and whether all shards are held. */
@@ -131,7 +133,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     });
   }
 
-  // ---- commands -------------------------------------------------------------------------------------
+  // ---- commands ---------------------------------------------------------------------------------
 
   run(c: CommandContext, { isNamed, isReadOnly }: ScriptCall): void {
     const keyCount = c.argInteger(2), count = c.argCount - 3;
@@ -199,7 +201,10 @@ export class ScriptRunner implements Scripts, ScriptHost {
     return typeof flags !== "string" && flags.noWrites;
   }
 
-  /** A script that declares flags is checked for memory before it starts, any other at its first write. */
+  /**
+   * A script that declares flags is checked for memory before it starts, any other at its first
+   * write.
+   */
   #admit(c: CommandContext, hasFlags: boolean, allowsOom: boolean): boolean {
     const error = hasFlags && !this.#isReadOnly
       ? this.#admission.memory.checkWrite(!allowsOom)
@@ -208,7 +213,10 @@ export class ScriptRunner implements Scripts, ScriptHost {
     return error === null;
   }
 
-  /** An exception has unwound the interpreter, whose state is therefore lost. What the script wrote stays. */
+  /**
+   * An exception has unwound the interpreter, whose state is therefore lost. What the script wrote
+   * stays.
+   */
   #abandon(c: CommandContext, error: unknown): never {
     this.#interpreter = null;
     if (!c.store.isMutating) {
@@ -296,14 +304,14 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#catalog.reset(null);
   }
 
-  /** Whether the script that has just run was certainly fast. Resets the answer. */
+  /** Returns whether the script that has just run was certainly fast, and resets the flag. */
   takeShort(): boolean {
     const isShort = this.#isShort;
     this.#isShort = false;
     return isShort;
   }
 
-  // ---- a run ----------------------------------------------------------------------------------------
+  // ---- a run ------------------------------------------------------------------------------------
 
   /** Holds the shards of the first `keyCount` keys, or all shards for −1. */
   #holdShards(c: CommandContext, keyCount: number): void {
@@ -365,11 +373,11 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#room.endAtomic();
     this.#shards.release();
     if (this.#hasWritten) this.#metrics.counters[COUNTER.writeGroups]++;
-    // For the client's next attempt.
+    // Free memory now, so that the client's next attempt can succeed.
     if (this.#isStarved) c.staging.reclaim(c.nowMs, 0);
   }
 
-  // ---- calls from scripts ---------------------------------------------------------------------------
+  // ---- calls from scripts -----------------------------------------------------------------------
 
   get replies(): ReplyWriter {
     return this.#replies!;
@@ -393,7 +401,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     c.argCount = batch.argCount;
     if (command !== null) hashKeys(c, command, c.session.database);
     const rejection = this.#admission.admit(command, IN_SCRIPT) as string | null;
-    // A replica rejects every write, but this cause comes first.
+    // On a replica, this error takes precedence over READONLY.
     if (
       this.#isReadOnly && command?.isWrite && (rejection ?? "READONLY ").startsWith("READONLY ")
     ) {
@@ -401,7 +409,8 @@ export class ScriptRunner implements Scripts, ScriptHost {
     }
     if (rejection !== null) return this.#accounts.rejectNested(command, rejection);
     if (command.isSlow || ++this.#callCount % CALLS_PER_LOOK === 0) {
-      // The interpreter only counts Lua instructions, and one call may take as long as a million of them.
+      // The interpreter only counts Lua instructions, and one call may take as long as a million of
+      // them.
       const reason = this.stopReason();
       if (reason !== null) return reason;
     }
@@ -450,7 +459,8 @@ export class ScriptRunner implements Scripts, ScriptHost {
     services.reportAlive();
     if (this.#beganAtMs === 0) {
       this.#beganAtMs = nowMs;
-      // The hook counts instructions across scripts, so it may fire in a short one. Timing starts here.
+      // The hook counts instructions across scripts, so it may fire in a short one. Timing starts
+      // here.
       if (!this.#isLoading) return null;
     }
     if (this.#isLoading) {
@@ -518,7 +528,10 @@ function wordsOf({ batch, first, count }: ScriptArguments): string[] {
   return words;
 }
 
-/** A range of arguments that includes all keys of a command. Null if the command may access other keys. */
+/**
+ * A range of arguments that includes all keys of a command. Null if the command may access other
+ * keys.
+ */
 function keyRangeOf(name: string): KeyRange | null {
   const command = COMMANDS.find(name);
   if (command === null) return null;

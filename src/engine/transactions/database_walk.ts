@@ -1,4 +1,4 @@
-// Follows SELECT and SWAPDB through commands that have not run yet; it changes neither session nor settings.
+// Simulates SELECT and SWAPDB in a transaction's queue, without changing the session or settings.
 import { DATABASE_COUNT } from "../../limits.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import type { Command } from "../../commands/command.ts";
@@ -7,7 +7,7 @@ import { COMMANDS } from "../../commands/table.ts";
 const SELECT = COMMANDS.get("select");
 const SWAPDB = COMMANDS.get("swapdb");
 
-/** Which database the commands of a transaction will be in, as SELECT and SWAPDB among them change it. */
+/** Tracks the database in which each queued command will run. */
 export class DatabaseWalk {
   #number: number;
   readonly #table: Uint8Array;
@@ -21,7 +21,7 @@ export class DatabaseWalk {
     return this.#table[this.#number];
   }
 
-  /** Goes on behind the command that is loaded. */
+  /** Advances past the loaded command. */
   pass(c: CommandContext, command: Command): void {
     if (command === SELECT) {
       const number = c.argInteger(1);

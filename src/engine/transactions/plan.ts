@@ -41,7 +41,7 @@ export class TransactionPlan {
     this.shards = new HeldShards(store);
   }
 
-  // ---- queued commands ------------------------------------------------------------------------------
+  // ---- queued commands --------------------------------------------------------------------------
 
   /** Loads a queued command into the context. */
   load(c: CommandContext, transaction: Transaction, queued: QueuedCommand): void {
@@ -52,9 +52,11 @@ export class TransactionPlan {
     c.isText = queued.style === STYLE_TEXT;
   }
 
-  // ---- before the locks -----------------------------------------------------------------------------
+  // ---- before the locks -------------------------------------------------------------------------
 
-  /** Starts the commands that query other threads, without replying. Returns null if there are none. */
+  /**
+   * Starts the commands that query other threads, without replying. Returns null if there are none.
+   */
   ask(c: CommandContext, transaction: Transaction): Promise<unknown> | null {
     const outer = new NestedCall();
     outer.save(c);
@@ -78,7 +80,9 @@ export class TransactionPlan {
     return asked.length === 0 ? null : Promise.all(asked);
   }
 
-  /** Stages the large values of all commands. Returns false, with nothing staged, if out of memory. */
+  /**
+   * Stages the large values of all commands. Returns false, with nothing staged, if out of memory.
+   */
   stage(c: CommandContext, transaction: Transaction): boolean {
     if (transaction.referredBytes > 0 && !this.#canFitBlocks(c, transaction)) return false;
     this.#stagedVersion = c.services.settings.databaseVersion;
@@ -128,13 +132,17 @@ export class TransactionPlan {
     return false;
   }
 
-  // ---- the locks ------------------------------------------------------------------------------------
+  // ---- the locks --------------------------------------------------------------------------------
 
-  /** Locks the shards of all keys until `release()`. Returns false, with nothing locked, if out of memory. */
+  /**
+   * Locks the shards of all keys until `release()`. Returns false, with nothing locked, if out of
+   * memory.
+   */
   hold(c: CommandContext, transaction: Transaction): boolean {
     const { settings } = c.services;
     for (;;) {
-      // After a SWAPDB the keys hash to other shards than their staged blocks. Holding all shards prevents another one.
+      // After a SWAPDB the keys hash to other shards than their staged blocks. Holding all shards
+      // prevents another one.
       const version = settings.databaseVersion, isMoved = version !== this.#stagedVersion;
       this.shards.clear();
       if (isMoved || !this.#addShards(c, transaction)) this.shards.addAll();
@@ -147,7 +155,10 @@ export class TransactionPlan {
     }
   }
 
-  /** With all shards held: moves staged blocks to their keys' shards. Returns false if out of memory. */
+  /**
+   * With all shards held: moves staged blocks to their keys' shards. Returns false if out of
+   * memory.
+   */
   #moveToKeyShards(c: CommandContext, transaction: Transaction): boolean {
     const walk = new DatabaseWalk(c);
     for (const queued of transaction.commands) {

@@ -41,7 +41,8 @@ export class TransactionQueue {
   }
 
   /**
-   * Queues the admitted command at `index` of the batch and replies QUEUED. Returns false after replying with an error.
+   * Queues the admitted command at `index` of the batch and replies QUEUED. Returns false after
+   * replying with an error.
    */
   add(c: CommandContext, index: number, command: Command): boolean {
     const transaction = c.session.transaction!, { batch } = c;

@@ -1,8 +1,9 @@
 // EXEC: runs the queued commands atomically.
 //
-// It stages large values, locks the shards of all commands and watched keys in order, checks the watches, runs the
-// commands, and publishes their effects as one WAL record. Commands that access undeclared keys lock every shard.
-// Nothing is awaited meanwhile: other threads are queried beforehand.
+// It stages large values, locks the shards of all commands and watched keys in order, checks the
+// watches, runs the commands, and publishes their effects as one WAL record. Commands that access
+// undeclared keys lock every shard. Nothing is awaited meanwhile: other threads are queried
+// beforehand.
 import * as errors from "../../protocol/error_replies.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import { GROWTH_LOG_BYTES } from "../../limits.ts";
@@ -64,7 +65,10 @@ export class TransactionRunner implements Transactions {
     this.queue.end(session);
   }
 
-  /** What EXEC must wait for, such as WAL space or other threads' answers, or null. It is called again afterwards. */
+  /**
+   * What EXEC must wait for, such as WAL space or other threads' answers, or null. It is called
+   * again afterwards.
+   */
   prepare(c: CommandContext): Wait | null {
     const transaction = c.session.transaction!, { effects } = this;
     if (transaction.isAborted) return null;
@@ -131,7 +135,7 @@ export class TransactionRunner implements Transactions {
     this.room.endAtomic();
     this.#plan.release();
     if (this.#isStarved) {
-      // For the client's next attempt.
+      // Free memory now, so that the client's next attempt can succeed.
       this.#isStarved = false;
       c.staging.reclaim(c.nowMs, transaction.effectBytes);
     }
@@ -139,7 +143,10 @@ export class TransactionRunner implements Transactions {
     this.metrics.counters[COUNTER.writesGrouped] += transaction.commandCount;
   }
 
-  /** A command whose reply exceeds the client's output limit still runs, but its reply becomes an error. */
+  /**
+   * A command whose reply exceeds the client's output limit still runs, but its reply becomes an
+   * error.
+   */
   #runAll(c: CommandContext, transaction: Transaction): void {
     const { accounts } = this, { reply } = c;
     this.#outputBytesMax = c.services.settings.momentReplyBytesMax;

@@ -1,4 +1,4 @@
-// What a session keeps between MULTI and EXEC, and of WATCH: commands as they came, keys as they were; runs nothing.
+// A session's transaction state: the queued commands and the watched keys.
 import type { KeyRange, KeyWatch, StagedBlock } from "../../store/store.ts";
 import {
   QUEUED_BYTES_PER_ARGUMENT,
@@ -12,24 +12,24 @@ import type { Staged } from "../../keyspace/staging.ts";
 
 const BYTES_START = 256;
 
-/** A command that waits for EXEC; its arguments lie in the transaction's buffer. */
+/** A command that waits for EXEC. Its arguments are in the transaction's buffer. */
 export interface QueuedCommand {
   readonly command: Command;
   readonly style: number;
-  /** Its part of the transaction's `effectBytes`. */
+  /** Its share of the transaction's `effectBytes`. */
   readonly effectBytes: number;
-  /** Where each argument begins and ends, by turns. */
+  /** The start and end offset of each argument, alternating. */
   readonly ranges: readonly number[];
-  /** A value that was received straight into the store, and the argument that it stands for (else −1). */
+  /** A value that was received directly into the store, and its argument index or -1. */
   readonly staged: StagedBlock | null;
   readonly stagedArgument: number;
-  /** Large values, as EXEC has put them into blocks before it takes its locks. */
+  /** The large values that EXEC has staged before taking its locks. */
   blocks: Staged[];
-  /** The reply of a command that asks others, once they have answered. */
+  /** The reply of a command that queries other threads, once they have answered. */
   finish: Finish | null;
 }
 
-/** A key that is watched, in the database that its client means by a number. */
+/** A watched key. `databaseNumber` is the number that the client selected. */
 export interface WatchedKey {
   readonly bytes: Uint8Array;
   readonly databaseNumber: number;
@@ -39,24 +39,24 @@ export interface WatchedKey {
 
 export class Transaction {
   isOpen = false;
-  /** A command was refused, so EXEC will be. */
+  /** Set if a command was rejected, which makes EXEC fail. */
   isAborted = false;
-  /** Whether any of the commands changes entries, or asks others before it can reply. */
+  /** Whether any queued command writes, and whether any queries other threads. */
   hasWrites = false;
   hasAsks = false;
-  /** The most that the effects of all commands take in the log, but for values that are not among their arguments. */
+  /** A bound on the WAL size of all effects, except for values that are not arguments. */
   effectBytes = 0;
-  /** Whether any of them may store such a value. */
+  /** Whether any command may log such a value. */
   mayGrow = false;
-  /** What large arguments take on the disk beside that. */
+  /** The additional disk space of large arguments. */
   referredBytes = 0;
   /** The size of the queued `denyoom` commands, as an estimate of what they store. */
   storedBytes = 0;
   readonly commands: QueuedCommand[] = [];
   readonly watches: WatchedKey[] = [];
-  /** The same by the key's hash: WATCH of many keys asks for each whether it is among them. */
+  /** The watches by key hash, so that WATCH finds duplicates quickly. */
   readonly #watchesByHash = new Map<number, WatchedKey[]>();
-  /** The arguments, one behind the other, with slack at the end. */
+  /** All arguments back to back, followed by padding. */
   bytes = new Uint8Array(0);
   view = new DataView(this.bytes.buffer);
   #filled = 0;
@@ -70,7 +70,7 @@ export class Transaction {
     return this.watches.length;
   }
 
-  /** Whether the key is watched already; `bytes` with the slack that `addWatch()` was given. */
+  /** Returns whether the key is already watched. `bytes` must be padded as for `addWatch()`. */
   isWatched(hash: number, databaseNumber: number, bytes: Uint8Array): boolean {
     const among = this.#watchesByHash.get(hash);
     return among !== undefined &&
@@ -89,12 +89,12 @@ export class Transaction {
     this.#watchesByHash.clear();
   }
 
-  /** Memory that the queue takes, what lies in the store's blocks not counted. */
+  /** The memory of the queue, without values in the store's blocks. */
   get queuedBytes(): number {
     return this.bytes.length + this.#overheadBytes;
   }
 
-  /** What `queuedBytes` will be at most once command `command` of the batch is queued. */
+  /** Returns a bound on `queuedBytes` after queueing command `index` of the batch. */
   bytesWith(batch: RequestBatch, index: number): number {
     const first = batch.commandArg[index], end = batch.commandArg[index + 1];
     const needed = this.#filled + lengthOf(batch, first, end) + WORD_PADDING_BYTES;
@@ -102,7 +102,9 @@ export class Transaction {
       this.#overheadBytes + overheadOf(end - first);
   }
 
-  /** Copies a command's arguments; takes over a value that was received out of line. */
+  /**
+   * Copies a command's arguments, and takes ownership of a value that was received into the store.
+   */
   add(
     batch: RequestBatch,
     index: number,
@@ -132,7 +134,7 @@ export class Transaction {
     });
   }
 
-  /** Puts a queued command alone into a batch, as if it had just been read. */
+  /** Makes a queued command the only command of `batch`, as if it had just been parsed. */
   load(queued: QueuedCommand, batch: RequestBatch): void {
     const { ranges, staged, stagedArgument } = queued, count = ranges.length / 2;
     batch.reset(this.bytes, this.view);
@@ -151,7 +153,7 @@ export class Transaction {
     batch.stagedValue = staged;
   }
 
-  /** Lets go of what the commands hold outside of this object, and closes the transaction; watches stay. */
+  /** Frees the staged values and closes the transaction. The watches remain. */
   clear(): void {
     for (const { staged, blocks } of this.commands) {
       staged?.discard();

@@ -1,7 +1,8 @@
 // CLIENT PAUSE in one worker: which commands wait, and their release in order of arrival.
 //
-// Each paused command takes a ticket from a counter that all workers share. After the pause, the worker with the oldest
-// ticket releases its consecutive ones, lets them run, and passes the turn on.
+// Each paused command takes a ticket from a counter that all workers share. After the pause, the
+// worker with the oldest ticket releases its consecutive ones, lets them run, and passes the turn
+// on.
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { PAUSE, Wait } from "../../commands/context/wait.ts";
@@ -20,7 +21,9 @@ interface PausedCommand {
 
 export class ClientPause {
   readonly #context: CommandContext;
-  /** By ticket. A wait that has ended early leaves null, because its turn must still be passed on. */
+  /**
+   * By ticket. A wait that has ended early leaves null, because its turn must still be passed on.
+   */
   readonly #queue = new Map<number, PausedCommand | null>();
   #timer: ReturnType<typeof setTimeout> | undefined;
 

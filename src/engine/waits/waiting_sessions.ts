@@ -1,4 +1,4 @@
-// The sessions of one worker whose command waits, and the events from outside that end any kind of wait.
+// A worker's sessions whose command is waiting, and the external events that end a wait.
 import type { Clock } from "../../clock.ts";
 import type { Command } from "../../commands/command.ts";
 import type { Wait } from "../../commands/context/wait.ts";
@@ -42,12 +42,12 @@ export class WaitingSessions {
     if (session.hasInputEnded) this.endInput(session);
   }
 
-  /** The client has disconnected. A reply that is in flight is lost. */
+  /** Cancels the wait of a disconnected client. A reply that is in flight is lost. */
   cancel(session: Session): void {
     this.#all.get(session)?.wait.cancel();
   }
 
-  /** The client sends no more: it has disconnected, or half-closed its socket and still reads. */
+  /** Handles the end of a client's input. It has disconnected, or half-closed and still reads. */
   endInput(session: Session): void {
     session.hasInputEnded = true;
     const waiting = this.#all.get(session);
@@ -60,7 +60,10 @@ export class WaitingSessions {
     }
   }
 
-  /** CLIENT UNBLOCK. Returns false unless the client is on this worker, and waits with a timeout reply. */
+  /**
+   * Implements CLIENT UNBLOCK. Returns false unless the client is on this worker and has a timeout
+   * reply.
+   */
   unblock(sessionId: number, isError: boolean): boolean {
     for (const [session, { wait }] of this.#all) {
       if (wait.onTimeout === null || session.id !== sessionId) continue;
@@ -69,7 +72,9 @@ export class WaitingSessions {
     return false;
   }
 
-  /** Admits again the commands that have not run yet and whose wait `isOutdated`, oldest first. */
+  /**
+   * Restarts the waiting commands that have not run yet and whose wait `isOutdated`, oldest first.
+   */
   retry(isOutdated: (wait: Wait) => boolean): void {
     for (const { wait } of [...this.#all.values()]) {
       if (wait.isRetry && isOutdated(wait)) wait.cancel();
@@ -77,7 +82,10 @@ export class WaitingSessions {
   }
 }
 
-/** Whether the command takes an element that only its reply delivers, and must not run for a client that has left. */
+/**
+ * Whether the command takes an element that only its reply delivers, and must not run for a client
+ * that has left.
+ */
 export function isBlockingPop(command: Command): boolean {
   return command.isWrite && command.has("blocking");
 }
