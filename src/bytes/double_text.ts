@@ -1,4 +1,4 @@
-// Reads numbers with a fraction as C's strtod() does, which is how Redis reads scores; knows no command.
+// Parses floating-point numbers as C's strtod() does, which is how Redis reads scores.
 import { latin1 } from "./latin1.ts";
 
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?/i;
@@ -7,15 +7,19 @@ const NAMED = /^[+-]?(?:inf(?:inity)?|(nan))/i;
 const NAMED_INFINITE = /^[+-]?inf(?:inity)?$/i;
 const BLANKS = /^[ \t\n\v\f\r]+/;
 const NOT_ZERO = /[1-9]/;
-/** No number that is written out takes more. */
+/** The longest accepted text, which is enough for any float64 written out in full. */
 const TEXT_BYTES_MAX = 5_120;
 
 const ZERO = 48, POINT = 46, PLUS = 43, MINUS = 45;
-/** So many digits are a whole number that a float64 holds, and so is the power of ten that they are divided by. */
+/**
+ * A float64 holds an integer of this many digits exactly, and also the power of ten to divide by.
+ */
 const PLAIN_DIGITS_MAX = 15;
 const POWERS = Array.from({ length: PLAIN_DIGITS_MAX + 1 }, (_, digits) => 10 ** digits);
 
-/** Digits, perhaps with a point among them and a minus before: what most scores are. NaN for all else. */
+/**
+ * The fast path for most scores: digits with an optional point and minus. Otherwise returns NaN.
+ */
 function parsePlain(bytes: Uint8Array, start: number, end: number): number {
   const isBelow = bytes[start] === MINUS;
   let value = 0, point = 0, at = isBelow ? start + 1 : start;
@@ -27,14 +31,16 @@ function parsePlain(bytes: Uint8Array, start: number, end: number): number {
     else return NaN;
   }
   if (point !== 0) {
-    // There has to be a digit beside it.
+    // A point alone is not a number.
     if (end - start < (isBelow ? 3 : 2)) return NaN;
     value /= POWERS[end - point];
   }
   return isBelow ? -value : value;
 }
 
-/** The number that `bytes[start..end)` is; NaN for what is none, and for what is too large or too small for a float64. */
+/**
+ * Parses `bytes[start..end)`. Returns NaN if it is malformed, or overflows or underflows a float64.
+ */
 export function parseDouble(bytes: Uint8Array, start: number, end: number): number {
   const plain = parsePlain(bytes, start, end);
   if (plain === plain) return plain;
@@ -46,7 +52,10 @@ export function parseDouble(bytes: Uint8Array, start: number, end: number): numb
   return isOutOfRange ? NaN : value;
 }
 
-/** The same for the bound of a range: blanks may be before it, nothing is 0, and too large is infinite. */
+/**
+ * Parses a range bound. Unlike `parseDouble()` it allows leading spaces, reads an empty text as 0,
+ * and overflows to infinity.
+ */
 export function parseBound(bytes: Uint8Array, start: number, end: number): number {
   const plain = parsePlain(bytes, start, end);
   if (plain === plain) return plain;
@@ -55,7 +64,10 @@ export function parseBound(bytes: Uint8Array, start: number, end: number): numbe
   return end === start ? 0 : read(text);
 }
 
-/** Returns the longest number that starts at `start`, and where it ends. Returns null if there is none. */
+/**
+ * Returns the longest number that starts at `start`, and where it ends. Returns null if there is
+ * none.
+ */
 export function readNumber(
   bytes: Uint8Array,
   start: number,

@@ -1,4 +1,5 @@
-// A client for the chaos test: finds each key's primary, and reports what is known of each command's outcome.
+// A client for the chaos test: finds each key's primary, and reports what is known of each
+// command's outcome.
 import { slotOf } from "../../src/bytes/slots.ts";
 import {
   Connection,

@@ -1,4 +1,5 @@
-// A cluster into which faults can be injected. Each node and NATS server is connected through links that can be cut.
+// A cluster into which faults can be injected. Each node and NATS server is connected through links
+// that can be cut.
 import { type JetStreamManager, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { connectToPrimary, pause } from "./chaos_client.ts";

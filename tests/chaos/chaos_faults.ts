@@ -1,4 +1,5 @@
-// The faults of the chaos test. Each one hits one shard group, or NATS, and returns when it is over.
+// The faults of the chaos test. Each one hits one shard group, or NATS, and returns when it is
+// over.
 import { rangesOf, rangesText } from "../../src/bytes/slots.ts";
 import { Topology } from "../../src/cli/cluster/topology.ts";
 import { endpointOf } from "../../src/cli/client/client_options.ts";
@@ -183,8 +184,8 @@ export const FAULT_KINDS = Object.keys(FAULTS) as FaultKind[];
 export const MIGRATING_KINDS: readonly FaultKind[] = ["reshard", "cancel"];
 
 /**
- * The steps of a rolling upgrade from the checkout `root`: replicas first. Each primary returns once in the old version,
- * so that both versions follow each other.
+ * The steps of a rolling upgrade from the checkout `root`: replicas first. Each primary returns
+ * once in the old version, so that both versions follow each other.
  */
 export async function upgradeSteps(
   cluster: ChaosCluster,

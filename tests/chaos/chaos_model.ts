@@ -1,5 +1,5 @@
-// Runs transactions on all data types exactly once, on the cluster and on a standalone server as its model,
-// and compares primaries, replicas and the model.
+// Runs transactions on all data types exactly once, on the cluster and on a standalone server as
+// its model, and compares primaries, replicas and the model.
 import { type Connection, withTimeout } from "../../src/cli/client/connection.ts";
 import { ChaosClient, connectionTo, pause } from "./chaos_client.ts";
 import {
@@ -11,7 +11,7 @@ import {
   worksInRelease,
 } from "./chaos_commands.ts";
 
-/** Each has one client, and so one order of transactions. */
+/** Each tag has one client, so its transactions have a single order. */
 export const MODEL_TAGS = ["{a}", "{b}", "{c}", "{d}"];
 const TIMEOUT_MS = 3000;
 /** A replica may lag, or be loading, for this long. */
@@ -46,7 +46,10 @@ export class ChaosModel {
     this.#isOver = true;
   }
 
-  /** Compares every node that holds a tag's keys with the model. `groupOf` returns a node's shard group. */
+  /**
+   * Compares every node that holds a tag's keys with the model. `groupOf` returns a node's shard
+   * group.
+   */
   async compare(groupOf: (port: number) => readonly number[]): Promise<void> {
     await Promise.all(MODEL_TAGS.map((tag) =>
       new Promise<void>((resolve, reject) => {
@@ -76,7 +79,8 @@ export class ChaosModel {
       return replyText(reply);
     };
     for (; !this.#isOver; await pause(this.#restMs)) {
-      // WATCH keeps an earlier attempt with an unknown outcome from running in addition to this one.
+      // WATCH keeps an earlier attempt with an unknown outcome from running in addition to this
+      // one.
       const found = await client.ask(tag, ["WATCH", counter], ["GET", counter]);
       if (typeof found === "symbol") continue;
       if (commands !== null && Number(found.value) === done + 1) await commit();

@@ -3,7 +3,10 @@ import type { Reply } from "../../src/cli/client/connection.ts";
 import { ChaosClient, type Outcome, pause, REFUSED } from "./chaos_client.ts";
 import { findContradiction, type Operation } from "./register_history.ts";
 
-/** Every other one is read at STRONG alone, the others at any level that shows the newest value. */
+/**
+ * Half of the registers are read only at STRONG, and the others at any level that shows the newest
+ * value.
+ */
 const REGISTERS = 6;
 const CLIENTS = 8;
 /** Keys are spread over this many hash tags, and so over all shard groups. */
@@ -12,13 +15,16 @@ const LOOK_MS = 5;
 const PROBE_MS = 200;
 const RECOVERY_MS_MAX = 60_000;
 const PATIENCE_MS = 2000;
-/** Of every other client: it still waits for a node that stands still when that goes on. */
+/**
+ * The timeout of every second client, long enough to still be waiting when a suspended node
+ * resumes.
+ */
 export const LONG_PATIENCE_MS = 20_000;
-/** The more are on their way when a node falls, the surer a loss is seen. */
+/** The more writes are in flight when a node fails, the more likely a loss is detected. */
 const KEPT_AT_ONCE = 4;
 const KEYS_PER_LOOK = 500;
 const PASSING_MS = 300;
-/** Keys that have expired are looked at again, the latest of them. */
+/** How many of the most recently expired keys are checked again. */
 const EXPIRED_MAX = 100;
 const NONE = "none";
 /** ALL is rarer: it waits for a replica that has just died. */
@@ -30,13 +36,13 @@ const at = (level: string) => ["CLIENT", "CONSISTENCY", "NEXT", level];
 
 export class ChaosRecord {
   readonly #registers: Operation[][] = Array.from({ length: REGISTERS }, () => []);
-  /** Acknowledged keys that have to be there at the end. */
+  /** Acknowledged keys, which must exist at the end. */
   readonly kept: string[] = [];
-  /** Keys that were seen to have expired, and those that were there again. */
+  /** Keys that were seen to expire, and those that came back. */
   readonly #expired: string[] = [];
   expiredCount = 0;
   readonly returned: string[] = [];
-  /** When writes were acknowledged, in order: by the one client of each hash tag that probes it. */
+  /** The times of acknowledged writes, for each hash tag's probing client. */
   readonly #acknowledgedMs: number[][] = Array.from({ length: TAGS }, () => []);
   #isOver = false;
 
@@ -108,7 +114,10 @@ export class ChaosRecord {
     this.#registers[register]!.push({ isWrite: false, value, beganMs, endedMs });
   }
 
-  /** Writes a key that expires soon, looks until it has, and now and then whether an older one is back. */
+  /**
+   * Writes a key with a short TTL and polls until it expires. Sometimes checks that an older one
+   * has not come back.
+   */
   async #pass(client: ChaosClient, name: string, passing: { key: string }): Promise<void> {
     const key = `${tagOf(below(TAGS))}passing:${name}`, expired = this.#expired;
     if (passing.key === "") {
@@ -166,7 +175,10 @@ export class ChaosRecord {
     return missing;
   }
 
-  /** What contradicts that registers of this kind were linearizable, how many there are, and their reads and writes. */
+  /**
+   * Checks the registers of one kind for linearizability. Returns the violations, and the numbers
+   * of registers, reads and writes.
+   */
   judge(ofStrong: boolean) {
     const some = this.#registers.filter((_, register) => isStrong(register) === ofStrong);
     return {

@@ -13,7 +13,9 @@ export interface ChaosOptions extends ClusterShape {
   readonly faults: readonly FaultKind[];
   /** Each client's pause between two commands. */
   readonly restMs: number;
-  /** A checkout of an earlier version. The nodes start with it, and are upgraded before the faults. */
+  /**
+   * A checkout of an earlier version. The nodes start with it, and are upgraded before the faults.
+   */
   readonly upgradeFrom?: string | undefined;
   /** `violations` counts the differences and returned keys so far. */
   onStep(kind: string, pausedMs: number, violations: number): void;

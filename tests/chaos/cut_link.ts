@@ -1,5 +1,5 @@
-// A way between two programs of this machine that can be cut as a network is: nobody is told, and what was sent comes once it
-// is mended. It knows nothing of what it carries.
+// A local TCP proxy that can be partitioned like a network: neither side is notified, and bytes
+// sent meanwhile arrive once it heals.
 import { writeAll } from "../../src/cli/client/socket.ts";
 
 const HOST = "127.0.0.1";
@@ -10,11 +10,11 @@ export class CutLink {
   readonly #listener = Deno.listen({ hostname: HOST, port: 0 });
   readonly #sockets = new Set<Deno.TcpConn>();
   #isClosed = false;
-  /** Resolved while bytes pass. */
+  /** Resolved unless the link is cut. */
   #passing: Promise<void> = Promise.resolve();
   #mend: () => void = () => {};
 
-  /** Leads to a port of this machine. */
+  /** `target` is a local port. */
   constructor(target: number) {
     this.#target = target;
     void this.#serve();
@@ -67,7 +67,7 @@ export class CutLink {
     await Promise.all([this.#pass(near, far), this.#pass(far, near)]);
   }
 
-  /** Also that a connection has ended is not known beyond a cut. */
+  /** A close does not cross a cut link either. */
   async #pass(from: Deno.TcpConn, to: Deno.TcpConn): Promise<void> {
     const buffer = new Uint8Array(READ_BYTES);
     try {
@@ -76,7 +76,7 @@ export class CutLink {
         await writeAll(to, buffer.subarray(0, count));
       }
     } catch {
-      // One of the two is lost.
+      // One of the two connections is lost.
     }
     await this.#passing;
     this.#end(from);

@@ -1,10 +1,10 @@
-// Damages what a log server has on disk, as a failing disk does: some bytes of some files are others. The server must not run.
+// Corrupts bytes in the files of a stopped NATS server, as a failing disk would.
 
 const DAMAGED_BYTES = 64;
-/** One file in so many, and one at least. */
+/** One in this many files is corrupted, and at least one. */
 const FILES_PER_DAMAGE = 3;
 
-/** Gives the names of the files that it has changed, all of them blocks of messages. */
+/** Returns the names of the changed files, which are all message blocks. */
 export function damageBlocks(directory: string, random: () => number = Math.random): string[] {
   const blocks = [...blocksIn(directory)].filter((path) => Deno.statSync(path).size > 0);
   const damaged: string[] = [];

@@ -1,5 +1,5 @@
-// `deno task cluster:chaos`: injects faults into a cluster under load, and checks what its clients saw. It touches only
-// processes that it has started, on loopback ports.
+// `deno task cluster:chaos`: injects faults into a cluster under load, and checks what its clients
+// saw. It touches only processes that it has started, on loopback ports.
 import { resolve } from "node:path";
 import { Command } from "commander";
 import { FAULT_KINDS, type FaultKind, MIGRATING_KINDS } from "./chaos_faults.ts";

@@ -1,14 +1,14 @@
-// Gives a node a clock of its own for a trial: one that runs faster or slower than the machine's, or is put back while it runs.
-// Preloaded (`deno run --preload`), with what it does in its address, it comes before every thread of the process.
+// Gives a node a clock that runs fast or slow, or steps back. It is loaded into every thread with
+// `deno run --preload`, and configured by the query of its URL.
 const { searchParams } = new URL(import.meta.url);
 const SPEED = Number(searchParams.get("speed") ?? 1);
 const PUT_BACK_MS = Number(searchParams.get("back") ?? 0);
-/** So long after the start: what the node has done by then went by a later time. */
+/** The delay from startup to the backward step. */
 const PUT_BACK_AFTER_MS = Number(searchParams.get("after") ?? 5000);
 
 const readMs = performance.now.bind(performance), readWallMs = Date.now;
 const ownOriginMs = performance.timeOrigin;
-/** The process's start. Both times are the same there, and all threads go on from that moment. */
+/** The start of the process, where the real and the skewed clock agree for all threads. */
 const startMs = Number(searchParams.get("from") ?? ownOriginMs);
 const originMs = startMs + (ownOriginMs - startMs) * SPEED;
 
@@ -48,7 +48,7 @@ interface ThreadScope {
 
 const run = searchParams.get("run");
 if (run !== null) {
-  // What is sent to a thread before it listens would be lost.
+  // Messages that arrive before a thread listens would be lost.
   const thread = globalThis as unknown as ThreadScope, early: unknown[] = [];
   const keep = (event: ThreadMessage) => {
     event.stopImmediatePropagation();

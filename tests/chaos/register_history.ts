@@ -1,16 +1,18 @@
-// Whether what clients saw of a register is linearizable: as if each operation had happened at one moment between its
-// beginning and its end. Every write has a value of its own, which makes the question quick to answer.
+// A linearizability check for a register's history: each operation must appear to take effect at
+// one instant between its start and end. Every write has a unique value, which makes the check
+// fast.
 //
-// The operations of a value (its write, and the reads that gave it) have a zone: from the first end to the last beginning, in
-// which the register must have held the value, or, where all of them overlap, the other way round. A history is linearizable
-// if no two zones of the first kind overlap, none of the second kind lies within one of the first, and no read ended before
-// its write began (Gibbons and Korach, "Testing Shared Memories", 1997).
+// The operations on a value (its write, and the reads that returned it) define a zone from their
+// first end to their last start. In a forward zone the register must have held the value. If all
+// the operations overlap, the zone is a backward one. A history is linearizable if no two forward
+// zones overlap, no backward zone lies within a forward one, and no read ended before its write
+// began (Gibbons and Korach, "Testing Shared Memories", 1997).
 
 export interface Operation {
   readonly isWrite: boolean;
   readonly value: string;
   readonly beganMs: number;
-  /** Infinity: nobody knows whether the write has happened, or ever will. */
+  /** Infinity if the write's outcome is unknown. */
   readonly endedMs: number;
 }
 
@@ -20,7 +22,7 @@ interface Zone {
   readonly lastBeginMs: number;
 }
 
-/** Gives what contradicts it, or null. `initial` is the value before the first write. */
+/** Returns a violation, or null. `initial` is the value before the first write. */
 export function findContradiction(
   operations: readonly Operation[],
   initial: string,

@@ -1,4 +1,5 @@
-// One round of fuzzing: random commands against a fresh engine with a WAL, and the invariants that they must keep.
+// One round of fuzzing: random commands against a fresh engine with a WAL, and the invariants that
+// they must keep.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import {
@@ -38,7 +39,10 @@ const RULE_OPTIONS = [
   "evict=no",
 ];
 
-/** With `hasRules`, cache rules come and go. Runs `count` commands. Throws at the first violation, naming the seed and the last command. */
+/**
+ * With `hasRules`, cache rules come and go. Runs `count` commands. Throws at the first violation,
+ * naming the seed and the last command.
+ */
 export async function fuzzRound(seed: number, count: number, hasRules = false): Promise<void> {
   const round = new FuzzRound(seed);
   let done = 0;
@@ -167,7 +171,10 @@ class FuzzRound {
     assert.deepEqual(await this.#dumpBystanders(), this.#bystanderValues, "bystander keys changed");
   }
 
-  /** Recovery from the WAL must produce the same data. This ends the round, because it expires keys unlogged. */
+  /**
+   * Recovery from the WAL must produce the same data. This ends the round, because it expires keys
+   * unlogged.
+   */
   checkRestart(): void {
     const { store } = this.#engine, recovered = this.#replayed.replayed(1, this.#nowMs).split("\n");
     for (const shard of store.shards) store.sweepAll(shard, this.#nowMs);

@@ -1,5 +1,5 @@
-// A long run of the command fuzzer: `deno task fuzz [--commands N] [--seed N]`. Each round uses the next seed.
-// Rounds with odd seeds run under cache rules.
+// A long run of the command fuzzer: `deno task fuzz [--commands N] [--seed N]`. Each round uses the
+// next seed. Rounds with odd seeds run under cache rules.
 import { parseArgs } from "node:util";
 import { fuzzRound } from "./fuzz_round.ts";
 

@@ -1,4 +1,5 @@
-// Random calls of any command, generated from its definition: mostly valid, with boundary values, and some malformed.
+// Random calls of any command, generated from its definition: mostly valid, with boundary values,
+// and some malformed.
 import type { Command } from "../../src/commands/command.ts";
 import type { CommandArgument } from "../../src/commands/command_syntax.ts";
 import { COMMANDS } from "../../src/commands/table.ts";
@@ -37,7 +38,9 @@ const WORDS = [
   ...words('18446744073709551615-18446744073709551615 u8 i64 u64 #1 {"a":[1]} [[ null AND NOT'),
   ...words("hash* hash*->1 nosort TAG NUMERIC TEXT PREFIX @a:{b} \0 \xff\xfe \r\n 12345678"),
 ];
-/** Just above the lengths at which the store changes a value's representation, or reaches a limit. */
+/**
+ * Just above the lengths at which the store changes a value's representation, or reaches a limit.
+ */
 const LENGTHS = [0, 0, 0, 65, 256, 1025, 8001, 8109, 15_361, 16_385, 32_769, 66_000];
 const BLOCK_LENGTH = 459_000;
 const SCRIPTS = [

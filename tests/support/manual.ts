@@ -1,4 +1,4 @@
-// The manual's pages as the tests read them: texts, headings, links and examples; it starts nothing.
+// Reads the manual's pages for tests: text, headings, links and examples.
 import { ROOT } from "./servers/serve_task.ts";
 
 /** Paths from the tree's root: the README, and every page in docs/. */
@@ -26,7 +26,7 @@ export function anchors(page: string): ReadonlySet<string> {
   return found;
 }
 
-/** Where a page's links and pictures lead, but for those to other hosts. */
+/** Returns the targets of a page's links and images, except those on other hosts. */
 export function localTargets(page: string): string[] {
   const text = withoutBlocks(page).replace(/`[^`\n]*`/g, "");
   return [
@@ -40,7 +40,7 @@ function withoutBlocks(page: string): string {
 }
 
 export interface Example {
-  /** What is typed behind the prompt. */
+  /** The text after the prompt. */
   readonly command: string;
   /** The lines that follow it. */
   readonly output: string;

@@ -29,7 +29,10 @@ export function needs(...programs: string[]): Need {
   return missing.length === 0 ? MET : unmet("program", ...missing);
 }
 
-/** Requires a program that the caller has searched for. `name` is its row in `tools/gate/test_programs.ts`. */
+/**
+ * Requires a program that the caller has searched for. `name` is its row in
+ * `tools/gate/test_programs.ts`.
+ */
 export function needsFound(isFound: boolean, name: string): Need {
   return isFound ? MET : unmet("program", name);
 }

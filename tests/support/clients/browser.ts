@@ -1,9 +1,9 @@
-// A real browser for tests: Debian's Chromium, which `needs("chromium")` looks for, and pages that note what they ask
-// for and what goes wrong in them. It must not know what a page shows.
+// A real browser for tests: the Chromium that `needs("chromium")` finds, with pages that record
+// their requests and errors.
 import { type Browser, chromium, type Page } from "playwright-core";
 import { findProgram } from "../needs.ts";
 
-/** Two cores that others use too: a page may take its time. */
+/** Generous, because the machine may be busy. */
 const WAIT_MS = 20_000;
 
 export interface PageOptions {
@@ -11,12 +11,12 @@ export interface PageOptions {
   readonly scheme?: "light" | "dark";
 }
 
-/** A page with what it did. */
+/** A page with its recorded errors and requests. */
 export interface WatchedPage {
   readonly page: Page;
-  /** Errors of the console and uncaught ones; taken away by `splice(0)`. */
+  /** Console errors and uncaught exceptions. Consume them with `splice(0)`. */
   readonly errors: string[];
-  /** Addresses that it asked for, those of WebSocket too. */
+  /** The requested URLs, including WebSockets. */
   readonly addresses: string[];
 }
 
@@ -32,7 +32,7 @@ export class TestBrowser {
     return new TestBrowser(
       await chromium.launch({
         executablePath: findProgram("chromium")!,
-        // Its own sandbox cannot be had by root in a container; the pages are ours.
+        // Chromium's sandbox is unavailable to root in a container, and the pages are trusted.
         args: ["--no-sandbox", "--disable-dev-shm-usage"],
         timeout: WAIT_MS,
       }),

@@ -1,10 +1,9 @@
-// Bytes that arrived and were not read yet: append at the end, take from the front. It must not
-// know where bytes come from or what they mean.
+// A FIFO queue of received bytes.
 
-/** Tests move values of 64 MiB and a pipeline's replies; more at once is a mistake in the test. */
+/** Tests move values of 64 MiB. Far more than that is a mistake in the test. */
 const QUEUE_BYTES_MAX = 1 << 30;
 
-/** A queue in one growing buffer; offsets given to its methods count from the first unread byte. */
+/** One growing buffer. Offsets count from the first unread byte. */
 export class ByteQueue {
   #buffer = new Uint8Array(4096);
   #start = 0;
@@ -49,7 +48,7 @@ export class ByteQueue {
     return -1;
   }
 
-  /** Removes the first `count` bytes and gives a copy of them. */
+  /** Removes the first `count` bytes and returns a copy of them. */
   take(count: number): Uint8Array {
     if (count < 0 || count > this.length) {
       throw new RangeError(`Cannot take ${count} bytes: the queue holds ${this.length}`);

@@ -1,5 +1,5 @@
-// Clients of Redis Cluster by other makers: each finds all nodes by one, and goes on with what it remembers of them while slots
-// move.
+// Third-party Redis Cluster clients. Each discovers the nodes from one seed, and keeps its slot map
+// while slots move.
 import assert from "node:assert/strict";
 import { createCluster } from "redis";
 import { pythonWith } from "../needs.ts";
@@ -7,7 +7,7 @@ import { pythonWith } from "../needs.ts";
 const WAIT_MS = 20_000;
 const REQUESTS = 2000;
 
-/** Sets and gets the key of each line that it reads, and prints what it got. */
+/** Sets and gets the key on each input line, and prints the value. */
 const PYTHON_CLIENT = `
 import sys, time
 from redis.cluster import RedisCluster
@@ -90,7 +90,7 @@ export class NodeClusterClient implements AsyncDisposable {
   }
 }
 
-/** Redis's own programs, which come and go. */
+/** Exercises the keys with Redis's command-line programs. */
 export async function useRedisPrograms(port: number, keys: readonly string[]): Promise<void> {
   for (const key of keys) {
     const [set, get] = [["SET", key, "by-cli"], ["GET", key]];

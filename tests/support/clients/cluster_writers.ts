@@ -1,4 +1,4 @@
-// Clients that write to a cluster while its nodes fall, and what has to be there afterwards.
+// Clients that write to a cluster while its nodes fail, and report the acknowledged writes.
 import assert from "node:assert/strict";
 import type { Cluster } from "ioredis";
 import { ask } from "../servers/node_group.ts";
@@ -7,7 +7,10 @@ import type { RunningServer } from "../servers/server.ts";
 
 const WRITERS = 4;
 
-/** Writes each key by one writer alone until `stop()`; that gives what was acknowledged last. */
+/**
+ * Writes continuously, with one writer per key. The returned function stops that, and returns each
+ * key's last acknowledged value.
+ */
 export function writeAll(client: Cluster, keys: number): () => Promise<Map<string, string>> {
   const written = new Map<string, string>();
   let isOver = false;
@@ -25,7 +28,7 @@ export function writeAll(client: Cluster, keys: number): () => Promise<Map<strin
   };
 }
 
-/** Writes numbered keys until the connection ends; gives how many were acknowledged. */
+/** Writes numbered keys until the connection ends. Returns how many were acknowledged. */
 export async function writeUntilEnd(node: RunningServer, prefix: string): Promise<number> {
   const client = await connect(node.port);
   try {
@@ -45,7 +48,7 @@ export async function holdsAll(node: RunningServer, prefix: string, count: numbe
   assert.deepEqual(values, expected, `${prefix}: acknowledged writes are gone`);
 }
 
-/** Writes `left` and `right` in one transaction, with much between them, until the connection ends. */
+/** Writes `left` and `right` in one large transaction, repeatedly, until the connection ends. */
 export async function writePairs(node: RunningServer, tag: string): Promise<void> {
   const client = await connect(node.port);
   const between = Array.from({ length: 200 }, (_, i) => [`${tag}between:${i}`, "x".repeat(50)]);

@@ -1,14 +1,14 @@
-// Starts a client that floods a server, beside the test.
+// Starts a client that floods a server from another thread.
 
 export interface FloodOrder {
   readonly port: number;
   readonly request: Uint8Array;
   readonly times: number;
-  /** Of each of the replies. */
+  /** The length of each reply. */
   readonly replyBytes: number;
 }
 
-/** Sends the request so many times without waiting for replies; resolves when all of those have come. */
+/** Sends the request repeatedly without waiting. Resolves when all replies have arrived. */
 export async function flood(order: FloodOrder): Promise<void> {
   const worker = new Worker(new URL("./flood_worker.ts", import.meta.url), { type: "module" });
   try {

@@ -1,5 +1,4 @@
-// A client in a thread of its own that sends all it has without a pause, and reads what comes back; its own event loop
-// would keep the test's from running.
+// The flooding client's thread. On the test's own event loop it would starve the test.
 import type { FloodOrder } from "./flood.ts";
 
 const scope = self as unknown as {
@@ -18,7 +17,7 @@ scope.onmessage = async ({ data: { port, request, times, replyBytes } }) => {
     }
   };
   const write = async () => {
-    // So many at once as make a few MiB.
+    // Each write has a few MiB.
     const perWrite = Math.min(times, Math.ceil((4 << 20) / request.length));
     const bytes = new Uint8Array(perWrite * request.length);
     for (let i = 0; i < perWrite; i++) bytes.set(request, i * request.length);

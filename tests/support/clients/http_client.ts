@@ -1,9 +1,9 @@
-// Clients of the HTTP port for tests: JSON over fetch, and a WebSocket whose messages are waited for.
+// HTTP clients for tests: JSON over fetch, and a WebSocket whose messages can be awaited.
 import assert from "node:assert/strict";
 
 const WAIT_MS = 10_000;
 
-/** Sends a command, or a list of commands, and gives the body. */
+/** Sends a command, or a list of commands, and returns the response body. */
 export async function postCommand(port: number, body: unknown): Promise<unknown> {
   const response = await fetch(`http://127.0.0.1:${port}/v1/command`, {
     method: "POST",
@@ -33,7 +33,7 @@ export class SocketPeer {
     socket.onerror = () => {};
   }
 
-  /** Connects; the code of a refusal is an error. */
+  /** Connects. Throws if the server refuses. */
   static async open(port: number, headers: Record<string, string> = {}): Promise<SocketPeer> {
     const socket = new WebSocket(`ws://127.0.0.1:${port}/ws`, { headers });
     const peer = new SocketPeer(socket);
@@ -63,7 +63,7 @@ export class SocketPeer {
     return this.#messages.shift();
   }
 
-  /** How the server closed it. */
+  /** Waits for the close, and returns its code. */
   async closed(): Promise<number> {
     await this.#until(() => this.#closed !== null, "the close");
     return this.#closed!.code;

@@ -1,14 +1,15 @@
-// A client that keeps account of what it was told: after a crash it says whether a server holds exactly that.
+// A client that records its acknowledged writes, and verifies after a crash that the server has
+// exactly those.
 //
-// Its keys are its own, so what they hold follows from its commands alone. Of the commands that were sent and
-// not answered, the server may have taken the first few, each of them whole, and none after one it lacks.
-// Longer than most files, because what each command does to the account stands beside how it is sent.
+// Its keys are private, so their values follow from its commands alone. Of the unanswered commands,
+// the server may have applied any prefix, each command atomically. The file is long because each
+// command's model is next to its generator.
 
 import assert from "node:assert/strict";
 import { connect, plain, type PlainReply, type RespClient } from "./resp_client.ts";
 import type { Random } from "../store/store_access.ts";
 
-/** Expiry in ms since 1970, as narrow as the client knows it; 0 to 0: never. */
+/** A key's value, and bounds on its expiry time in Unix ms. Both bounds are 0 without a TTL. */
 interface Entry {
   readonly value: string;
   readonly earliestMs: number;
@@ -16,14 +17,14 @@ interface Entry {
 }
 type Entries = Map<string, Entry>;
 
-/** One command: what it does to the client's entries, and what the reply must be by them. */
+/** One command, with its effect on the model and its expected reply. */
 interface Step {
   readonly args: readonly string[];
   apply(entries: Entries): void;
   check(reply: PlainReply, before: Entries): void;
 }
 
-/** A command that was sent, and when its answer came, by `performance.now()`. */
+/** A sent command, and the `performance.now()` time of its reply. */
 interface Sent {
   readonly step: Step;
   answeredAtMs: number;
@@ -35,15 +36,18 @@ const SPAN_MS = 1000 * 86_400;
 const GROUP_KEYS = 6;
 const APPENDED_CHARS_MAX = 20_000;
 const BATCH_MAX = 6;
-/** The server's clock and this one's are the same; each is read in whole ms. */
+/** The server and the client read the same clock, in whole milliseconds. */
 const CLOCK_SLACK_MS = 2;
 
 export class RecordedClient {
   /** Commands that were answered. */
   acknowledged = 0;
-  /** Commands of which the crash left the outcome open: that were taken, and that were not. */
+  /** Commands with an unknown outcome at a crash, by whether they turned out to be applied. */
   readonly open = { taken: 0, lost: 0 };
-  /** What was found at the last look, what was sent since, and what that comes to as far as it was answered. */
+  /**
+   * The state at the last verification, the commands sent since, and the state after the answered
+   * ones.
+   */
   #found: Entries = new Map();
   #sent: Sent[] = [];
   #answered = 0;
@@ -58,7 +62,7 @@ export class RecordedClient {
     try {
       client = await connect(port, { timeoutMs: 30_000 });
     } catch {
-      return; // Killed this early.
+      return; // The server was killed before the connection.
     }
     try {
       await client.command("SELECT", String(this.database));
@@ -80,8 +84,8 @@ export class RecordedClient {
   }
 
   /**
-   * Reads all of its keys and throws unless the server holds what the first so many commands come to, among them
-   * all that were answered before `mustHoldUntilMs`. What was found counts from now on.
+   * Reads all keys, and throws unless they match a prefix of the sent commands that includes all
+   * those answered before `mustHoldUntilMs`. The state found becomes the new baseline.
    */
   async verify(client: RespClient, mustHoldUntilMs = Infinity): Promise<void> {
     await client.command("SELECT", String(this.database));
@@ -114,7 +118,7 @@ export class RecordedClient {
     this.#entries = new Map(seen);
   }
 
-  /** False once the server is gone. */
+  /** Returns false once the server is gone. */
   async #send(client: RespClient, batch: readonly Step[]): Promise<boolean> {
     try {
       for (const reply of await client.pipeline(batch.map((each) => each.args))) {
@@ -122,10 +126,10 @@ export class RecordedClient {
       }
       return true;
     } catch (error) {
-      // A server that is there and silent is not one that was killed.
+      // A timeout means that the server hangs, not that it was killed.
       const isSilent = /Nothing came within/.test(String(error));
       if (error instanceof assert.AssertionError || isSilent) throw error;
-      // Answers that came before the end were told all the same; the pipeline says how many there were.
+      // Replies that arrived before the failure are acknowledged. The error has their number.
       const told = /^After (\d+) of \d+ replies/.exec((error as Error).message)?.[1] ?? 0;
       for (let i = 0; i < Number(told); i++) this.#acknowledge();
       return false;
@@ -174,14 +178,16 @@ export class RecordedClient {
     return `${this.name}:${kind}:${this.random.below(count)}`;
   }
 
-  /** Names its key and number, and ends with both again: a torn or foreign value shows. */
+  /**
+   * Returns a value that starts and ends with its key and number, so a torn or foreign one shows.
+   */
   #value(key: string): string {
     const mark = `${key}#${++this.#count}`, kind = this.random.below(40);
     const chars = kind === 0 ? 40_000 : kind < 4 ? 2_000 : 10 + this.random.below(60);
     return `${mark}|${"x".repeat(chars)}|${mark}`;
   }
 
-  /** What to send next, if what was sent before does what it should. */
+  /** Chooses the next command, assuming that the earlier ones succeed. */
   #next(planned: Entries): Step {
     const roll = this.random.below(100);
     if (roll < 12) return this.#set();
@@ -245,7 +251,7 @@ export class RecordedClient {
     const chosen = names.filter((_, i) => i === 0 || this.random.below(names.length) < 3);
     if (roll < 7) return this.#expireFields(key, chosen, this.#moment());
     const gone = roll === 9 ? names : chosen;
-    // A moment that is over removes them as well.
+    // An expiry time in the past also deletes them.
     if (roll === 7) return this.#expireFields(key, gone, 1);
     return {
       args: ["HDEL", key, ...gone],
@@ -360,7 +366,7 @@ export class RecordedClient {
       return until(["EXPIRE", key, String(seconds)], earliestMs, earliestMs + 60_000);
     }
     if (roll < 93) return until(["PERSIST", key], 0, 0);
-    // A moment that is over: the key goes, and whatever is made of it later has nothing of it.
+    // An expiry time in the past deletes the key, and a later value must inherit nothing.
     return {
       args: ["PEXPIREAT", key, "1"],
       apply: (entries) => void entries.delete(key),
@@ -391,7 +397,7 @@ export class RecordedClient {
 
 type Fields = Map<string, { value: string; atMs: number }>;
 
-/** A hash stands among the entries as a text: its fields in order, each with its value and its moment. */
+/** Encodes a hash for the model: its sorted fields, each with value and expiry time. */
 function textOf(fields: Fields): string {
   return JSON.stringify([...fields].sort(([a], [b]) => a < b ? -1 : 1));
 }
@@ -407,7 +413,7 @@ function removeFields(entries: Entries, key: string, names: readonly string[]): 
   else change(entries, key, textOf(fields));
 }
 
-/** What the server has of a hash, as the same text. */
+/** Reads a hash from the server, in the same encoding. */
 async function readFields(client: RespClient, key: string): Promise<string> {
   const flat = plain(await client.command("HGETALL", key)) as string[], fields: Fields = new Map();
   for (let i = 0; i < flat.length; i += 2) fields.set(flat[i], { value: flat[i + 1], atMs: 0 });
@@ -419,13 +425,13 @@ async function readFields(client: RespClient, key: string): Promise<string> {
   return textOf(fields);
 }
 
-/** A new value with the old one's expiry. */
+/** Replaces a value and keeps its TTL. */
 function change(entries: Entries, key: string, value: string): void {
   const { earliestMs, latestMs } = entries.get(key) ?? { earliestMs: 0, latestMs: 0 };
   entries.set(key, { value, earliestMs, latestMs });
 }
 
-/** How what was seen differs from what should be, a line per key. */
+/** Returns one line for each key that differs. */
 function differences(expected: Entries, seen: Entries): string[] {
   const lines: string[] = [];
   for (const key of new Set([...expected.keys(), ...seen.keys()])) {

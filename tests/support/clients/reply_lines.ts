@@ -1,6 +1,9 @@
-// Replies of RESP2 as a list of words, for tests that compare short ones.
+// Flattens RESP2 replies into a list of words, for short assertions.
 
-/** Each value by itself, without heads of arrays and lengths: `nil`, numbers, texts, errors with their `-`. */
+/**
+ * Returns the values without array headers and lengths. A null is `nil`, and an error keeps its
+ * `-`.
+ */
 export function linesOf(raw: string): string[] {
   const lines = raw.split("\r\n").slice(0, -1), words: string[] = [];
   for (let i = 0; i < lines.length; i++) {

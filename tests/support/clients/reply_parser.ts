@@ -1,5 +1,5 @@
-// RESP2 and RESP3 replies from bytes, in whatever pieces they come. Written apart from the server's own code,
-// so that a mistake there is not repeated here. It must not know sockets.
+// An incremental parser of RESP2 and RESP3 replies. It shares no code with the server, so that it
+// does not repeat the server's mistakes.
 
 import { ByteQueue } from "./byte_queue.ts";
 
@@ -18,12 +18,12 @@ export class SetReply {
   constructor(readonly items: Reply[]) {}
 }
 
-/** A map of RESP3: names and values by turns, as they came. */
+/** A RESP3 map, as alternating names and values in their original order. */
 export class MapReply {
   constructor(readonly items: Reply[]) {}
 }
 
-/** A double of RESP3, in the digits that came. */
+/** A RESP3 double, with its original digits. */
 export class DoubleReply {
   constructor(readonly text: string) {}
 }
@@ -34,8 +34,8 @@ export class VerbatimReply {
 }
 
 /**
- * One reply: status, error, integer (bigint beyond 2^53, and for big numbers), bulk string, null (null bulk and
- * null array), an array of these, or one of the kinds that RESP3 adds.
+ * One reply: status, error, integer (bigint beyond 2^53, and for big numbers), bulk string, null
+ * (null bulk and null array), an array of these, or one of the kinds that RESP3 adds.
  */
 export type Reply =
   | Status
@@ -55,7 +55,7 @@ const CRLF = new Uint8Array([13, 10]);
 const HEADER_BYTES_MAX = 64 << 10;
 const BULK_BYTES_MAX = 1 << 30;
 const DEPTH_MAX = 10_000;
-/** Of a verbatim string: `txt:`. */
+/** The `txt:` of a verbatim string. */
 const FORMAT_BYTES = 4;
 
 /** Takes replies off the front of a queue; a half-received reply is kept and never parsed twice. */
@@ -63,7 +63,10 @@ export class ReplyParser {
   readonly #queue: ByteQueue;
   /** Arrays that are still being filled, the outermost first. */
   readonly #open: { items: Reply[]; count: number; whole: (items: Reply[]) => Reply }[] = [];
-  /** Length of the bulk whose header was read already, -1 between replies, and whether it is a verbatim string. */
+  /**
+   * Length of the bulk whose header was read already, -1 between replies, and whether it is a
+   * verbatim string.
+   */
   #bulkBytes = -1;
   #isVerbatim = false;
   /** How far the header at the front was searched for its end. */
@@ -158,7 +161,7 @@ export class ReplyParser {
     throw new Error(`Cannot parse reply: received ${JSON.stringify(line)}`);
   }
 
-  /** Of a negative count: a null array. */
+  /** A negative count is a null array. */
   #aggregate(count: number, whole: (items: Reply[]) => Reply): Reply | typeof OPENED {
     if (count < 0) return null;
     if (count === 0) return whole([]);
@@ -209,7 +212,10 @@ function length(line: string, max: number): number {
  */
 export type PlainReply = string | number | bigint | boolean | null | PlainReply[];
 
-/** See PlainReply; sets and maps become arrays, doubles and verbatim strings their text. A bulk that is not UTF-8 throws: compare its bytes instead. */
+/**
+ * See PlainReply; sets and maps become arrays, doubles and verbatim strings their text. A bulk that
+ * is not UTF-8 throws: compare its bytes instead.
+ */
 export function plain(reply: Reply): PlainReply {
   if (reply instanceof Status) return `+${reply.text}`;
   if (reply instanceof ErrorReply) return `-${reply.text}`;

@@ -1,5 +1,5 @@
-// A minimal TCP client for tests: bytes out, bytes or RESP2 replies in, nothing read unless asked,
-// so that a test can be a slow or a broken client too. It must not use the server's own code.
+// A minimal TCP client for tests. It reads only on request, so it can also play a slow or broken
+// client. It must not use the server's own code.
 
 import { ByteQueue } from "./byte_queue.ts";
 import { type Reply, ReplyParser } from "./reply_parser.ts";
@@ -10,7 +10,7 @@ export type Argument = string | Uint8Array;
 
 export interface ConnectOptions {
   readonly hostname?: string;
-  /** Bound for every wait of this client that names none of its own. */
+  /** The default timeout of every wait. */
   readonly timeoutMs?: number;
 }
 
@@ -28,7 +28,7 @@ export function encodeCommand(args: readonly Argument[]): Uint8Array {
   return joined(parts);
 }
 
-/** Connects to a port on loopback. Throws what `Deno.connect` throws where nobody listens. */
+/** Connects to a port on loopback. Throws the error of `Deno.connect` if nothing listens. */
 export async function connect(port: number, options: ConnectOptions = {}): Promise<RespClient> {
   const conn = await Deno.connect({ hostname: options.hostname ?? "127.0.0.1", port });
   conn.setNoDelay(true);
@@ -46,7 +46,7 @@ export class RespClient {
   readonly #queue = new ByteQueue();
   readonly #parser = new ReplyParser(this.#queue);
   readonly #readBuffer = new Uint8Array(READ_BYTES);
-  /** A read that outlived its wait: the next wait goes on with it, so no byte is lost. */
+  /** A read whose wait timed out. The next wait continues it, so no byte is lost. */
   #pendingRead: Promise<number | null> | undefined;
   #ended = false;
   #closed = false;
@@ -61,19 +61,19 @@ export class RespClient {
     return this.#conn.localAddr.port;
   }
 
-  /** Writes all of `data` as it is. Waits while the server takes nothing: await it beside reads. */
+  /** Writes all of `data`. It blocks while the server does not read, so read concurrently. */
   async send(data: Argument): Promise<void> {
     let rest = typeof data === "string" ? encoder.encode(data) : data;
     while (rest.length > 0) rest = rest.subarray(await this.#conn.write(rest));
   }
 
-  /** Sends one command and gives its reply; error replies are values. */
+  /** Sends one command and returns its reply. Error replies are values. */
   async command(...args: Argument[]): Promise<Reply> {
     const [reply] = await this.pipeline([args]);
     return reply!;
   }
 
-  /** Sends all commands, reading meanwhile, and gives their replies in order. */
+  /** Sends all commands, reading meanwhile, and returns their replies in order. */
   async pipeline(commands: readonly (readonly Argument[])[]): Promise<Reply[]> {
     const sent = this.send(joined(commands.map(encodeCommand)));
     const failed = sent.then(() => undefined, (error) => error);
@@ -81,7 +81,7 @@ export class RespClient {
     try {
       while (replies.length < commands.length) replies.push(await this.reply());
     } catch (error) {
-      // A wait that failed while our write still hangs: tell of the reply, do not wait for the write.
+      // The write may still be blocked, so report the failure without awaiting it.
       throw new Error(`After ${replies.length} of ${commands.length} replies: ${message(error)}`);
     }
     const error = await failed;
@@ -102,8 +102,8 @@ export class RespClient {
   }
 
   /**
-   * Raw bytes: exactly `until` of them for a number, else everything up to and with the given
-   * bytes. Throws at the connection's end and after `timeoutMs`, showing what had come.
+   * Reads exactly `until` bytes if that is a number, or else up to and including those bytes.
+   * Throws at the connection's end and after `timeoutMs`, showing what has arrived.
    */
   async readRaw(
     until: number | Argument,
@@ -135,7 +135,9 @@ export class RespClient {
     return this.#queue.take(this.#queue.length);
   }
 
-  /** Resolves once the server has closed; what it sent before stays readable. Throws on time-out. */
+  /**
+   * Resolves once the server has closed; what it sent before stays readable. Throws on time-out.
+   */
   async ended(timeoutMs: number = this.#timeoutMs): Promise<void> {
     const deadlineMs = performance.now() + timeoutMs;
     while (await this.#readMore(deadlineMs));
@@ -157,7 +159,7 @@ export class RespClient {
     this.close();
   }
 
-  /** False at the connection's end. */
+  /** Returns false at the connection's end. */
   async #readMore(deadlineMs: number): Promise<boolean> {
     if (this.#ended) return false;
     this.#pendingRead ??= this.#conn.read(this.#readBuffer).catch((error) => {

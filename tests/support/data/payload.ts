@@ -1,9 +1,8 @@
-// Bytes for tests that can be told from each other wherever they are looked at: made from a seed,
-// compared without printing megabytes. It must not know what they are sent to.
+// Seeded binary test values, and a comparison that does not print megabytes.
 
 import assert from "node:assert/strict";
 
-/** `count` bytes that depend on `seed`; every value of a byte occurs, no two offsets in a row repeat. */
+/** Returns `count` pseudo-random bytes that depend on `seed`. */
 export function payload(count: number, seed: number): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(count);
   const words = new Uint32Array(bytes.buffer, 0, count >> 2);
@@ -18,7 +17,7 @@ export function payload(count: number, seed: number): Uint8Array<ArrayBuffer> {
   return bytes;
 }
 
-/** Equal length and bytes; on failure tells the first offset that differs instead of all of them. */
+/** Asserts equal bytes. A failure reports only the first offset that differs. */
 export function assertSameBytes(actual: unknown, expected: Uint8Array, what = "value"): void {
   if (!(actual instanceof Uint8Array)) assert.fail(`${what} is no bulk string: ${String(actual)}`);
   assert.equal(actual.length, expected.length, `${what}'s length`);

@@ -1,5 +1,4 @@
-// Random commands beyond Redis's own that are nearly right, so that they come past the checks of their arguments:
-// search indexes, JSON documents, leases.
+// Random, mostly valid commands for search indexes, JSON documents and leases.
 import fc from "fast-check";
 
 type Words = fc.Arbitrary<(string | Uint8Array)[]>;
@@ -14,15 +13,15 @@ const words = (...parts: Part[]): Words =>
 const join = (...parts: Words[]): Words => fc.tuple(...parts).map((each) => each.flat());
 const some = (part: Words, maxLength = 3): Words =>
   fc.array(part, { maxLength }).map((parts) => parts.flat());
-/** Of a text: one of the words between the spaces. */
+/** Picks one of the space-separated words. */
 const one = (text: string): fc.Arbitrary<string> => fc.constantFrom(...text.split(" "));
 
-/** The first alternative mostly, so that commands with several arguments come to something. */
+/** Usually picks the first alternative, so that most commands pass argument validation. */
 const mostly = <Value>(usual: fc.Arbitrary<Value>, odd: fc.Arbitrary<Value>): fc.Arbitrary<Value> =>
   fc.oneof({ weight: 12, arbitrary: usual }, { weight: 1, arbitrary: odd });
 
 const index = mostly(one("i"), one("j alias"));
-// Few of each type, so that most commands find theirs.
+// Few keys of each type, so that most commands find theirs.
 const hash = mostly(one("a a2 a3 a4"), one("doc:1 s1"));
 const json = mostly(one("doc:1 doc:2"), one("a s1")), plain = mostly(one("s1 s2"), one("a doc:1"));
 const field = mostly(one("t g n v"), one("w missing"));
@@ -131,7 +130,7 @@ const create = words(
   one("COSINE L2 IP"),
 );
 
-/** Search indexes, the hashes that they are of, JSON documents and leases. */
+/** Commands on search indexes and their hashes, JSON documents and leases. */
 export const extensionCommand: Words = fc.oneof(
   { weight: 3, arbitrary: create },
   {

@@ -1,16 +1,16 @@
 // The data in tests/fixtures/release-*: the commands that wrote it, and the replies that prove it
 // intact. The stored directories never change, so neither may the commands of an existing case.
 //
-// Each case is stored three times, in a database and under a key prefix for each placement. The file is
-// long because it is one table.
+// Each case is stored three times, in a database and under a key prefix for each placement. The
+// file is long because it is one table.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { type Argument, plain, type RespClient } from "../clients/resp_client.ts";
 
 /**
- * The fixtures, oldest first. Each also holds the cases of those before it. The first two releases both report version 0.1.0,
- * so the second is named after its commit.
+ * The fixtures, oldest first. Each also holds the cases of those before it. The first two releases
+ * both report version 0.1.0, so the second is named after its commit.
  */
 export const RELEASES = ["0.1.0", "0.1.0-6f1db59"] as const;
 export type Release = (typeof RELEASES)[number];
@@ -278,7 +278,10 @@ function searchCase(key: (name: string) => string): StoredCase {
   };
 }
 
-/** The rules under which the cases are written. They are read without any: deadlines are stored with the keys. */
+/**
+ * The rules under which the cases are written. They are read without any: deadlines are stored with
+ * the keys.
+ */
 export const WRITER_FLAGS = PLACEMENTS.flatMap((prefix) => [
   `${prefix}:aged:* max-age=${CENTURY_S}s soft-ttl=${CENTURY_S / 2}s`,
   `${prefix}:soft:* soft-ttl=1ms`,
@@ -438,7 +441,10 @@ function databaseCase(placement: Placement): StoredCase {
   };
 }
 
-/** What only a cluster stores, before and after its snapshot: users, scripts, and a WAL record that is sent in parts. */
+/**
+ * What only a cluster stores, before and after its snapshot: users, scripts, and a WAL record that
+ * is sent in parts.
+ */
 export function clusterCase(placement: "snapshot" | "wal"): StoredCase {
   const script = `return '${placement}'`, value = placement.repeat(200_000);
   return {

@@ -2,7 +2,10 @@
 import type { Command } from "../../../src/commands/command.ts";
 import { type CommandArgument, parseSyntax } from "../../../src/commands/command_syntax.ts";
 
-/** For each type that a sample may name, the commands that create such a key. `KEY` stands for its name. */
+/**
+ * For each type that a sample may name, the commands that create such a key. `KEY` stands for its
+ * name.
+ */
 export const KEY_TYPES = {
   new: [],
   string: ["SET KEY 1"],

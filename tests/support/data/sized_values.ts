@@ -1,4 +1,4 @@
-// Values of any size that say themselves whether they are whole; it must not know what stores them.
+// Self-verifying values of any size.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { payload } from "./payload.ts";
@@ -6,15 +6,18 @@ import { payload } from "./payload.ts";
 export const SIZE_MAX = 8 * 2 ** 20;
 const HEAD_BYTES = 8;
 const OFFSETS = 2 ** 20;
-/** All values are parts of it, behind a head: to make as many bytes for each would take longer than to store them. */
+/**
+ * Each value is a header and a slice of these bytes, because generating it would take longer than
+ * storing it.
+ */
 const BYTES = payload(SIZE_MAX + OFFSETS, 1);
 
-/** From 1 byte to `SIZE_MAX`, each order of magnitude as often; `random` gives numbers from 0 to below 1. */
+/** Returns a log-uniform size from 1 byte to `SIZE_MAX`. `random` returns numbers in [0, 1). */
 export function anySize(random: () => number): number {
   return Math.floor(SIZE_MAX ** random());
 }
 
-/** The value of this size with this number, which is in its first bytes unless it is shorter than they are. */
+/** Returns a value that starts with `number`, unless it is too short for the header. */
 export function sizedValue(sizeBytes: number, number: number): Uint8Array<ArrayBuffer> {
   if (sizeBytes < HEAD_BYTES) return new Uint8Array(sizeBytes).fill(sizeBytes);
   const from = offsetOf(number), value = BYTES.slice(from, from + sizeBytes);
@@ -24,7 +27,7 @@ export function sizedValue(sizeBytes: number, number: number): Uint8Array<ArrayB
   return value;
 }
 
-/** Throws unless it is as it was made; gives its number, −1 for a short one. */
+/** Throws if the value is corrupt. Returns its number, or -1 if it is too short to have one. */
 export function checkSizedValue(value: Uint8Array, what: string): number {
   const { length } = value;
   if (length < HEAD_BYTES) {

@@ -1,8 +1,8 @@
 // Reproducible vectors that resemble embeddings, for tests and benchmarks of vector search.
 
 /**
- * `clustered`: 1,000 topics, each with its own cloud of vectors. `diffuse`: one cloud whose variance falls off by a
- * power law, so that no neighbour stands out.
+ * `clustered`: 1,000 topics, each with its own cloud of vectors. `diffuse`: one cloud whose
+ * variance falls off by a power law, so that no neighbour stands out.
  */
 export type VectorShape = "clustered" | "diffuse";
 

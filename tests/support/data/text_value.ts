@@ -1,9 +1,9 @@
-// Text that compresses about as the results of models do; ASCII, the same for the same seed.
+// Seeded ASCII text that compresses about as well as model output.
 import type { Random } from "../store/store_access.ts";
 
 const SYLLABLES = ["ra", "ton", "mi", "sel", "ka", "vor", "ne", "lu", "pe", "dan", "is", "qu"];
 
-/** Words of a vocabulary of some hundreds, with figures between them. */
+/** Returns words from a vocabulary of a few hundred, mixed with numbers. */
 export function sentence(random: Random, bytes: number): string {
   let text = "";
   while (text.length < bytes) {

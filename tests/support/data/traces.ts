@@ -1,7 +1,7 @@
-// Traces of accesses for caches, as numbers of keys: the same from the same seed; knows no cache.
+// Seeded cache access traces, as arrays of key numbers.
 
 export interface TraceOptions {
-  /** Keys that are drawn by popularity; a scan's keys come on top. */
+  /** The number of keys drawn by popularity. Scans use additional keys. */
   readonly keys: number;
   readonly length: number;
   readonly seed: number;
@@ -21,7 +21,7 @@ export function zipfTrace(alpha: number, { keys, length, seed }: TraceOptions): 
   return Int32Array.from({ length }, () => keyOfRank[rankAt(sums, random() * sum)]);
 }
 
-/** The same, with scans in between over keys that never come again: a third of all accesses. */
+/** A Zipf trace in which a third of the accesses are scans over keys that never recur. */
 export function scanTrace(alpha: number, options: TraceOptions): Int32Array {
   const trace = zipfTrace(alpha, options), { keys, length } = options;
   const scan = Math.floor(keys / 20);
@@ -31,7 +31,7 @@ export function scanTrace(alpha: number, options: TraceOptions): Int32Array {
   return trace;
 }
 
-/** The same, where other keys become the popular ones, ten times in all. */
+/** A Zipf trace whose popular keys change ten times. */
 export function shiftingTrace(alpha: number, options: TraceOptions): Int32Array {
   const { keys, length } = options, step = Math.ceil(length / 10);
   return zipfTrace(alpha, options).map((key, i) =>
@@ -39,7 +39,7 @@ export function shiftingTrace(alpha: number, options: TraceOptions): Int32Array 
   );
 }
 
-/** Blocks of a disk behind a file system's cache: loops over files of many sizes, some of them again and again. */
+/** A disk block trace: loops over files of many sizes, some of them repeated often. */
 export function loopTrace({ keys, length, seed }: TraceOptions): Int32Array {
   const random = fractions(seed), trace = new Int32Array(length);
   for (let at = 0; at < length;) {
@@ -51,8 +51,8 @@ export function loopTrace({ keys, length, seed }: TraceOptions): Int32Array {
 }
 
 /**
- * What a content network serves: half of the accesses go to keys that are asked for once and never again, the others
- * by Zipf's law with exponent 0.9, while a tenth of the keys is replaced by new ones over the trace.
+ * A CDN trace. Half of the accesses are one-hit wonders, and the rest follow Zipf's law with
+ * exponent 0.9. A tenth of the keys is replaced over the trace.
  */
 export function onceTrace(options: TraceOptions): Int32Array {
   const { keys, length } = options, random = fractions(options.seed + 1);
@@ -60,12 +60,12 @@ export function onceTrace(options: TraceOptions): Int32Array {
   let next = keys * 2;
   return zipfTrace(0.9, options).map((key, i) => {
     if (random() < 0.5) return next++;
-    // From its moment on, a key's place is taken by one that nobody had asked for.
+    // From this point on, a new key takes the old one's rank.
     return key < i / born ? key + keys : key;
   });
 }
 
-/** What a feed serves: new keys come all the time, and the newer one is the likelier it is asked for (YCSB's workload D). */
+/** A feed trace: new keys arrive constantly, and newer ones are more popular (YCSB workload D). */
 export function newestTrace({ keys, length, seed }: TraceOptions): Int32Array {
   const random = fractions(seed), every = Math.max(2, Math.floor(length / keys));
   let newest = 0;
@@ -77,8 +77,9 @@ export function newestTrace({ keys, length, seed }: TraceOptions): Int32Array {
 }
 
 /**
- * Pages by the 80-20 law of O'Neil, O'Neil and Weikum, "The LRU-K Page Replacement Algorithm", SIGMOD 1993, section 4.2:
- * the first i of n pages get (i / n) ** (log 0.8 / log 0.2) of all accesses.
+ * Pages by the 80-20 law of O'Neil, O'Neil and Weikum, "The LRU-K Page Replacement Algorithm",
+ * SIGMOD 1993, section 4.2: the first i of n pages get (i / n) ** (log 0.8 / log 0.2) of all
+ * accesses.
  */
 export function pagesTrace({ keys, length, seed }: TraceOptions): Int32Array {
   const random = fractions(seed), power = Math.log(0.2) / Math.log(0.8);
@@ -96,7 +97,7 @@ function rankAt(sums: Float64Array, wanted: number): number {
   return low;
 }
 
-/** Numbers from 0 to below 1 that a seed repeats (mulberry32). */
+/** Returns a seeded generator of numbers in [0, 1) (mulberry32). */
 function fractions(seed: number): () => number {
   let state = seed | 0;
   return () => {

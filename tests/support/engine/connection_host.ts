@@ -1,4 +1,4 @@
-// What a worker gives its connections, without a worker: for connections on sockets that a test makes.
+// A stand-in for the worker that hosts connections, for tests that create their own sockets.
 import assert from "node:assert/strict";
 import { ReplyBuffer } from "../../../src/protocol/reply_buffer.ts";
 import { RequestBatch } from "../../../src/protocol/request_batch.ts";

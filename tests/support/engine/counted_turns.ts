@@ -1,4 +1,4 @@
-// Turns of a worker's event loop that are always due and take no time: a test sees how often they were given.
+// A time slice that is always over and yields instantly, so that tests can count the yields.
 import type { Turns } from "../../../src/server/loop_turns.ts";
 
 export class CountedTurns implements Turns {

@@ -1,12 +1,12 @@
-// An effect log that writes down what it is told in words, groups in parentheses, for tests that compare.
+// An effect log that records effects as text, with each WAL record in parentheses.
 import { EFFECT_KINDS, SET_FIELDS } from "../../../src/wal/effect_kinds.ts";
 import type { EffectKey, EffectLog } from "../../../src/wal/effects.ts";
 
-/** Writes down what it is told, a line each. */
+/** Records one line per effect. */
 export class EffectLines implements EffectLog {
-  /** Groups that were published with something in them. */
+  /** The number of non-empty records that were published. */
   published = 0;
-  /** Why nothing can be logged at the moment; null: it can. */
+  /** The reason for rejecting writes, or null. */
   reason: string | null = null;
   lines: string[] = [];
   #isOpen = false;

@@ -1,4 +1,5 @@
-// A client of an engine in this thread. It sends bytes through the real parser, and returns the bytes of the replies.
+// A client of an engine in this thread. It sends bytes through the real parser, and returns the
+// bytes of the replies.
 import type { Engine } from "../../../src/engine/engine.ts";
 import { WAIT } from "../../../src/engine/run_result.ts";
 import { READ_NO_WAIT, type ReadMode } from "../../../src/session.ts";

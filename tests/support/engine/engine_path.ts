@@ -1,4 +1,5 @@
-// One worker's whole path without a socket, for tests and benches: parser, engine, store and reply writer.
+// One worker's request path without a socket, for tests and benchmarks: parser, engine, store and
+// reply writer.
 import { Buffer } from "node:buffer";
 import { Bus } from "../../../src/process/bus.ts";
 import { Clock } from "../../../src/clock.ts";
@@ -50,7 +51,10 @@ import { createNodeInboxes } from "../../../src/process/node_inboxes.ts";
 // Tests run commands synchronously, so they cannot wait for this.
 await keepingMessages(Promise.all([JSON_HANDLERS.load(), SEARCH_HANDLERS.load()]));
 
-/** A worker loses the messages that arrive during a top-level await, before its module has set a handler. */
+/**
+ * A worker loses the messages that arrive during a top-level await, before its module has set a
+ * handler.
+ */
 async function keepingMessages(loading: Promise<unknown>): Promise<void> {
   const early: unknown[] = [], keep = (event: unknown) => early.push((event as MessageEvent).data);
   addEventListener("message", keep);
@@ -87,8 +91,9 @@ export class EnginePath {
   readonly nodeInboxes: readonly SharedArrayBuffer[] = [];
 
   /**
-   * `effects` is told of every change, or made for the store; `flags` are those of the command line. With `shared` it is one
-   * of several workers, and hears of the others; with `cluster` one of a node's.
+   * `effects` is the effect log, or a function that creates it. `flags` are command-line flags.
+   * With `shared` this is one of several connected workers, and with `cluster` a worker of a
+   * cluster node.
    */
   constructor(
     effects: EffectLog | ((store: Store) => EffectLog) | null = null,
@@ -146,7 +151,10 @@ export class EnginePath {
     };
   }
 
-  /** Runs one read batch, copied in as a read from a socket would; throws unless the replies have that length. */
+  /**
+   * Runs one read batch, copied in as a read from a socket would; throws unless the replies have
+   * that length.
+   */
   run(request: Uint8Array, replyBytes: number): void {
     const end = this.#run(request), out = this.#out;
     if (end !== request.length || out.position !== replyBytes || out.segments.length > 0) {
@@ -157,7 +165,7 @@ export class EnginePath {
     this.#pool.release(out.takeChunk());
   }
 
-  /** Runs one read batch and gives its replies, which fit one chunk. */
+  /** Runs one read batch and returns its replies, which must fit one chunk. */
   replies(request: string): string {
     this.#run(new TextEncoder().encode(request));
     const text = new TextDecoder().decode(this.#out.bytes.slice(0, this.#out.position));
@@ -165,7 +173,7 @@ export class EnginePath {
     return text;
   }
 
-  /** The same for one command that may wait for others before it replies. */
+  /** Like `replies()`, for one command that may wait. */
   async lateReplies(request: string): Promise<string> {
     const { engine } = this;
     const ran = this.#parse(new TextEncoder().encode(request));
@@ -176,13 +184,16 @@ export class EnginePath {
     return new TextDecoder().decode(this.#out.takeBytes());
   }
 
-  /** Runs one read batch and gives its replies, however long; as Latin-1, so that any bytes can be compared. */
+  /** Runs one read batch and returns its replies of any length, as Latin-1. */
   longReplies(request: Uint8Array): string {
     if (this.#run(request) !== request.length) throw new Error("the batch ran in part");
     return this.#takeReplies();
   }
 
-  /** The same for any number of commands, which may wait before they reply; callers at the same time take turns. */
+  /**
+   * Like `longReplies()`, for any number of commands that may wait. Concurrent calls are
+   * serialized.
+   */
   allReplies(request: Uint8Array): Promise<string> {
     const replies = this.#others.then(() => this.#allReplies(request));
     this.#others = replies.catch(() => {});
@@ -228,7 +239,7 @@ export class EnginePath {
     return this.#session;
   }
 
-  /** The session's end. */
+  /** Ends the session. */
   end(): void {
     this.engine.forget(this.#session);
   }
@@ -251,7 +262,7 @@ export class EnginePath {
       before = ran;
       result = this.engine.run(this.#session, batch, before, this.#resp, this.#text);
       ran = result.next;
-      // Slow commands let others have their turn; one that waits for something else does not get any further.
+      // Continue after a yield, but not after a wait for anything else.
     } while (ran > before && ran < batch.commandCount && result.outcome === WAIT);
     if (result.outcome === WAIT) this.lastWait = result.wait.done;
     if (ran !== batch.commandCount || result.outcome !== DONE) {
@@ -266,19 +277,19 @@ export async function finishWait({ wait, writeReply }: RunResult): Promise<void>
   writeReply();
 }
 
-/** As Latin-1; what the language calls so is another table. */
+/** Decodes true Latin-1. TextDecoder's `latin1` is windows-1252. */
 function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("latin1");
 }
 
-/** Users as a worker has them that begins with this text. */
+/** Creates a worker's users from the text of an ACL file. */
 export function createUsers(text = usersText("", null)): Users {
   const users = new Users(createUsersMemory(text), () => COMMANDS), problem = users.refresh();
   if (problem !== null) throw new Error(problem);
   return users;
 }
 
-/** What the measured commands may ask for, at the defaults but for `flags`; nobody answers on this bus. */
+/** Creates the services with default settings except for `flags`. Nothing answers on the bus. */
 function createServices(
   memory: MetricsMemory,
   own: WorkerMetrics,
@@ -332,7 +343,7 @@ function createServices(
   };
 }
 
-/** A client that nobody ends and nobody sends to. */
+/** A session without a connection. */
 class LoneSession extends ClientSession {
   readonly id = 1;
   readonly readMode = READ_NO_WAIT;

@@ -1,4 +1,4 @@
-// A connection to an engine in this thread, for tools that take sockets: no port, no other process.
+// An in-process socket to an engine, for testing the command-line tools.
 import { Buffer } from "node:buffer";
 import { type ClientSocket, encodeRequest } from "../../../src/cli/client/socket.ts";
 import type { EnginePath } from "./engine_path.ts";
@@ -8,9 +8,9 @@ const SELECT_BYTES_MAX = 40;
 
 export class EngineSocket {
   readonly #path: EnginePath;
-  /** Bytes that one read gives at most. */
+  /** The most bytes that one read returns. */
   readonly #readBytes: number;
-  /** Connections share the engine's one session, but not this. */
+  /** Connections share the engine's one session, but each has its own selected database. */
   #database = "0";
   #replies: Uint8Array = new Uint8Array();
   #waiting: (() => void) | null = null;
@@ -21,7 +21,7 @@ export class EngineSocket {
     this.#readBytes = readBytes;
   }
 
-  /** As a socket of `Deno.connect`, as far as tools use it. */
+  /** This object as a socket, with only the methods that the tools use. */
   get socket(): ClientSocket {
     return this as unknown as ClientSocket;
   }
@@ -40,7 +40,7 @@ export class EngineSocket {
     return bytes.length;
   }
 
-  /** Waits for replies; null once it is closed. */
+  /** Waits for replies. Returns null after the close. */
   async read(into: Uint8Array): Promise<number | null> {
     if (this.#replies.length === 0 && !this.#isClosed) {
       await new Promise<void>((resolve) => this.#waiting = resolve);

@@ -1,4 +1,5 @@
-// Threads with an engine each over one store, as the workers of a server are: starts them, and gathers what each reports.
+// Starts several threads with an engine each on one store, like a server's workers, and collects
+// their results.
 import { createInboxMemory } from "../../../src/process/inbox.ts";
 import type { StoreMemory } from "../../../src/store/store.ts";
 import type { SharedMemories } from "./engine_path.ts";
@@ -9,7 +10,10 @@ export interface EngineTask<T> {
   readonly task: T;
 }
 
-/** Runs the module at `url` in `count` threads; `label` names the run in errors. Throws if one takes longer than `msMax`. */
+/**
+ * Runs the module at `url` in `count` threads; `label` names the run in errors. Throws if one takes
+ * longer than `msMax`.
+ */
 export async function runEngineWorkers<T, R>(
   url: URL,
   count: number,

@@ -1,4 +1,4 @@
-// HTTP in this process, without a socket: requests into the handler of a worker over a store of its own.
+// A worker's HTTP handler with its own store, called without a socket.
 import {
   RequestService,
   type RequestServiceOptions,
@@ -13,7 +13,7 @@ export interface HttpPathOptions {
   /** The worker to serve. The default is a new one, with `password` and `users`. */
   readonly path?: EnginePath;
   readonly password?: string;
-  /** Lines of a file of users. */
+  /** The text of an ACL file. */
   readonly users?: string;
   readonly config?: Partial<Config>;
   readonly remoteHost?: string;
@@ -66,7 +66,7 @@ export class HttpPath {
     return await this.handle(pathOrUrl, init);
   }
 
-  /** The same, but without a promise where the handler answers synchronously. */
+  /** Like `request()`, but without a promise if the handler answers synchronously. */
   handle(pathOrUrl: string, init: RequestInit = {}): Response | Promise<Response> {
     const url = pathOrUrl.startsWith("/") ? `http://127.0.0.1:7171${pathOrUrl}` : pathOrUrl;
     return this.service.handle(new RawRequest(url, init), {
@@ -74,7 +74,7 @@ export class HttpPath {
     });
   }
 
-  /** The same with a body of JSON. */
+  /** Posts a JSON body. */
   post(path: string, body: unknown, headers: Record<string, string> = {}): Promise<Response> {
     return this.request(path, {
       method: "POST",
@@ -84,7 +84,7 @@ export class HttpPath {
   }
 }
 
-/** `Request` straightens its URL (dots, brackets, case); a server gets it as it was sent. */
+/** Keeps the URL as it was sent, because `Request` normalizes dots, brackets and case. */
 class RawRequest extends Request {
   readonly #url: string;
 

@@ -130,8 +130,8 @@ export class IndexedStore {
   }
 
   /**
-   * Runs FT.SEARCH, with `$v` for the vector. If there is a `between`, the search pauses wherever it can, and that is
-   * called each time.
+   * Runs FT.SEARCH, with `$v` for the vector. If there is a `between`, the search pauses wherever
+   * it can, and that is called each time.
    */
   search(
     query: string,

@@ -1,4 +1,4 @@
-// Clients of nodes within a test, and what they do to fill memory with what expires and is evicted.
+// Clients of in-process cluster nodes, and loads that cause expiry and eviction.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { ByteQueue } from "../clients/byte_queue.ts";
@@ -15,7 +15,7 @@ const TRIES_MAX = 3000;
 const LOOKS_MAX = 100;
 const LOOK_MS = 20;
 
-/** Runs commands, and gives their replies. */
+/** Anything that runs commands. */
 export type Commander = Pick<LocalClient, "command">;
 
 export const latin1 = (text: string): Uint8Array => Buffer.from(text, "latin1");
@@ -34,7 +34,7 @@ export class LocalClient {
         queue.push(latin1(this.#node.path.longReplies(encodeCommand(args))));
         return parser.next() ?? null;
       } catch (error) {
-        // It waits for space in the log, or for a key.
+        // The command is waiting for WAL space or for a key.
         if (!/of 1 commands ran/.test((error as Error).message)) throw error;
         if (/1 of 1/.test((error as Error).message) || tries > TRIES_MAX) return null;
         await new Promise((resolve) => setTimeout(resolve, 1));
@@ -43,7 +43,9 @@ export class LocalClient {
   }
 }
 
-/** Writes values that expire soon, or do not after all, alone and in transactions. */
+/**
+ * Writes values with short TTLs, some of which are removed again, both alone and in transactions.
+ */
 export async function fill(
   client: Commander,
   random: Random,
@@ -72,12 +74,12 @@ export async function fill(
       await client.command(...changes[below(changes.length)]!);
     }
     if (isTransaction) await client.command("EXEC");
-    // The log's turn, and time for keys to expire.
+    // Let the replication log advance, and keys expire.
     if (i % 10 === 0) await new Promise((resolve) => setTimeout(resolve, 0));
   }
 }
 
-/** Waits until these nodes hold the same, and something. */
+/** Waits until these nodes hold the same non-empty data. */
 export async function holdTheSame(nodes: readonly LocalNode[], what: string): Promise<void> {
   for (let tries = 0;; tries++) {
     const states: string[][] = [];

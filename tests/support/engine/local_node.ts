@@ -1,4 +1,5 @@
-// Nodes of a cluster within a test: their memory, rings and engines are real, the logs are lists, and messages are calls.
+// In-process cluster nodes. Their stores, rings and engines are real, but logs are arrays and
+// messages are calls.
 import { splitLengthPrefixed } from "../../../src/bytes/length_prefixed.ts";
 import { TrackingInvalidator } from "../../../src/cluster/replication/tracking_invalidator.ts";
 import { ReplicaStore } from "../../../src/cluster/replication/replica_store.ts";

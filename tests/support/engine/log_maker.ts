@@ -1,4 +1,4 @@
-// Writes small logs through the real ring and writer, and knows what state each of their groups leads to.
+// Writes small WALs through the real ring and writer, and models the state after each record.
 import type { Disk } from "../../../src/wal/disk/disk_interface.ts";
 import { ROLE_WAL_THREAD } from "../../../src/wal/wal_state.ts";
 import { LogWriter } from "../../../src/wal/writer/log_writer.ts";
@@ -147,7 +147,7 @@ export function writeEffect(writer: EffectWriter, effect: Effect): void {
   }
 }
 
-/** By turns out of words, as from the store, and out of views, as from a request. */
+/** Alternates between words, as the store passes them, and views, as a request does. */
 function writeField(writer: EffectWriter, { name, expiresAtMs, value }: Field): void {
   const from = padded(name), to = padded(value);
   writer.reserve(FIELD_OVERHEAD_BYTES + from.end + to.end);
@@ -162,7 +162,7 @@ function writeName(writer: EffectWriter, name: string): void {
   writer.bin(view, 0, end);
 }
 
-/** Bytes that are read in whole words. */
+/** Returns the bytes with padding for word reads. */
 function padded(content: string | Uint8Array): { words: Int32Array; view: DataView; end: number } {
   const bytes = typeof content === "string" ? encoder.encode(content) : content;
   const longer = new Uint8Array((bytes.length + 7) & ~3);
@@ -179,7 +179,7 @@ interface Entry {
   expiresAtMs: number;
 }
 
-/** The state that effects lead to, as text that can be compared: no clock, nothing expires. */
+/** A model of the state that effects produce, comparable as text. Nothing expires. */
 export class StateModel implements RecordTarget {
   readonly entries = new Map<string, Entry>();
   table: Uint8Array | null = null;
@@ -250,7 +250,7 @@ export class StateModel implements RecordTarget {
         for (const [each, told] of fieldMap(effect.fields)) entry.value.set(each, told);
         return;
       case "removeFields":
-        // A hash that has none left is there all the same, for what the log tells of it next.
+        // An emptied hash remains, because later effects may refer to it.
         if (entry?.value instanceof Map) {
           for (const each of effect.names) entry.value.delete(each);
         }
@@ -284,7 +284,7 @@ function fieldMap(
   return new Map(fields.map(({ name, expiresAtMs, value }) => [name, { expiresAtMs, value }]));
 }
 
-/** What the reader has read, copied. */
+/** Returns a copy of the reader's current effect. */
 export function effectOf(reader: EffectReader, bytes: Uint8Array): Effect {
   const { kind, database, expiresAtMs } = reader;
   const key = decoder.decode(bytes.subarray(reader.keyStart, reader.keyEnd));
@@ -338,11 +338,11 @@ function fieldsOf(reader: EffectReader, bytes: Uint8Array): Field[] {
 
 export const SERVER_ID = Uint8Array.from({ length: 16 }, (_, i) => i + 1);
 
-/** A log that is written group by group; has the writer's role until the ring gives it to another. */
+/** Writes a WAL record by record. It is the ring's writer until another one takes over. */
 export class LogMaker {
   readonly ring = new Ring(createRingMemory(2 ** 20));
   readonly writer: LogWriter;
-  /** The state before the first group, and after each. */
+  /** The state before the first record, and after each. */
   readonly states: string[];
   readonly model = new StateModel();
 
@@ -360,7 +360,7 @@ export class LogMaker {
     this.states = [this.model.toString()];
   }
 
-  /** Publishes a group; `write()` brings it into the log. */
+  /** Publishes a record to the ring. `write()` moves it to the WAL. */
   group(...effects: readonly Effect[]): void {
     const gathered = new EffectWriter(1024);
     for (const effect of effects) {
@@ -371,7 +371,7 @@ export class LogMaker {
     this.states.push(this.model.toString());
   }
 
-  /** A group of these bytes, whatever they mean; the states know nothing of it. */
+  /** Publishes a record of arbitrary bytes, which the model ignores. */
   effects(bytes: Uint8Array): void {
     const padded = new Uint8Array(bytes.length + 8), units = unitsOf(bytes.length);
     padded.set(bytes);
@@ -379,7 +379,7 @@ export class LogMaker {
     this.ring.append(padded, new DataView(padded.buffer), bytes.length, false);
   }
 
-  /** All groups so far, in a frame. */
+  /** Writes all published records as one frame. */
   write(): void {
     this.writer.drain();
   }

@@ -1,4 +1,4 @@
-// A worker's path with a log on a disk in memory; it knows no command.
+// A worker's request path with a WAL on an in-memory disk.
 import { Clock } from "../../../src/clock.ts";
 import { FSYNC_NEVER, REQUEST_SYNC, ROLE_WAL_THREAD } from "../../../src/wal/wal_state.ts";
 import { LogWriter } from "../../../src/wal/writer/log_writer.ts";
@@ -44,7 +44,7 @@ export class LoggedPath {
     this.#loop = new WriterLoop({ ring, writer, waiting: NO_WAITING, clock, nowMs, log });
   }
 
-  /** Brings what is in the ring into the log. */
+  /** Writes the ring's contents to the WAL. */
   write(): void {
     this.#loop.step();
   }
@@ -55,7 +55,7 @@ export class LoggedPath {
     if (!this.#ring.isDone(REQUEST_SYNC, asked)) throw new Error("the log was not synced");
   }
 
-  /** The disk fails: what is in the ring, and what comes, goes nowhere. */
+  /** Simulates a disk failure. The ring's present and future contents are discarded. */
   fail(reason: string): void {
     this.#ring.failInPlace(reason);
     this.#loop.step();

@@ -1,4 +1,5 @@
-// Two shard groups of one node each, in this thread. Their workers reach each other without a network.
+// Two shard groups of one node each, in this thread. Their workers reach each other without a
+// network.
 import { rangesOf, SLOTS } from "../../../src/bytes/slots.ts";
 import { MessageRelay } from "../../../src/cluster/nats/message_relay.ts";
 import type { PubSub } from "../../../src/cluster/nats/message_transport.ts";
@@ -28,7 +29,7 @@ export class LocalPubSub implements PubSub {
   }
 }
 
-/** The board of the primary of group 1 or 2, whose address is `10.0.0.<group>:7001`. */
+/** Creates the shared state of the primary of group 1 or 2, at `10.0.0.<group>:7001`. */
 export function createBoard(group: number): SharedClusterState {
   const clusterState = new SharedClusterState(createClusterMemory());
   const groups: GroupOfSlots[] = [1, 2].map((number) => ({
@@ -61,7 +62,7 @@ export function createBoard(group: number): SharedClusterState {
   return clusterState;
 }
 
-/** Connects a worker, which was created with the board of `group`, to the other node. */
+/** Connects a worker, which was created with the shared state of `group`, to the other node. */
 export function connectNode(path: EnginePath, group: number, pubSub: PubSub): void {
   const inboxes = new NodeInboxes(path.nodeInboxes, null, turn);
   new MessageRelay({

@@ -59,7 +59,10 @@ export class ParkingClient {
     return this.#writer.out.takeBytes();
   }
 
-  /** A blocking GETDEL, which takes the first string that any key gets from now on. Returns `*-1` after the timeout. */
+  /**
+   * A blocking GETDEL, which takes the first string that any key gets from now on. Returns `*-1`
+   * after the timeout.
+   */
   take(keys: readonly string[], timeoutMs = 0): Promise<string> {
     using _ = replaceHandlers(COMMANDS.get("blpop"), {
       run: (c) =>

@@ -1,4 +1,4 @@
-// A command line as the server's start reads it, help and errors included, without a process.
+// Parses a command line as the server does at startup, including help and errors, in this process.
 import {
   type Config,
   type HostFacts,

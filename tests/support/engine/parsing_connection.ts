@@ -1,4 +1,4 @@
-// What a connection does around the parser, without a socket: buffer, parse when enough is there, compact.
+// A connection's buffering around the request parser, without a socket.
 import assert from "node:assert/strict";
 import { WORD_PADDING_BYTES } from "../../../src/limits.ts";
 import { type ParseLimits, RequestBatch } from "../../../src/protocol/request_batch.ts";
@@ -28,9 +28,14 @@ export const LIMITS: ParseLimits = {
   authenticated: true,
 };
 
-/** Stale bytes behind what has arrived; they must not be believed, however much they look like a request. */
+/**
+ * Stale bytes after the received ones. They look like a request, but the parser must ignore them.
+ */
 const STALE = "\n\r\n$1\r\nx\r\n*1\r\n0\r\n\r\n";
-/** Where the unconsumed bytes begin in the buffer, so that offsets and counts are not the same numbers. */
+/**
+ * Where the unconsumed bytes begin in the buffer, so that offsets and counts are not the same
+ * numbers.
+ */
 const BASE = 3;
 
 export function latin1(text: string): Uint8Array {
@@ -49,7 +54,7 @@ export class ParsingConnection {
   readonly batch = new RequestBatch();
   readonly commands: ParsedCommand[] = [];
   parserCalls = 0;
-  /** Bytes shown to the parser, over all calls: what parsing costs. */
+  /** The total bytes passed to the parser, which measures the cost of parsing. */
   parserBytes = 0;
   #bytes = new Uint8Array(64);
   #have = 0;
@@ -132,7 +137,9 @@ export function parseInPieces(
   return connection.outcome;
 }
 
-/** The outcome of `input` at once, after the same was found for it byte by byte and in pieces of 2, 3, 7, 19. */
+/**
+ * Parses `text` whole, after checking that pieces of 1, 2, 3, 7 and 19 bytes give the same result.
+ */
 export function parseEveryWay(text: string, limits: ParseLimits = LIMITS): ParseOutcome {
   const input = latin1(text);
   const whole = parseInPieces(input, [], limits);
@@ -140,7 +147,7 @@ export function parseEveryWay(text: string, limits: ParseLimits = LIMITS): Parse
     const ends = [];
     for (let end = step; end < input.length; end += step) ends.push(end);
     const split = parseInPieces(input, ends, limits);
-    // After an error the rest of the input is not looked at, so what is left over may differ.
+    // Parsing stops at an error, so the leftover may differ.
     const leftBytes = whole.error === null && !whole.closed ? split.leftBytes : whole.leftBytes;
     assert.deepEqual({ ...split, leftBytes }, whole, `in pieces of ${step}`);
   }

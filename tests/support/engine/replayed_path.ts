@@ -1,4 +1,4 @@
-// A worker's path with a log on a disk in memory, and what a replay of that log leads to; it knows no command.
+// A worker's request path with an in-memory WAL, and the replay of that WAL.
 import assert from "node:assert/strict";
 import { recover } from "../../../src/wal/recovery/recovery.ts";
 import { EntryLoader } from "../../../src/persistence/entry_loader.ts";
@@ -9,10 +9,10 @@ import { LoggedPath } from "./logged_path.ts";
 import { StoreAccess } from "../store/store_access.ts";
 import { stateOf } from "../store/store_state.ts";
 
-/** Small: a quarter of it is the longest group that lies in the ring itself. */
+/** Small, because records above a quarter of this size spill out of the ring. */
 const RING_BYTES = 2 ** 20;
 
-/** What the log leads to is held against what its path has. */
+/** Compares the replayed WAL with the live store. */
 export class ReplayedPath extends LoggedPath {
   #memory = createStoreMemory({ maxmemoryBytes: 2 ** 26, maxValueBytes: 2 ** 20, shardCount: 2 });
 
@@ -20,14 +20,17 @@ export class ReplayedPath extends LoggedPath {
     super(flags, ringBytes);
   }
 
-  /** Runs a request, and has the log written. */
+  /** Runs a request and writes the WAL. */
   run(request: string): string {
     const replies = this.path.replies(request);
     this.write();
     return replies;
   }
 
-  /** Makes a snapshot; `between` runs whenever no lock is held. The log is replayed from its beginning onto it. */
+  /**
+   * Takes a snapshot, calling `between` whenever no lock is held. The whole WAL is replayed on top
+   * of it.
+   */
   snapshot(between: () => void): void {
     const table = Uint8Array.from({ length: 16 }, (_, i) => i), { store } = this.path.engine;
     const options = { disk: this.disk, store, serverId: SERVER_ID, sequence: 1, nowMs: 1, table };
@@ -35,7 +38,7 @@ export class ReplayedPath extends LoggedPath {
     this.disk.rename(temporaryName, name);
   }
 
-  /** The state that the log leads to, replayed so many times. */
+  /** Returns the state after replaying the WAL `times` times. */
   replayed(times: number, nowMs = 1): string {
     this.sync();
     const access = new StoreAccess(this.#memory), loader = new EntryLoader(access.store, 32_768);
@@ -44,7 +47,7 @@ export class ReplayedPath extends LoggedPath {
       const result = recover(this.disk, loader);
       assert.ok("ok" in result, JSON.stringify(result));
     }
-    // What a replay leaves behind of hashes that were emptied goes with what has expired.
+    // A replay leaves emptied hashes as expired keys, so sweep them.
     for (const shard of access.store.shards) access.store.sweepAll(shard, nowMs);
     return stateOf(access, null);
   }

@@ -1,4 +1,4 @@
-// A directory in memory whose files are plain bytes, for tests that break them one by one; it never fails.
+// An in-memory directory of plain byte arrays, for tests that corrupt files. It never fails.
 import type { Disk, DiskFile } from "../../../src/wal/disk/disk_interface.ts";
 
 export class ByteDisk implements Disk {
@@ -53,7 +53,7 @@ export class ByteDisk implements Disk {
 
 class ByteFile implements DiskFile {
   #spare = new Uint8Array(0);
-  /** Its bytes, which a rename takes along. */
+  /** The file's contents, which survive a rename. */
   #bytes: Uint8Array;
 
   constructor(readonly files: Map<string, Uint8Array>, readonly name: string) {

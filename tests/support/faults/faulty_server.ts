@@ -1,5 +1,4 @@
-// The real server with a worker that has one fault, for tests of how it ends: main and worker are the
-// product's own, only the file that worker threads start from is another. It must not serve otherwise.
+// The real server with `faulty_worker.ts` as its worker entry point, for tests of fatal errors.
 
 const FAULTY_WORKER = new URL("./faulty_worker.ts", import.meta.url);
 const RealWorker = globalThis.Worker;

@@ -1,5 +1,5 @@
-// The server's worker with faults in place of rare commands: LOLWUT throws in its handler, FLUSHALL within the store, and
-// FLUSHDB throws in a timer, so outside of any command. The rest is as in the product.
+// The real worker with injected faults. LOLWUT throws in its handler, FLUSHALL inside the store,
+// and FLUSHDB in a timer, outside any command.
 
 import { COMMANDS } from "../../../src/commands/table.ts";
 import { beginMutation } from "../../../src/store/mutation.ts";

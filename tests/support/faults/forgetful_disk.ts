@@ -1,4 +1,4 @@
-// A directory in memory for logs that nobody reads: what is written to a file is gone.
+// An in-memory directory that discards all writes, for WALs that are never read.
 import type { DiskFile } from "../../../src/wal/disk/disk_interface.ts";
 import { ByteDisk } from "./byte_disk.ts";
 

@@ -1,4 +1,4 @@
-// A directory in memory that takes so many bytes and no more; of its files it knows the sizes alone.
+// An in-memory directory with limited capacity. It tracks only the sizes of its files.
 import type { Disk, DiskFile } from "../../../src/wal/disk/disk_interface.ts";
 
 export class FullDisk implements Disk {

@@ -1,23 +1,27 @@
-// A directory in memory that stops, fails, and after a power cut forgets or reorders what was not synced.
+// An in-memory directory that simulates crashes, I/O errors and power cuts.
 //
-// The rules are those a log may count on, no kinder: a file's sync makes its bytes and length durable, not its
-// name; names are durable after the directory's sync. Of what was not synced a power cut keeps any part: single
-// sectors of a write, later writes without earlier ones, names without the removal of others.
+// It guarantees only what POSIX does. Syncing a file makes its bytes and length durable, but not
+// its name, which needs a sync of the directory. A power cut keeps any subset of the unsynced
+// changes: single sectors of a write, later writes without earlier ones, and new names without the
+// removal of old ones.
 
 import type { Disk, DiskFile } from "../../../src/wal/disk/disk_interface.ts";
 import type { Random } from "../store/store_access.ts";
 
-/** The process was killed at this operation. As a mistake, it ends the loops that outlive any error of a disk. */
+/**
+ * The process was killed at this operation. It is a RangeError so that loops that survive disk
+ * errors do not catch it.
+ */
 export class Stopped extends RangeError {}
 
-/** Power cuts tear writes here; real sectors are longer, and smaller ones tear more. */
+/** The unit of torn writes. It is smaller than real sectors, to tear more often. */
 const SECTOR_BYTES = 64;
 
 type Change =
   | { readonly at: number; readonly bytes: Uint8Array }
   | { readonly sizeBytes: number };
 
-/** A file by itself, whatever its name: what is on disk, and what was done to it since. */
+/** A file apart from its name: its durable contents, and the changes since. */
 class Inode {
   synced = new Uint8Array(0);
   unsynced: Change[] = [];
@@ -48,7 +52,7 @@ function renamed(names: Map<string, Inode>, change: NameChange): void {
   if ("made" in change) names.set(change.made, change.inode);
   else if ("removed" in change) names.delete(change.removed);
   else {
-    // A directory holds names and inodes: another file that has the old name is not meant.
+    // Do not remove another file that has taken the old name.
     if (names.get(change.from) === change.inode) names.delete(change.from);
     names.set(change.to, change.inode);
   }
@@ -66,11 +70,11 @@ export type Operation =
 
 export class SimulatedDisk implements Disk {
   readonly path = "/simulated";
-  /** Operations that change something, so far. */
+  /** The number of mutating operations so far. */
   operations = 0;
-  /** The process is killed as it calls this one: a write may have happened in part. */
+  /** The number of the operation at which the process is killed. A write may then be partial. */
   stopAt = Infinity;
-  /** Gives an error to throw instead of doing it; `doneBytes`: so much of a write is done before. */
+  /** Returns an error to inject, or null. `doneBytes` of a write succeed before it. */
   fault: (operation: Operation, name: string) => { error: Error; doneBytes?: number } | null = () =>
     null;
   #names = new Map<string, Inode>();
@@ -120,14 +124,17 @@ export class SimulatedDisk implements Disk {
     this.#nameChanges = [];
   }
 
-  /** The process is gone, the system is not: everything is there, and what was not synced still is not. */
+  /** Simulates a process crash. All data remains, and unsynced data stays unsynced. */
   restart(): void {
     this.stopAt = Infinity;
     this.operations = 0;
     this.fault = () => null;
   }
 
-  /** The directory as a power cut leaves it; `keptOfTen`: how much of what was not synced survives, in tenths. */
+  /**
+   * Returns the directory after a power cut. Each unsynced change survives with probability
+   * `keptOfTen` / 10.
+   */
   afterPowerCut(random: Random, keptOfTen: number): SimulatedDisk {
     const isKept = () => random.below(10) < keptOfTen;
     const names = new Map(this.#syncedNames);
@@ -147,7 +154,7 @@ export class SimulatedDisk implements Disk {
     return disk;
   }
 
-  /** A file's bytes, to look at or to change behind everybody's back. */
+  /** Returns a file's bytes, to inspect or corrupt. */
   bytesOf(name: string): Uint8Array {
     return this.#of(name).current;
   }
@@ -186,7 +193,7 @@ class SimulatedFile implements DiskFile {
     this.#check();
     const fault = this.disk.begin("write", this.name);
     const isStopped = this.disk.operations >= this.disk.stopAt;
-    // Killed within a write: half of it has happened.
+    // A kill during a write leaves half of it.
     const doneBytes = isStopped
       ? bytes.length >> 1
       : fault?.doneBytes ?? (fault === null ? bytes.length : 0);

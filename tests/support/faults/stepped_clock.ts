@@ -1,18 +1,18 @@
-// Puts this thread's clock back by an hour, at a moment that all threads of a process read from the same file.
+// Steps this thread's clock back by an hour, at a time that all threads read from one file.
 
 export const STEP_MS = 3_600_000;
-/** From the writing of the file to the step: each thread has looked by then, or looks before it tells a later time. */
+/** The delay from writing the file to the step, within which every thread notices it. */
 const NOTICE_MS = 1000;
 const LOOK_MS = 100;
 
-/** Puts back the clocks that go by the file, a second from now. */
+/** Schedules the step for a second from now. */
 export function stepSoon(path: string): void {
   Deno.writeTextFileSync(`${path}.new`, String(Date.now() + NOTICE_MS));
-  // Nobody reads half a number.
+  // The rename keeps readers from seeing a partial number.
   Deno.renameSync(`${path}.new`, path);
 }
 
-/** From the moment in the file on, by the clock as it is now, `Date.now()` gives an hour less. */
+/** Makes `Date.now()` return an hour less from the time in the file on. */
 export function stepClock(path: string): void {
   const now = Date.now;
   let atMs = Infinity, lookedAtMs = 0;

@@ -1,10 +1,9 @@
-// The real server on a machine whose clock is put back by an hour when a test says so: main and threads are the product's
-// own, each with a `Date.now` that jumps at the same moment. It must not serve otherwise.
+// The real server with a clock that a test can step back by an hour, in all threads at once.
 import { stepClock } from "./stepped_clock.ts";
 
 const STEPPED_WORKER = new URL("./stepped_worker.ts", import.meta.url);
 const RealWorker = globalThis.Worker;
-/** See `stepSoon()`: beside the directory of data. */
+/** The file for `stepSoon()`, next to the data directory. */
 const stepPath = `${Deno.args[Deno.args.indexOf("--data-dir") + 1]}.step`;
 
 globalThis.Worker = class extends RealWorker {

@@ -1,5 +1,5 @@
-// A stand-in for the server in the launcher's own tests: answers every line with PONG or with what
-// MAYFLY_ANSWER says, ends on SIGTERM with the code of MAYFLY_EXIT_CODE. It knows no protocol.
+// A fake server for the launcher's own tests. It answers every line with PONG or MAYFLY_ANSWER, and
+// exits on SIGTERM with MAYFLY_EXIT_CODE.
 
 const portAt = Deno.args.indexOf("--port") + 1;
 const answer = Deno.env.get("MAYFLY_ANSWER") ?? "+PONG";

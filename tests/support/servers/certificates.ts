@@ -1,17 +1,17 @@
-// Certificates for tests of TLS, made by openssl: an authority, and one for localhost that comes from it.
+// Generates TLS test certificates with openssl: a CA, and a localhost certificate signed by it.
 import assert from "node:assert/strict";
 
 const NEW_KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
 const EXTENSIONS = "subjectAltName=DNS:localhost,IP:127.0.0.1\nbasicConstraints=CA:FALSE\n";
 
-/** Makes `ca.pem`, `cert.pem` and `key.pem` in the folder. */
+/** Creates `ca.pem`, `cert.pem` and `key.pem` in the folder. */
 export async function makeCertificates(folder: string): Promise<void> {
   const authority = ["-keyout", "ca.key", "-out", "ca.pem", "-days", "2", "-subj", "/CN=ca"];
   await openssl(folder, ["req", "-x509", ...NEW_KEY, ...authority]);
   await renewCertificate(folder);
 }
 
-/** Puts another certificate, with another key, in the place of the one for localhost. */
+/** Replaces the localhost certificate and its key. */
 export async function renewCertificate(folder: string): Promise<void> {
   await Deno.writeTextFile(`${folder}/extensions`, EXTENSIONS);
   const request = ["-keyout", "next.key", "-out", "next.csr", "-subj", "/CN=localhost"];

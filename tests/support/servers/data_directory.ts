@@ -1,11 +1,11 @@
-// A temporary data directory for servers with a log, and the whole state of one to compare.
+// A temporary data directory, and a dump of a server's whole state for comparisons.
 import { connect, plain, type RespClient } from "../clients/resp_client.ts";
 
 /** Removed when it goes out of scope. */
 export class DataDirectory {
   readonly path = Deno.makeTempDirSync({ prefix: "mayfly-data-" });
 
-  /** Flags of a server that keeps its entries here. */
+  /** Returns the flags of a server that persists here. */
   flags(fsync: "always" | "interval" | "never"): string[] {
     return ["--persistence", "on", "--data-dir", this.path, "--fsync", fsync];
   }
@@ -16,15 +16,15 @@ export class DataDirectory {
 }
 
 /**
- * Every entry of every database: number, key, serialized value, moment of expiry (−1: none); of a hash, whose order may
- * be another after a start, the same for each field; sorted.
+ * Returns a sorted line for every key of every database: number, key, DUMP payload and expiry time
+ * (-1 for none). Hashes get a line per field, because a restart may reorder them.
  */
 export async function wholeState(port: number): Promise<string[]> {
   using client = await connect(port);
   return await stateBy(client);
 }
 
-/** As `wholeState()`, by a client that is connected. */
+/** Like `wholeState()`, over an open connection. */
 export async function stateBy(client: Pick<RespClient, "command">): Promise<string[]> {
   const lines: string[] = [];
   for (let database = 0; database < 16; database++) {

@@ -1,5 +1,6 @@
-// The loads of the memory envelope test: the largest inputs of each entry path, and clients that misbehave.
-// A feature that lets clients allocate memory adds a row. Any reply is acceptable, errors and disconnections included.
+// The loads of the memory envelope test: the largest inputs of each entry path, and clients that
+// misbehave. A feature that lets clients allocate memory adds a row. Any reply is acceptable,
+// errors and disconnections included.
 import { type Argument, connect, encodeCommand, type RespClient } from "../clients/resp_client.ts";
 import type { RunningServer } from "./server.ts";
 
@@ -43,7 +44,10 @@ function sendAll(
     })));
 }
 
-/** That many clients send `request` and read nothing, while another one runs `meanwhile` or waits for its turn. */
+/**
+ * That many clients send `request` and read nothing, while another one runs `meanwhile` or waits
+ * for its turn.
+ */
 function stall(
   server: RunningServer,
   count: number,

@@ -1,31 +1,31 @@
-// Ports for the servers of tests, chosen before they listen. Files of tests run side by side, and two mayflies on one port would
+// Allocates ports for test servers. Test files run in parallel, and two mayflies on one port would
 // share its clients.
 
 import { tmpdir } from "node:os";
 
 /** One per user, because another user's folder would not be writable. */
 const CLAIMS_FOLDER = `${tmpdir()}/mayfly_test_ports_${Deno.uid() ?? 0}`;
-/** Far longer than a server takes until it listens. */
+/** Far longer than a server takes to start listening. */
 const CLAIM_MS = 120_000;
-/** Below those that the system gives away: until a server listens, any connection of a client could take its port. */
+/** Below the ephemeral range, where any outgoing connection could take the port first. */
 const PORTS = { first: 10_000, count: 20_000 };
 
-/** A port of this machine on which nobody listens, and that no other test was given within two minutes. */
+/** Returns a free local port that no other test has claimed within two minutes. */
 export function freePort(): number {
   return freePortBase(1);
 }
 
-/** The first of so many such ports in a row, for what takes a range of them. */
+/** Returns the first of `count` consecutive such ports. */
 export function freePortBase(count: number): number {
   Deno.mkdirSync(CLAIMS_FOLDER, { recursive: true });
   for (;;) {
     const base = PORTS.first + Math.floor(Math.random() * PORTS.count);
-    // The first try ends old claims, so the second one finds what is really free.
+    // The first attempt removes expired claims, so the second one finds what is really free.
     if (claimRow(base, count) || claimRow(base, count)) return base;
   }
 }
 
-/** All of them or, if one is taken, none: what stays claimed without use would be missing to others. */
+/** Claims all the ports or none, so that a failed attempt does not block other tests. */
 function claimRow(base: number, count: number): boolean {
   const claimed: string[] = [];
   for (let port = base; port < base + count; port++) {
@@ -46,7 +46,7 @@ function isFree(port: number): boolean {
   }
 }
 
-/** A folder can be made by one test alone. */
+/** Creating a directory is atomic, so only one test succeeds. */
 function claim(path: string): boolean {
   try {
     Deno.mkdirSync(path);

@@ -1,4 +1,5 @@
-// The names under which a server reports its metrics, with all optional parts of a standalone server in use.
+// The names under which a server reports its metrics, with all optional parts of a standalone
+// server in use.
 import { connect, plain } from "../clients/resp_client.ts";
 import { until } from "../polling.ts";
 import { type ServerOptions, startServer } from "./server.ts";

@@ -1,4 +1,5 @@
-// Starts nats-servers with JetStream for tests: one, or a cluster of three, on free ports with directories of their own.
+// Starts nats-servers with JetStream for tests: one, or a cluster of three, on free ports with
+// directories of their own.
 import { connect } from "@nats-io/transport-node";
 import { NatsErrorLog } from "../../../src/cluster/nats/error_log.ts";
 import { GroupStreams } from "../../../src/cluster/nats/group_streams.ts";

@@ -4,7 +4,9 @@ import { until } from "../polling.ts";
 import { freePort } from "./free_port.ts";
 import { ask } from "./node_group.ts";
 
-/** Starts `primaries` nodes with equal shares of the slots, and `replicas` replicas of the first. */
+/**
+ * Starts `primaries` nodes with equal shares of the slots, and `replicas` replicas of the first.
+ */
 export async function startRedisCluster(primaries: number, replicas = 0, program = "redis-server") {
   const directory = await Deno.makeTempDir({ prefix: "mayfly-redis-cluster-" });
   const nodes = Array.from({ length: primaries + replicas }, () => {

@@ -1,4 +1,5 @@
-// How tests start mayfly: with the flags of `deno task serve`, and under the test runner with its bundle.
+// How tests start mayfly: with the flags of `deno task serve`, and under the test runner with its
+// bundle.
 import { ROOT, runtimeFlags } from "../../../tools/build/runtime_flags.ts";
 import { SOURCE_ENTRY, TEST_ENTRY_VARIABLE } from "../../../tools/build/server_entry.ts";
 

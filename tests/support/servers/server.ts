@@ -1,5 +1,5 @@
-// Starts the real server as a process of its own, with the permissions of the `serve` task, on a
-// free port, and ends it. It must not know what the server answers, except that it answers PING.
+// Starts and stops the real server as a separate process, on free ports and with the permissions of
+// the `serve` task.
 
 import { freePort } from "./free_port.ts";
 import { connect, plain } from "../clients/resp_client.ts";
@@ -14,23 +14,26 @@ const START_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 20_000;
 const PROBE_TIMEOUT_MS = 1_000;
 const PROBE_PAUSE_MS = 20;
-/** Another process may take the free port between our look and the server's bind. */
+/** Another process may take the free port before the server binds it. */
 const PORT_TRIES_MAX = 3;
-/** Says how servers reach the runtime, not what they are to be: the gate runs some tests both ways. */
+/** These variables select the I/O path, which the gate varies for some tests. */
 const INHERITED = ["MAYFLY_PUBLIC_RUNTIME", "MAYFLY_IO"];
-/** Per stream; beyond it the oldest text goes. */
+/** The output kept per stream. Older text is dropped. */
 const OUTPUT_CHARS_MAX = 1 << 20;
 
 export interface ServerOptions {
   /** Added after `--port`, `--persistence off` and `--http-port`; a later flag wins. */
   readonly flags?: readonly string[];
-  /** Added to this process's environment less its own `MAYFLY_*` variables, except those in INHERITED. */
+  /**
+   * Added to this process's environment less its own `MAYFLY_*` variables, except those in
+   * INHERITED.
+   */
   readonly env?: Readonly<Record<string, string>>;
   /** `--workers`. */
   readonly workers?: number;
   /** A port instead of a free one. */
   readonly port?: number;
-  /** Where to knock; the server's own default hosts hold 127.0.0.1. */
+  /** The address to connect to. The default is 127.0.0.1. */
   readonly hostname?: string;
   /** Main module, for the launcher's own tests. */
   readonly mainPath?: string;
@@ -52,8 +55,8 @@ export interface Output {
 }
 
 /**
- * Starts a server and waits, at most 60 s, until it answers PING with anything but LOADING.
- * Throws with the server's output where it ends or stays silent.
+ * Starts a server and waits up to 60 s until it answers PING with anything but LOADING. Throws with
+ * the server's output if it exits or stays silent.
  */
 export async function startServer(options: ServerOptions = {}): Promise<RunningServer> {
   for (let attempt = 1;; attempt++) {
@@ -77,8 +80,8 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningS
 }
 
 /**
- * Runs the executable to its end, for flags that make it print or refuse: `runMayfly(["--help"])`.
- * After `timeoutMs` it is killed and this throws with the output.
+ * Runs the executable until it exits, as in `runMayfly(["--help"])`. After `timeoutMs` it is
+ * killed, and this throws with the output.
  */
 export async function runMayfly(
   args: readonly string[],
@@ -98,14 +101,14 @@ export async function runMayfly(
   );
 }
 
-/** A server that answered. Use with `await using server = await startServer()`. */
+/** A server that is ready. Use with `await using server = await startServer()`. */
 export class RunningServer {
   readonly port: number;
   /** Free when the server was started. */
   readonly httpPort: number;
   readonly pid: number;
   readonly #process: MayflyProcess;
-  /** Whether the test itself asked how the server ended. */
+  /** Whether the test has checked the server's exit itself. */
   #exitSeen = false;
 
   constructor(process: MayflyProcess, port: number, httpPort: number) {
@@ -143,7 +146,7 @@ export class RunningServer {
     await this.#process.exit;
   }
 
-  /** Waits for the server to end by itself, for SHUTDOWN and for faults; gives the exit code. */
+  /** Waits for the server to exit by itself, after SHUTDOWN or a fault. Returns the exit code. */
   async exit(timeoutMs: number): Promise<number> {
     this.#exitSeen = true;
     const code = await this.#process.exitWithin(timeoutMs);
@@ -156,14 +159,14 @@ export class RunningServer {
     );
   }
 
-  /** What the server printed so far, the last 1 MiB of each stream; whole once it has ended. */
+  /** Returns the last 1 MiB of each output stream. It is complete once the server has exited. */
   output(): Output {
     return this.#process.output();
   }
 
   /**
-   * Stops the server, unless the test did. Throws where it ended by itself with nobody asking, or
-   * with a code other than 0: a server that dies must not pass unseen.
+   * Stops the server, unless the test has. Throws if it had exited unexpectedly or exits with a
+   * nonzero code, so that a crash cannot go unnoticed.
    */
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#exitSeen) return;
@@ -172,7 +175,7 @@ export class RunningServer {
     const code = await this.stop();
     if (code !== 0) {
       const { stderr } = this.output();
-      // Where the test has failed too, the runner prints neither this error nor that one.
+      // If the test has failed too, the runner prints neither error.
       console.error(
         `The server ended with exit code ${code}; its last lines:\n${stderr.slice(-3000)}`,
       );
@@ -181,7 +184,7 @@ export class RunningServer {
   }
 }
 
-/** The process with its output; knows no port and no protocol. */
+/** The child process and its output. */
 class MayflyProcess {
   readonly pid: number;
   /** Resolves once the process has ended and its output is read to the end. */
@@ -212,7 +215,7 @@ class MayflyProcess {
       ],
       cwd: ROOT,
       clearEnv: true,
-      // Any free port for HTTP: many servers run beside each other.
+      // HTTP takes any free port, because many servers run in parallel.
       env: {
         ...Object.fromEntries(inherited),
         NO_COLOR: "1",
@@ -250,7 +253,7 @@ class MayflyProcess {
     try {
       this.#child.kill(name);
     } catch (error) {
-      // It ended a moment ago and `exit` is about to tell.
+      // It has just exited, and `exit` is about to resolve.
       if (!(error instanceof TypeError || error instanceof Deno.errors.NotFound)) throw error;
     }
   }
@@ -277,7 +280,7 @@ class MayflyProcess {
   }
 }
 
-/** Null once the server answers, else what went wrong. */
+/** Returns null once the server answers, or else the problem. */
 async function untilReady(
   server: RunningServer,
   process: MayflyProcess,

@@ -1,11 +1,10 @@
-// What a running server tells of itself through INFO and STATS, and waiting with a bound until its
-// numbers, or anything else, are as a test wants them. It must not know what any number should be.
+// Reads a running server's INFO and STATS.
 
 import assert from "node:assert/strict";
 import { plain, type RespClient } from "../clients/resp_client.ts";
 import { until } from "../polling.ts";
 
-/** INFO as name and value; numbers are read with `number()`. */
+/** The fields of INFO, by name. */
 export class ServerInfo {
   readonly #values: ReadonlyMap<string, string>;
 
@@ -17,7 +16,7 @@ export class ServerInfo {
     }));
   }
 
-  /** Throws where INFO has no such line: a test must not compare with nothing. */
+  /** Throws if the field is missing, so that a test cannot compare against nothing. */
   text(name: string): string {
     const value = this.#values.get(name);
     assert.notEqual(value, undefined, `INFO has no line ${name}`);
@@ -51,7 +50,9 @@ export async function readStats(client: RespClient): Promise<Record<string, unkn
   return JSON.parse(plain(await client.command("STATS")) as string);
 }
 
-/** Waits until a number of INFO is `expected`, for what the server lets go of a moment later. */
+/**
+ * Waits until a numeric INFO field is `expected`, for resources that are released asynchronously.
+ */
 export async function untilInfo(
   client: RespClient,
   name: string,

@@ -1,4 +1,4 @@
-// The timer that Linux runs for a socket of this machine, as /proc/net/tcp shows it.
+// Reads a local socket's kernel timer from /proc/net/tcp.
 
 export interface SocketTimer {
   readonly isKeepalive: boolean;
@@ -8,7 +8,7 @@ export interface SocketTimer {
 const KEEPALIVE = "02";
 const TICKS_PER_SECOND = 100;
 
-/** Of the socket at 127.0.0.1 with these ports; throws if there is none. */
+/** Returns the timer of the socket on 127.0.0.1 with these ports. Throws if there is none. */
 export function socketTimer(port: number, peerPort: number): SocketTimer {
   const address = (each: number) => `0100007F:${each.toString(16).toUpperCase().padStart(4, "0")}`;
   const lines = Deno.readTextFileSync("/proc/net/tcp").split("\n");

@@ -1,4 +1,4 @@
-// A thread that says what time it is, when it is asked.
+// A thread that reports its clock on request.
 const scope = globalThis as unknown as {
   onmessage: () => void;
   postMessage(times: { readonly steadyMs: number; readonly wallMs: number }): void;

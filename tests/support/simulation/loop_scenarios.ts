@@ -1,4 +1,5 @@
-// What a native event loop must do. Run as a program with the name of a back end; prints a line per passed scenario.
+// What a native event loop must do. Run as a program with the name of a back end; prints a line per
+// passed scenario.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { REPLY_CHUNKS_KEPT_MAX } from "../../../src/limits.ts";
@@ -66,7 +67,10 @@ function startThread(code: string): Worker {
   return new Worker(url, { type: "module" });
 }
 
-/** The median of how much longer than `expectedMs` an action takes while the loop blocks. One slice is 100 ms. */
+/**
+ * The median of how much longer than `expectedMs` an action takes while the loop blocks. One slice
+ * is 100 ms.
+ */
 async function medianDelayMs(each: Pair, expectedMs: number, action: () => Promise<unknown>) {
   const delays: number[] = [];
   for (let i = 0; i < 9; i++) {
@@ -199,7 +203,8 @@ export const SCENARIOS: Readonly<Record<string, (loop: EventLoop) => Promise<voi
       await client.write(Uint8Array.of(i));
       assert.deepEqual([...await fromClient(each, 1)], [i]);
       assert.deepEqual([...await readAll((into) => socket.read(into), 1)], [i]);
-      // Both are still queued when the socket is closed, and the next one is accepted before they settle.
+      // Both are still queued when the socket is closed, and the next one is accepted before they
+      // settle.
       socket.read(new Uint8Array(1)).catch(() => {});
       socket.write(Uint8Array.of(255)).catch(() => {});
       socket.close();

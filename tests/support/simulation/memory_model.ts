@@ -1,7 +1,8 @@
 // Enumerates the orders in which a processor may perform the memory accesses of two threads.
 //
-// Armv8 and x86-64 are both multi-copy atomic, so every execution is an interleaving in which each thread keeps only the
-// orders that its architecture guarantees. Dependencies between accesses are ignored, which allows more than hardware does.
+// Armv8 and x86-64 are both multi-copy atomic, so every execution is an interleaving in which each
+// thread keeps only the orders that its architecture guarantees. Dependencies between accesses are
+// ignored, which allows more than hardware does.
 
 export interface Access {
   readonly kind: "load" | "store" | "update";
@@ -10,10 +11,16 @@ export interface Access {
   readonly isAtomic: boolean;
 }
 
-/** `arm64-lse` performs an update as one instruction, `arm64` as a load-acquire followed by a store-release. */
+/**
+ * `arm64-lse` performs an update as one instruction, `arm64` as a load-acquire followed by a
+ * store-release.
+ */
 export type Processor = "x86-64" | "arm64" | "arm64-lse";
 
-/** For each load of a location by a thread, in program order: how many stores to it had been performed. */
+/**
+ * For each load of a location by a thread, in program order: how many stores to it had been
+ * performed.
+ */
 export type Observed = (thread: number, location: string) => number[];
 
 interface Step extends Access {

@@ -1,9 +1,11 @@
-// Records the shared-memory accesses that real code performs. It replaces the typed arrays and Atomics of its process,
-// so it has to be imported first, and only by a process of its own.
+// Records the shared-memory accesses that real code performs. It replaces the typed arrays and
+// Atomics of its process, so it has to be imported first, and only by a process of its own.
 import type { Access } from "./memory_model.ts";
 
 export interface TracedAccess extends Access {
-  /** The lines of `runtime/seqlock.ts` that led to the access; empty if it was performed elsewhere. */
+  /**
+   * The lines of `runtime/seqlock.ts` that led to the access; empty if it was performed elsewhere.
+   */
   readonly helperLines: string;
   /** The line that performed it, or called the helper. */
   readonly caller: string;
@@ -95,7 +97,9 @@ export function label(name: string, access: () => unknown, matches = (_: Access)
   labels.set(found!.location, name);
 }
 
-/** The accesses of `run` that matter for ordering: those to named locations, and all atomic ones. */
+/**
+ * The accesses of `run` that matter for ordering: those to named locations, and all atomic ones.
+ */
 export function trace(thread: number, run: () => unknown): TracedAccess[] {
   return rawTrace(run)
     .filter(({ location, isAtomic }) => isAtomic || labels.has(location))

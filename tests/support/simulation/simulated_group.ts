@@ -1,7 +1,8 @@
-// Nodes of one group on a simulated log, with a model of their memory: each change is a number, in the order of memory.
+// A simulated shard group on a simulated replication log. A node's data is modelled as a list of
+// numbered changes.
 //
-// The nodes run the cluster's own code; what a real node does with ring and store is played here. All states that nodes
-// come to are compared: two that have counted the same record hold the same.
+// The nodes run the real `GroupMember`, and only the ring and the store are simulated. Any two
+// nodes that have committed the same record must hold the same data.
 import assert from "node:assert/strict";
 import {
   type Batch,
@@ -30,7 +31,7 @@ const COPY_MS = 300;
 
 interface Snapshot {
   readonly changes: readonly number[];
-  /** Null: those of whoever loads it. */
+  /** If null, the loading node keeps its own. */
   readonly records: readonly CommittedRecord[] | null;
 }
 
@@ -40,13 +41,13 @@ export class SimulatedGroup {
   readonly nodes: SimulatedNode[];
   /** Snapshots that every node can load, by name. */
   readonly kept = new Map<string, Snapshot>();
-  /** By the number of a node: what it held before it was one. */
+  /** Each node's data from before it joined the cluster, by node number. */
   readonly directories = new Map<number, readonly number[]>();
-  /** Changes that a client was told of as accepted, in that order. */
+  /** The changes that were acknowledged to clients, in order. */
   readonly acknowledged: number[] = [];
-  /** By the record that counted last: what memory held. */
+  /** The data after each committed record. */
   readonly #states = new Map<string, string>();
-  /** False: nodes load only what the log and its latest snapshot hold. */
+  /** If false, nodes load only from the log and its latest snapshot. */
   loadsFromPeers = true;
   #changes = 0;
   #wrong: unknown = null;
@@ -65,13 +66,13 @@ export class SimulatedGroup {
     }
   }
 
-  /** Lets time pass; throws what went wrong meanwhile. */
+  /** Advances time, and throws any error that occurred meanwhile. */
   async run(ms: number): Promise<void> {
     await this.time.runTo(this.time.nowMs + ms);
     if (this.#wrong !== null) throw this.#wrong;
   }
 
-  /** Whether one node leads, and all hold the same. */
+  /** Whether there is one primary, and all nodes hold the same data. */
   get isSettled(): boolean {
     const { nodes } = this, primary = nodes.find(({ leads }) => leads);
     return primary !== undefined &&
@@ -82,14 +83,16 @@ export class SimulatedGroup {
   }
 
   /**
-   * Whether all nodes have counted a record. One that has not may have a claim for the log's beginning under way, and a log
-   * that is emptied just then takes it.
+   * Whether all nodes have committed a record. Otherwise a claim for an empty log may be in flight,
+   * and would succeed if the log were wiped just then.
    */
   get isBegun(): boolean {
     return this.nodes.every(({ member }) => member.last.sequence > 0);
   }
 
-  /** Whether the only primary holds every acknowledged change, and no node is rebuilding the log. */
+  /**
+   * Whether the only primary holds every acknowledged change, and no node is rebuilding the log.
+   */
   get isLed(): boolean {
     const primaries = this.nodes.filter(({ canAnswer }) => canAnswer),
       last = this.acknowledged.at(-1)!;
@@ -103,7 +106,7 @@ export class SimulatedGroup {
     return ++this.#changes;
   }
 
-  /** The node ends without a word, and another one without memory takes its place. */
+  /** Crashes the node, and replaces it with an empty one. */
   restart(index: number): void {
     const { run } = this.nodes[index]!;
     this.nodes[index]!.hasEnded = true;
@@ -117,7 +120,7 @@ export class SimulatedGroup {
     if (primary >= 0 && hasGap) this.trim(primary);
   }
 
-  /** Does what the manual tells an operator to. Returns whether any node was waiting for one. */
+  /** Applies the manual's recovery steps. Returns whether any node was waiting for an operator. */
   operate(): boolean {
     const waiting = this.nodes.filter(({ member, nowMs }) => member.obstacle(nowMs) !== null);
     if (this.nodes.some(({ leads }) => leads)) {
@@ -126,7 +129,7 @@ export class SimulatedGroup {
     return waiting.length > 0;
   }
 
-  /** Keeps what a replica holds, and removes from the log what that covers. */
+  /** Snapshots a replica, and trims the log up to that snapshot. */
   trim(index: number): void {
     const node = this.nodes[index]!, { sequence, number, epoch } = node.member.last;
     const bytes = this.log.at(sequence), batch = bytes === null ? null : decodeBatch(bytes);
@@ -151,14 +154,14 @@ export class SimulatedNode implements StateActions {
   readonly members = new Membership();
   readonly link: SimulatedLogLink;
   hasEnded = false;
-  /** What memory holds, and how much of it was accepted. */
+  /** The changes in memory, and how many of them are committed. */
   changes: number[] = [];
   accepted = 0;
   leads = false;
-  /** Up to where the batch that was sent last goes; null: it was accepted. */
+  /** The end of the batch in flight, or null if there is none. */
   #sentTo: number | null = null;
   #sentAtMs = -Infinity;
-  /** This node's clock begins anywhere, and is up to a twentieth too fast or too slow. */
+  /** Each clock has an arbitrary origin, and runs up to 5 % fast or slow. */
   readonly #rate: number;
   readonly #beganMs: number;
 
@@ -177,7 +180,7 @@ export class SimulatedNode implements StateActions {
       state: this,
       randomId: () => BigInt(random.below(2 ** 32)) * 2n ** 31n + BigInt(random.below(2 ** 31)),
     });
-    // Behind a promise an error would end the test without its seed.
+    // An error inside a promise would end the test without reporting its seed.
     const hear = (run: () => void) => {
       if (!this.hasEnded) group.watch(run);
     };
@@ -202,7 +205,7 @@ export class SimulatedNode implements StateActions {
     return this.leads && this.nowMs < this.member.leaseEndsAtMs;
   }
 
-  /** A client changes something; who leads may take it whether it reaches the log or not. */
+  /** Simulates a client's write. A primary accepts it even if it cannot reach the log. */
   change(): void {
     if (this.leads) this.changes.push(this.group.newChange());
   }
@@ -211,7 +214,8 @@ export class SimulatedNode implements StateActions {
     return { changes: this.changes.slice(0, this.accepted), records: this.member.records };
   }
 
-  // ---- what the member asks for ---------------------------------------------------------------------
+  // ---- callbacks of the member
+  // ----------------------------------------------------------------------
 
   apply(_sequence: number, { bytes, start, end }: Batch): void {
     assert.ok(!this.leads && this.accepted === this.changes.length);
@@ -273,7 +277,7 @@ export class SimulatedNode implements StateActions {
       }));
   }
 
-  /** Offers the group what this node held before, where there is no record yet. */
+  /** Offers this node's earlier data to a group whose log is empty. */
   #beginWithDirectory(): boolean {
     const { log, directories, kept } = this.group, held = directories.get(this.index);
     if (held === undefined || this.link.isCut || log.inspect(0).last > 0) return false;
@@ -300,7 +304,8 @@ export class SimulatedNode implements StateActions {
       : kept.get("latest") ?? null;
   }
 
-  // ---- the node's own rounds ------------------------------------------------------------------------
+  // ---- periodic work
+  // --------------------------------------------------------------------------------
 
   #tick(): void {
     if (this.hasEnded) return;

@@ -1,6 +1,6 @@
-// A group's log in memory, with everything that a real one may do: answers that are lost or late, appends that arrive
-// twice or long after nobody waits for them, conditions that were looked at too early, servers that are behind, and an end
-// that is lost. All of it comes from a seed and happens in simulated time.
+// An in-memory replication log with seeded faults, in simulated time: lost or late replies,
+// duplicated or delayed appends, conditions that are checked too early, lagging servers, and a lost
+// tail.
 import {
   type LogInfo,
   type LogReader,
@@ -12,14 +12,14 @@ import {
 import type { SimulatedTime } from "./simulated_time.ts";
 import type { Random } from "../store/store_access.ts";
 
-/** How often things go wrong, each from 0 to 1. */
+/** The probability of each fault. */
 export interface LogFaults {
   readonly lost: number;
   readonly late: number;
   readonly repeated: number;
   /** A record is appended though its condition does not hold. */
   readonly outOfPlace: number;
-  /** A look is answered by a server that lacks the newest records. */
+  /** A read is answered by a server that lacks the newest records. */
   readonly behind: number;
 }
 
@@ -27,11 +27,11 @@ export const NO_FAULTS: LogFaults = { lost: 0, late: 0, repeated: 0, outOfPlace:
 
 const ANSWER_MS = 800;
 const LATE_MS = 8000;
-/** Until a reader notices that it is cut off. */
+/** The time that a reader takes to notice that it is cut off. */
 const NOTICE_MS = 1000;
 
 export class SimulatedGroupLog {
-  /** Whether it takes records and answers; readers are not interrupted. */
+  /** Whether it accepts appends and requests. Readers are not interrupted either way. */
   isUp = true;
   faults: LogFaults = NO_FAULTS;
   #first = 1;
@@ -67,7 +67,7 @@ export class SimulatedGroupLog {
     return null;
   }
 
-  /** What the log's leader does with an append that has arrived. */
+  /** Handles an append as the stream's leader would. */
   take(expected: number, bytes: Uint8Array): number {
     if (expected !== this.last && !this.happens(this.faults.outOfPlace)) return REFUSED;
     this.#records.push(bytes);
@@ -102,7 +102,7 @@ export class SimulatedGroupLog {
     for (const link of this.#links) link.interrupt();
   }
 
-  /** Removes what is before a sequence. */
+  /** Removes the records before a sequence. */
   trim(first: number): void {
     const count = Math.min(first - this.#first, this.#records.length);
     if (count <= 0) return;
@@ -112,19 +112,19 @@ export class SimulatedGroupLog {
 
   /** The newest records are gone. Some readers are interrupted, and others do not notice. */
   loseEnd(count: number): void {
-    // What a snapshot covers has been on all disks for long.
+    // Records that a snapshot covers were synced long ago.
     const kept = this.#first > 1 ? 1 : 0;
     this.#records.length = Math.max(kept, this.#records.length - count);
     for (const link of this.#links) if (this.random.below(4) > 0) link.interrupt();
   }
 }
 
-/** One node's way to the log. */
+/** One node's connection to the log. */
 export class SimulatedLogLink implements ReplicationLog {
   readonly #log: SimulatedGroupLog;
   readonly #readings = new Set<SimulatedReading>();
   #isCut = false;
-  /** A node that is paused hears nothing before. */
+  /** A paused node receives nothing before this time. */
   pausedToMs = 0;
 
   constructor(log: SimulatedGroupLog) {
@@ -144,7 +144,7 @@ export class SimulatedLogLink implements ReplicationLog {
     const log = this.#log, { faults, time } = log;
     return this.#ask(UNKNOWN, (answer) => {
       const arrive = () => {
-        // A late one finds its way when the node is no longer cut off.
+        // A delayed append gets through if the node is no longer cut off.
         if (log.isUp && !this.#isCut) answer(log.take(expected, bytes));
       };
       if (!log.happens(faults.lost)) time.after(this.#travelMs(), arrive);
@@ -172,7 +172,7 @@ export class SimulatedLogLink implements ReplicationLog {
     this.#readings.delete(reading);
   }
 
-  /** There may be more to read. */
+  /** Delivers any new records. */
   wake(): void {
     for (const reading of this.#readings) this.#deliver(reading);
   }
@@ -182,7 +182,7 @@ export class SimulatedLogLink implements ReplicationLog {
     this.#readings.clear();
   }
 
-  /** Runs once the node hears. */
+  /** Runs `run` once the node is not paused. */
   hear(run: () => void): void {
     const waitMs = this.pausedToMs - this.#log.time.nowMs;
     if (waitMs > 0) this.#log.time.after(waitMs, () => this.hear(run));
@@ -194,7 +194,7 @@ export class SimulatedLogLink implements ReplicationLog {
     return this.#log.happens(faults.late) ? random.below(LATE_MS) : 1 + random.below(4);
   }
 
-  /** The answer, unless it is lost or too late: then what stands for none. */
+  /** Resolves with the answer, or with `none` if it is lost or late. */
   #ask<Answer>(none: Answer, ask: (answer: (value: Answer) => void) => void): Promise<Answer> {
     const log = this.#log, { time } = log;
     return new Promise((resolve) => {
@@ -206,7 +206,7 @@ export class SimulatedLogLink implements ReplicationLog {
     });
   }
 
-  /** One record after the other is on its way to each reader. */
+  /** Each reader has one record in flight at a time. */
   #deliver(reading: SimulatedReading): void {
     if (reading.isBusy || this.#isCut || !this.#log.isUp) return;
     const record = this.#log.from(reading.from);

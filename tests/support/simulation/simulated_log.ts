@@ -1,8 +1,8 @@
-// Store, ring and the loops of the log's threads on a simulated disk, in one thread, with a model of what they hold.
+// A single-threaded simulation of the store, the ring and the WAL threads on a simulated disk.
 //
-// Commands are random entries, fields of hashes, removals, expiries, groups and flushes; the model keeps the state after each
-// group, by its sequence, so that whatever a crash leaves can be compared. It knows no server. Longer than most files,
-// because the model is changed where its command is made.
+// It runs random writes, hash changes, deletions, expiries, transactions and flushes. A model keeps
+// the state after each WAL record, so that the result of any crash can be checked. The file is long
+// because each command's model is next to its generator.
 
 import assert from "node:assert/strict";
 import { cleanUp } from "../../../src/wal/recovery/clean_up.ts";
@@ -36,25 +36,25 @@ import { type HashField, type HashFields, nameRange, StoreHashes } from "../stor
 type Model = ReadonlyMap<string, string>;
 
 const KEYS = Array.from({ length: 12 }, (_, i) => `key:${i}`);
-/** What a replay leaves of a hash whose last field it removes: one that expired long ago. */
+/** A replay leaves an emptied hash as a key that expired at this time. */
 const GONE_MS = 1;
-/** So many fields lie in one piece; with more a hash gets a directory. */
+/** A hash of this many fields fits one segment. A larger one gets a directory. */
 const FEW_FIELDS = 20;
 const MANY_FIELDS = 300;
 const RING_BYTES = 1024 * 1024;
 const GROUP_BYTES_MAX = 200_000;
-/** Small enough that a few commands begin a new one. */
+/** Small enough that a few commands start a new segment. */
 const SEGMENT_BYTES_MAX = 3000;
 const SPARE_BYTES = 4096;
 const POLICIES = [FSYNC_ALWAYS, FSYNC_ALWAYS, FSYNC_INTERVAL, FSYNC_NEVER];
 const INTERVAL_MS = 20;
 /** Longer than the WAL and snapshot threads wait before they try a failed disk again. */
 const HEAL_MS = 5000;
-/** More than an answer takes. */
+/** More iterations than any request takes. */
 const TURNS_MAX = 100;
 const SERVER_ID = new Uint8Array(16).fill(7);
 
-/** What has been promised so far: the state after each group, and up to which one is on disk. */
+/** The durability guarantees so far: the state after each record, and the last synced record. */
 export class Promises {
   readonly models = new Map<number, Model>([[0, new Map()]]);
   last = 0;
@@ -66,15 +66,15 @@ export class SimulatedLog {
   readonly #writer: LogWriter;
   readonly #loop: WriterLoop;
   readonly #compactor: WalCompactor;
-  /** A worker's, which writes to the same segments. */
+  /** A worker's writer, which appends to the same segments. */
   readonly #inPlace: InPlaceWriter;
   readonly #recorder: EffectRecorder;
   readonly #hashes: StoreHashes;
-  /** Groups whose sync is not known yet: their sequences, and where they end in the ring. */
+  /** Records that are not known to be synced: their sequences, and their ends in the ring. */
   #open: { sequence: number; cursor: number }[] = [];
   #count = 0;
   #nowMs = 0;
-  /** What a test found wrong within a loop, which may take it for an error of the disk. */
+  /** An assertion failure inside a loop, which might mistake it for a disk error. */
   #wrong: unknown = null;
 
   private constructor(
@@ -124,7 +124,10 @@ export class SimulatedLog {
     });
   }
 
-  /** Starts as the server does: recovers, cleans up, begins a segment. Throws unless what is found was promised. */
+  /**
+   * Recovers, cleans up and starts a segment, as the server does. Throws if the state breaks a
+   * guarantee.
+   */
   static start(
     disk: SimulatedDisk,
     random: Random,
@@ -132,7 +135,7 @@ export class SimulatedLog {
     access: StoreAccess,
   ): SimulatedLog {
     const nextSequence = check(disk, promises, access, (found) => cleanUp(disk, found));
-    // What was lost is not promised any more.
+    // Lost records are no longer expected.
     for (const sequence of promises.models.keys()) {
       if (sequence >= nextSequence) promises.models.delete(sequence);
     }
@@ -170,7 +173,7 @@ export class SimulatedLog {
     this.#lookBack();
   }
 
-  /** Stops the log's thread. */
+  /** Stops the WAL thread. */
   close(): void {
     this.#waitDone(REQUEST_STOP, this.ring.request(REQUEST_STOP));
     assert.ok(this.#loop.hasEnded);
@@ -183,7 +186,7 @@ export class SimulatedLog {
     }
   }
 
-  /** One turn of the log's thread. */
+  /** One iteration of the WAL thread. */
   #turn(): void {
     const { ring, promises } = this, wasWorking = ring.state === LOG_WORKING;
     this.#loop.step();
@@ -192,7 +195,7 @@ export class SimulatedLog {
       if (ring.state !== LOG_WORKING) {
         const last = this.#writer.sequence - 1;
         if (last === promises.last && !wasWorking) return;
-        // All that is in memory counts once a snapshot stands.
+        // A completed snapshot makes everything in memory durable.
         promises.last = last;
         promises.models.set(promises.last, stateOf(this.access));
         this.#open = [];
@@ -211,7 +214,7 @@ export class SimulatedLog {
     return true;
   }
 
-  /** What a worker does whose replies wait. */
+  /** Writes the WAL as a worker does while its replies wait. */
   #writeInPlace(): void {
     if (this.random.below(4) === 0) this.#inPlace.closeOldSegment();
     const before = this.ring.head, isWritten = this.#inPlace.write();
@@ -230,14 +233,14 @@ export class SimulatedLog {
     }
   }
 
-  /** Throws what a loop has taken for an error of the disk. */
+  /** Rethrows an assertion failure that a loop has mistaken for a disk error. */
   #lookBack(): void {
     this.noteSynced();
     if (this.#wrong !== null) throw this.#wrong;
     if (this.disk.operations >= this.disk.stopAt) throw new Stopped();
   }
 
-  /** A random command, as one group; refused while the log has failed. */
+  /** Runs a random command as one record, unless the WAL has failed. */
   command(): void {
     if (this.ring.state !== LOG_WORKING) return;
     const { access, random } = this, recorder = this.#recorder;
@@ -274,7 +277,9 @@ export class SimulatedLog {
     this.#recorder.put(access.shardOf(range).number, range);
   }
 
-  /** What commands on fields do: a hash that is made is told whole, one that loses its last field is removed. */
+  /**
+   * Changes fields as commands do: a new hash is logged whole, and an emptied one as a deletion.
+   */
   #changeHash(name: string): void {
     const { access, random } = this, hashes = this.#hashes, recorder = this.#recorder;
     const key = access.key(name), shard = access.shardOf(key).number, old = hashes.get(key);
@@ -342,11 +347,15 @@ export class SimulatedLog {
 }
 
 export function openSmallStore(): StoreAccess {
-  // Few shards: the runtime does not count shared memory, so thousands of stores are collected late.
+  // Few shards: the runtime does not count shared memory, so thousands of stores are collected
+  // late.
   return openStore({ shardCount: 2, maxmemoryBytes: 4 * 2 ** 20, maxValueBytes: 2 ** 17 });
 }
 
-/** Recovers into the store, which is emptied before, and throws unless that is a state that was promised; changes nothing by itself. */
+/**
+ * Recovers into the emptied store, without changing the disk. Throws if the state breaks a
+ * guarantee.
+ */
 export function check(
   disk: SimulatedDisk,
   promises: Promises,
@@ -385,7 +394,7 @@ function textOf(value: Uint8Array | null): string | null {
   return value === null ? null : new TextDecoder().decode(value);
 }
 
-/** Null: nothing that will not have gone by the end. */
+/** Returns null if every field expires before the end. */
 function textOfFields(fields: HashFields): string | null {
   const lines: string[] = [];
   for (const [name, { value, expiresAtMs }] of fields) {

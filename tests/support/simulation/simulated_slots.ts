@@ -1,7 +1,8 @@
-// Groups that move slots to each other, each with a model of its log and memory: one key for each slot.
+// Simulated shard groups that migrate slots, with one key per slot.
 //
-// The primaries run the cluster's own code. A group's log takes what its primary sends, in that order; who was deposed finds
-// out when it is refused. Keys hold the number of the write that made them.
+// The primaries run the real migration code. A group's log accepts its primary's records in order,
+// and a deposed primary finds out when it is rejected. A key's value is the number of its last
+// write.
 import assert from "node:assert/strict";
 import { slotsOf } from "../../../src/bytes/slots.ts";
 import {
@@ -33,7 +34,7 @@ type Entry = { readonly values: Values } | { readonly record: SlotRecord };
 
 /** What clients know of a slot's key. */
 interface Known {
-  /** The last write that was acknowledged, and all that have removed the key since. */
+  /** The last acknowledged write, and the deletions since. */
   acknowledged: number;
   removals: number[];
 }
@@ -42,7 +43,7 @@ export class SimulatedSlots {
   readonly time = new SimulatedTime();
   readonly groups: SlotGroup[];
   readonly known: Known[];
-  /** Shares in a hundred of messages that are lost, and that come again late. */
+  /** The percentages of messages that are lost, and that are duplicated late. */
   lost = 0;
   late = 0;
   #writes = 0;
@@ -52,7 +53,7 @@ export class SimulatedSlots {
     this.groups = Array.from({ length: groupCount }, (_, i) => new SlotGroup(this, i + 1));
   }
 
-  /** The one primary that serves the slot, null where nobody does. */
+  /** Returns the only primary that serves the slot, or null. */
   serving(slot: number): SlotNode | null {
     const serving = this.groups.map(({ primary }) => primary).filter((node) => node.serves(slot));
     assert.ok(serving.length <= 1, `slot ${slot} is served by ${serving.length} groups`);
@@ -79,7 +80,7 @@ export class SimulatedSlots {
     primary.lose();
   }
 
-  /** A client reads what is there, and never what is older than it was told of. */
+  /** Simulates a read, which must never be older than an acknowledged write. */
   read(slot: number): void {
     const node = this.serving(slot);
     if (node === null) return;
@@ -103,14 +104,17 @@ export class SlotGroup {
     this.primary = new SlotNode(this);
   }
 
-  /** Another node leads, with what the log holds; the old one finds out later, or is gone. */
+  /** Fails over to a node with the log's state. The old primary crashes, or finds out later. */
   replace(isGone: boolean): void {
     this.primary.hasEnded = isGone;
     this.#former = isGone ? null : this.primary;
     this.primary = new SlotNode(this);
   }
 
-  /** Who gets a message for the group's primary: now and then one that was deposed and does not know it. */
+  /**
+   * The receiver of a message for the primary. Sometimes that is a deposed one that does not know
+   * yet.
+   */
   get answering(): SlotNode {
     return this.#former !== null && this.all.random.below(3) === 0 ? this.#former : this.primary;
   }
@@ -200,20 +204,20 @@ export class SlotNode {
     return (state === SLOT_OWNED || state === SLOT_OFFERED) && !this.#held.has(slot);
   }
 
-  /** As a person asks for it; the ledger refuses what does not fit. */
+  /** Offers slots as an operator would. The slot table rejects an invalid offer. */
   offer(record: SlotRecord): void {
     if (!SlotTable.from(this.slotTable.entries).apply(record)) return;
     void this.#append({ record });
   }
 
-  /** Changes memory at once; gives whether the log has taken that. */
+  /** Changes memory immediately. Resolves with whether the log accepted the change. */
   change(values: Values): Promise<boolean> {
     this.#store(values);
     for (const { changed } of this.#copies) for (const slot of values.keys()) changed.add(slot);
     return this.#append({ values });
   }
 
-  /** All keys were removed, also those that are on their way here. */
+  /** Handles a flush, which also removes the keys that are being imported. */
   lose(): void {
     const coming = new Set([...this.#imports].flatMap(({ slots }) => [...slotsOf(slots)]));
     for (const current of this.#imports) current.isValid = false;
@@ -257,7 +261,7 @@ export class SlotNode {
     };
   }
 
-  /** The log takes entries of who leads, in the order in which they were sent. */
+  /** The log accepts only the current primary's entries, in the order in which they were sent. */
   #append(entry: Entry): Promise<boolean> {
     const { all: { time, random } } = this.group;
     const atMs = Math.max(this.#lastAppendMs, time.nowMs + 1 + random.below(APPEND_MS));

@@ -1,7 +1,6 @@
-// Time that passes as fast as a test can run: events in the order of their moments, and between two of them all that
-// promises have to do.
+// Simulated time. Events run in time order, and pending promises settle between them.
 
-/** Awaits in a row that any event of a test may lead to. */
+/** The longest chain of awaits that one event may cause. */
 const PROMISE_DEPTH = 8;
 
 interface Event {
@@ -13,7 +12,7 @@ interface Event {
 export class SimulatedTime {
   nowMs = 0;
   #count = 0;
-  /** A heap: no event is later than those below it. */
+  /** A min-heap by time. */
   readonly #events: Event[] = [];
 
   after(ms: number, run: () => void): void {

@@ -1,9 +1,9 @@
-// A shard's memory that shows where a reader leaves it, or stores into it.
+// Wraps a shard's memory to detect out-of-bounds reads and any writes by readers.
 import type { Shard } from "../../../src/store/store.ts";
 
 type Words = Int32Array | Float64Array | Uint8Array | Uint16Array;
 
-/** The same array, but an index outside of it throws (as it is, it would only be slow for good). */
+/** Returns a proxy that throws on an out-of-bounds index, which would otherwise only deoptimize. */
 function guarded<T extends Words>(array: T, what: string, isWritable: boolean): T {
   const check = (property: string | symbol) => {
     if (typeof property === "symbol" || !/^[-\d.eE+]+$|^NaN$/.test(property)) return;
@@ -26,7 +26,10 @@ function guarded<T extends Words>(array: T, what: string, isWritable: boolean): 
   });
 }
 
-/** Puts guards in the place of the shard's views: reading outside of them throws, and storing anywhere but in clocks. */
+/**
+ * Replaces the shard's views with proxies that throw on out-of-bounds reads, and on writes other
+ * than to access clocks.
+ */
 export function guard(shard: Shard): void {
   Object.assign(shard, {
     buckets: guarded(shard.buckets, "buckets", false),
@@ -38,7 +41,10 @@ export function guard(shard: Shard): void {
   });
 }
 
-/** Zeroes about half of the 4 KiB pages among the first `count` words, as releasing them to the system does. */
+/**
+ * Zeroes about half of the 4 KiB pages among the first `count` words, as releasing them to the
+ * system does.
+ */
 export function zeroPages(words: Int32Array, count: number, below: (n: number) => number): void {
   for (let at = 0; at < count; at += 1024) if (below(2) === 0) words.fill(0, at, at + 1024);
 }

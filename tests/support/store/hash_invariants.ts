@@ -1,6 +1,7 @@
-// What must hold of one hash in shared memory: segments word by word, the directory, its counts, parts and moments.
+// The invariants of a hash in shared memory: segments, directory, counts, parts and expiry times.
 //
-// It decodes the words itself and trusts no counter; only the keyed hash of names and the table of classes are the store's own.
+// It decodes the words itself and trusts no counter. It shares only the name hash and the size
+// classes with the store.
 import { Buffer } from "node:buffer";
 import * as L from "../../../src/store/layout.ts";
 import type { Shard, Store } from "../../../src/store/store.ts";
@@ -12,17 +13,20 @@ import {
   slotUnits,
 } from "./long_invariants.ts";
 
-/** A name or value outside its segment: the field's name, the length, and what refers to it. */
+/** Receives a name or value outside its segment: the field's name, the length and the reference. */
 type Outside = (name: Uint8Array, lengthBytes: number, value: number) => void;
 
-/** What a hash came to: fields, words of entries and slots, the earliest moment that a field expires, 0 for none. */
+/** A hash's totals: fields, words of entries and slots, and the earliest field expiry time or 0. */
 export interface HashCensus {
   fields: number;
   words: number;
   earliestMs: number;
 }
 
-/** Throws if the segment at word `base`, `capacity` words long, is not sound; `name()` is called with each name, `outside()` for each name or value elsewhere. */
+/**
+ * Throws if the segment of `capacity` words at `base` is corrupt. Calls `name()` for each name, and
+ * `outside()` for each name or value that is stored outside.
+ */
 export function checkSegment(
   store: Store,
   shard: Shard,
@@ -92,7 +96,7 @@ export function checkSegment(
       throw new Error(`${at}: ${valueBytes} bytes in the segment`);
     }
     const words = word - first + padded / 4 + Math.ceil(valueBytes / 4);
-    // One without name and value takes no words, and lies nowhere if nothing lies behind it.
+    // An entry with an empty name and value takes no words, so its offset may be 0.
     if (place < 1 && words > 0) throw new Error(`${at}: at ${place} of ${heap}`);
     live += words;
     for (let i = 0; i < words; i++) {
@@ -106,8 +110,8 @@ export function checkSegment(
 }
 
 /**
- * Throws if the hash that `ref` refers to is not sound. `claim` is called with each of its parts, and throws for one that
- * is not live or is another's; `claimBlock` likewise with the first page of each block.
+ * Throws if the hash at `ref` is corrupt. Calls `claim` for each part, and `claimBlock` for the
+ * first page of each block. Both throw if it is dead or has another owner.
  */
 export function checkHash(
   store: Store,

@@ -1,6 +1,6 @@
-// A hash of the store as tests use it, with a Map beside it: each operation is done to both, and compared.
+// A hash in the store together with a Map as its model. Each operation is applied to both.
 //
-// It takes the lock, makes, links and removes the hash as commands do; it knows no protocol.
+// It locks, creates, links and deletes the hash as commands do.
 import assert from "node:assert/strict";
 import { joinPieces } from "../../../src/bytes/piecewise_bytes.ts";
 import { entries, type Hash, record, TYPE_HASH } from "../../../src/store/store.ts";
@@ -22,7 +22,9 @@ export class HashModel {
     this.hash = access.store.createHash();
   }
 
-  /** Opens the hash for a change, expired fields removed, and runs `change`; then a hash without fields goes. */
+  /**
+   * Opens the hash, removes expired fields and runs `change`. Deletes the hash if it is then empty.
+   */
   #change(nowMs: number, change: (exists: boolean) => void): void {
     const { store } = this.access, key = this.access.key(this.name, this.database);
     const shard = store.shardOf(key.hash), hash = this.hash;
@@ -49,9 +51,9 @@ export class HashModel {
   }
 
   #isMade = false;
-  /** Its fields lay in the order of their hashes once, and do so still when it is small again. */
+  /** A hash that was once large keeps its fields in hash order, even after shrinking. */
   #wasLarge = false;
-  /** Nothing in the model expires before. */
+  /** A lower bound on the model's expiry times. */
   #expiresAtMs = Infinity;
 
   #expire(nowMs: number): void {
@@ -63,7 +65,7 @@ export class HashModel {
     }
   }
 
-  /** Whether there was memory for it; if not, nothing may have changed. */
+  /** Returns false if out of memory, in which case nothing may have changed. */
   set(field: Uint8Array, value: Uint8Array, expiresAtMs: number, nowMs = 0): boolean {
     let result = -1;
     this.#change(nowMs, (exists) => {
@@ -125,14 +127,17 @@ export class HashModel {
     if (expiresAtMs !== 0) this.#expiresAtMs = Math.min(this.#expiresAtMs, expiresAtMs);
   }
 
-  /** What the model holds at a moment. */
+  /** Returns the model's fields that have not expired at `nowMs`. */
   live(nowMs: number): [string, ModelField][] {
     return [...this.fields].filter(([, { expiresAtMs }]) =>
       expiresAtMs === 0 || expiresAtMs > nowMs
     );
   }
 
-  /** Reads everything, by name and by walking, and compares; `isOrdered`: a hash that was never large in the order of insertion. */
+  /**
+   * Compares the hash with the model, by lookup and by scan. With `isOrdered`, a hash that was
+   * never large must be in insertion order.
+   */
   compare(nowMs: number, isOrdered = false): void {
     const { store } = this.access, key = this.access.key(this.name, this.database);
     const shard = store.shardOf(key.hash), hash = this.hash, live = this.live(nowMs);

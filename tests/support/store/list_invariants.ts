@@ -1,4 +1,4 @@
-// What must hold of one list in shared memory: its segments byte by byte, the tree, and what is stored outside.
+// The invariants of a list in shared memory: its segments, its tree and its outside elements.
 import { fail } from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";
 import * as N from "../../../src/store/ordered/node.ts";
@@ -11,10 +11,10 @@ import { checkTree } from "./tree_invariants.ts";
 
 const HEAD_BYTES = 16;
 
-/** An element that is stored outside: its length, and what refers to it. */
+/** Receives an element that is stored outside: its length and its reference. */
 type Outside = (lengthBytes: number, value: number) => void;
 
-/** Throws if the segment at byte `base` is not sound; gives the numbers of its elements, in order. */
+/** Returns the element numbers of the segment at byte `base`, in order. Throws if it is corrupt. */
 function readNumbers(
   { view }: Shard,
   base: number,
@@ -75,7 +75,7 @@ export function checkList(
           units += Math.ceil(bytes / L.PAGE_BYTES) * L.PAGE_UNITS;
         } else units += checkLongValue(shard, value, bytes, keyHash, leaf, where, claim);
       });
-      // Seeks go by it, but to the first leaf.
+      // Seeks use this key, except for the first leaf.
       const firstKey = keyOf(shard, valueStart / 4, leaf), isFirst = numbers.length === 0;
       if (!isFirst && !(firstKey <= found[0] && firstKey > numbers[numbers.length - 1])) {
         fail(`${where}: leaf ${leaf} begins with ${found[0]}, the tree says ${firstKey}`);

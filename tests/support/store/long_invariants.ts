@@ -1,6 +1,7 @@
-// What must hold of a long value in shared memory: a chain of parts of one size but for the last, linked both ways.
+// The invariants of a long value in shared memory: a doubly linked chain of parts, all but the last
+// of equal size.
 //
-// It decodes the words itself; only the table of classes is the store's own.
+// It decodes the words itself, and shares only the size classes with the store.
 import { joinPieces } from "../../../src/bytes/piecewise_bytes.ts";
 import { CLASS_UNITS, classOfUnits } from "../../../src/store/memory/arena.ts";
 import { valueOf } from "../../../src/store/memory/outside_value.ts";
@@ -11,8 +12,8 @@ const PART_BYTES = L.PAGE_BYTES / 8;
 const HEAD_BYTES = 24;
 
 /**
- * Throws if the long value of `lengthBytes` that begins with `first` is not sound; `claim` is called with each part. Gives
- * the units that a value of this length is counted with.
+ * Throws if the value of `lengthBytes` that starts at part `first` is corrupt. Calls `claim` for
+ * each part. Returns the units that the value is accounted with.
  */
 export function checkLongValue(
   shard: Shard,
@@ -54,7 +55,10 @@ export function checkLongValue(
 /** The longest field name or member that is stored in its segment. */
 export const INLINE_NAME_BYTES = 15_360;
 
-/** Returns the bytes of the outside name with this stub. Throws if the stub's length or hash is wrong. */
+/**
+ * Returns the bytes of the outside name with this stub. Throws if the stub's length or hash is
+ * wrong.
+ */
 export function readStub(store: Store, shard: Shard, stub: number, where: string): Uint8Array {
   const [length, reference, hash] = shard.i32.subarray(stub, stub + 3);
   if (length <= INLINE_NAME_BYTES) {

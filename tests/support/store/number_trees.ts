@@ -1,6 +1,6 @@
-// A type of value that only tests know: numbers in order, in a tree whose leaves are short, so that few of them split it.
+// A test-only value type: ordered numbers in a tree with tiny leaves, so that it splits often.
 //
-// An element is two words, its key and its id; where keys are the same, ids decide. A leaf has its number of elements first.
+// An element is two words, a key and an ID that breaks ties. A leaf starts with its element count.
 import { fail } from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";
 import { AFTER, BEFORE, OrderedTree, type TieBreaker } from "../../../src/store/ordered/tree.ts";
@@ -13,7 +13,7 @@ import { VALUE_CHECKS } from "./store_invariants.ts";
 import { checkTree } from "./tree_invariants.ts";
 
 export const TYPE_NUMBERS = 15;
-/** Elements of a leaf; one that has few is put together with its neighbour. */
+/** A leaf's capacity, and the count at which it is merged with its neighbour. */
 const LEAF_MAX = 12, LEAF_FEW = 4;
 const LEAF_WORDS = 1 + LEAF_MAX * 2;
 
@@ -21,7 +21,7 @@ export type Numbered = readonly [key: number, id: number];
 
 const headOf = (shard: Shard, ref: number) => record.valueStartOf(shard, ref) >>> 2;
 
-/** Makes the type known to this thread's store, and to the checks of invariants. */
+/** Registers the type with this thread's store and with the invariant checks. */
 export function knowNumbers(): void {
   VALUE_TYPES[TYPE_NUMBERS] = {
     freeDescendants: () => 0,
@@ -48,7 +48,9 @@ export class NumberTrees implements TieBreaker {
 
   constructor(readonly access: StoreAccess) {}
 
-  /** Opens the tree of a key; false if there is none. The caller holds a lock, or confirms what it reads. */
+  /**
+   * Opens a key's tree. Returns false if there is none. The caller locks, or validates its reads.
+   */
   open(key: KeyRange): boolean {
     const shard = this.access.shardOf(key), ref = entries.findKey(shard, key);
     if (ref === 0) return false;
@@ -78,7 +80,7 @@ export class NumberTrees implements TieBreaker {
     return this.tree.seek(key, this);
   }
 
-  /** Adds an element that is not there, and makes the tree if need be; false: no memory. */
+  /** Adds a new element, creating the tree if necessary. Returns false if out of memory. */
   add(key: KeyRange, [number, id]: Numbered): boolean {
     const { store } = this.access, shard = this.access.shardOf(key);
     store.lockWrite(shard);
@@ -135,7 +137,7 @@ export class NumberTrees implements TieBreaker {
     return true;
   }
 
-  /** Removes an element; false if it is not there. An empty tree stays. */
+  /** Removes an element. Returns false if it is missing. An empty tree remains. */
   remove(key: KeyRange, [number, id]: Numbered): boolean {
     const { store } = this.access, shard = this.access.shardOf(key);
     store.lockWrite(shard);
@@ -193,7 +195,7 @@ export class NumberTrees implements TieBreaker {
     return [shard.i32[word], shard.i32[word + 1]];
   }
 
-  /** How many elements of the open tree are before this one, without lock too; −1: it is empty. */
+  /** Returns the element's rank in the open tree, or -1 if that is empty. Works without a lock. */
   rank(number: number, id: number): number {
     if (!this.#seek(number, id)) return -1;
     return this.tree.before + Math.min(this.#placeOf(number, id), LEAF_MAX);

@@ -1,9 +1,9 @@
-// Caches written plainly, as the textbooks and papers have them: what the store's policies are measured against.
+// Textbook cache implementations, as references for the store's eviction policies.
 
-/** Gives whether the key was there; it is afterwards. */
+/** Accesses a key, inserting it on a miss. Returns whether it was a hit. */
 export type PlainCache = (key: number) => boolean;
 
-/** Exactly by recency: a Map keeps the order. */
+/** Exact LRU, using a Map's insertion order. */
 export function plainLru(capacity: number): PlainCache {
   const entries = new Map<number, true>();
   return (key) => {
@@ -54,7 +54,7 @@ export function plainSieve(capacity: number): PlainCache {
   };
 }
 
-/** Exactly by how often a key was used since it came, the longest unused first among equals. */
+/** Exact LFU, counting from insertion. Ties evict the least recently used. */
 export function plainLfu(capacity: number): PlainCache {
   const counts = new Map<number, number>(), byCount = new Map<number, Map<number, true>>();
   let least = 1;
@@ -88,12 +88,13 @@ export function plainLfu(capacity: number): PlainCache {
   };
 }
 
-/** As the paper on TinyLFU has it: counts end there, and are halved after so many accesses per entry. */
+/** As in the TinyLFU paper: the counter limit, and the accesses per entry between halvings. */
 const COUNT_MAX = 15, SAMPLE_PER_ENTRY = 10;
 
 /**
- * W-TinyLFU as in Einziger, Friedman and Manes, "TinyLFU: A Highly Efficient Cache Admission Policy", 2017: a window of
- * one in a hundred by recency, a segmented list of which four in five are protected, and exact counts for a sketch.
+ * W-TinyLFU as in Einziger, Friedman and Manes, "TinyLFU: A Highly Efficient Cache Admission
+ * Policy", 2017: a 1 % LRU window, and a segmented LRU that is 80 % protected. Exact counts replace
+ * the sketch.
  */
 export function plainTinyLfu(capacity: number): PlainCache {
   const windowMax = Math.max(1, Math.round(capacity / 100)), mainMax = capacity - windowMax;
@@ -140,7 +141,7 @@ export function plainTinyLfu(capacity: number): PlainCache {
   };
 }
 
-/** The part of a trace's accesses that found their key, from 0 to 1. */
+/** Returns the fraction of a trace's accesses that hit. */
 export function hitRatio(cache: PlainCache, trace: Int32Array): number {
   let hits = 0;
   for (const key of trace) if (cache(key)) hits++;

@@ -1,4 +1,4 @@
-// What must hold of one set in shared memory: whole numbers in order, or a hash whose fields have no values.
+// The invariants of a set in shared memory: sorted integers, or a hash without values.
 import * as L from "../../../src/store/layout.ts";
 import { checkHash } from "./hash_invariants.ts";
 

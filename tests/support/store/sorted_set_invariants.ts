@@ -1,4 +1,5 @@
-// What must hold of one sorted set in shared memory: its segments word by word, both trees, and that they say the same.
+// The invariants of a sorted set in shared memory: its segments, and the agreement of its two
+// trees.
 import { fail } from "node:assert/strict";
 import type { Shard, Store } from "../../../src/store/store.ts";
 import * as L from "../../../src/store/layout.ts";
@@ -17,7 +18,10 @@ interface Scored {
 
 const HEAP_MASK = 0x7ff;
 
-/** Throws if the segment at word `base`, `capacity` words long, is not sound; gives what it holds, in order. */
+/**
+ * Returns the members of the segment of `capacity` words at `base`, in order. Throws if it is
+ * corrupt.
+ */
 export function readSegment(
   store: Store,
   shard: Shard,

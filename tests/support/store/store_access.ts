@@ -1,6 +1,7 @@
-// A store as tests use it: whole keys and values in, whole values out, each call one section of its own.
+// A simple interface to the store for tests, with whole keys and values. Each call takes its own
+// lock.
 //
-// It takes locks, stages blocks and copies as the engine does, without its speed; it knows no protocol.
+// It locks, stages blocks and copies as the engine does, without the optimizations.
 import { copyPieces, fillPieces, joinPieces } from "../../../src/bytes/piecewise_bytes.ts";
 import { decompressValue } from "../../../src/bytes/value_codec.ts";
 import {
@@ -21,7 +22,7 @@ import type { StoreOptions } from "../../../src/store/store_memory.ts";
 
 export type Name = string | Uint8Array;
 
-/** What an entry is stored with. */
+/** The options of a write. */
 export interface PutOptions {
   readonly database?: number;
   readonly expiresAtMs?: number;
@@ -42,7 +43,7 @@ export class StoreAccess {
     const bytes = typeof name === "string" ? new TextEncoder().encode(name) : name;
     const view = new DataView(new ArrayBuffer(bytes.length + 8));
     new Uint8Array(view.buffer).set(bytes, 2);
-    // What lies behind a key in a request is not zero.
+    // In a real request, the bytes after a key are not zero.
     for (let at = bytes.length + 2; at < bytes.length + 8; at++) view.setUint8(at, 0xa5);
     const hash = this.store.hash(view, 2, bytes.length + 2, database);
     return { hash, database, view, start: 2, end: bytes.length + 2 };
@@ -52,7 +53,7 @@ export class StoreAccess {
     return this.store.shardOf(key.hash);
   }
 
-  /** False, and nothing changed, if there is no memory. */
+  /** Returns false, changing nothing, if out of memory. */
   put(name: Name, value: Uint8Array, options: PutOptions = {}): boolean {
     return this.putKey(this.key(name, options.database), value, options);
   }
@@ -77,7 +78,9 @@ export class StoreAccess {
     return made !== 0;
   }
 
-  /** A copy of the value, null if there is none; under the lock, blocks pinned and read outside it. */
+  /**
+   * Returns a copy of the value, or null. A block is pinned under the lock and copied outside it.
+   */
   get(name: Name, nowMs = 0, database = 0): Uint8Array | null {
     return this.getKey(this.key(name, database), nowMs);
   }
@@ -107,7 +110,7 @@ export class StoreAccess {
     return value;
   }
 
-  /** Appends to the value, or makes it; false, and nothing changed, if there is no memory. */
+  /** Appends to the value or creates it. Returns false, changing nothing, if out of memory. */
   append(name: Name, added: Uint8Array, nowMs = 0, database = 0): boolean {
     return this.appendKey(this.key(name, database), added, nowMs);
   }
@@ -137,7 +140,9 @@ export class StoreAccess {
     throw new Error(`a value changed ${APPEND_TRIES_MAX} times under an append`);
   }
 
-  /** Null if the value is not `oldBytes` long outside a block any more: the block has been given back then. */
+  /**
+   * Returns null, having freed the block, if the value has changed its length or form meanwhile.
+   */
   #linkAppended(
     shard: Shard,
     key: KeyRange,
@@ -190,7 +195,7 @@ export class StoreAccess {
   }
 }
 
-/** A store of its own with a hash key that is the same in every run. */
+/** Creates a store with a fixed hash seed. */
 export function openStore(options: Partial<StoreOptions> = {}): StoreAccess {
   return new StoreAccess(createStoreMemory({
     maxmemoryBytes: 16 * 2 ** 20,
@@ -212,7 +217,7 @@ export interface Random {
   bytes(n: number): Uint8Array;
 }
 
-/** Random numbers that a seed repeats (mulberry32). */
+/** Returns a seeded random generator (mulberry32). */
 export function randomFrom(seed: number): Random {
   let state = seed | 0;
   const next = () => {

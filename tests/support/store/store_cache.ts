@@ -1,4 +1,4 @@
-// The store as a cache of a fixed number of entries: what the plain caches are compared with, by the same traces.
+// The store as a cache with a fixed number of keys, for comparison with the textbook caches.
 import {
   clockKindOf,
   EVICTION_POLICIES,
@@ -16,7 +16,7 @@ export interface StoreCache {
   readonly access: StoreAccess;
 }
 
-/** A store of four shards that lets one entry go for each that comes beyond `capacity`. */
+/** Returns a store of four shards that evicts one key for each insertion beyond `capacity`. */
 export function storeCache(
   policy: EvictionPolicy,
   capacity: number,

@@ -1,4 +1,4 @@
-// Hashes of a store as tests use them: whole fields in, whole hashes out, each call one section of its own.
+// A simple interface to the store's hashes for tests. Each call takes its own lock.
 import {
   entries,
   type Hash,
@@ -11,14 +11,14 @@ import {
 import { valueOf } from "./hash_model.ts";
 import { type StoreAccess, valueRange } from "./store_access.ts";
 
-/** A field as tests tell it; its name is text. */
+/** A field, with its name as text. */
 export interface HashField {
   readonly name: string;
   readonly value: Uint8Array;
   readonly expiresAtMs: number;
 }
 
-/** By name, in the order in which the hash gives them. */
+/** A hash's fields by name, in scan order. */
 export type HashFields = Map<string, { readonly value: Uint8Array; readonly expiresAtMs: number }>;
 
 export class StoreHashes {
@@ -29,7 +29,7 @@ export class StoreHashes {
     this.#hash = access.store.createHash();
   }
 
-  /** Gives the key a hash of these fields in the place of whatever it had; false: no memory. */
+  /** Replaces the key's value with a hash of these fields. Returns false if out of memory. */
   put(key: KeyRange, fields: readonly HashField[], expiresAtMs = 0): boolean {
     return this.#changing(key, (shard) => {
       const hash = this.#hash;
@@ -44,7 +44,7 @@ export class StoreHashes {
     });
   }
 
-  /** Sets fields of a hash that is there; false: no memory for one of them. */
+  /** Sets fields of an existing hash. Returns false if out of memory. */
   set(key: KeyRange, fields: readonly HashField[]): boolean {
     return this.#changing(key, (shard) => {
       this.#openForWrite(shard, key);
@@ -52,7 +52,9 @@ export class StoreHashes {
     });
   }
 
-  /** Removes fields of a hash that is there; the entry as well if none is left. Gives how many are left. */
+  /**
+   * Removes fields of an existing hash, and the key if none remain. Returns the remaining count.
+   */
   remove(key: KeyRange, names: readonly string[]): number {
     return this.#changing(key, (shard) => {
       const hash = this.#hash;
@@ -67,7 +69,7 @@ export class StoreHashes {
     });
   }
 
-  /** Sets when a field of a hash that is there expires, 0 for never; whether there is such a field. */
+  /** Sets a field's expiry time, where 0 means none. Returns whether the field exists. */
   expire(key: KeyRange, name: string, expiresAtMs: number): boolean {
     return this.#changing(key, (shard) => {
       this.#openForWrite(shard, key);
@@ -76,7 +78,9 @@ export class StoreHashes {
     });
   }
 
-  /** All fields, with those that have expired by `nowMs` left out (0: with them); null if the key has no hash. */
+  /**
+   * Returns the fields that have not expired at `nowMs` (all for 0), or null if there is no hash.
+   */
   get(key: KeyRange, nowMs = 0): HashFields | null {
     const { access: { store } } = this, shard = store.shardOf(key.hash), hash = this.#hash;
     store.lockRead(shard);
@@ -127,7 +131,7 @@ export class StoreHashes {
   }
 }
 
-/** A field's name as it lies in a request. */
+/** Returns a field name as a range, as in a request. */
 export function nameRange(name: string): { view: DataView; start: number; end: number } {
   return valueRange(new TextEncoder().encode(name));
 }

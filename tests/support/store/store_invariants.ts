@@ -1,8 +1,8 @@
-// What must hold of a store's shared memory when nobody uses it, looked up word by word.
+// The invariants of an idle store's shared memory, checked word by word.
 //
-// It reads the layout itself and trusts no counter: what is counted here is compared with what the store
-// counted. It must not use the functions that it checks, but for the table of classes and the hash.
-// Longer than most files, because pages, slots, blocks and index are checked against each other.
+// It decodes the layout itself, and compares its own counts with the store's counters. It shares
+// only the size classes and the hash function with the code that it checks. The file is long
+// because pages, slots, blocks and index are checked against each other.
 import { DATABASE_COUNT } from "../../../src/limits.ts";
 import { CLASS_UNITS, classOfUnits } from "../../../src/store/memory/arena.ts";
 import * as L from "../../../src/store/layout.ts";
@@ -16,7 +16,7 @@ import { checkSortedSet } from "./sorted_set_invariants.ts";
 import { checkStream } from "./stream_invariants.ts";
 import { checkString } from "./string_invariants.ts";
 
-/** Where the bytes of all arenas are, pages that were never used included. Units: bytes, counts. */
+/** A breakdown of the bytes of all arenas, including pages that were never used. */
 export interface StoreCensus {
   entries: number;
   /** Fields of all hashes, and elements of other values. */
@@ -32,16 +32,16 @@ export interface StoreCensus {
   slabPages: number;
   stagedBlocks: number;
   deadBlocks: number;
-  /** Blocks that only the log holds, and those that only clients do. */
+  /** Blocks that only the WAL holds, and those that only clients hold. */
   logBytes: number;
   clientBytes: number;
-  /** Blocks that the log has yet to write, those of entries included. */
+  /** Blocks that the WAL has yet to write, including those that keys refer to. */
   unwrittenBytes: number;
   chainBucketsMax: number;
   indexBytes: number;
 }
 
-/** By type, what checks the values that are more than the bytes of their record; a test adds those of its own types. */
+/** The check for each type with parts outside its record. Tests register their own types here. */
 export const VALUE_CHECKS: Map<number, typeof checkHash> = new Map([
   [L.TYPE_STRING, checkString],
   [L.TYPE_HASH, checkHash],
@@ -52,7 +52,10 @@ export const VALUE_CHECKS: Map<number, typeof checkHash> = new Map([
   [L.TYPE_JSON, checkString],
 ]);
 
-/** Throws an Error that names shard, place and numbers if anything is wrong; else says what it found. */
+/**
+ * Returns the store's census. Throws an error with the shard, location and numbers of any
+ * violation.
+ */
 export function checkInvariants(store: Store): StoreCensus {
   const census: StoreCensus = {
     entries: 0,
@@ -73,7 +76,7 @@ export function checkInvariants(store: Store): StoreCensus {
     indexBytes: 0,
   };
   let units = 0;
-  // What removed values have left is freed first: then no slot may be without an owner.
+  // Finish lazy freeing first, so that every slot must have an owner.
   for (const shard of store.shards) while (lazyFreeStep(shard, 1000) > 0);
   const pages = new PageCheck(store.shards[0].banks);
   for (const shard of store.shards) {
@@ -113,15 +116,18 @@ export function checkInvariants(store: Store): StoreCensus {
   return census;
 }
 
-/** What a page was found to be; each is one thing only, and one shard's. */
+/** The uses of a page. Each page has one use and one shard. */
 const FREE = 0, SLAB = 1, BLOCK = 2;
 
 /** All pages of all banks, whatever shards have them. */
 class PageCheck {
   readonly #banks: Banks;
-  /** By page: what it was found to be. */
+  /** The use found for each page. */
   readonly kinds: Uint8Array;
-  /** By bank and unit of the arena: 1 where a live record begins, 2 once an index entry refers to it. */
+  /**
+   * By bank and unit of the arena: 1 where a live record begins, 2 once an index entry refers to
+   * it.
+   */
   readonly records: readonly Uint8Array[];
 
   constructor(banks: Banks) {
@@ -145,13 +151,13 @@ class PageCheck {
     this.kinds[page] = kind;
   }
 
-  /** To be called once all shards have named their pages; gives the bytes of all pages that can be used. */
+  /** Call once all shards have claimed their pages. Returns the bytes of all usable pages. */
   checkAll(census: StoreCensus): number {
     const { count, pageShift, pages } = this.#banks, perBank = 1 << pageShift;
     for (let bank = 0; bank < count; bank++) {
       const touched = this.#banks.touchedOf(bank);
       let used = 0;
-      // The last page of a bank is none.
+      // A bank's last page is not usable.
       for (let own = 0; own < perBank - 1; own++) {
         const page = (bank << pageShift) + own;
         if (this.kinds[page] !== FREE) {
@@ -269,7 +275,7 @@ class ShardCheck {
     this.census.slabPages += this.#slabs.length;
   }
 
-  /** Gives the units of free slots. */
+  /** Returns the units of free slots. */
   #checkSlab(page: number, sizeClass: number): number {
     this.#own(page, SLAB, "slab");
     const size = CLASS_UNITS[sizeClass], where = `page ${page} of class ${sizeClass}`;
@@ -313,7 +319,7 @@ class ShardCheck {
     const isCompressed = isString && flags === L.FLAG_COMPRESSED;
     const isBlock = isString && flags === L.FLAG_BLOCK;
     const isReferring = isBlock || isString && flags === L.FLAG_PARTS;
-    // At most one says where a value is.
+    // At most one flag may describe where the value is stored.
     const isKnown = type === L.TYPE_PART || flags === 0 || flags === L.FLAG_PARTS ||
       isCompressed || isBlock;
     if (!isKnown) this.#fail(`${where}: flags ${flags}`);
@@ -342,7 +348,7 @@ class ShardCheck {
     this.#records[ref] = 1;
   }
 
-  /** A value refers to the block that begins with a page, and no other does. */
+  /** Claims the block that starts at `page`, which only one value may refer to. */
   #claimBlock(page: number, valueBytes: number, where: string): void {
     const pageCount = Math.ceil(valueBytes / L.PAGE_BYTES);
     const isLinked = page >= 0 && page < this.#kinds.length &&
@@ -356,7 +362,7 @@ class ShardCheck {
     this.#blocks.set(page, true);
   }
 
-  /** Gives the pins. */
+  /** Returns the pin count. */
   #checkBlock(first: number): number {
     const where = `block of page ${first}`, state = this.#meta(first, L.PAGE_SLOTS);
     const pins = this.#meta(first, L.PAGE_PINS), logPins = this.#meta(first, L.PAGE_WAL_PINS);
@@ -547,7 +553,7 @@ class ShardCheck {
     }
   }
 
-  /** No bound is later than what lies below it, and none is left where there are no buckets. */
+  /** Checks that no expiry bound is later than any below it, and that unused buckets have none. */
   #checkBounds(primary: number): void {
     const { bounds, boundsFirst, boundsSecond, boundsThird } = this.shard;
     const used = this.#words[L.BOUNDS_USED];
@@ -584,8 +590,8 @@ class ShardCheck {
 }
 
 /**
- * Whether a word of the bucket region holds access clocks, which readers store into without lock: a late one
- * also where the bucket is no longer in use.
+ * Returns whether a word of the bucket region holds access clocks. Readers write those without a
+ * lock, possibly after the bucket has been freed.
  */
 export function isClock(word: number): boolean {
   return word >= L.BUCKET_BASE && (word - L.BUCKET_BASE) % L.BUCKET_WORDS >= L.BUCKET_CLOCKS / 2;

@@ -1,4 +1,4 @@
-// All that a store holds, as text that can be compared with that of another store, or of a model.
+// Dumps a store's contents as text, for comparison with another store or a model.
 import assert from "node:assert/strict";
 import { joinPieces } from "../../../src/bytes/piecewise_bytes.ts";
 import { DATABASE_COUNT } from "../../../src/limits.ts";
@@ -16,18 +16,21 @@ import { field, put, StateModel } from "../engine/log_maker.ts";
 import { type StoreAccess } from "./store_access.ts";
 import { StoreHashes } from "./store_hashes.ts";
 
-/** What a replay leaves of a hash whose last field it removes: one that expired long ago. */
+/** A replay leaves an emptied hash as a key that expired at this time. */
 export const GONE_MS = 1;
 
 const names = new NameReader();
 
-/** By type: the elements of a value that is neither string nor hash, each as text. An empty one is gone. */
+/**
+ * Readers for the elements of the types other than strings and hashes. An empty value counts as
+ * absent.
+ */
 const ELEMENTS: Readonly<
   Record<number, (access: StoreAccess, shard: Shard, ref: number) => string[]>
 > = {
   [TYPE_SET]: ({ store }, shard, ref) => {
     const set = store.createSet(), members: string[] = [];
-    // What a replay leaves of a set whose last member it removes has expired by then.
+    // A replay leaves an emptied set as a key that has expired by this time.
     set.open(shard, ref, GONE_MS);
     for (set.rewind(); set.next();) members.push(set.bytes.slice(set.start, set.end).toBase64());
     return members.sort();

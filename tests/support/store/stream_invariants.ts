@@ -1,4 +1,4 @@
-// What must hold of one stream in shared memory: its rows word by word, their tree, and what the record says of them.
+// The invariants of a stream in shared memory: its rows, their tree and its record's metadata.
 import { fail } from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";
 import { partBase, partWords } from "../../../src/store/memory/part.ts";
@@ -8,7 +8,7 @@ import { checkTree } from "./tree_invariants.ts";
 
 const HEAD_WORDS = 7;
 const SLOT_WORDS = 3;
-/** Words of the record behind the tree's head. */
+/** Word offsets in the record, after the tree's header. */
 const LENGTH = 6;
 const NEXT_NUMBER = 7;
 
@@ -82,7 +82,7 @@ export function checkStream(
   return { fields: rows.length, words: 0, earliestMs: 0 };
 }
 
-/** Each entry that is pending in a group is so for one of its consumers, and the other way round. */
+/** Checks that the pending entries of each group and of its consumers agree. */
 function checkPending(rows: readonly Row[], nextNumber: number, where: string): void {
   const groupOf = new Map<bigint, bigint>(), groups = new Set<bigint>();
   const ofGroups: string[] = [], ofConsumers: string[] = [];

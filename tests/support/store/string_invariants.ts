@@ -1,10 +1,10 @@
-// What must hold of one string in shared memory that is stored in parts.
+// The invariants of a string that is stored in parts.
 import * as L from "../../../src/store/layout.ts";
 import type { Shard, Store } from "../../../src/store/store.ts";
 import type { HashCensus } from "./hash_invariants.ts";
 import { checkLongValue } from "./long_invariants.ts";
 
-/** Throws if the string that `ref` refers to is not sound; `claim` is called with each of its parts. */
+/** Throws if the string at `ref` is corrupt. Calls `claim` for each of its parts. */
 export function checkString(
   _store: Store,
   shard: Shard,

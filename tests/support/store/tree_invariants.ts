@@ -1,11 +1,11 @@
-// What must hold of an ordered tree in shared memory, whatever its leaves hold.
+// The invariants of an ordered tree in shared memory, for any kind of leaf.
 import { fail } from "node:assert/strict";
 import { slotUnits } from "../../../src/store/memory/arena.ts";
 import * as N from "../../../src/store/ordered/node.ts";
 import * as T from "../../../src/store/ordered/tree_parts.ts";
 import type { Shard } from "../../../src/store/store.ts";
 
-/** Throws if a tree is not sound; gives its elements. It reads the words itself, and asks `leaf` for what the type knows. */
+/** Returns a tree's elements, or throws if it is corrupt. `leaf` decodes and checks each leaf. */
 export function checkTree(
   shard: Shard,
   head: number,
