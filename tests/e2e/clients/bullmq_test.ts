@@ -12,7 +12,7 @@ interface Task {
   readonly text: string;
 }
 
-Deno.test("BullMQ's jobs are retried, delayed, in the order of priorities, and wait for their children", async () => {
+Deno.test("BullMQ's jobs support retries, delays, priorities and children", async () => {
   await using server = await startServer({
     workers: 2,
     flags: ["--maxmemory-policy", "noeviction"],

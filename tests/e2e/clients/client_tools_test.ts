@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { freePort, runMayfly, startServer } from "../../support/servers/server.ts";
 
-Deno.test("mayfly ping ends with 0 where a server serves, with 1 and a line where none does", async () => {
+Deno.test("mayfly ping exits with 0 if a server is ready, and with 1 and a message otherwise", async () => {
   await using server = await startServer();
   const good = await runMayfly(["ping", "--port", String(server.port)]);
   assert.deepEqual([good.code, good.stdout, good.stderr], [0, "PONG\n", ""]);
@@ -16,7 +16,7 @@ Deno.test("mayfly ping ends with 0 where a server serves, with 1 and a line wher
   assert.match(wrong.stderr, /integer from 1 to 65535/);
 });
 
-Deno.test("mayfly ping gives up on a server that says nothing, after --timeout", async () => {
+Deno.test("mayfly ping gives up on a silent server after --timeout", async () => {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = listener.addr as Deno.NetAddr;
   const end = await runMayfly(["ping", "--port", String(port), "--timeout", "200"]);
@@ -43,7 +43,7 @@ Deno.test("mayfly ping takes its password from a file, and is refused without it
   await Deno.remove(path);
 });
 
-Deno.test("mayfly bench sends exactly what was asked for and tells throughput and percentiles", async () => {
+Deno.test("mayfly bench sends exactly the requested load, and reports throughput and percentiles", async () => {
   await using server = await startServer();
   using client = await connect(server.port);
   const arguments_ = ["--port", String(server.port), "--clients", "7", "--requests", "1003"];
@@ -79,14 +79,14 @@ Deno.test("mayfly bench sends exactly what was asked for and tells throughput an
   );
 });
 
-Deno.test("mayfly bench ends with 1 and the first error where replies are errors", async () => {
+Deno.test("mayfly bench exits with 1 and the first error reply", async () => {
   await using server = await startServer({ env: { MAYFLY_REQUIREPASS: "secret" } });
   const end = await runMayfly(["bench", "--port", String(server.port), "--requests", "10"]);
   assert.equal(end.code, 1);
   assert.match(end.stderr, /10 replies were errors; first error: .*NOAUTH|20 replies were errors/);
 });
 
-Deno.test("mayfly bench --seconds tells a steady load by interval, and writes a page of it", async () => {
+Deno.test("mayfly bench --seconds reports a steady load by interval, and writes an HTML report", async () => {
   const page = await Deno.makeTempFile({ suffix: ".html" });
   try {
     await using server = await startServer();

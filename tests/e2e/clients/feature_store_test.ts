@@ -52,7 +52,7 @@ for (const version of [2, 3] as const) {
     }
   });
 
-  Deno.test(`an LLM proxy locks, caches, counts and walks in RESP${version}`, async () => {
+  Deno.test(`an LLM proxy locks, caches, counts and scans in RESP${version}`, async () => {
     await using server = await startServer({ workers: 2 });
     const client = await connected(server.port, version);
     try {

@@ -99,7 +99,7 @@ for (const protocol of [2, 3]) {
   });
 }
 
-Deno.test("ioredis pipelines by itself what is asked at once", async () => {
+Deno.test("ioredis auto-pipelines concurrent calls", async () => {
   await using server = await startServer({ workers: 1 });
   const client = createClient(server.port, { enableAutoPipelining: true });
   try {
@@ -112,7 +112,7 @@ Deno.test("ioredis pipelines by itself what is asked at once", async () => {
   }
 });
 
-Deno.test("ioredis gives name, password and database when it connects", async () => {
+Deno.test("ioredis sends its name, password and database when it connects", async () => {
   const flags = ["--requirepass-file", await passwordFile("open sesame")];
   await using server = await startServer({ workers: 1, flags });
   const client = createClient(server.port, {
@@ -133,7 +133,7 @@ Deno.test("ioredis gives name, password and database when it connects", async ()
   wrong.disconnect();
 });
 
-Deno.test("ioredis goes on after the server was started anew", async () => {
+Deno.test("ioredis reconnects after a server restart", async () => {
   const port = freePort(), directory = await Deno.makeTempDir({ prefix: "mayfly-ioredis-" });
   const flags = ["--persistence", "on", "--fsync", "always", "--data-dir", directory];
   let server = await startServer({ workers: 1, port, flags });

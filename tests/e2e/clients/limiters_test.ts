@@ -12,7 +12,7 @@ import { startServer } from "../../support/servers/server.ts";
 const LIMIT = 50;
 const CALLS = 80;
 
-Deno.test("rate-limiter-flexible lets exactly as many calls through as it should, over clients of all workers", async () => {
+Deno.test("rate-limiter-flexible admits exactly its limit, across clients of all workers", async () => {
   await using server = await startServer({ workers: 2 });
   const clients = Array.from({ length: 4 }, () => new Redis(server.port));
   try {

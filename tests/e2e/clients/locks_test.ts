@@ -79,7 +79,7 @@ Deno.test("redis-semaphore's Mutex keeps others out, and refreshes its lock", as
   }
 });
 
-Deno.test("redis-semaphore's Semaphore lets so many in, and another one for each that leaves", async () => {
+Deno.test("redis-semaphore's Semaphore admits up to its limit, and another client for each that leaves", async () => {
   await using server = await startServer({ workers: 2 });
   const clients = Array.from({ length: HOLDERS }, () => new Redis(server.port)), limit = 2;
   let inside = 0, most = 0;

@@ -12,7 +12,7 @@ import { connect } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
 
-Deno.test("node-redis answers repeated reads out of its cache, and drops what others change", async () => {
+Deno.test("node-redis serves repeated reads from its cache, and drops keys that others change", async () => {
   await using server = await startServer({ workers: 2 });
   using other = await connect(server.port);
   const client = createClient({
@@ -91,7 +91,7 @@ Deno.test("node-redis and ioredis publish to each other", async () => {
 });
 
 Deno.test({
-  name: "socket.io's adapter joins servers: rooms, broadcasts with answers, and who is where",
+  name: "socket.io's adapter connects servers: rooms, acknowledged broadcasts and socket lists",
   // Its servers and clients leave timers behind that end by themselves.
   sanitizeOps: false,
   sanitizeResources: false,

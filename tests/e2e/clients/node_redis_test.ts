@@ -104,7 +104,7 @@ for (const version of [2, 3] as const) {
         await assert.rejects(client.multi().set("t", "lost").exec(), WatchError);
         assert.equal(await client.get("t"), "9");
       });
-      await t.step("a walk over all keys", async () => {
+      await t.step("a scan of all keys", async () => {
         const found = new Set<string>();
         for await (const keys of client.scanIterator({ MATCH: "p:*", COUNT: 100 })) {
           for (const key of keys) found.add(key);
@@ -117,7 +117,7 @@ for (const version of [2, 3] as const) {
   });
 }
 
-Deno.test("node-redis goes on after the server was started anew", async () => {
+Deno.test("node-redis reconnects after a server restart", async () => {
   const port = freePort(), directory = await Deno.makeTempDir({ prefix: "mayfly-node-redis-" });
   const flags = ["--persistence", "on", "--fsync", "always", "--data-dir", directory];
   let server = await startServer({ workers: 1, port, flags });

@@ -52,7 +52,7 @@ for ($round = 0; $round < ${ROUNDS}; $round++) {
 echo $_SESSION["count"];`;
 
 Deno.test({
-  name: "PHP's sessions with locking lose no change of requests that come at once",
+  name: "PHP's locked sessions lose no update from concurrent requests",
   ...needsPhpRedis(),
   fn: async () => {
     await using server = await startServer({ workers: 2 });

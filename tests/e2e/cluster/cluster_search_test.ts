@@ -20,7 +20,7 @@ async function addAnd(to: RunningServer, key: string, seen: RunningServer, all: 
 }
 
 Deno.test({
-  name: "a replica finds hashes that came after the index, and a new node all of them",
+  name: "a replica indexes hashes written after FT.CREATE, and a new node indexes all of them",
   ...needs("nats-server"),
   async fn() {
     await using group = await NodeGroup.start();

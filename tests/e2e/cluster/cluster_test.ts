@@ -80,7 +80,7 @@ async function readPairs(node: RunningServer): Promise<void> {
 }
 
 Deno.test({
-  name: "a server becomes a cluster of two groups, and all that it has acknowledged outlives kills",
+  name: "a server grows into a cluster of two groups, and its acknowledged writes survive kills",
   ...NEEDS.find(({ ignore }) => ignore) ?? NEEDS[0]!,
   async fn(test) {
     const directory = await Deno.makeTempDir({ prefix: "mayfly-alone-" });
@@ -102,7 +102,7 @@ Deno.test({
         async () => (await groupsOf(other)).includes(`2: ${slots}`),
       );
 
-    await test.step("a replica names its primary, and shows what was answered at ALL", async () => {
+    await test.step("a replica names its primary, and has the writes acknowledged at ALL", async () => {
       await untilReply(second, /^-MOVED /, "SET", "a", "b");
       const url = `http://127.0.0.1:${second.httpPort}/v1/keys/over-http`;
       assert.equal((await fetch(url, { method: "PUT", body: "hello" })).status, 201);
@@ -132,7 +132,7 @@ Deno.test({
     await useOthers("1");
 
     const stop = writeAll(client, KEYS);
-    await test.step("slots move while clients write, who do not notice", async () => {
+    await test.step("slots move without disturbing clients that write", async () => {
       await until(
         "the groups know each other",
         async () => (await groupsOf(first)).length === 2,
@@ -160,12 +160,12 @@ Deno.test({
       await ask(first, "DEL", `${TAG}ids`);
     });
 
-    await test.step("clients of other makers find keys that have moved", async () => {
+    await test.step("third-party clients find keys that have moved", async () => {
       await useOthers("2");
       await useRedisPrograms(first.port, keys);
     });
 
-    await test.step("clients that know no cluster are sent to the owner, or served by it", async () => {
+    await test.step("clients without cluster support are redirected or proxied", async () => {
       // The last of these slots, which move first.
       const moved = "{18}there", text = { method: "PUT", body: "hello" };
       assert.ok(Number(await ask(first, "CLUSTER", "KEYSLOT", moved)) < 1024);
@@ -198,7 +198,7 @@ Deno.test({
     });
 
     let counts: number[] = [];
-    await test.step("a primary is killed under load, while it gives slots away", async () => {
+    await test.step("a primary is killed under load while it migrates slots", async () => {
       // Longer than any record of the log, and partly in a snapshot: so new nodes need both.
       assert.equal(await ask(first, "SET", `${TAG}large`, large), "+OK");
       assert.equal(await ask(first, "SAVE"), "+OK");
@@ -215,7 +215,7 @@ Deno.test({
       await untilMoved("0-3000");
     });
 
-    await test.step("all that was acknowledged is there, on new nodes, too", async () => {
+    await test.step("all acknowledged writes exist, also on new nodes", async () => {
       const written = await stop();
       const third = await group.add();
       for (const [key, value] of written) assert.equal(await client.get(key), value, key);

@@ -22,7 +22,7 @@ async function write(client: RespClient, state: { isDone: boolean; written: numb
   }
 }
 
-Deno.test("BITOP over a value that is written all the while gives it as it was at one moment", async () => {
+Deno.test("BITOP reads a value atomically while it is being written", async () => {
   await using server = await startServer({ workers: 2 });
   using first = await connect(server.port);
   await first.command("SETRANGE", "source", `${BYTES - 1}`, "\0");

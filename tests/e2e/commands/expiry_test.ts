@@ -37,7 +37,7 @@ async function storm(client: RespClient, count: number): Promise<number> {
 const size = async (client: RespClient) => plain(await client.command("DBSIZE")) as number;
 
 for (const workers of [1, 4]) {
-  Deno.test(`[long] keys that expire together are gone soon, from ${workers} workers, and others stay`, async () => {
+  Deno.test(`[long] keys that expire together are deleted soon by ${workers} workers, and others stay`, async () => {
     await using server = await startServer({ workers, flags: ["--maxmemory", "256mb"] });
     using client = await connect(server.port);
     using reader = await connect(server.port);
@@ -70,7 +70,7 @@ for (const workers of [1, 4]) {
   });
 }
 
-Deno.test("EXPIRY FORECAST, STATS, INFO and /metrics foretell the same", async () => {
+Deno.test("EXPIRY FORECAST, STATS, INFO and /metrics report the same forecast", async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
   const ttls: [number, number][] = [[300, 5], [200, 30], [100, 300], [50, 3000], [25, 90_000]];
@@ -103,7 +103,7 @@ Deno.test("EXPIRY FORECAST, STATS, INFO and /metrics foretell the same", async (
   );
 });
 
-Deno.test("rules for times to live are told, changed at run time and rewritten", async () => {
+Deno.test("TTL rules are reported, changed at run time and rewritten", async () => {
   const flags = ["--ttl-rule", "a:*=60", "--ttl-rule", "b:*=0", "--default-ttl", "500"];
   await using server = await startServer({ flags });
   using client = await connect(server.port);
@@ -135,7 +135,7 @@ Deno.test("rules for times to live are told, changed at run time and rewritten",
   assert.equal(await ttl("a:2"), 60);
 });
 
-Deno.test("after kill -9 every key has the moment that the rules and the jitter gave it", async () => {
+Deno.test("after kill -9 every key keeps the expiry time from its rule and jitter", async () => {
   using data = new DataDirectory();
   const flags = [...data.flags("always"), "--default-ttl", "1000", "--ttl-jitter", "40"];
   const names = Array.from({ length: 200 }, (_, i) => `key:${i}`);
@@ -160,7 +160,7 @@ Deno.test("after kill -9 every key has the moment that the rules and the jitter 
   assert.deepEqual(await moments(client), before);
 });
 
-Deno.test("[long] a storm with a log under it and kill -9 in its midst brings nothing back that expired", async () => {
+Deno.test("[long] kill -9 during mass expiry brings no expired key back", async () => {
   using data = new DataDirectory();
   const flags = [...data.flags("always"), "--maxmemory", "256mb"];
   const count = 30_000, remade = Array.from({ length: 300 }, (_, i) => `storm:${i * 90}`);

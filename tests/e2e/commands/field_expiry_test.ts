@@ -58,7 +58,7 @@ for (const count of [3, 500]) {
   });
 }
 
-Deno.test("EXISTS and TYPE tell no hash whose fields have all expired, before anything removes it", async () => {
+Deno.test("EXISTS and TYPE ignore a hash whose fields have all expired, before it is deleted", async () => {
   const flags = ["--enable-debug-command", "local"];
   await using server = await startServer({ workers: 1, flags });
   using client = await connect(server.port);
@@ -99,7 +99,7 @@ Deno.test("a hash is gone with its last field, for reads at once and in the back
   assert.deepEqual(await ask(client, "TTL", "unread"), -1);
 });
 
-Deno.test("what a change of a field does to its time to live", async () => {
+Deno.test("changing a field keeps or resets its TTL", async () => {
   await using server = await startServer({ workers: 1 });
   using client = await connect(server.port);
   const moments = (...fields: string[]) =>
@@ -118,7 +118,7 @@ Deno.test("what a change of a field does to its time to live", async () => {
   assert.equal(await ask(client, "TTL", "h"), 100);
 });
 
-Deno.test("fields keep their time to live where a hash is renamed, copied, moved and restored", async () => {
+Deno.test("fields keep their TTL when a hash is renamed, copied, moved and restored", async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
   const far = String(FAR_MS);
@@ -144,7 +144,7 @@ Deno.test("fields keep their time to live where a hash is renamed, copied, moved
   await check("renamed");
 });
 
-Deno.test("a transaction that watches a hash is let go when a field changes, not when one is read", async () => {
+Deno.test("a transaction that watches a hash is aborted by a change of a field, but not by a read", async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
   using other = await connect(server.port);
@@ -166,7 +166,7 @@ Deno.test("a transaction that watches a hash is let go when a field changes, not
   ) assert.equal(await attempt(...words.split(" ")), false, words);
 });
 
-Deno.test("a hash that is made gets the time that a rule gives its key, and keeps it", async () => {
+Deno.test("a new hash gets its TTL from a rule, and keeps it", async () => {
   const flags = ["--ttl-rule", "row:*=500", "--default-ttl", "900"];
   await using server = await startServer({ workers: 1, flags });
   using client = await connect(server.port);
@@ -184,7 +184,7 @@ Deno.test("a hash that is made gets the time that a rule gives its key, and keep
   assert.equal(await ask(client, "TTL", "row:1"), -1);
 });
 
-Deno.test("HRANDFIELD with more than a client may leave unread is refused, and the client stays", async () => {
+Deno.test("HRANDFIELD above the output limit is rejected, and the client stays connected", async () => {
   const flags = ["--client-output-bytes-max", "16mb"];
   await using server = await startServer({ workers: 1, flags });
   using client = await connect(server.port);

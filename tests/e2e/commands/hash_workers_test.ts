@@ -113,7 +113,7 @@ Deno.test("HSCAN misses no field that stays, while workers let the hash grow and
   });
 });
 
-Deno.test("a full server lets hashes go, small and large ones, and stays within its memory", async () => {
+Deno.test("a full server evicts small and large hashes, and stays within its memory", async () => {
   const flags = ["--maxmemory", "16mb", "--maxmemory-policy", "allkeys-lru"];
   await withServer(flags, async (_server, clients) => {
     await Promise.all(clients.map(async (client, number) => {

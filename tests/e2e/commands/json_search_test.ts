@@ -20,7 +20,7 @@ async function open(port: number) {
 
 const vector = (...numbers: number[]) => ["PARAMS", "2", "v", bytesOf(Float32Array.from(numbers))];
 
-Deno.test("an index on JSON follows every change of its documents, and is there after a restart", async () => {
+Deno.test("an index on JSON follows every change of its documents, and survives a restart", async () => {
   using directory = new DataDirectory();
   const flags = [...directory.flags("always"), "--compress-min-bytes", "512"];
   const schema =

@@ -7,7 +7,7 @@ import { startServer } from "../../support/servers/server.ts";
 
 const DOCUMENT = { model: "m-1", scores: [0.5, 1e-9], text: "été", none: null };
 
-Deno.test("JSON documents are there for node-redis and LangChain's calls, before and after a restart", async () => {
+Deno.test("JSON documents work with node-redis and LangChain, before and after a restart", async () => {
   using directory = new DataDirectory();
   const flags = directory.flags("always");
   const port = await (async () => {

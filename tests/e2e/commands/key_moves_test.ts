@@ -56,7 +56,7 @@ Deno.test("SETRANGE and SETBIT on a large value that is being sent change a copy
   assert.equal(plain(await client.command("STRLEN", "a")), LARGE.length);
 });
 
-Deno.test("RENAME to and fro on two workers loses no key and makes none", async () => {
+Deno.test("RENAME back and forth on two workers neither loses nor creates a key", async () => {
   await using server = await startServer({ workers: 2 });
   const clients = await Promise.all(Array.from({ length: 8 }, () => connect(server.port)));
   await clients[0].command("SET", "a", "the one");
@@ -75,7 +75,7 @@ Deno.test("RENAME to and fro on two workers loses no key and makes none", async 
   for (const client of clients) client.close();
 });
 
-Deno.test("SWAPDB changes both databases at one moment for clients of all workers", async () => {
+Deno.test("SWAPDB swaps both databases atomically for clients of all workers", async () => {
   await using server = await startServer({ workers: 2 });
   const readers = await Promise.all(Array.from({ length: 8 }, () => connect(server.port)));
   using swapper = await connect(server.port);

@@ -40,7 +40,7 @@ async function scan(...options: string[]): Promise<string[][]> {
   return pages;
 }
 
-Deno.test("KEYS gives every key once and lets others be answered in between", async () => {
+Deno.test("KEYS returns every key once, and yields to other clients", async () => {
   await using other = await connect(server.port);
   await other.command("PING");
   using asking = await Deno.connect({ port: server.port });
@@ -58,7 +58,7 @@ Deno.test("KEYS gives every key once and lets others be answered in between", as
   assert.equal(new Set(found).size, KEYS);
 });
 
-Deno.test("BITCOUNT and BITPOS of a large string let others be answered, and keep their client's order", async () => {
+Deno.test("BITCOUNT and BITPOS of a large string yield to other clients, and keep their reply order", async () => {
   const bits = 2 ** 31;
   await client.command("SETBIT", "bits", `${bits - 1}`, "1");
   await using other = await connect(server.port);
@@ -76,7 +76,7 @@ Deno.test("BITCOUNT and BITPOS of a large string let others be answered, and kee
   assert.equal(await client.command("DEL", "bits"), 1);
 });
 
-Deno.test("KEYS gives only what matches, in a transaction too", async () => {
+Deno.test("KEYS returns only matching keys, also in a transaction", async () => {
   const expected = Array.from({ length: 10 }, (_, i) => `key:12345${i}`);
   const found = plain(await client.command("KEYS", "key:12345?")) as string[];
   assert.deepEqual(found.sort(), expected);
@@ -86,7 +86,7 @@ Deno.test("KEYS gives only what matches, in a transaction too", async () => {
   assert.deepEqual(inside.sort(), expected);
 });
 
-Deno.test("SCAN gives as many keys as COUNT asks for, and all of them at once if it is large", async () => {
+Deno.test("SCAN returns COUNT keys, or all of them if COUNT is large", async () => {
   const pages = await scan("COUNT", "1000000");
   assert.equal(pages.length, 1);
   assert.equal(new Set(pages[0]).size, KEYS);
@@ -94,7 +94,7 @@ Deno.test("SCAN gives as many keys as COUNT asks for, and all of them at once if
   assert.ok(reply[1].length >= 100 && reply[1].length < 200, `${reply[1].length} keys`);
 });
 
-Deno.test("SCAN goes on until it has a key to give, also where few match", async () => {
+Deno.test("SCAN continues until it has a key to return, even if few match", async () => {
   await client.command("HSET", "a hash", "f", "v");
   const hashes = await scan("TYPE", "hash");
   assert.deepEqual(hashes.flat(), ["a hash"]);
@@ -109,7 +109,7 @@ Deno.test("SCAN goes on until it has a key to give, also where few match", async
   assert.deepEqual(await scan("TYPE", "vectorset"), [[]]);
 });
 
-Deno.test("SCAN of a nearly empty database gives its keys with the first reply", async () => {
+Deno.test("SCAN of a nearly empty database returns its keys in the first reply", async () => {
   await using small = await startServer({ workers: 1 });
   await using other = await connect(small.port);
   for (let i = 0; i < 5; i++) await other.command("SET", `key:${i}`, "v");
@@ -117,7 +117,7 @@ Deno.test("SCAN of a nearly empty database gives its keys with the first reply",
   assert.deepEqual([reply[0], reply[1].sort()], ["0", [0, 1, 2, 3, 4].map((i) => `key:${i}`)]);
 });
 
-Deno.test("HSCAN goes on until it has a field to give", async () => {
+Deno.test("HSCAN continues until it has a field to return", async () => {
   const fields = Array.from({ length: 5_000 }, (_, i) => [`field:${i}`, "v"]);
   await client.command("HSET", "a large hash", ...fields.flat());
   const replies: string[][] = [];

@@ -64,7 +64,7 @@ async function read(client: RespClient, key: string, isOver: () => boolean): Pro
   return elements;
 }
 
-Deno.test("readers on other workers see lists as they were at one moment", async () => {
+Deno.test("readers on other workers see lists atomically", async () => {
   await using server = await startServer({ workers: 2 });
   const endsAtMs = performance.now() + SECONDS * 1000, isOver = () => performance.now() > endsAtMs;
   const clients = await Promise.all(

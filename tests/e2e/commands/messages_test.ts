@@ -12,7 +12,7 @@ async function subscribed(port: number, ...channels: string[]): Promise<RespClie
   return client;
 }
 
-Deno.test("all subscribers have the messages of several publishers in one order", async () => {
+Deno.test("all subscribers receive the messages of several publishers in the same order", async () => {
   await using server = await startServer({ workers: 2 });
   const listeners = await Promise.all(
     Array.from({ length: 12 }, () => subscribed(server.port, "news")),
@@ -97,7 +97,7 @@ Deno.test("PUBLISH within MULTI and in scripts sends once all of it has run", as
   }
 });
 
-Deno.test("lines of text and /ws listen too", async () => {
+Deno.test("text protocol and /ws clients can subscribe", async () => {
   await using server = await startServer({ workers: 2 });
   using publisher = await connect(server.port);
   using line = await connect(server.port);
@@ -126,7 +126,7 @@ Deno.test("lines of text and /ws listen too", async () => {
   assert.equal(await publisher.command("PUBLISH", "news", "over"), 1);
 });
 
-Deno.test("who listens is in CLIENT LIST and INFO, and gone with its connection", async () => {
+Deno.test("CLIENT LIST and INFO show subscribers until they disconnect", async () => {
   await using server = await startServer({ workers: 2 });
   using asker = await connect(server.port);
   const listener = await subscribed(server.port, "a", "b");

@@ -20,7 +20,7 @@ Deno.test("server runs a burst of writes to one key in groups and replies in ord
   assert.ok(sizes.some((size) => size > 8 && size <= 32), `groups of ${sizes} on average`);
 });
 
-Deno.test("a group of writes gives what the same writes give one by one", async () => {
+Deno.test("grouped writes have the same results as single ones", async () => {
   await using server = await startServer({ workers: 1, flags: ["--max-key-bytes", "64"] });
   using client = await connect(server.port);
   const large = "v".repeat(20_000), huge = "w".repeat(200_000), longKey = "k".repeat(65);

@@ -36,7 +36,7 @@ async function withClients(
   }
 }
 
-Deno.test("[long] scripts of clients of all workers, with keys that they do not declare, are whole for every reader", async () => {
+Deno.test("[long] scripts with undeclared keys are atomic for readers on all workers", async () => {
   await using server = await startServer({ workers: 3 });
   await withClients(server.port, async ([setUp, ...clients]) => {
     const names = Array.from({ length: ACCOUNTS }, (_, i) => `account:${i}`);
@@ -69,7 +69,7 @@ Deno.test("[long] scripts of clients of all workers, with keys that they do not 
   });
 });
 
-Deno.test("a script that one worker was given is there for clients of all, until SCRIPT FLUSH", async () => {
+Deno.test("a script loaded on one worker is available on all, until SCRIPT FLUSH", async () => {
   await using server = await startServer({ workers: 3 });
   await withClients(server.port, async ([one, ...others]) => {
     const sha1 = plain(await one.command("SCRIPT", "LOAD", "return ARGV[1]")) as string;
@@ -83,7 +83,7 @@ Deno.test("a script that one worker was given is there for clients of all, until
   });
 });
 
-Deno.test("a script without end is ended at the limit, also within pcall", async () => {
+Deno.test("an endless script is stopped at the time limit, also within pcall", async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
   await client.command("CONFIG", "SET", "busy-reply-threshold", "200");
@@ -136,7 +136,7 @@ Deno.test("scripts take and return values of 20 MB, and end at the limit among m
   assert.match(textOf(await client.command("EVAL", many, "1", "h")), /busy-reply-threshold/);
 });
 
-Deno.test("a script that takes all memory fails, and the next one has it again", async () => {
+Deno.test("a script that exhausts its memory fails, and the next one has the memory again", async () => {
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "128mb"] });
   using client = await connect(server.port);
   const scripts = [
@@ -166,7 +166,7 @@ Deno.test("a script that takes all memory fails, and the next one has it again",
   }
 });
 
-Deno.test("what a script leaves in common tables is gone for the next one", async () => {
+Deno.test("a script's changes to shared tables are invisible to the next one", async () => {
   await using server = await startServer({ workers: 1 });
   using client = await connect(server.port);
   const leaving = [

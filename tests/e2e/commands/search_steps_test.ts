@@ -135,7 +135,7 @@ Deno.test("FT.AGGREGATE groups, sorts and computes as RediSearch does", async ()
   }
 });
 
-Deno.test("indexes get other names and further fields, list their tags, and serve users who may read their keys", async () => {
+Deno.test("indexes support aliases, added fields and tag lists, and respect key permissions", async () => {
   using directory = new DataDirectory();
   const flags = directory.flags("always");
   const open = async (port: number) => {

@@ -115,7 +115,7 @@ Deno.test("a semantic cache finds its answers, before and after a restart", asyn
   assert.deepEqual(await ask(client, "FT._LIST"), []);
 });
 
-Deno.test("node-redis makes, asks and drops an index in RESP2 and RESP3, and LangChain's store runs", async () => {
+Deno.test("node-redis creates, queries and drops an index in RESP2 and RESP3, and LangChain's store runs", async () => {
   await using server = await startServer({ workers: 2 });
   for (const RESP of [2, 3] as const) {
     const client = createClient({ RESP, socket: { port: server.port } });
@@ -197,7 +197,7 @@ function scanned(vectors: ReadonlyMap<string, Float32Array>, query: Float32Array
   return [...vectors].sort(([, a], [, b]) => nearness(b) - nearness(a)).map(([key]) => key);
 }
 
-Deno.test("searches find what a plain scan does and nothing that has gone, while other workers change hashes", async () => {
+Deno.test("searches match a plain scan and return no deleted key, while other workers change hashes", async () => {
   await using server = await startServer({ workers: 2 });
   // Connections are shared out among the workers.
   const clients = await Promise.all(Array.from({ length: 8 }, () => connect(server.port)));
@@ -273,7 +273,7 @@ Deno.test("searches find what a plain scan does and nothing that has gone, while
   for (const client of clients) client.close();
 });
 
-Deno.test("FT.CREATE and FT.SEARCH say what is wrong, and what is not there", async () => {
+Deno.test("FT.CREATE and FT.SEARCH report invalid and unsupported arguments", async () => {
   await using server = await startServer();
   using client = await connect(server.port);
   const vector = (...attributes: string[]) =>

@@ -70,7 +70,7 @@ async function withClients<T>(
   }
 }
 
-Deno.test("readers on other workers see streams as they were at one moment", async () => {
+Deno.test("readers on other workers see streams atomically", async () => {
   await using server = await startServer({ workers: 2 });
   const endsAtMs = performance.now() + SECONDS * 1000, isOver = () => performance.now() > endsAtMs;
   await withClients(server.port, READERS + 2, async ([first, second, ...readers]) => {
@@ -99,7 +99,7 @@ async function consume(client: RespClient, name: string): Promise<string[]> {
   }
 }
 
-Deno.test("each entry goes to one consumer, and a killed server has them all again", async () => {
+Deno.test("each entry goes to one consumer, and all survive a kill", async () => {
   const dataDir = await Deno.makeTempDir({ prefix: "mayfly-streams-" });
   const flags = ["--persistence", "on", "--fsync", "always", "--data-dir", dataDir];
   const questions = ["a", "b"].flatMap((key) => [

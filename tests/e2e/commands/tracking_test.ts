@@ -88,7 +88,7 @@ async function settled(server: RunningServer, clients: readonly CachingClient[])
   await until("no client has an old value", stale, (wrong) => wrong.length === 0);
 }
 
-Deno.test("no client keeps an old value of what others write, expire, evict or flush", async () => {
+Deno.test("no client keeps a stale copy after a write, expiry, eviction or flush", async () => {
   await using server = await startServer({ workers: 2, flags: ["--maxmemory", "8mb"] });
   const options = [[], [], ["NOLOOP"], ["BCAST"], ["BCAST", "PREFIX", "k1"], [], [], []];
   const clients = await Promise.all(
@@ -125,7 +125,7 @@ Deno.test("no client keeps an old value of what others write, expire, evict or f
   for (const client of [...clients, ...writers]) client.close();
 });
 
-Deno.test("tracking-table-max-keys has clients told of keys that are given up", async () => {
+Deno.test("tracking-table-max-keys invalidates the keys that it drops", async () => {
   await using server = await startServer({ workers: 2 });
   using asker = await connect(server.port);
   await asker.command("CONFIG", "SET", "tracking-table-max-keys", "1000");
@@ -155,7 +155,7 @@ Deno.test("tracking-table-max-keys has clients told of keys that are given up", 
   );
 });
 
-Deno.test("CLIENT TRACKING REDIRECT tells another client, whichever worker it is on", async () => {
+Deno.test("CLIENT TRACKING REDIRECT notifies a client on any worker", async () => {
   await using server = await startServer({ workers: 2 });
   using writer = await connect(server.port);
   for (let round = 0; round < 8; round++) {

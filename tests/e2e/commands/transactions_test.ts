@@ -79,7 +79,7 @@ Deno.test("WATCH notices expiry, and the changes of another worker's clients", a
   }
 });
 
-Deno.test("a transaction with large values stores and gives them whole", async () => {
+Deno.test("a transaction stores and returns large values intact", async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
   const big = (byte: number, length: number) => new Uint8Array(length).fill(byte);
@@ -122,7 +122,7 @@ Deno.test("a transaction with large values stores and gives them whole", async (
   }
 });
 
-Deno.test("EXEC is whole after kill −9, and its values come back", async () => {
+Deno.test("EXEC is atomic across kill -9, and its values are recovered", async () => {
   const directory = await Deno.makeTempDir({ prefix: "mayfly-transactions-" });
   try {
     const flags = ["--persistence", "on", "--fsync", "always", "--data-dir", directory];
@@ -166,7 +166,7 @@ Deno.test("EXEC is whole after kill −9, and its values come back", async () =>
   }
 });
 
-Deno.test("EXEC answers with what other threads know, in the order of its commands", async () => {
+Deno.test("EXEC returns the answers of other threads in command order", async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
   using other = await connect(server.port);
@@ -323,7 +323,7 @@ Deno.test("[long] a full cache runs a transaction to its end, and rejects the ne
   assert.equal(plain(await other.command("PING")), "+PONG");
 });
 
-Deno.test("[long] EXEC over a full cache lets old entries go, as single commands do", async () => {
+Deno.test("[long] EXEC at a full cache evicts old keys, as single commands do", async () => {
   const directory = await Deno.makeTempDir({ prefix: "mayfly-transactions-" });
   try {
     const flags = ["--maxmemory", "16mb", "--maxmemory-policy", "allkeys-lru"];

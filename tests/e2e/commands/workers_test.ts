@@ -88,7 +88,7 @@ Deno.test("a value set through one connection is seen by all others", async () =
   assert.ok(sizes.every((size) => plain(size) === 0));
 });
 
-Deno.test("CLIENT LIST shows the connections of all workers, whoever is asked", async () => {
+Deno.test("CLIENT LIST shows the connections of all workers, from any worker", async () => {
   await Promise.all(pool.map((c, i) => c.command("CLIENT", "SETNAME", `pool-${i}`)));
   const lists = await Promise.all(pool.map((client) => client.command("CLIENT", "LIST")));
   for (const list of lists) {
@@ -198,7 +198,7 @@ function assertAllOrNone(count: unknown, all: number, command: string): void {
   assert.ok(count === 0 || count === all, `${command} of ${count} of ${all} keys`);
 }
 
-Deno.test("SCAN gives every key whatever worker each step runs on", async () => {
+Deno.test("SCAN returns every key, whichever worker runs each step", async () => {
   assert.equal(plain(await pool[0]!.command("FLUSHALL")), "+OK");
   const count = 5000;
   await pool[0]!.pipeline(Array.from({ length: count }, (_, i) => ["SET", `scan:${i}`, "v"]));

@@ -26,7 +26,7 @@ async function present(client: RespClient, prefix: string, count: number): Promi
   return plain(await client.command("EXISTS", ...keys)) as number;
 }
 
-Deno.test("[long] server with --admission tinylfu answers every SET, keeps what is used, and logs what it refuses", async () => {
+Deno.test("[long] --admission tinylfu answers every SET, keeps hot keys, and logs rejected ones", async () => {
   using data = new DataDirectory();
   const flags = [...data.flags("always"), "--maxmemory", String(16 * MIB)];
   const server = await startServer({ workers: 2, flags: [...flags, "--admission", "tinylfu"] });
@@ -66,7 +66,7 @@ Deno.test("[long] server with --admission tinylfu answers every SET, keeps what 
   assert.ok(await present(client, "once", 30_000) < 5000, "what was refused is back");
 });
 
-Deno.test("CONFIG SET admission begins and ends it while a cache is full", async () => {
+Deno.test("CONFIG SET admission turns the filter on and off in a full cache", async () => {
   await using server = await startServer({ workers: 2, flags: ["--maxmemory", String(16 * MIB)] });
   using client = await connect(server.port, { timeoutMs: 30_000 });
   const config = async (...words: string[]) => plain(await client.command("CONFIG", ...words));

@@ -23,7 +23,7 @@ async function setAll(client: RespClient, values: readonly string[]): Promise<vo
 
 const compressedValues = (client: RespClient) => infoNumber(client, "compressed_values");
 
-Deno.test("values that lie compressed take less memory and come out of RESP and HTTP as they went in", async () => {
+Deno.test("compressed values take less memory, and read back unchanged over RESP and HTTP", async () => {
   await using server = await startServer({ workers: 2, flags: ON });
   using client = await connect(server.port);
   const [short, long, longest] = [1500, 30_000, 100_000].map((bytes) => texts(1, bytes)[0]);
@@ -95,7 +95,7 @@ Deno.test("values that lie compressed take less memory and come out of RESP and 
   assert.equal(await infoNumber(client, "compressed_saved_bytes"), 0);
 });
 
-Deno.test("CONFIG SET compress-min-bytes holds from the next write on, and refuses what makes no sense", async () => {
+Deno.test("CONFIG SET compress-min-bytes applies from the next write, and rejects invalid sizes", async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
   const set = async (text: string) =>
@@ -121,7 +121,7 @@ Deno.test("CONFIG SET compress-min-bytes holds from the next write on, and refus
   assert.match(String(await set("lots")), /memory value/);
 });
 
-Deno.test("[long] clients of three workers that write, change and read the same compressed values see whole ones", async () => {
+Deno.test("[long] compressed values stay intact under concurrent access from three workers", async () => {
   await using server = await startServer({ workers: 3, flags: ON });
   const KEYS = 4, READS_MIN = 50, values = texts(KEYS, 3000), longs = texts(KEYS, 25_000);
   const isWhole = (i: number, found: string) =>
@@ -169,7 +169,7 @@ Deno.test("[long] clients of three workers that write, change and read the same 
   assert.equal(await compressedValues(first), 0);
 });
 
-Deno.test("[long] what was compressed is there after a kill, in servers with compression and without", async () => {
+Deno.test("[long] compressed values survive a kill, and load with compression on or off", async () => {
   using data = new DataDirectory();
   const flags = data.flags("always");
   const values = texts(60, 2500), changed = values.map((value) => `${value}+tail`);

@@ -39,7 +39,7 @@ async function present(client: RespClient, prefix: string, count: number): Promi
   return plain(await client.command("EXISTS", ...keys)) as number;
 }
 
-Deno.test("[long] server keeps what is used under every policy that looks at use", async () => {
+Deno.test("[long] every usage-based policy keeps hot keys", async () => {
   for (const policy of ["allkeys-lru", "allkeys-lfu", "volatile-lru", "volatile-lfu"]) {
     const options = policy.startsWith("volatile") ? ["EX", "1000"] : [];
     await using server = await startServer({
@@ -62,7 +62,7 @@ Deno.test("[long] server keeps what is used under every policy that looks at use
   }
 });
 
-Deno.test("server lets only keys that expire go under volatile policies, the next to expire first under volatile-ttl", async () => {
+Deno.test("volatile policies evict only keys with a TTL, and volatile-ttl the soonest to expire", async () => {
   for (const policy of ["volatile-ttl", "volatile-random"]) {
     await using server = await startServer({
       workers: 1,
@@ -87,7 +87,7 @@ Deno.test("server lets only keys that expire go under volatile policies, the nex
   }
 });
 
-Deno.test("[long] server makes room for values of another size, for large ones, MSET and APPEND", async () => {
+Deno.test("[long] eviction frees memory for other value sizes, large values, MSET and APPEND", async () => {
   await using server = await startServer({ workers: 2, flags: LEAST });
   using client = await connect(server.port, { timeoutMs: 30_000 });
   const sizes = [10, 5000, 100, 15_000, 1, 700, 60_000, 3_000_000, 40];
@@ -116,7 +116,7 @@ Deno.test("[long] server makes room for values of another size, for large ones, 
   assert.ok(await infoNumber(client, "used_memory") > 4 * MIB, "what can never fit emptied it");
 });
 
-Deno.test("CONFIG SET maxmemory below what is in use lets entries go until the rest fits", async () => {
+Deno.test("CONFIG SET maxmemory below the used memory evicts until the rest fits", async () => {
   await using server = await startServer({ workers: 2, flags: ["--maxmemory", "64mb"] });
   using client = await connect(server.port, { timeoutMs: 30_000 });
   await fill(client, "k", 0, 45_000);
@@ -146,7 +146,7 @@ Deno.test("CONFIG SET maxmemory below what is in use lets entries go until the r
   assert.equal(await infoNumber(client, "evicted_keys"), evicted);
 });
 
-Deno.test("[long] a kill brings no key back that was let go, and a smaller maxmemory cuts what is loaded", async () => {
+Deno.test("[long] a kill brings no evicted key back, and a smaller maxmemory evicts while loading", async () => {
   using data = new DataDirectory();
   const flags = data.flags("always"), keys = 45_000;
   const server = await startServer({ workers: 2, flags: [...flags, "--maxmemory", "32mb"] });
@@ -197,7 +197,7 @@ async function presentKeys(client: RespClient, count: number): Promise<number[]>
   return found;
 }
 
-Deno.test("[long] a burst of large values from many clients is taken, and leaves a full cache", async () => {
+Deno.test("[long] a burst of large values from many clients is accepted, and leaves a full cache", async () => {
   using data = new DataDirectory();
   await using server = await startServer({
     workers: 2,
@@ -218,7 +218,7 @@ Deno.test("[long] a burst of large values from many clients is taken, and leaves
   assert.ok(await infoNumber(client, "used_memory") > 48 * MIB);
 });
 
-Deno.test("[long] EXEC on a full cache makes the room that its commands need", async () => {
+Deno.test("[long] EXEC at a full cache evicts enough for its commands", async () => {
   using data = new DataDirectory();
   await using server = await startServer({
     workers: 2,

@@ -42,7 +42,7 @@ function assertWhole(key: string, value: string): void {
   assert.ok(value === valueOf(key, Number(seed), Number(lengthBytes)), `seed ${SEED}: torn ${key}`);
 }
 
-Deno.test("maxmemory is lowered under load, with compression and a log: all is stored, whole, and fits", async () => {
+Deno.test("lowering maxmemory under load, with compression and a WAL, keeps values intact and fits", async () => {
   using data = new DataDirectory();
   const flags = [...data.flags("interval"), "--maxmemory", "32mb", "--compress-min-bytes", "512"];
   let writes = 0, found = 0, isOver = false;

@@ -143,7 +143,7 @@ async function deleteAll(prefix: string, count: number): Promise<void> {
   assert.equal(plain(await client.command("DBSIZE")), 0);
 }
 
-Deno.test("expired keys make room without being asked for", async () => {
+Deno.test("expired keys free their memory without being accessed", async () => {
   const stored = await fill("e", payload(1000, 13));
   assert.ok(stored > 5000);
   await client.pipeline(
@@ -159,7 +159,7 @@ Deno.test("expired keys make room without being asked for", async () => {
   await empty();
 });
 
-Deno.test("CONFIG SET maxmemory makes room at once", async () => {
+Deno.test("CONFIG SET maxmemory takes effect immediately", async () => {
   const value = payload(1000, 15), stored = await fill("g", value);
   const doubled = plain(await client.command("CONFIG", "SET", "maxmemory", String(2 * MAXMEMORY)));
   assert.equal(doubled, "+OK");
@@ -177,7 +177,7 @@ Deno.test("CONFIG SET maxmemory makes room at once", async () => {
   assert.equal(plain(await client.command("SET", "new", value)), "+OK");
 });
 
-Deno.test("a change of a hash that finds no memory changes nothing, and what is freed can be used", async () => {
+Deno.test("a hash write that runs out of memory changes nothing, and freed memory is reusable", async () => {
   await empty();
   const value = payload(200, 20), field = (i: number) => `field:${i}`;
   const pairs = (from: number, count: number) =>

@@ -27,7 +27,7 @@ function anonymousBytes(pid: number): number {
 for (const log of ["on", "off"] as const) {
   Deno.test({
     name:
-      `a full cache takes values of ever other sizes, and stays in its memory, with the log ${log}`,
+      `a full cache accepts changing value sizes and stays within its memory, with the WAL ${log}`,
     ...needsLinux("/proc"),
     fn: () => changeSizes(log),
   });

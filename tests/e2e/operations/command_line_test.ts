@@ -25,14 +25,14 @@ function listenAnywhere(): { port: number; close(): void } {
   return { port: (listener.addr as Deno.NetAddr).port, close: () => listener.close() };
 }
 
-Deno.test("mayfly --help prints every flag on standard output and ends with 0", async () => {
+Deno.test("mayfly --help prints every flag on standard output and exits with 0", async () => {
   const { code, stdout, stderr } = await runMayfly(["--help"]);
   assert.equal(code, 0);
   assert.equal(stderr, "");
   for (const name of FLAG_NAMES) assert.ok(stdout.includes(flagTerm(name)), name);
 });
 
-Deno.test("mayfly --version prints the version and ends with 0", async () => {
+Deno.test("mayfly --version prints the version and exits with 0", async () => {
   const { code, stdout } = await runMayfly(["--version"]);
   assert.equal(code, 0);
   assert.match(stdout, /^mayfly \d+\.\d+\.\d+\n$/);
@@ -53,7 +53,7 @@ const WRONG: readonly [args: readonly string[], line: RegExp][] = [
 ];
 
 for (const [args, line] of WRONG) {
-  Deno.test(`mayfly ends with 2 and one line on ${JSON.stringify(args)}`, async () => {
+  Deno.test(`mayfly exits with 2 and one line on ${JSON.stringify(args)}`, async () => {
     const { code, stdout, stderr } = await runMayfly(args);
     assert.equal(code, 2, stderr);
     assert.match(stderr, /^mayfly: [^\n]+\n$/);
@@ -63,14 +63,14 @@ for (const [args, line] of WRONG) {
   });
 }
 
-Deno.test("mayfly names the variable whose value is wrong and ends with 2", async () => {
+Deno.test("mayfly names an invalid variable and exits with 2", async () => {
   const output = await runMayfly([], { env: { MAYFLY_MAX_KEY_BYTES: "65536" } });
   assert.equal(output.code, 2);
   assertOneLine(output);
   assert.match(output.stderr, /MAYFLY_MAX_KEY_BYTES must be an integer from 1 to 32768/);
 });
 
-Deno.test("mayfly ends with 1 and names the address when its port is taken", async () => {
+Deno.test("mayfly exits with 1 and names the address if its port is in use", async () => {
   const taken = listenAnywhere();
   try {
     const output = await runMayfly(["--port", String(taken.port)]);
@@ -85,7 +85,7 @@ Deno.test("mayfly ends with 1 and names the address when its port is taken", asy
   }
 });
 
-Deno.test("mayfly ends with 1 on a host that the machine does not have", async () => {
+Deno.test("mayfly exits with 1 on a host that the machine does not have", async () => {
   // An address of the range for documentation, which no machine has.
   const output = await runMayfly(["--port", "0", "--host", "127.0.0.1,192.0.2.1"]);
   assert.equal(output.code, 1);
@@ -93,7 +93,7 @@ Deno.test("mayfly ends with 1 on a host that the machine does not have", async (
   assert.match(output.stderr, /cannot listen on 192\.0\.2\.1:\d+: .*address not available/);
 });
 
-Deno.test("mayfly ends with 1 when the password's file is missing or empty", async () => {
+Deno.test("mayfly exits with 1 if the password file is missing or empty", async () => {
   const path = await Deno.makeTempFile();
   try {
     const empty = await runMayfly(["--port", "0", "--requirepass-file", path]);
@@ -119,7 +119,7 @@ Deno.test("mayfly refuses to share the port of a running mayfly and leaves it al
   connection.close();
 });
 
-Deno.test("one of several mayflies that start at the same moment gets the port, the others end with 1", async () => {
+Deno.test("of several servers that start together, one gets the port and the others exit with 1", async () => {
   const taken = listenAnywhere(), flags = ["--port", String(taken.port), "--http-port", "off"];
   taken.close();
   let refused = 0;
@@ -186,7 +186,7 @@ Deno.test({
 
 for (const signal of ["SIGTERM", "SIGINT"] as const) {
   Deno.test(
-    `mayfly says which port it took for 0 and ends with 0 on ${signal}`,
+    `mayfly logs the port that it chose for 0, and exits with 0 on ${signal}`,
     needsUnix("signals"),
     async () => {
       const folder = await Deno.makeTempDir();
@@ -235,7 +235,7 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
 }
 
 Deno.test(
-  "mayfly shows nothing of a password that is no text",
+  "mayfly does not print a password that is not valid text",
   needsUnix("a POSIX shell"),
   async () => {
     // Deno itself can give a process only variables that are text.

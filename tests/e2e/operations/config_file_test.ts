@@ -17,7 +17,7 @@ async function withFile(text: string, run: (path: string) => Promise<void>): Pro
   }
 }
 
-Deno.test("server reads --config below variables and flags, and rewrites it", async () => {
+Deno.test("variables and flags override --config, and CONFIG REWRITE updates the file", async () => {
   const text = "# limits\nmax-clients 50\n\nidle-timeout 100 # odd\n";
   await withFile(text.replace(" # odd", ""), async (path) => {
     {
@@ -47,7 +47,7 @@ Deno.test("server reads --config below variables and flags, and rewrites it", as
 });
 
 Deno.test(
-  "CONFIG REWRITE leaves what is as it was, follows a link, and keeps who may read the file",
+  "CONFIG REWRITE keeps unchanged lines, follows a symlink, and keeps the file's permissions",
   needsUnix("file modes"),
   async () => {
     const text = '# sizes\nmaxmemory  64mb\nttl-rule "a:*=5"\nttl-rule b:*=6\nrequirepass secret\n';
@@ -90,7 +90,7 @@ Deno.test("server keeps its password, and CONFIG REWRITE the file, whichever edi
   }
 });
 
-Deno.test("server refuses a file of settings that is wrong, with its line", async () => {
+Deno.test("an invalid config file stops startup, and the error names its line", async () => {
   for (
     const [text, expected] of [
       ["max-clients 10\nnosuch 1\n", /line 2: unknown setting "nosuch"/],
@@ -111,7 +111,7 @@ Deno.test("server refuses a file of settings that is wrong, with its line", asyn
   assert.match(stderr, /cannot read --config "\/nonexistent\/mayfly.conf": no such file/);
 });
 
-Deno.test("server starts with a maxmemory that holds no entry, and is full until it is raised", async () => {
+Deno.test("a server with a tiny maxmemory starts, and is full until the limit is raised", async () => {
   await withFile("maxmemory 1kb\n", async (path) => {
     await using server = await startServer({ flags: ["--config", path] });
     using client = await connect(server.port);

@@ -16,7 +16,7 @@ const MIB = 1 << 20;
 
 for (const signal of ["SIGTERM", "SIGINT"] as const) {
   Deno.test(
-    `server sends every reply it owes on ${signal}, then closes and ends with 0`,
+    `server sends all pending replies on ${signal}, then closes and exits with 0`,
     needsUnix("signals"),
     async () => {
       await using server = await startServer({ workers: 2, flags: ["--maxmemory", "1gb"] });
@@ -68,7 +68,7 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
 }
 
 Deno.test(
-  "server outlives SIGHUP, and takes a second signal within a second for the first",
+  "server survives SIGHUP, and ignores a second signal within a second",
   needsUnix("signals"),
   async () => {
     using data = new DataDirectory();
@@ -88,7 +88,7 @@ Deno.test(
 );
 
 Deno.test(
-  "server ends at once on a signal that comes over a second after the first",
+  "server exits immediately on a second signal after more than a second",
   needsUnix("signals"),
   async () => {
     const server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
@@ -116,7 +116,7 @@ Deno.test("[long] server does not wait for ever for a client that never reads", 
   assert.match(server.output().stderr, /shutdown timed out waiting for 1 of 1 worker\b/);
 });
 
-Deno.test("server finishes a pipeline that is running when it is told to stop", async () => {
+Deno.test("server finishes a running pipeline before it stops", async () => {
   await using server = await startServer({ workers: 1, flags: ["--enable-debug-command", "yes"] });
   using client = await connect(server.port);
   const count = 20;

@@ -116,7 +116,7 @@ Deno.test("SLOWLOG and LATENCY catch one slow command in the middle of a pipelin
   assert.ok(lag.length >= 2);
 });
 
-Deno.test("INFO namespaces tells look-ups, keys and bytes by the keys' first words, over all workers", async () => {
+Deno.test("INFO namespaces reports lookups, keys and bytes by prefix, over all workers", async () => {
   await using server = await startServer({ workers: 2 });
   using control = await connect(server.port);
   const clients = await clientsOfBoth(server, control), count = clients.length;

@@ -99,7 +99,7 @@ Deno.test("server asks for the password of --requirepass-file", async () => {
   }
 });
 
-Deno.test("server takes large requests only behind the password, in one pipeline", async () => {
+Deno.test("server accepts large requests only after AUTH, also in one pipeline", async () => {
   await using server = await startServer({ workers: 1, env: { MAYFLY_REQUIREPASS: PASSWORD } });
   const value = "v".repeat(100_000);
   const set = `*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$${value.length}\r\n${value}\r\n`;

@@ -14,7 +14,7 @@ Deno.test("mayfly ping takes the port from MAYFLY_PORT, and --port before it", a
   assert.equal(told.code, 0, told.stderr);
 });
 
-Deno.test("mayfly and mayfly ping run beside a service of the cluster that has their name", async () => {
+Deno.test("mayfly and mayfly ping ignore the variables of a Kubernetes service of the same name", async () => {
   const env = { MAYFLY_PORT: "tcp://127.0.0.9:6379", MAYFLY_SERVICE_HOST: "127.0.0.9" };
   await using server = await startServer({ workers: 1, env });
   const found = await runMayfly(["ping", "--port", String(server.port)], { env });

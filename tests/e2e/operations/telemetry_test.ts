@@ -22,7 +22,7 @@ interface Export {
 const attribute = (attributes: readonly Attribute[], name: string) =>
   attributes.find(({ key }) => key === name)?.value.stringValue;
 
-Deno.test("OTEL_DENO=true has each request told as a span that is named after its route", async () => {
+Deno.test("OTEL_DENO=true reports each request as a span named after its route", async () => {
   const spans: Span[] = [], services = new Set<string | undefined>();
   const port = freePort();
   const collector = Deno.serve(

@@ -6,7 +6,7 @@ import { runMayfly, startServer } from "../../support/servers/server.ts";
 const FILE =
   "user default on >all ~* &* +@all\nuser app on >pass ~app:* &news:* +@read +set +publish\n";
 
-Deno.test("users of --aclfile are let in over TCP and HTTP, may do what their rules say, and are saved", async () => {
+Deno.test("users of --aclfile log in over TCP and HTTP, follow their rules, and are saved", async () => {
   const folder = await Deno.makeTempDir({ prefix: "mayfly-users-" }), path = `${folder}/users.acl`;
   try {
     await Deno.writeTextFile(path, FILE);
@@ -54,7 +54,7 @@ Deno.test("users of --aclfile are let in over TCP and HTTP, may do what their ru
   }
 });
 
-Deno.test("a file of users with a fault ends the start, and the error names its line", async () => {
+Deno.test("an invalid ACL file stops startup, and the error names its line", async () => {
   const path = await Deno.makeTempFile({ prefix: "mayfly-users-" });
   try {
     await Deno.writeTextFile(path, "user a on\nuser b +nosuch\n");

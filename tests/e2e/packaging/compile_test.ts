@@ -57,7 +57,7 @@ Deno.test("[long] deno task compile ends with 1 where no executable can be made"
   assert.doesNotMatch(new TextDecoder().decode(stdout), /^compiled/m);
 });
 
-Deno.test("downloadHint() says how to give the runtime where it could not be downloaded, and only there", () => {
+Deno.test("downloadHint() explains how to supply the runtime, only after a failed download", () => {
   const said =
     "error sending request for url (.../release/v1.2.3/denort-x86_64-unknown-linux-gnu.zip)";
   assert.match(
@@ -67,7 +67,7 @@ Deno.test("downloadHint() says how to give the runtime where it could not be dow
   assert.equal(downloadHint("TS2304 [ERROR]: Cannot find name 'x'.", "1.2.3"), null);
 });
 
-Deno.test("Dockerfile copies what is there, runs as a user without rights and checks its health", async () => {
+Deno.test("Dockerfile copies existing files, runs unprivileged and has a health check", async () => {
   const text = (await Deno.readTextFile(`${ROOT}Dockerfile`)).replace(/\\\n\s*/g, " ");
   const lines = text.split("\n").filter((line) => line !== "" && !line.startsWith("#"));
   const of = (word: string) =>
@@ -123,7 +123,7 @@ Deno.test({
 });
 
 Deno.test(
-  "container_entry.sh tells mayfly a limit that is one, unless the user did",
+  "container_entry.sh passes a real memory limit to mayfly, unless the user has set one",
   needsUnix("a POSIX shell"),
   async () => {
     const folder = await Deno.makeTempDir();

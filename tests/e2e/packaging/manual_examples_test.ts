@@ -24,7 +24,7 @@ async function shell(line: string, server: RunningServer): Promise<string> {
 }
 
 Deno.test({
-  name: "the manual's examples of curl and nc give what it says",
+  name: "the manual's curl and nc examples have the documented output",
   ...needs("curl", "nc", "sh"),
   fn: async () => {
     const found = blocks.flat().filter(({ command }) => /^curl |\| nc /.test(command));
@@ -37,7 +37,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "the manual's sessions with redis-cli go as it says",
+  name: "the manual's redis-cli sessions have the documented output",
   ...needs("redis-cli"),
   fn: async () => {
     const sessions = blocks.map((block) =>
@@ -68,7 +68,7 @@ async function typed(session: readonly Example[], server: RunningServer): Promis
 }
 
 Deno.test({
-  name: "what the manual asks with redis-cli from the shell is answered as it says",
+  name: "the manual's redis-cli shell commands have the documented output",
   ...needs("redis-cli", "sh"),
   fn: async () => {
     const serve = "deno task serve";

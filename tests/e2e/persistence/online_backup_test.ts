@@ -25,7 +25,7 @@ function hasSnapshot(path: string): boolean {
   return Array.from(Deno.readDirSync(path)).some(({ name }) => name.endsWith(".mfs"));
 }
 
-Deno.test("a copy of a running server's directory holds all that was there, and a prefix of what came", async () => {
+Deno.test("a copy of a running server's directory has all earlier writes, and a prefix of later ones", async () => {
   const folder = await Deno.makeTempDir(), dataDir = `${folder}/data`;
   let copy = "", before = 0;
   {

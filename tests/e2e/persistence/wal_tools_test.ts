@@ -105,7 +105,7 @@ Deno.test("mayfly wal dumps a stopped server's directory, and loads one that a s
   await Deno.remove(folder, { recursive: true });
 });
 
-Deno.test("mayfly wal ends with 2 for a wrong command line, with 1 for what is no data directory", async () => {
+Deno.test("mayfly wal exits with 2 for a usage error, and with 1 for a path that is no data directory", async () => {
   const folder = await Deno.makeTempDir();
   const cases: readonly (readonly [string[], number, RegExp])[] = [
     [[], 2, /needs one of: verify, dump, load, repair/],

@@ -102,7 +102,7 @@ for (const [what, input, reply] of PROTOCOL_ERRORS) {
 }
 
 for (const input of ["POST / HTTP/1.1\r\n", "Host: localhost:6379\r\n", "post / HTTP/1.1\n"]) {
-  Deno.test(`server closes without a word on ${JSON.stringify(input)}`, async () => {
+  Deno.test(`server closes without a reply on ${JSON.stringify(input)}`, async () => {
     using client = await connect(server.port);
     const sent = client.send(`${input}SET tricked 1\r\n`).catch(() => {});
     assert.equal(latin1(await client.readToEnd()), "");
@@ -111,7 +111,7 @@ for (const input of ["POST / HTTP/1.1\r\n", "Host: localhost:6379\r\n", "post / 
   });
 }
 
-Deno.test("server stores and gives back every byte in keys and values", async () => {
+Deno.test("server stores and returns every byte in keys and values", async () => {
   using client = await connect(server.port);
   const bytes = Array.from({ length: 256 }, (_, byte) => new Uint8Array([107, byte, 58, byte]));
   const all = new Uint8Array(256).map((_, byte) => byte);
@@ -170,7 +170,7 @@ Deno.test("server takes a value at its limit, and not by APPEND a byte more", as
   assertSameBytes(await client.command("GETDEL", "limit"), value);
 });
 
-Deno.test("server takes another limit for values at run time, never above the start's", async () => {
+Deno.test("the value limit can change at run time, but not above its value at startup", async () => {
   using client = await connect(server.port);
   const set = async (bytes: number) =>
     plain(await witness.command("CONFIG", "SET", "proto-max-bulk-len", String(bytes)));

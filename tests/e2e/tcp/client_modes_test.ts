@@ -76,7 +76,7 @@ Deno.test("CLIENT PAUSE WRITE lets reads through and ends by itself", async () =
   assert.deepEqual((await writes).map(plain), ["old", "+OK", "+OK", null]);
 });
 
-Deno.test("CLIENT REPLY OFF and SKIP leave out exactly the replies that they shall", async () => {
+Deno.test("CLIENT REPLY OFF and SKIP suppress exactly the right replies", async () => {
   await using server = await startServer();
   using client = await connect(server.port);
   const silent = [
@@ -129,7 +129,7 @@ Deno.test("CLIENT NO-TOUCH leaves access times alone, other reads do not", async
   assert.ok(await idle() < 500, "a read");
 });
 
-Deno.test("CONFIG RESETSTAT counts from zero in all workers, and leaves what is so now", async () => {
+Deno.test("CONFIG RESETSTAT resets the counters of all workers, but not the gauges", async () => {
   await using server = await startServer({ workers: 2 });
   const clients = await Promise.all(Array.from({ length: 12 }, () => connect(server.port)));
   for (const client of clients) {

@@ -132,7 +132,7 @@ Deno.test(
 );
 
 Deno.test(
-  "server takes the next client at once after many that left before it took them",
+  "server accepts the next client promptly after many that left the backlog",
   needsUnix("SIGSTOP"),
   async () => {
     await using server = await startServer({ workers: 1 });
@@ -158,7 +158,7 @@ Deno.test(
 );
 
 Deno.test({
-  name: "server has the system ask silent clients after tcp-keepalive, 300 s by default",
+  name: "server sends keepalive probes after tcp-keepalive, 300 s by default",
   ...needsLinux("/proc"),
   fn: async () => {
     await using server = await startServer({ workers: 1 });

@@ -18,7 +18,7 @@ async function answersDuring(flooding: Promise<void>, client: RespClient): Promi
   return answers;
 }
 
-Deno.test("a client that sends a million commands without a pause lets others be answered in between", async () => {
+Deno.test("a client that pipelines a million commands does not starve others", async () => {
   await using server = await startServer();
   await using client = await connect(server.port);
   const request = encodeCommand(["SET", "key", "x".repeat(100)]), times = 1_000_000;
@@ -31,7 +31,7 @@ Deno.test("a client that sends a million commands without a pause lets others be
   assert.ok(answers > 300, `${answers} answers during a million SETs`);
 });
 
-Deno.test("a client with large values lets others be answered while one comes and while one goes", async () => {
+Deno.test("uploading or downloading a large value does not starve other clients", async () => {
   await using server = await startServer();
   await using client = await connect(server.port);
   const value = new Uint8Array(32 * MIB).fill(120);

@@ -20,7 +20,7 @@ for (
     },
   ]
 ) {
-  Deno.test(`a client that sends on behind ${what} can read all replies to what it sent before`, async () => {
+  Deno.test(`a client that keeps sending after ${what} can read all earlier replies`, async () => {
     await using server = await startServer({ workers: 1 });
     using client = await connect(server.port);
     assert.equal(plain(await client.command("SET", "large", "x".repeat(VALUE_BYTES))), "+OK");

@@ -124,7 +124,7 @@ Deno.test("server answers all of a pipeline whose client has shut its sending ha
   assert.ok(replies === `${one.repeat(count)}:1\r\n`);
 });
 
-Deno.test("server answers a parked command before the one behind it", async () => {
+Deno.test("server answers a waiting command before the next one", async () => {
   using client = await connect(server.port);
   const replies = await client.pipeline([["SET", "k", "1"], ["CLIENT", "LIST"], ["INCR", "k"]]);
   assert.equal(plain(replies[0]!), "+OK");
@@ -132,7 +132,7 @@ Deno.test("server answers a parked command before the one behind it", async () =
   assert.equal(plain(replies[2]!), 2);
 });
 
-Deno.test("server runs what stands before QUIT and nothing behind it", async () => {
+Deno.test("server runs the commands before QUIT and none after it", async () => {
   using client = await connect(server.port);
   await client.send("SET q 1\r\nINCR q\r\nQUIT\r\nINCR q\r\n");
   assert.equal(LATIN1.decode(await client.readToEnd()), "+OK\r\n:2\r\n+OK\r\n");

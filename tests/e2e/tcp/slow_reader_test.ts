@@ -269,7 +269,7 @@ Deno.test("server closes idle clients after --idle-timeout and no others", async
   assert.equal(info.number("client_output_buffer_limit_disconnections"), 0);
 });
 
-Deno.test("[long] server gives a late reader many large values, and keeps few copies of them meanwhile", async () => {
+Deno.test("[long] server sends many large values to a late reader with few copies", async () => {
   const flags = ["--client-output-bytes-max", "4mb", "--maxmemory", "1gb"];
   await using server = await startServer({ workers: 1, flags });
   using other = await connect(server.port);
@@ -284,7 +284,7 @@ Deno.test("[long] server gives a late reader many large values, and keeps few co
   await untilInfo(other, "pinned_blocks", 0);
 });
 
-Deno.test("[long] server gathers little of what one read asked for", async () => {
+Deno.test("[long] server buffers few of the replies to one read", async () => {
   await using server = await startServer({
     workers: 1,
     flags: ["--client-output-bytes-max", "1mb", "--write-timeout", "1", "--maxmemory", "1gb"],
@@ -303,7 +303,7 @@ Deno.test("[long] server gathers little of what one read asked for", async () =>
   assert.ok(grown < 80 * MIB, `RSS grew by ${grown}`);
 });
 
-Deno.test("[long] server gives a client that reads all of a long MGET, in little memory, and what comes behind it", async () => {
+Deno.test("[long] server streams a long MGET in little memory, and then the later replies", async () => {
   const flags = ["--client-output-bytes-max", "16mb", "--maxmemory", "1gb"];
   await using server = await startServer({ workers: 1, flags });
   using other = await connect(server.port);
@@ -335,7 +335,7 @@ Deno.test("[long] server gives a client that reads all of a long MGET, in little
   assert.ok(grown < 150 * MIB, `grown by ${Math.round(grown / MIB)} MiB for 400 MB`);
 });
 
-Deno.test("server sends messages of channels behind a long reply that is under way, not within it", async () => {
+Deno.test("server sends Pub/Sub messages after a long reply in progress, not inside it", async () => {
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
   using other = await connect(server.port);
   using client = await connect(server.port, { timeoutMs: 30_000 });
@@ -431,7 +431,7 @@ Deno.test("server replies with an error to a hash that is longer than the limit"
   assert.match(`${all}`, /^-TOOLARGE the reply exceeds client-output-bytes-max/);
 });
 
-Deno.test("server gives others their turn between the slow commands of a pipeline", async () => {
+Deno.test("server yields to other clients between the slow commands of a pipeline", async () => {
   const flags = ["--enable-debug-command", "yes"];
   await using server = await startServer({ workers: 1, flags });
   using slow = await connect(server.port, { timeoutMs: 30_000 });

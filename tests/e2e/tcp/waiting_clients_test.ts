@@ -66,7 +66,7 @@ Deno.test("clients that wait for lists and sorted sets", async (t) => {
     assert.equal(await run("LRANGE", "l", "0", "-1"), "[b]");
   });
 
-  await t.step("what is moved on serves who waits there", async () => {
+  await t.step("a moved element serves the clients blocked on its destination", async () => {
     const from = await clients.wait("BLMOVE", "a", "b", "LEFT", "RIGHT", "0");
     const to = await clients.wait("BRPOPLPUSH", "b", "c", "0");
     await run("LPUSH", "a", "x");
@@ -75,21 +75,24 @@ Deno.test("clients that wait for lists and sorted sets", async (t) => {
     assert.equal(await run("EXISTS", "a", "b"), "0");
   });
 
-  await t.step("transactions and scripts serve with what they leave, and never wait", async () => {
-    const waits = await clients.wait("BLPOP", "t", "0");
-    await run("MULTI");
-    for (const words of ["BLPOP none 0", "RPUSH t 1", "DEL t", "RPUSH t 2"]) {
-      await run(...words.split(" "));
-    }
-    assert.equal(await run("EXEC"), "[null,1,1,1]");
-    assert.equal(await waits.reply, "[t,2]");
-    const again = await clients.wait("BLPOP", "t", "0");
-    await run("EVAL", "redis.call('RPUSH', KEYS[1], 'a', 'b')", "1", "t");
-    assert.equal(await again.reply, "[t,a]");
-    assert.equal(await run("EVAL", "return redis.call('BLPOP', 'none', 0)", "0"), "null");
-  });
+  await t.step(
+    "transactions and scripts serve blocked clients with their final state, and never block",
+    async () => {
+      const waits = await clients.wait("BLPOP", "t", "0");
+      await run("MULTI");
+      for (const words of ["BLPOP none 0", "RPUSH t 1", "DEL t", "RPUSH t 2"]) {
+        await run(...words.split(" "));
+      }
+      assert.equal(await run("EXEC"), "[null,1,1,1]");
+      assert.equal(await waits.reply, "[t,2]");
+      const again = await clients.wait("BLPOP", "t", "0");
+      await run("EVAL", "redis.call('RPUSH', KEYS[1], 'a', 'b')", "1", "t");
+      assert.equal(await again.reply, "[t,a]");
+      assert.equal(await run("EVAL", "return redis.call('BLPOP', 'none', 0)", "0"), "null");
+    },
+  );
 
-  await t.step("a list that comes by COPY or RENAME serves, too", async () => {
+  await t.step("a list created by COPY or RENAME serves blocked clients", async () => {
     await run("RPUSH", "source", "a", "b");
     for (const command of ["COPY", "RENAME"]) {
       const waits = await clients.wait("BLPOP", "target", "0");

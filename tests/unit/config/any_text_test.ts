@@ -14,7 +14,7 @@ const value = fc.oneof(
   fc.string({ maxLength: 12 }),
 );
 
-Deno.test("parseConfig() takes or refuses any text for any setting, wherever it comes from", () => {
+Deno.test("parseConfig() accepts or rejects any text for any setting, from any source", () => {
   fc.assert(
     fc.property(name, value, fc.constantFrom(" ", ": ", " = ", ""), (name, value, between) => {
       const readFile = () => ({ ok: `${name}${between}${value}\n` });

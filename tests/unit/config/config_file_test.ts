@@ -40,7 +40,7 @@ Deno.test("parseConfigFile() refuses a line that some programs read as two, with
   }
 });
 
-Deno.test("parseConfigFile() reads lines in the forms of other files of settings", () => {
+Deno.test("parseConfigFile() accepts the line syntaxes of other config formats", () => {
   for (
     const line of ["port=1", "port = 1", "port: 1", "MAYFLY_PORT=1", "--port 1", "port\u00a01"]
   ) {
@@ -54,7 +54,7 @@ Deno.test("parseConfigFile() reads lines in the forms of other files of settings
   assert.deepEqual(settingsOf("bind ::1"), { host: "::1" });
 });
 
-Deno.test("parseConfigFile() takes an empty value where it means something", () => {
+Deno.test("parseConfigFile() accepts an empty value where it has a meaning", () => {
   assert.deepEqual(settingsOf('notify-keyspace-events ""'), { "notify-keyspace-events": "none" });
   assert.match(errorOf("notify-keyspace-events"), /has no value/);
   assert.match(errorOf('port ""'), /has no value/);
@@ -79,7 +79,7 @@ Deno.test("parseConfigFile() never guesses what belongs to a password", () => {
   }
 });
 
-Deno.test("rewriteConfigFile() changes values alone, and keeps line ends, signs, quotes and comments", () => {
+Deno.test("rewriteConfigFile() changes only values, and keeps line endings, separators, quotes and comments", () => {
   const values = new Map<FlagName, string>([["port", "7"], ["max-clients", "8"], [
     "fsync",
     "never",

@@ -38,7 +38,7 @@ function refused(argv: string[], environment: Record<string, string> = {}): stri
   return parsed.error;
 }
 
-Deno.test("--cluster takes NATS servers, and a password for them only where nobody else reads it", () => {
+Deno.test("--cluster accepts NATS servers, with credentials only outside the command line", () => {
   const { cluster, isPersistent } = accepted([
     "--cluster",
     "10.0.0.1:4222,tls://nats.example:4222",
@@ -53,7 +53,7 @@ Deno.test("--cluster takes NATS servers, and a password for them only where nobo
   }
 });
 
-Deno.test("parseConfig() gives the documented defaults without flags and with serve", () => {
+Deno.test("parseConfig() returns the documented defaults, with or without serve", () => {
   assert.deepEqual(accepted([]), accepted(["serve"]));
   assert.deepEqual(accepted([]), {
     hosts: ["127.0.0.1", "::1"],
@@ -130,7 +130,7 @@ Deno.test("parseConfig() gives the documented defaults without flags and with se
   });
 });
 
-Deno.test("parseConfig() takes any maxmemory, and 0 for the default", () => {
+Deno.test("parseConfig() accepts any maxmemory, and 0 for the default", () => {
   assert.equal(accepted(["--maxmemory", "0"]).maxmemoryBytes, 4 * GIB);
   assert.equal(accepted(["--maxmemory", "100mb"]).maxmemoryBytes, 100 * MIB);
   assert.equal(accepted(["--maxmemory", "1"]).maxmemoryBytes, 1);
@@ -140,7 +140,7 @@ Deno.test("parseConfig() takes any maxmemory, and 0 for the default", () => {
   assert.equal(parsed.ok.maxmemoryBytes, 1);
 });
 
-Deno.test("parseConfig() leaves room for the whole process, and takes half where that is enough", () => {
+Deno.test("parseConfig() defaults maxmemory so that the process fits, and to at most half of memory", () => {
   // Anonymous memory of full and busy processes beside maxmemory after a first start, in MiB.
   const measured: [maxmemory: number, workers: number, beside: number][] = [
     [16, 1, 154],
@@ -172,7 +172,7 @@ Deno.test("parseConfig() leaves room for the whole process, and takes half where
   }
 });
 
-Deno.test("parseConfig() warns where the process may take more than the machine grants", () => {
+Deno.test("parseConfig() warns if the process may need more memory than the machine has", () => {
   const facts = { coreCount: 1, memoryBytes: 128 * MIB };
   const { maxmemoryBytes, notices } = accepted([], {}, facts);
   assert.equal(maxmemoryBytes, 16 * MIB);
@@ -181,7 +181,7 @@ Deno.test("parseConfig() warns where the process may take more than the machine 
   assert.match(notice, /may use 291\.8 MiB, .* has only 128 MiB/);
 });
 
-Deno.test("parseConfig() takes --memory-limit for a container that does not tell its own", () => {
+Deno.test("parseConfig() uses --memory-limit in a container that reports no limit", () => {
   const facts = { coreCount: 1, memoryBytes: 8 * GIB, isLimitUnknown: true };
   const [notice] = accepted([], {}, facts).notices;
   assert.match(
@@ -213,7 +213,7 @@ Deno.test("parseConfig() joins --ttl-rule given several times, on the line and i
   assert.equal(parsed.ok.port, 2);
 });
 
-Deno.test("parseConfig() takes brackets off hosts, drops repeats and tells remote ones", () => {
+Deno.test("parseConfig() strips brackets from hosts, drops duplicates and detects remote ones", () => {
   const config = accepted(["--host", "[::1], 127.0.0.1,127.0.0.1,0.0.0.0"]);
   assert.deepEqual(config.hosts, ["::1", "127.0.0.1", "0.0.0.0"]);
   assert.equal(config.listensBeyondLoopback, true);
@@ -299,7 +299,7 @@ Deno.test("parseConfig() takes persistence from flags, and from variables", () =
   assert.deepEqual([dataDir, isPersistent, fsync, fsyncIntervalMs], ["/tmp/d", false, "always", 7]);
 });
 
-Deno.test("parseConfig() takes a port for HTTP or none, and origins as browsers write them", () => {
+Deno.test("parseConfig() accepts an HTTP port or off, and normalizes origins", () => {
   assert.equal(accepted(["--http-port", "0"]).httpPort, 0);
   assert.equal(accepted(["--http-port", "off"]).httpPort, null);
   const origins = "https://a.example.org, http://localhost:3000,https://a.example.org";
@@ -312,7 +312,7 @@ Deno.test("parseConfig() takes a port for HTTP or none, and origins as browsers 
   assert.equal(accepted(["--port", "0", "--http-port", "0"]).port, 0);
 });
 
-Deno.test("parseConfig() leaves TLS alone where the plain ports are off, and tells what does not go together", () => {
+Deno.test("parseConfig() allows TLS as the only listener, and reports conflicting options", () => {
   const files = ["--tls-cert-file", "a.pem", "--tls-key-file", "b.pem"];
   const plain = ["--port", "off", "--http-port", "off"];
   const { port, httpPort, tlsPort, httpsPort } = accepted(
@@ -337,7 +337,7 @@ Deno.test("parseConfig() takes --dashboard-readonly with a value or alone", () =
   assert.match(refused(["--dashboard-readonly", "serve"]), /must be no or yes/);
 });
 
-Deno.test("parseConfig() ignores what Kubernetes tells of services, and says so", () => {
+Deno.test("parseConfig() ignores Kubernetes service links, with a notice", () => {
   const address = "tcp://10.0.0.1:6379";
   // All that a cluster makes for the services mayfly and mayfly-http, each with a second, named port.
   const environment = Object.fromEntries(["MAYFLY", "MAYFLY_HTTP"].flatMap((name) => [
@@ -384,7 +384,7 @@ Deno.test("parseConfig() reads words, numbers and lists as people write them", (
   assert.deepEqual(config.httpOrigins, ["https://app.example.org", "http://localhost"]);
 });
 
-Deno.test("parseConfig() refuses paths and passwords that cannot be meant so, with the cause", () => {
+Deno.test("parseConfig() rejects mistyped paths and passwords, with the cause", () => {
   const cases: [string, string, RegExp][] = [
     ["MAYFLY_DATA_DIR", "~/data", /only a shell expands/],
     ["MAYFLY_DATA_DIR", "$HOME/data", /only a shell expands/],
@@ -405,7 +405,7 @@ Deno.test("parseConfig() refuses paths and passwords that cannot be meant so, wi
   ]);
 });
 
-Deno.test("parseConfig() takes flags in the spellings that can mean only one", () => {
+Deno.test("parseConfig() accepts unambiguous spellings of flags", () => {
   const ports = ["-p 6380", "-port 6380", "\u2013port 6380", "\u2014port=6380", "--PORT 6380"];
   for (const line of [...ports, "-- --port 6380"]) {
     assert.equal(accepted(line.split(" ")).port, 6380, line);
@@ -419,7 +419,7 @@ Deno.test("parseConfig() takes flags in the spellings that can mean only one", (
   assert.deepEqual(accepted(["--host", "::1", "--host", "127.0.0.1"]).hosts, ["127.0.0.1"]);
 });
 
-Deno.test("parseConfig() refuses other command lines with the next step, and shows no password", () => {
+Deno.test("parseConfig() rejects other command lines with a hint, and shows no password", () => {
   const cases: [string[], RegExp][] = [
     [["port", "6380"], /two dashes: --port$/],
     [["requirepass=hunter2"], /two dashes: --requirepass$/],
@@ -439,7 +439,7 @@ Deno.test("parseConfig() refuses other command lines with the next step, and sho
   }
 });
 
-Deno.test("environmentSpellings() gives a flag's variable first, and no name to two flags", () => {
+Deno.test("environmentSpellings() lists a flag's own variable first, and shares no name between flags", () => {
   assert.deepEqual(environmentSpellings("maxmemory-policy"), [
     "MAYFLY_MAXMEMORY_POLICY",
     "MAYFLY_MAXMEMORYPOLICY",
@@ -457,7 +457,7 @@ Deno.test("parseConfig() prints help that lists every flag with its variable", (
   for (const name of FLAG_NAMES) assert.ok(parsed.print.includes(`\n  ${flagTerm(name)}`), name);
 });
 
-Deno.test("parseConfig() prints help within any terminal's width, with all that a flag takes", () => {
+Deno.test("parseConfig() wraps the help to any terminal width without losing text", () => {
   for (const columns of [40, 60, 71, 72, 80, 120, 200]) {
     const parsed = parseConfig(["--help"], {}, { ...FACTS, columns });
     assert.ok("print" in parsed);
@@ -490,13 +490,13 @@ Deno.test("every choice of a flag is in its help", () => {
   }
 });
 
-Deno.test("grantedMemoryBytes() takes a cgroup's limit only where it limits", () => {
+Deno.test("grantedMemoryBytes() uses a cgroup's limit only if it is below the machine's memory", () => {
   assert.equal(grantedMemoryBytes(512, 1000), 512);
   assert.equal(grantedMemoryBytes(0, 1000), 1000);
   assert.equal(grantedMemoryBytes(2 ** 63, 1000), 1000);
 });
 
-Deno.test("isLoopback() knows loopback in its spellings and nothing else", () => {
+Deno.test("isLoopback() recognizes every spelling of loopback, and nothing else", () => {
   const near = ["127.0.0.1", "127.255.3.4", "::1", "[::1]", "::ffff:127.0.0.1", "localhost"];
   const far = ["0.0.0.0", "::", "128.0.0.1", "127.0.0.1.example.org", "127.1", "127.0.0.256", ""];
   for (const address of near) assert.equal(isLoopback(address), true, address);

@@ -20,7 +20,7 @@ Deno.test("parseMemorySize() follows Redis's units in any case", () => {
   for (const [text, bytes] of cases) assert.equal(parseMemorySize(text), bytes, text);
 });
 
-Deno.test("parseMemorySize() takes other spellings that can mean only one size", () => {
+Deno.test("parseMemorySize() accepts other unambiguous spellings", () => {
   const cases: [string, number][] = [
     ["64MiB", 64 * 1024 ** 2],
     ["64 MB", 64 * 1024 ** 2],
@@ -36,7 +36,7 @@ Deno.test("parseMemorySize() takes other spellings that can mean only one size",
   for (const [text, bytes] of cases) assert.equal(parseMemorySize(text), bytes, text);
 });
 
-Deno.test("parseMemorySize() gives null for what is no size, or more than one, and past 2^53 - 1", () => {
+Deno.test("parseMemorySize() returns null for invalid and ambiguous sizes, and above 2^53 - 1", () => {
   const refused = ["", " ", "mb", "-1", "+1", "1.5", "1.5b", "1.500gb", "1,5gb", "1.gb", ".5gb"];
   const other = ["1mbb", "0x10", "1e3", "1\n", "1  mb", "50%", "1constructor", "1__"];
   const tooLarge = ["9007199254740992", "9007199254740991kb", "99999999999999999999"];

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readCommandLine } from "../../../src/config/command_line.ts";
 import { readPlainLine } from "../../../src/config/plain_line.ts";
 
-Deno.test("readPlainLine() reads what the whole reader does", () => {
+Deno.test("readPlainLine() agrees with the full parser", () => {
   const lines = [
     "",
     "serve",
@@ -25,7 +25,7 @@ Deno.test("readPlainLine() reads what the whole reader does", () => {
   }
 });
 
-Deno.test("readPlainLine() leaves help and mistakes to the whole reader", () => {
+Deno.test("readPlainLine() leaves help and errors to the full parser", () => {
   const lines = [
     "--help",
     "-h",

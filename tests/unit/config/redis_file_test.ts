@@ -44,7 +44,7 @@ Deno.test("parseConfig() reads Redis's names, words and addresses", () => {
   assert.equal(configOf("appendfsync no").fsync, "never");
 });
 
-Deno.test("parseConfig() keeps entries unless a file of Redis has neither snapshots nor a log", () => {
+Deno.test("parseConfig() keeps persistence on unless a Redis file disables both snapshots and the AOF", () => {
   for (
     const [text, isPersistent] of [
       ['save ""', false],
@@ -57,7 +57,7 @@ Deno.test("parseConfig() keeps entries unless a file of Redis has neither snapsh
   ) assert.equal(configOf(text).isPersistent, isPersistent, text);
 });
 
-Deno.test("parseConfig() takes 0 for no port, and asks for certificates, where the file is Redis's", () => {
+Deno.test("parseConfig() reads port 0 as off, and requires client certificates, in a Redis file", () => {
   assert.equal(configOf("port 0").port, 0);
   const ports = configOf("timeout 0\nport 0\nunixsocket /tmp/redis.sock\ntls-port 0");
   assert.deepEqual([ports.port, ports.tlsPort, ports.tlsAuthClients], [null, null, "no"]);
@@ -67,12 +67,12 @@ Deno.test("parseConfig() takes 0 for no port, and asks for certificates, where t
   assert.equal(configOf(files).tlsAuthClients, "no");
 });
 
-Deno.test("parseConfig() says so where Redis's default would not evict", () => {
+Deno.test("parseConfig() warns that it evicts where Redis's default would not", () => {
   assert.match(configOf("timeout 0").warnings.join(), /sets no maxmemory-policy/);
   assert.deepEqual(configOf("maxmemory-policy allkeys-lru").warnings, []);
 });
 
-Deno.test("parseConfig() refuses lines of Redis that it could not do without", () => {
+Deno.test("parseConfig() rejects Redis directives that cannot be ignored", () => {
   for (const name of ["include", "rename-command", "replicaof", "slaveof"]) {
     const parsed = parse(`port 1\n${name} a b`);
     assert.ok("error" in parsed, name);
@@ -105,7 +105,7 @@ Deno.test("applyFileParameters() sets what CONFIG SET would, and names what has 
   assert.equal(settings.clientOutputBytesMax, 256 * 1024 ** 2);
 });
 
-Deno.test("applyFileParameters() gives the line of a value that is none", () => {
+Deno.test("applyFileParameters() reports the line of an invalid value", () => {
   assert.deepEqual(started("port 1\nslowlog-max-len many").applied, {
     error: "line 2: slowlog-max-len: argument couldn't be parsed into an integer",
   });

@@ -44,7 +44,7 @@ function get(parameters: Parameters, name: string): string {
   return parameters.find((parameter) => parameter.name === name)!.get();
 }
 
-Deno.test("Settings shows what another view of the same memory set, each cell by itself", () => {
+Deno.test("Settings shares each cell between views of the same memory", () => {
   const { first, second } = open();
   assert.equal(second.maxmemoryBytes, 4 * GIB);
   assert.equal(second.state, ProcessState.STARTING);
@@ -116,7 +116,7 @@ Deno.test("listParameters() has every flag that can change, under its name for C
   }
 });
 
-Deno.test("Settings.nextClientId() never gives a number twice over two views", () => {
+Deno.test("Settings.nextClientId() is unique across views", () => {
   const { first, second } = open();
   assert.deepEqual(
     [first.nextClientId(), second.nextClientId(), first.nextClientId()],
@@ -135,7 +135,7 @@ Deno.test("Settings.connectClient() refuses at the limit and leaves the count al
   assert.equal(first.connectClient(), true);
 });
 
-Deno.test("Settings.takeLogPlace() refuses past the bound until a place is given back", () => {
+Deno.test("Settings.takeLogPlace() fails at the limit until space is released", () => {
   const { first, second } = open();
   for (let i = 0; i < LOG_LINES_PENDING_MAX; i++) assert.equal(first.takeLogPlace(), true);
   assert.equal(first.takeLogPlace(), false);
@@ -143,7 +143,7 @@ Deno.test("Settings.takeLogPlace() refuses past the bound until a place is given
   assert.equal(first.takeLogPlace(), true);
 });
 
-Deno.test("Settings.beat() counts for its own worker alone", () => {
+Deno.test("Settings.beat() counts only for its own worker", () => {
   const { config, first, second } = open();
   for (let i = 0; i < config.workerCount; i++) {
     for (let n = 0; n <= i; n++) first.beat(i);
@@ -176,7 +176,7 @@ Deno.test("setParameters() applies values that other threads then see", () => {
   assert.equal(setParameters(parameters, [["save", ""], ["appendonly", "no"]]), null);
 });
 
-Deno.test("setParameters() reads values as the flags do: blanks, quotes and dashes of word processors", () => {
+Deno.test("setParameters() normalizes spaces, typographic quotes and dashes as flags do", () => {
   const { parameters, second } = open();
   const pairs = [["maxmemory", "64\u00a0MiB"], [
     "maxmemory-policy",
@@ -186,7 +186,7 @@ Deno.test("setParameters() reads values as the flags do: blanks, quotes and dash
   assert.equal(second.maxmemoryBytes, 64 * 1024 ** 2);
 });
 
-Deno.test("setParameters() takes any maxmemory, which has no more effect than the memory reserved allows", () => {
+Deno.test("setParameters() accepts any maxmemory, and clamps it to the reserved memory", () => {
   const { parameters, second } = open();
   for (const [text, asked, bytes] of [["1", 1, 1], ["9gb", 9 * GIB, CEILING_BYTES]] as const) {
     assert.equal(setParameters(parameters, [["maxmemory", text]]), null);
@@ -200,7 +200,7 @@ Deno.test("setParameters() takes any maxmemory, which has no more effect than th
   assert.equal(second.allClientsOutputBytesMax, 4 * 1024 ** 2);
 });
 
-Deno.test("replies of one moment may take half of maxmemory, unless a client's limit was lowered", () => {
+Deno.test("an atomic reply may take half of maxmemory, unless the client limit was lowered", () => {
   const { parameters, second } = open();
   assert.equal(second.momentReplyBytesMax, Math.max(256 * 1024 ** 2, second.maxmemoryBytes / 2));
   second.maxmemoryBytes = 4 * GIB;

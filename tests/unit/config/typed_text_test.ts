@@ -15,7 +15,7 @@ function utf16(text: string, isLittle: boolean): Uint8Array {
   return new Uint8Array(view.buffer);
 }
 
-Deno.test("decodeText() reads what a mark names, and encodeLike() writes it so again", () => {
+Deno.test("decodeText() follows the byte order mark, and encodeLike() restores it", () => {
   const text = "requirepass gr\u00fc\u00df\ud83d\ude00\r\n", marked = `\ufeff${text}`;
   const utf8 = new TextEncoder();
   const saved = [utf8.encode(text), utf8.encode(marked), utf16(marked, true), utf16(marked, false)];
@@ -25,13 +25,13 @@ Deno.test("decodeText() reads what a mark names, and encodeLike() writes it so a
   }
 });
 
-Deno.test("decodeText() refuses code pages and UTF-16 without a mark, with the next step", () => {
+Deno.test("decodeText() rejects code pages and UTF-16 without a byte order mark, with a hint", () => {
   const error = (bytes: Uint8Array) => (decodeText(bytes) as { error: string }).error;
   assert.match(error(Uint8Array.of(97, 13, 10, 98, 0xfc, 10)), /line 2; save it as UTF-8/);
   assert.match(error(utf16("port 1", true)), /UTF-16 without a byte order mark.*save it as UTF-8/);
 });
 
-Deno.test("plainWord() takes off what a word processor adds, hiddenCharacter() names what stays", () => {
+Deno.test("plainWord() normalizes typographic characters, and hiddenCharacter() names invisible ones", () => {
   assert.equal(plainWord(" \u201callkeys\u2013lru\u201d\r"), "allkeys-lru");
   assert.equal(plainWord("\uff11\uff10\u3000MB"), "10 MB");
   assert.equal(hiddenCharacter("a\u200bb"), "U+200B");

@@ -26,7 +26,7 @@ function leastLooksFor(path: EnginePath, command: string, reply: string): number
   return leastLooks;
 }
 
-Deno.test("a slow log of all commands looks at the clock a few times for a pipeline, not for each", () => {
+Deno.test("a slow log of all commands reads the clock a few times per pipeline, not per command", () => {
   const path = new EnginePath(), { settings, slowLog } = path.engine.services;
   settings.slowLogSlowerThanUs = 0;
   const command = "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n";

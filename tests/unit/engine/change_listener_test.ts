@@ -42,7 +42,7 @@ class Listener implements ChangeListener {
   }
 }
 
-Deno.test("a listener hears each event once, after the locks of its command, also within EXEC", () => {
+Deno.test("a listener receives each event once, after its command has unlocked, also within EXEC", () => {
   const listener = new Listener(new EnginePath());
   assert.deepEqual(listener.after("SELECT 3\nMSET a 1 b 2 a 3"), ["set 3 a", "set 3 b", "set 3 a"]);
   assert.deepEqual(listener.after("MULTI\nINCR a\nDEL b\nEXEC\nGET a"), ["incrby 3 a", "del 3 b"]);
@@ -54,7 +54,7 @@ Deno.test("a listener hears each event once, after the locks of its command, als
   ]);
 });
 
-Deno.test("a listener hears of commands that redis-server 7.0 does not know", () => {
+Deno.test("a listener receives the events of commands newer than Redis 7.0", () => {
   const listener = new Listener(new EnginePath());
   for (
     const [command, ...events] of [
@@ -95,7 +95,7 @@ Deno.test("a listener hears of commands that redis-server 7.0 does not know", ()
   ) assert.deepEqual(listener.after(command), events.map((event) => `${event} 0 k`), command);
 });
 
-Deno.test("a listener hears of keys and fields that expire, by the next change and by the sweep", () => {
+Deno.test("a listener is notified of expired keys and fields, by lazy and by active expiry", () => {
   let ms = 1e12;
   const path = pathAt(() => ms), { store, clock } = path.engine, listener = new Listener(path);
   const expiring = "SET a 1 PX 1\nSET b 1 PX 1\nHSETEX h PX 1 FIELDS 1 f 1\nHSET i g 1\n" +
@@ -123,7 +123,7 @@ Deno.test("a listener hears of keys and fields that expire, by the next change a
   ]);
 });
 
-Deno.test("a listener hears of each key that is evicted", () => {
+Deno.test("a listener is notified of each evicted key", () => {
   const path = new EnginePath(null, ["--maxmemory", "16mb", "--maxmemory-policy", "allkeys-lru"]);
   const listener = new Listener(path), value = "x".repeat(30_000);
   const gone = new Set<string>();
@@ -141,7 +141,7 @@ Deno.test("a listener hears of each key that is evicted", () => {
   }
 });
 
-Deno.test("a listener that has ended leaves no interest, and a watch beside it stays", () => {
+Deno.test("a removed listener leaves no interest behind, and a watch on the same key remains", () => {
   const path = new EnginePath(), { store } = path.engine, listener = new Listener(path);
   path.replies("WATCH a\r\n");
   store.unlisten(listener);

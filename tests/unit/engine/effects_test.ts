@@ -57,7 +57,7 @@ const CASES: readonly (readonly [line: string, effects: string])[] = [
   ["FLUSHALL", "( flush -1 )"],
 ];
 
-Deno.test("Engine tells every change within its command's group, and nothing else", () => {
+Deno.test("Engine logs every change in its command's WAL record, and nothing else", () => {
   const sink = new EffectLines(), path = new EnginePath(sink);
   for (const [line, effects] of CASES) {
     path.replies(`${line}\r\n`);
@@ -93,7 +93,7 @@ const HASH_CASES: readonly (readonly [line: string, effects: string])[] = [
   ["DEL j", "( remove 0:j )"],
 ];
 
-Deno.test("Engine tells of a hash what the command did to its fields, and the whole where it made it", () => {
+Deno.test("Engine logs the changed fields of an existing hash, and all of a new one", () => {
   const sink = new EffectLines(), path = new EnginePath(sink);
   for (const [line, effects] of HASH_CASES) {
     path.replies(`${line}\r\n`);
@@ -101,7 +101,7 @@ Deno.test("Engine tells of a hash what the command did to its fields, and the wh
   }
 });
 
-Deno.test("Engine tells the whole of a hash whose key or fields had expired, and nothing of its life before", () => {
+Deno.test("Engine logs a whole hash if its key or fields had expired, without the old fields", () => {
   let ms = 1e12;
   const sink = new EffectLines(), path = pathAt(() => ms, sink);
   for (const expire of ["PEXPIREAT h", "HPEXPIREAT h"]) {
@@ -117,7 +117,7 @@ Deno.test("Engine tells the whole of a hash whose key or fields had expired, and
   }
 });
 
-Deno.test("Engine tells no more of a field that is named many times than was asked for", () => {
+Deno.test("Engine stays within its WAL reservation for a field that is repeated many times", () => {
   const sink = new EffectLines(), path = new EnginePath(sink), long = "v".repeat(15_000);
   path.replies("HSET h f 0\r\n");
   sink.take();
@@ -127,7 +127,7 @@ Deno.test("Engine tells no more of a field that is named many times than was ask
   assert.ok(told.endsWith(`f=1 f=${long} )`));
 });
 
-Deno.test("Engine tells a large value once, and each command of a micro-batch", () => {
+Deno.test("Engine logs a large value once, and each command of a micro-batch", () => {
   const sink = new EffectLines(), path = new EnginePath(sink);
   path.replies(`SET a ${"v".repeat(20_000)}\r\nAPPEND a ${"w".repeat(20_000)}\r\n`);
   // What the result takes in the log is more than what was asked for: only the added part is logged.
@@ -141,7 +141,7 @@ function inOneGroup(effects: string): string {
   return effects.replaceAll(" ) ( ", " ");
 }
 
-Deno.test("Engine tells the whole of a long value whose key had expired, never a part of the life before", () => {
+Deno.test("Engine logs a whole long value if its key had expired, without the old contents", () => {
   let ms = 1e12;
   const sink = new EffectLines(), path = pathAt(() => ms, sink);
   const changes = [

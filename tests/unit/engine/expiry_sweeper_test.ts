@@ -69,7 +69,7 @@ function open(workerIndex = 0, workerCount = 1) {
   };
 }
 
-Deno.test("slice() rests until the earliest moment that something expires, within its bounds", () => {
+Deno.test("slice() sleeps until the earliest expiry time, within its bounds", () => {
   const { time, sweeper, entries, fill, counters } = open();
   assert.equal(sweeper.slice(), EXPIRY_LOOK_MS);
   fill(100, START_MS + 40);
@@ -83,7 +83,7 @@ Deno.test("slice() rests until the earliest moment that something expires, withi
   assert.equal(counters[COUNTER.expiryLateMsMaxNow], 3);
 });
 
-Deno.test("slice() hands on what listeners heard of expired keys, once no lock is held", () => {
+Deno.test("slice() delivers expiry events once no lock is held", () => {
   const { access, time, sweeper, fill } = open();
   const noted: string[] = [], handedOn: string[] = [];
   access.store.listen({
@@ -118,7 +118,7 @@ function untilAsked({ time, batch, turnEnds }: ReturnType<typeof open>): number 
   return time.elapsedMs - fromMs;
 }
 
-Deno.test("runBetween() asks for a slice when the last one's rest is over, by the effort", () => {
+Deno.test("runBetween() schedules a slice after a rest that depends on the effort", () => {
   const opened = openWaiting(), { settings, slices, endTurn, entries, counters } = opened;
   for (const effort of [1, 5, 9]) {
     settings.activeExpireEffort = effort;
@@ -139,7 +139,7 @@ Deno.test("runBetween() asks for a slice when the last one's rest is over, by th
   assert.ok(entries() > 30_000 && entries() < 60_000, `${entries()} are left`);
 });
 
-Deno.test("a slice waits for a turn without a command, and not for ever", () => {
+Deno.test("a slice waits for an idle loop iteration, but not forever", () => {
   const opened = openWaiting(), { slices, batch, endTurn, turnEnds, time } = opened;
   untilAsked(opened);
   assert.equal(slices.length, 1, "the sockets are looked at first");
@@ -159,7 +159,7 @@ Deno.test("a slice waits for a turn without a command, and not for ever", () => 
   assert.ok(slices[2] > 1.5 * slices[1] && slices[2] < 3 * slices[1], `${slices}`);
 });
 
-Deno.test("slice() does what no batch has asked for, and nothing while batches do", () => {
+Deno.test("slice() sweeps only if no batch has scheduled a slice", () => {
   const opened = openWaiting(), { sweeper, slices, time, batch } = opened;
   batch();
   assert.equal(sweeper.slice(), EXPIRY_REST_MS);
@@ -188,7 +188,7 @@ Deno.test("the rests are shorter when the sweep is far behind, and shorter again
   isNear(part(START_MS + 600), 0.34);
 });
 
-Deno.test("a slice that was held up rests no longer than one that was not", () => {
+Deno.test("a preempted slice rests no longer than a normal one", () => {
   const opened = openWaiting(), { slices, time, endTurn, settings, sweeper } = opened;
   untilAsked(opened);
   // The thread loses the processor for 8 ms while the slice begins.
@@ -213,7 +213,7 @@ Deno.test("slice() takes longer and does not rest once no command has come for a
   assert.ok(slices[1] >= EXPIRY_SLICE_MS_MAX);
 });
 
-Deno.test("an asked slice is not done once there is nothing left, or the sweep is switched off", () => {
+Deno.test("a scheduled slice is skipped if nothing remains or active expiry is off", () => {
   const opened = openWaiting(),
     { access, settings, slices, endTurn, turnEnds, sweeper, time } = opened;
   untilAsked(opened);
@@ -230,7 +230,7 @@ Deno.test("an asked slice is not done once there is nothing left, or the sweep i
   assert.equal(sweeper.isWaiting, false);
 });
 
-Deno.test("slice() leaves all as it is while it is switched off, the WAL is loaded, or clients are paused", () => {
+Deno.test("slice() deletes nothing while it is off, the WAL is loading, or clients are paused", () => {
   const { settings, time, sweeper, entries, fill } = open();
   fill(10, START_MS + 1);
   time.nowMs += 5000;
@@ -282,7 +282,7 @@ function withStore(
   return { sweeper };
 }
 
-Deno.test("the lateness told is the worst of the last second, then sinks", () => {
+Deno.test("the reported lag is the maximum of the last second", () => {
   const { time, sweeper, fill, counters } = open();
   fill(1, START_MS + 100);
   sweeper.slice();

@@ -8,7 +8,7 @@ import { randomFrom } from "../../support/store/store_access.ts";
 
 const KEYS = 60, BATCHES = 1_200, COMMANDS = 5;
 
-Deno.test("GETSET and SET GET of large values take their replies back where entries are let go for them", () => {
+Deno.test("GETSET and SET GET of large values rewind their replies when they have to evict", () => {
   const path = new EnginePath(null, ["--maxmemory", "16mb"]), random = randomFrom(7);
   const model = new Map<string, string>();
   let met = 0;
@@ -141,7 +141,7 @@ class FullLog extends EffectLines {
   }
 }
 
-Deno.test("large values wait, and block no other client, while the log has no space for removals", () => {
+Deno.test("large values wait without blocking other clients while the WAL has no space for evictions", () => {
   const log = new FullLog(), path = new EnginePath(log, ["--maxmemory", "16mb"]);
   const value = "v".repeat(30_000),
     run = (line: string) => {

@@ -130,7 +130,7 @@ const WAYS: Readonly<Record<string, (cache: FullCache, words: string[]) => Promi
 };
 
 for (const isLogged of [false, true]) {
-  Deno.test(`a full cache makes room for whatever stores a megabyte, ${isLogged ? "with" : "without"} a log`, async () => {
+  Deno.test(`a full cache evicts for any write of a megabyte, ${isLogged ? "with" : "without"} a WAL`, async () => {
     const cache = new FullCache(isLogged);
     await cache.run(["EVAL", "return 1", "0"]);
     for (const [way, run] of Object.entries(WAYS)) {
@@ -186,7 +186,7 @@ Deno.test("what transactions change and evict in a full cache is the same after 
   }
 });
 
-Deno.test("copies within EXEC and scripts are logged, however much longer than the ring takes", async () => {
+Deno.test("copies in EXEC and scripts are logged even if they exceed the ring", async () => {
   const logged = new ReplayedPath(), { path } = logged;
   const run = async (...words: string[]) => {
     const reply = await path.allReplies(request(words));

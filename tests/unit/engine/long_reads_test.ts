@@ -52,7 +52,7 @@ Deno.test("HGETALL, HKEYS, HVALS and DUMP of a large hash yield to the worker's 
   assert.ok(engine.store.shards.every((shard) => !engine.store.isObserved(shard)), "watched yet");
 });
 
-Deno.test("reads of large lists, sets, sorted sets and streams yield, and have what they have at once", async () => {
+Deno.test("reads of large lists, sets, sorted sets and streams yield, with unchanged replies", async () => {
   const { client, turns } = await workerWithHash((other) => other.run("INCR others"));
   const numbers = Array.from({ length: 6_000 }, (_, i) => `element ${i}`);
   await client.send(["RPUSH", "list", ...numbers]);
@@ -86,7 +86,7 @@ Deno.test("reads of large lists, sets, sorted sets and streams yield, and have w
   }
 });
 
-Deno.test("HGETALL has a hash of one moment, also where others change it all the time", async () => {
+Deno.test("HGETALL is atomic even if others change the hash constantly", async () => {
   const last = FIELDS - 1;
   const { client } = await workerWithHash((other, turn) =>
     other.run(`HSET h field_${turn % 2} x`).then(() =>
@@ -100,7 +100,7 @@ Deno.test("HGETALL has a hash of one moment, also where others change it all the
   }
 });
 
-Deno.test("a long read replies with what the key has become", async () => {
+Deno.test("a long read restarts if its key is replaced", async () => {
   const begun = { at: 0, line: "" };
   const { client, other, turns } = await workerWithHash(async (other, turn) => {
     if (turn === begun.at) await other.run(begun.line);
@@ -155,7 +155,7 @@ Deno.test("a handler that throws within a long read leaves no shard locked, and 
   assert.equal(valuesOf(await other.run("HGETALL h")).size, FIELDS);
 });
 
-Deno.test("SLOWLOG has a long read with the time that it took in all", async () => {
+Deno.test("SLOWLOG records a long read with its total time", async () => {
   const { engine, client } = await workerWithHash(() => Promise.resolve());
   engine.services.settings.slowLogSlowerThanUs = 2_000;
   await client.run("HGETALL h");

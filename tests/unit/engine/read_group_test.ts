@@ -47,7 +47,7 @@ Deno.test("Engine replies to a group of reads as it does one by one", () => {
   assert.deepEqual(run([ONE_BY_ONE.join("")]), run(ONE_BY_ONE));
 });
 
-Deno.test("Engine runs each read again that was not confirmed with its group, and counts it once", () => {
+Deno.test("Engine repeats each read of a group that fails validation, and counts it once", () => {
   let asked = 0;
   const refusing = (path: EnginePath) => {
     path.engine.store.validateReads = () => (asked++, false);
@@ -56,7 +56,7 @@ Deno.test("Engine runs each read again that was not confirmed with its group, an
   assert.ok(asked > 0);
 });
 
-Deno.test("Engine replies to each read of a group whose shard is being changed when its turn comes", () => {
+Deno.test("Engine replies to each read of a group that meets a shard being written", () => {
   // Two of the reads are refused before they look at a shard.
   for (let busy = 0; busy < READS.length - 2; busy++) {
     let asked = 0;
@@ -92,7 +92,7 @@ Deno.test("Engine notices a change of a shard that was read early in a group", (
   assert.equal(begun, 6, "each read once with the group and once by itself");
 });
 
-Deno.test("Engine answers a read whose shard is being changed as the group's turn comes to it", () => {
+Deno.test("Engine answers a read whose shard becomes locked in the middle of its group", () => {
   const path = new EnginePath(), store = path.engine.store;
   path.replies(SETUP);
   const beginRead = store.beginRead.bind(store);

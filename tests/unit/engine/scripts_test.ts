@@ -12,7 +12,7 @@ async function scriptPath(): Promise<EnginePath> {
   return path;
 }
 
-Deno.test("a script of slow commands ends at the limit, though Lua itself has hardly run", async () => {
+Deno.test("a script of slow commands stops at the time limit, although it runs few Lua instructions", async () => {
   const path = await scriptPath();
   path.engine.services.settings.scriptMsMax = 50;
   path.replies(`MSET a ${"ab".repeat(1500)} b ${"ba".repeat(1500)}\r\nSETRANGE c 5000000 x\r\n`);
@@ -30,7 +30,7 @@ Deno.test("a script of slow commands ends at the limit, though Lua itself has ha
   assert.equal(path.replies(`EVAL "return redis.call('strlen', 'a')" 0\r\n`), ":3000\r\n");
 });
 
-Deno.test("a command's reply that Lua has no memory for is an error, and is not gathered whole", async () => {
+Deno.test("a reply that exceeds Lua's memory is an error, and is not buffered whole", async () => {
   const path = await scriptPath();
   path.replies("SETRANGE k 199999 x\r\n");
   const keys = (count: number) =>
@@ -39,7 +39,7 @@ Deno.test("a command's reply that Lua has no memory for is an error, and is not 
   assert.equal(path.replies(`EVAL ${keys(50)} 0\r\n`), ":50\r\n");
 });
 
-Deno.test("no command has a script wait, or reply later", async () => {
+Deno.test("no command makes a script wait, or replies later", async () => {
   const path = await scriptPath(), rows = COMMANDS.all;
   const many: readonly (readonly string[])[] = [
     [],

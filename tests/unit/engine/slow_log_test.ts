@@ -46,7 +46,7 @@ function tryRun(logged: LoggedPath, ...words: string[]): string | null {
   }
 }
 
-Deno.test("large values over a full cache wait for a slow log, and are neither refused nor empty the cache", () => {
+Deno.test("large values at a full cache wait for a slow WAL, without rejections or emptying the cache", () => {
   const logged = fullPath(), { store } = logged.path.engine, { account } = store;
   let behind = 0, full = 0;
   for (let i = 0; i < 3000; i++) {
@@ -71,7 +71,7 @@ Deno.test("large values over a full cache wait for a slow log, and are neither r
   assert.deepEqual([stagedBlocks, deadBlocks], [0, 0]);
 });
 
-Deno.test("whoever waits for a slow log goes on once it has written, and is refused once it has failed", async () => {
+Deno.test("writes that wait for a slow WAL continue once it is written, and are rejected if it fails", async () => {
   const logged = fullPath(), { engine } = logged.path;
   // A wait for a word of shared memory does not keep the event loop alive.
   const alive = setInterval(() => {}, 1000);

@@ -32,7 +32,7 @@ Deno.test("a key that clients wait for goes to the one that has waited longest",
   assert.equal(path.replies("GET queue\r\n"), bulk("e"));
 });
 
-Deno.test("a client that waits for several keys gets one, and waits under none any more", async () => {
+Deno.test("a client blocked on several keys is served by one, and leaves all queues", async () => {
   const path = new EnginePath(), { engine } = path, client = new ParkingClient(engine, 1);
   const first = client.take(["a", "b", "c"]), second = new ParkingClient(engine, 2).take(["c"]);
   path.replies("SET b 1\r\n");
@@ -65,7 +65,7 @@ Deno.test("a wait ends once: by its timeout, CLIENT UNBLOCK, or because the clie
   assert.equal(engine.store.watchCount(), 0);
 });
 
-Deno.test("a key can be served at any time, and is only where it has something", async () => {
+Deno.test("a key can be checked at any time, and serves clients only if it has a value", async () => {
   const path = new EnginePath(), { engine } = path;
   path.replies("SET queue a\r\n");
   const taken = new ParkingClient(engine, 1).take(["queue"]);
@@ -75,7 +75,7 @@ Deno.test("a key can be served at any time, and is only where it has something",
   assert.equal(await taken, bulk("a"));
 });
 
-Deno.test("SWAPDB brings what clients wait for in its place", async () => {
+Deno.test("SWAPDB serves clients whose key exists in the other database", async () => {
   const path = new EnginePath(), { engine } = path;
   const client = new ParkingClient(engine, 1);
   path.replies("SELECT 1\r\nSET queue a\r\nSELECT 0\r\n");

@@ -62,7 +62,7 @@ Deno.test("Bus.ask() takes answers that are longer than an inbox, from several w
   for (const answers of asked) assert.deepEqual(answers, expected);
 });
 
-Deno.test("Bus.ask() leaves out workers that are silent, throw, or have no answerer", async () => {
+Deno.test("Bus.ask() omits workers that are silent, throw, or have no handler", async () => {
   using fixture = open(4);
   const { buses } = fixture;
   buses[0]!.answer("client-kill", () => 5);
@@ -89,7 +89,7 @@ Deno.test("Bus.ask() rejects past its bound and serves again when answers have c
   assert.deepEqual(await bus.ask("client-list", null), ["late"]);
 });
 
-Deno.test("Bus.ask() has main's questions answered by main alone, or told why not", async () => {
+Deno.test("Bus.ask() sends requests for the main thread only there, and reports their errors", async () => {
   using fixture = open(2);
   const { buses, plane } = fixture;
   for (const bus of buses) bus.answer("shutdown", () => assert.fail("a worker was asked"));
@@ -106,7 +106,7 @@ Deno.test("Bus.ask() rejects where main does not answer, and ignores what comes 
   assert.equal(bus.receive({ type: "start" }), false);
 });
 
-Deno.test("Bus.close() rejects what waits", async () => {
+Deno.test("Bus.close() rejects pending requests", async () => {
   const bus = new Bus(() => {});
   const asked = bus.ask("shutdown", null);
   bus.close();

@@ -55,7 +55,7 @@ Deno.test("Logger follows a level that changes while it runs", () => {
   assert.deepEqual(seen, ["2", "3"]);
 });
 
-Deno.test("createWorkerLogger() drops lines without a place and says how many", () => {
+Deno.test("createWorkerLogger() drops lines at the limit and reports how many", () => {
   let places = 1;
   const fields: unknown[] = [];
   const logger = createWorkerLogger(

@@ -20,7 +20,7 @@ const CONFIG = {
   unixSocket: null,
 };
 
-Deno.test("findClientPlaces() gives as many clients as asked for where there are files enough", () => {
+Deno.test("findClientPlaces() allows the requested clients if there are enough descriptors", () => {
   let wanted = 0;
   const places = findClientPlaces(CONFIG, 10_000, (count) => wanted = count);
   assert.equal(places.clientsMax, 10_000);
@@ -31,7 +31,7 @@ Deno.test("findClientPlaces() gives as many clients as asked for where there are
   assert.ok(wanted > 100 + few.httpMax && wanted < 1024, `${wanted} files tried`);
 });
 
-Deno.test("ClientFiles tries for files ahead of the clients that come, and takes fewer where they run out", () => {
+Deno.test("ClientFiles probes for descriptors ahead of new clients, and lowers the limit if they run out", () => {
   for (const limit of [4000, 9000, 100_000]) {
     const settings = { clientsMax: 10_000, connectedClients: 0 };
     let most = 0, tries = 0;
@@ -85,7 +85,7 @@ Deno.test("findClientPlaces() keeps files for log, HTTP and refused clients unde
   assert.equal(withoutHttp.httpMax, 0);
 });
 
-Deno.test("clientsAllowed() tries for more than the start did, and never where the limit is known", () => {
+Deno.test("clientsAllowed() probes beyond the startup count, unless the limit is known", () => {
   const never = () => assert.fail("files were opened");
   const enough = findClientPlaces(CONFIG, 100, (count) => count);
   assert.equal(clientsAllowed(enough, 100, 5, never), 100);
@@ -96,7 +96,7 @@ Deno.test("clientsAllowed() tries for more than the start did, and never where t
   assert.equal(clientsAllowed(short, 5000, 5, never), short.clientsMax);
 });
 
-Deno.test("countSpareFiles() gives back what it opened", needsLinux("/proc"), () => {
+Deno.test("countSpareFiles() closes what it opened", needsLinux("/proc"), () => {
   const first = countSpareFiles(200);
   assert.equal(first, 200);
   const files = () => [...Deno.readDirSync("/proc/self/fd")].length, before = files();

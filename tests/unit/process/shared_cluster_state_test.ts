@@ -36,7 +36,7 @@ Deno.test("SharedLease ends no later than that of the thread that holds it", () 
   assert.equal(lease.isHeld, false);
 });
 
-Deno.test("SharedClusterState tells a group's facts, and none before the first", () => {
+Deno.test("SharedClusterState returns the published facts, and none before the first", () => {
   const memory = createClusterMemory(), clusterState = new SharedClusterState(memory);
   assert.equal(clusterState.facts, null);
   const own = {

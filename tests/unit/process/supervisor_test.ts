@@ -149,7 +149,7 @@ Deno.test("Supervisor ends with 1 for the environment and 70 for a broken invari
   }
 });
 
-Deno.test("Supervisor ends with 70 when one heartbeat stands still, and not before", async () => {
+Deno.test("Supervisor exits with 70 when a heartbeat stops, and not before", async () => {
   const { supervisor, settings, workers, lines, end } = open(1);
   const beating = setInterval(() => settings.beat(0), 1);
   try {
@@ -185,7 +185,7 @@ Deno.test("Supervisor waits longer for a worker that is blocked within a command
   assert.match(lines[1]!, new RegExp(`^error worker-1 .* ${RUNNING_CHECKS_MAX + 1} checks`));
 });
 
-Deno.test("Supervisor bears with a worker that waits for the disk, as long as it does", async () => {
+Deno.test("Supervisor tolerates a worker that waits for the disk, however long", async () => {
   let looks = 0;
   const { supervisor, settings, workers, lines, end } = open(1, (worker) => {
     return worker === 1 && looks++ < SILENT_CHECKS_MAX * 3;
@@ -224,7 +224,7 @@ Deno.test("Supervisor ends with 70 when a worker never finishes starting", async
   assert.match(lines[0]!, new RegExp(`did not finish starting in ${START_CHECKS_MAX + 1} checks`));
 });
 
-Deno.test("Supervisor writes a worker's line and gives its place back", async () => {
+Deno.test("Supervisor writes a worker's log line and releases its space", async () => {
   const { supervisor, settings, workers, lines, end } = open();
   supervisor.start();
   assert.equal(settings.takeLogPlace(), true);

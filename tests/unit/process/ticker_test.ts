@@ -35,7 +35,7 @@ Deno.test("Ticker goes by the clock when a busy thread misses ticks", async () =
   assert.equal(runs, 3);
 });
 
-Deno.test("evictionTask() looks seldom while the server is quiet, and at once when it is not", () => {
+Deno.test("evictionTask() checks rarely on a quiet server, and promptly on a busy one", () => {
   let looks = 0, activity = 0, hasMore = false;
   const task = evictionTask({
     shards: openStore({ shardCount: 1 }).store.shards,

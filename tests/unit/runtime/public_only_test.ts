@@ -60,7 +60,7 @@ async function run(value: string, before = ""): Promise<{ ways: boolean[]; given
   return JSON.parse(text);
 }
 
-Deno.test("MAYFLY_PUBLIC_RUNTIME=yes turns all short ways off, and the public ones give the same", async () => {
+Deno.test("MAYFLY_PUBLIC_RUNTIME=yes disables all runtime internals, with the same results", async () => {
   const short = await run("no"), long = await run("yes");
   assert.deepEqual(short.ways, [true, true, true], "this runtime is not as it was known");
   assert.deepEqual(long.ways, [false, false, false]);
@@ -68,13 +68,13 @@ Deno.test("MAYFLY_PUBLIC_RUNTIME=yes turns all short ways off, and the public on
   assert.deepEqual(long.given, GIVEN);
 });
 
-Deno.test("a runtime without what is reached for is served by the public ways unasked", async () => {
+Deno.test("a runtime that lacks the internals falls back to the public API", async () => {
   const without = await run("", WITHOUT);
   assert.deepEqual(without.ways, [false, false, false]);
   assert.deepEqual(without.given, GIVEN);
 });
 
-Deno.test("every file that reaches into the runtime asks the switch, itself or by another", () => {
+Deno.test("every file that uses runtime internals checks the switch, directly or indirectly", () => {
   const texts = new Map(
     [...Deno.readDirSync(FOLDER)].filter(({ isFile }) => isFile).map((
       { name },

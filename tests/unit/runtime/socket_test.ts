@@ -17,12 +17,12 @@ async function pair(way: (conn: Deno.Conn) => Socket): Promise<[Deno.TcpConn, So
   return [client, way(conn)];
 }
 
-Deno.test("socketOf() takes the short way in this runtime", () => {
+Deno.test("socketOf() uses the fast path in this runtime", () => {
   assert.ok(isShort, "the runtime's core is not as it was known: the public way is slower");
 });
 
 for (const [name, way] of Object.entries(WAYS)) {
-  Deno.test(`a socket by ${name} gives what comes, then 0 at the end, and sends what it is given`, async () => {
+  Deno.test(`a socket by ${name} reads until 0 at the end, and writes what it is given`, async () => {
     const [client, socket] = await pair(way);
     const bytes = new Uint8Array(10).fill(9);
     await client.write(Uint8Array.of(1, 2, 3, 4));
@@ -42,7 +42,7 @@ for (const [name, way] of Object.entries(WAYS)) {
     socket.close();
   });
 
-  Deno.test(`a socket by ${name} ends a read that waits when it is closed, and a write to who has gone`, async () => {
+  Deno.test(`a socket by ${name} ends a pending read on close, and fails a write to a closed peer`, async () => {
     const [client, socket] = await pair(way);
     const waiting = socket.read(new Uint8Array(10));
     socket.close();

@@ -13,14 +13,14 @@ function throttle(): { throttle: AuthThrottle; clock: { ms: number }; counters: 
   return { throttle: new AuthThrottle(counters, () => clock.ms), clock, counters };
 }
 
-Deno.test("AuthThrottle note() lets a wrong password wait, and the next one longer", () => {
+Deno.test("AuthThrottle.note() delays a wrong password, and the next one longer", () => {
   const { throttle: each, counters } = throttle();
   assert.equal(each.note(), PASSWORD_WAIT_MS_MIN);
   assert.equal(each.note(), PASSWORD_WAIT_MS_MIN + 1000 / PASSWORDS_PER_SECOND);
   assert.equal(counters[COUNTER.passwordFailures], 2);
 });
 
-Deno.test("AuthThrottle note() never lets anybody wait longer than its most, and forgets", () => {
+Deno.test("AuthThrottle.note() caps the delay, and forgets old failures", () => {
   const { throttle: each, clock } = throttle();
   let longest = 0;
   for (let i = 0; i < 10_000; i++) longest = Math.max(longest, each.note());
@@ -29,7 +29,7 @@ Deno.test("AuthThrottle note() never lets anybody wait longer than its most, and
   assert.equal(each.note(), PASSWORD_WAIT_MS_MIN);
 });
 
-Deno.test("AuthThrottle note() answers no more a second than it says, over any number of clients", () => {
+Deno.test("AuthThrottle.note() limits the answers per second across all clients", () => {
   const { throttle: each, clock } = throttle();
   const answersAtMs: number[] = [];
   // Ten clients, each of which asks anew once it was answered.

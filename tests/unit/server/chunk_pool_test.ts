@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { LARGE_CHUNK_BYTES } from "../../../src/limits.ts";
 import { ReplyChunkPool } from "../../../src/server/chunk_pool.ts";
 
-Deno.test("trim() frees the long chunks that were not needed since the last time, and no others", () => {
+Deno.test("trim() frees only the large chunks that were unused since the last call", () => {
   const pool = new ReplyChunkPool();
   const chunks = Array.from({ length: 5 }, () => pool.take(LARGE_CHUNK_BYTES));
   const buffers = chunks.map((chunk) => chunk.bytes.buffer);

@@ -38,7 +38,7 @@ function keysOf(count: number): string[] {
   return keys;
 }
 
-Deno.test("with --cluster-forward yes a node has others run what is theirs", async () => {
+Deno.test("with --cluster-forward yes a node proxies commands to their owners", async () => {
   const [{ ask }, other] = createPair("--cluster-forward", "yes"), [a, b, c, d] = keysOf(4);
   assert.equal(await ask(`set ${b} there`), "+OK\r\n");
   assert.equal(await ask(`get ${b}`), "$5\r\nthere\r\n");
@@ -62,7 +62,7 @@ Deno.test("with --cluster-forward yes a node has others run what is theirs", asy
   assert.equal(await ask(`del ${a} ${b} ${c} ${d}`), ":4\r\n");
 });
 
-Deno.test("without it clients are sent there, and DELPREFIX reaches all groups", async () => {
+Deno.test("without forwarding clients are redirected, and DELPREFIX reaches all groups", async () => {
   const [first, second] = createPair(), [a, b] = keysOf(2);
   assert.match(await first.ask(`get ${b}`), /^-MOVED \d+ 10\.0\.0\.2:7001\r\n$/);
   assert.match(await first.ask(`mget ${a} ${b}`), /^-CROSSSLOT /);
@@ -76,7 +76,7 @@ Deno.test("without it clients are sent there, and DELPREFIX reaches all groups",
   assert.equal(await second.ask("dbsize"), ":0\r\n");
 });
 
-Deno.test("sharded channels are those of the group that has their slot", async () => {
+Deno.test("a shard channel belongs to the group that owns its slot", async () => {
   const [{ ask }] = createPair(), [a, b] = keysOf(2);
   assert.equal(await ask(`spublish ${a} hello`), ":0\r\n");
   assert.match(await ask(`spublish ${b} hello`), /^-MOVED /);
@@ -84,7 +84,7 @@ Deno.test("sharded channels are those of the group that has their slot", async (
   assert.match(await ask(`ssubscribe ${a} ${b}`), /^-CROSSSLOT /);
 });
 
-Deno.test("who listens to a sharded channel is told when its slot moves", async () => {
+Deno.test("subscribers of a shard channel are unsubscribed when its slot moves", async () => {
   const [{ path, link, clusterState, ask }] = createPair(),
     [a, , c] = keysOf(3),
     pushed: string[] = [];
@@ -104,7 +104,7 @@ Deno.test("who listens to a sharded channel is told when its slot moves", async 
   ]);
 });
 
-Deno.test("who keeps copies of keys is told to forget them when slots go away", async () => {
+Deno.test("client-side caches are flushed when slots move away", async () => {
   const [{ path, link, clusterState, ask }] = createPair(), [a] = keysOf(1), pushed: string[] = [];
   path.session.push = (bytes) => void pushed.push(new TextDecoder().decode(bytes));
   path.engine.services.sessions.set(1, path.session);
@@ -126,7 +126,7 @@ Deno.test("who keeps copies of keys is told to forget them when slots go away", 
   assert.equal(await look(1), "", "it has come back");
 });
 
-Deno.test("what is published on one node reaches listeners of another", async () => {
+Deno.test("a message published on one node reaches subscribers on another", async () => {
   const [{ ask }, other] = createPair(), pushed: string[] = [];
   other.path.session.push = (bytes) => void pushed.push(new TextDecoder().decode(bytes));
   assert.match(await other.ask("subscribe news"), /subscribe/);
@@ -168,7 +168,7 @@ Deno.test("blocked, coalesced and paused commands end when their slot moves or t
   }
 });
 
-Deno.test("a forwarded miss under soft-ttl is real for its client alone", async () => {
+Deno.test("a forwarded miss under soft-ttl applies only to its own client", async () => {
   const [{ path }] = createPair("--cluster-forward", "yes", "--cache-rule", "k* soft-ttl=1ms");
   const [holder, other] = [2, 3].map((id) => new ParkingClient(path.engine, id)),
     [, key] = keysOf(2);

@@ -52,7 +52,7 @@ function createNode(isOwn: (slot: number) => boolean, role = NODE_PRIMARY) {
   return { clusterState, owners, run, path };
 }
 
-Deno.test("keys of another group are answered with its primary, also within a pipeline", () => {
+Deno.test("keys of another group are redirected to its primary, also within a pipeline", () => {
   const there = slot("there"), moved = `-MOVED ${there} 10.0.0.1:7003`;
   const { run } = createNode((i) => i !== there);
   assert.deepEqual(run("set here 1", "set there 1", "get here", "get there", "get here"), [
@@ -72,7 +72,7 @@ Deno.test("keys of another group are answered with its primary, also within a pi
   assert.deepEqual(run("mset {here}1 a {here}2 b"), ["+OK"]);
 });
 
-Deno.test("VECGET takes a prefix whose keys are of one group, and tells of none as missing that is elsewhere", () => {
+Deno.test("VECGET accepts a prefix within one group, and never reports remote keys as missing", () => {
   const there = slot("there"), { run, clusterState, owners } = createNode((i) => i !== there);
   const read = (prefix: string) => run(`vecget fp32 1 prefix ${prefix} ids 12345678`);
   assert.match(read("user:")[0]!, /^-CROSSSLOT /);
@@ -84,7 +84,7 @@ Deno.test("VECGET takes a prefix whose keys are of one group, and tells of none 
   assert.equal(read("user:")[0], "*2");
 });
 
-Deno.test("VECGET that yields tells of none as missing whose slot has gone since it began", async () => {
+Deno.test("VECGET that yields never reports keys as missing after their slot has moved", async () => {
   const { clusterState, owners, path } = createNode(() => true),
     there = slot("there");
   const begin = (prefix: string) => {
@@ -114,7 +114,7 @@ Deno.test("VECGET that yields tells of none as missing whose slot has gone since
   assert.match(several!, /^-CROSSSLOT /);
 });
 
-Deno.test("a transaction has the keys of one slot, and ends where these are elsewhere", () => {
+Deno.test("a transaction must stay in one slot, and is discarded if that is remote", () => {
   const there = slot("there"), { run, clusterState, owners } = createNode((i) => i !== there);
   assert.deepEqual(run("multi", "set {a}1 1", "ping", "set {a}2 2", "exec").slice(-4), [
     "*3",
@@ -133,7 +133,7 @@ Deno.test("a transaction has the keys of one slot, and ends where these are else
   assert.deepEqual(run("ping"), ["+PONG"], "nothing is queued any more");
 });
 
-Deno.test("a replica answers what it has, and sends who writes to its primary", () => {
+Deno.test("a replica serves reads, and redirects writes to its primary", () => {
   const there = slot("there"), { run } = createNode((i) => i !== there, NODE_REPLICA);
   assert.deepEqual(run("get here"), ["$-1"]);
   assert.deepEqual(run("set here 1"), [`-MOVED ${slot("here")} 10.0.0.1:7001`]);
@@ -143,7 +143,7 @@ Deno.test("a replica answers what it has, and sends who writes to its primary", 
   ]);
 });
 
-Deno.test("a node that no longer leads ends its connections before it answers on them", () => {
+Deno.test("a demoted node closes its connections before it answers on them", () => {
   const { run, clusterState, path } = createNode(() => true), { sessions } = path.engine.services;
   let kills = 0;
   path.session.kill = () => kills++;
@@ -157,7 +157,7 @@ Deno.test("a node that no longer leads ends its connections before it answers on
   assert.equal(kills, 1, "who comes later knows that it is a replica");
 });
 
-Deno.test("a slot that nobody has is not served, and one that is on its way is waited for", () => {
+Deno.test("an unowned slot is not served, and commands wait for a migrating one", () => {
   const { run, clusterState, owners } = createNode(() => true);
   assert.equal(clusterState.slots.isShared, false);
   assert.deepEqual(run("mset a 1 b 2"), ["+OK"], "alone a group takes keys of any slots");
@@ -169,7 +169,7 @@ Deno.test("a slot that nobody has is not served, and one that is on its way is w
   assert.throws(() => run("get b"), /0 of 1 commands ran/);
 });
 
-Deno.test("who waits for a key whose slot goes to another group is sent there", async () => {
+Deno.test("a blocked client is redirected when its key's slot moves", async () => {
   const { clusterState, owners, path: { engine } } = createNode(() => true),
     facts = clusterState.facts!;
   const replies: Record<string, string> = {};
@@ -202,7 +202,7 @@ Deno.test("who waits for a key whose slot goes to another group is sent there", 
   assert.equal(engine.store.watchCount(), 0);
 });
 
-Deno.test("SlotRoutes tells when all commands have ended that may have seen other slots", () => {
+Deno.test("SlotRoutes reports when all commands that saw an older slot map have ended", () => {
   const { slots } = new SharedClusterState(createClusterMemory());
   slots.enter(3);
   const runs = slots.runs();

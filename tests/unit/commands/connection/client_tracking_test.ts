@@ -6,7 +6,7 @@ import { ParkingClient } from "../../../support/engine/parking_client.ts";
 
 const PREFIXES = 50_000;
 
-Deno.test("CLIENT TRACKING compares each of many prefixes with those next to it alone", async () => {
+Deno.test("CLIENT TRACKING compares each of many prefixes only with its neighbours", async () => {
   const client = new ParkingClient(new EnginePath().engine, 1);
   const ask = (names: string[]) =>
     client.run(`CLIENT TRACKING ON BCAST ${names.map((name) => `PREFIX ${name}`).join(" ")}`);

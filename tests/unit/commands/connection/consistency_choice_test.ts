@@ -27,7 +27,7 @@ function levelOf(path: EnginePath, ...lines: string[]): number | undefined {
   return path.session.consistency?.take();
 }
 
-Deno.test("CLIENT CONSISTENCY holds for all commands behind it, NEXT for one", () => {
+Deno.test("CLIENT CONSISTENCY applies to all later commands, or with NEXT to one", () => {
   const path = createPath(NODE_PRIMARY);
   assert.equal(levelOf(path, "get a"), undefined);
   assert.equal(levelOf(path, "client consistency next one", "get a"), CONSISTENCY_ONE);
@@ -43,7 +43,7 @@ Deno.test("CLIENT CONSISTENCY holds for all commands behind it, NEXT for one", (
   assert.equal(levelOf(path, "get a"), CONSISTENCY_QUORUM, "RESET has taken it back");
 });
 
-Deno.test("CLIENT CONSISTENCY refuses what is no level", () => {
+Deno.test("CLIENT CONSISTENCY rejects an unknown level", () => {
   const path = createPath(NODE_PRIMARY);
   for (const words of ["two", "next", "now one", "next one two"]) {
     assert.match(
@@ -55,7 +55,7 @@ Deno.test("CLIENT CONSISTENCY refuses what is no level", () => {
   assert.equal(path.session.consistency, null);
 });
 
-Deno.test("a replica answers at ONE and QUORUM, and says who does at ALL and STRONG", () => {
+Deno.test("a replica serves reads at ONE and QUORUM, and names the primary at ALL and STRONG", () => {
   const path = createPath(NODE_REPLICA);
   assert.match(path.replies("get a\r\n"), /^\$-1/);
   assert.match(
@@ -73,7 +73,7 @@ Deno.test("a replica answers at ONE and QUORUM, and says who does at ALL and STR
   assert.match(strict.replies("client consistency one\r\nget a\r\n"), /^\+OK\r\n\$-1/);
 });
 
-Deno.test("a server by itself takes every level, and goes by its log's fsync", () => {
+Deno.test("a standalone server accepts every level, and follows its fsync policy", () => {
   const path = new EnginePath();
   assert.equal(path.replies("client consistency strong\r\nget a\r\n"), "+OK\r\n$-1\r\n");
   assert.equal(path.session.consistency, null);

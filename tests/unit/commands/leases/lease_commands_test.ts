@@ -34,7 +34,7 @@ function tokenOf(reply: string | null, value = "nil"): string {
   return match[1];
 }
 
-Deno.test("GETLEASE lets one client compute, and the others have what it stores", async () => {
+Deno.test("GETLEASE grants one client the lease, and the others get the value that it stores", async () => {
   const { clients: [a, b, c] } = open(3);
   const token = tokenOf(await a.run("GETLEASE k"));
   assert.equal(await b.run("GETLEASE k"), "busy nil 0 -2");
@@ -48,7 +48,7 @@ Deno.test("GETLEASE lets one client compute, and the others have what it stores"
   assert.equal(await a.run("GET k"), "v");
 });
 
-Deno.test("GETLEASE gives the old value past its soft end, and one client the lease", async () => {
+Deno.test("GETLEASE returns the stale value after its soft TTL, and grants one client the lease", async () => {
   const { clients: [a, b], path, age } = open(2);
   assert.equal(await a.run("SET k old SOFTPX 1"), "OK");
   age(3);
@@ -61,7 +61,7 @@ Deno.test("GETLEASE gives the old value past its soft end, and one client the le
   assert.equal(path.engine.store.watchCount(), 0);
 });
 
-Deno.test("a lease that is given up goes to the client that has waited longest", async () => {
+Deno.test("a released lease goes to the client that has waited longest", async () => {
   const { clients: [a, b, c] } = open(3);
   const token = tokenOf(await a.run("GETLEASE k"));
   const waits = [b.run("GETLEASE k WAIT 5000"), c.run("GETLEASE k WAIT 5000")];
@@ -74,7 +74,7 @@ Deno.test("a lease that is given up goes to the client that has waited longest",
   assert.equal(await waits[1], "hit v 0 -1");
 });
 
-Deno.test("a tied lease ends with its client's connection, also one that came while it waited", async () => {
+Deno.test("a tied lease ends with its client's connection, also if it was granted after a wait", async () => {
   const { clients: [a, b, c, d] } = open(4);
   tokenOf(await a.run("GETLEASE k TIED"));
   const waits = [b, c, d].map((client) => client.run("GETLEASE k WAIT 5000 TIED"));
@@ -89,7 +89,7 @@ Deno.test("a tied lease ends with its client's connection, also one that came wh
   assert.equal(await d.run(`SET k v LEASE ${token}`), "OK");
 });
 
-Deno.test("a lease that is not tied outlives its client, for its time", async () => {
+Deno.test("an untied lease outlives its client until it expires", async () => {
   const { clients: [a, b], pass } = open(2);
   tokenOf(await a.run("GETLEASE k LEASE 1000"));
   a.leave();
@@ -98,7 +98,7 @@ Deno.test("a lease that is not tied outlives its client, for its time", async ()
   tokenOf(await b.run("GETLEASE k"));
 });
 
-Deno.test("a lease that runs out goes on to who waits, and its late value is stored all the same", async () => {
+Deno.test("an expired lease passes to a waiter, and the late value is still stored", async () => {
   const { clients: [a, b, c], pass } = open(3);
   const late = tokenOf(await a.run("GETLEASE k LEASE 20"));
   const waits = [b.run("GETLEASE k WAIT 5000 LEASE 15"), c.run("GETLEASE k WAIT 5000")];
@@ -113,7 +113,7 @@ Deno.test("a lease that runs out goes on to who waits, and its late value is sto
   assert.equal(await b.run("GET k"), "late");
 });
 
-Deno.test("LEASE renews, and the next one waits for the new end", async () => {
+Deno.test("LEASE renews a lease, and waiters follow the new expiry time", async () => {
   const { clients: [a, b], pass } = open(2);
   const token = tokenOf(await a.run("GETLEASE k LEASE 10"));
   const waits = [b.run("GETLEASE k WAIT 5000")];
@@ -128,7 +128,7 @@ Deno.test("LEASE renews, and the next one waits for the new end", async () => {
 for (
   const change of ["DEL k", "UNLINK other k", "DELPREFIX x k", "FLUSHALL", "FLUSHDB", "DELEX k"]
 ) {
-  Deno.test(`${change} voids the token, and the client that has waited longest computes anew`, async () => {
+  Deno.test(`${change} invalidates the token, and the oldest waiter gets the lease`, async () => {
     const { clients: [a, b, c, d], age } = open(4);
     for (const exists of [false, true]) {
       if (exists) {
@@ -148,7 +148,7 @@ for (
   });
 }
 
-Deno.test("any command that gives the key a value ends the lease and answers those who wait", async () => {
+Deno.test("any command that stores a value ends the lease and serves the waiters", async () => {
   const changes = [
     "SET k v",
     "MSET x 1 k v",
@@ -168,7 +168,7 @@ Deno.test("any command that gives the key a value ends the lease and answers tho
   }
 });
 
-Deno.test("a lease is no part of the entry: it survives that the value expires", async () => {
+Deno.test("a lease survives the expiry of the value", async () => {
   const { clients: [a, b], age } = open(2);
   await a.run("SET k old PX 500 SOFTPX 1");
   age(3);
@@ -180,7 +180,7 @@ Deno.test("a lease is no part of the entry: it survives that the value expires",
   assert.equal(await a.run(`SET k v LEASE ${token}`), "OK");
 });
 
-Deno.test("a lease survives that the old value is evicted", async () => {
+Deno.test("a lease survives the eviction of the stale value", async () => {
   const { clients: [a, b], path, age } = open(2), { store, clock } = path.engine;
   await a.run("SET k old SOFTPX 1");
   age(3);
@@ -195,7 +195,7 @@ Deno.test("a lease survives that the old value is evicted", async () => {
   assert.equal(await a.run(`SET k v LEASE ${token}`), "OK");
 });
 
-Deno.test("INFO namespaces tells how long clients compute, and what hits have saved", async () => {
+Deno.test("INFO namespaces reports compute times, and the time saved by hits", async () => {
   const { clients: [a, b], pass } = open(2);
   const token = tokenOf(await a.run("GETLEASE llm:1"));
   const wait = b.run("GETLEASE llm:1 WAIT 5000");
@@ -224,7 +224,7 @@ Deno.test("GETLEASE waits no longer than asked, and never in a transaction", asy
   assert.match(await b.run("EXEC"), /^busy nil 0 -2 lease nil [0-9]+ -2$/);
 });
 
-Deno.test("a replica gives values and no leases, which its primary would not know", async () => {
+Deno.test("a replica returns values but grants no leases", async () => {
   const { clients: [a], path, age } = open(1);
   await a.run("SET fresh v");
   await a.run("SET old v SOFTPX 1");
@@ -235,7 +235,7 @@ Deno.test("a replica gives values and no leases, which its primary would not kno
   for (const key of ["old", "none"]) assert.equal(await a.run(`GETLEASE ${key}`), `-${reason}`);
 });
 
-Deno.test("a client that keeps copies does not keep the value that it has waited for", async () => {
+Deno.test("a tracking client does not cache a value that it has waited for", async () => {
   const { clients: [a, b], path } = open(2), { sessions } = path.engine.services;
   const pushed: string[] = [];
   b.session.push = (bytes) => void pushed.push(new TextDecoder().decode(bytes));
@@ -260,7 +260,7 @@ Deno.test("a client that keeps copies does not keep the value that it has waited
   assert.deepEqual(pushed, [invalid]);
 });
 
-Deno.test("GETLEASE, LEASE and SET refuse what makes no sense", async () => {
+Deno.test("GETLEASE, LEASE and SET reject invalid arguments", async () => {
   const { clients: [a] } = open(1);
   await a.run("HSET h f v");
   const wrongEnd = "-ERR invalid expire time in 'set' command";

@@ -4,7 +4,7 @@ import { EffectLines } from "../../../support/engine/effect_lines.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { ParkingClient } from "../../../support/engine/parking_client.ts";
 
-Deno.test("DELPREFIX deletes the keys that begin with a prefix, of its database alone", async () => {
+Deno.test("DELPREFIX deletes the keys with a prefix, only in the selected database", async () => {
   const sink = new EffectLines(),
     path = new EnginePath(sink),
     client = new ParkingClient(path.engine, 5);
@@ -27,7 +27,7 @@ Deno.test("DELPREFIX deletes the keys that begin with a prefix, of its database 
   assert.equal(await client.run("GET v1:a"), "2");
 });
 
-Deno.test("DELPREFIX lets others have their turn, and meets every key that was there", async () => {
+Deno.test("DELPREFIX yields to other clients, and misses no existing key", async () => {
   const path = new EnginePath(), client = new ParkingClient(path.engine, 5);
   const other = new ParkingClient(path.engine, 6), count = 6_000;
   for (let i = 0; i < count; i += 100) {
@@ -46,7 +46,7 @@ Deno.test("DELPREFIX lets others have their turn, and meets every key that was t
   assert.equal(await client.run("DBSIZE"), String(count / 3 + turns));
 });
 
-Deno.test("DELPREFIX refuses what would delete everything, and transactions", async () => {
+Deno.test("DELPREFIX rejects an empty prefix, and transactions", async () => {
   const path = new EnginePath(), client = new ParkingClient(path.engine, 5);
   assert.match(await client.run("DELPREFIX a "), /^-ERR an empty prefix would delete all keys/);
   assert.match(await client.run("DELPREFIX"), /^-ERR wrong number of arguments/);

@@ -34,7 +34,7 @@ function endsOf(access: StoreAccess, name: string): string {
   return times.join(" ");
 }
 
-Deno.test("a soft end is stored, logged and loaded with values of every length", () => {
+Deno.test("a soft TTL is stored, logged and loaded with values of every length", () => {
   const logged = new LoggedPath(["--compress-min-bytes", "1024"], 2 ** 23), { path } = logged;
   const ends = { "SOFTEX 50000": "50 0", "SOFTPX 50000000 EX 100000": "50 100" };
   const check = (access: StoreAccess, source: string) => {
@@ -73,7 +73,7 @@ Deno.test("a soft end is stored, logged and loaded with values of every length",
   checkInvariants(loaded.store);
 });
 
-Deno.test("what changes a value in place keeps its soft end, and a new value ends it", () => {
+Deno.test("an in-place change keeps the soft TTL, and a new value clears it", () => {
   const logged = new LoggedPath([], 2 ** 20),
     { path } = logged,
     access = new StoreAccess(path.memory);

@@ -8,7 +8,7 @@ function sorted(values: readonly number[], wanted: number): number[] {
   return [...order.subarray(0, wanted)];
 }
 
-Deno.test("sortedIndexes() sorts as the language does, equal ones in the order that they had", () => {
+Deno.test("sortedIndexes() is a stable sort that agrees with the built-in one", () => {
   let seed = 12345;
   const random = () => (seed = Math.imul(seed, 1103515245) + 12345 & 0x7fffffff) / 0x80000000;
   for (const count of [0, 1, 2, 511, 512, 513, 1023, 1024, 1025, 1537, 4096, 5000, 20_000]) {

@@ -52,7 +52,7 @@ Deno.test("SORT sorts lists, sets and sorted sets by themselves and by other key
   for (const [line, reply] of CASES) assert.equal(await client.run(line), reply, line);
 });
 
-Deno.test("SORT sorts long lists, of long elements and large numbers of them, whole", async () => {
+Deno.test("SORT handles long lists, long elements and many elements", async () => {
   const client = new ParkingClient(new EnginePath().engine, 1);
   const numbers = Array.from({ length: 6_000 }, (_, i) => (i * 7919) % 6_007);
   const long = Array.from({ length: 9 }, (_, i) => String(9 - i).repeat(20_000));
@@ -66,7 +66,7 @@ Deno.test("SORT sorts long lists, of long elements and large numbers of them, wh
   assert.equal(await client.run("LRANGE sorted 0 -1"), long.reverse().join(" "));
 });
 
-Deno.test("SORT lets other clients have their turn while it sorts a long list, also to store it", async () => {
+Deno.test("SORT yields to other clients while it sorts a long list, also with STORE", async () => {
   const { engine } = new EnginePath(), client = new ParkingClient(engine, 1);
   const other = new ParkingClient(engine, 2), count = 40_000, { yieldToClients } = engine.services;
   let turns = 0;
@@ -104,7 +104,7 @@ Deno.test("SORT gets values in whatever form they are stored", async () => {
   assert.equal(await reply(...fields), `*2\r\n${bulks(text, long).join("")}`);
 });
 
-Deno.test("SORT gives what it stores to clients that wait for it", async () => {
+Deno.test("SORT STORE serves clients that are blocked on its destination", async () => {
   const { engine } = new EnginePath(), client = new ParkingClient(engine, 1);
   const popped = new ParkingClient(engine, 2).run("BLPOP d 60");
   await client.run("RPUSH l 3 1 2");
@@ -113,7 +113,7 @@ Deno.test("SORT gives what it stores to clients that wait for it", async () => {
   assert.equal(await client.run("LRANGE d 0 -1"), "2 3");
 });
 
-Deno.test("SORT logs what it stores as a whole", async () => {
+Deno.test("SORT STORE logs the whole list", async () => {
   const sink = new EffectLines(), client = new ParkingClient(new EnginePath(sink).engine, 1);
   for (const line of ["RPUSH l 2 1", "SORT l"]) await client.run(line);
   sink.take();
@@ -159,7 +159,7 @@ async function sortBeside(
   return [reply, await client.run("LRANGE l 0 -1")];
 }
 
-Deno.test("SORT in place loses no element that comes meanwhile", async () => {
+Deno.test("SORT in place loses no element that is added meanwhile", async () => {
   assert.deepEqual(await sortBeside("SORT l STORE l", 2), ["5", "3 4 5 9 9"]);
   assert.deepEqual(await sortBeside("SORT l BY w_* STORE l", 2), ["5", "9 9 5 4 3"]);
   const [reply, elements] = await sortBeside("SORT l STORE l", 99);
@@ -169,7 +169,7 @@ Deno.test("SORT in place loses no element that comes meanwhile", async () => {
   assert.match(left, /^5 3 4( 9)+$/);
 });
 
-Deno.test("SORT reads a long list as it was at one moment, however often it changes meanwhile", async () => {
+Deno.test("SORT reads a long list atomically, however often it changes", async () => {
   const many = Array.from({ length: 5_000 }, () => "1");
   const [reply] = await sortBeside("SORT l", 3, many);
   assert.equal(reply, [...many, "9", "9", "9"].join(" "));
@@ -178,7 +178,7 @@ Deno.test("SORT reads a long list as it was at one moment, however often it chan
   assert.match(elements, /^(9 )+(1 )+1$/);
 });
 
-Deno.test("SORT within EXEC and for scripts reads other keys at the same moment", async () => {
+Deno.test("SORT in EXEC and scripts reads other keys atomically", async () => {
   const client = new ParkingClient(new EnginePath().engine, 1);
   for (const line of [...SETUP, "MULTI", "SORT l BY w_* GET o_*", "SORT l STORE far"]) {
     await client.run(line);
@@ -194,7 +194,7 @@ Deno.test("SORT within EXEC and for scripts reads other keys at the same moment"
   assert.equal(reply, "*4\r\n$-1\r\n$3\r\ntwo\r\n$3\r\none\r\n$5\r\nthree\r\n");
 });
 
-Deno.test("SORT keeps users to their keys, whatever its options name", async () => {
+Deno.test("SORT enforces key permissions for all its options", async () => {
   const client = new ParkingClient(new EnginePath().engine, 1);
   await client.run("RPUSH a1 2 1");
   await client.run("ACL SETUSER limited on nopass ~a* +@all");

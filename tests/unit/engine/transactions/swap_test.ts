@@ -5,7 +5,7 @@ import { encodeCommand } from "../../../support/clients/resp_client.ts";
 
 const VALUE_BYTES = 500_000;
 
-Deno.test("EXEC stores large values where their keys lie, when SWAPDB comes before its locks", () => {
+Deno.test("EXEC moves staged values to their keys' shards after a SWAPDB before its locks", () => {
   const path = new EnginePath(), { store, services: { settings } } = path.engine;
   const stage = store.stage.bind(store);
   const value = (key: number) => String.fromCharCode(97 + key).repeat(VALUE_BYTES);

@@ -28,7 +28,7 @@ Deno.test("EXEC over several batches runs what they queued", () => {
   assert.equal(path.replies("EXEC\r\nGET a\r\n"), "*3\r\n+OK\r\n:2\r\n$-1\r\n$2\r\n12\r\n");
 });
 
-Deno.test("EXEC goes on behind a command that fails", () => {
+Deno.test("EXEC continues after a command that fails", () => {
   const path = new EnginePath();
   assert.equal(
     path.replies("MULTI\r\nSET a x\r\nINCR a\r\nSET b 1\r\nEXEC\r\nGET b\r\n"),
@@ -87,7 +87,7 @@ Deno.test("EXEC follows SELECT and SWAPDB among its commands", () => {
   );
 });
 
-Deno.test("EXEC runs commands that look at the whole store, with all shards held", () => {
+Deno.test("EXEC holds all shards for commands that access the whole store", () => {
   const path = new EnginePath();
   assert.equal(
     path.replies(
@@ -101,7 +101,7 @@ Deno.test("EXEC runs commands that look at the whole store, with all shards held
   );
 });
 
-Deno.test("EXEC tells the log of all its effects in one group", () => {
+Deno.test("EXEC logs all its effects in one WAL record", () => {
   const effects = new EffectLines(), path = new EnginePath(effects);
   path.replies("SET old 1\r\n");
   effects.take();
@@ -117,7 +117,7 @@ Deno.test("EXEC tells the log of all its effects in one group", () => {
   assert.equal(effects.take(), "");
 });
 
-Deno.test("a transaction that would write is refused while the log takes no writes, one that reads is not", () => {
+Deno.test("a writing transaction is rejected while the WAL rejects writes, but a reading one is not", () => {
   const effects = new EffectLines(), path = new EnginePath(effects);
   path.replies("MULTI\r\nSET a 1\r\n");
   effects.reason = "the disk is full";
@@ -147,7 +147,7 @@ Deno.test("EXEC moves large values and makes large results while it holds their 
   );
 });
 
-Deno.test("WATCH lets EXEC do nothing once the key was changed, whatever changed it", () => {
+Deno.test("WATCH aborts EXEC after any kind of change to the key", () => {
   for (
     const [before, change] of [
       ["", "SET k 1"],
@@ -186,7 +186,7 @@ Deno.test("WATCH lets EXEC do nothing once the key was changed, whatever changed
   }
 });
 
-Deno.test("WATCH is not broken by what changes nothing of the key", () => {
+Deno.test("WATCH is not broken by commands that leave the key unchanged", () => {
   for (
     const [before, change] of [
       ["SET k 1", "GET k"],
@@ -227,7 +227,7 @@ Deno.test("WATCH of more keys than a bucket of the table holds still notices eac
   }
 });
 
-Deno.test("WATCH and EXEC of as many keys as may be watched take no time that grows with their square", () => {
+Deno.test("WATCH and EXEC of the maximum number of keys do not take quadratic time", () => {
   const path = new EnginePath();
   const beganMs = performance.now();
   for (let i = 0; i < 32; i++) {
@@ -240,7 +240,7 @@ Deno.test("WATCH and EXEC of as many keys as may be watched take no time that gr
   assert.ok(performance.now() - beganMs < 10_000);
 });
 
-Deno.test("a session's end lets go of what it has queued and watched", () => {
+Deno.test("closing a session frees its queue and its watches", () => {
   const path = new EnginePath();
   path.replies("WATCH a b\r\nMULTI\r\nSET a 1\r\n");
   assert.notEqual(watches(path), 0);
