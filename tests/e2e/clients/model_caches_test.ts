@@ -1,4 +1,4 @@
-// What caches of model servers send, as it goes over the wire: Triton's, RedisVL's of embeddings, LMCache's.
+// The wire traffic of model server caches: Triton, RedisVL's embeddings, and LMCache.
 import assert from "node:assert/strict";
 import { type Argument, connect, plain, type Reply } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";

@@ -1,4 +1,4 @@
-// The client library redis-py, where Python has it: a script asks, and says what was not as it should be.
+// redis-py against a real server. A Python script runs the checks and reports failures.
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { needsPythonModule, pythonWith } from "../../support/needs.ts";

@@ -1,4 +1,5 @@
-// Search indexes in a group of real nodes: every node finds what the primary has taken, before and after it led itself.
+// Search indexes in a real shard group: every node finds the primary's writes, before and after a
+// failover.
 import assert from "node:assert/strict";
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";

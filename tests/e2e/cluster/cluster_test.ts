@@ -1,5 +1,5 @@
-// One cluster of real nodes on a real nats-server, from a server by itself to two groups: each step goes on where the one
-// before has ended, since starting nodes is most of the time.
+// A real cluster that grows from one server to two shard groups. Each step continues from the
+// previous one, because starting nodes takes most of the time.
 import assert from "node:assert/strict";
 import { Cluster } from "ioredis";
 import {

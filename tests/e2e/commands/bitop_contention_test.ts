@@ -1,5 +1,5 @@
 // suite: long
-// BITOP over large values that others write all the while: it answers, and its result is of one moment.
+// BITOP over large values that are being written: it terminates, and its result is atomic.
 import assert from "node:assert/strict";
 import { connect, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";

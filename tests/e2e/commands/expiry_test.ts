@@ -1,5 +1,4 @@
-// Expiry as clients see it: a storm of keys that expire at one moment, what is told of it, times by rule, and all of
-// that with a log under it and the server killed.
+// Expiry as clients see it: mass expiry, its metrics, TTL rules, and recovery after a kill.
 import assert from "node:assert/strict";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";

@@ -1,5 +1,5 @@
 // suite: long
-// Lists that one worker changes while others read them without a lock: each reply is the list as it was at one moment.
+// Lock-free reads of lists that another worker changes. Each reply must be atomic.
 import assert from "node:assert/strict";
 import { connect, plain, type Reply, type RespClient } from "../../support/clients/resp_client.ts";
 import { SEED } from "../../support/seed.ts";

@@ -1,4 +1,4 @@
-// Writes of one shard that come together run under one lock, and nobody can tell but by the count.
+// Consecutive writes to one shard share a lock, which only the counters reveal.
 
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";

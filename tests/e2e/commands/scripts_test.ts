@@ -1,4 +1,5 @@
-// Scripts over real servers: one moment for all workers, bounded in time and memory, with nothing left for the next one.
+// Scripts on real servers: atomic across workers, bounded in time and memory, and isolated from
+// each other.
 import assert from "node:assert/strict";
 import {
   connect,

@@ -1,6 +1,6 @@
 // suite: long
-// What a real server does beyond FT.SEARCH: rows that are grouped and computed, other names of indexes, fields that come later, tags,
-// and users with some of the keys.
+// Search beyond FT.SEARCH on a real server: aggregation, aliases, added fields, tags and key
+// permissions.
 import assert from "node:assert/strict";
 import { createClient, FT_AGGREGATE_GROUP_BY_REDUCERS, FT_AGGREGATE_STEPS } from "redis";
 import { DataDirectory } from "../../support/servers/data_directory.ts";

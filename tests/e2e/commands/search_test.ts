@@ -1,4 +1,5 @@
-// Search indexes of a real server: what client libraries send, restarts, and hashes that come and go on other workers.
+// Search indexes on a real server: client libraries, restarts, and concurrent writes from other
+// workers.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { RedisVectorStore } from "@langchain/redis";

@@ -1,6 +1,6 @@
 // suite: long
-// Streams that clients of several workers write, read and share out among them: each reply is the stream as it was at one moment,
-// each entry goes to one consumer, and a server that was killed has all that it had replied.
+// Streams shared by clients of several workers: replies are atomic, each entry goes to one
+// consumer, and acknowledged writes survive a kill.
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";

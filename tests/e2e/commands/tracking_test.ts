@@ -1,4 +1,4 @@
-// Clients that keep copies of keys: none keeps an old value once all is quiet, whoever changed it and how.
+// Client-side caching: no client keeps a stale value, however the key was changed.
 import assert from "node:assert/strict";
 import { joinBytes } from "../../../src/bytes/piecewise_bytes.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";

@@ -1,6 +1,6 @@
 // suite: long
-// HTTP goes on, whatever clients send or do not send: impossible hosts, an end before the answer, no password, more
-// connections than the process may have files.
+// HTTP under misbehaving clients: invalid hosts, early disconnects, missing passwords, and more
+// connections than descriptors.
 import assert from "node:assert/strict";
 import { connect as connectSocket } from "node:net";
 import { SocketPeer } from "../../support/clients/http_client.ts";

@@ -1,4 +1,4 @@
-// `--admission tinylfu` over a real server with two workers: what it refuses, how it is switched, what a restart finds.
+// `--admission tinylfu` on a real server with two workers: rejections, switching it, and restarts.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { payload } from "../../support/data/payload.ts";

@@ -1,5 +1,4 @@
-// A cache that is full and lets entries go: by each policy, with a log under it, when maxmemory is lowered, and
-// when a directory holds more than fits.
+// Eviction in a full cache: each policy, with a WAL, after lowering maxmemory, and while loading.
 import assert from "node:assert/strict";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";

@@ -1,6 +1,6 @@
 // suite: long
-// maxmemory is lowered and raised, and compression switched, under clients that write: every write is stored, every value
-// whole, what is in use fits soon, and a kill leaves nothing else.
+// Changes of maxmemory and compression under write load. Every write is stored intact, memory soon
+// fits, and a kill changes nothing.
 import assert from "node:assert/strict";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";

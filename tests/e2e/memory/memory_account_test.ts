@@ -1,5 +1,5 @@
 // suite: long
-// What the server says that entries take, against what the system says that the process has come to take.
+// Compares `used_memory` with the RSS of the process.
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";

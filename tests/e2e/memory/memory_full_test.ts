@@ -1,5 +1,5 @@
-// A store that is full under noeviction: writes are refused with Redis's words, reads and deletions go on, and what is
-// freed or expires can be used again, whatever the sizes were.
+// A full store under noeviction: writes are rejected, reads and deletions work, and freed memory is
+// reusable for any size.
 
 import assert from "node:assert/strict";
 import { assertSameBytes, payload } from "../../support/data/payload.ts";

@@ -1,5 +1,5 @@
 // suite: long
-// A container of 256 MiB with half of it for entries: full, after traffic of all kinds, the process fits into it.
+// A full and busy server with a maxmemory of 128 MB fits a container of 256 MiB.
 import assert from "node:assert/strict";
 import { needsLinux } from "../../support/needs.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";

@@ -1,5 +1,6 @@
 // suite: long
-// A full cache whose values change their sizes all day: it refuses none, has what was stored last, and stays in its memory.
+// A full cache whose value sizes keep changing: it rejects no write, has the latest values, and
+// stays within its memory.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { needsLinux } from "../../support/needs.ts";

@@ -1,5 +1,4 @@
-// The executable's command line with real processes and the permissions of the serve task: what it
-// prints, what it refuses and with which exit code, and what other users of the machine can see.
+// The command line of real processes: output, errors, exit codes, and what other users can see.
 
 import assert from "node:assert/strict";
 import { FLAG_NAMES, flagTerm } from "../../../src/config/flags.ts";

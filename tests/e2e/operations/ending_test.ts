@@ -1,5 +1,5 @@
-// How the server ends: on signals and SHUTDOWN with everything answered and exit code 0, on a broken
-// worker at once with its error and exit code 70.
+// Shutdown: graceful with exit code 0 on signals and SHUTDOWN, and immediate with 70 after a worker
+// fails.
 
 import assert from "node:assert/strict";
 import { until } from "../../support/polling.ts";

@@ -1,4 +1,4 @@
-// What several workers tell of their commands together: counts, slow log, latency, namespaces, and MONITOR.
+// Statistics merged across workers: counts, slow log, latency, namespaces and MONITOR.
 
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";

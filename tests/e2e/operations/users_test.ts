@@ -1,4 +1,4 @@
-// Users from a file, over TCP, HTTP and WebSocket of a real server, and what is saved of them.
+// Users from an ACL file, over TCP, HTTP and WebSocket, and ACL SAVE.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";

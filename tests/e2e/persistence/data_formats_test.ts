@@ -1,7 +1,7 @@
-// A mayfly reads the directories of every released format version: tests/fixtures/data-v<version>, for ever.
+// Every released format version stays readable. The directories are tests/fixtures/data-v<version>.
 //
-// Each was left by a server of that version, from the same commands: entries in a snapshot, then a log that
-// holds every kind of effect. A new version adds its directory; those that are here are never changed.
+// Each was written by a server of that version from the same commands: a snapshot, then a WAL with
+// every kind of effect. A new version adds a directory, and existing ones never change.
 import assert from "node:assert/strict";
 import { DirectoryDisk } from "../../../src/wal/disk/disk.ts";
 import { recover } from "../../../src/wal/recovery/recovery.ts";

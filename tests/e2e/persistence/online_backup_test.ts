@@ -1,4 +1,4 @@
-// A backup of a running server as the documents tell it: BGSAVE, copy, verify; a server starts from the copy.
+// The manual's online backup: BGSAVE, copy, verify, and start a server from the copy.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";

@@ -1,6 +1,5 @@
 // suite: long
-// What the server does with input that is wrong, hostile or at its limits: a clear error, the end of
-// that connection alone, and nothing left behind.
+// Invalid, hostile and boundary input: a clear error, only that connection closed, and no leak.
 
 import assert from "node:assert/strict";
 import { assertSameBytes, payload } from "../../support/data/payload.ts";

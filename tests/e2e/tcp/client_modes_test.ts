@@ -1,4 +1,4 @@
-// How a client is served when it, or another, asks for it to be otherwise: paused, silent, without a trace.
+// CLIENT PAUSE, CLIENT REPLY, CLIENT NO-TOUCH, CONFIG RESETSTAT and DEBUG on a real server.
 
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";

@@ -1,4 +1,4 @@
-// Connections by the thousand, at their limit, come and gone: each is counted, none is forgotten.
+// Thousands of connections, the connection limit, and clients that vanish. None may be leaked.
 
 import assert from "node:assert/strict";
 import net from "node:net";

@@ -1,4 +1,4 @@
-// One client that never pauses, and others beside it: they are served in between.
+// A client that never pauses must not starve the others.
 import assert from "node:assert/strict";
 import { flood } from "../../support/clients/flood.ts";
 import { connect, encodeCommand, type RespClient } from "../../support/clients/resp_client.ts";

@@ -1,5 +1,4 @@
-// Values far above what a slot holds, in and out of a real server: whole, never mixed with what was
-// written meanwhile, and their memory given back whatever becomes of client and command.
+// Large values on a real server: intact, never mixed with concurrent writes, and always freed.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

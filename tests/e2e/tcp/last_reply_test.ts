@@ -1,4 +1,4 @@
-// The last replies reach a client that the server says goodbye to, whatever it has sent behind its last request.
+// A client that the server disconnects receives its last replies, whatever else it has sent.
 import assert from "node:assert/strict";
 import { connect, encodeCommand, plain } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";

@@ -1,5 +1,5 @@
-// Clients that do not read, or read late: all their replies arrive, or they are dropped after a while, logged and
-// counted; memory stays bounded, and nobody else notices.
+// Clients that read late or never. They get all replies or are disconnected, memory stays bounded,
+// and other clients are unaffected.
 
 import assert from "node:assert/strict";
 import { assertSameBytes, payload } from "../../support/data/payload.ts";

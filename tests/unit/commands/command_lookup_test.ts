@@ -1,5 +1,5 @@
 // suite: test
-// The look-up of command names: every name in any case, and nothing that only looks like one.
+// Command name lookup: every name in any case, and no near miss.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { CommandLookup } from "../../../src/commands/command_lookup.ts";

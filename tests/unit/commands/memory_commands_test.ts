@@ -1,5 +1,5 @@
 // suite: test
-// What MEMORY tells of holes, and that they are closed: by MEMORY PURGE, and by the work in the background.
+// Fragmentation as MEMORY reports it, and its removal by MEMORY PURGE and in the background.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 

@@ -1,5 +1,5 @@
 // suite: long
-// What takes the place of a large collection, or removes it, leaves its memory to be freed later: a shard is not held for that.
+// Replacing or deleting a large collection frees its memory lazily, without holding the shard.
 import assert from "node:assert/strict";
 import { Store } from "../../../src/store/store.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";

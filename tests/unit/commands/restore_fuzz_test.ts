@@ -1,6 +1,6 @@
 // suite: long
-// RESTORE of payloads that were damaged before their checksum was made: a value or an error, and a store that is whole.
-// MAYFLY_FUZZ_RUNS sets how many, MAYFLY_TEST_SEED replays them.
+// RESTORE of corrupt payloads with valid checksums: a value or an error, and an intact store.
+// MAYFLY_FUZZ_RUNS sets the count, and MAYFLY_TEST_SEED replays a run.
 import assert from "node:assert/strict";
 import { writeFooter } from "../../../src/rdb/footer.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";

@@ -1,4 +1,4 @@
-// The text of a file of settings: what a line means however it was saved, what is refused, and what a rewrite keeps.
+// The config file's parser and CONFIG REWRITE: accepted syntaxes, errors, and preserved formatting.
 
 import assert from "node:assert/strict";
 import { parseConfigFile } from "../../../src/config/config_file.ts";

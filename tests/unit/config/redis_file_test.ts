@@ -1,4 +1,4 @@
-// A file of settings that Redis was started with: what each line means here, and what is refused or has no effect.
+// Redis config files: the meaning of each directive, and those that are rejected or ignored.
 
 import assert from "node:assert/strict";
 import type { Config } from "../../../src/config/config.ts";

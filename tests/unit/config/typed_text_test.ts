@@ -1,4 +1,4 @@
-// Files in the encodings that editors write, and back; words as word processors write them.
+// Decoding and encoding the files of editors, and normalizing typographic characters.
 
 import assert from "node:assert/strict";
 import {

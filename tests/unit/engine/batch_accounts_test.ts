@@ -1,4 +1,4 @@
-// What timing costs: a look at the clock takes as long as a short command.
+// The cost of timing commands. A clock read takes as long as a short command.
 import assert from "node:assert/strict";
 import { latin1 } from "../../../src/bytes/latin1.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";

@@ -1,4 +1,4 @@
-// What a listener hears of keys that go by themselves, of what redis-server 7.0 does not know, and when it may pass it on.
+// Change listeners: events for expiry, eviction and newer commands, and when they are delivered.
 import assert from "node:assert/strict";
 import type { ChangeListener } from "../../../src/store/store.ts";
 import { INTERESTS, LOCK } from "../../../src/store/layout.ts";

@@ -1,4 +1,4 @@
-// Log space that commands reserve, also for arguments that are not one behind the other.
+// The WAL space that commands reserve, also for scattered arguments.
 import assert from "node:assert/strict";
 import { effectBytes, scatteredEffectBytes } from "../../../src/engine/effect_bytes.ts";
 import { RequestBatch } from "../../../src/protocol/request_batch.ts";

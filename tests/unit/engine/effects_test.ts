@@ -1,4 +1,4 @@
-// What the engine tells of changes: each once, in order, in groups of one command.
+// The effects that the engine logs: each change once, in order, in one WAL record per command.
 
 import assert from "node:assert/strict";
 import { EffectLines } from "../../support/engine/effect_lines.ts";

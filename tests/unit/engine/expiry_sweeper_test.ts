@@ -1,5 +1,5 @@
 // suite: test
-// The background sweep with clocks that are made up: what a slice removes, and how long it rests afterwards.
+// Active expiry with fake clocks: what a slice deletes, and how long it rests afterwards.
 import assert from "node:assert/strict";
 import { ExpirySweeper } from "../../../src/engine/expiry_sweeper.ts";
 import {

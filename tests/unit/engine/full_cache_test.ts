@@ -1,5 +1,5 @@
 // suite: long
-// Changes that reply with the old value, over a full cache that lets entries go for them: one worker's engine.
+// Writes that need eviction in a full cache, on one worker's engine.
 import assert from "node:assert/strict";
 import { EffectLines } from "../../support/engine/effect_lines.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";

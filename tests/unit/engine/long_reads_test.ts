@@ -1,5 +1,5 @@
 // suite: long
-// Reads of large values: in turns with other clients, and still of one moment.
+// Reads of large values, which yield to other clients and stay atomic.
 import assert from "node:assert/strict";
 import type { CommandContext } from "../../../src/commands/context/context.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";

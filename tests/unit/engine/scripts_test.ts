@@ -1,5 +1,5 @@
 // suite: test
-// What scripts ask of the engine: calls that take long, and replies that Lua has no memory for.
+// Scripts with slow calls, and with replies that exceed Lua's memory.
 import assert from "node:assert/strict";
 import { COMMANDS } from "../../../src/commands/table.ts";
 import { cpuMs } from "../../support/cpu_time.ts";

@@ -1,5 +1,5 @@
 // suite: test
-// Large values over a full cache whose log does not keep pace: writes wait for it, and evict no more than they need.
+// Large values at a full cache with a slow WAL: writes wait, and evict no more than they need.
 import assert from "node:assert/strict";
 import { ForgetfulDisk } from "../../support/faults/forgetful_disk.ts";
 import { encodeCommand } from "../../support/clients/resp_client.ts";

@@ -1,4 +1,4 @@
-// The recorder of effects: when it wakes the log's writer, and what it has room for.
+// The effect recorder: when it wakes the WAL writer, and how it reserves space.
 import assert from "node:assert/strict";
 import { EffectWriter } from "../../../src/wal/encoding/effect_writer.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";

@@ -1,4 +1,4 @@
-// Tests of inboxes in one thread: what is reserved where, what waits, and how much is handed out at a time.
+// Inboxes in one thread: reservations, waiting for space, and batched delivery.
 
 import assert from "node:assert/strict";
 import { createInboxMemory, Inbox } from "../../../src/process/inbox.ts";

@@ -1,4 +1,4 @@
-// Tests of how many clients a limit of open files leaves room for.
+// The number of clients that a limit on open files allows.
 
 import assert from "node:assert/strict";
 import {

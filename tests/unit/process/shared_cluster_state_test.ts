@@ -1,4 +1,5 @@
-// The lease that a worker sees, whatever its clock began with, and what a node's threads read of the group.
+// The cluster state that a node's threads share: the lease across clock origins, and the group's
+// facts.
 import assert from "node:assert/strict";
 import {
   createClusterMemory,

@@ -1,4 +1,4 @@
-// Tests of the time after which the system asks silent clients, as the system itself tells it.
+// The TCP keepalive time, as the kernel reports it.
 
 import assert from "node:assert/strict";
 import { keepAlive } from "../../../src/runtime/keepalive.ts";

@@ -1,4 +1,4 @@
-// The switch that turns off what reaches into the runtime: each file of the folder asks it, and gives the same without.
+// The switch that disables runtime internals: every file checks it, and the results stay the same.
 import assert from "node:assert/strict";
 import { pathToFileURL } from "node:url";
 import { ROOT } from "../../support/servers/serve_task.ts";

@@ -1,4 +1,4 @@
-// A client's socket by the runtime's core does what the public way does, over real connections, and this runtime has it.
+// Sockets through the runtime's internal API behave like the public ones, over real connections.
 import assert from "node:assert/strict";
 import type { Socket } from "../../../src/runtime/socket.ts";
 import { isShort, PublicSocket, socketOf } from "../../../src/runtime/socket.ts";

@@ -1,4 +1,4 @@
-// Reply buffers that are kept for the next replies, and given back where nobody needs them.
+// The pool of reply buffers: reuse and trimming.
 import assert from "node:assert/strict";
 import { LARGE_CHUNK_BYTES } from "../../../src/limits.ts";
 import { ReplyChunkPool } from "../../../src/server/chunk_pool.ts";

@@ -1,4 +1,4 @@
-// The turn that a connection gives the others: sockets are really looked at, and what was to be sent waits for it.
+// Yielding to the event loop: sockets are really polled, and pending output waits for it.
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers";
 import { ReplyBuffer } from "../../../src/protocol/reply_buffer.ts";

@@ -1,5 +1,5 @@
 // suite: test
-// What is foretold of expiry against what was stored: counted whole, and estimated from a sample.
+// The expiry forecast against the stored keys, both counted and sampled.
 import assert from "node:assert/strict";
 import { countForecast, forecastInSteps } from "../../../src/telemetry/forecast_walk.ts";
 import {

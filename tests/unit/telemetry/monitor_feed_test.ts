@@ -1,5 +1,5 @@
 // suite: test
-// Tests of the feed for MONITOR without a server: who gets lines, and that nobody is told for ever.
+// The MONITOR feed without a server: who receives lines, and that the feed ends.
 
 import assert from "node:assert/strict";
 import { Bus } from "../../../src/process/bus.ts";

@@ -1,6 +1,6 @@
 // suite: test
-// Import and export without a port: entries of every type through a file and from engine to engine, over connections that
-// break, and files that are damaged.
+// Import and export in process: keys of every type, through files and between engines, with broken
+// connections and corrupt files.
 import assert from "node:assert/strict";
 import type { ClientSocket } from "../../../../src/cli/client/socket.ts";
 import { FileSource } from "../../../../src/cli/transfer/file_source.ts";

@@ -1,6 +1,5 @@
 // suite: long
-// Nodes of a group hold the same, whatever clients do: random commands of all types, keys that expire while they are changed,
-// and more values than memory takes; also once another leads.
+// The nodes of a group hold the same data under random commands, expiry, eviction and a failover.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { commandSequences } from "../../../contract/random_commands.ts";

@@ -1,5 +1,5 @@
 // suite: test
-// CLIENT TRACKING with prefixes: as many as its client likes, of which none may begin with another.
+// CLIENT TRACKING with many prefixes, none of which may overlap.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { ParkingClient } from "../../../support/engine/parking_client.ts";

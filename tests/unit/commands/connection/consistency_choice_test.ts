@@ -1,4 +1,4 @@
-// CLIENT CONSISTENCY: which levels the replies of a pipeline have together, and what a replica refuses.
+// CLIENT CONSISTENCY: the level of each reply in a pipeline, and what a replica rejects.
 import assert from "node:assert/strict";
 import {
   createClusterMemory,

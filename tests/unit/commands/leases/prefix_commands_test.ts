@@ -1,4 +1,4 @@
-// DELPREFIX: which keys go, what the log has of it, and what others may do meanwhile.
+// DELPREFIX: the deleted keys, their WAL records, and yielding to other clients.
 import assert from "node:assert/strict";
 import { EffectLines } from "../../../support/engine/effect_lines.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";

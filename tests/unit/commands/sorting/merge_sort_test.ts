@@ -1,4 +1,4 @@
-// The merge sort of SORT beside the language's own, for all lengths around those of its runs.
+// Compares SORT's merge sort with the built-in sort, at lengths around its run size.
 import assert from "node:assert/strict";
 import { sortedIndexes } from "../../../../src/commands/sorting/merge_sort.ts";
 import { runNow } from "../../../../src/runtime/pacing.ts";

@@ -1,5 +1,5 @@
 // suite: test
-// SORT and SORT_RO: what they reply, store and log, and what becomes of changes that come while they sort.
+// SORT and SORT_RO: replies, stored results, WAL records and concurrent changes.
 import assert from "node:assert/strict";
 import type { Store } from "../../../../src/store/store.ts";
 import { EffectLines } from "../../../support/engine/effect_lines.ts";

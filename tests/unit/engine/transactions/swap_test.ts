@@ -1,4 +1,4 @@
-// EXEC of large values while another client's SWAPDB comes between their blocks and its locks: one worker's engine.
+// EXEC of large values, with another client's SWAPDB between staging and locking.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { encodeCommand } from "../../../support/clients/resp_client.ts";

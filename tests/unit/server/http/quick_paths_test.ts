@@ -1,5 +1,5 @@
 // suite: test
-// The short ways of HTTP give what the long ones give: the look-up of one key, headers and bodies of requests.
+// The HTTP fast paths agree with the general ones: key lookup, headers and request bodies.
 import assert from "node:assert/strict";
 import { COMMAND_NAMES } from "../../../../src/engine/command_numbers.ts";
 import { COUNTER } from "../../../../src/telemetry/metrics.ts";

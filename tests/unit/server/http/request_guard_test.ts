@@ -1,5 +1,6 @@
 // suite: test
-// Who HTTP answers: passwords, names, addresses, pages of other origins; and bodies that are anything at all.
+// The HTTP request guard: passwords, host names, addresses, cross-origin pages and arbitrary
+// bodies.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import {

@@ -1,4 +1,4 @@
-// Bodies that stop coming or stop being taken, bounded and let go; and what requests wait for before they are told.
+// Stalled uploads and downloads, and the waits of requests before their response.
 import assert from "node:assert/strict";
 import { COUNTER, createMetricsMemory, WorkerMetrics } from "../../../../src/telemetry/metrics.ts";
 import type { ValueSource } from "../../../../src/protocol/reply_buffer.ts";

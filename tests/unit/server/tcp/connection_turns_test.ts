@@ -1,4 +1,4 @@
-// A connection whose socket has everything at once, from which nothing else would be served: where it gives others their turn.
+// A connection that always has input must still yield to other clients.
 import assert from "node:assert/strict";
 import { joinBytes } from "../../../../src/bytes/piecewise_bytes.ts";
 import { UNREAD_BYTES_MAX } from "../../../../src/limits.ts";

@@ -1,4 +1,4 @@
-// The keys of requests that arrive together are loaded ahead, and no input can make that fail.
+// Keys of requests that arrive together are prefetched, and no input can make that fail.
 import assert from "node:assert/strict";
 import { KeyPrefetch } from "../../../../src/server/tcp/key_prefetch.ts";
 import type { Store } from "../../../../src/store/store.ts";

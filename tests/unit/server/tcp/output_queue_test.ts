@@ -1,4 +1,4 @@
-// Replies of a connection that wait for the log: nothing goes out early, nothing is forgotten, whatever comes behind them.
+// Replies that wait for the WAL are neither sent early nor lost, whatever follows them.
 import assert from "node:assert/strict";
 import { ReplyBuffer } from "../../../../src/protocol/reply_buffer.ts";
 import { ReplyChunkPool } from "../../../../src/server/chunk_pool.ts";

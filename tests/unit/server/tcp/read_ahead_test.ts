@@ -1,4 +1,4 @@
-// What comes while replies wait is read within bounds, and reaches its reader whole and in order.
+// Input that arrives while replies wait is read within bounds, and delivered complete and in order.
 import assert from "node:assert/strict";
 import { READ_AHEAD_PIECE_BYTES } from "../../../../src/limits.ts";
 import { ReadAhead } from "../../../../src/server/tcp/read_ahead.ts";

@@ -1,4 +1,4 @@
-// What a client of WebSocket is handed, and when: against a socket that takes what a test says.
+// Flow control of WebSocket output, against a fake socket.
 import assert from "node:assert/strict";
 import {
   HTTP_SOCKET_CLOSE_MS_MAX,
