@@ -36,7 +36,7 @@ export const RECLAIM_TRIES_MAX = 16;
 /**
  * The interval between checks for background eviction. EVICTION_TURN_MS applies while it has work.
  */
-export const EVICTION_LOOK_MS = 50;
+export const EVICTION_POLL_MS = 50;
 /** The interval while no command runs and memory use is constant. */
 export const EVICTION_QUIET_MS = 1000;
 export const EVICTION_TURN_MS = 2;
@@ -165,8 +165,8 @@ export const LINGER_READ_BYTES = 16_384;
 /** The pause after `accept()` has failed for lack of descriptors. */
 export const ACCEPT_PAUSE_MS = 100;
 /** The longest and the shortest interval between a worker's checks for expired keys. */
-export const EXPIRY_LOOK_MS = 100;
-export const EXPIRY_LOOK_MS_MIN = 10;
+export const EXPIRY_POLL_MS = 100;
+export const EXPIRY_POLL_MS_MIN = 10;
 /** Keys examined per lock acquisition: about 20 µs. */
 export const EXPIRY_SWEEP_ENTRIES = 64;
 /**
@@ -192,7 +192,7 @@ export const EXPIRY_PART_PER_EFFORT = 0.04;
  * The share doubles for each such delay of expiry, and above this fraction of `maxmemory`, up to
  * the maximum.
  */
-export const EXPIRY_BEHIND_MS = 1000;
+export const EXPIRY_LAG_STEP_MS = 1000;
 export const EXPIRY_MEMORY_SHORT = 0.9;
 export const EXPIRY_PART_MAX = 0.5;
 /** The expiry forecast's keys per lock acquisition (about 30 µs), and its time slice. */
@@ -220,7 +220,7 @@ export const HTTP_JSON_BYTES_MAX = 16_777_216;
 export const HTTP_JSON_PIECE_CHARS = 65_536;
 export const HTTP_JSON_PIECE_ENTRIES = 1024;
 /** The interval at which each worker checks for a new certificate. */
-export const TLS_LOOK_MS = 5000;
+export const TLS_POLL_MS = 5000;
 /** The listener with the old certificate stays open until it accepts a client, or for this long. */
 export const TLS_LISTENERS_OVERLAP_MS = 50;
 /** Unread input of a client with a certificate. Reading continues once its commands have run. */
@@ -272,7 +272,7 @@ export const HTTP_SOCKET_CLOSE_MS_UNAUTHENTICATED = 1_000;
  */
 export const HTTP_SOCKET_HANDED_BYTES_MAX = 1_048_576;
 /** The interval for polling a slow client's progress, which the runtime does not report. */
-export const HTTP_SOCKET_LOOK_MS = 5;
+export const HTTP_SOCKET_POLL_MS = 5;
 /**
  * The interval of statistics for subscribers, and the backlog above which a client skips an update.
  */
@@ -331,7 +331,7 @@ export const TRACKED_CLIENTS_MAX = 3_000;
 /**
  * Reads between checks of the table's size, and the minimum number of keys then evicted from it.
  */
-export const TRACKED_READS_PER_LOOK = 64;
+export const TRACKED_READS_PER_CHECK = 64;
 export const TRACKED_KEYS_PER_ROUND = 128;
 /**
  * All subscribed channel names, and as much again for patterns. Above this, SUBSCRIBE is rejected.
@@ -358,11 +358,11 @@ export const SNAPSHOT_RESERVE_BYTES_MAX = 67_108_864;
  * The WAL is compacted early if a snapshot would leave less free space than this, which a fast disk
  * fills within a few checks.
  */
-export const ROOM_MARGIN_BYTES_MAX = 67_108_864;
+export const FREE_SPACE_MARGIN_BYTES_MAX = 67_108_864;
 /** A shorter WAL is not compacted for lack of disk space. */
 export const SHORT_LOG_BYTES_MIN = 1_048_576;
 /** The interval at which a connection that waits for ring space checks again. */
-export const CREDIT_LOOK_MS = 100;
+export const CREDIT_POLL_MS = 100;
 /**
  * Writers wait while large values that were replaced or evicted before reaching the WAL exceed this
  * fraction of `maxmemory`, within these bounds. A few of them keep a disk busy.
@@ -425,7 +425,7 @@ export const SAMPLE_REST_MS = 2;
 export const TICK_MS = 100;
 /** The namespaces whose lookups a worker counts, those that are reported, and the longest name. */
 export const NAMESPACE_SLOTS = 128;
-export const NAMESPACES_TOLD_MAX = 50;
+export const NAMESPACES_REPORTED_MAX = 50;
 export const NAMESPACE_BYTES_MAX = 64;
 /**
  * Keys sampled per second to estimate keys and bytes by namespace. Up to this many, counts are
@@ -436,7 +436,7 @@ export const CENSUS_ENTRIES_PER_SAMPLE = 512;
 export const CENSUS_ENTRIES_PER_STEP = 32;
 /** Namespaces of the estimate that are remembered from one second to the next. */
 export const CENSUS_NAMESPACES_MAX = 512;
-/** Shared memory for the estimates: NAMESPACES_TOLD_MAX names, mostly short, with their numbers. */
+/** Shared memory for the estimates: NAMESPACES_REPORTED_MAX names, mostly short, with their numbers. */
 export const SHARED_CENSUS_BYTES = 32_760;
 
 /** Any command with at least this many arguments is timed individually. */
@@ -481,7 +481,7 @@ export const SLOW_LOG_ARGUMENT_BYTES_MAX = 128;
 /** The maximum of `slowlog-max-len`. An entry may take 4 KiB, and each worker keeps its own. */
 export const SLOW_LOG_ENTRIES_MAX = 100_000;
 /** Samples that LATENCY HISTORY keeps per event, as in Redis. */
-export const LATENCY_MOMENTS_MAX = 160;
+export const LATENCY_SAMPLES_MAX = 160;
 /** MONITOR output that a worker queues, in characters. Further lines are dropped and counted. */
 export const MONITOR_CHARACTERS_MAX = 4 * 1_048_576;
 /** A line shows arguments until it reaches this length. */
@@ -625,7 +625,7 @@ export const SLOT_ANSWER_MS = 5000;
 /**
  * The number of such attempts. A large part of a copy takes time, and no commands wait meanwhile.
  */
-export const SLOT_ASKS_MAX = 60;
+export const SLOT_TRIES_MAX = 60;
 /** The longest that commands wait for a slot's handover. The migration then restarts. */
 export const SLOT_HOLD_MS_MAX = 2000;
 /**

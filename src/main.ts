@@ -107,7 +107,7 @@ async function readConfig(): Promise<Config> {
   isLogJson = (texts.get("log-format") ?? environment.MAYFLY_LOG_FORMAT) === "json";
   const parsed = parseConfig(texts, environment, readHostFacts(), readConfigText);
   if ("error" in parsed) {
-    refuse(parsed.error, parsed.isOfMachine === true ? EXIT_ENVIRONMENT : EXIT_USAGE);
+    refuse(parsed.error, parsed.isHostError === true ? EXIT_ENVIRONMENT : EXIT_USAGE);
   }
   isLogJson = parsed.ok.logFormat === "json";
   if (parsed.ok.requirepassFile === null) return parsed.ok;

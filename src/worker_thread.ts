@@ -243,7 +243,7 @@ function openParts(message: StartMessage, io: Backend) {
     logger: createWorkerLogger(
       `worker ${workerIndex}`,
       () => settings.logLevel,
-      () => settings.takeLogPlace(),
+      () => settings.reserveLogLine(),
       (log) => scope.postMessage(log),
     ),
   };

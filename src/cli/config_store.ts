@@ -5,12 +5,12 @@ import { isDenied, reasonOf } from "./file_errors.ts";
 const FILE_BYTES_MAX = 1_048_576;
 
 /**
- * Returns the file's text, or a one-line error that names the file. `isOfMachine` is set if
+ * Returns the file's text, or a one-line error that names the file. `isHostError` is set if
  * permission was denied, which is not a usage error.
  */
 export function readConfigText(
   path: string,
-): { readonly ok: string } | { readonly error: string; readonly isOfMachine?: true } {
+): { readonly ok: string } | { readonly error: string; readonly isHostError?: true } {
   const cannot = `cannot read --config ${JSON.stringify(path)}`;
   try {
     const bytes = Deno.readFileSync(path);
@@ -21,7 +21,7 @@ export function readConfigText(
     return "error" in text ? { error: `${cannot}: ${text.error}` } : text;
   } catch (error) {
     const text = `${cannot}: ${reasonOf(error)}`;
-    return isDenied(error) ? { error: text, isOfMachine: true } : { error: text };
+    return isDenied(error) ? { error: text, isHostError: true } : { error: text };
   }
 }
 

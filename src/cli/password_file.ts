@@ -1,7 +1,7 @@
 // Reads the password from the --requirepass-file, once at startup.
 
 import { isPassword } from "../config/flags.ts";
-import { decodeText, hiddenTrouble } from "../config/typed_text.ts";
+import { decodeText, invisibleTextError } from "../config/typed_text.ts";
 import { reasonOf } from "./file_errors.ts";
 
 /** Enough for 512 characters of UTF-8 and a line ending. */
@@ -31,7 +31,7 @@ export function readPasswordFile(
         `--requirepass-file ${name} must contain one line of 1 to 512 characters, the password`,
     };
   }
-  const hidden = hiddenTrouble(password);
+  const hidden = invisibleTextError(password);
   return hidden === null ? { ok: password } : { error: `--requirepass-file ${name} ${hidden}` };
 }
 

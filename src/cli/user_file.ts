@@ -1,5 +1,5 @@
 // Reads and writes the --aclfile.
-import { decodeText, hiddenTrouble } from "../config/typed_text.ts";
+import { decodeText, invisibleTextError } from "../config/typed_text.ts";
 import { writeConfigText } from "./config_store.ts";
 import { reasonOf } from "./file_errors.ts";
 
@@ -31,7 +31,7 @@ function invisibleCharacterError(text: string): string | null {
   for (let i = 0; i < lines.length; i++) {
     const [, name, ...rules] = lines[i].trim().split(/\s+/);
     const passwords = rules.filter((rule) => rule[0] === ">");
-    const problem = passwords.length === 0 ? null : hiddenTrouble([name, ...passwords].join(" "));
+    const problem = passwords.length === 0 ? null : invisibleTextError([name, ...passwords].join(" "));
     if (problem !== null) return `line ${i + 1} ${problem}`;
   }
   return null;

@@ -5,7 +5,7 @@
 import { either } from "./flag_shapes.ts";
 import { spellingKey } from "./flag_spelling.ts";
 import { PREFIX_CHARACTERS_MAX, PREFIX_PATTERN, PrefixTable } from "./prefix_table.ts";
-import { hiddenTrouble, plainWord, quoted } from "./typed_text.ts";
+import { invisibleTextError, normalizeWord, quoted } from "./typed_text.ts";
 import { parseTimeMs } from "./value_kinds.ts";
 
 /** A time of 0 means that the option is not set. */
@@ -99,7 +99,7 @@ export function parseCacheRules(text: string): CacheRules | string {
   const groups: string[][] = [];
   for (const word of text.split(/\s+/)) {
     if (word === "") continue;
-    const hidden = hiddenTrouble(word);
+    const hidden = invisibleTextError(word);
     if (hidden !== null) return `${quoted(word)} ${hidden}`;
     if (groups.length === 0 || word.endsWith("*") || !word.includes("=")) groups.push([word]);
     else groups.at(-1)!.push(word);
@@ -153,7 +153,7 @@ function parseRule(prefix: string, options: readonly string[]): CacheRule | stri
 }
 
 function setOption(rule: CacheRule, name: string, value: string): string | null {
-  const time = TIME_OPTIONS.get(name), field = SWITCHES.get(name), word = plainWord(value);
+  const time = TIME_OPTIONS.get(name), field = SWITCHES.get(name), word = normalizeWord(value);
   if (time !== undefined) {
     const ms = parseTimeMs(word);
     if (!(ms >= 1 && ms <= parseTimeMs(time.longest))) {

@@ -5,7 +5,7 @@ import { type Flag, FLAG_NAMES, type FlagName, FLAGS, flagTerm } from "./flags.t
 import { HELP_COLUMNS, layOutHelp, wrapped } from "./help_layout.ts";
 import { type LineTexts, spelledLine } from "./plain_line.ts";
 import { meaningOf } from "./redis_file.ts";
-import { flagNamed, otherName } from "./setting_names.ts";
+import { flagNamed, flagOfRedisName } from "./setting_names.ts";
 import { SUBCOMMANDS, TOOLS } from "./subcommands.ts";
 import { quoted } from "./typed_text.ts";
 import { VERSION } from "../version.ts";
@@ -110,7 +110,7 @@ function errorLine(error: CommanderError, words: readonly string[]): string {
       : `--${name} ${refusal}`;
   }
   const unknown = /^error: unknown option '-*([^']*)/.exec(error.message);
-  const other = unknown === null ? null : otherName(unknown[1]);
+  const other = unknown === null ? null : flagOfRedisName(unknown[1]);
   if (other !== null) return `unknown option '--${unknown![1]}': use --${other}`;
   const meaning = unknown === null ? null : meaningOf(unknown[1]);
   if (meaning !== null) {
@@ -119,9 +119,9 @@ function errorLine(error: CommanderError, words: readonly string[]): string {
       ? `'--${name}' is not a flag: ${meaning.refusal}`
       : `'--${name}' is not a flag: set ${name} in the config file (--config)`;
   }
-  const isOfWords = error.code === "commander.excessArguments" ||
+  const isAboutArguments = error.code === "commander.excessArguments" ||
     (error.code === "commander.invalidArgument" && error.message.includes("command-argument"));
-  const step = isOfWords ? stepForWords(words) : null;
+  const step = isAboutArguments ? hintForWords(words) : null;
   if (step !== null) return step;
   const text = error.message.replace(/^error: /, "").replace(/\s*\n\s*/g, " ");
   if (error.code === "commander.unknownOption" || error.code === "commander.excessArguments") {
@@ -131,7 +131,7 @@ function errorLine(error: CommanderError, words: readonly string[]): string {
 }
 
 /** Suggests a correction for arguments that are neither flags nor values, or returns null. */
-function stepForWords(words: readonly string[]): string | null {
+function hintForWords(words: readonly string[]): string | null {
   for (const word of words) {
     const name = flagNamed(word.split("=", 1)[0]);
     if (name !== null) return `flags start with two dashes: --${name}`;

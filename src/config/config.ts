@@ -24,7 +24,7 @@ import {
   defaultWorkers,
   processBytes,
 } from "./memory_budget.ts";
-import { hiddenTrouble, plainWord, quoted } from "./typed_text.ts";
+import { invisibleTextError, normalizeWord, quoted } from "./typed_text.ts";
 
 /**
  * Facts about the machine. `memoryBytes` is the cgroup's limit if there is one, or else all memory.
@@ -49,12 +49,12 @@ type ValueOf<Row> =
   | (Row extends { readonly absent: infer Absent } ? Absent : never);
 
 /** The parsed value of each flag, by its `field` name. */
-type Given = {
+type FlagValues = {
   readonly [Name in FlagName as FlagRows[Name]["field"]]: ValueOf<FlagRows[Name]>;
 };
 
 /** All settings as of startup. Plain data, because it is sent to the workers. */
-export interface Config extends Omit<Given, "memoryLimitBytes" | "workerCount"> {
+export interface Config extends Omit<FlagValues, "memoryLimitBytes" | "workerCount"> {
   readonly workerCount: number;
   /** The value that a maxmemory of 0 stands for. */
   readonly maxmemoryDefaultBytes: number;
@@ -78,17 +78,17 @@ export interface Config extends Omit<Given, "memoryLimitBytes" | "workerCount"> 
 }
 
 /**
- * `error` is one line without a prefix. `isOfMachine` marks valid settings that this machine cannot
+ * `error` is one line without a prefix. `isHostError` marks valid settings that this machine cannot
  * satisfy.
  */
 type ParsedConfig =
   | { readonly ok: Config }
-  | { readonly error: string; readonly isOfMachine?: true };
+  | { readonly error: string; readonly isHostError?: true };
 
 /** Returns the text of the file that `--config` names. */
 type ReadFile = (
   path: string,
-) => { readonly ok: string } | { readonly error: string; readonly isOfMachine?: true };
+) => { readonly ok: string } | { readonly error: string; readonly isHostError?: true };
 
 /**
  * Merges the settings. Flags override variables, which override the file, which overrides the
@@ -176,11 +176,11 @@ export function parseConfig(
       }, line ${defaultUser.line}: the default user has nopass, so requirepass has no effect`,
     );
   }
-  const { memoryLimitBytes, ...settings } = values as Given;
+  const { memoryLimitBytes, ...settings } = values as FlagValues;
   if (settings.unixSocket !== null && !(facts.platform ?? platform).hasUnixSockets) {
     const unsupported = "--unix-socket is not supported on this platform";
     settings.unixSocket = null;
-    if (portTrouble(settings) === ALL_PORTS_OFF) return { error: unsupported, isOfMachine: true };
+    if (portTrouble(settings) === ALL_PORTS_OFF) return { error: unsupported, isHostError: true };
     notices.push(`${unsupported} and is ignored`);
   }
   const trouble = portTrouble(settings) ?? tlsTrouble(settings) ?? clusterTrouble(settings);
@@ -204,7 +204,7 @@ export function parseConfig(
   };
 }
 
-type Settled = Omit<Given, "memoryLimitBytes">;
+type Settled = Omit<FlagValues, "memoryLimitBytes">;
 
 /** Returns the error if two ports are equal or all are off, or else null. */
 function portTrouble({ port, httpPort, tlsPort, httpsPort, unixSocket }: Settled): string | null {
@@ -246,8 +246,8 @@ function tlsTrouble(
 
 /** Parses and validates a flag's text. An error is worded to follow the setting's name. */
 function readValue(flag: Flag<unknown>, text: string): { ok: unknown } | { error: string } {
-  const meant = flag.isFree === true ? text : plainWord(text);
-  const hidden = hiddenTrouble(meant);
+  const meant = flag.isFree === true ? text : normalizeWord(text);
+  const hidden = invisibleTextError(meant);
   if (hidden !== null) return { error: hidden };
   const value = meant === "" ? undefined : flag.parse(meant);
   if (value === undefined) {
@@ -265,7 +265,7 @@ type Sizes = Pick<
 
 /** Returns the worker count and maxmemory, with defaults that fit the machine. */
 function sizesFor(
-  given: Pick<Given, "workerCount" | "maxmemoryBytes">,
+  given: Pick<FlagValues, "workerCount" | "maxmemoryBytes">,
   limitBytes: number | null,
   facts: HostFacts,
   notices: string[],

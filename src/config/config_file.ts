@@ -3,7 +3,7 @@ import { type Flag, type FlagName, FLAGS } from "./flags.ts";
 import { type FileParameter, impliedSettings, meaningOf, nearestValue } from "./redis_file.ts";
 import { hasOnlyPathEscapes, QUOTED_VALUE, splitWords, unquote } from "./quoted_words.ts";
 import { flagNamed } from "./setting_names.ts";
-import { hiddenCharacter, hiddenTrouble, quoted } from "./typed_text.ts";
+import { invisibleTextError, invisibleCharacter, quoted } from "./typed_text.ts";
 
 /** A setting's text and its line number, counted from 1. */
 interface FileSetting {
@@ -45,7 +45,7 @@ export function parseConfigFile(
 ): FileTexts | { readonly error: string } {
   const settings = new Map<FlagName, FileSetting>(), parameters: FileParameter[] = [];
   const users: FileUser[] = [], notices: string[] = [];
-  let isOfRedis = false;
+  let isRedisFile = false;
   const parts = text.split(LINE_END);
   for (let i = 0; i < parts.length; i += 2) {
     const number = i / 2 + 1, read = readLine(parts[i]);
@@ -59,7 +59,7 @@ export function parseConfigFile(
       parameters.push({ name: read.parameter, text: read.value, line: number });
       continue;
     }
-    isOfRedis ||= read.isRenamed;
+    isRedisFile ||= read.isRenamed;
     const { name } = read, value = nearestValue(name, read.value);
     if (value !== read.value) {
       notices.push(`line ${number}: ${name} ${read.value} is not supported; using ${value}`);
@@ -74,8 +74,8 @@ export function parseConfigFile(
     const isJoined = before !== undefined && isRepeatable === true;
     settings.set(name, { text: isJoined ? `${before.text} ${value}` : value, line: number });
   }
-  isOfRedis ||= parameters.some(({ name }) => name === "save" || name === "appendonly");
-  if (isOfRedis) {
+  isRedisFile ||= parameters.some(({ name }) => name === "save" || name === "appendonly");
+  if (isRedisFile) {
     const implied = impliedSettings(parameters, (name) => settings.get(name));
     for (const [name, setting] of implied) settings.set(name, setting);
   }
@@ -114,15 +114,15 @@ export function readLine(
   | null {
   const trimmed = line.replace(/[\s\x85]+$/, ""), doubtful = MAYBE_LINE_END.exec(trimmed);
   if (doubtful !== null) {
-    return { error: `it contains ${hiddenCharacter(doubtful[0])}, an ambiguous line ending` };
+    return { error: `it contains ${invisibleCharacter(doubtful[0])}, an ambiguous line ending` };
   }
   const match = /^\s*([^\s#=:][^\s=:]*)([=:]\s*|\s+(?:[=:]\s+)?|$)/.exec(trimmed);
   if (match === null) {
     return /^\s*(#|$)/.test(trimmed) ? null : { error: "expected a setting name" };
   }
-  const [head, typed, parting] = match, own = flagNamed(typed);
+  const [head, typed, separator] = match, own = flagNamed(typed);
   // Trimming ignores a leading byte order mark, which concatenated files may have.
-  const hidden = hiddenTrouble(trimmed.trimStart());
+  const hidden = invisibleTextError(trimmed.trimStart());
   if (hidden !== null) return { error: `it ${hidden}` };
   if (typed.toLowerCase() === "user") {
     const user = splitWords(trimmed.slice(head.length));
@@ -145,7 +145,7 @@ export function readLine(
   const name = meaning.flag;
   const isRenamed = own === null;
   const isFree = (FLAGS[name] as Flag<unknown>).isFree === true, rest = trimmed.slice(head.length);
-  if (isFree && (/^\s+[=:]/.test(parting) || /^\s/.test(parting) && rest.startsWith("="))) {
+  if (isFree && (/^\s+[=:]/.test(separator) || /^\s/.test(separator) && rest.startsWith("="))) {
     return { error: `${name}: remove the character before its value, or put the value in quotes` };
   }
   const found = valueOf(rest, isFree);

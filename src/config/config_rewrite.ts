@@ -5,11 +5,16 @@ import type { Config } from "./config.ts";
 import { LINE_END, readLine } from "./config_file.ts";
 import { type Flag, type FlagName, FLAGS } from "./flags.ts";
 import type { Parameter } from "./parameter_kinds.ts";
-import { isSettled, listParameters, type LogSettings, withRedisParameters } from "./parameters.ts";
+import {
+  isIgnoredLine,
+  listParameters,
+  type LogSettings,
+  withRedisParameters,
+} from "./parameters.ts";
 import { quoteWord } from "./quoted_words.ts";
 import { nearestValue } from "./redis_file.ts";
 import { createSettingsMemory, Settings } from "./settings.ts";
-import { plainWord } from "./typed_text.ts";
+import { normalizeWord } from "./typed_text.ts";
 
 /**
  * Writes the values of flags. A flag without a line is appended, unless it has its default.
@@ -103,7 +108,7 @@ export function rewriteParameters(
     const own = lines.filter(({ parameter }) => aliases.includes(parameter)),
       defaults = partsOf(loaded);
     for (const { value } of own) {
-      if (!isSettled(name, plainWord(value))) loaded.set(plainWord(value));
+      if (!isIgnoredLine(name, normalizeWord(value))) loaded.set(normalizeWord(value));
     }
     if (loaded.get() === current.get()) continue;
     if (own.length > 0 && current.parts === undefined) {
@@ -142,5 +147,5 @@ function lineOf(name: FlagName, value: string): string {
 /** Whether two texts give a flag the same value, as `100mb` and `104857600` do. */
 function isSame(name: FlagName, a: string, b: string): boolean {
   const { parse } = FLAGS[name] as Flag<unknown>;
-  return a === b || String(parse(plainWord(a))) === String(parse(plainWord(b)));
+  return a === b || String(parse(normalizeWord(a))) === String(parse(normalizeWord(b)));
 }

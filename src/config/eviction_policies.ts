@@ -46,7 +46,7 @@ export const BY_VISITS = 2;
 /** LRU with admission: the last access time, and whether the key was accessed after insertion. */
 export const BY_SEGMENT = 3;
 
-/** Returns the clock kind that a policy needs. `isAdmitting` comes from `isAdmissionOf()`. */
+/** Returns the clock kind that a policy needs. `isAdmitting` comes from `usesAdmission()`. */
 export function clockKindOf(policy: number, isAdmitting: boolean): number {
   if (isAdmitting && (policy === ALLKEYS_LRU || policy === VOLATILE_LRU)) return BY_SEGMENT;
   if (policy === ALLKEYS_LFU || policy === VOLATILE_LFU) return BY_FREQUENCY;
@@ -56,7 +56,7 @@ export function clockKindOf(policy: number, isAdmitting: boolean): number {
 /**
  * Returns whether the admission filter applies. It does not without eviction, or with volatile-ttl.
  */
-export function isAdmissionOf(policy: number, admission: number): boolean {
+export function usesAdmission(policy: number, admission: number): boolean {
   return admission !== 0 && policy !== NO_EVICTION && policy !== VOLATILE_TTL;
 }
 

@@ -2,37 +2,38 @@
 import type { Config } from "./config.ts";
 import type { Parameter } from "./parameter_kinds.ts";
 import {
-  isSettled,
+  isIgnoredLine,
   listParameters,
   type LogSettings,
-  WITHOUT_LOG,
+  PERSISTENCE_OFF,
   withRedisParameters,
 } from "./parameters.ts";
 import type { Settings } from "./settings.ts";
-import { plainWord } from "./typed_text.ts";
+import { normalizeWord } from "./typed_text.ts";
 
 /** Settings that stop startup unless their value matches `harmless`, with the reason. */
-const NEEDED: ReadonlyMap<string, { readonly harmless: RegExp; readonly reason: string }> = new Map(
-  [
-    ["cluster-enabled", {
-      harmless: /^no$/i,
-      reason: "Redis Cluster's config does not apply; start cluster nodes with --cluster",
-    }],
-    ["loadmodule", {
-      harmless: /(?:^|\/)(?:redisbloom|redisearch|redistimeseries|rejson)\.so\b/,
-      reason: "modules cannot be loaded; remove the line (search and JSON are built in)",
-    }],
-    ["tls-auth-clients-user", {
-      harmless: /^off$/i,
-      reason:
-        "authenticating users by certificate is not supported; remove the line and use passwords",
-    }],
-    ["unixsocketgroup", {
-      harmless: /^$/,
-      reason: "not supported; remove the line and set the group of the socket's directory",
-    }],
-  ],
-);
+const UNSUPPORTED: ReadonlyMap<string, { readonly harmless: RegExp; readonly reason: string }> =
+  new Map(
+    [
+      ["cluster-enabled", {
+        harmless: /^no$/i,
+        reason: "Redis Cluster's config does not apply; start cluster nodes with --cluster",
+      }],
+      ["loadmodule", {
+        harmless: /(?:^|\/)(?:redisbloom|redisearch|redistimeseries|rejson)\.so\b/,
+        reason: "modules cannot be loaded; remove the line (search and JSON are built in)",
+      }],
+      ["tls-auth-clients-user", {
+        harmless: /^off$/i,
+        reason:
+          "authenticating users by certificate is not supported; remove the line and use passwords",
+      }],
+      ["unixsocketgroup", {
+        harmless: /^$/,
+        reason: "not supported; remove the line and set the group of the socket's directory",
+      }],
+    ],
+  );
 
 /**
  * Returns the names of the parameters that have no effect, or an error with its line. `log` is null
@@ -46,11 +47,11 @@ export function applyFileParameters(
   const own = listParameters(settings, config, config.maxmemoryBytes, log);
   const parameters = withRedisParameters(own, settings), idle = new Set<string>();
   for (const { name, text, line } of config.fileParameters) {
-    const value = plainWord(text);
-    if (isSettled(name, value)) continue;
+    const value = normalizeWord(text);
+    if (isIgnoredLine(name, value)) continue;
     const parameter = parameters.find((each) => each.name === name);
     const outcome = parameter === undefined ? false : apply(parameter, value);
-    const needed = NEEDED.get(name);
+    const needed = UNSUPPORTED.get(name);
     const trouble = outcome !== false
       ? outcome
       : needed?.harmless.test(value) === false
@@ -70,5 +71,5 @@ function apply(parameter: Parameter, value: string): string | false | null {
   if (get() === value) return null;
   if (set === undefined || hasOneValue === true) return false;
   const reason = set(value);
-  return reason === WITHOUT_LOG ? false : reason;
+  return reason === PERSISTENCE_OFF ? false : reason;
 }

@@ -691,8 +691,8 @@ export function environmentSpellings(flagName: FlagName): readonly string[] {
   const name = environmentName(flagName);
   if (flagName.startsWith("requirepass")) return [name];
   const joined = `MAYFLY_${name.slice("MAYFLY_".length).replaceAll("_", "")}`;
-  const parted = name.replace("_MAXMEMORY", "_MAX_MEMORY").replace("_ACLFILE", "_ACL_FILE");
-  return [...new Set([name, joined, parted])];
+  const separated = name.replace("_MAXMEMORY", "_MAX_MEMORY").replace("_ACLFILE", "_ACL_FILE");
+  return [...new Set([name, joined, separated])];
 }
 
 /** Returns whether a text is a valid password: 1 to 512 characters, without line breaks or NUL. */

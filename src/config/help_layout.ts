@@ -6,21 +6,21 @@ export const HELP_COLUMNS = 80;
 /** The narrowest layout. In a narrower terminal, lines overflow. */
 const COLUMNS_MIN = 40;
 /** From this width, descriptions are printed next to the flags instead of below them. */
-const BESIDE_COLUMNS_MIN = 72;
+const TWO_COLUMN_WIDTH_MIN = 72;
 /** A longer flag has its description on the next line, so that it does not widen the column. */
 const TERM_CHARACTERS_MAX = 28;
 const INDENT_BELOW = 6;
 
 /** A placeholder for a non-breaking space. */
-const JOINT = "\0";
+const NO_BREAK_SPACE = "\0";
 
 /** Wraps `text` to lines of at most `columns` characters. */
 export function wrapped(text: string, columns: number): string {
   const help = new Help();
   // By default, commander does not wrap to fewer than 40 columns.
   help.minWidthToWrap = 1;
-  return help.boxWrap(text.replace("(default: ", `(default:${JOINT}`), columns)
-    .replaceAll(JOINT, " ");
+  return help.boxWrap(text.replace("(default: ", `(default:${NO_BREAK_SPACE}`), columns)
+    .replaceAll(NO_BREAK_SPACE, " ");
 }
 
 function layout(columns: number): HelpConfiguration {
@@ -33,13 +33,13 @@ function layout(columns: number): HelpConfiguration {
         ? description
         : `${description} (default: ${defaultValue})`,
     formatItem: (term, termWidth, description) => {
-      const indent = columns < BESIDE_COLUMNS_MIN
+      const indent = columns < TWO_COLUMN_WIDTH_MIN
         ? INDENT_BELOW
         : Math.min(termWidth, TERM_CHARACTERS_MAX) + 4;
       const head = `  ${term}`, margin = " ".repeat(indent);
       const text = wrapped(description, columns - indent).replaceAll("\n", `\n${margin}`);
-      const isBeside = columns >= BESIDE_COLUMNS_MIN && head.length + 2 <= indent;
-      return isBeside ? head.padEnd(indent) + text : `${head}\n${margin}${text}`;
+      const isSameLine = columns >= TWO_COLUMN_WIDTH_MIN && head.length + 2 <= indent;
+      return isSameLine ? head.padEnd(indent) + text : `${head}\n${margin}${text}`;
     },
   };
 }

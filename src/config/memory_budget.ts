@@ -59,6 +59,6 @@ export function defaultMaxmemory(grantedBytes: number, workerCount: number): num
 
 /** Returns the number of cores minus one, limited by memory, from 1 to `DEFAULT_WORKERS_MAX`. */
 export function defaultWorkers(coreCount: number, grantedBytes: number): number {
-  const bearable = Math.floor(grantedBytes * WORKERS_PART / WORKER_BYTES);
-  return Math.max(1, Math.min(coreCount - 1, bearable, DEFAULT_WORKERS_MAX));
+  const affordable = Math.floor(grantedBytes * WORKERS_PART / WORKER_BYTES);
+  return Math.max(1, Math.min(coreCount - 1, affordable, DEFAULT_WORKERS_MAX));
 }

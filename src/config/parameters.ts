@@ -12,9 +12,9 @@ import { changeable, fixed, only, type Parameter } from "./parameter_kinds.ts";
 import { redisParameters } from "./redis_parameters.ts";
 import type { Settings } from "./settings.ts";
 import { formatTtlRules } from "./ttl_rules.ts";
-import { plainWord } from "./typed_text.ts";
+import { normalizeWord } from "./typed_text.ts";
 
-export const WITHOUT_LOG = "the server was started with --persistence off";
+export const PERSISTENCE_OFF = "the server was started with --persistence off";
 
 /** The WAL settings that can change at run time. */
 export interface LogSettings {
@@ -100,7 +100,7 @@ export function listParameters(
     // Snapshots are triggered by the WAL's size, not by a schedule.
     only("save", "", "snapshots are triggered by WAL size: use BGSAVE to take one now"),
     log === null
-      ? only("appendonly", "no", WITHOUT_LOG)
+      ? only("appendonly", "no", PERSISTENCE_OFF)
       : only("appendonly", "yes", "persistence can only be set at startup: use --persistence off"),
     ...logParameters(config, log),
     fixed("dir", config.absoluteDataDir ?? config.dataDir),
@@ -125,10 +125,15 @@ function maxmemory(settings: Settings, config: Config, ceilingBytes: number): Pa
     // In Redis 0 means no limit. Here it means the default, as on the command line.
     const bytes = Math.min(asked === 0 ? config.maxmemoryDefaultBytes : asked, bytesMax);
     settings.maxmemoryBytes = bytes;
-    settings.maxmemoryAskedBytes = asked === 0 ? bytes : asked;
+    settings.maxmemoryRequestedBytes = asked === 0 ? bytes : asked;
   };
   return {
-    ...changeable("maxmemory", liveMemory(0, LONG_MAX), () => settings.maxmemoryAskedBytes, set),
+    ...changeable(
+      "maxmemory",
+      liveMemory(0, LONG_MAX),
+      () => settings.maxmemoryRequestedBytes,
+      set,
+    ),
     flagText: () => String(settings.maxmemoryBytes),
   };
 }
@@ -159,7 +164,7 @@ function logParameters(config: Config, log: LogSettings | null): Parameter[] {
   };
   const row = (name: string, live: LiveValue, field: keyof LogSettings) =>
     changeable(name, live, () => shown[field], (value) => {
-      if (log === null) return WITHOUT_LOG;
+      if (log === null) return PERSISTENCE_OFF;
       log[field] = value;
     });
   return [
@@ -182,7 +187,7 @@ function logParameters(config: Config, log: LogSettings | null): Parameter[] {
  * `--persistence`. `normal 0 0 0` is in Redis's stock config file, so it is not a deliberate choice
  * of unlimited output.
  */
-export function isSettled(name: string, value: string): boolean {
+export function isIgnoredLine(name: string, value: string): boolean {
   return name === "appendonly" || name === "save" ||
     name === "client-output-buffer-limit" && value === "normal 0 0 0";
 }
@@ -215,7 +220,8 @@ export function setParameters(
   }
   const earlier = chosen.map((parameter) => parameter.get());
   for (let i = 0; i < chosen.length; i++) {
-    const text = pairs[i]![1], reason = chosen[i]!.set!(chosen[i]!.isFree ? text : plainWord(text));
+    const text = pairs[i]![1],
+      reason = chosen[i]!.set!(chosen[i]!.isFree ? text : normalizeWord(text));
     if (reason === null) continue;
     for (let done = i - 1; done >= 0; done--) chosen[done]!.set!(earlier[done]!);
     return failed(pairs[i]![0], reason);

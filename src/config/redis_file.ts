@@ -3,7 +3,7 @@ import { type FlagName, VALUE_BYTES_BOUND } from "./flags.ts";
 import { parseMemorySize } from "./memory_size.ts";
 import { WITHOUT_FLAG } from "./plain_parameters.ts";
 import { redisParameters } from "./redis_parameters.ts";
-import { otherName } from "./setting_names.ts";
+import { flagOfRedisName } from "./setting_names.ts";
 
 /** A config file line that sets a parameter that has no flag. */
 export interface FileParameter {
@@ -87,7 +87,7 @@ export function meaningOf(typed: string): Meaning | null {
   if ((known ??= parameterNames()).has(name) || MODULE_PARAMETER.test(name)) {
     return { parameter: name };
   }
-  const flag = otherName(typed);
+  const flag = flagOfRedisName(typed);
   return flag === null ? null : { flag };
 }
 

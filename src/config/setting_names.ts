@@ -25,6 +25,6 @@ export function flagNamed(text: string): FlagName | null {
 }
 
 /** Returns the flag for a Redis setting that has another name here, or null. */
-export function otherName(text: string): FlagName | null {
+export function flagOfRedisName(text: string): FlagName | null {
   return REDIS_NAMES.get(spellingKey(text)) ?? null;
 }

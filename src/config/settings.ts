@@ -9,7 +9,7 @@ import {
   SCRIPT_MEMORY_BYTES_MIN,
 } from "../limits.ts";
 import { loadAcquire, loadFloat, storeFloat } from "../runtime/seqlock.ts";
-import { isAdmissionOf } from "./eviction_policies.ts";
+import { usesAdmission } from "./eviction_policies.ts";
 import { LOG_LEVELS, type LogLevel } from "./flags.ts";
 import { LIVE_SETTINGS, type LiveCells } from "./live_settings.ts";
 import { REMEMBERED_START } from "./redis_parameters.ts";
@@ -41,9 +41,9 @@ const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 // out of a loop, so nothing may spin on them.
 const LINE_BYTES = 64;
 const STATE = 0;
-const WIDE_BYTES_AT = inLines(4 * (1 + INT32_SETTINGS.length));
-const MAXMEMORY_ASKED_BYTES = WIDE_BYTES_AT / 8;
-const COUNTS_BYTES_AT = WIDE_BYTES_AT + inLines(8 * (1 + WIDE_SETTINGS.length));
+const WIDE_BYTES_AT = roundUpToLines(4 * (1 + INT32_SETTINGS.length));
+const MAXMEMORY_REQUESTED_BYTES = WIDE_BYTES_AT / 8;
+const COUNTS_BYTES_AT = WIDE_BYTES_AT + roundUpToLines(8 * (1 + WIDE_SETTINGS.length));
 const LAST_CLIENT_ID = COUNTS_BYTES_AT / 8;
 const CONNECTED_CLIENTS = COUNTS_BYTES_AT / 4 + 2;
 const LOG_LINES_PENDING = CONNECTED_CLIENTS + 1;
@@ -60,7 +60,7 @@ const HEARTBEATS_BYTES_AT = RULES_BYTES_AT + CACHE_RULES_BYTES_MAX;
 const HEARTBEATS = HEARTBEATS_BYTES_AT / 4;
 const IS_RUNNING = HEARTBEATS + 1, WORKER_CLIENTS = HEARTBEATS + 2, WORKER_WORDS = LINE_BYTES / 4;
 
-function inLines(bytes: number): number {
+function roundUpToLines(bytes: number): number {
   return Math.ceil(bytes / LINE_BYTES) * LINE_BYTES;
 }
 
@@ -82,7 +82,7 @@ export function createSettingsMemory(config: Config): SharedArrayBuffer {
   const settings = new Settings(memory);
   REMEMBERED_START.forEach((value, index) => settings.remember(index, value));
   for (const { cell, start } of LIVE_SETTINGS) settings[cell] = start(config);
-  settings.maxmemoryAskedBytes = config.maxmemoryBytes;
+  settings.maxmemoryRequestedBytes = config.maxmemoryBytes;
   settings.isActiveExpire = true;
   settings.setCacheRules(config.cacheRules);
   settings.setDatabaseTable(Uint8Array.from({ length: DATABASE_COUNT }, (_, number) => number));
@@ -101,18 +101,18 @@ export class Settings {
           return this.#int32[at];
         },
         set(this: Settings, value: number) {
-          Atomics.store(this.#int32, at, wholeNumber(cell, value));
+          Atomics.store(this.#int32, at, requireInteger(cell, value));
         },
       });
     });
     WIDE_SETTINGS.forEach(({ cell }, i) => {
-      const at = MAXMEMORY_ASKED_BYTES + 1 + i;
+      const at = MAXMEMORY_REQUESTED_BYTES + 1 + i;
       Object.defineProperty(this.prototype, cell, {
         get(this: Settings): number {
           return this.#float64[at];
         },
         set(this: Settings, value: number) {
-          this.#float64[at] = wholeNumber(cell, value);
+          this.#float64[at] = requireInteger(cell, value);
         },
       });
     });
@@ -165,16 +165,16 @@ export class Settings {
   }
 
   /** The maxmemory given to CONFIG SET, which may exceed what the reserved memory can hold. */
-  get maxmemoryAskedBytes(): number {
-    return this.#float64[MAXMEMORY_ASKED_BYTES]!;
+  get maxmemoryRequestedBytes(): number {
+    return this.#float64[MAXMEMORY_REQUESTED_BYTES]!;
   }
-  set maxmemoryAskedBytes(bytes: number) {
-    this.#float64[MAXMEMORY_ASKED_BYTES] = bytes;
+  set maxmemoryRequestedBytes(bytes: number) {
+    this.#float64[MAXMEMORY_REQUESTED_BYTES] = bytes;
   }
 
   /** Whether the admission filter is active. Uses plain loads, and is read once per batch. */
   get isAdmitting(): boolean {
-    return isAdmissionOf(this.evictionPolicy, this.admission);
+    return usesAdmission(this.evictionPolicy, this.admission);
   }
 
   /** The limit for the unread replies of all clients together: a quarter of maxmemory. */
@@ -187,7 +187,7 @@ export class Settings {
    * maxmemory if that is more and the limit was not lowered, so that a client can read back a
    * collection of hundreds of megabytes.
    */
-  get momentReplyBytesMax(): number {
+  get atomicReplyBytesMax(): number {
     const { clientOutputBytesMax } = this;
     return clientOutputBytesMax < CLIENT_OUTPUT_BYTES_DEFAULT
       ? clientOutputBytesMax
@@ -343,14 +343,14 @@ export class Settings {
   /**
    * Reserves space for a log line to the main thread. Returns false if the line must be dropped.
    */
-  takeLogPlace(): boolean {
+  reserveLogLine(): boolean {
     if (Atomics.add(this.#int32, LOG_LINES_PENDING, 1) < LOG_LINES_PENDING_MAX) return true;
     Atomics.sub(this.#int32, LOG_LINES_PENDING, 1);
     return false;
   }
 
   /** Releases that space. The main thread calls it for each line that it receives. */
-  giveLogPlace(): void {
+  releaseLogLine(): void {
     Atomics.sub(this.#int32, LOG_LINES_PENDING, 1);
   }
 
@@ -399,7 +399,7 @@ export class Settings {
   }
 }
 
-function wholeNumber(cell: string, value: number): number {
+function requireInteger(cell: string, value: number): number {
   if (Number.isInteger(value)) return value;
   throw new RangeError(`Cannot set ${cell}: not an integer: received ${value}`);
 }

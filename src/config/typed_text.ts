@@ -10,7 +10,7 @@ const IN_QUOTES = /^["'“”„‘’‚]\s*(.*?)\s*["'“”‘’]$/;
  * Normalizes a word, number or size: converts dashes and full-width forms to ASCII, collapses
  * spaces, and removes surrounding spaces and quotes.
  */
-export function plainWord(text: string): string {
+export function normalizeWord(text: string): string {
   return text
     .replace(FULL_WIDTH, (each) => String.fromCharCode(each.charCodeAt(0) - 0xfee0))
     .replace(DASHES, "-")
@@ -24,7 +24,7 @@ const HIDDEN =
   /(?!\t)[\p{Cc}\u00ad\u200b\u200e\u200f\u2028-\u202e\u2060-\u2064\u2066-\u2069\ufeff\ufffd]/u;
 
 /** Returns the code of the first invisible character in `text`, such as `U+200B`, or null. */
-export function hiddenCharacter(text: string): string | null {
+export function invisibleCharacter(text: string): string | null {
   const found = HIDDEN.exec(text);
   return found === null ? null : codeOf(found[0]);
 }
@@ -32,8 +32,8 @@ export function hiddenCharacter(text: string): string | null {
 /**
  * Returns an error if `text` has an invisible character, or null. It is worded to follow a name.
  */
-export function hiddenTrouble(text: string): string | null {
-  const hidden = hiddenCharacter(text);
+export function invisibleTextError(text: string): string | null {
+  const hidden = invisibleCharacter(text);
   if (hidden === null) return null;
   return text.includes("\ufffd")
     ? "is not UTF-8 text, or was corrupted: type it again"

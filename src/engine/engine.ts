@@ -19,7 +19,7 @@ import type { Command } from "../commands/command.ts";
 import * as K from "../commands/command_definition.ts";
 import { CommandContext, type Runners } from "../commands/context/context.ts";
 import { COALESCED, Wait, WORK } from "../commands/context/wait.ts";
-import type { UnblockQuestion } from "../commands/connection/client_modes.ts";
+import type { UnblockRequest } from "../commands/connection/client_modes.ts";
 import { selectDatabase } from "../commands/databases.ts";
 import { INTERNAL_ERROR, isRoutingError } from "../protocol/error_replies.ts";
 import type { Services } from "../commands/services.ts";
@@ -32,7 +32,7 @@ import { loadSearch } from "../commands/search/search_commands.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { ScriptRunner } from "./scripts/script_runner.ts";
 import { TransactionRunner } from "./transactions/runner.ts";
-import { tellMisses } from "./miss_events.ts";
+import { notifyMisses } from "./miss_events.ts";
 import { endCaching, noteReads } from "./read_notes.ts";
 import { ReadRunner } from "./read_runner.ts";
 import { SingleReader } from "./single_read.ts";
@@ -166,7 +166,7 @@ export class Engine implements Runners {
     );
     services.messages.listenTo(store, () => this.#context.session);
     services.bus.answer("client-unblock", (asked) => {
-      const { id, isError } = asked as UnblockQuestion;
+      const { id, isError } = asked as UnblockRequest;
       return this.#waiting.unblock(id, isError);
     });
     services.bus.answer("client-pause", () => true);
@@ -451,10 +451,10 @@ export class Engine implements Runners {
       if (!isShort || !accounts.noteShort(c.batch, this.#numberOf, index, aloneAtMs)) {
         accounts.noteAlone(c, next - 1, command.number, aloneAtMs, isShort);
       }
-      if (c.misses > misses) tellMisses(c, command);
+      if (c.misses > misses) notifyMisses(c, command);
       if (accounts.isMonitored) accounts.noteMonitored(c, next - 1, command.number);
       const isOver = this.#result.outcome !== DONE || next === c.batch.commandCount;
-      if (!isOver && this.#hasHadItsTurn(reply)) {
+      if (!isOver && this.#mustYield(reply)) {
         this.#startWait(Wait.forReply(WORK, this.services.yieldToClients()), command);
       }
     }
@@ -563,7 +563,7 @@ export class Engine implements Runners {
    * Whether the rest of the batch must wait, because its time slice is used up or its replies
    * exceed the output limit.
    */
-  #hasHadItsTurn({ out }: ReplyWriter): boolean {
+  #mustYield({ out }: ReplyWriter): boolean {
     return this.#accounts.aloneMs >= BATCH_TURN_MS ||
       out.segmentBytes > this.services.settings.clientOutputBytesMax;
   }

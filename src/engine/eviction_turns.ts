@@ -1,7 +1,7 @@
 // Background eviction, in time slices between a worker's commands. Each shard belongs to one
 // worker.
 import {
-  EVICTION_LOOK_MS,
+  EVICTION_POLL_MS,
   EVICTION_QUIET_MS,
   EVICTION_TURN_BUSY_MS,
   EVICTION_TURN_MS,
@@ -50,6 +50,6 @@ export function evictionTask(parts: EvictionParts): Task {
     if (isMore || left > 0) return EVICTION_TURN_MS;
     const isQuiet = skippedMs > 0;
     skippedMs = 0;
-    return isQuiet ? TICK_MS : EVICTION_LOOK_MS;
+    return isQuiet ? TICK_MS : EVICTION_POLL_MS;
   };
 }

@@ -8,14 +8,14 @@
 // lags or memory is short. It prefers idle moments: a slice runs when the poll after a batch finds
 // no new request.
 import {
-  EXPIRY_BEHIND_MS,
   EXPIRY_IDLE_MS,
-  EXPIRY_LOOK_MS,
-  EXPIRY_LOOK_MS_MIN,
+  EXPIRY_LAG_STEP_MS,
   EXPIRY_MEMORY_SHORT,
   EXPIRY_PART_BASE,
   EXPIRY_PART_MAX,
   EXPIRY_PART_PER_EFFORT,
+  EXPIRY_POLL_MS,
+  EXPIRY_POLL_MS_MIN,
   EXPIRY_REST_MS,
   EXPIRY_SLICE_BUSY_MS_MAX,
   EXPIRY_SLICE_MS_MAX,
@@ -68,7 +68,7 @@ export class ExpirySweeper {
   #nextAtMs = 0;
   #latestAtMs = 0;
   /** Whether `#onTurnEnd()` is scheduled, and the worker's command count at that time. */
-  #isAsked = false;
+  #isScheduled = false;
   #turnCommands = 0;
   /** The time of the next cleanup of expired leases. */
   #leasesAtMs = 0;
@@ -82,8 +82,8 @@ export class ExpirySweeper {
 
   /** Call after a batch. Schedules a slice if one is due. */
   runBetween(): void {
-    if (this.#isAsked || this.#parts.elapsedMs() < this.#nextAtMs) return;
-    this.#isAsked = true;
+    if (this.#isScheduled || this.#parts.elapsedMs() < this.#nextAtMs) return;
+    this.#isScheduled = true;
     this.#turnCommands = this.#parts.counters[COUNTER.commands];
     this.#parts.onTurnEnd(this.#onTurnEnd);
   }
@@ -93,10 +93,10 @@ export class ExpirySweeper {
     const { counters, elapsedMs, onTurnEnd } = this.#parts;
     const commands = counters[COUNTER.commands], isIdle = commands === this.#turnCommands;
     this.#turnCommands = commands;
-    this.#isAsked = this.isWaiting && this.#isOn;
-    if (!this.#isAsked) return;
+    this.#isScheduled = this.isWaiting && this.#isOn;
+    if (!this.#isScheduled) return;
     if (!isIdle && elapsedMs() < this.#latestAtMs) return onTurnEnd(this.#onTurnEnd);
-    this.#isAsked = false;
+    this.#isScheduled = false;
     this.#run(false);
   };
 
@@ -114,7 +114,7 @@ export class ExpirySweeper {
     }
     if (!this.#isOn) {
       this.isWaiting = false;
-      return EXPIRY_LOOK_MS;
+      return EXPIRY_POLL_MS;
     }
     const isIdle = beganMs - this.#busyAtMs >= EXPIRY_IDLE_MS;
     if (this.isWaiting && !isIdle && beganMs < this.#latestAtMs) return EXPIRY_REST_MS;
@@ -137,12 +137,12 @@ export class ExpirySweeper {
     const { counters, store, nowMs, elapsedMs, onSlice } = this.#parts;
     const atMs = nowMs(), beganMs = elapsedMs();
     // The milliseconds of rest per millisecond of work.
-    const rest = isIdle ? 0 : 1 / this.#part(atMs) - 1;
+    const rest = isIdle ? 0 : 1 / this.#timeShare(atMs) - 1;
     const sliceMs = isIdle ? EXPIRY_SLICE_MS_MAX : this.#busyMs(beganMs, rest);
     const isLeft = this.#sweep(atMs, beganMs + sliceMs);
     if (store.listeners.hasPendingEvents) store.listeners.unlocked();
     const endedMs = elapsedMs(), tookMs = endedMs - beganMs;
-    this.#tellLateness(atMs);
+    this.#reportLag(atMs);
     counters[COUNTER.expirySweepMs] += tookMs;
     onSlice(tookMs);
     if (isLeft) counters[COUNTER.expirySlicesCut]++;
@@ -179,17 +179,17 @@ export class ExpirySweeper {
   }
 
   /** Returns the fraction of a busy worker's time to spend on expiry. */
-  #part(nowMs: number): number {
+  #timeShare(nowMs: number): number {
     const { store, settings } = this.#parts;
     let part = EXPIRY_PART_BASE + EXPIRY_PART_PER_EFFORT * settings.activeExpireEffort;
-    part *= 2 ** Math.max(0, Math.floor((nowMs - this.#earliestMs()) / EXPIRY_BEHIND_MS));
+    part *= 2 ** Math.max(0, Math.floor((nowMs - this.#earliestMs()) / EXPIRY_LAG_STEP_MS));
     if (store.account.usedBytes > store.account.limitBytes * EXPIRY_MEMORY_SHORT) part *= 2;
     return Math.min(part, EXPIRY_PART_MAX);
   }
 
   #untilNext(nowMs: number): number {
     const leftMs = this.#earliestMs() - nowMs;
-    return Math.min(EXPIRY_LOOK_MS, Math.max(EXPIRY_LOOK_MS_MIN, leftMs));
+    return Math.min(EXPIRY_POLL_MS, Math.max(EXPIRY_POLL_MS_MIN, leftMs));
   }
 
   /** Returns a lower bound on the next expiry time in the worker's shards, or Infinity. */
@@ -203,7 +203,7 @@ export class ExpirySweeper {
   }
 
   /** Updates the lag metric. An increase shows immediately, and a decrease after a whole window. */
-  #tellLateness(nowMs: number): void {
+  #reportLag(nowMs: number): void {
     const { counters } = this.#parts, cell = COUNTER.expiryLateMsMaxNow;
     if (this.#lateMsMax > counters[cell]) counters[cell] = this.#lateMsMax;
     if (nowMs - this.#windowFromMs < LATE_WINDOW_MS) return;

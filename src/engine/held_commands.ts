@@ -9,7 +9,7 @@ import type { ChangeRunner } from "./change_runner.ts";
 import type { CommandFailures } from "./command_failures.ts";
 import { keysOf, lastKeyOf } from "./command_keys.ts";
 import type { HeldShards } from "./held_shards.ts";
-import { tellMisses } from "./miss_events.ts";
+import { notifyMisses } from "./miss_events.ts";
 import { noteReads } from "./read_notes.ts";
 
 /** One per worker. */
@@ -35,7 +35,7 @@ export class HeldCommands {
     try {
       const isDone = this.#run(command, finish, outputBytesMax);
       c.store.endUnloggedChange();
-      if (c.misses > misses) tellMisses(c, command);
+      if (c.misses > misses) notifyMisses(c, command);
       return isDone;
     } catch (error) {
       this.#failures.report(error, command.name);

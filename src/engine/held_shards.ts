@@ -101,13 +101,13 @@ export class HeldShards {
   /** Returns whether no shard has changed since `beginRead()`. Counts a retry for each that has. */
   validateRead(): boolean {
     const store = this.#store, roundOf = this.#roundOf, begun = this.#begun, round = this.#round;
-    let isWhole = true;
+    let isValid = true;
     for (let i = 0; i < begun.length; i++) {
       if (roundOf[i] !== round || store.validateRead(store.shards[i], begun[i])) continue;
-      isWhole = false;
+      isValid = false;
       store.noteRetry(store.shards[i]);
     }
-    return isWhole;
+    return isValid;
   }
 
   // ---- locks ------------------------------------------------------------------------------------

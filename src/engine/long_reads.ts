@@ -28,7 +28,7 @@ interface Reader {
 }
 
 /** The progress of one attempt. */
-interface Course {
+interface Attempt {
   /** Null if the handler has not run yet, or has replied directly. */
   read: LongRead | null;
   /** The next piece. */
@@ -121,7 +121,7 @@ export class LongReader implements LongReads {
   async #try(
     reader: Reader,
     reply: ReplyWriter,
-    isAtOnce: boolean,
+    isFinal: boolean,
   ): Promise<LongRead | null | undefined> {
     const c = this.#context, { store, services } = c, { session, command } = reader;
     await services.yieldToClients();
@@ -129,21 +129,21 @@ export class LongReader implements LongReads {
     this.#load(reader, reply);
     const shard = store.shardOf(c.key(command.firstKey).hash);
     const watch = store.watch(shard, c.key(command.firstKey), c.nowMs);
-    const course: Course = { read: null, at: 0, changes: 0, isChanged: false };
+    const attempt: Attempt = { read: null, at: 0, changes: 0, isChanged: false };
     try {
       for (;;) {
         services.reportAlive();
         const beganAtMs = performance.now();
         this.#readSome(
-          course,
+          attempt,
           command,
           shard,
           watch,
-          isAtOnce ? Infinity : beganAtMs + LONG_READ_TURN_MS,
+          isFinal ? Infinity : beganAtMs + LONG_READ_TURN_MS,
         );
         reader.ms += performance.now() - beganAtMs;
-        if (this.#isTooLarge(reply)) course.read = null;
-        const { read, at, isChanged } = course;
+        if (this.#isTooLarge(reply)) attempt.read = null;
+        const { read, at, isChanged } = attempt;
         if (isChanged) return undefined;
         if (read === null || at === read.pieces || session.isClosing) return read;
         await services.yieldToClients();
@@ -159,7 +159,7 @@ export class LongReader implements LongReads {
    * released even after an exception.
    */
   #readSome(
-    course: Course,
+    attempt: Attempt,
     command: Command,
     shard: Shard,
     watch: KeyWatch,
@@ -168,18 +168,18 @@ export class LongReader implements LongReads {
     const c = this.#context, { store } = c;
     this.#lock(shard);
     try {
-      if (course.read === null) {
-        course.read = this.#ask(command);
-        course.changes = store.changeCountOf(shard);
+      if (attempt.read === null) {
+        attempt.read = this.#ask(command);
+        attempt.changes = store.changeCountOf(shard);
       } else {
-        course.isChanged = store.isWatchBroken(watch, c.key(command.firstKey), c.nowMs) ||
-          this.#isFollowing && store.changeCountOf(shard) !== course.changes ||
+        attempt.isChanged = store.isWatchBroken(watch, c.key(command.firstKey), c.nowMs) ||
+          this.#isReplica && store.changeCountOf(shard) !== attempt.changes ||
           c.peek(command.firstKey) === 0;
       }
-      const { read } = course;
-      while (read !== null && !course.isChanged && course.at < read.pieces) {
-        const at = course.at++;
-        course.isChanged = read.read(at, at + 1) === false;
+      const { read } = attempt;
+      while (read !== null && !attempt.isChanged && attempt.at < read.pieces) {
+        const at = attempt.at++;
+        attempt.isChanged = read.read(at, at + 1) === false;
         if (performance.now() >= endsAtMs) break;
       }
     } finally {
@@ -224,13 +224,13 @@ export class LongReader implements LongReads {
   }
 
   /** On a replica, changes from the replication log do not break watches. */
-  get #isFollowing(): boolean {
+  get #isReplica(): boolean {
     return this.#context.runners.isReplica;
   }
 
   #isTooLarge(reply: ReplyWriter): boolean {
     const { settings } = this.#context.services;
-    if (reply.out.segmentBytes <= settings.momentReplyBytesMax) return false;
+    if (reply.out.segmentBytes <= settings.atomicReplyBytesMax) return false;
     reply.out.discard();
     reply.error(atomicReplyTooLarge(settings));
     return true;

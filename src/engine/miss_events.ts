@@ -7,7 +7,7 @@ import { keysOf } from "./command_keys.ts";
  * Call after the loaded command has counted a miss. Its keys are looked up again to find the
  * missing ones, so a key that another client has stored meanwhile raises no event.
  */
-export function tellMisses(c: CommandContext, command: Command): void {
+export function notifyMisses(c: CommandContext, command: Command): void {
   const { batch, first, session, store, services: { messages: { keyEvents } } } = c;
   if (!keyEvents.wantsMisses || command.needsLua) return;
   if (!command.has("readonly") && !command.has("reports_misses")) return;

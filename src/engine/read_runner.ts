@@ -135,7 +135,7 @@ export class ReadRunner {
   }
 
   #read(command: Command): void {
-    this.#readExpanding(command, 0, 0);
+    this.#readDecompressing(command, 0, 0);
     this.#limitReply();
   }
 
@@ -143,7 +143,7 @@ export class ReadRunner {
    * Reads until the handler asks for no more compressed values. `from` and `to` are the keys of a
    * READ_EACH command.
    */
-  #readExpanding(command: Command, from: number, to: number): void {
+  #readDecompressing(command: Command, from: number, to: number): void {
     const c = this.#context, values = c.decompressedValues, { hits, misses, count } = c;
     for (let rounds = 1;; rounds++) {
       if (command.kind === READ) this.#readOnce(command);
@@ -182,7 +182,7 @@ export class ReadRunner {
   /** Whether the replies since the mark exceed the client's output limit. */
   #isTooLarge(): boolean {
     const c = this.#context, { out } = c.reply;
-    return out.isFull && out.bytesSinceMark > c.services.settings.momentReplyBytesMax;
+    return out.isFull && out.bytesSinceMark > c.services.settings.atomicReplyBytesMax;
   }
 
   #readOnce(command: Command): void {
@@ -230,7 +230,7 @@ export class ReadRunner {
   runAll(command: Command): void {
     const c = this.#context, values = c.decompressedValues, hits = c.hits, misses = c.misses;
     this.#shards.setKeys(c, command);
-    this.#readExpanding(command, 0, 0);
+    this.#readDecompressing(command, 0, 0);
     if (!values.isEmpty) values.clear();
     this.#limitReply();
     if (!this.#notesLookups()) return;
@@ -247,7 +247,7 @@ export class ReadRunner {
       this.#ahead.loadGroup(c.batch, command, c.first, from, to);
     }
     this.#shards.setRange(c, command, from, to);
-    this.#readExpanding(command, from, to);
+    this.#readDecompressing(command, from, to);
     if (this.#notesLookups()) this.#lookups.countKeys(c, command, from, to, hits, misses);
     if (!values.isEmpty) values.clear();
   }
@@ -265,8 +265,8 @@ export class ReadRunner {
           // See `#runUnlocked()`.
           c.needsLock = true;
         }
-        const isWhole = shards.validateRead();
-        if (isWhole && !c.needsLock) return;
+        const isValid = shards.validateRead();
+        if (isValid && !c.needsLock) return;
         // It is requested again under the lock, with all the others.
         if (c.decompressedValues.isRequested) c.decompressedValues.clearRequested();
         this.#metrics.counters[COUNTER.readRetries]++;
@@ -274,7 +274,7 @@ export class ReadRunner {
         c.hits = hits;
         c.misses = misses;
         c.count = count;
-        if (isWhole) break;
+        if (isValid) break;
         c.needsLock = false;
       }
       pause();

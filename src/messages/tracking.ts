@@ -8,7 +8,7 @@
 // The invalidation for a client's own change does not travel between workers. It is sent with the
 // reply, or the client could read the old value from its cache.
 import type { Settings } from "../config/settings.ts";
-import { TRACKED_KEYS_PER_ROUND, TRACKED_READS_PER_LOOK } from "../limits.ts";
+import { TRACKED_KEYS_PER_ROUND, TRACKED_READS_PER_CHECK } from "../limits.ts";
 import type { Bus } from "../process/bus.ts";
 import type { Session, Sessions, SessionTracking } from "../session.ts";
 import type { ChangeEvent, ChangeListener } from "../store/store.ts";
@@ -277,7 +277,7 @@ export class Tracking implements ChangeListener {
       // The key cannot be tracked, so invalidate it right after the reply.
       this.#send(new Uint8Array(view.buffer, view.byteOffset + start, end - start), 0, [number]);
     }
-    if (this.#reads++ % TRACKED_READS_PER_LOOK === 0) this.#evictIfFull();
+    if (this.#reads++ % TRACKED_READS_PER_CHECK === 0) this.#evictIfFull();
   }
 
   /**

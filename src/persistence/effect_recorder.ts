@@ -4,7 +4,7 @@
 // released. Blocks are not copied: they are pinned, and the WAL writer reads them in place. Ring credit is taken
 // beforehand, for many commands at a time. The file is long because it has one method for each kind of effect.
 import {
-  CREDIT_LOOK_MS,
+  CREDIT_POLL_MS,
   RECORDER_CREDIT_BYTES,
   UNSYNCED_MS_MAX,
   WAL_RECORD_BYTES_MAX,
@@ -255,14 +255,14 @@ export class EffectRecorder implements EffectLog {
 
   waitForSpace(): Promise<void> {
     const { account } = this.#store;
-    if (!account.isLogBehind) return awaitInRuntime(this.#ring.creditChanged(CREDIT_LOOK_MS));
+    if (!account.isLogBehind) return awaitInRuntime(this.#ring.creditChanged(CREDIT_POLL_MS));
     // The writer may not have been woken yet for this batch's records.
     this.#ring.wake();
-    return awaitInRuntime(account.logCaughtUp(CREDIT_LOOK_MS));
+    return awaitInRuntime(account.logCaughtUp(CREDIT_POLL_MS));
   }
 
   admitBlocking(boundBytes: number, nowMs: number): void {
-    while (!this.#admit(boundBytes, nowMs)) this.#ring.waitForCredit(CREDIT_LOOK_MS);
+    while (!this.#admit(boundBytes, nowMs)) this.#ring.waitForCredit(CREDIT_POLL_MS);
   }
 
   /** A plain load, because every write asks. */

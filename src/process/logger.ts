@@ -54,7 +54,7 @@ export class Logger {
 
 /**
  * Creates a logger that posts records to the main thread. A record is dropped if `takePlace`
- * (`Settings.takeLogPlace`) finds the queue full. The next record that is sent reports the count as
+ * (`Settings.reserveLogLine`) finds the queue full. The next record that is sent reports the count as
  * `droppedBefore`.
  */
 export function createWorkerLogger(

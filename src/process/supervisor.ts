@@ -165,7 +165,7 @@ export class Supervisor {
     const { settings, writeRecord } = this.#options;
     switch (message.type) {
       case "log":
-        settings.giveLogPlace();
+        settings.releaseLogLine();
         writeRecord(message.record);
         return;
       case "listening":

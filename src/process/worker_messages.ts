@@ -82,7 +82,7 @@ export interface FailedMessage {
   readonly environment: boolean;
 }
 
-/** A server log record, for which `Settings.takeLogPlace` has reserved a slot. */
+/** A server log record, for which `Settings.reserveLogLine` has reserved a slot. */
 export interface LogMessage {
   readonly type: "log";
   readonly record: LogRecord;

@@ -256,9 +256,9 @@ export function replyTooLarge(bytesMax: number): string {
 
 /** Like `replyTooLarge()`, for an atomic reply, whose limit may be raised to half of maxmemory. */
 export function atomicReplyTooLarge(
-  settings: { readonly clientOutputBytesMax: number; readonly momentReplyBytesMax: number },
+  settings: { readonly clientOutputBytesMax: number; readonly atomicReplyBytesMax: number },
 ): string {
-  const { clientOutputBytesMax, momentReplyBytesMax: bytesMax } = settings;
+  const { clientOutputBytesMax, atomicReplyBytesMax: bytesMax } = settings;
   return bytesMax === clientOutputBytesMax
     ? replyTooLarge(bytesMax)
     : `TOOLARGE the reply exceeds client-output-bytes-max and half of maxmemory, which is ${bytesMax} bytes`;

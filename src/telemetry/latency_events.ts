@@ -2,7 +2,7 @@
 // of each second, for the last 160 seconds that had one.
 import { toWallMs } from "../clock.ts";
 import type { Bus } from "../process/bus.ts";
-import { LATENCY_MOMENTS_MAX } from "../limits.ts";
+import { LATENCY_SAMPLES_MAX } from "../limits.ts";
 
 /**
  * `command` is a command whose time grows with its work, and `fast-command` one of constant time.
@@ -50,7 +50,7 @@ export class LatencyEvents {
     const last = history.moments.at(-1);
     if (last?.atS === atS) history.moments.pop();
     history.moments.push({ atS, ms: Math.max(whole, last?.atS === atS ? last.ms : 0) });
-    if (history.moments.length > LATENCY_MOMENTS_MAX) history.moments.shift();
+    if (history.moments.length > LATENCY_SAMPLES_MAX) history.moments.shift();
   }
 
   answer({ resets }: LatencyQuestion): EventHistory[] {
@@ -87,6 +87,6 @@ export function mergeEvents(answers: readonly (readonly EventHistory[])[]): Even
     event,
     maxMs,
     moments: [...bySecond].map(([atS, ms]) => ({ atS, ms }))
-      .sort((a, b) => a.atS - b.atS).slice(-LATENCY_MOMENTS_MAX),
+      .sort((a, b) => a.atS - b.atS).slice(-LATENCY_SAMPLES_MAX),
   }));
 }

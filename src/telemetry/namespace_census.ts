@@ -1,6 +1,6 @@
 // Keys and bytes by namespace, estimated from a rotating sample of keys and published in shared
 // memory.
-import { CENSUS_NAMESPACES_MAX, NAMESPACES_TOLD_MAX, SHARED_CENSUS_BYTES } from "../limits.ts";
+import { CENSUS_NAMESPACES_MAX, NAMESPACES_REPORTED_MAX, SHARED_CENSUS_BYTES } from "../limits.ts";
 import { readSequenced, writeSequenced } from "../runtime/seqlock.ts";
 
 export interface NamespaceSize {
@@ -49,7 +49,7 @@ export class NamespaceEstimate {
         bytes: Math.round(bytes * scale),
       }))
       .sort((a, b) => b.keys - a.keys)
-      .slice(0, NAMESPACES_TOLD_MAX);
+      .slice(0, NAMESPACES_REPORTED_MAX);
   }
 }
 

@@ -4,7 +4,7 @@
 // Abbadi 2005). A new name replaces the rarest one and inherits its count, so every name with more
 // than 1/SLOTS of all lookups stays. A slot has a seqlock word, the name and its length, and
 // float64 counters.
-import { NAMESPACE_BYTES_MAX, NAMESPACE_SLOTS, NAMESPACES_TOLD_MAX } from "../limits.ts";
+import { NAMESPACE_BYTES_MAX, NAMESPACE_SLOTS, NAMESPACES_REPORTED_MAX } from "../limits.ts";
 import { readSequenced, writeSequenced } from "../runtime/seqlock.ts";
 
 const VERSION = 0;
@@ -209,7 +209,7 @@ export class NamespaceMetrics {
         waiters: sums[WAITERS],
       }))
       .sort((a, b) => b.hits + b.misses - a.hits - a.misses)
-      .slice(0, NAMESPACES_TOLD_MAX);
+      .slice(0, NAMESPACES_REPORTED_MAX);
   }
 }
 

@@ -1,5 +1,5 @@
 // The figures per namespace that INFO, /metrics and the dashboard show.
-import { NAMESPACES_TOLD_MAX } from "../limits.ts";
+import { NAMESPACES_REPORTED_MAX } from "../limits.ts";
 import type { Store } from "../store/store.ts";
 import { SharedCensus } from "./namespace_census.ts";
 import { namespaceBytes } from "./namespace_metrics.ts";
@@ -41,7 +41,7 @@ export function namespaceNumbers(
   );
   const leases = countLeases(store), rules = settings.cacheRules;
   const names = new Set([...lookups.keys(), ...leases.keys(), ...sizes.keys()]);
-  return [...names].slice(0, NAMESPACES_TOLD_MAX).map((name) => {
+  return [...names].slice(0, NAMESPACES_REPORTED_MAX).map((name) => {
     const { hits = 0, misses = 0, computeMs = 0, computed = 0 } = lookups.get(name) ?? {};
     const { staleHits = 0, coalesced = 0, waiters = 0 } = lookups.get(name) ?? {};
     const { keys = 0, bytes = 0 } = sizes.get(name) ?? {}, computeS = computeMs / 1000;

@@ -3,7 +3,7 @@
 import {
   clockKindOf,
   EVICTION_POLICIES,
-  isAdmissionOf,
+  usesAdmission,
 } from "../../src/config/eviction_policies.ts";
 import { accessStamp, Evictor, type StoreMemory } from "../../src/store/store.ts";
 import { randomFrom, StoreAccess } from "../support/store/store_access.ts";
@@ -47,7 +47,7 @@ scope.onmessage = ({ data: { memory, seed, durationMs } }) => {
   for (let step = 0; step % 64 !== 0 || !isOver(); step++) {
     // Policy and admission change during the run, and with them the meaning of the access bits.
     const policy = 1 + Math.floor(step / 5000) % (EVICTION_POLICIES.length - 1);
-    const isAdmitting = isAdmissionOf(policy, Math.floor(step / 9000) % 2);
+    const isAdmitting = usesAdmission(policy, Math.floor(step / 9000) % 2);
     evictor.begin(policy, NOW_MS, isAdmitting);
     const number = random.below(KEYS), key = access.key(`key:${number}`);
     const shard = access.shardOf(key);

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { readVariable } from "../../process/host.ts";
 import { isServiceLink } from "../../config/service_links.ts";
-import { hiddenTrouble, plainWord } from "../../config/typed_text.ts";
+import { invisibleTextError, normalizeWord } from "../../config/typed_text.ts";
 import { readPasswordFile } from "../password_file.ts";
 import type { Endpoint } from "./connection.ts";
 import { type ClientSocket, openSecure, openTcp, type TlsOptions } from "./socket.ts";
@@ -64,7 +64,7 @@ export function integerParser(min: number, max: number): (text: string) => numbe
 }
 
 function integerInRange(text: string, min: number, max: number): number | null {
-  const word = plainWord(text), value = /^\d{1,15}$/.test(word) ? Number(word) : -1;
+  const word = normalizeWord(text), value = /^\d{1,15}$/.test(word) ? Number(word) : -1;
   return value >= min && value <= max ? value : null;
 }
 
@@ -83,7 +83,7 @@ function clientPassword(options: ClientOptions): string | null {
   const path = options.passwordFile ?? readVariable("MAYFLY_REQUIREPASS_FILE");
   if (!path) {
     const password = readVariable("MAYFLY_REQUIREPASS") || null;
-    const problem = password === null ? null : hiddenTrouble(password);
+    const problem = password === null ? null : invisibleTextError(password);
     if (problem !== null) throw new Error(`MAYFLY_REQUIREPASS ${problem}`);
     return password;
   }

@@ -49,7 +49,7 @@ function verifyCommand(output: ToolOutput): Command {
 function serverConfig(texts: ReadonlyMap<FlagName, string>): Config {
   const parsed = parseConfig(texts, readEnvironment(), readHostFacts(), readConfigText);
   if ("ok" in parsed) return parsed.ok;
-  throw new CommanderError(parsed.isOfMachine === true ? 1 : 2, "mayfly.wal", parsed.error);
+  throw new CommanderError(parsed.isHostError === true ? 1 : 2, "mayfly.wal", parsed.error);
 }
 
 export function walCommand(output: ToolOutput): Command {

@@ -4,8 +4,8 @@
 // All durable state is in the replication log, so a new primary can continue. It restarts the copy
 // of offered slots, and asks the destination whether it took the given ones.
 import {
-  SLOT_ASKS_MAX,
   SLOT_RETRY_MS,
+  SLOT_TRIES_MAX,
   STEP_BYTES,
   STEP_SLOTS_MAX,
   STEP_SLOTS_MIN,
@@ -150,7 +150,7 @@ export class OutgoingMigration {
         if (bytes === undefined) return false;
         const request = { type: "put", ...attempt, piece: pieces++, bytes } as const;
         // Held commands must not wait for retries.
-        if (!await this.#put(peer, request, isHeld ? 1 : SLOT_ASKS_MAX)) return false;
+        if (!await this.#put(peer, request, isHeld ? 1 : SLOT_TRIES_MAX)) return false;
       }
       return false;
     };

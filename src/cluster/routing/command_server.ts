@@ -62,14 +62,14 @@ export class CommandServer {
     });
   }
 
-  async #answer(question: Uint8Array): Promise<void> {
-    const reply = await this.#run(question), { cluster } = this.#inboxes;
-    const answer = encodeReply(question, reply);
+  async #answer(request: Uint8Array): Promise<void> {
+    const reply = await this.#run(request), { cluster } = this.#inboxes;
+    const answer = encodeReply(request, reply);
     await this.#inboxes.send(cluster, NODE_TOPIC.answer, answer, NODE_DELIVERY_MS);
   }
 
-  async #run(question: Uint8Array): Promise<Uint8Array> {
-    const { level, database, args, holders } = decodeCommand(question),
+  async #run(request: Uint8Array): Promise<Uint8Array> {
+    const { level, database, args, holders } = decodeCommand(request),
       { services, clock } = this.#engine;
     const session = new NodeSession(services.settings, READ_NO_WAIT, true, "", "", clock.nowMs())
       .select(database);

@@ -16,19 +16,19 @@ import { isLeading, type SharedClusterState } from "../../process/shared_cluster
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { joinPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { errorReply } from "./command_server.ts";
-import type { NodeQuestions } from "./node_questions.ts";
-import { JoinedReply, type Joining } from "./split_commands.ts";
+import type { NodeRequests } from "./node_requests.ts";
+import { MergedReply, type MergeRule } from "./split_commands.ts";
 
 /**
  * Errors after which the command has not run and may be retried, as the slot or primary changes.
  */
-const IS_ELSEWHERE = /^-(?:MOVED|CLUSTERDOWN|TRYAGAIN|READONLY|LOADING) /;
+const RETRYABLE_ERROR = /^-(?:MOVED|CLUSTERDOWN|TRYAGAIN|READONLY|LOADING) /;
 const MINUS = 45;
-const HEAD_BYTES = 16;
+const ERROR_PREFIX_BYTES = 16;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-interface Question {
+interface ForwardOptions {
   readonly level: number;
   readonly database: number;
   readonly holders: LeaseHolders;
@@ -45,19 +45,19 @@ const pause = () => new Promise<void>((resolve) => setTimeout(resolve, FORWARD_R
 export class Forwarder implements ShardGroups {
   /** Whether `--cluster-forward` is on. Commands for all groups are proxied regardless. */
   readonly isEnabled: boolean;
-  readonly #questions: NodeQuestions;
+  readonly #requests: NodeRequests;
   readonly #cluster: SharedClusterState;
-  readonly #usualLevel: number;
+  readonly #defaultLevel: number;
 
   constructor(
-    questions: NodeQuestions,
+    requests: NodeRequests,
     cluster: SharedClusterState,
     config: Pick<Config, "clusterForward" | "consistency">,
   ) {
-    this.#questions = questions;
+    this.#requests = requests;
     this.#cluster = cluster;
     this.isEnabled = config.clusterForward;
-    this.#usualLevel = defaultLevel(config);
+    this.#defaultLevel = defaultLevel(config);
   }
 
   /**
@@ -73,7 +73,7 @@ export class Forwarder implements ShardGroups {
       ? c.store.scripts.find(c.argText(1).toLowerCase())
       : null;
     if (text !== null) args.splice(0, 2, encoder.encode(command.name.replace("sha", "")), text);
-    return waitForReply(c, this.#ask(slot, args, this.#question(c, command.has("readonly"))));
+    return waitForReply(c, this.#ask(slot, args, this.#optionsFor(c, command.has("readonly"))));
   }
 
   /**
@@ -87,12 +87,12 @@ export class Forwarder implements ShardGroups {
     if ((c.argCount - 1) % step !== 0) {
       return waitForReply(c, Promise.resolve(errorReply(wrongArity(command.name))));
     }
-    const question = this.#question(c, command.has("readonly"));
-    return waitForReply(c, this.#askEach(argumentsOf(c), step, mergeReplies, question));
+    const options = this.#optionsFor(c, command.has("readonly"));
+    return waitForReply(c, this.#askEach(argumentsOf(c), step, mergeReplies, options));
   }
 
   toAllGroups(c: CommandContext): Wait {
-    return waitForReply(c, this.#askAll(argumentsOf(c), this.#question(c, false)));
+    return waitForReply(c, this.#askAll(argumentsOf(c), this.#optionsFor(c, false)));
   }
 
   async ask(
@@ -101,8 +101,8 @@ export class Forwarder implements ShardGroups {
     args: readonly Uint8Array[],
     isRead: boolean,
   ): Promise<Uint8Array> {
-    for (const question = this.#question({ session }, isRead);; await pause()) {
-      const reply = await this.#try(group, args, question);
+    for (const options = this.#optionsFor({ session }, isRead);; await pause()) {
+      const reply = await this.#try(group, args, options);
       if (reply !== null) return reply;
     }
   }
@@ -114,9 +114,9 @@ export class Forwarder implements ShardGroups {
     return session.permissions === null || !command.needsLua && !command.has("undeclared_keys");
   }
 
-  #question({ session }: { session: Session }, isRead: boolean): Question {
+  #optionsFor({ session }: { session: Session }, isRead: boolean): ForwardOptions {
     return {
-      level: session.consistency?.upcoming ?? this.#usualLevel,
+      level: session.consistency?.upcoming ?? this.#defaultLevel,
       database: session.databaseNumber,
       holders: holdersOf(session),
       isRead,
@@ -128,12 +128,12 @@ export class Forwarder implements ShardGroups {
   async #ask(
     slot: number | null,
     args: readonly Uint8Array[],
-    question: Question,
+    options: ForwardOptions,
   ): Promise<Uint8Array> {
     const { slots } = this.#cluster;
     for (;; await pause()) {
       const group = slot === null ? slots.ownGroup : slots.ownerOf(slot);
-      const reply = await this.#try(group, args, question);
+      const reply = await this.#try(group, args, options);
       if (reply !== null) return reply;
     }
   }
@@ -142,10 +142,10 @@ export class Forwarder implements ShardGroups {
   async #askEach(
     [name, ...rest]: readonly Uint8Array[],
     step: number,
-    joining: Joining,
-    question: Question,
+    mergeRule: MergeRule,
+    options: ForwardOptions,
   ): Promise<Uint8Array> {
-    const count = Math.floor(rest.length / step), joined = new JoinedReply(joining, count);
+    const count = Math.floor(rest.length / step), merged = new MergedReply(mergeRule, count);
     const { slots } = this.#cluster;
     for (let left = Array.from({ length: count }, (_, key) => key);; await pause()) {
       const byGroup = Map.groupBy(left, (key) => slots.ownerOf(slotOf(rest[key * step]!)));
@@ -153,32 +153,32 @@ export class Forwarder implements ShardGroups {
       const replies = await Promise.all(
         [...byGroup].map(async ([group, keys]) => {
           const args = keys.flatMap((key) => rest.slice(key * step, (key + 1) * step));
-          const reply = await this.#try(group, [name!, ...args], question);
+          const reply = await this.#try(group, [name!, ...args], options);
           if (reply === null) { for (const key of keys) left.push(key); }
-          else if (reply[0] !== MINUS) joined.add(reply, keys);
+          else if (reply[0] !== MINUS) merged.add(reply, keys);
           return reply;
         }),
       );
       const failed = replies.find((reply) => reply?.[0] === MINUS);
       if (failed != null) return failed;
-      if (left.length === 0) return joined.bytes;
+      if (left.length === 0) return merged.bytes;
     }
   }
 
-  async #askAll(args: readonly Uint8Array[], question: Question): Promise<Uint8Array> {
-    const joined = new JoinedReply("sum", 0), groups = this.#cluster.facts?.groups ?? [];
+  async #askAll(args: readonly Uint8Array[], options: ForwardOptions): Promise<Uint8Array> {
+    const merged = new MergedReply("sum", 0), groups = this.#cluster.facts?.groups ?? [];
     const replies = await Promise.all(
       groups.filter(({ slots }) => slots.length > 0).map(async ({ number }) => {
         for (;; await pause()) {
-          const reply = await this.#try(number, args, question);
+          const reply = await this.#try(number, args, options);
           if (reply !== null) return reply;
         }
       }),
     );
     const failed = replies.find((reply) => reply[0] === MINUS);
     if (failed !== undefined) return failed;
-    for (const reply of replies) joined.add(reply, []);
-    return joined.bytes;
+    for (const reply of replies) merged.add(reply, []);
+    return merged.bytes;
   }
 
   /**
@@ -188,18 +188,18 @@ export class Forwarder implements ShardGroups {
   async #try(
     group: number,
     args: readonly Uint8Array[],
-    { level, database, holders, isRead, endsAtMs }: Question,
+    { level, database, holders, isRead, endsAtMs }: ForwardOptions,
   ): Promise<Uint8Array | null> {
     const isOver = () => performance.now() >= endsAtMs;
     const members = this.#cluster.facts?.groups.find(({ number }) => number === group)?.members;
     if (members?.some(isLeading) !== true) return isOver() ? errorReply(SLOT_NOT_SERVED) : null;
-    const reply = await this.#questions.ask(
+    const reply = await this.#requests.ask(
       { group, level, database, holders, args },
       FORWARD_ANSWER_MS,
     );
     if (reply === null) return isRead && !isOver() ? null : NO_ANSWER;
-    const isElsewhere = IS_ELSEWHERE.test(decoder.decode(reply.subarray(0, HEAD_BYTES)));
-    return isElsewhere && !isOver() ? null : reply;
+    const isRetryable = RETRYABLE_ERROR.test(decoder.decode(reply.subarray(0, ERROR_PREFIX_BYTES)));
+    return isRetryable && !isOver() ? null : reply;
   }
 }
 

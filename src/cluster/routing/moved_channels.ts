@@ -21,7 +21,7 @@ export class MovedChannels {
   }
 
   /** Call it periodically. It costs nothing while no slot moves. */
-  look(): void {
+  poll(): void {
     const slots = this.#slots, { version } = slots;
     if (version === this.#version) return;
     this.#version = version;

@@ -13,8 +13,8 @@ import { CommandServer } from "./command_server.ts";
 import { Forwarder } from "./forwarder.ts";
 import { MessageRelay } from "./message_relay.ts";
 import { MovedChannels } from "./moved_channels.ts";
-import { MovedCopies } from "./moved_copies.ts";
-import { NodeQuestions } from "./node_questions.ts";
+import { MovedSlotInvalidator } from "./moved_slot_invalidator.ts";
+import { NodeRequests } from "./node_requests.ts";
 import { SentinelEvents } from "./sentinel_events.ts";
 import { SlotRouter } from "./slot_router.ts";
 
@@ -38,7 +38,7 @@ export class NodeLink {
   readonly #slots: SharedClusterState["slots"];
   readonly #channels: MovedChannels;
   /** Null except on one worker, which notifies the clients of all. */
-  readonly #copies: MovedCopies | null;
+  readonly #invalidator: MovedSlotInvalidator | null;
   readonly #sentinel: SentinelEvents | null;
   readonly #announceClock: (nowMs: number) => void;
 
@@ -52,19 +52,21 @@ export class NodeLink {
     });
     this.#messages = messages;
     this.#slots = cluster.slots;
-    const questions = new NodeQuestions(this.#inboxes, workerIndex);
-    const forwarder = this.forwarder = new Forwarder(questions, cluster, config);
+    const requests = new NodeRequests(this.#inboxes, workerIndex);
+    const forwarder = this.forwarder = new Forwarder(requests, cluster, config);
     this.router = new SlotRouter(cluster, workerIndex, sessions, forwarder);
     this.relay = new MessageRelay(this.#inboxes, messages);
     this.#channels = new MovedChannels(cluster.slots, messages, sessions);
-    this.#copies = workerIndex === 0 ? new MovedCopies(cluster.slots, messages.tracking) : null;
+    this.#invalidator = workerIndex === 0
+      ? new MovedSlotInvalidator(cluster.slots, messages.tracking)
+      : null;
     this.#sentinel = workerIndex === 0 ? new SentinelEvents(cluster, messages) : null;
     this.#announceClock = (nowMs) =>
       cluster.slots.announceClock(workerIndex, config.workerCount, nowMs);
   }
 
   /** Invalidates client-side caches for keys that the replication log has changed. */
-  #forgetCopies(bytes: Uint8Array, start: number, end: number): void {
+  #invalidateKeys(bytes: Uint8Array, start: number, end: number): void {
     const { tracking } = this.#messages;
     if (start === end) tracking.replaced();
     for (const key of splitLengthPrefixed(bytes, start, end)) tracking.changedElsewhere(key);
@@ -77,7 +79,7 @@ export class NodeLink {
       engine.waits.wake(bytes.slice(start + 1, end), bytes[start]!);
     });
     this.#inboxes.reader.listen(NODE_TOPIC.changedCopies, (bytes, start, end) => {
-      this.#forgetCopies(bytes, start, end);
+      this.#invalidateKeys(bytes, start, end);
     });
     this.#inboxes.reader.listen(NODE_TOPIC.room, (bytes, start, end) => {
       engine.makeRoom(new Float64Array(bytes.slice(start, end).buffer)[0]!);
@@ -104,9 +106,9 @@ export class NodeLink {
   /** Call between commands, with the store's clock. Returns the delay until the next call. */
   tick(nowMs: number): number {
     this.#announceClock(nowMs);
-    this.#sentinel?.look();
-    this.#channels.look();
-    this.#copies?.look();
+    this.#sentinel?.poll();
+    this.#channels.poll();
+    this.#invalidator?.poll();
     return CLOCK_ANNOUNCE_MS;
   }
 }

@@ -22,7 +22,7 @@ export class SentinelEvents {
   }
 
   /** Call it periodically on one worker per node. */
-  look(): void {
+  poll(): void {
     const { facts } = this.#cluster;
     for (const group of facts?.groups ?? []) {
       const before = this.#primaries.get(group.number),

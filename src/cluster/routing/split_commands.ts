@@ -3,7 +3,7 @@ import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { ReplyCursor } from "../../bytes/reply_cursor.ts";
 import type { CommandDefinition } from "../../commands/command_definition.ts";
 
-export type Joining = NonNullable<CommandDefinition["mergeReplies"]>;
+export type MergeRule = NonNullable<CommandDefinition["mergeReplies"]>;
 
 const DOLLAR = 36;
 const encoder = new TextEncoder();
@@ -20,26 +20,26 @@ function elementsOf(reply: Uint8Array): Uint8Array[] {
 }
 
 /** Collects the replies of the parts, each with the positions of its keys. */
-export class JoinedReply {
-  readonly #joining: Joining;
+export class MergedReply {
+  readonly #mergeRule: MergeRule;
   readonly #values: Uint8Array[];
   #sum = 0;
 
-  constructor(joining: Joining, keyCount: number) {
-    this.#joining = joining;
-    this.#values = new Array(joining === "concatenate" ? keyCount : 0);
+  constructor(mergeRule: MergeRule, keyCount: number) {
+    this.#mergeRule = mergeRule;
+    this.#values = new Array(mergeRule === "concatenate" ? keyCount : 0);
   }
 
   add(reply: Uint8Array, keys: readonly number[]): void {
-    if (this.#joining === "sum") this.#sum += new ReplyCursor(reply, 1).number();
-    else if (this.#joining === "concatenate") {
+    if (this.#mergeRule === "sum") this.#sum += new ReplyCursor(reply, 1).number();
+    else if (this.#mergeRule === "concatenate") {
       for (const [i, element] of elementsOf(reply).entries()) this.#values[keys[i]!] = element;
     }
   }
 
   get bytes(): Uint8Array {
-    if (this.#joining === "ok") return encoder.encode("+OK\r\n");
-    if (this.#joining === "sum") return encoder.encode(`:${this.#sum}\r\n`);
+    if (this.#mergeRule === "ok") return encoder.encode("+OK\r\n");
+    if (this.#mergeRule === "sum") return encoder.encode(`:${this.#sum}\r\n`);
     return joinBytes([encoder.encode(`*${this.#values.length}\r\n`), ...this.#values]);
   }
 }

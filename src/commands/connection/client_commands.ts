@@ -5,7 +5,7 @@ import { CLIENT_MODE_COMMANDS } from "./client_modes.ts";
 import { TRACKING_COMMANDS } from "./client_tracking.ts";
 import { type ClientFilter, readClientFilter, VALKEY_FILTER_SYNTAX } from "./client_filter.ts";
 import { clientLine, isClientName } from "./client_line.ts";
-import type { ClientKillAnswer, ClientListAnswer, ClientQuestion } from "./client_questions.ts";
+import type { ClientKillAnswer, ClientListAnswer, ClientRequest } from "./client_questions.ts";
 import type { CommandContext } from "../context/context.ts";
 import { isNameTooLong } from "./client_name.ts";
 
@@ -86,7 +86,7 @@ function kill(c: CommandContext): void {
       if (!isOldForm) reply.integer(count);
       else if (count === 0) reply.error(NO_SUCH_CLIENT);
       else reply.ok();
-      if (all.some((each) => each.isAskerChosen)) session.isClosing = true;
+      if (all.some((each) => each.includesCaller)) session.isClosing = true;
     },
     (error: Error) => (reply) => reply.error(`ERR ${error.message}`),
   ));
@@ -98,8 +98,8 @@ function capa(c: CommandContext): void {
   c.reply.ok();
 }
 
-function question(c: CommandContext, filter: ClientFilter): ClientQuestion {
-  return { filter, askerId: c.session.id, nowMs: c.nowMs };
+function question(c: CommandContext, filter: ClientFilter): ClientRequest {
+  return { filter, callerId: c.session.id, nowMs: c.nowMs };
 }
 
 const CLIENT_SUBCOMMANDS: readonly Command[] = [

@@ -106,7 +106,7 @@ export type ClientFilter = readonly {
   readonly isNegated: boolean;
 }[];
 
-export function isChosen(session: Session, filter: ClientFilter, nowMs: number): boolean {
+export function matchesFilter(session: Session, filter: ClientFilter, nowMs: number): boolean {
   return filter.every(({ criterion, operand, isNegated }) =>
     (CRITERIA[criterion] as Criterion).matches(session, operand as never, nowMs) !== isNegated
   );
@@ -119,12 +119,12 @@ export function isChosen(session: Session, filter: ClientFilter, nowMs: number):
 export function readClientFilter(c: CommandContext, isKill: boolean): ClientFilter | null {
   const fail = (error: string): null => (c.reply.error(error), null);
   const conditions = new Map<string, ClientFilter[number]>();
-  let skipsAsker = isKill;
+  let skipsCaller = isKill;
   for (let i = 2; i < c.argCount; i++) {
     const word = c.argText(i).toUpperCase(), name = word.replace(/^NOT-(?!MAXAGE|IDLE)/, "");
     if (++i === c.argCount) return fail(SYNTAX);
     if (word === "SKIPME" && (c.argIs(i, "YES") || c.argIs(i, "NO"))) {
-      skipsAsker = c.argIs(i, "YES");
+      skipsCaller = c.argIs(i, "YES");
       continue;
     }
     if (!Object.hasOwn(CRITERIA, name)) return fail(SYNTAX);
@@ -134,7 +134,7 @@ export function readClientFilter(c: CommandContext, isKill: boolean): ClientFilt
     if (Array.isArray(operand)) i += operand.length - 1;
     conditions.set(word, { criterion, operand, isNegated: name !== word });
   }
-  if (skipsAsker) {
+  if (skipsCaller) {
     conditions.set("SKIPME", { criterion: "ID", operand: [c.session.id], isNegated: true });
   }
   return [...conditions.values()];

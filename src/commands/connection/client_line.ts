@@ -74,8 +74,8 @@ export function flagsOf(session: Session): string {
   return flags.filter((flag) => flag).join("") || "N";
 }
 
-export function secondsSince(momentMs: number, nowMs: number): number {
-  return Math.max(0, Math.floor((nowMs - momentMs) / 1000));
+export function secondsSince(atMs: number, nowMs: number): number {
+  return Math.max(0, Math.floor((nowMs - atMs) / 1000));
 }
 
 /** Returns whether `bytes` is a valid client or library name: printable ASCII without spaces. */

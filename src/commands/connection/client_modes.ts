@@ -64,7 +64,7 @@ function toggle(set: (c: CommandContext, isOn: boolean) => void): (c: CommandCon
  * The payload of the bus request `client-unblock`. Each worker answers whether it unblocked the
  * client.
  */
-export interface UnblockQuestion {
+export interface UnblockRequest {
   readonly id: number;
   readonly isError: boolean;
 }
@@ -77,7 +77,7 @@ function unblock(c: CommandContext): void {
   }
   const id = c.argInteger(2);
   if (id !== id) return c.failNotInteger();
-  const question: UnblockQuestion = { id, isError: c.argCount === 4 && c.argIs(3, "ERROR") };
+  const question: UnblockRequest = { id, isError: c.argCount === 4 && c.argIs(3, "ERROR") };
   c.park(
     c.services.bus.ask<boolean>("client-unblock", question).then(
       (answers) => (reply) => reply.integer(answers.includes(true) ? 1 : 0),

@@ -1,15 +1,15 @@
 // The bus requests through which CLIENT LIST and CLIENT KILL reach the clients of all workers.
 import type { Bus } from "../../process/bus.ts";
 import type { Sessions } from "../../session.ts";
-import { type ClientFilter, isChosen } from "./client_filter.ts";
+import { type ClientFilter, matchesFilter } from "./client_filter.ts";
 import { clientLine } from "./client_line.ts";
 import type { Services } from "../services.ts";
 
 /** The payload of `client-list` and `client-kill`. */
-export interface ClientQuestion {
+export interface ClientRequest {
   readonly filter: ClientFilter;
   /** The client that sent the command. If it matches, it is closed only after its reply. */
-  readonly askerId: number;
+  readonly callerId: number;
   /** The time of the command, from which ages and idle times are computed. */
   readonly nowMs: number;
 }
@@ -19,15 +19,15 @@ export type ClientListAnswer = readonly { readonly id: number; readonly line: st
 export interface ClientKillAnswer {
   /** The number of matching clients, including the caller. */
   readonly count: number;
-  readonly isAskerChosen: boolean;
+  readonly includesCaller: boolean;
 }
 
 export function answerClientList(
   sessions: Sessions,
-  { filter, nowMs }: ClientQuestion,
+  { filter, nowMs }: ClientRequest,
   workerIndex = 0,
 ): ClientListAnswer {
-  const chosen = [...sessions.values()].filter((session) => isChosen(session, filter, nowMs));
+  const chosen = [...sessions.values()].filter((session) => matchesFilter(session, filter, nowMs));
   return chosen.map((session) => ({
     id: session.id,
     line: clientLine(session, nowMs, workerIndex),
@@ -36,11 +36,11 @@ export function answerClientList(
 
 export function answerClientKill(
   sessions: Sessions,
-  { filter, askerId, nowMs }: ClientQuestion,
+  { filter, callerId, nowMs }: ClientRequest,
 ): ClientKillAnswer {
-  const chosen = [...sessions.values()].filter((session) => isChosen(session, filter, nowMs));
-  for (const session of chosen) if (session.id !== askerId) session.kill();
-  return { count: chosen.length, isAskerChosen: chosen.some((each) => each.id === askerId) };
+  const chosen = [...sessions.values()].filter((session) => matchesFilter(session, filter, nowMs));
+  for (const session of chosen) if (session.id !== callerId) session.kill();
+  return { count: chosen.length, includesCaller: chosen.some((each) => each.id === callerId) };
 }
 
 /** Registers this worker's handlers for `client-list` and `client-kill`. */
@@ -50,7 +50,7 @@ export function registerClientAnswers(
 ): void {
   bus.answer(
     "client-list",
-    (payload) => answerClientList(sessions, payload as ClientQuestion, workerIndex),
+    (payload) => answerClientList(sessions, payload as ClientRequest, workerIndex),
   );
-  bus.answer("client-kill", (payload) => answerClientKill(sessions, payload as ClientQuestion));
+  bus.answer("client-kill", (payload) => answerClientKill(sessions, payload as ClientRequest));
 }

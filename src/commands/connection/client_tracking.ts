@@ -12,7 +12,7 @@ import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 
 const NO_SUCH_TARGET = "ERR The client ID you want redirect to does not exist";
-const SWITCHED =
+const MODE_SWITCH_HINT =
   "before disabling tracking for this client, and then re-enabling it with a different mode.";
 
 function trackerOf({ tracking }: Session): Tracker | null {
@@ -49,7 +49,7 @@ function tracking(c: CommandContext): void {
   const tooLong = prefixes.find(({ length }) => length > keyBytesMax);
   if (tooLong !== undefined) return reply.error(nameTooLong("prefix", tooLong.length, keyBytesMax));
   if (!c.argIs(2, "ON")) return reply.error(SYNTAX);
-  const options = { ...asked, prefixes }, refusal = refusalOf(options, trackerOf(session));
+  const options = { ...asked, prefixes }, refusal = optionsError(options, trackerOf(session));
   if (refusal !== null) return reply.error(`ERR ${refusal}`);
   if (redirectId === 0) {
     if (messages.tracking.begin(session, options)) reply.ok();
@@ -67,23 +67,23 @@ function tracking(c: CommandContext): void {
 }
 
 /** Returns the error for options that conflict with each other or the current mode, or null. */
-function refusalOf(asked: TrackingOptions, known: Tracker | null): string | null {
+function optionsError(asked: TrackingOptions, known: Tracker | null): string | null {
   const { isBroadcast, isOptIn, isOptOut, prefixes } = asked, before = known?.options;
   if (!isBroadcast && prefixes.length > 0) return "PREFIX option requires BCAST mode to be enabled";
   if (before !== undefined && before.isBroadcast !== isBroadcast) {
-    return `You can't switch BCAST mode on/off ${SWITCHED}`;
+    return `You can't switch BCAST mode on/off ${MODE_SWITCH_HINT}`;
   }
   if (isBroadcast && (isOptIn || isOptOut)) return "OPTIN and OPTOUT are not compatible with BCAST";
   if (isOptIn && isOptOut) return "You can't specify both OPTIN mode and OPTOUT mode";
   if (before !== undefined && ((isOptIn && before.isOptOut) || (isOptOut && before.isOptIn))) {
-    return `You can't switch OPTIN/OPTOUT mode ${SWITCHED}`;
+    return `You can't switch OPTIN/OPTOUT mode ${MODE_SWITCH_HINT}`;
   }
-  return overlap(prefixes, before?.prefixes ?? []);
+  return overlapError(prefixes, before?.prefixes ?? []);
 }
 
 /** Returns the error for overlapping prefixes, which would invalidate a key twice, or null. */
-function overlap(asked: readonly Uint8Array[], known: readonly Uint8Array[]): string | null {
-  const colliding = collidingOf([...known, ...asked]);
+function overlapError(asked: readonly Uint8Array[], known: readonly Uint8Array[]): string | null {
+  const colliding = overlappingPrefixes([...known, ...asked]);
   const prefix = asked.find((each) => colliding.has(each));
   if (prefix === undefined) return null;
   const collides = (each: Uint8Array) => beginsWith(each, prefix) || beginsWith(prefix, each);
@@ -95,10 +95,10 @@ function overlap(asked: readonly Uint8Array[], known: readonly Uint8Array[]): st
 }
 
 /** Returns the prefixes that overlap another one. Sorting makes them adjacent. */
-function collidingOf(prefixes: readonly Uint8Array[]): ReadonlySet<Uint8Array> {
+function overlappingPrefixes(prefixes: readonly Uint8Array[]): ReadonlySet<Uint8Array> {
   const colliding = new Set<Uint8Array>();
   let shortest: Uint8Array | null = null;
-  for (const prefix of prefixes.toSorted(inOrder)) {
+  for (const prefix of prefixes.toSorted(compareBytes)) {
     if (shortest !== null && beginsWith(prefix, shortest)) colliding.add(shortest).add(prefix);
     else shortest = prefix;
   }
@@ -131,7 +131,7 @@ function trackingInfo({ reply, session }: CommandContext): void {
   reply.bulkText("redirect");
   reply.integer(tracker === null ? -1 : tracker.redirectId);
   reply.bulkText("prefixes");
-  const prefixes = (tracker?.options.prefixes ?? []).toSorted(inOrder);
+  const prefixes = (tracker?.options.prefixes ?? []).toSorted(compareBytes);
   reply.array(prefixes.length);
   for (const prefix of prefixes) reply.bulk(prefix, 0, prefix.length);
 }
@@ -147,7 +147,7 @@ function flagsOf({ options, isCaching, isBroken }: Tracker): string[] {
 }
 
 /** Compares bytewise. */
-function inOrder(a: Uint8Array, b: Uint8Array): number {
+function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i++) if (a[i] !== b[i]) return a[i] - b[i];
   return a.length - b.length;

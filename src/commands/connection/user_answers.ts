@@ -7,7 +7,7 @@ import type { Services } from "../services.ts";
 /** Registers this worker's handlers for `users-changed` and `denials`. */
 export function registerUserAnswers(services: Services): void {
   const { bus, denials } = services;
-  bus.answer("users-changed", (askerId) => renewSessions(services, askerId as number));
+  bus.answer("users-changed", (callerId) => renewSessions(services, callerId as number));
   bus.answer("denials", (resets) => denials.take(resets as boolean));
 }
 
@@ -16,21 +16,21 @@ export function registerUserAnswers(services: Services): void {
  * longer have their subscriptions. Returns true if that applies to the caller, which must then be
  * closed after its reply.
  */
-export function renewSessions(services: Services, askerId: number): boolean {
+export function renewSessions(services: Services, callerId: number): boolean {
   const { users, sessions } = services;
   users.refresh();
-  let isAskerGone = false;
+  let mustCloseCaller = false;
   for (const session of sessions.values()) {
     if (!session.isAuthenticated) continue;
     const permissions = users.permissionsOf(session.user);
     session.permissions = permissions;
     const mayStay = users.find(session.user) !== undefined &&
-      (permissions === null || mayListenOn(services, session, permissions));
+      (permissions === null || mayKeepSubscriptions(services, session, permissions));
     if (mayStay) continue;
-    if (session.id === askerId) isAskerGone = true;
+    if (session.id === callerId) mustCloseCaller = true;
     else session.kill();
   }
-  return isAskerGone;
+  return mustCloseCaller;
 }
 
 const SUBSCRIBE_COMMANDS = [
@@ -43,7 +43,7 @@ const SUBSCRIBE_COMMANDS = [
  * Returns whether the client may still run the commands that started its MONITOR feed and its
  * subscriptions.
  */
-function mayListenOn(
+function mayKeepSubscriptions(
   { messages }: Services,
   session: Session,
   permissions: UserPermissions,

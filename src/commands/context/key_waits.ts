@@ -42,23 +42,23 @@ export function keysToList({ services }: CommandContext, count: number): number 
  * Describes the keys at arguments `[from, end)`. Each gets its own command, which has the key
  * between the given arguments.
  */
-function servedAlone(
+function waitedKeys(
   c: CommandContext,
   from: number,
   end: number,
   before: readonly Uint8Array[],
-  behind: readonly Uint8Array[],
+  after: readonly Uint8Array[],
 ): WaitedKey[] {
   return Array.from({ length: keysToList(c, end - from) }, (_, i) => ({
     index: from + i,
-    args: [...before, c.argBytes(from + i).slice(), ...behind],
+    args: [...before, c.argBytes(from + i).slice(), ...after],
     keyArgument: before.length + 1,
   }));
 }
 
 /** Returns the keys of commands like `BLPOP key [key ...] timeout`. */
 export function keysBeforeTimeout(c: CommandContext): WaitedKey[] {
-  return servedAlone(c, 1, c.argCount - 1, [], [NO_TIMEOUT]);
+  return waitedKeys(c, 1, c.argCount - 1, [], [NO_TIMEOUT]);
 }
 
 /**
@@ -66,9 +66,9 @@ export function keysBeforeTimeout(c: CommandContext): WaitedKey[] {
  * at argument `end`.
  */
 export function keysAfterCount(c: CommandContext, end: number): WaitedKey[] {
-  const behind: Uint8Array[] = [];
-  for (let i = end; i < c.argCount; i++) behind.push(c.argBytes(i).slice());
-  return servedAlone(c, 3, end, [NO_TIMEOUT, ONE], behind);
+  const after: Uint8Array[] = [];
+  for (let i = end; i < c.argCount; i++) after.push(c.argBytes(i).slice());
+  return waitedKeys(c, 3, end, [NO_TIMEOUT, ONE], after);
 }
 
 /**

@@ -4,7 +4,7 @@ import { atomicReplyTooLarge } from "../../protocol/error_replies.ts";
 import type { CommandContext } from "./context.ts";
 
 export function isReplyTooLarge({ reply: { out }, services }: CommandContext): boolean {
-  return out.segmentBytes > 0 && out.segmentBytes > services.settings.momentReplyBytesMax;
+  return out.segmentBytes > 0 && out.segmentBytes > services.settings.atomicReplyBytesMax;
 }
 
 /**

@@ -147,7 +147,7 @@ function hgetex(c: CommandContext): void {
  * may be repeated.
  */
 function fitsReply({ hash, services }: CommandContext, from: number, end: number): boolean {
-  let bytesLeft = services.settings.momentReplyBytesMax;
+  let bytesLeft = services.settings.atomicReplyBytesMax;
   if ((end - from) * LONG_VALUE_BYTES_MAX <= bytesLeft) return true;
   for (let i = from; i < end && bytesLeft >= 0; i++) {
     // Longer values are sent from the store.

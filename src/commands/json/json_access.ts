@@ -57,9 +57,9 @@ export function orError<Result>(c: CommandContext, run: () => Result): Result | 
 
 /** The limit on the JSON text of one reply. */
 export function replyLimit({ services: { settings } }: CommandContext): SizeLimit {
-  const { valueBytesMax: bytesMax, momentReplyBytesMax } = settings;
-  return momentReplyBytesMax < bytesMax
-    ? { bytesMax: momentReplyBytesMax, error: atomicReplyTooLarge(settings) }
+  const { valueBytesMax: bytesMax, atomicReplyBytesMax } = settings;
+  return atomicReplyBytesMax < bytesMax
+    ? { bytesMax: atomicReplyBytesMax, error: atomicReplyTooLarge(settings) }
     : {
       bytesMax,
       error: `ERR the reply would be longer than ${bytesMax} bytes (proto-max-bulk-len)`,

@@ -9,7 +9,7 @@ import type { Selector } from "../../users/selector.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
 import { ACL_RULES_BYTES_MAX } from "../../limits.ts";
 
-const ENTRIES_TOLD = 10;
+const DEFAULT_ENTRY_COUNT = 10;
 const PASSWORD_BITS = 256;
 const PASSWORD_BITS_MAX = 4096;
 const NO_FILE =
@@ -43,7 +43,10 @@ function textsFrom(c: CommandContext, from: number): string[] | null {
  * Replies once every worker has applied the change of users. Then closes the connection if its own
  * user was deleted.
  */
-export function whenAllKnow(c: CommandContext, reply: (reply: ReplyWriter) => void): void {
+export function replyAfterUsersChange(
+  c: CommandContext,
+  reply: (reply: ReplyWriter) => void,
+): void {
   const { services, session } = c;
   services.cluster?.noteCatalogChange();
   c.park(
@@ -73,7 +76,7 @@ function setUser(c: CommandContext): void {
   if (texts === null) return;
   const problem = c.services.users.set(texts[0], texts.slice(1), hasChannels(c));
   if (problem !== null) c.reply.error(problem);
-  else whenAllKnow(c, (reply) => reply.ok());
+  else replyAfterUsersChange(c, (reply) => reply.ok());
 }
 
 /** ACL DELUSER username [username ...] */
@@ -85,7 +88,7 @@ function deleteUsers(c: CommandContext): void {
   }
   const count = c.services.users.delete(names);
   if (typeof count === "string") c.reply.error(count);
-  else whenAllKnow(c, (reply) => reply.integer(count));
+  else replyAfterUsersChange(c, (reply) => reply.integer(count));
 }
 
 /** ACL GETUSER username */
@@ -154,7 +157,7 @@ function dryRun(c: CommandContext): void {
 function log(c: CommandContext): void {
   if (c.argCount > 3) return c.reply.error(wrongSubcommand("ACL", c.argText(1)));
   const resets = c.argCount === 3 && c.argIs(2, "RESET");
-  const count = c.argCount === 2 || resets ? ENTRIES_TOLD : c.argInteger(2);
+  const count = c.argCount === 2 || resets ? DEFAULT_ENTRY_COUNT : c.argInteger(2);
   if (Number.isNaN(count)) return c.reply.error(NOT_AN_INTEGER);
   const { bus, denials } = c.services;
   c.park(
@@ -209,7 +212,7 @@ function load(c: CommandContext): void {
   const read = userFile.read();
   const problem = "error" in read ? `ERR ${read.error}` : users.load(read.ok, hasChannels(c));
   if (problem !== null) c.reply.error(problem);
-  else whenAllKnow(c, (reply) => reply.ok());
+  else replyAfterUsersChange(c, (reply) => reply.ok());
 }
 
 /** ACL SAVE */

@@ -12,7 +12,7 @@ import {
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { globMatches, PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
-import { whenAllKnow } from "./acl_commands.ts";
+import { replyAfterUsersChange } from "./acl_commands.ts";
 import { PASSWORD_PARAMETER, passwordParameter } from "./password_parameter.ts";
 
 const SECRET_PARAMETERS = [
@@ -59,7 +59,7 @@ function get(c: CommandContext): void {
 /** CONFIG SET parameter value [parameter value ...]. Sets all or none. */
 function set(c: CommandContext): void {
   if ((c.argCount & 1) !== 0) return c.reply.error(SYNTAX);
-  const excess = excessOf(c);
+  const excess = sizeError(c);
   if (excess !== null) return c.reply.error(excess);
   const pairs: [string, string][] = [];
   for (let i = 2; i < c.argCount; i += 2) pairs.push([c.argText(i), c.argText(i + 1)]);
@@ -85,7 +85,7 @@ function set(c: CommandContext): void {
   c.services.messages.countInterest();
   c.runners.announceSettings();
   if (!setsPassword) return c.reply.ok();
-  if (c.session.transaction === null) return whenAllKnow(c, (reply) => reply.ok());
+  if (c.session.transaction === null) return replyAfterUsersChange(c, (reply) => reply.ok());
   c.services.cluster?.noteCatalogChange();
   // EXEC cannot wait, so other workers apply the new password a few milliseconds later.
   void c.services.bus.ask("users-changed", c.session.id).catch(() => {});
@@ -96,7 +96,7 @@ function set(c: CommandContext): void {
  * Checks the number and sizes of CONFIG SET's arguments before any is decoded. Returns the error,
  * or null.
  */
-function excessOf(c: CommandContext): string | null {
+function sizeError(c: CommandContext): string | null {
   if (c.argCount - 2 > ARGUMENTS_MAX) return TOO_MANY_ARGUMENTS;
   let rulesBytesMax = CACHE_RULES_BYTES_MAX;
   for (let i = 2; i < c.argCount; i += 2) {

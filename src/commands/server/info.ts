@@ -71,9 +71,9 @@ export function currentMetrics(c: CommandContext): MetricSource {
 export function wantedTitles(asked: readonly string[]): string[] {
   const words = asked.map((word) => word.toLowerCase());
   if (words.some((word) => ASKS_ALL.test(word))) return [...SECTION_TITLES];
-  const asksUsual = words.length === 0 || words.includes("default");
+  const wantsDefault = words.length === 0 || words.includes("default");
   return SECTION_TITLES.filter((title) =>
-    words.includes(title.toLowerCase()) || (asksUsual && !ON_DEMAND.has(title))
+    words.includes(title.toLowerCase()) || (wantsDefault && !ON_DEMAND.has(title))
   );
 }
 

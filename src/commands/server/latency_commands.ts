@@ -83,10 +83,10 @@ function histogram(c: CommandContext): void {
     });
   }
   const asked = c.argCount === 2 ? commandNames.map((_, number) => number) : [...chosen];
-  const told = asked.map((number) => ({ number, latency: metrics.commands.latency(number) }))
+  const reported = asked.map((number) => ({ number, latency: metrics.commands.latency(number) }))
     .filter(({ latency }) => latency.timed > 0);
-  c.reply.map(told.length);
-  for (const { number, latency } of told) {
+  c.reply.map(reported.length);
+  for (const { number, latency } of reported) {
     c.reply.bulkText(commandNames[number]);
     replyHistogram(c.reply, latency);
   }
@@ -108,15 +108,15 @@ function replyHistogram(reply: ReplyWriter, latency: Latency): void {
 /** Returns cumulative counts by upper bound in µs. Buckets that add nothing are omitted. */
 function cumulative(latency: Latency): [us: number, count: number][] {
   const steps: [number, number][] = [];
-  let count = 0, bucket = 0, told = 0;
+  let count = 0, bucket = 0, reported = 0;
   for (let exponent = EXPONENT_FIRST; exponent <= EXPONENT_LAST; exponent++) {
     const end = exponent === EXPONENT_LAST ? latency.counts.length : bucketAbove(exponent);
     for (; bucket < end; bucket++) count += latency.counts[bucket];
-    if (count === told) continue;
+    if (count === reported) continue;
     // Redis reports the upper edge of its own bucket, whose width is 1/128 of the value.
     const edgeNs = 2 ** exponent + 2 ** (exponent - 7) - 1;
     steps.push([Math.floor(edgeNs / 1000), count]);
-    told = count;
+    reported = count;
   }
   return steps;
 }

@@ -7,7 +7,7 @@ import { DEFAULT_USER } from "../../users/users.ts";
 
 export const PASSWORD_PARAMETER = "requirepass";
 
-const UNKEPT =
+const NOT_PERSISTED_WARNING =
   "the password was changed by CONFIG SET, which lasts until the next restart: put it in " +
   "--requirepass-file or MAYFLY_REQUIREPASS, or run ACL SAVE or CONFIG REWRITE";
 
@@ -26,7 +26,7 @@ export function passwordParameter({ services }: CommandContext): Parameter {
         DEFAULT_USER,
         text === "" ? ["nopass"] : ["resetpass", `#${hash}`],
       );
-      if (problem === null) services.log("warning", UNKEPT);
+      if (problem === null) services.log("warning", NOT_PERSISTED_WARNING);
       return problem;
     },
   };

@@ -10,14 +10,14 @@ const OFF = "ERR persistence is disabled: the server was started with --persiste
 const RUNNING = "ERR Background save already in progress";
 
 /** Returns whether writes are persisted, to the WAL or to a cluster's replication log. */
-export function keepsEntries({ services }: CommandContext): boolean {
+export function isPersistenceOn({ services }: CommandContext): boolean {
   return services.ring !== null || services.cluster !== null;
 }
 
 /**
  * Requests a snapshot. Resolves with null once it is complete, or with the reason for its failure.
  */
-export function askSnapshot(c: CommandContext): Promise<string | null> {
+export function requestSnapshot(c: CommandContext): Promise<string | null> {
   return c.services.bus.ask<string | null>("snapshot", null, SNAPSHOT_MS_MAX).then(
     ([error]) => error,
     (error: Error) => error.message,
@@ -26,9 +26,9 @@ export function askSnapshot(c: CommandContext): Promise<string | null> {
 
 /** Replies once the snapshot is complete. */
 function parkForSnapshot(c: CommandContext): void {
-  if (!keepsEntries(c)) return c.reply.error(OFF);
+  if (!isPersistenceOn(c)) return c.reply.error(OFF);
   c.park(
-    askSnapshot(c).then((error): Finish => (reply) => {
+    requestSnapshot(c).then((error): Finish => (reply) => {
       if (error === null) reply.ok();
       else reply.error(`ERR ${error}`);
     }),
@@ -44,21 +44,21 @@ function save(c: CommandContext): void {
 function bgsave(c: CommandContext): void {
   const isScheduled = c.argCount === 2 && c.argIs(1, "SCHEDULE");
   if (c.argCount > 2 || (c.argCount === 2 && !isScheduled)) return c.reply.error(SYNTAX);
-  if (!keepsEntries(c)) return c.reply.error(OFF);
+  if (!isPersistenceOn(c)) return c.reply.error(OFF);
   if (isRunning(c)) {
     if (!isScheduled) return c.reply.error(RUNNING);
-    void askSnapshot(c);
+    void requestSnapshot(c);
     return c.reply.status("Background saving scheduled");
   }
-  void askSnapshot(c);
+  void requestSnapshot(c);
   c.reply.status(`Background saving ${c.isInTransaction ? "scheduled" : "started"}`);
 }
 
 /** BGREWRITEAOF */
 function bgrewriteaof(c: CommandContext): void {
-  if (!keepsEntries(c)) return c.reply.error(OFF);
+  if (!isPersistenceOn(c)) return c.reply.error(OFF);
   const isLater = isRunning(c) || c.isInTransaction;
-  void askSnapshot(c);
+  void requestSnapshot(c);
   c.reply.status(`Background append only file rewriting ${isLater ? "scheduled" : "started"}`);
 }
 

@@ -6,7 +6,7 @@ import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { flushDatabase } from "../databases.ts";
 import { currentMetrics, replyInfo } from "./info.ts";
-import { askSnapshot, keepsEntries } from "./persistence_commands.ts";
+import { isPersistenceOn, requestSnapshot } from "./persistence_commands.ts";
 import { statsJson } from "../../telemetry/stats.ts";
 
 const ALL_DATABASES = -1;
@@ -57,10 +57,10 @@ function shutdown(c: CommandContext): void {
   }
   if (aborts) return c.reply.error("ERR No shutdown in progress.");
   // The WAL is always synced. SAVE also writes a snapshot, which makes the next start faster.
-  if (saves && !keepsEntries(c) && !forces) {
+  if (saves && !isPersistenceOn(c) && !forces) {
     return c.reply.error("ERR Cannot save: started with --persistence off; use SHUTDOWN NOSAVE");
   }
-  const saved = saves && keepsEntries(c) ? askSnapshot(c) : Promise.resolve(null);
+  const saved = saves && isPersistenceOn(c) ? requestSnapshot(c) : Promise.resolve(null);
   const session = c.session;
   c.park(
     saved.then((problem) => {

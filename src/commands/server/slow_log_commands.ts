@@ -10,7 +10,7 @@ import {
   type SlowLogQuestion,
 } from "../../telemetry/slow_log.ts";
 
-const ENTRIES_TOLD = 10;
+const DEFAULT_ENTRY_COUNT = 10;
 const ENTRY_FIELDS = 6;
 
 /** SLOWLOG GET [count]. A count of -1 returns all entries. */
@@ -18,7 +18,7 @@ function get(c: CommandContext): void {
   if (c.argCount > 3) {
     return c.reply.error(wrongSubcommand("SLOWLOG", c.argText(1)));
   }
-  const asked = c.argCount === 3 ? c.argInteger(2) : ENTRIES_TOLD;
+  const asked = c.argCount === 3 ? c.argInteger(2) : DEFAULT_ENTRY_COUNT;
   if (!(asked >= -1)) {
     return c.reply.error("ERR count should be greater than or equal to -1");
   }

@@ -9,7 +9,7 @@ import { type Command, defineCommand } from "../define_command.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 
 /** The interval between checks for a WAL failure. */
-const LOOK_MS = 20;
+const POLL_MS = 20;
 
 /** Reads a timeout in ms. Returns Infinity for 0, and NaN after an error reply. */
 function readTimeoutMs(c: CommandContext, index: number): number {
@@ -73,7 +73,7 @@ async function endWhenSynced(wait: Wait, ring: Ring, isWanted: boolean): Promise
   if (isWanted && !ring.isSynced(tail)) ring.request(REQUEST_SYNC);
   for (let seen = ring.synced; isIntact() && !ring.isSynced(tail); seen = ring.synced) {
     if (!isWanted || wait.isOver) return wait.end(replySynced(false));
-    await ring.syncedChanged(seen, LOOK_MS);
+    await ring.syncedChanged(seen, POLL_MS);
   }
   wait.end(replySynced(isIntact()));
 }

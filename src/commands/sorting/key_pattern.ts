@@ -20,7 +20,7 @@ export function parseKeyPattern(given: Uint8Array): KeyPattern {
     const isElement = pattern.length === 1 && pattern[0] === NUMBER_SIGN;
     return { isElement, key: null, field: null };
   }
-  const arrow = arrowBehind(pattern, asterisk), hasField = arrow >= 0 && arrow + 2 < pattern.length;
+  const arrow = arrowAfter(pattern, asterisk), hasField = arrow >= 0 && arrow + 2 < pattern.length;
   return {
     isElement: false,
     key: {
@@ -31,7 +31,7 @@ export function parseKeyPattern(given: Uint8Array): KeyPattern {
   };
 }
 
-function arrowBehind(pattern: Uint8Array, from: number): number {
+function arrowAfter(pattern: Uint8Array, from: number): number {
   for (let at = from + 1; at + 1 < pattern.length; at++) {
     if (pattern[at] === MINUS && pattern[at + 1] === GREATER) return at;
   }

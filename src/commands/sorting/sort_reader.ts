@@ -40,7 +40,7 @@ export interface SortSource {
 }
 
 /** A thread's reusable cursors. Each slice reopens the value, because it may have moved. */
-interface Openers {
+interface Cursors {
   readonly list: List;
   readonly set: MemberSet;
   readonly sortedSet: SortedSet;
@@ -50,7 +50,7 @@ interface Openers {
 type Outcome = SortSource | string | null;
 
 const names = new NameReader();
-const openersOf = new WeakMap<Store, Openers>();
+const cursorsOf = new WeakMap<Store, Cursors>();
 
 export class SortReader {
   readonly #store: Store;
@@ -60,11 +60,11 @@ export class SortReader {
   readonly #request: SortRequest;
   /** Whether a transaction holds all shards, so that nothing can change between slices. */
   readonly #isHeld: boolean;
-  readonly #openers: Openers;
+  readonly #cursors: Cursors;
   #elements = new ValueTexts();
   #watch: KeyWatch | null = null;
   /** Whether the whole value is read in one slice. */
-  #isAtOnce = false;
+  #isSingleSlice = false;
   /** The scan cursor, if the value is a set. */
   #cursor = 0;
 
@@ -81,16 +81,16 @@ export class SortReader {
     this.#nowMs = c.nowMs;
     this.#request = request;
     this.#isHeld = c.isInTransaction;
-    let openers = openersOf.get(store);
-    if (openers === undefined) {
-      openers = {
+    let cursors = cursorsOf.get(store);
+    if (cursors === undefined) {
+      cursors = {
         list: store.createList(),
         set: store.createSet(),
         sortedSet: store.createSortedSet(),
       };
-      openersOf.set(store, openers);
+      cursorsOf.set(store, cursors);
     }
-    this.#openers = openers;
+    this.#cursors = cursors;
   }
 
   /** Starts watching the key, so that `isCurrent()` works even after a read of only one slice. */
@@ -114,11 +114,11 @@ export class SortReader {
   *read(): Work<SortSource | string> {
     const store = this.#store, shard = this.#shard;
     for (let tries = 0;; yield null) {
-      this.#isAtOnce = this.#isHeld || tries > TRIES_MAX;
+      this.#isSingleSlice = this.#isHeld || tries > TRIES_MAX;
       // Nothing is reserved for the first slice, which is often short and the only one.
       if (this.#elements.count > 0) this.#elements.reserve(ELEMENTS_PER_SLICE, RESERVED_BYTES);
       store.lockRead(shard);
-      const isUnchanged = this.#isAtOnce || this.isCurrent();
+      const isUnchanged = this.#isSingleSlice || this.isCurrent();
       const result = isUnchanged ? this.#readSlice() : null;
       store.unlockRead(shard);
       if (result !== null) return result;
@@ -136,8 +136,8 @@ export class SortReader {
     const store = this.#store, shard = this.#shard;
     const ref = store.find(shard, this.#key, this.#nowMs, NOT_NOTED);
     const type = ref === 0 ? 0 : record.typeOf(shard, ref);
-    const { list, set, sortedSet } = this.#openers;
-    const elementsMax = this.#isAtOnce ? Infinity : ELEMENTS_PER_SLICE;
+    const { list, set, sortedSet } = this.#cursors;
+    const elementsMax = this.#isSingleSlice ? Infinity : ELEMENTS_PER_SLICE;
     if (type === TYPE_LIST) {
       list.open(shard, ref);
       return this.#readOrdered(list.count, elementsMax, list);
@@ -167,7 +167,7 @@ export class SortReader {
   /** Reads a slice of a list or sorted set. If no sorting is needed, copies only LIMIT's range. */
   #readOrdered(count: number, elementsMax: number, value: List | SortedSet): Outcome {
     const elements = this.#elements, { isSorted, isDescending } = this.#request;
-    const [from, to] = isSorted ? [0, count] : this.#places(count), wanted = to - from;
+    const [from, to] = isSorted ? [0, count] : this.#limitRange(count), wanted = to - from;
     const isBackwards = !isSorted && isDescending, next = from + elements.count;
     const end = Math.min(wanted, elements.count + elementsMax);
     if (elements.count < end) {
@@ -181,7 +181,9 @@ export class SortReader {
 
   #copyElements(list: List, at: number, end: number, isBackwards: boolean): void {
     const elements = this.#elements;
-    const bytesMax = this.#isAtOnce ? SORTED_BYTES_MAX : elements.lengthBytes + BYTES_PER_SLICE;
+    const bytesMax = this.#isSingleSlice
+      ? SORTED_BYTES_MAX
+      : elements.lengthBytes + BYTES_PER_SLICE;
     list.seek(at);
     for (;;) {
       if (list.isOutside) elements.addPieces(list.outsideValue, list.lengthBytes);
@@ -194,7 +196,9 @@ export class SortReader {
 
   #copyMembers(set: SortedSet, at: number, end: number, isBackwards: boolean): void {
     const elements = this.#elements, { location } = set;
-    const bytesMax = this.#isAtOnce ? SORTED_BYTES_MAX : elements.lengthBytes + BYTES_PER_SLICE;
+    const bytesMax = this.#isSingleSlice
+      ? SORTED_BYTES_MAX
+      : elements.lengthBytes + BYTES_PER_SLICE;
     set.seekRank(at);
     for (;;) {
       elements.append(
@@ -209,7 +213,7 @@ export class SortReader {
   }
 
   /** Returns the range `[from, to)` that LIMIT selects from `count` elements. */
-  #places(count: number): [number, number] {
+  #limitRange(count: number): [number, number] {
     const { offset, limit } = this.#request, from = Math.min(count, Math.max(0, offset));
     return [from, limit < 0 ? count : Math.min(count, from + limit)];
   }
@@ -219,7 +223,7 @@ export class SortReader {
    * `first`.
    */
   #end(count: number, first: number, isOrdered = false): SortSource {
-    const [from, to] = this.#places(count), { isSorted, isAlphabetic } = this.#request;
+    const [from, to] = this.#limitRange(count), { isSorted, isAlphabetic } = this.#request;
     return {
       elements: this.#elements,
       from: from - first,

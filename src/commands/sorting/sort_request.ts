@@ -61,10 +61,10 @@ export function readSortRequest(c: CommandContext, mayStore: boolean): SortReque
     else if (c.argIs(i, "BY") && left >= 1) {
       request.by = parseKeyPattern(c.argBytes(++i));
       if (request.by.key === null) request.isSorted = false;
-      else if (!mayFollow(c, "BY", request.by)) return null;
+      else if (!mayUsePattern(c, "BY", request.by)) return null;
     } else if (c.argIs(i, "GET") && left >= 1) {
       const pattern = parseKeyPattern(c.argBytes(++i));
-      if (!mayFollow(c, "GET", pattern)) return null;
+      if (!mayUsePattern(c, "GET", pattern)) return null;
       request.gets.push(pattern);
     } else return fail(SYNTAX);
   }
@@ -75,7 +75,7 @@ export function readSortRequest(c: CommandContext, mayStore: boolean): SortReque
  * Checks that the user may read every key, and that the pattern's keys are in the sorted key's slot
  * if there are several shard groups. Returns false after replying with an error.
  */
-function mayFollow(c: CommandContext, option: "BY" | "GET", { key }: KeyPattern): boolean {
+function mayUsePattern(c: CommandContext, option: "BY" | "GET", { key }: KeyPattern): boolean {
   if (!mayUsePrefixes(c, EVERY_KEY, READS, patternDenied(option))) return false;
   if (key === null || c.services.cluster?.slots.isShared !== true) return true;
   if (slotOfPrefix(key.prefix) === slotOf(c.argBytes(1))) return true;

@@ -98,7 +98,7 @@ function prepareSort(c: CommandContext): boolean {
 /** Stores what `prepareSort()` has sorted. */
 function storeSorted(c: CommandContext): void {
   const { storeIndex } = stored!.request;
-  if (isSameKey(c, 1, storeIndex) && !stored!.reader.isCurrent() && !sortAnew(c)) return;
+  if (isSameKey(c, 1, storeIndex) && !stored!.reader.isCurrent() && !sortAgain(c)) return;
   const sorted = stored!.result;
   if (typeof sorted === "string") return c.reply.error(sorted);
   const { count, texts } = sorted, { list } = c;
@@ -121,7 +121,7 @@ function storeSorted(c: CommandContext): void {
  * Sorts a key again that changed while it was being sorted in place, so that the change is not
  * lost. Returns false if the handler must return without a reply and will run again.
  */
-function sortAnew(c: CommandContext): boolean {
+function sortAgain(c: CommandContext): boolean {
   const { request } = stored!, { by, gets } = request;
   if (readAgain++ < READ_AGAIN_MAX) {
     return c.retry.after(() => {

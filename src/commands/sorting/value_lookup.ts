@@ -42,7 +42,7 @@ export class ValueLookup {
     // The buffer holds the key, then padding, then the field name at a word boundary.
     const elementAt = prefix.length, suffixAt = elementAt + end - start;
     const keyEnd = suffixAt + suffix.length, fieldAt = (keyEnd + WORD_PADDING_BYTES) & ~3;
-    this.#makeRoom(fieldAt + field.length + WORD_PADDING_BYTES);
+    this.#ensureCapacity(fieldAt + field.length + WORD_PADDING_BYTES);
     this.#bytes.set(prefix);
     this.#bytes.set(bytes.subarray(start, end), elementAt);
     this.#bytes.set(suffix, suffixAt);
@@ -50,7 +50,7 @@ export class ValueLookup {
     this.#addValue(keyEnd, pattern.field === null ? -1 : fieldAt, fieldAt + field.length, found);
   }
 
-  #makeRoom(bytes: number): void {
+  #ensureCapacity(bytes: number): void {
     if (bytes <= this.#bytes.length) return;
     this.#bytes = new Uint8Array(bytes * 2);
     this.#view = new DataView(this.#bytes.buffer);

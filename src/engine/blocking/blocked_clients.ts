@@ -18,11 +18,11 @@ import {
 /** A pseudo command number for a coalesced read, which is only woken and runs on its own worker. */
 export const COALESCED_READ = -1;
 /** Types whose deletion also wakes clients: strings for GETLEASE, and streams for XREADGROUP. */
-const HEARD_TO_GO: readonly number[] = [TYPE_STRING, TYPE_STREAM];
+const TYPES_WOKEN_BY_DELETION: readonly number[] = [TYPE_STRING, TYPE_STREAM];
 const encoder = new TextEncoder();
 
 /** A client's entry in the queue of one key. */
-interface Place {
+interface QueueEntry {
   readonly shard: Shard;
   readonly entry: number;
 }
@@ -42,7 +42,7 @@ interface BlockedClient {
   readonly databaseNumber: number;
   database: number;
   readonly keys: readonly Uint8Array[];
-  places: readonly Place[];
+  queueEntries: readonly QueueEntry[];
 }
 
 export class BlockedClients {
@@ -77,13 +77,13 @@ export class BlockedClients {
       type: request.type,
     }));
     const ticket = this.#store.waits.takeTicket();
-    const places = this.#enter(session, request, awaited, ticket);
-    if (places === null) return null;
+    const queueEntries = this.#enter(session, request, awaited, ticket);
+    if (queueEntries === null) return null;
     const wait = request.command === null ? Wait.toRetry(COALESCED) : Wait.forReply(KEYS);
-    const client = { session, wait, ticket, request, databaseNumber, database, keys, places };
+    const client = { session, wait, ticket, request, databaseNumber, database, keys, queueEntries };
     this.#byTicket.set(ticket, client);
     this.#bytes += bytes;
-    wait.claim = () => this.#store.waits.claim(client.places[0].entry, ticket);
+    wait.claim = () => this.#store.waits.claim(client.queueEntries[0].entry, ticket);
     wait.onTimeout = request.onTimeout;
     wait.onEnd(() => {
       this.#leave(client);
@@ -103,13 +103,13 @@ export class BlockedClients {
     { keys, command }: BlockRequest,
     awaited: readonly AwaitedKey[],
     ticket: number,
-  ): Place[] | null {
+  ): QueueEntry[] | null {
     const { waits } = this.#store, worker = this.#worker;
     const number = command === null ? COALESCED_READ : COMMANDS.get(command).number;
-    const places: Place[] = [], name = encoder.encode(command ?? "");
+    const queueEntries: QueueEntry[] = [], name = encoder.encode(command ?? "");
     for (const [i, key] of awaited.entries()) {
       const shard = this.#store.shardOf(key.hash), { args, keyArgument } = keys[i];
-      const firstEntry = places.length === 0 ? 0 : places[0].entry;
+      const firstEntry = queueEntries.length === 0 ? 0 : queueEntries[0].entry;
       // The worker that serves the client checks the permissions of this user.
       const all = [name, ...args, encoder.encode(session.user)];
       const entry = waits.add(shard, {
@@ -121,13 +121,15 @@ export class BlockedClients {
         args: all,
         keyArgument,
       });
-      if (entry !== 0) places.push({ shard, entry });
+      if (entry !== 0) queueEntries.push({ shard, entry });
       else {
-        for (const place of places.reverse()) waits.free(place.shard, place.entry);
+        for (const queueEntry of queueEntries.reverse()) {
+          waits.free(queueEntry.shard, queueEntry.entry);
+        }
         return null;
       }
     }
-    return places;
+    return queueEntries;
   }
 
   /**
@@ -178,7 +180,7 @@ export class BlockedClients {
     for (const client of [...this.#byTicket.values()]) {
       const { session, wait, request, ticket } = client;
       const database = databaseAt(client.databaseNumber);
-      if (database === client.database && !HEARD_TO_GO.includes(request.type)) continue;
+      if (database === client.database && !TYPES_WOKEN_BY_DELETION.includes(request.type)) continue;
       const keys = client.keys.map((bytes) => this.keyOf(bytes, database, request.type));
       const shards = new Set(keys.map(({ hash }) => this.#store.shardOf(hash)));
       const inOrder = [...shards].sort((a, b) => a.number - b.number);
@@ -187,10 +189,10 @@ export class BlockedClients {
       this.#leave(client);
       for (const shard of inOrder) this.#store.lockRead(shard);
       client.database = database;
-      const places = this.#enter(session, request, keys, ticket);
-      client.places = places ?? [];
+      const queueEntries = this.#enter(session, request, keys, ticket);
+      client.queueEntries = queueEntries ?? [];
       for (const shard of inOrder) this.#store.unlockRead(shard);
-      if (places !== null) { for (const key of keys) moved.push(key); }
+      if (queueEntries !== null) { for (const key of keys) moved.push(key); }
       else wait.end(wait.isRetry ? null : (reply) => reply.error(TOO_MANY_BLOCKED));
     }
     return moved;
@@ -214,9 +216,9 @@ export class BlockedClients {
   }
 
   /** The first entry is removed last, because the others refer to it. */
-  #leave({ places }: BlockedClient): void {
+  #leave({ queueEntries }: BlockedClient): void {
     const store = this.#store;
-    for (const { shard, entry } of [...places].reverse()) {
+    for (const { shard, entry } of [...queueEntries].reverse()) {
       store.lockRead(shard);
       store.waits.free(shard, entry);
       store.unlockRead(shard);

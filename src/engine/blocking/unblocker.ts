@@ -36,7 +36,7 @@ import { StandInSession } from "./stand_in_session.ts";
 import { type BlockedClients, COALESCED_READ } from "./blocked_clients.ts";
 
 /** The header of a message to another worker: the ticket, and the WAL's failure count. */
-const HEAD_BYTES = 8;
+const HEADER_BYTES = 8;
 
 /**
  * How many consumer groups of one key are remembered as having nothing to read. Each blocked client
@@ -210,8 +210,8 @@ export class Unblocker implements ChangeListener, Waits {
       { ring, messages } = this.#context.services,
       written = this.clients.writtenKeys(ticket);
     const session = this.clients.served(ticket, (reply, hasPairs) => {
-      if (hasPairs && message[HEAD_BYTES] === MAP) reply.array(1);
-      copyReply(message, HEAD_BYTES, reply);
+      if (hasPairs && message[HEADER_BYTES] === MAP) reply.array(1);
+      copyReply(message, HEADER_BYTES, reply);
     });
     if (session !== null && written.length > 0) messages.tracking.catchUp(session, written);
     // The WAL has failed since, so the change may not survive a restart.
@@ -221,7 +221,7 @@ export class Unblocker implements ChangeListener, Waits {
   // ---- serving ----------------------------------------------------------------------------------
 
   /** On a replica, clients may block to read, but nothing is changed or expired. */
-  get #isFollowing(): boolean {
+  get #isReplica(): boolean {
     return this.#context.runners.isReplica;
   }
 
@@ -265,7 +265,7 @@ export class Unblocker implements ChangeListener, Waits {
     padded.set(bytes);
     const view = new DataView(padded.buffer);
     const range = { hash, database, view, start: 0, end: bytes.length };
-    const foundAtMs = this.#isFollowing ? 0 : nowMs;
+    const foundAtMs = this.#isReplica ? 0 : nowMs;
     /** The type of the key's value, or 0 if it is missing. */
     const findType = () => {
       const ref = store.findForWrite(shard, range, foundAtMs);
@@ -350,7 +350,7 @@ export class Unblocker implements ChangeListener, Waits {
     const c = this.#context, { waits } = c.store, args = waits.argsOf(entry);
     const command = COMMANDS.all[waits.rowOf(entry)], session = this.#session;
     if (!exists && command.hasReply === undefined) return NOTHING;
-    if (command.isWrite && this.#isFollowing) return NOTHING;
+    if (command.isWrite && this.#isReplica) return NOTHING;
     session.user = decoder.decode(args.at(-1)!.slice());
     session.permissions = c.services.users.permissionsOf(session.user);
     session.database = key.database;
@@ -409,9 +409,9 @@ export class Unblocker implements ChangeListener, Waits {
 
   /** Queues the reply for a claimed ticket, which is sent once the locks are released. */
   #deliver(ticket: number, worker: number, bytes: Uint8Array): void {
-    const c = this.#context, message = new Uint8Array(HEAD_BYTES + bytes.length);
+    const c = this.#context, message = new Uint8Array(HEADER_BYTES + bytes.length);
     new Int32Array(message.buffer, 0, 2).set([ticket, c.services.ring?.failures ?? 0]);
-    message.set(bytes, HEAD_BYTES);
+    message.set(bytes, HEADER_BYTES);
     this.#served.push({ worker, message });
     // Set explicitly, because the command may have changed no key: it may only have released a
     // lease.
@@ -425,16 +425,16 @@ export class Unblocker implements ChangeListener, Waits {
     for (const key of keys) this.#late.push(key);
     if (this.#isServingLate || this.#late.length === 0) return;
     this.#isServingLate = true;
-    void this.#goOn();
+    void this.#servePostponed();
   }
 
-  async #goOn(): Promise<void> {
+  async #servePostponed(): Promise<void> {
     const c = this.#context, { store } = c, effects = this.#effects, shards = this.#allShards;
     await c.services.yieldToClients();
     while (this.#late.length > 0) {
       this.#prepare();
       if (
-        effects !== null && !this.#isFollowing &&
+        effects !== null && !this.#isReplica &&
         (effects.rejectionReason() !== null ||
           !effects.admit(this.#admission.unblockingLogBytes, c.nowMs))
       ) {

@@ -53,7 +53,7 @@ export class FunctionLibraries {
       const names = name === null ? functions.names : [name];
       problem = name !== null && !functions.has(name)
         ? "ERR Library not found"
-        : this.#tell(c, names.map((each) => [each, NO_CODE]));
+        : this.#logChanges(c, names.map((each) => [each, NO_CODE]));
       if (problem === null) { for (const each of names) functions.remove(each); }
     });
     return problem;
@@ -75,7 +75,7 @@ export class FunctionLibraries {
       0,
     );
     if (!functions.fits(bytes)) return errors.SCRIPTS_FULL;
-    const problem = this.#tell(c, [
+    const problem = this.#logChanges(c, [
       ...gone.map((name): Change => [name, NO_CODE]),
       ...added.map(({ name, code }): Change => [name, code]),
     ]);
@@ -86,7 +86,7 @@ export class FunctionLibraries {
   }
 
   /** Logs changes as one WAL record, or as part of their transaction's. */
-  #tell({ isInTransaction }: CommandContext, changes: readonly Change[]): string | null {
+  #logChanges({ isInTransaction }: CommandContext, changes: readonly Change[]): string | null {
     const effects = this.#effects;
     if (effects === null) return null;
     const refusal = effects.rejectionReason();

@@ -14,7 +14,7 @@ import type { StringTable } from "../../store/store.ts";
 
 const SHA1_CHARACTERS = 40;
 /** Lowercases four hexadecimal digits at once. */
-const SMALL = 0x20202020;
+const LOWER_CASE_BITS = 0x20202020;
 /** A script in use is marked once per this many new scripts, since that takes the table's lock. */
 const CHANGES_PER_TOUCH = 16;
 
@@ -61,9 +61,9 @@ export class ScriptCache {
   named(batch: RequestBatch, at: number): CachedScript | string | null {
     const start = batch.argStart[at], { view } = batch;
     if (batch.argEnd[at] - start !== SHA1_CHARACTERS) return null;
-    const among = this.#bySha1.get(view.getInt32(start, true) | SMALL);
-    if (among !== undefined) {
-      for (const each of among) if (isNamed(each, view, start)) return this.#used(each);
+    const candidates = this.#bySha1.get(view.getInt32(start, true) | LOWER_CASE_BITS);
+    if (candidates !== undefined) {
+      for (const each of candidates) if (isNamed(each, view, start)) return this.#used(each);
     }
     const sha1 = decoder.decode(batch.bytes.slice(start, batch.argEnd[at])).toLowerCase();
     const text = this.#table.find(sha1);
@@ -77,9 +77,9 @@ export class ScriptCache {
    */
   ofText(batch: RequestBatch, at: number): CachedScript | string {
     const start = batch.argStart[at], end = batch.argEnd[at];
-    const among = this.#byText.get(hashText(batch.view, start, end));
-    if (among !== undefined) {
-      for (const each of among) {
+    const candidates = this.#byText.get(hashText(batch.view, start, end));
+    if (candidates !== undefined) {
+      for (const each of candidates) {
         if (isText(each.text, batch.bytes, start, end)) return this.#used(each);
       }
     }
@@ -137,8 +137,8 @@ export class ScriptCache {
   /** Drops all compiled scripts, and continues with this interpreter. */
   reset(interpreter: Interpreter | null): void {
     if (interpreter !== null && this.#interpreter === interpreter) {
-      for (const among of this.#bySha1.values()) {
-        for (const { compiled } of among) interpreter.drop(compiled);
+      for (const candidates of this.#bySha1.values()) {
+        for (const { compiled } of candidates) interpreter.drop(compiled);
       }
     }
     this.#interpreter = interpreter;
@@ -149,14 +149,14 @@ export class ScriptCache {
 }
 
 function add(to: Map<number, CachedScript[]>, key: number, script: CachedScript): void {
-  const among = to.get(key);
-  if (among === undefined) to.set(key, [script]);
-  else among.push(script);
+  const candidates = to.get(key);
+  if (candidates === undefined) to.set(key, [script]);
+  else candidates.push(script);
 }
 
 function isNamed({ sha1Words }: CachedScript, view: DataView, start: number): boolean {
   for (let i = 0; i < sha1Words.length; i++) {
-    if ((view.getInt32(start + i * 4, true) | SMALL) !== sha1Words[i]) return false;
+    if ((view.getInt32(start + i * 4, true) | LOWER_CASE_BITS) !== sha1Words[i]) return false;
   }
   return true;
 }

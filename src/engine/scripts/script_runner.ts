@@ -50,7 +50,7 @@ const LIBRARY_MS_MAX = 500;
 /** After this time a script is visible to SCRIPT KILL and FUNCTION STATS. */
 const LONG_MS = 10;
 /** The number of fast calls between two checks of the time. */
-const CALLS_PER_LOOK = 16;
+const CALLS_PER_TIME_CHECK = 16;
 /** A call whose arguments and reply exceed this size is not fast. */
 const LONG_CALL_BYTES = 1_048_576;
 const FUNCTION_TRAITS = { mayWriteSharedTables: true, keepsArguments: false, isFunction: true };
@@ -408,7 +408,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
       return this.#accounts.rejectNested(command, READ_ONLY);
     }
     if (rejection !== null) return this.#accounts.rejectNested(command, rejection);
-    if (command.isSlow || ++this.#callCount % CALLS_PER_LOOK === 0) {
+    if (command.isSlow || ++this.#callCount % CALLS_PER_TIME_CHECK === 0) {
       // The interpreter only counts Lua instructions, and one call may take as long as a million of
       // them.
       const reason = this.stopReason();

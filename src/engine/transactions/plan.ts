@@ -12,7 +12,7 @@ import type { MemoryReservation } from "../memory_reservation.ts";
 import { hashKeys } from "../command_keys.ts";
 import { NestedCall } from "../nested_call.ts";
 import { HeldShards } from "../held_shards.ts";
-import { DatabaseWalk } from "./database_walk.ts";
+import { DatabaseTracker } from "./database_tracker.ts";
 import type { QueuedCommand, Transaction, WatchedKey } from "./transaction.ts";
 import type { Admission } from "../admission.ts";
 import { IN_EXEC } from "../entry_path.ts";
@@ -86,13 +86,13 @@ export class TransactionPlan {
   stage(c: CommandContext, transaction: Transaction): boolean {
     if (transaction.referredBytes > 0 && !this.#canFitBlocks(c, transaction)) return false;
     this.#stagedVersion = c.services.settings.databaseVersion;
-    const walk = new DatabaseWalk(c);
+    const databases = new DatabaseTracker(c);
     for (const queued of transaction.commands) {
       const command = queued.command;
       this.load(c, transaction, queued);
       const isElement = storesLargeArguments(c, command);
       if (isElement || (command.valueArgument !== 0 && !command.appends)) {
-        hashKeys(c, command, walk.database);
+        hashKeys(c, command, databases.database);
         const isStaged = isElement
           ? this.#room.sparing(
             command,
@@ -102,7 +102,7 @@ export class TransactionPlan {
         if (!isStaged) return false;
         queued.blocks = c.staging.take();
       }
-      walk.pass(c, queued.command);
+      databases.pass(c, queued.command);
     }
     // Evicting with the shards held would stall other clients.
     const bytes = transaction.effectBytes;
@@ -160,17 +160,17 @@ export class TransactionPlan {
    * memory.
    */
   #moveToKeyShards(c: CommandContext, transaction: Transaction): boolean {
-    const walk = new DatabaseWalk(c);
+    const databases = new DatabaseTracker(c);
     for (const queued of transaction.commands) {
       this.load(c, transaction, queued);
       if (queued.blocks.length > 0) {
-        hashKeys(c, queued.command, walk.database);
+        hashKeys(c, queued.command, databases.database);
         c.staging.restore(queued.blocks.splice(0));
         const isHome = c.staging.moveToKeyShards(c.batch, queued.command, c.nowMs);
         queued.blocks = c.staging.take();
         if (!isHome) return false;
       }
-      walk.pass(c, queued.command);
+      databases.pass(c, queued.command);
     }
     return true;
   }
@@ -191,14 +191,14 @@ export class TransactionPlan {
       shards.add(key.hash);
       shards.add(this.#hashIn(key, settings.databaseAt(databaseNumber)));
     }
-    const walk = new DatabaseWalk(c);
+    const databases = new DatabaseTracker(c);
     for (const queued of transaction.commands) {
       const command = queued.command;
-      if (looksFurther(command)) return false;
+      if (usesUndeclaredKeys(command)) return false;
       this.load(c, transaction, queued);
-      hashKeys(c, command, walk.database);
+      hashKeys(c, command, databases.database);
       shards.addKeys(c, command);
-      walk.pass(c, queued.command);
+      databases.pass(c, queued.command);
     }
     return true;
   }
@@ -226,7 +226,7 @@ function storesLargeArguments(c: CommandContext, command: Command): boolean {
 }
 
 /** Whether a command may access keys that it does not declare. */
-function looksFurther(command: Command): boolean {
+function usesUndeclaredKeys(command: Command): boolean {
   const { group } = command.definition;
   return command.has("undeclared_keys") || (command.prepare !== undefined && command.copiesValue) ||
     (command.kind === UNLOCKED && group !== "connection" && group !== "transactions");

@@ -149,7 +149,7 @@ export class TransactionRunner implements Transactions {
    */
   #runAll(c: CommandContext, transaction: Transaction): void {
     const { accounts } = this, { reply } = c;
-    this.#outputBytesMax = c.services.settings.momentReplyBytesMax;
+    this.#outputBytesMax = c.services.settings.atomicReplyBytesMax;
     reply.array(transaction.commandCount);
     let keptBytes = transaction.effectBytes;
     for (const queued of transaction.commands) {

@@ -72,16 +72,18 @@ export class Transaction {
 
   /** Returns whether the key is already watched. `bytes` must be padded as for `addWatch()`. */
   isWatched(hash: number, databaseNumber: number, bytes: Uint8Array): boolean {
-    const among = this.#watchesByHash.get(hash);
-    return among !== undefined &&
-      among.some((each) => each.databaseNumber === databaseNumber && isSame(each.bytes, bytes));
+    const candidates = this.#watchesByHash.get(hash);
+    return candidates !== undefined &&
+      candidates.some((each) =>
+        each.databaseNumber === databaseNumber && isSame(each.bytes, bytes)
+      );
   }
 
   addWatch(watched: WatchedKey): void {
-    const { hash } = watched.key, among = this.#watchesByHash.get(hash);
+    const { hash } = watched.key, candidates = this.#watchesByHash.get(hash);
     this.watches.push(watched);
-    if (among === undefined) this.#watchesByHash.set(hash, [watched]);
-    else among.push(watched);
+    if (candidates === undefined) this.#watchesByHash.set(hash, [watched]);
+    else candidates.push(watched);
   }
 
   forgetWatches(): void {

@@ -1,6 +1,6 @@
 // One worker's TLS ports: opens them, and reloads certificates without a restart.
 import type { Config } from "../../config/config.ts";
-import { TLS_LOOK_MS } from "../../limits.ts";
+import { TLS_POLL_MS } from "../../limits.ts";
 import { platform } from "../../runtime/platform.ts";
 import { type Acceptor, RenewedListener } from "./renewed_listener.ts";
 import type { TlsFiles, TlsPem } from "./tls_files.ts";
@@ -40,7 +40,7 @@ export class TlsPorts {
     const texts = this.#options.files.read();
     if ("error" in texts) throw new Error(texts.error);
     await this.#listen(texts);
-    this.#timer = setInterval(() => void this.#reloadIfChanged(), TLS_LOOK_MS);
+    this.#timer = setInterval(() => void this.#reloadIfChanged(), TLS_POLL_MS);
   }
 
   close(): void {

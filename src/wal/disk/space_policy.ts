@@ -5,8 +5,8 @@
 // writes may be new data, which enlarges that snapshot by the same amount. Each granted byte
 // therefore counts twice.
 import {
+  FREE_SPACE_MARGIN_BYTES_MAX,
   LOG_RESERVE_BYTES_MAX,
-  ROOM_MARGIN_BYTES_MAX,
   SHORT_LOG_BYTES_MIN,
   SNAPSHOT_RESERVE_BYTES_MAX,
 } from "../../limits.ts";
@@ -89,12 +89,12 @@ function worthwhileGainBytes(use: DiskUse): number {
 export function isCompactionDue(use: DiskUse, isFull: boolean, wantedBytes = 0): boolean {
   const gain = gainedBytes(use), spare = spareBytes(use);
   if (gain < SHORT_LOG_BYTES_MIN) return false;
-  const isShort = spare < Math.min(ROOM_MARGIN_BYTES_MAX, use.totalBytes / 4);
+  const isShort = spare < Math.min(FREE_SPACE_MARGIN_BYTES_MAX, use.totalBytes / 4);
   if ((isFull || isShort) && gain >= nextSnapshotBytes(use) * GAIN_RATIO) return true;
   if (spare < 0) return false;
   if (wantedBytes > bytesForLog(use) && gain >= spare / 4) return true;
   // Wait until most of the spare space is used, because each snapshot rewrites all the data.
-  const isTight = spare < Math.min(ROOM_MARGIN_BYTES_MAX, use.totalBytes / 16, gain / 4);
+  const isTight = spare < Math.min(FREE_SPACE_MARGIN_BYTES_MAX, use.totalBytes / 16, gain / 4);
   return isTight && gain >= worthwhileGainBytes(use);
 }
 

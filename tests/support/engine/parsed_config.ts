@@ -11,7 +11,7 @@ type Facts = HostFacts & { readonly columns?: number | null };
 type Parsed =
   | { readonly ok: Config }
   | { readonly print: string }
-  | { readonly error: string; readonly isOfMachine?: true };
+  | { readonly error: string; readonly isHostError?: true };
 
 export function parseConfig(
   argv: readonly string[],

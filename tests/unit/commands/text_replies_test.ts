@@ -10,7 +10,10 @@ import { humanBytes } from "../../../src/telemetry/table/metric_names.ts";
 import { latencyStats } from "../../../src/telemetry/stats.ts";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/telemetry/metrics.ts";
 import type { Session, Sessions } from "../../../src/session.ts";
-import { type ClientFilter, isChosen } from "../../../src/commands/connection/client_filter.ts";
+import {
+  type ClientFilter,
+  matchesFilter,
+} from "../../../src/commands/connection/client_filter.ts";
 
 Deno.test("infoText() separates sections by an empty line and ends lines in CRLF", () => {
   assert.equal(infoText([]), "");
@@ -159,10 +162,10 @@ Deno.test("clientLine() shows the session's state", () => {
   assert.ok(clientLine(session(4), 0).includes(" age=0 idle=0 "), "a clock set back");
 });
 
-Deno.test("isChosen() is true only if every filter matches", () => {
+Deno.test("matchesFilter() is true only if every filter matches", () => {
   const one = session(4);
   const now = 20_000;
-  const chosen = (...conditions: ClientFilter[]) => isChosen(one, conditions.flat(), now);
+  const chosen = (...conditions: ClientFilter[]) => matchesFilter(one, conditions.flat(), now);
   assert.ok(chosen());
   assert.ok(
     chosen(by("ID", [1, 4]), by("TYPE", "normal"), by("USER", "default"), by("MAXAGE", 10)),
@@ -197,11 +200,11 @@ Deno.test("isClientName() rejects characters that would break a line", () => {
 Deno.test("answerClientKill() kills and counts all matching clients except the caller", () => {
   const all = [session(1), session(2), session(3, { user: "other" })];
   const sessions: Sessions = new Map(all.map((each) => [each.id, each]));
-  const question = { filter: by("USER", "default"), askerId: 2, nowMs: 0 };
-  assert.deepEqual(answerClientKill(sessions, question), { count: 2, isAskerChosen: true });
+  const question = { filter: by("USER", "default"), callerId: 2, nowMs: 0 };
+  assert.deepEqual(answerClientKill(sessions, question), { count: 2, includesCaller: true });
   assert.deepEqual(all.map((each) => each.killed), [1, 0, 0]);
-  const skipping = { filter: by("ID", [2], true), askerId: 2, nowMs: 0 };
-  assert.deepEqual(answerClientKill(sessions, skipping), { count: 2, isAskerChosen: false });
+  const skipping = { filter: by("ID", [2], true), callerId: 2, nowMs: 0 };
+  assert.deepEqual(answerClientKill(sessions, skipping), { count: 2, includesCaller: false });
   assert.deepEqual(all.map((each) => each.killed), [2, 0, 1]);
   assert.deepEqual(answerClientList(sessions, skipping).map(({ id }) => id), [1, 3]);
 });

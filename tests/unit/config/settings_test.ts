@@ -135,12 +135,12 @@ Deno.test("Settings.connectClient() refuses at the limit and leaves the count al
   assert.equal(first.connectClient(), true);
 });
 
-Deno.test("Settings.takeLogPlace() fails at the limit until space is released", () => {
+Deno.test("Settings.reserveLogLine() fails at the limit until space is released", () => {
   const { first, second } = open();
-  for (let i = 0; i < LOG_LINES_PENDING_MAX; i++) assert.equal(first.takeLogPlace(), true);
-  assert.equal(first.takeLogPlace(), false);
-  second.giveLogPlace();
-  assert.equal(first.takeLogPlace(), true);
+  for (let i = 0; i < LOG_LINES_PENDING_MAX; i++) assert.equal(first.reserveLogLine(), true);
+  assert.equal(first.reserveLogLine(), false);
+  second.releaseLogLine();
+  assert.equal(first.reserveLogLine(), true);
 });
 
 Deno.test("Settings.beat() counts only for its own worker", () => {
@@ -202,13 +202,13 @@ Deno.test("setParameters() accepts any maxmemory, and clamps it to the reserved 
 
 Deno.test("an atomic reply may take half of maxmemory, unless the client limit was lowered", () => {
   const { parameters, second } = open();
-  assert.equal(second.momentReplyBytesMax, Math.max(256 * 1024 ** 2, second.maxmemoryBytes / 2));
+  assert.equal(second.atomicReplyBytesMax, Math.max(256 * 1024 ** 2, second.maxmemoryBytes / 2));
   second.maxmemoryBytes = 4 * GIB;
-  assert.equal(second.momentReplyBytesMax, 2 * GIB);
+  assert.equal(second.atomicReplyBytesMax, 2 * GIB);
   setParameters(parameters, [["client-output-bytes-max", "3gb"]]);
-  assert.equal(second.momentReplyBytesMax, 3 * GIB);
+  assert.equal(second.atomicReplyBytesMax, 3 * GIB);
   setParameters(parameters, [["client-output-bytes-max", "8mb"]]);
-  assert.equal(second.momentReplyBytesMax, 8 * 1024 ** 2);
+  assert.equal(second.atomicReplyBytesMax, 8 * 1024 ** 2);
 });
 
 Deno.test("setParameters() sets the limits of one class of clients and leaves the others", () => {

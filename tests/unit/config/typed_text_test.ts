@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import {
   decodeText,
   encodeLike,
-  hiddenCharacter,
-  plainWord,
+  invisibleCharacter,
+  normalizeWord,
 } from "../../../src/config/typed_text.ts";
 
 /** As Windows programs save text. */
@@ -31,9 +31,9 @@ Deno.test("decodeText() rejects code pages and UTF-16 without a byte order mark,
   assert.match(error(utf16("port 1", true)), /UTF-16 without a byte order mark.*save it as UTF-8/);
 });
 
-Deno.test("plainWord() normalizes typographic characters, and hiddenCharacter() names invisible ones", () => {
-  assert.equal(plainWord(" \u201callkeys\u2013lru\u201d\r"), "allkeys-lru");
-  assert.equal(plainWord("\uff11\uff10\u3000MB"), "10 MB");
-  assert.equal(hiddenCharacter("a\u200bb"), "U+200B");
-  assert.equal(hiddenCharacter("gr\u00fc\u00df\t\ud83d\udc68\u200d\ud83d\udc69"), null);
+Deno.test("normalizeWord() normalizes typographic characters, and invisibleCharacter() names invisible ones", () => {
+  assert.equal(normalizeWord(" \u201callkeys\u2013lru\u201d\r"), "allkeys-lru");
+  assert.equal(normalizeWord("\uff11\uff10\u3000MB"), "10 MB");
+  assert.equal(invisibleCharacter("a\u200bb"), "U+200B");
+  assert.equal(invisibleCharacter("gr\u00fc\u00df\t\ud83d\udc68\u200d\ud83d\udc69"), null);
 });

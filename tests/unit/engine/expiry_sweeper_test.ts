@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { ExpirySweeper } from "../../../src/engine/expiry_sweeper.ts";
 import {
   EXPIRY_IDLE_MS,
-  EXPIRY_LOOK_MS,
-  EXPIRY_LOOK_MS_MIN,
+  EXPIRY_POLL_MS,
+  EXPIRY_POLL_MS_MIN,
   EXPIRY_REST_MS,
   EXPIRY_SLICE_BUSY_MS_MAX,
   EXPIRY_SLICE_MS_MAX,
@@ -71,14 +71,14 @@ function open(workerIndex = 0, workerCount = 1) {
 
 Deno.test("slice() sleeps until the earliest expiry time, within its bounds", () => {
   const { time, sweeper, entries, fill, counters } = open();
-  assert.equal(sweeper.slice(), EXPIRY_LOOK_MS);
+  assert.equal(sweeper.slice(), EXPIRY_POLL_MS);
   fill(100, START_MS + 40);
   assert.equal(sweeper.slice(), 40);
   time.nowMs += 39;
-  assert.equal(sweeper.slice(), EXPIRY_LOOK_MS_MIN);
+  assert.equal(sweeper.slice(), EXPIRY_POLL_MS_MIN);
   assert.equal(entries(), 100);
   time.nowMs += 4;
-  assert.equal(sweeper.slice(), EXPIRY_LOOK_MS);
+  assert.equal(sweeper.slice(), EXPIRY_POLL_MS);
   assert.equal(entries(), 0);
   assert.equal(counters[COUNTER.expiryLateMsMaxNow], 3);
 });
@@ -221,12 +221,12 @@ Deno.test("a scheduled slice is skipped if nothing remains or active expiry is o
   endTurn();
   assert.equal(slices.length, 1);
   assert.equal(turnEnds.length, 0);
-  assert.equal(sweeper.slice(), EXPIRY_LOOK_MS);
+  assert.equal(sweeper.slice(), EXPIRY_POLL_MS);
   assert.equal(sweeper.isWaiting, false);
   settings.isActiveExpire = true;
   access.store.flush(-1);
   time.elapsedMs += EXPIRY_REST_MS;
-  assert.equal(sweeper.slice(), EXPIRY_LOOK_MS);
+  assert.equal(sweeper.slice(), EXPIRY_POLL_MS);
   assert.equal(sweeper.isWaiting, false);
 });
 
@@ -235,10 +235,10 @@ Deno.test("slice() deletes nothing while it is off, the WAL is loading, or clien
   fill(10, START_MS + 1);
   time.nowMs += 5000;
   settings.isActiveExpire = false;
-  assert.equal(sweeper.slice(), EXPIRY_LOOK_MS);
+  assert.equal(sweeper.slice(), EXPIRY_POLL_MS);
   settings.isActiveExpire = true;
   settings.state = ProcessState.STARTING;
-  assert.equal(sweeper.slice(), EXPIRY_LOOK_MS);
+  assert.equal(sweeper.slice(), EXPIRY_POLL_MS);
   settings.state = ProcessState.READY;
   settings.pauseEndsAtMs = time.nowMs + 1;
   sweeper.slice();

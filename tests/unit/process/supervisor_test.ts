@@ -227,7 +227,7 @@ Deno.test("Supervisor ends with 70 when a worker never finishes starting", async
 Deno.test("Supervisor writes a worker's log line and releases its space", async () => {
   const { supervisor, settings, workers, lines, end } = open();
   supervisor.start();
-  assert.equal(settings.takeLogPlace(), true);
+  assert.equal(settings.reserveLogLine(), true);
   const record = { level: "info", source: "worker-0", message: "m", fields: {}, atMs: 0 } as const;
   workers[0]!.say({ type: "log", record });
   assert.deepEqual(lines, ["worker-0 m"]);

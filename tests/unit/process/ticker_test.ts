@@ -1,7 +1,7 @@
 // The shared timer of a worker's periodic tasks, and how eviction uses it while nothing happens.
 import assert from "node:assert/strict";
 import { evictionTask } from "../../../src/engine/eviction_turns.ts";
-import { EVICTION_LOOK_MS, EVICTION_QUIET_MS, TICK_MS } from "../../../src/limits.ts";
+import { EVICTION_POLL_MS, EVICTION_QUIET_MS, TICK_MS } from "../../../src/limits.ts";
 import { Ticker } from "../../../src/process/ticker.ts";
 import { openStore } from "../../support/store/store_access.ts";
 
@@ -45,14 +45,14 @@ Deno.test("evictionTask() checks rarely on a quiet server, and promptly on a bus
     activity: () => activity,
     onTurn: () => {},
   });
-  assert.deepEqual([task(), looks], [EVICTION_LOOK_MS, 1]);
+  assert.deepEqual([task(), looks], [EVICTION_POLL_MS, 1]);
   for (let ms = 0; ms < 3 * EVICTION_QUIET_MS; ms += TICK_MS) assert.equal(task(), TICK_MS);
   assert.equal(looks, 4);
   activity++;
-  assert.deepEqual([task(), looks], [EVICTION_LOOK_MS, 5]);
+  assert.deepEqual([task(), looks], [EVICTION_POLL_MS, 5]);
 
   // Work that is left continues without any further activity.
   activity++;
   hasMore = true;
-  for (let i = 0; i < 3; i++) assert.ok(task() < EVICTION_LOOK_MS);
+  for (let i = 0; i < 3; i++) assert.ok(task() < EVICTION_POLL_MS);
 });

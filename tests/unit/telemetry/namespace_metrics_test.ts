@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import {
   NAMESPACE_BYTES_MAX,
-  NAMESPACES_TOLD_MAX,
+  NAMESPACES_REPORTED_MAX,
   SHARED_CENSUS_BYTES,
 } from "../../../src/limits.ts";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/telemetry/metrics.ts";
@@ -67,7 +67,7 @@ Deno.test("top() keeps the frequent names among many thousands of rare ones", ()
     note(worker, `often-${i % 10}:k`, 1, 0);
   }
   const top = metrics.namespaces.top();
-  assert.equal(top.length, NAMESPACES_TOLD_MAX);
+  assert.equal(top.length, NAMESPACES_REPORTED_MAX);
   for (const { name, hits } of top.slice(0, 10)) {
     assert.match(name, /^often-/);
     // What came before a name had its slot for good is not counted.

@@ -9,7 +9,7 @@ import {
   type SlowGroup,
   SlowLog,
 } from "../../../src/telemetry/slow_log.ts";
-import { LATENCY_MOMENTS_MAX } from "../../../src/limits.ts";
+import { LATENCY_SAMPLES_MAX } from "../../../src/limits.ts";
 
 function entry(number: number): SlowEntry {
   return { number, atS: 1, durationUs: 2, args: [], address: "", clientName: "" };
@@ -79,7 +79,7 @@ Deno.test("LatencyEvents keeps the worst of each second, the last of them, from 
   }]);
   for (let i = 0; i < 500; i++) events.note("expire-cycle", 11, i * 1000);
   const [, expiry] = events.answer({ resets: null });
-  assert.equal(expiry.moments.length, LATENCY_MOMENTS_MAX);
+  assert.equal(expiry.moments.length, LATENCY_SAMPLES_MAX);
   assert.equal(expiry.moments.at(-1)!.atS, 499);
   assert.equal(events.answer({ resets: ["COMMAND", "nosuch"] }).length, 1);
   assert.deepEqual(events.answer({ resets: [] }).map(({ event }) => event), ["expire-cycle"]);

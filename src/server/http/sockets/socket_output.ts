@@ -3,7 +3,7 @@
 // The runtime keeps everything that it was given until the client reads it or disappears, and waits
 // forever for the answer to a close. So it gets little at a time, and the resource of a client that
 // does not answer is closed directly.
-import { HTTP_SOCKET_HANDED_BYTES_MAX, HTTP_SOCKET_LOOK_MS } from "../../../limits.ts";
+import { HTTP_SOCKET_HANDED_BYTES_MAX, HTTP_SOCKET_POLL_MS } from "../../../limits.ts";
 import { letGo } from "../../../runtime/web_socket.ts";
 import { noteRuntimeWork } from "../../../runtime/runtime_work.ts";
 
@@ -41,7 +41,7 @@ export class SocketOutput {
     }
     this.#texts.push(text);
     this.#waitingBytes += text.length;
-    this.#timer ??= setTimeout(() => this.#look(), HTTP_SOCKET_LOOK_MS);
+    this.#timer ??= setTimeout(() => this.#look(), HTTP_SOCKET_POLL_MS);
   }
 
   /** Closes the connection after the queue is sent, or drops the queue with `isAtOnce`. */
@@ -84,7 +84,7 @@ export class SocketOutput {
     }
     if (this.#next > before && this.#endingAtMs > 0) this.#endingAtMs = performance.now();
     if (this.#next < texts.length) {
-      this.#timer = setTimeout(() => this.#look(), HTTP_SOCKET_LOOK_MS);
+      this.#timer = setTimeout(() => this.#look(), HTTP_SOCKET_POLL_MS);
     } else {
       this.#drop();
       if (this.#end !== null) this.#closeNow();

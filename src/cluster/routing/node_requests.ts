@@ -9,7 +9,7 @@ import {
 } from "../../cluster/node_command.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 
-export class NodeQuestions {
+export class NodeRequests {
   readonly #inboxes: NodeInboxes;
   readonly #worker: number;
   readonly #waiting = new Map<number, (reply: Uint8Array | null) => void>();

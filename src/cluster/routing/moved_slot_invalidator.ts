@@ -4,7 +4,7 @@ import { SLOTS } from "../../bytes/slots.ts";
 import type { Tracking } from "../../messages/tracking.ts";
 import { HELD, type SlotRoutes } from "../../process/slot_routes.ts";
 
-export class MovedCopies {
+export class MovedSlotInvalidator {
   readonly #slots: SlotRoutes;
   readonly #tracking: Pick<Tracking, "replaced">;
   readonly #isOwn = new Uint8Array(SLOTS);
@@ -16,7 +16,7 @@ export class MovedCopies {
   }
 
   /** Call it periodically on one worker per node. It costs nothing while no slot moves. */
-  look(): void {
+  poll(): void {
     const slots = this.#slots, isOwn = this.#isOwn, { version, ownGroup } = slots;
     if (version === this.#version) return;
     this.#version = version;

@@ -8,7 +8,7 @@ const SELECT = COMMANDS.get("select");
 const SWAPDB = COMMANDS.get("swapdb");
 
 /** Tracks the database in which each queued command will run. */
-export class DatabaseWalk {
+export class DatabaseTracker {
   #number: number;
   readonly #table: Uint8Array;
 
