@@ -4,7 +4,7 @@ import { writeAll } from "../../../src/cli/client/socket.ts";
 import { openSocket } from "./load_connection.ts";
 
 const READ_BYTES = 64 * 1024;
-const SECONDS_MAX = 30;
+const TIMEOUT_MS = 30_000;
 const encoder = new TextEncoder();
 
 /** Counts the bytes received, without parsing them. */
@@ -23,24 +23,34 @@ export class Listeners {
     void this.#read(socket, buffer);
   }
 
-  /** Resolves once `bytes` have been received in total. Throws if that takes too long. */
-  async received(bytes: number): Promise<void> {
-    const giveUpMs = performance.now() + SECONDS_MAX * 1000;
-    while (this.receivedBytes < bytes) {
-      if (performance.now() > giveUpMs) throw new Error("subscribers miss messages");
+  /** Resolves once `bytes` have been received in total. Throws after `timeoutMs`. */
+  async received(bytes: number, timeoutMs: number = TIMEOUT_MS): Promise<void> {
+    if (this.receivedBytes >= bytes) return;
+    let isLate = false;
+    const timer = setTimeout(() => {
+      isLate = true;
+      this.#wake();
+    }, timeoutMs);
+    while (this.receivedBytes < bytes && !isLate) {
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
     }
+    clearTimeout(timer);
+    if (this.receivedBytes < bytes) throw new Error("subscribers miss messages");
   }
 
   close(): void {
     for (const socket of this.#sockets) socket.close();
   }
 
+  #wake(): void {
+    for (const resolve of this.#waiting.splice(0)) resolve();
+  }
+
   async #read(socket: Socket, buffer: Uint8Array): Promise<void> {
     try {
       for (let bytes = await socket.read(buffer); bytes > 0; bytes = await socket.read(buffer)) {
         this.receivedBytes += bytes;
-        for (const resolve of this.#waiting.splice(0)) resolve();
+        this.#wake();
       }
     } catch {
       // `close()` was called.

@@ -1,5 +1,6 @@
 // The load benchmark's statistics and parsers, without a server.
 import assert from "node:assert/strict";
+import { Listeners } from "../../../bench/peers/load/listeners.ts";
 import { groupChart } from "../../../bench/peers/report/chart.ts";
 import type { Report } from "../../../bench/peers/report/report.ts";
 import { BARS, boundText, judge } from "../../../bench/peers/report/bars.ts";
@@ -366,4 +367,8 @@ Deno.test("groupChart() draws each workload and server to scale, in both schemes
     assert.ok(light.includes(text), text);
   }
   assert.equal(groupChart(report, "memory", "light"), null);
+});
+
+Deno.test("Listeners.received() times out although no message arrives", async () => {
+  await assert.rejects(new Listeners().received(1, 1), /miss messages/);
 });
