@@ -1,4 +1,9 @@
-// All limits that are not flags, each with its reason.
+// The limits and tuning constants that are shared between files or visible to users, each with its
+// reason. Flags are in `config/flags.ts`, and a file's private limits are at its top.
+//
+// The file is long because it is one flat list without logic, so that any folder can import it.
+
+// ---- commands and eviction ----------------------------------------------------------------------
 
 /**
  * MGET, EXISTS and DEL are atomic up to this many keys. More would tie up all shards for
@@ -62,6 +67,8 @@ export const WORD_PADDING_BYTES = 8;
 
 /** The longest value that SET IFEQ compares, which holds the lock for about 0.3 ms. */
 export const COMPARE_BYTES_MAX = 262_144;
+
+// ---- connections --------------------------------------------------------------------------------
 
 /** A connection's first read buffer. It is small, so that 10,000 idle connections are cheap. */
 export const READ_BUFFER_BYTES_START = 1016;
@@ -164,6 +171,9 @@ export const LINGERING_SOCKETS_MAX = 256;
 export const LINGER_READ_BYTES = 16_384;
 /** The pause after `accept()` has failed for lack of descriptors. */
 export const ACCEPT_PAUSE_MS = 100;
+
+// ---- expiry -------------------------------------------------------------------------------------
+
 /** The longest and the shortest interval between a worker's checks for expired keys. */
 export const EXPIRY_POLL_MS = 100;
 export const EXPIRY_POLL_MS_MIN = 10;
@@ -202,6 +212,8 @@ export const FORECAST_TURN_MS = 1;
 export const FORECAST_PARTS = 8;
 export const FORECAST_ENTRIES_PER_PART = 32;
 
+// ---- errors and waits ---------------------------------------------------------------------------
+
 /**
  * The error codes that a worker counts separately, and their length, as in Redis. Scripts can
  * invent any number.
@@ -213,6 +225,8 @@ export const ERROR_CODE_BYTES_MAX = 32;
  * How much longer WAIT and WAITAOF wait for a half-closed client, which may or may not still read.
  */
 export const HALF_CLOSED_WAIT_MS = 1000;
+
+// ---- HTTP, WebSocket and TLS --------------------------------------------------------------------
 
 /** The largest JSON body or WebSocket message. Parsing 16 MiB blocks the worker for 0.1 s. */
 export const HTTP_JSON_BYTES_MAX = 16_777_216;
@@ -305,6 +319,8 @@ export const TCP_STOP_WAIT_MS = 2_000;
 /** The longest key or value in the text dialect `hld`, as in the system that it imitates. */
 export const HLD_TEXT_BYTES_MAX = 256;
 
+// ---- the ring, and messages between threads -----------------------------------------------------
+
 /** Ring space that a worker reserves at a time: one shared update per thousand small writes. */
 export const RECORDER_CREDIT_BYTES = 262_144;
 /**
@@ -342,6 +358,9 @@ export const CHANNEL_NAMES_BYTES_MAX = 67_108_864;
  * pattern and protocol.
  */
 export const DELIVERY_BYTES_MAX = 268_435_456;
+
+// ---- the WAL and snapshots ----------------------------------------------------------------------
+
 /** A frame's payload, except for a single longer record. A torn write loses no more than this. */
 export const FRAME_PAYLOAD_BYTES_MAX = 1_048_576;
 /** A WAL segment is closed at this size. */
@@ -410,6 +429,9 @@ export const LOAD_GROUP = 64;
 export const EFFECT_LINE_BYTES_MAX = 524_288_000;
 /** The effects of one record that is read from text, which are buffered in memory. */
 export const TEXT_GROUP_BYTES_MAX = 1_073_741_824;
+
+// ---- telemetry ----------------------------------------------------------------------------------
+
 /** One-second samples in the history: 15 minutes. */
 export const HISTORY_SAMPLES = 900;
 export const HISTORY_SAMPLE_MS = 1000;
@@ -436,8 +458,12 @@ export const CENSUS_ENTRIES_PER_SAMPLE = 512;
 export const CENSUS_ENTRIES_PER_STEP = 32;
 /** Namespaces of the estimate that are remembered from one second to the next. */
 export const CENSUS_NAMESPACES_MAX = 512;
-/** Shared memory for the estimates: NAMESPACES_REPORTED_MAX names, mostly short, with their numbers. */
+/**
+ * Shared memory for the estimates: NAMESPACES_REPORTED_MAX names, mostly short, with their numbers.
+ */
 export const SHARED_CENSUS_BYTES = 32_760;
+
+// ---- scheduling, I/O and diagnostics ------------------------------------------------------------
 
 /** Any command with at least this many arguments is timed individually. */
 export const ARGUMENTS_TIMED_ALONE = 65;
@@ -504,6 +530,9 @@ export const GATHER_LEARN = 0.25;
  * because a round trip to the WAL thread takes 0.1 ms. Slower syncs overlap with serving clients.
  */
 export const IN_PLACE_SYNC_MS_MAX = 0.5;
+
+// ---- what clients and commands may allocate -----------------------------------------------------
+
 /**
  * The bytes that a client may queue in MULTI. A worker's clients together may queue this much, or a
  * share of `maxmemory`.
@@ -533,6 +562,13 @@ export const SOURCE_KEYS_MAX = 262_144;
  */
 export const REPEATED_MEMBERS_MAX = 20_000_000;
 export const REPEATED_BYTES_MAX = 2 ** 32;
+/** The most that SORT copies: of the elements, and separately of the values of BY and of GET. */
+export const SORTED_BYTES_MAX = 2 ** 30 - 1;
+/**
+ * BY and GET can repeat a value any number of times. They may copy `maxmemory`, or this much if
+ * that is more.
+ */
+export const SORTED_VALUES_BYTES_MIN = 268_435_456;
 /** The part of an argument that an error quotes. */
 export const QUOTED_ARGUMENT_BYTES_MAX = 1024;
 /**
@@ -605,7 +641,9 @@ export const LEASE_KEPT_MS = 600_000;
 /** The interval at which a worker removes old leases, while any exist. */
 export const LEASE_CLEANING_MS = 60_000;
 
-// Cluster timing. The order of the first three limits prevents two primaries from answering at
+// ---- cluster ------------------------------------------------------------------------------------
+
+// The order of the first three limits prevents two primaries from answering at
 // once: a lease ends well before any replica may claim, even if one clock runs 10 % faster.
 
 /**
@@ -720,13 +758,6 @@ export const SUSPECT_MS = 1500;
 export const DEAD_MS = 5000;
 /** A node is forgotten after this long without a heartbeat, since each restart has a new ID. */
 export const FORGET_MS = 600_000;
-/** The most that SORT copies: of the elements, and separately of the values of BY and of GET. */
-export const SORTED_BYTES_MAX = 2 ** 30 - 1;
-/**
- * BY and GET can repeat a value any number of times. They may copy `maxmemory`, or this much if
- * that is more.
- */
-export const SORTED_VALUES_BYTES_MIN = 268_435_456;
 
 // ---- JSON and search ----------------------------------------------------------------------------
 

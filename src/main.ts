@@ -1,6 +1,8 @@
 // The main thread's entry point: reads the configuration, claims the ports, allocates shared
 // memory, starts the threads, and handles signals and exit codes. It takes no shard lock, and never
 // blocks once the server runs.
+//
+// The file is long because it is the whole startup sequence, in order.
 
 import { resolve } from "node:path";
 import { readPasswordFile } from "./cli/password_file.ts";

@@ -1,5 +1,7 @@
 // A worker thread's entry point: builds the store, engine and servers on the shared memory, and
 // serves until it is stopped. Uncaught errors go to the main thread, which ends the process.
+//
+// The file is long because it is the one place that wires all of a worker's parts together.
 import { Bus } from "./process/bus.ts";
 import { readUserFile, writeUserFile } from "./cli/user_file.ts";
 import { Clock } from "./clock.ts";

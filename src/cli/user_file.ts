@@ -31,7 +31,9 @@ function invisibleCharacterError(text: string): string | null {
   for (let i = 0; i < lines.length; i++) {
     const [, name, ...rules] = lines[i].trim().split(/\s+/);
     const passwords = rules.filter((rule) => rule[0] === ">");
-    const problem = passwords.length === 0 ? null : invisibleTextError([name, ...passwords].join(" "));
+    const problem = passwords.length === 0
+      ? null
+      : invisibleTextError([name, ...passwords].join(" "));
     if (problem !== null) return `line ${i + 1} ${problem}`;
   }
   return null;

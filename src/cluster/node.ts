@@ -3,6 +3,9 @@
 //
 // The cluster thread must never block for long, or the lease expires, so another thread scans the
 // store for snapshots. A loading node serves nobody and may block.
+//
+// The file is long because every action of the state machine and every timer changes the same role,
+// lease and ring state.
 import { fromWallMs, toWallMs } from "../clock.ts";
 import { DOWN_MS, HEARTBEAT_MS, LEASE_MS, NODE_TICK_MS, RELOAD_MS, SUSPECT_MS } from "../limits.ts";
 import * as states from "../process/shared_cluster_state.ts";

@@ -3,7 +3,7 @@ import { type Flag, type FlagName, FLAGS } from "./flags.ts";
 import { type FileParameter, impliedSettings, meaningOf, nearestValue } from "./redis_file.ts";
 import { hasOnlyPathEscapes, QUOTED_VALUE, splitWords, unquote } from "./quoted_words.ts";
 import { flagNamed } from "./setting_names.ts";
-import { invisibleTextError, invisibleCharacter, quoted } from "./typed_text.ts";
+import { invisibleCharacter, invisibleTextError, quoted } from "./typed_text.ts";
 
 /** A setting's text and its line number, counted from 1. */
 interface FileSetting {

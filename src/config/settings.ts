@@ -1,4 +1,6 @@
 // Run-time settings and process-wide counters, in one buffer that all threads share.
+//
+// The file is long because every accessor depends on the one layout below.
 
 import { type Config } from "./config.ts";
 import {

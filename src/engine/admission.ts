@@ -1,6 +1,8 @@
 // Decides whether a command may run. Every entry path calls `admit()`, so the checks and their
 // order are the same for all: arity, authentication, permissions, server state, limits, slot, role,
 // memory, and space in the WAL. It takes no write lock and runs nothing.
+//
+// The file is long because the order of all checks should be readable in one place.
 import { defaultLevel } from "../commands/cluster/consistency_choice.ts";
 import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";

@@ -2,6 +2,8 @@
 //
 // A read without a lock may see torn data. The engine then discards the reply and runs the handler
 // again.
+//
+// The file is long because every method works on the record that was found last.
 import { OUT_OF_MEMORY, VALUE_CORRUPT, WRONG_TYPE } from "../protocol/error_replies.ts";
 import { INTEGER_BYTES_MAX, parseInteger } from "../bytes/number_format.ts";
 import { joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";

@@ -1,5 +1,7 @@
 // Read and write access to sets (`c.members`). `commit()` logs all changes of one command together.
 // Commands that read several sets use `sources()`.
+//
+// The file is long because all changes share the open set and the pending WAL effects.
 import { LONG_READ_ELEMENTS } from "../limits.ts";
 import { INTEGER_BYTES_MAX, parseBigInteger } from "../bytes/number_format.ts";
 import type { RestoredMembers } from "../rdb/set.ts";

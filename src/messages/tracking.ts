@@ -7,6 +7,9 @@
 //
 // The invalidation for a client's own change does not travel between workers. It is sent with the
 // reply, or the client could read the old value from its cache.
+//
+// The file is long because reads, changes and delivery share the worker's receivers and their
+// queues.
 import type { Settings } from "../config/settings.ts";
 import { TRACKED_KEYS_PER_ROUND, TRACKED_READS_PER_CHECK } from "../limits.ts";
 import type { Bus } from "../process/bus.ts";

@@ -4,6 +4,8 @@
 // Effects are absolute, so applying one twice, or onto a newer state, gives the same result. A
 // partial effect on a missing key is skipped and counted, because a later effect deletes or
 // replaces that key. String puts are applied in small batches, so that their cache misses overlap.
+//
+// The file is long because it has a case for each kind of effect.
 import { BY_RECENCY } from "../config/eviction_policies.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
 import { LOAD_GROUP, WORD_PADDING_BYTES } from "../limits.ts";

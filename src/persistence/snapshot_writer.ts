@@ -5,6 +5,9 @@
 // the WAL from the sequence at which the scan began corrects that, because effects are absolute.
 // The cursor is SCAN's, so a key that exists throughout is seen at least once, even if the index is
 // resized.
+//
+// The file is long because each form of value is copied in its own way, into the same frame and
+// under the same lock.
 import { mappedBytes } from "../bytes/mapped_bytes.ts";
 import { SNAPSHOT_CHAINS_PER_HOLD, SNAPSHOT_FRAME_BYTES, WORD_PADDING_BYTES } from "../limits.ts";
 import type { Disk, DiskFile } from "../wal/disk/disk_interface.ts";

@@ -1,5 +1,8 @@
 // The Lua interpreter that compiles and runs scripts. Scripts are sandboxed, limited in memory and
 // time, and get the same results and errors as in Redis. Their commands run through a ScriptHost.
+//
+// The file is long because compiling, running and the time limit all work on one Lua stack with a
+// fixed layout.
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { SCRIPT_MEMORY_BYTES_KEPT_MAX } from "../limits.ts";

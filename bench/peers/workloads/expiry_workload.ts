@@ -1,5 +1,6 @@
 // Expiry workloads: read latency while a million keys expire at once, and the memory cost of a TTL.
-import { openKeyCount } from "../load/key_count.ts";
+import { Connection } from "../../../src/cli/client/connection.ts";
+import { openTcp } from "../../../src/cli/client/socket.ts";
 import { type KeyRange, loadKeys } from "../load/key_loader.ts";
 import {
   generateLoad,
@@ -137,16 +138,14 @@ function othersOf({ sizes }: Bench): KeyRange {
  * the baseline includes the polling load.
  */
 async function untilGone(server: RunningServer, keys: number, atMs: number): Promise<number> {
-  const count = await openKeyCount(server.port);
-  try {
-    while (await count.ask() > keys || Date.now() < atMs) {
-      if (Date.now() - atMs > GONE_MS_MAX) throw new Error("expired keys stay for a minute");
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    }
-    return Date.now() - atMs;
-  } finally {
-    count.close();
+  const open = () => openTcp({ hostname: "127.0.0.1", port: server.port });
+  using connection = new Connection({ name: `port ${server.port}`, login: null, open });
+  await connection.open();
+  while (await connection.ask(["DBSIZE"]) as number > keys || Date.now() < atMs) {
+    if (Date.now() - atMs > GONE_MS_MAX) throw new Error("expired keys stay for a minute");
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
+  return Date.now() - atMs;
 }
 
 async function measureMemory(

@@ -1,4 +1,6 @@
 // CLUSTER and its subcommands, READONLY, READWRITE and ASKING.
+//
+// The file is long because it is one table, with a definition for each subcommand.
 import { slotOf } from "../../bytes/slots.ts";
 import type { GroupFacts } from "../../process/shared_cluster_state.ts";
 import type { CommandContext } from "../context/context.ts";

@@ -1,8 +1,12 @@
 // CONFIG and its subcommands, which use Redis's parameter names.
+import { sha256Hex } from "../../bytes/digest.ts";
 import { CACHE_RULES_BYTES_MAX } from "../../config/cache_rules.ts";
+import { isPassword } from "../../config/flags.ts";
+import type { Parameter } from "../../config/parameter_kinds.ts";
 import { failed, setParameters, withRedisParameters } from "../../config/parameters.ts";
 import { MAXMEMORY_WHILE_LOADING, NO_CONFIG_FILE, SYNTAX } from "../../protocol/error_replies.ts";
 import { ProcessState } from "../../config/settings.ts";
+import { DEFAULT_USER } from "../../users/users.ts";
 import {
   type Command,
   defineCommand,
@@ -13,7 +17,12 @@ import {
 import type { CommandContext } from "../context/context.ts";
 import { globMatches, PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import { replyAfterUsersChange } from "./acl_commands.ts";
-import { PASSWORD_PARAMETER, passwordParameter } from "./password_parameter.ts";
+
+const PASSWORD_PARAMETER = "requirepass";
+
+const NOT_PERSISTED_WARNING =
+  "the password was changed by CONFIG SET, which lasts until the next restart: put it in " +
+  "--requirepass-file or MAYFLY_REQUIREPASS, or run ACL SAVE or CONFIG REWRITE";
 
 const SECRET_PARAMETERS = [
   "REQUIREPASS",
@@ -64,9 +73,9 @@ function set(c: CommandContext): void {
   const pairs: [string, string][] = [];
   for (let i = 2; i < c.argCount; i += 2) pairs.push([c.argText(i), c.argText(i + 1)]);
   // The password is set last, because it could not be restored if a later pair were rejected.
-  const isPassword = ([name]: [string, string]) => name.toLowerCase() === PASSWORD_PARAMETER;
-  const setsPassword = pairs.some(isPassword);
-  if (setsPassword) pairs.sort((a, b) => Number(isPassword(a)) - Number(isPassword(b)));
+  const isPasswordPair = ([name]: [string, string]) => name.toLowerCase() === PASSWORD_PARAMETER;
+  const setsPassword = pairs.some(isPasswordPair);
+  if (setsPassword) pairs.sort((a, b) => Number(isPasswordPair(a)) - Number(isPasswordPair(b)));
   const { parameters, settings } = c.services;
   // The store has no limit while loading, because the data may exceed maxmemory until the end.
   const isLoading = settings.state === ProcessState.STARTING;
@@ -90,6 +99,30 @@ function set(c: CommandContext): void {
   // EXEC cannot wait, so other workers apply the new password a few milliseconds later.
   void c.services.bus.ask("users-changed", c.session.id).catch(() => {});
   c.reply.ok();
+}
+
+/**
+ * Returns `requirepass`, which changes the default user's password as ACL SETUSER does. An empty
+ * value removes the password, as in Redis. CONFIG GET hides it.
+ */
+function passwordParameter({ services }: CommandContext): Parameter {
+  return {
+    name: PASSWORD_PARAMETER,
+    isFree: true,
+    get: () => "",
+    set: (text) => {
+      if (text !== "" && (!isPassword(text) || text.includes("\ufffd"))) {
+        return "the password must be 1 to 512 characters of UTF-8 on one line";
+      }
+      const hash = sha256Hex(new TextEncoder().encode(text));
+      const problem = services.users.set(
+        DEFAULT_USER,
+        text === "" ? ["nopass"] : ["resetpass", `#${hash}`],
+      );
+      if (problem === null) services.log("warning", NOT_PERSISTED_WARNING);
+      return problem;
+    },
+  };
 }
 
 /**

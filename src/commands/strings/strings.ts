@@ -1,4 +1,6 @@
 // GET, SET and the other commands that read or write whole strings.
+//
+// The file is long because half of it is the definitions, which stay next to their handlers.
 import { EX, PX, type TimeForm } from "../moments.ts";
 import { STRING_TOO_LONG, SYNTAX, wrongArity } from "../../protocol/error_replies.ts";
 import { TYPE_STRING } from "../../store/store.ts";

@@ -1,5 +1,7 @@
 // The encoder for effects. It writes MessagePack directly into a buffer, without an object per
 // effect.
+//
+// The file is long because it has a method for each kind of effect and element.
 import { toWallMs } from "../../clock.ts";
 import type { EffectDeadlines, KeyBytes } from "../effects.ts";
 import {
