@@ -316,7 +316,7 @@ export const HTTP_STOP_MS_MAX = 2_000;
  */
 export const TCP_STOP_WAIT_MS = 2_000;
 
-/** The longest key or value in the text dialect `hld`, as in the system that it imitates. */
+/** The longest key or value in the text dialect `hld`. */
 export const HLD_TEXT_BYTES_MAX = 256;
 
 // ---- the ring, and messages between threads -----------------------------------------------------

@@ -45,6 +45,8 @@ const TITLES: Readonly<Record<typeof GROUPS[number], string>> = {
   server: "Server",
   cluster: "Cluster",
 };
+/** The other groups would only repeat Redis's documentation. */
+const DESCRIBED_GROUPS: readonly string[] = ["json", "search", "server"];
 /** Matches the `since` of commands that Redis does not have. */
 const OWN_VERSION = /^0\./;
 
@@ -59,7 +61,10 @@ export function commandTables(): string {
   const lines: string[] = [];
   for (const group of GROUPS) {
     lines.push("", `### ${TITLES[group]}`, "");
-    if (group !== "cluster") lines.push("| command | arguments | description |", "|---|---|---|");
+    const isDescribed = DESCRIBED_GROUPS.includes(group);
+    const line = (row: Command) => tableRow(row, isDescribed);
+    if (isDescribed) lines.push("| command | arguments | description |", "|---|---|---|");
+    else if (group !== "cluster") lines.push("| command | arguments |", "|---|---|");
     const rows = COMMANDS.topLevel.filter(({ definition }) => definition.group === group);
     for (const row of rows.sort((a, b) => a.name < b.name ? -1 : 1)) {
       const subcommands = listedSubcommands(row);
@@ -77,13 +82,12 @@ export function commandTables(): string {
   return lines.slice(1).join("\n");
 }
 
-function line(row: Command): string {
+function tableRow(row: Command, isDescribed: boolean): string {
   const name = row.name.replace("|", " ").toUpperCase();
   const own = OWN_VERSION.test(row.definition.since) ? " (not in Redis)" : "";
   const syntax = SHORT_SYNTAX[row.name] ?? syntaxOf(parseSyntax(row.definition.syntax ?? ""));
-  return `| ${code(name)}${own} | ${syntax === "" ? "" : code(syntax)} | ${
-    escaped(row.definition.summary)
-  } |`;
+  const description = isDescribed ? ` ${escaped(row.definition.summary)} |` : "";
+  return `| ${code(name)}${own} | ${syntax === "" ? "" : code(syntax)} |${description}`;
 }
 
 /** `key value [NX | XX] [EX seconds | PX milliseconds]`: the notation of Redis's documentation. */
