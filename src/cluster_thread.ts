@@ -32,7 +32,7 @@ import { StoreParts } from "./persistence/ring_parts.ts";
 import { hostAndPort, SharedClusterState } from "./process/shared_cluster_state.ts";
 import { NODE_TOPIC, NodeInboxes } from "./process/node_inboxes.ts";
 import { captureConsole } from "./process/logger.ts";
-import { tellFailures } from "./process/thread_failure.ts";
+import { reportFailures } from "./process/thread_failure.ts";
 import type {
   LogThreadStart,
   MessageFromLog,
@@ -67,7 +67,7 @@ const serverLog = (level: "info" | "warning" | "error", text: string) =>
   scope.postMessage({ type: "log", level, text });
 captureConsole((text) => serverLog("warning", text));
 const errors = new NatsErrorLog((text) => serverLog("warning", text));
-tellFailures((error) => fail(error, false), (error) => {
+reportFailures((error) => fail(error, false), (error) => {
   // The NATS client removes its listeners from a socket that can still fail. It reconnects anyway.
   const isOfSocket = error instanceof Error &&
     ("syscall" in error || error.message.startsWith("received fatal alert"));
@@ -139,7 +139,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
   const settings = new Settings(start.settingsMemory), ring = new Ring(start.ringMemory);
   const bus = new ClusterBus(connection, name, group, errors);
   const inboxes = createInboxes(start, connection), users = new SharedUsers(start.usersMemory!);
-  const tellUsersChanged = (disconnects: boolean) => {
+  const notifyUsersChanged = (disconnects: boolean) => {
     for (let worker = 0; worker < config.workerCount; worker++) {
       const message = Uint8Array.of(disconnects ? 1 : 0);
       void inboxes.send(worker, NODE_TOPIC.usersChanged, message, RESIGN_MS_MAX);
@@ -177,7 +177,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     clock: new Clock(memory.clock),
     clusterState,
     users: { read: () => users.read().text, change: (edit) => void users.change(edit) },
-    onUsersChanged: () => tellUsersChanged(false),
+    onUsersChanged: () => notifyUsersChanged(false),
     onUsersLoaded: (names) => {
       if (names.length === 0) return;
       serverLog(
@@ -185,7 +185,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
         `the shard group's runtime changes override these users: ${names.join(", ")}`,
       );
       // These clients were admitted under the configured users.
-      tellUsersChanged(true);
+      notifyUsersChanged(true);
     },
     evictFor: (bytes) => {
       const message = new Uint8Array(new Float64Array([bytes]).buffer);

@@ -55,7 +55,7 @@ import { captureConsole, Logger, singleLine } from "./process/logger.ts";
 import { maxmemoryCeiling, type Reservation, reservationError } from "./config/reservation.ts";
 import { createMessagesMemory } from "./messages/messages_memory.ts";
 import { createMetricsMemory } from "./telemetry/metrics.ts";
-import { ClientFiles, findClientPlaces, hasFilesForThread } from "./process/open_files.ts";
+import { ClientFiles, findClientCapacity, hasFilesForThread } from "./process/open_files.ts";
 import type { ClientPlaces, StartMessage } from "./process/worker_messages.ts";
 import { createSettingsMemory, Settings } from "./config/settings.ts";
 import { createIndexMemory } from "./search/memory/index_memory.ts";
@@ -309,7 +309,7 @@ function limitClients(
   settings: Settings,
   logger: Logger,
 ): { places: ClientPlaces; look: () => void } {
-  const places = findClientPlaces(config, config.clientsMax);
+  const places = findClientCapacity(config, config.clientsMax);
   const warnOfFiles = (filesMax: number, wanted: number) =>
     logger.warning(
       `--max-clients is ${settings.clientsMax} instead of ${wanted}: this process can open only ` +

@@ -6,7 +6,7 @@ import { Clock } from "./clock.ts";
 import { Settings } from "./config/settings.ts";
 import { SPARE_FILES } from "./limits.ts";
 import { WalCompactor } from "./persistence/wal_compactor.ts";
-import { tellFailures } from "./process/thread_failure.ts";
+import { reportFailures } from "./process/thread_failure.ts";
 import type {
   LogThreadStart,
   MessageFromLog,
@@ -17,10 +17,10 @@ import { DirectoryDisk } from "./wal/disk/disk.ts";
 import { diskSpaceOf } from "./wal/disk/disk_space.ts";
 import { Ring } from "./wal/ring.ts";
 
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** After this many checks without a write, it checks less often. */
-const BUSY_LOOKS = 50;
-const QUIET_LOOK_MS = 500;
+const POLLS_UNTIL_IDLE = 50;
+const IDLE_POLL_MS = 500;
 const LOG_WAIT_MS = 30_000;
 /** A snapshot sleeps briefly after each slice of work, to leave CPU for other threads. */
 const WORK_MS = 2;
@@ -33,7 +33,7 @@ interface WorkerScope {
 const scope = self as unknown as WorkerScope;
 let compactor: WalCompactor | null = null;
 
-tellFailures((error) => scope.postMessage({ type: "failed", error, environment: false }));
+reportFailures((error) => scope.postMessage({ type: "failed", error, environment: false }));
 
 scope.onmessage = ({ data }) => {
   if (data.type === "start") {
@@ -61,13 +61,13 @@ function start({ config, ringMemory, storeMemory, settingsMemory, serverId }: Lo
     pause: pauses(),
     log: (level, text) => scope.postMessage({ type: "log", level, text }),
   });
-  let tail = ring.tail, quietLooks = 0;
-  setTimeout(function look(): void {
+  let tail = ring.tail, idlePolls = 0;
+  setTimeout(function poll(): void {
     compactor.check();
-    quietLooks = ring.tail === tail && !ring.isFailed ? quietLooks + 1 : 0;
+    idlePolls = ring.tail === tail && !ring.isFailed ? idlePolls + 1 : 0;
     tail = ring.tail;
-    setTimeout(look, quietLooks < BUSY_LOOKS ? LOOK_MS : QUIET_LOOK_MS);
-  }, LOOK_MS);
+    setTimeout(poll, idlePolls < POLLS_UNTIL_IDLE ? POLL_MS : IDLE_POLL_MS);
+  }, POLL_MS);
   return compactor;
 }
 

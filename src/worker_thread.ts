@@ -60,7 +60,7 @@ import {
   Store,
   type StoreMemory,
 } from "./store/store.ts";
-import { failureText, tellFailures } from "./process/thread_failure.ts";
+import { failureText, reportFailures } from "./process/thread_failure.ts";
 import { Ticker } from "./process/ticker.ts";
 import type {
   MessageFromWorker,
@@ -87,7 +87,7 @@ let importFile: ((path: string) => Promise<void>) | null = null;
 let stop: (() => Promise<void>) | null = null;
 let starting: Promise<void> | null = null;
 
-tellFailures((error) => scope.postMessage({ type: "failed", error, environment: false }));
+reportFailures((error) => scope.postMessage({ type: "failed", error, environment: false }));
 
 scope.onmessage = ({ data: message }) => {
   if (message.type === "start") {
@@ -158,7 +158,7 @@ async function start(message: StartMessage): Promise<void> {
   if (refused !== null) return refuse(refused);
   const tls = await createTlsPorts(config, workerIndex, settings, tcp, http, parts.logger);
   const opened = tls?.open() ?? Promise.resolve();
-  const endChores = startChores(parts, services, log, nodes, engine, sweeper);
+  const endChores = startPeriodicTasks(parts, services, log, nodes, engine, sweeper);
   stop = async () => {
     tls?.close();
     // Keep the bus open, because other workers may still wait for this one's answers.
@@ -437,7 +437,7 @@ function createServers(
  * Starts the periodic tasks: heartbeat, expiry, background eviction and sampling. Returns a
  * function that stops them.
  */
-function startChores(
+function startPeriodicTasks(
   { settings, store, clock, metrics, allMetrics, reportAlive }: Parts,
   services: Services,
   { inPlace, lease }: Log,

@@ -32,7 +32,7 @@ export class ClientAccess {
     clusterState.role = NODE_REPLICA;
     ring.setFailed(READ_ONLY);
     clusterState.logState = LOG_OK;
-    clusterState.tellProgress();
+    clusterState.notifyProgress();
   }
 
   /** Commands get -LOADING until `serve()`. */
@@ -68,7 +68,7 @@ export class ClientAccess {
       clusterState.logState = state;
       ring.setFailed(`${state === LOG_FULL ? "MISCONF" : "CLUSTERDOWN"} ${problem}`);
     }
-    clusterState.tellProgress();
+    clusterState.notifyProgress();
   }
 
   /** While the log is nearly full: rejects deletions too if it has no space left for them. */

@@ -227,7 +227,7 @@ export class Node implements StateActions {
     this.#committedAtMs = nowMs();
     clusterState.leaseEndsAtMs = this.member.leaseEndsAtMs;
     clusterState.expiryBoundMs = Math.min(this.#sender.leaseClockMs, this.slots.expiryHoldMs);
-    clusterState.tellProgress();
+    clusterState.notifyProgress();
     this.#onResigned?.();
     // The member has to finish with this batch before it takes the next.
     queueMicrotask(() => {

@@ -35,7 +35,7 @@ export const LAST_PART = 2;
 export const WITHDRAWN = 3;
 
 /** Waiters poll at this interval, which bounds the cost of a lost wake-up. */
-const SPACE_LOOK_MS = 100;
+const SPACE_POLL_MS = 100;
 /** Shorter ranges are copied byte by byte, which is cheaper than `set()`. */
 const COPY_BYTES_MIN = 48;
 
@@ -190,7 +190,7 @@ export class Inbox {
     const epoch = Atomics.load(words, SPACE_EPOCH);
     const isFree = Atomics.load(words, FREE_UNITS) >= this.#halfUnits;
     // Always await, so that `spaceFreed()` stores the promise before it is cleared below.
-    await (isFree ? null : Atomics.waitAsync(words, SPACE_EPOCH, epoch, SPACE_LOOK_MS).value);
+    await (isFree ? null : Atomics.waitAsync(words, SPACE_EPOCH, epoch, SPACE_POLL_MS).value);
     Atomics.sub(words, WAITERS, 1);
     this.#spaceFreed = null;
   }

@@ -4,7 +4,7 @@ import { type Inbox, LAST_PART, PART, WITHDRAWN } from "./inbox.ts";
 /** The length of a time slice. */
 const TURN_MS_MAX = 0.25;
 /** Messages dispatched between clock reads. */
-const MESSAGES_PER_LOOK = 32;
+const MESSAGES_PER_CLOCK_READ = 32;
 
 /** Receives `bytes[start..end]`, which are valid only during the call, and the sender's index. */
 export type MessageListener = (
@@ -41,7 +41,7 @@ export class InboxReader {
   /** Dispatches messages until `close()`. */
   async run(): Promise<void> {
     while (!this.#isClosed) {
-      if (this.#handOut()) await this.#yieldToEventLoop();
+      if (this.#dispatchSlice()) await this.#yieldToEventLoop();
       else await this.#inbox.filled();
     }
   }
@@ -52,10 +52,10 @@ export class InboxReader {
   }
 
   /** Dispatches for one time slice. Returns whether more messages may be waiting. */
-  #handOut(): boolean {
+  #dispatchSlice(): boolean {
     const untilMs = performance.now() + TURN_MS_MAX;
     do {
-      for (let i = 0; i < MESSAGES_PER_LOOK; i++) {
+      for (let i = 0; i < MESSAGES_PER_CLOCK_READ; i++) {
         if (this.#at === this.#end && !this.#take()) return false;
         this.#handOutOne();
       }

@@ -53,19 +53,19 @@ export class Logger {
 }
 
 /**
- * Creates a logger that posts records to the main thread. A record is dropped if `takePlace`
+ * Creates a logger that posts records to the main thread. A record is dropped if `reserveSlot`
  * (`Settings.reserveLogLine`) finds the queue full. The next record that is sent reports the count as
  * `droppedBefore`.
  */
 export function createWorkerLogger(
   source: string,
   lowestLevel: () => LogLevel,
-  takePlace: () => boolean,
+  reserveSlot: () => boolean,
   post: (message: { readonly type: "log"; readonly record: LogRecord }) => void,
 ): Logger {
   let dropped = 0;
   const emit = (record: LogRecord) => {
-    if (!takePlace()) {
+    if (!reserveSlot()) {
       dropped++;
       return;
     }

@@ -47,7 +47,7 @@ type FilesOf = Pick<
 >;
 
 /** Probes for `clientsMax` clients, before any thread starts. Tests replace `countFiles`. */
-export function findClientPlaces(
+export function findClientCapacity(
   config: FilesOf,
   clientsMax: number,
   countFiles = countSpareFiles,
@@ -95,12 +95,12 @@ export function clientsAllowed(
 ): number {
   if (clientsMax <= places.clientsMax) return clientsMax;
   if (places.filesMax !== null) return places.clientsMax;
-  const kept = keptBesideClients(places);
+  const kept = reservedFiles(places);
   const found = countFiles(clientsMax - connected + kept);
   return Math.min(clientsMax, Math.max(places.clientsMax, found - kept + connected));
 }
 
-function keptBesideClients({ httpMax, lingeringMax }: ClientPlaces): number {
+function reservedFiles({ httpMax, lingeringMax }: ClientPlaces): number {
   return DISK_FILES_KEPT + httpMax + lingeringMax;
 }
 
@@ -125,7 +125,7 @@ export class ClientFiles {
     const { clientsMax, connectedClients: connected } = this.#settings;
     if (clientsMax <= this.#clientsTried) return null;
     if (connected + CLIENTS_AHEAD / 2 < this.#clientsTried) return null;
-    const kept = keptBesideClients(this.#places);
+    const kept = reservedFiles(this.#places);
     const more = Math.min(CLIENTS_AHEAD, clientsMax - connected);
     const found = this.#countFiles(more + kept);
     if (found >= more + kept) {

@@ -288,7 +288,7 @@ export class SharedClusterState {
     return Atomics.load(this.#words, PROGRESS);
   }
 
-  tellProgress(): void {
+  notifyProgress(): void {
     Atomics.add(this.#words, PROGRESS, 1);
     Atomics.notify(this.#words, PROGRESS);
   }

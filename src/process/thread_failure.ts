@@ -5,17 +5,17 @@ export function failureText(error: unknown): string {
   return error instanceof Error ? error.stack ?? error.message : String(error);
 }
 
-/** Calls `tell` for each uncaught error of this thread, unless `handle` returns true for it. */
-export function tellFailures(
-  tell: (text: string) => void,
+/** Calls `report` for each uncaught error of this thread, unless `handle` returns true for it. */
+export function reportFailures(
+  report: (text: string) => void,
   handle: (error: unknown) => boolean = () => false,
 ): void {
   addEventListener("error", (event) => {
     event.preventDefault();
-    if (!handle(event.error)) tell(failureText(event.error));
+    if (!handle(event.error)) report(failureText(event.error));
   });
   addEventListener("unhandledrejection", (event) => {
     event.preventDefault();
-    if (!handle(event.reason)) tell(failureText(event.reason));
+    if (!handle(event.reason)) report(failureText(event.reason));
   });
 }

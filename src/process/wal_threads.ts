@@ -40,8 +40,8 @@ export interface LogThreadsOptions {
 /**
  * Loading progress is first reported after this long, and then at this interval without a terminal.
  */
-const TELL_AFTER_MS = 1000;
-const TELL_EVERY_MS = 5000;
+const REPORT_AFTER_MS = 1000;
+const REPORT_EVERY_MS = 5000;
 /** The time allowed for writing the ring to disk at shutdown. */
 const STOP_MS_MAX = 30_000;
 const SPAWN_RETRY_MS = 100;
@@ -55,7 +55,7 @@ export class LogThreads {
   #isSnapshotThreadStarting = false;
   /** Null while loading. */
   #serverId: Uint8Array | null = null;
-  #toldAtMs = 0;
+  #reportedAtMs = 0;
   #lastSnapshotId = 0;
   readonly #snapshots = new Map<number, (error: string | null) => void>();
   readonly #requests = new Map<number, (response: ClusterResponse) => void>();
@@ -185,7 +185,7 @@ export class LogThreads {
         );
         return;
       case "loading":
-        this.#tellProgress(message);
+        this.#reportProgress(message);
         return;
       case "loaded":
         if (this.#isShowing) this.#options.showProgress!("");
@@ -210,11 +210,11 @@ export class LogThreads {
     }
   }
 
-  #tellProgress(
+  #reportProgress(
     { doneBytes, allBytes, entries, tookMs }: Extract<MessageFromLog, { type: "loading" }>,
   ): void {
     const { showProgress, logger } = this.#options;
-    if (tookMs < TELL_AFTER_MS) return;
+    if (tookMs < REPORT_AFTER_MS) return;
     const percent = Math.floor((doneBytes / Math.max(1, allBytes)) * 100);
     const mbPerSecond = (doneBytes / 1e6 / (tookMs / 1000)).toFixed(0);
     const leftS = ((tookMs / Math.max(1, doneBytes)) * (allBytes - doneBytes) / 1000).toFixed(1);
@@ -224,8 +224,8 @@ export class LogThreads {
     if (showProgress !== null) {
       this.#isShowing = true;
       showProgress(line);
-    } else if (tookMs - this.#toldAtMs >= TELL_EVERY_MS || this.#toldAtMs === 0) {
-      this.#toldAtMs = tookMs;
+    } else if (tookMs - this.#reportedAtMs >= REPORT_EVERY_MS || this.#reportedAtMs === 0) {
+      this.#reportedAtMs = tookMs;
       logger.info(line);
     }
   }

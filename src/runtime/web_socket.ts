@@ -6,7 +6,7 @@ import { runtimeCore } from "./core.ts";
 type Opaque = Record<symbol, unknown>;
 
 /** Drops the connection. If Deno's internals differ, it stays open until the client closes it. */
-export function letGo(socket: WebSocket): void {
+export function forceClose(socket: WebSocket): void {
   const inner = socket as unknown as Opaque;
   const number = Object.getOwnPropertySymbols(inner)
     .find(({ description }) => description === "[[rid]]");

@@ -39,7 +39,7 @@ interface Waiter {
   abandon(): void;
 }
 
-type Asker = Pick<Session, "consistency">;
+type Requester = Pick<Session, "consistency">;
 
 /** In a cluster: the primary's lease and replication progress. */
 interface Lease {
@@ -63,7 +63,7 @@ export class ReplyGate implements ReplyHold {
   readonly #inPlace: LogInPlace | null;
   readonly #lease: Lease | null;
   /** The consistency level of sessions that have not chosen one. */
-  readonly #usualLevel: number;
+  readonly #defaultLevel: number;
   /** Resolves once the clients that were ready have been served. */
   readonly #endOfRound: () => Promise<void>;
   /** Returns the number of records that this worker has published to the ring. */
@@ -80,11 +80,11 @@ export class ReplyGate implements ReplyHold {
     published: () => number,
     inPlace: LogInPlace | null = null,
     lease: Lease | null = null,
-    usualLevel = CONSISTENCY_QUORUM,
+    defaultLevel = CONSISTENCY_QUORUM,
     endOfRound: (() => Promise<void>) | null = null,
   ) {
     this.#endOfRound = endOfRound ?? (() => new Promise((resolve) => setImmediate(resolve)));
-    this.#usualLevel = usualLevel;
+    this.#defaultLevel = defaultLevel;
     this.#lease = lease;
     this.#ring = ring;
     this.#inPlace = inPlace;
@@ -99,10 +99,10 @@ export class ReplyGate implements ReplyHold {
   }
 
   /** Returns the ring position that the replies since `begin()` wait for, null, or LOST. */
-  judge({ consistency }: Asker): number | null {
+  judge({ consistency }: Requester): number | null {
     const ring = this.#ring, lease = this.#lease;
     if (lease !== null) {
-      const cursor = this.#judgeInGroup(lease, consistency?.take() ?? this.#usualLevel);
+      const cursor = this.#judgeInGroup(lease, consistency?.take() ?? this.#defaultLevel);
       if (cursor !== null) lease.noteWaitingReply();
       return cursor;
     }

@@ -52,7 +52,7 @@ export interface StoreOptions extends StoreSizing {
 }
 
 /** Scripts, functions and search indexes. */
-const SHELF_COUNT = 3;
+const STRING_TABLE_COUNT = 3;
 /** Tables that stay empty still need their headers. */
 const EMPTY_TABLE_BYTES = 64;
 const EMPTY_PART_BYTES = 16_384;
@@ -62,7 +62,7 @@ export function storeReservationBytes(options: StoreOptions): number {
   const { shardCount, bankBytes, bankCount, reachBytes } = planStore(options);
   const tableBytes = options.isKeysOnly === true
     ? 0
-    : SHELF_COUNT * STRING_TABLE_BYTES + waitTableBytes(shardCount) + LEASE_TABLE_BYTES;
+    : STRING_TABLE_COUNT * STRING_TABLE_BYTES + waitTableBytes(shardCount) + LEASE_TABLE_BYTES;
   return bankCount * bankBytes + shardCount * shardBytes(reachBytes) + tableBytes;
 }
 

@@ -27,7 +27,7 @@ export class ForecastCounts {
     }
   }
 
-  told(): HorizonForecast[] {
+  byHorizon(): HorizonForecast[] {
     return HORIZONS_S.map((seconds, i) => ({
       horizon: HORIZON_NAMES[i],
       seconds,
@@ -59,6 +59,6 @@ export class SharedForecast {
     const counts = new ForecastCounts();
     counts.keys.set(this.#cells.subarray(0, HORIZONS_S.length));
     counts.bytes.set(this.#cells.subarray(HORIZONS_S.length));
-    return counts.told();
+    return counts.byHorizon();
   }
 }

@@ -16,7 +16,7 @@ const LATENCY_EVENTS = [
 ] as const;
 export type LatencyEvent = typeof LATENCY_EVENTS[number];
 
-export interface LatencyMoment {
+export interface LatencySpike {
   readonly atS: number;
   readonly ms: number;
 }
@@ -25,7 +25,7 @@ export interface LatencyMoment {
 export interface EventHistory {
   readonly event: LatencyEvent;
   readonly maxMs: number;
-  readonly moments: readonly LatencyMoment[];
+  readonly moments: readonly LatencySpike[];
 }
 
 /** Names the events to reset, in any case. Null resets none, and an empty list all. */
@@ -34,7 +34,7 @@ export interface LatencyQuestion {
 }
 
 export class LatencyEvents {
-  readonly #histories = new Map<LatencyEvent, { maxMs: number; moments: LatencyMoment[] }>();
+  readonly #histories = new Map<LatencyEvent, { maxMs: number; moments: LatencySpike[] }>();
 
   /** `thresholdMs` is a function, because CONFIG SET changes it. 0 disables recording. */
   constructor(readonly thresholdMs: () => number) {}
@@ -54,16 +54,16 @@ export class LatencyEvents {
   }
 
   answer({ resets }: LatencyQuestion): EventHistory[] {
-    const told = [...this.#histories].map(([event, each]) => ({
+    const histories = [...this.#histories].map(([event, each]) => ({
       event,
       maxMs: each.maxMs,
       moments: [...each.moments],
     }));
-    if (resets === null) return told;
+    if (resets === null) return histories;
     const names = resets.map((name) => name.toLowerCase());
-    const gone = told.filter(({ event }) => names.length === 0 || names.includes(event));
-    for (const { event } of gone) this.#histories.delete(event);
-    return gone;
+    const reset = histories.filter(({ event }) => names.length === 0 || names.includes(event));
+    for (const { event } of reset) this.#histories.delete(event);
+    return reset;
   }
 }
 

@@ -1,5 +1,5 @@
 // The texts of LATENCY GRAPH and LATENCY DOCTOR.
-import type { EventHistory, LatencyMoment } from "./latency_events.ts";
+import type { EventHistory, LatencySpike } from "./latency_events.ts";
 
 const COLUMNS = 80;
 const ROWS = 4;
@@ -33,7 +33,7 @@ export function latencyGraph({ event, maxMs, moments }: EventHistory, nowS: numb
 }
 
 function graphLines(
-  moments: readonly LatencyMoment[],
+  moments: readonly LatencySpike[],
   low: number,
   high: number,
   nowS: number,

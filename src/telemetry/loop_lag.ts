@@ -4,11 +4,11 @@ import type { Task } from "../process/ticker.ts";
 import { COUNTER } from "./metrics.ts";
 
 /** The maximum is taken over one second. */
-const LOOKS_PER_WINDOW = Math.round(1000 / TICK_MS);
+const TICKS_PER_WINDOW = Math.round(1000 / TICK_MS);
 
 /** The task that measures how late each tick is. `onLate` receives every measurement, in ms. */
 export function loopLagTask(counters: Float64Array, onLate: (ms: number) => void): Task {
-  let expectedMs = performance.now() + TICK_MS, looks = 0, worstMs = 0;
+  let expectedMs = performance.now() + TICK_MS, ticks = 0, worstMs = 0;
   return () => {
     const now = performance.now(), lateMs = Math.max(0, now - expectedMs);
     expectedMs = now + TICK_MS;
@@ -17,7 +17,7 @@ export function loopLagTask(counters: Float64Array, onLate: (ms: number) => void
     counters[COUNTER.loopLagSamples]++;
     // The maximum rises at once, and falls only at the end of a window.
     if (worstMs > counters[COUNTER.loopLagMsMaxNow]) counters[COUNTER.loopLagMsMaxNow] = worstMs;
-    if (++looks % LOOKS_PER_WINDOW === 0) {
+    if (++ticks % TICKS_PER_WINDOW === 0) {
       counters[COUNTER.loopLagMsMaxNow] = worstMs;
       worstMs = 0;
     }

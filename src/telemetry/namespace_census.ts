@@ -76,10 +76,10 @@ export class SharedCensus {
 
   write(sizes: readonly NamespaceSize[]): void {
     // Names with many escapes may not fit, so the smallest namespaces are dropped.
-    let told = sizes, bytes = encoder.encode(JSON.stringify(told));
+    let reported = sizes, bytes = encoder.encode(JSON.stringify(reported));
     while (bytes.length > SHARED_CENSUS_BYTES) {
-      told = told.slice(0, Math.floor(told.length / 2));
-      bytes = encoder.encode(JSON.stringify(told));
+      reported = reported.slice(0, Math.floor(reported.length / 2));
+      bytes = encoder.encode(JSON.stringify(reported));
     }
     writeSequenced(this.#words, SEQUENCE, () => {
       this.#words[LENGTH] = bytes.length;

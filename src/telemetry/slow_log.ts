@@ -72,9 +72,9 @@ export class SlowLog {
     const count = Math.min(this.entriesMax(), known.reduce((sum, group) => sum + group.count, 0));
     const entries: SlowEntry[] = [], wanted = Math.min(newest, count);
     for (let i = known.length - 1; entries.length < wanted; i--) {
-      const { firstNumber, count, argumentsOf, ...told } = known[i];
+      const { firstNumber, count, argumentsOf, ...shared } = known[i];
       for (let at = count - 1; at >= 0 && entries.length < wanted; at--) {
-        entries.push({ number: firstNumber + at, ...told, args: argumentsOf(at) });
+        entries.push({ number: firstNumber + at, ...shared, args: argumentsOf(at) });
       }
     }
     return { count, entries };

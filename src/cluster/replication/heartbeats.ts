@@ -136,7 +136,7 @@ export class Heartbeats {
       .map(({ last }) => isSameEpoch(last.epoch, epoch) ? last.sequence : 0);
     clusterState.everywhere = this.#progress.appliedByAll(sequences);
     clusterState.setReplicaCursors(sequences.map((sequence) => this.#progress.cursorAt(sequence)));
-    clusterState.tellProgress();
+    clusterState.notifyProgress();
   }
 
   // ---- topology ---------------------------------------------------------------------------------

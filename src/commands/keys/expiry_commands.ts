@@ -11,9 +11,9 @@ let running: Promise<ForecastCounts> | null = null;
 function forecast(c: CommandContext): void {
   running ??= countForecast(c.store, c.nowMs).finally(() => running = null);
   c.park(running.then((counts): Finish => (reply) => {
-    const told = counts.told();
-    reply.map(told.length);
-    for (const { horizon, keys, bytes } of told) {
+    const byHorizon = counts.byHorizon();
+    reply.map(byHorizon.length);
+    for (const { horizon, keys, bytes } of byHorizon) {
       reply.bulkText(horizon);
       reply.map(2);
       reply.bulkText("keys");

@@ -87,7 +87,7 @@ export async function scan({ url, session, tools }: RequestContext): Promise<Res
   await runner.run(session.select(database), [command], writer);
   const failed = writer.errorText;
   const page = failed === null && !session.isKilled ? takeJsonText(writer) : "";
-  writers.giveJson(writer);
+  writers.releaseJson(writer);
   if (session.isKilled) return problem("reply-too-large", REPLIES_TOO_LARGE);
   if (failed !== null) return commandProblem(failed);
   const [next, keys] = JSON.parse(page);

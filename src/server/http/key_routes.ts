@@ -81,7 +81,7 @@ export function getKey(c: RequestContext): Answer {
   // The reads of a batch are validated together, so both see one state. GET comes first, because it may wait.
   return andThen(runner.run(c.session, [["GET", key], ["PTTL", key]], writer), () => {
     const answer = readResponse(c, writer, isHead);
-    writers.giveRaw(writer);
+    writers.releaseRaw(writer);
     return answer;
   });
 }

@@ -22,7 +22,7 @@ export class ReplyWriters {
     return writer;
   }
 
-  giveJson(writer: JsonWriter): void {
+  releaseJson(writer: JsonWriter): void {
     writer.discard();
     if (this.#json.length < HTTP_WRITERS_KEPT_MAX) this.#json.push(writer);
     else this.#pool.release(writer.out.takeChunk());
@@ -34,7 +34,7 @@ export class ReplyWriters {
     return writer;
   }
 
-  giveRaw(writer: RawWriter): void {
+  releaseRaw(writer: RawWriter): void {
     writer.discard();
     if (this.#raw.length < HTTP_WRITERS_KEPT_MAX) this.#raw.push(writer);
     else this.#pool.release(writer.out.takeChunk());

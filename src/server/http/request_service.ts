@@ -66,7 +66,7 @@ export class RequestService {
   readonly #tools: HttpTools;
   readonly #guard: RequestGuard;
   /** The consistency level of requests that choose none. Null for those at which a replica answers too. */
-  readonly #usualLevel: number | null;
+  readonly #defaultLevel: number | null;
   #sockets: SocketClients | null = null;
   /** Requests that wait for their response. */
   #pending = 0;
@@ -80,7 +80,7 @@ export class RequestService {
     this.#options = options;
     this.#guard = new RequestGuard(config, services);
     const isStrict = services.cluster !== null && defaultLevel(config) > CONSISTENCY_QUORUM;
-    this.#usualLevel = isStrict ? defaultLevel(config) : null;
+    this.#defaultLevel = isStrict ? defaultLevel(config) : null;
     this.#tools = {
       services,
       engine,
@@ -148,7 +148,7 @@ export class RequestService {
     const levelName = this.#tools.services.cluster === null
       ? null
       : headerOf(request, "mayfly-consistency");
-    const level = levelName === null ? this.#usualLevel : levelNamed(levelName.trim());
+    const level = levelName === null ? this.#defaultLevel : levelNamed(levelName.trim());
     if (levelName !== null && level === null) {
       return problem("bad-request", `Mayfly-Consistency is ${LEVEL_NAMES}`);
     }

@@ -51,7 +51,7 @@ function mget(c: RequestContext): Answer {
     const commandOf = () => ["MGET", ...JSON.parse(text).keys];
     const waiting = runner.runPlain(c.session, text, writer, putPlainKeys, commandOf);
     if (waiting !== undefined) return andThen(waiting, () => jsonReply(c, writer, false));
-    writers.giveJson(writer);
+    writers.releaseJson(writer);
     return bulk().then((routes) => routes.mget(c, text));
   });
 }

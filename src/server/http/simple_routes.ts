@@ -55,7 +55,7 @@ export function get(c: RequestContext): Answer {
   const writer = writers.takeRaw();
   return andThen(runner.run(c.session, [["GET", key]], writer), () => {
     const response = valueResponse(c, key, writer);
-    writers.giveRaw(writer);
+    writers.releaseRaw(writer);
     return response;
   });
 }
@@ -120,14 +120,14 @@ function store(c: RequestContext, text: BodyText): Answer {
     if (
       entry === null || isLonger(entry.key, keyBytesMax) || isLonger(entry.value, valueBytesMax)
     ) {
-      writers.giveRaw(writer);
+      writers.releaseRaw(writer);
       return refusal?.status === 503 ? refusal : badRequest();
     }
     waiting = runner.run(c.session, [commandOf(entry)], writer);
   }
   return andThen(waiting, () => {
     const error = writer.errorText;
-    writers.giveRaw(writer);
+    writers.releaseRaw(writer);
     // The client's arguments cause ERR: a key or value that is too long, or a TTL out of range.
     if (error !== null) return error.startsWith("ERR ") ? badRequest() : commandProblem(error);
     c.countSent(STORED.length);

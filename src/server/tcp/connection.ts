@@ -124,7 +124,7 @@ export class Connection extends ClientSession
         await turns.wait();
         continue;
       }
-      if (round?.isPutOff) {
+      if (round?.isDeferred) {
         // Otherwise a publisher would keep outrunning its thousands of subscribers.
         await round.ended();
         continue;

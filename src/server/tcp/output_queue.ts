@@ -116,7 +116,7 @@ export class OutputQueue implements Sender {
     this.#shared = shared;
     this.#onWritten = (count) => this.#written(count);
     this.#onFailed = (error) => this.#failed(error);
-    this.#onTurn = () => this.#goOn();
+    this.#onTurn = () => this.#continueWriting();
   }
 
   get isIdle(): boolean {
@@ -258,7 +258,7 @@ export class OutputQueue implements Sender {
    */
   #endWriting(): void {
     this.isWriting = false;
-    this.#letGo();
+    this.#releaseCurrent();
     for (const { chunk, source } of this.#queue ?? []) {
       if (chunk !== null) this.#shared.pool.release(chunk);
       source?.release();
@@ -355,20 +355,20 @@ export class OutputQueue implements Sender {
     this.stalledSinceMs = 0;
     while (this.#at > this.#end) {
       const beyond = this.#at - this.#end;
-      this.#letGo();
+      this.#releaseCurrent();
       this.#takeFirst();
       this.#at = beyond;
     }
     // A fast reader accepts each piece immediately, so yield when the time slice is over.
     const isMore = this.#at < this.#end || this.#queue !== null;
-    if (this.#at === this.#end) this.#letGo();
+    if (this.#at === this.#end) this.#releaseCurrent();
     const { turns } = this.#shared;
     if (isMore && !this.#isClosed && turns !== null && turns.isDue) {
       void turns.wait().then(this.#onTurn);
-    } else this.#goOn();
+    } else this.#continueWriting();
   }
 
-  #goOn(): void {
+  #continueWriting(): void {
     if (this.#isClosed) this.#endWriting();
     else if (this.#at < this.#end) {
       if (this.#chunk !== null) this.#rightSize(this.#chunk);
@@ -395,7 +395,7 @@ export class OutputQueue implements Sender {
   }
 
   #next(): void {
-    this.#letGo();
+    this.#releaseCurrent();
     this.isWriting = false;
     if (this.bytes <= this.roomBytes) {
       this.roomBytes = -1;
@@ -430,7 +430,7 @@ export class OutputQueue implements Sender {
     this.#end = this.#source?.lengthBytes ?? first.endBytes;
   }
 
-  #letGo(): void {
+  #releaseCurrent(): void {
     if (this.#chunk !== null) {
       this.bytes -= this.#chunk.bytes.length;
       this.#shared.pool.release(this.#chunk);

@@ -22,19 +22,19 @@ export class ReadAhead {
   readonly #onChange: () => void;
   readonly #source: ByteSource;
   /** Whether more may be read now. */
-  readonly #mayGoOn: () => boolean;
+  readonly #mayRead: () => boolean;
   readonly #pieces: Piece[] = [];
   #isReading = false;
   #isGathering = false;
   /** Set once the source has ended. `error` is null for a normal end of input. */
   #ended: { readonly error: unknown } | null = null;
   /** Wakes a pending `read()`. */
-  #onCame: (() => void) | null = null;
+  #onData: (() => void) | null = null;
 
-  constructor(source: ByteSource, mayGoOn: () => boolean, onChange: () => void = () => {}) {
+  constructor(source: ByteSource, mayRead: () => boolean, onChange: () => void = () => {}) {
     this.#onChange = onChange;
     this.#source = source;
-    this.#mayGoOn = mayGoOn;
+    this.#mayRead = mayRead;
   }
 
   /** Whether the next read may go directly to the source. */
@@ -60,12 +60,12 @@ export class ReadAhead {
   /** Reads until `stop()`, the end of input or the limit. The first buffer has `firstBytes`. */
   start(firstBytes = READ_AHEAD_PIECE_BYTES): void {
     this.#isGathering = true;
-    this.#goOn(firstBytes);
+    this.#readMore(firstBytes);
   }
 
   /** Continues reading if only the bound had stopped it. */
   resume(): void {
-    this.#goOn();
+    this.#readMore();
   }
 
   /** A read that is already in flight still completes into this buffer. */
@@ -84,7 +84,7 @@ export class ReadAhead {
         this.#drop();
         return await this.#source.read(into);
       }
-      await new Promise<void>((resolve) => this.#onCame = resolve);
+      await new Promise<void>((resolve) => this.#onData = resolve);
     }
     const piece = this.#pieces[0], count = Math.min(into.length, piece.end - piece.start);
     into.set(piece.bytes.subarray(piece.start, piece.start + count));
@@ -97,8 +97,8 @@ export class ReadAhead {
     return count;
   }
 
-  #goOn(pieceBytes = READ_AHEAD_PIECE_BYTES): void {
-    if (this.#isReading || !this.#isGathering || this.#ended !== null || !this.#mayGoOn()) return;
+  #readMore(pieceBytes = READ_AHEAD_PIECE_BYTES): void {
+    if (this.#isReading || !this.#isGathering || this.#ended !== null || !this.#mayRead()) return;
     let piece = this.#pieces.at(-1);
     if (piece === undefined || piece.end === piece.bytes.length) {
       piece = { bytes: new Uint8Array(pieceBytes), start: 0, end: 0 };
@@ -109,18 +109,18 @@ export class ReadAhead {
     const target = piece;
     this.#source.read(target.bytes.subarray(target.end)).then((count) => {
       target.end += count;
-      this.#came(count === 0 ? { error: null } : null);
-    }, (error) => this.#came({ error }));
+      this.#finishRead(count === 0 ? { error: null } : null);
+    }, (error) => this.#finishRead({ error }));
   }
 
-  #came(ended: { readonly error: unknown } | null): void {
+  #finishRead(ended: { readonly error: unknown } | null): void {
     this.#isReading = false;
     this.#ended = ended;
-    const onCame = this.#onCame;
-    this.#onCame = null;
-    onCame?.();
+    const onData = this.#onData;
+    this.#onData = null;
+    onData?.();
     this.#onChange();
-    this.#goOn();
+    this.#readMore();
   }
 
   #drop(): void {

@@ -12,7 +12,7 @@ import { setImmediate } from "node:timers";
 import { SEND_ROUND_BYTES_MAX, SENDS_PER_TURN_MAX } from "../../limits.ts";
 
 /** Finished senders are removed in bulk, because each removal moves all the others. */
-const TOLD_KEPT_MAX = 1024;
+const FINISHED_KEPT_MAX = 1024;
 
 export interface Sender {
   /** Called once for each `add()`. Must not throw. */
@@ -27,15 +27,15 @@ export class SendRound {
   /**
    * Whether sends are deferred to the next loop iteration. Producers should then await `ended()`.
    */
-  isPutOff = false;
+  isDeferred = false;
   #ended: PromiseWithResolvers<void> | null = null;
   readonly #end = () => {
-    if (!this.isPutOff) this.#send();
+    if (!this.isDeferred) this.#send();
   };
-  readonly #goOn = () => {
-    this.isPutOff = false;
+  readonly #sendDeferred = () => {
+    this.isDeferred = false;
     this.#send();
-    if (this.isPutOff) return;
+    if (this.isDeferred) return;
     this.#ended?.resolve();
     this.#ended = null;
   };
@@ -58,12 +58,12 @@ export class SendRound {
     const senders = this.#senders, end = Math.min(senders.length, this.#next + SENDS_PER_TURN_MAX);
     this.#bytes = 0;
     while (this.#next < end) senders[this.#next++].send();
-    if (end < senders.length && !this.isPutOff) {
-      this.isPutOff = true;
-      setImmediate(this.#goOn);
+    if (end < senders.length && !this.isDeferred) {
+      this.isDeferred = true;
+      setImmediate(this.#sendDeferred);
     }
     // Under constant load the list never becomes empty.
-    if (end === senders.length || end >= TOLD_KEPT_MAX) {
+    if (end === senders.length || end >= FINISHED_KEPT_MAX) {
       senders.splice(0, end);
       this.#next = 0;
     }

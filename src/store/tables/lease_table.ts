@@ -87,14 +87,14 @@ export class LeaseTable implements ChangeListener {
   onFilled: ((key: Uint8Array, ageMs: number) => void) | null = null;
   readonly #waits: WaitTable;
   readonly #words: Int32Array;
-  readonly #moments: Float64Array;
+  readonly #times: Float64Array;
   readonly #bytes: Uint8Array;
   readonly #shards: readonly Shard[];
   readonly #partWords: number;
 
   constructor(memory: SharedArrayBuffer, shards: readonly Shard[], waits: WaitTable) {
     this.#words = new Int32Array(memory);
-    this.#moments = new Float64Array(memory);
+    this.#times = new Float64Array(memory);
     this.#bytes = new Uint8Array(memory);
     this.#shards = shards;
     this.#waits = waits;
@@ -114,7 +114,7 @@ export class LeaseTable implements ChangeListener {
   /** Whether the lease still has this token and has not expired. Needs no lock. */
   isRunning(lease: number, token: number, nowMs: number): boolean {
     return Atomics.load(this.#words, lease + TOKEN) === token &&
-      this.#moment(lease, ENDS_AT) > nowMs;
+      this.#time(lease, ENDS_AT) > nowMs;
   }
 
   /**
@@ -126,7 +126,7 @@ export class LeaseTable implements ChangeListener {
     for (const shard of this.#shards) {
       const part = this.#partOf(shard), end = this.countIn(shard) === 0 ? 0 : words[part + END];
       for (let lease = part + PART_HEADER_WORDS; lease < part + end; lease += LEASE_WORDS) {
-        if (words[lease + TOKEN] === 0 || this.#moment(lease, ENDS_AT) <= nowMs) continue;
+        if (words[lease + TOKEN] === 0 || this.#time(lease, ENDS_AT) <= nowMs) continue;
         const start = (lease + KEY) * 4;
         visit(this.#bytes, start, start + Math.min(words[lease + KEY_BYTES], KEY_BYTES_KEPT));
       }
@@ -138,13 +138,13 @@ export class LeaseTable implements ChangeListener {
   /** Returns when the key's running lease expires, or 0 if it has none. */
   endsAtMs(shard: Shard, key: LeasedKey): number {
     const lease = this.findRunning(shard, key);
-    return lease === 0 ? 0 : this.#moment(lease, ENDS_AT);
+    return lease === 0 ? 0 : this.#time(lease, ENDS_AT);
   }
 
   /** The key's lease, or 0 if it has none or that has expired. */
   findRunning(shard: Shard, key: LeasedKey): number {
     const lease = this.#find(shard, key);
-    return lease !== 0 && this.#moment(lease, ENDS_AT) > this.nowMs() ? lease : 0;
+    return lease !== 0 && this.#time(lease, ENDS_AT) > this.nowMs() ? lease : 0;
   }
 
   /**
@@ -184,7 +184,7 @@ export class LeaseTable implements ChangeListener {
       words[part + HAND] = at;
       if (words[lease + TOKEN] === 0 || holder === EXPLICIT) continue;
       const isUnused = holder === AFTER_MISS && !this.#waits.mayAwait(shard, hash);
-      if (!isUnused && this.#moment(lease, ENDS_AT) > nowMs) continue;
+      if (!isUnused && this.#time(lease, ENDS_AT) > nowMs) continue;
       this.#removeWhere(shard, this.#listOf(shard, hash), (each) => each === lease);
       return true;
     }
@@ -207,8 +207,8 @@ export class LeaseTable implements ChangeListener {
     if (found === 0) words[lease + FIRST_TOKEN] = token;
     words[lease + TOKEN] = token;
     words[lease + HOLDER] = EXPLICIT;
-    this.#setMoment(lease, TAKEN_AT, nowMs);
-    this.#setMoment(lease, ENDS_AT, nowMs + lastsMs);
+    this.#setTime(lease, TAKEN_AT, nowMs);
+    this.#setTime(lease, ENDS_AT, nowMs + lastsMs);
     return true;
   }
 
@@ -225,7 +225,7 @@ export class LeaseTable implements ChangeListener {
   heldMs(shard: Shard, key: LeasedKey, token: number): number {
     const lease = this.#find(shard, key);
     if (lease === 0 || this.#words[lease + TOKEN] !== (token | 0)) return -1;
-    return this.nowMs() - this.#moment(lease, TAKEN_AT);
+    return this.nowMs() - this.#time(lease, TAKEN_AT);
   }
 
   /**
@@ -236,7 +236,7 @@ export class LeaseTable implements ChangeListener {
     const lease = this.#find(shard, key);
     if (lease === 0 || this.#words[lease + TOKEN] !== (token | 0)) return false;
     if (lastsMs === 0) this.end(shard, key);
-    else this.#setMoment(lease, ENDS_AT, this.nowMs() + lastsMs);
+    else this.#setTime(lease, ENDS_AT, this.nowMs() + lastsMs);
     return true;
   }
 
@@ -262,7 +262,7 @@ export class LeaseTable implements ChangeListener {
   /** Removes leases that expired long ago. Returns the number left in the shard. */
   clean(shard: Shard): number {
     const untilMs = this.nowMs() - LEASE_KEPT_MS;
-    this.#removeEach(shard, (lease) => this.#moment(lease, ENDS_AT) <= untilMs);
+    this.#removeEach(shard, (lease) => this.#time(lease, ENDS_AT) <= untilMs);
     return this.countIn(shard);
   }
 
@@ -283,7 +283,7 @@ export class LeaseTable implements ChangeListener {
     const key = { hash, database, bytes }, lease = this.#find(shard, key);
     if (lease === 0) return;
     if (this.#words[lease + HOLDER] !== EXPLICIT && event !== "del") {
-      this.onFilled?.(bytes, this.nowMs() - this.#moment(lease, TAKEN_AT));
+      this.onFilled?.(bytes, this.nowMs() - this.#time(lease, TAKEN_AT));
     }
     this.end(shard, key);
   }
@@ -339,7 +339,7 @@ export class LeaseTable implements ChangeListener {
     if (words[part + FREE] === 0 && end + LEASE_WORDS > this.#partWords) {
       // When the partition is full, drop all expired leases, however recent.
       const nowMs = this.nowMs();
-      this.#removeEach(shard, (lease) => this.#moment(lease, ENDS_AT) <= nowMs);
+      this.#removeEach(shard, (lease) => this.#time(lease, ENDS_AT) <= nowMs);
       if (words[part + FREE] === 0) return 0;
     }
     const free = words[part + FREE];
@@ -384,11 +384,11 @@ export class LeaseTable implements ChangeListener {
     return HEADER_WORDS + number * this.#partWords;
   }
 
-  #moment(lease: number, word: number): number {
-    return this.#moments[(lease + word) >>> 1];
+  #time(lease: number, word: number): number {
+    return this.#times[(lease + word) >>> 1];
   }
 
-  #setMoment(lease: number, word: number, ms: number): void {
-    this.#moments[(lease + word) >>> 1] = ms;
+  #setTime(lease: number, word: number, ms: number): void {
+    this.#times[(lease + word) >>> 1] = ms;
   }
 }

@@ -5,7 +5,7 @@ import {
   ClientFiles,
   clientsAllowed,
   countSpareFiles,
-  findClientPlaces,
+  findClientCapacity,
 } from "../../../src/process/open_files.ts";
 import { needsLinux } from "../../support/needs.ts";
 
@@ -20,13 +20,13 @@ const CONFIG = {
   unixSocket: null,
 };
 
-Deno.test("findClientPlaces() allows the requested clients if there are enough descriptors", () => {
+Deno.test("findClientCapacity() allows the requested clients if there are enough descriptors", () => {
   let wanted = 0;
-  const places = findClientPlaces(CONFIG, 10_000, (count) => wanted = count);
+  const places = findClientCapacity(CONFIG, 10_000, (count) => wanted = count);
   assert.equal(places.clientsMax, 10_000);
   assert.equal(places.filesMax, null);
   assert.ok(wanted >= 1024 && wanted < 2000, `${wanted} files tried`);
-  const few = findClientPlaces(CONFIG, 100, (count) => wanted = count);
+  const few = findClientCapacity(CONFIG, 100, (count) => wanted = count);
   assert.equal(few.clientsTried, 100);
   assert.ok(wanted > 100 + few.httpMax && wanted < 1024, `${wanted} files tried`);
 });
@@ -42,7 +42,7 @@ Deno.test("ClientFiles probes for descriptors ahead of new clients, and lowers t
     };
     const files = new ClientFiles(
       settings,
-      findClientPlaces(CONFIG, settings.clientsMax, countFiles),
+      findClientCapacity(CONFIG, settings.clientsMax, countFiles),
       countFiles,
     );
     for (let i = 0; i < 10; i++) assert.equal(files.look(), null);
@@ -67,9 +67,9 @@ Deno.test("ClientFiles probes for descriptors ahead of new clients, and lowers t
   }
 });
 
-Deno.test("findClientPlaces() keeps files for log, HTTP and refused clients under every limit", () => {
+Deno.test("findClientCapacity() keeps files for log, HTTP and refused clients under every limit", () => {
   for (const found of [0, 30, 75, 100, 500, 1000]) {
-    const { clientsMax, httpMax, lingeringMax, filesMax } = findClientPlaces(
+    const { clientsMax, httpMax, lingeringMax, filesMax } = findClientCapacity(
       CONFIG,
       10_000,
       () => found,
@@ -81,18 +81,18 @@ Deno.test("findClientPlaces() keeps files for log, HTTP and refused clients unde
     assert.ok(found - used >= 50, `${found} files, ${used} for sockets`);
     assert.ok(used >= found * 0.9 - 70, `${found} files, only ${used} for sockets`);
   }
-  const withoutHttp = findClientPlaces({ ...CONFIG, httpPort: null }, 10_000, () => 1000);
+  const withoutHttp = findClientCapacity({ ...CONFIG, httpPort: null }, 10_000, () => 1000);
   assert.equal(withoutHttp.httpMax, 0);
 });
 
 Deno.test("clientsAllowed() probes beyond the startup count, unless the limit is known", () => {
   const never = () => assert.fail("files were opened");
-  const enough = findClientPlaces(CONFIG, 100, (count) => count);
+  const enough = findClientCapacity(CONFIG, 100, (count) => count);
   assert.equal(clientsAllowed(enough, 100, 5, never), 100);
   assert.equal(clientsAllowed(enough, 5000, 5, (count) => count), 5000);
   const fewer = clientsAllowed(enough, 5000, 5, () => 3000);
   assert.ok(fewer > 2000 && fewer < 3000, String(fewer));
-  const short = findClientPlaces(CONFIG, 5000, () => 1000);
+  const short = findClientCapacity(CONFIG, 5000, () => 1000);
   assert.equal(clientsAllowed(short, 5000, 5, never), short.clientsMax);
 });
 

@@ -1,8 +1,8 @@
 // A connection of WebSocket whose client does not answer a close is ended by what this runtime has inside.
 import assert from "node:assert/strict";
-import { letGo } from "../../../src/runtime/web_socket.ts";
+import { forceClose } from "../../../src/runtime/web_socket.ts";
 
-Deno.test("letGo() ends a connection whose client does not answer a close", async () => {
+Deno.test("forceClose() ends a connection whose client does not answer a close", async () => {
   const opened = Promise.withResolvers<WebSocket>();
   await using server = Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen: () => {} },
@@ -19,7 +19,7 @@ Deno.test("letGo() ends a connection whose client does not answer a close", asyn
   ));
   const socket = await opened.promise;
   socket.close(1008);
-  letGo(socket);
+  forceClose(socket);
   // Where the connection lives on, this read waits for ever, and the test for its end.
   const bytes = new Uint8Array(1024);
   let text = "";

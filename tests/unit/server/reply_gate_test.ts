@@ -99,10 +99,10 @@ Deno.test("ReplyGate lets replies go once the replicas have come to their place"
   const forAll = gate.until(gate.judge(asking(CONSISTENCY_ALL))!);
   const forLog = gate.until(gate.judge(USUAL)!);
   ring.setSynced(ring.tail);
-  clusterState.tellProgress();
+  clusterState.notifyProgress();
   assert.equal(await forLog, true);
   clusterState.everywhere = ring.tail;
-  clusterState.tellProgress();
+  clusterState.notifyProgress();
   assert.equal(await forAll, true);
   clearInterval(alive);
 });

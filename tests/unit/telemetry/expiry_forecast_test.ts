@@ -29,7 +29,7 @@ function sampleForecast(
 }
 
 function keysOf(counts: ForecastCounts): number[] {
-  return counts.told().map(({ keys }) => keys);
+  return counts.byHorizon().map(({ keys }) => keys);
 }
 
 /** Keys with a TTL of up to two hours, most of them long, and some without; and how many are in each horizon. */
@@ -55,7 +55,7 @@ Deno.test("countForecast() counts every key that expires within each time, and i
   const { access, expected } = filled(60_000);
   const counts = await countForecast(access.store, NOW_MS);
   assert.deepEqual(keysOf(counts), expected);
-  for (const { keys, bytes } of counts.told()) {
+  for (const { keys, bytes } of counts.byHorizon()) {
     // A slot of 40 bytes, and 12 to 30 bytes of index.
     assert.ok(bytes >= keys * 52 && bytes <= keys * 70, `${bytes} bytes of ${keys} keys`);
   }
@@ -108,5 +108,5 @@ Deno.test("SharedForecast.read() gives what was written, in another view of the 
   const { access } = filled(300), memory = createForecastMemory();
   const counts = sampleForecast(access.store, NOW_MS, 0);
   new SharedForecast(memory).write(counts);
-  assert.deepEqual(new SharedForecast(memory).read(), counts.told());
+  assert.deepEqual(new SharedForecast(memory).read(), counts.byHorizon());
 });

@@ -21,13 +21,13 @@ interface Subscriber {
 }
 
 /** The samples of one message. */
-interface Part extends Told {
+interface Part extends SentState {
   readonly text: string;
   /** Whether these are the latest samples. */
   readonly isAll: boolean;
 }
 
-interface Told {
+interface SentState {
   /** The time of the last sample. */
   afterMs: number;
   parameters: string;
@@ -37,7 +37,7 @@ interface Told {
 export class DashboardSubscribers {
   readonly #feed: DashboardFeed;
   readonly #notReadyReason: () => string | null;
-  readonly #told = new Map<Subscriber, Told>();
+  readonly #lastSent = new Map<Subscriber, SentState>();
   #slow = "";
   #isAsking = false;
   #ticks = 0;
@@ -48,23 +48,23 @@ export class DashboardSubscribers {
   }
 
   get size(): number {
-    return this.#told.size;
+    return this.#lastSent.size;
   }
 
   /** Sends the history after `afterMs`, or all of it for 0. */
   add(client: Subscriber, afterMs: number): void {
-    this.#told.set(client, { afterMs, parameters: "", slow: "" });
+    this.#lastSent.set(client, { afterMs, parameters: "", slow: "" });
     client.send(`{"dashboard":{"facts":${this.#feed.facts()}}}`);
     if (this.#slow === "") void this.#askSlow();
-    this.#tell(client, new Map());
+    this.#sendUpdate(client, new Map());
   }
 
   has(client: Subscriber): boolean {
-    return this.#told.has(client);
+    return this.#lastSent.has(client);
   }
 
   delete(client: Subscriber): void {
-    this.#told.delete(client);
+    this.#lastSent.delete(client);
   }
 
   /** Call once a second. */
@@ -72,41 +72,43 @@ export class DashboardSubscribers {
     if (this.#ticks++ % DASHBOARD_SLOW_LOG_TICKS === 0) void this.#askSlow();
     // Most clients need the same samples, so they are encoded once.
     const columns = new Map<number, Part>();
-    for (const client of this.#told.keys()) this.#tell(client, columns);
+    for (const client of this.#lastSent.keys()) this.#sendUpdate(client, columns);
   }
 
   /** Skips a client that lags behind. It gets the samples later. */
-  #tell(client: Subscriber, written: Map<number, Part>): void {
-    const told = this.#told.get(client)!;
+  #sendUpdate(client: Subscriber, written: Map<number, Part>): void {
+    const lastSent = this.#lastSent.get(client)!;
     if (client.waitingBytes >= HTTP_SOCKET_STATS_BEHIND_BYTES) return;
     if (client.feedDenial !== null) return;
-    let parts = written.get(told.afterMs);
+    let parts = written.get(lastSent.afterMs);
     if (parts === undefined) {
-      const samples = this.#feed.samplesAfter(told.afterMs);
+      const samples = this.#feed.samplesAfter(lastSent.afterMs);
       const text = `"samples":${sampleColumns(samples)},"now":${
         this.#feed.now(Date.now(), this.#notReadyReason())
       }`;
       parts = {
-        afterMs: samples.at(-1)?.atMs ?? told.afterMs,
+        afterMs: samples.at(-1)?.atMs ?? lastSent.afterMs,
         parameters: this.#feed.parameters(),
         slow: this.#slow,
         isAll: samples.length < DASHBOARD_SAMPLES_PER_MESSAGE,
         text,
       };
-      written.set(told.afterMs, parts);
+      written.set(lastSent.afterMs, parts);
     }
     const mayRun = (command: string) => commandDenial(client.session, command) === null;
     const parameters = mayRun("config|get") ? parts.parameters : NO_PARAMETERS;
     const slow = mayRun("slowlog|get") ? parts.slow : NO_SLOW_LOG;
     const news = [parts.text];
-    if (parameters !== told.parameters) news.push(`"parameters":${parameters}`);
-    if (slow !== told.slow) news.push(`"slow":${slow}`);
-    told.afterMs = parts.afterMs;
-    told.parameters = parameters;
-    told.slow = slow;
+    if (parameters !== lastSent.parameters) news.push(`"parameters":${parameters}`);
+    if (slow !== lastSent.slow) news.push(`"slow":${slow}`);
+    lastSent.afterMs = parts.afterMs;
+    lastSent.parameters = parameters;
+    lastSent.slow = slow;
     client.send(`{"dashboard":{${news.join(",")}}}`);
     // The history is sent in pieces, between which other clients are served.
-    if (!parts.isAll) setTimeout(() => this.#told.has(client) && this.#tell(client, new Map()), 0);
+    if (!parts.isAll) {
+      setTimeout(() => this.#lastSent.has(client) && this.#sendUpdate(client, new Map()), 0);
+    }
   }
 
   async #askSlow(): Promise<void> {

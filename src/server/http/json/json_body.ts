@@ -10,7 +10,7 @@ import { asciiText, utf8Text } from "../../../runtime/byte_text.ts";
 import { type Downloads, type Pieces, sourceBytes } from "../downloads.ts";
 
 /** Other clients are served after this many bytes of a value. */
-const LOOK_BYTES = 1_048_576;
+const BYTES_PER_TURN = 1_048_576;
 /** Pieces of a multiple of this size need no base64 padding. */
 const BASE64_BYTES = 3;
 const decoder = new TextDecoder();
@@ -136,7 +136,7 @@ async function* quotedPieces(source: ValueSource): Pieces {
 
 async function isUtf8(source: ValueSource): Promise<boolean> {
   const decoder = new TextDecoder("utf-8", { fatal: true });
-  for (let at = 0, turnAt = LOOK_BYTES; at < source.lengthBytes;) {
+  for (let at = 0, turnAt = BYTES_PER_TURN; at < source.lengthBytes;) {
     const piece = source.piece(at, LARGE_PIECE_BYTES).slice();
     at += piece.length;
     try {
@@ -145,7 +145,7 @@ async function isUtf8(source: ValueSource): Promise<boolean> {
       return false;
     }
     if (at < turnAt) continue;
-    turnAt += LOOK_BYTES;
+    turnAt += BYTES_PER_TURN;
     await new Promise((resolve) => setTimeout(resolve, 0));
   }
   return true;

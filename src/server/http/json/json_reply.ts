@@ -38,6 +38,6 @@ export function jsonReply(
       response.headers.set("content-length", String(lengthBytes));
     }
   }
-  writers.giveJson(writer);
+  writers.releaseJson(writer);
   return response;
 }

@@ -31,11 +31,11 @@ const encoder = new TextEncoder();
 export function putPlainKeys(batch: RequestBatch, text: string): boolean {
   if (!text.startsWith(KEYS)) return false;
   const { bytes, argStart, argEnd } = batch, end = putText(bytes, text);
-  let at = behindSpace(bytes, BODY_AT + KEYS.length);
+  let at = skipSpace(bytes, BODY_AT + KEYS.length);
   if (end < 0 || bytes[at] !== OPEN_ARRAY) return false;
   let arg = 1;
   for (;;) {
-    at = behindSpace(bytes, at + 1);
+    at = skipSpace(bytes, at + 1);
     if (bytes[at] !== QUOTE || arg === argStart.length) return false;
     argStart[arg] = ++at;
     at = plainEnd(bytes, at);
@@ -62,13 +62,13 @@ export function putPlainEntry(
 ): boolean {
   if (!text.startsWith(KEY)) return false;
   const { bytes, argStart, argEnd } = batch, end = putText(bytes, text);
-  const keyAt = behindSpace(bytes, BODY_AT + KEY.length) + 1;
+  const keyAt = skipSpace(bytes, BODY_AT + KEY.length) + 1;
   if (end < 0 || bytes[keyAt - 1] !== QUOTE) return false;
   const keyEnd = plainEnd(bytes, keyAt), keyBytes = keyEnd - keyAt;
   if (bytes[keyEnd] !== QUOTE || bytes[keyEnd + 1] !== COMMA) return false;
-  const nameAt = behindSpace(bytes, keyEnd + 2);
+  const nameAt = skipSpace(bytes, keyEnd + 2);
   for (let i = 0; i < VALUE.length; i++) if (bytes[nameAt + i] !== VALUE[i]) return false;
-  const valueAt = behindSpace(bytes, nameAt + VALUE.length) + 1;
+  const valueAt = skipSpace(bytes, nameAt + VALUE.length) + 1;
   if (bytes[valueAt - 1] !== QUOTE || valueAt >= end) return false;
   const valueEnd = plainEnd(bytes, valueAt);
   if (bytes[valueEnd] !== QUOTE || bytes[valueEnd + 1] !== CLOSE_MAP || valueEnd + 2 !== end) {
@@ -105,7 +105,7 @@ function plainEnd(bytes: Uint8Array, at: number): number {
 }
 
 /** Skips one optional space. */
-function behindSpace(bytes: Uint8Array, at: number): number {
+function skipSpace(bytes: Uint8Array, at: number): number {
   return bytes[at] === SPACE ? at + 1 : at;
 }
 

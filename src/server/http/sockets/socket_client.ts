@@ -214,12 +214,12 @@ export class SocketClient {
     } else if ("unsubscribe" in request && typeof request.unsubscribe === "object") {
       this.#stopListening(request.unsubscribe);
     } else if ("subscribe" in request) {
-      this.#tellInOrder(`{"subscribed":"${request.subscribe}"}`);
+      this.#sendInOrder(`{"subscribed":"${request.subscribe}"}`);
       const after = "after" in request ? request.after ?? 0 : 0;
       this.#listener.onSubscribed(request.subscribe, true, after);
     } else {
       this.#listener.onSubscribed(request.unsubscribe, false, 0);
-      this.#tellInOrder(`{"unsubscribed":"${request.unsubscribe}"}`);
+      this.#sendInOrder(`{"unsubscribed":"${request.unsubscribe}"}`);
     }
   }
 
@@ -248,14 +248,14 @@ export class SocketClient {
       }
       if (!messages.subscribe(this.session, kind, name, false)) return this.#fail(CHANNELS_FULL);
     }
-    this.#tellInOrder(`{"subscribed":${JSON.stringify(names)}}`);
+    this.#sendInOrder(`{"subscribed":${JSON.stringify(names)}}`);
   }
 
   #stopListening(names: ChannelNames): void {
     for (const [kind, name] of namesIn(names)) {
       this.#tools.services.messages.unsubscribe(this.session, kind, name);
     }
-    this.#tellInOrder(`{"unsubscribed":${JSON.stringify(names)}}`);
+    this.#sendInOrder(`{"unsubscribed":${JSON.stringify(names)}}`);
   }
 
   #run(command: (string | Uint8Array)[], prefix: string): void {
@@ -266,8 +266,8 @@ export class SocketClient {
     if (!runner.isParked) {
       // While a reply waits only for the WAL, the next message may run, as over TCP.
       const text = this.#textOf(writer);
-      if (waiting === null && this.#unsent === 0) this.#tell(text);
-      else this.#tellAfter(waiting, () => text, text.length);
+      if (waiting === null && this.#unsent === 0) this.#sendText(text);
+      else this.#sendAfter(waiting, () => text, text.length);
       return;
     }
     this.#isWaiting = true;
@@ -275,26 +275,26 @@ export class SocketClient {
       writer.discard();
       throw error;
     });
-    this.#tellAfter(replied, () => {
+    this.#sendAfter(replied, () => {
       this.#isWaiting = false;
       this.#tools.bodies.release(this.#running);
       return this.#textOf(writer);
     }, 0);
   }
 
-  #tellInOrder(text: string): void {
+  #sendInOrder(text: string): void {
     if (this.#unsent === 0) this.send(text);
-    else this.#tellAfter(null, () => text, text.length);
+    else this.#sendAfter(null, () => text, text.length);
   }
 
   /** Takes the reply, which is empty after CLIENT REPLY OFF, and returns the writer to its pool. */
   #textOf(writer: JsonWriter): string {
     const text = writer.count > 0 && writer.isComplete ? takeJsonText(writer) : "";
-    this.#tools.writers.giveJson(writer);
+    this.#tools.writers.releaseJson(writer);
     return text;
   }
 
-  #tell(text: string): void {
+  #sendText(text: string): void {
     // Feeds are not counted, so that watching the metrics does not change them.
     this.#tools.counters[COUNTER.bytesOut] += text.length;
     if (text !== "") this.send(text);
@@ -305,7 +305,7 @@ export class SocketClient {
    * Sends a reply after the earlier ones and after `waiting`, and then continues with queued
    * messages.
    */
-  #tellAfter(waiting: Promise<void> | null, text: () => string, bytes: number): void {
+  #sendAfter(waiting: Promise<void> | null, text: () => string, bytes: number): void {
     this.#unsent++;
     this.#unsentBytes += bytes;
     // A rejection is handled in its turn, and must not be reported as unhandled before.
@@ -313,8 +313,8 @@ export class SocketClient {
     this.#last = this.#last.then(() => waiting).then(() => {
       this.#unsent--;
       this.#unsentBytes -= bytes;
-      this.#tell(text());
-      this.#goOn();
+      this.#sendText(text());
+      this.#resume();
       // The WAL has failed, so no reply may be sent, or the process is ending.
     }).catch(() => this.close(CLOSE_INTERNAL, "the WAL failed: changes may not be durable"));
     const { clientOutputBytesMax } = this.#tools.services.settings;
@@ -324,7 +324,7 @@ export class SocketClient {
   }
 
   /** Handles queued messages until one has to wait. */
-  #goOn(): void {
+  #resume(): void {
     while (!this.#isWaiting && this.#pending.length > 0) {
       const text = this.#pending.shift()!;
       this.#tools.bodies.release(this.#queued, queuedBytes(text));
@@ -334,7 +334,7 @@ export class SocketClient {
 
   /** Answers a message that could not be run. */
   #fail(text: string, prefix = "{"): void {
-    this.#tellInOrder(`${prefix}"error":${JSON.stringify(text)}}`);
+    this.#sendInOrder(`${prefix}"error":${JSON.stringify(text)}}`);
   }
 }
 

@@ -4,7 +4,7 @@
 // forever for the answer to a close. So it gets little at a time, and the resource of a client that
 // does not answer is closed directly.
 import { HTTP_SOCKET_HANDED_BYTES_MAX, HTTP_SOCKET_POLL_MS } from "../../../limits.ts";
-import { letGo } from "../../../runtime/web_socket.ts";
+import { forceClose } from "../../../runtime/web_socket.ts";
 import { noteRuntimeWork } from "../../../runtime/runtime_work.ts";
 
 export class SocketOutput {
@@ -66,7 +66,7 @@ export class SocketOutput {
     if (this.#endingAtMs === 0 || nowMs - this.#endingAtMs < waitMs) return false;
     this.#drop();
     this.#closeNow();
-    letGo(this.#socket);
+    forceClose(this.#socket);
     return true;
   }
 

@@ -117,9 +117,9 @@ Deno.test("where thousands are ready, the event loop has its turn between them, 
   assert.deepEqual(sent, all.slice(0, SENDS_PER_TURN_MAX));
   // One who comes meanwhile is told behind them.
   round.add({ send: () => void sent.push(3000) }, 0);
-  assert.ok(round.isPutOff);
+  assert.ok(round.isDeferred);
   await round.ended();
-  assert.ok(!round.isPutOff);
+  assert.ok(!round.isDeferred);
   assert.deepEqual(sent, [...all, 3000]);
   round.add({ send: () => void sent.push(3001) }, 0);
   await settle();
