@@ -21,8 +21,8 @@ export const COUNT_INCREMENTS = Array.from(
 /** Tick increments for bytes, which are powers of two. */
 const BYTE_INCREMENTS = Array.from({ length: 40 }, (_, i) => 2 ** i);
 /**
- * A limit this many times above the used memory would flatten the chart, so only the legend shows
- * it.
+ * If the limit exceeds the used memory by this factor, it is shown only in the legend, because it
+ * would flatten the chart.
  */
 const LIMIT_SHOWN_MAX = 4;
 

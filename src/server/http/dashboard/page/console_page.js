@@ -136,7 +136,7 @@ export class ConsolePage {
     if (this.#historyIndex === this.#history.length) this.#draft = this.#input.value;
     this.#historyIndex = index;
     this.#setLine(this.#history[index] ?? this.#draft);
-    // Otherwise the arrow keys would move in the completions.
+    // Hide the completions, so that the arrow keys keep moving through the history.
     this.#showCompletions([]);
   }
 

@@ -50,7 +50,7 @@ export class ConsoleSession {
     if (credentials === null) return null;
     const reply = await this.#send(socket, ["AUTH", credentials.user, credentials.password]);
     if (reply.error === undefined) return null;
-    // Otherwise commands could run as the default user.
+    // Close after a failed login, or commands could run as the default user.
     if (this.#socket === socket) this.close();
     return reply;
   }

@@ -43,7 +43,7 @@ export class KeyApi {
     const isPattern = /[*?[]/.test(text);
     const match = isPattern ? text : text === "" ? "*" : `*${text.replaceAll("\\", "\\\\")}*`;
     const found = new Map();
-    // The scan might reach an exact match late.
+    // Look up the exact key first, because the scan might reach it late.
     if (cursor === "0" && !isPattern && text !== "") {
       const [{ result = "none" }] = await this.commands([["TYPE", text]]);
       if (type === "" ? result !== "none" : result === type) found.set(JSON.stringify(text), text);

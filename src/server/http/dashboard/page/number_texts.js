@@ -12,13 +12,13 @@ export function bytesText(value) {
   return scaled(value, 1024, BYTE_UNITS, " ");
 }
 
-/** A time given in µs. */
+/** Formats a time given in µs. */
 export function timeText(us) {
   if (us >= 1e6) return `${digits(us / 1e6)} s`;
   return us >= 1000 ? `${digits(us / 1000)} ms` : `${digits(us)} µs`;
 }
 
-/** A fraction as a percentage. */
+/** Formats a fraction as a percentage. */
 export function partText(part) {
   return `${(part * 100).toFixed(part >= 0.9995 || part === 0 ? 0 : 1)} %`;
 }

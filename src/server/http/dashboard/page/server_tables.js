@@ -4,7 +4,9 @@ import { element } from "./dom.js";
 import { bytesText, clockText, countText, timeText, wholeText } from "./number_texts.js";
 import { loggedArgumentText } from "./value_texts.js";
 
-/** History messages arrive back to back, too close together for a rate. */
+/**
+ * The shortest interval for computing a rate. Messages that replay history arrive closer together.
+ */
 const RATE_S_MIN = 0.5;
 const SLOW_LOG_DENIED = "This user has no permission to run SLOWLOG GET.";
 const STANDALONE = "This server is standalone. It is not part of a cluster.";

@@ -33,7 +33,9 @@ export function keyText(key) {
   return typeof key === "string" && !/\p{Cc}/u.test(key) ? key : quotedText(key);
 }
 
-/** In quotes, with redis-cli's escapes for control characters and for bytes that are not UTF-8. */
+/**
+ * Quotes a value, with redis-cli's escapes for control characters and for bytes that are not UTF-8.
+ */
 export function quotedText(value) {
   const text = typeof value === "string"
     ? value.replace(/[\p{Cc}"\\]/gu, (char) => ESCAPES[char] ?? hexEscapes(encoder.encode(char)))
