@@ -83,7 +83,8 @@ function candidates({ maxmemoryBytes, isDefault, loadBytes }: ReservationRequest
   while (isDefault && sizes.at(-1)! > CACHE_BYTES_MIN) {
     sizes.push(Math.max(CACHE_BYTES_MIN, Math.floor(sizes.at(-1)! * SHRINK_FACTOR)));
   }
-  // The files are often several times the size of their data, which then fits anyway.
+  // Fall back to reserving nothing extra for the data files. They are often several times larger
+  // than the data in them, so it may still fit.
   const loads = loadBytes === 0 ? [0] : [loadBytes, 0];
   return [
     { maxmemoryBytes, isCompact: false, loadBytes },

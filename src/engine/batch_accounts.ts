@@ -470,7 +470,8 @@ export class BatchAccounts {
     if (settings.latencyThresholdMs > 0) {
       latencyEvents.note(TABLE[number].has("fast") ? "fast-command" : "command", ms, this.#nowMs);
     }
-    // With `logsAll`, grouped commands are already logged.
+    // With `logsAll`, `#logUpTo()` has already put the commands that ran in a group into the slow
+    // log.
     if (this.logsAll && this.#isAlone[command] === 0) return;
     this.#logIfSlow(session, batch, command, number, ms);
   }

@@ -31,7 +31,7 @@ interface Reader {
 interface Attempt {
   /** Null if the handler has not run yet, or has replied directly. */
   read: LongRead | null;
-  /** The next piece. */
+  /** The index of the next piece of the reply to read. */
   at: number;
   /** The shard's change count when the handler ran. */
   changes: number;

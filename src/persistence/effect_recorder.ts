@@ -1,8 +1,10 @@
-// Writes the effects of commands into the WAL's ring, reading the result of each change from the store.
+// Writes the effects of commands into the WAL's ring, reading the result of each change from the
+// store.
 //
-// Effects are collected in the worker's buffer, and `publish()` appends them as one record before the locks are
-// released. Blocks are not copied: they are pinned, and the WAL writer reads them in place. Ring credit is taken
-// beforehand, for many commands at a time. The file is long because it has one method for each kind of effect.
+// Effects are collected in the worker's buffer, and `publish()` appends them as one record before
+// the locks are released. Blocks are not copied: they are pinned, and the WAL writer reads them in
+// place. Ring credit is taken beforehand, for many commands at a time. The file is long because it
+// has one method for each kind of effect.
 import {
   CREDIT_POLL_MS,
   RECORDER_CREDIT_BYTES,
@@ -44,13 +46,16 @@ import type { BlockSink } from "./pinned_element.ts";
 import { createEncoders } from "./value_codecs.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
 
-/** The open record of a script or transaction is compacted at this size, and whenever it has grown by half since. */
+/**
+ * The open record of a script or transaction is compacted at this size, and whenever it has grown
+ * by half since.
+ */
 const COMPACTION_BYTES_MIN = 4 * 2 ** 20, COMPACTION_GROWTH = 1.5;
 /** Near its limit the record is compacted sooner, but only after it has grown by this factor. */
 const COMPACTION_GROWTH_MIN = 1 + 1 / 16;
 /**
- * The memory for a growing record is extended to this multiple of its need. In small steps it would alternate with the
- * pages of new keys, and huge pages would make it resident before it is used.
+ * The memory for a growing record is extended to this multiple of its need. In small steps it would
+ * alternate with the pages of new keys, and huge pages would make it resident before it is used.
  */
 const CARRIER_GROWTH = 1.5;
 const CREDIT_UNITS_KEPT_MAX = unitsOf(RECORDER_CREDIT_BYTES);
@@ -71,19 +76,28 @@ export class EffectRecorder implements EffectLog {
   #settledGroups = 0;
   /** The disk space reserved for the running command, in addition to its credit. */
   #reservedBytes = 0;
-  /** Whether the disk had space for the current credit and reservation, so that it need not be checked again. */
+  /**
+   * Whether the disk had space for the current credit and reservation, so that it need not be
+   * checked again.
+   */
   #hasSpace = false;
   /** Holds a record that does not fit the ring. */
   readonly #carrier: GroupCarrier;
   /** Whether a transaction or script is adding to the open record. */
   #isAtomic = false;
-  /** What the transaction's remaining commands will add to the record, and what the running one has requested. */
+  /**
+   * What the transaction's remaining commands will add to the record, and what the running one has
+   * requested.
+   */
   #keptBytes = 0;
   #askedBytes = 0;
   readonly #partsBytes: number;
   readonly #isWrittenInPlace: () => boolean;
 
-  /** `isWrittenInPlace`: whether workers write the WAL themselves, so that its thread need not be woken. */
+  /**
+   * `isWrittenInPlace`: whether workers write the WAL themselves, so that its thread need not be
+   * woken.
+   */
   constructor(store: Store, ring: Ring, isWrittenInPlace: () => boolean = () => false) {
     this.#store = store;
     this.#ring = ring;
@@ -95,7 +109,8 @@ export class EffectRecorder implements EffectLog {
   }
 
   /**
-   * Reserves space for a record of at most `boundBytes`. If that fails, wait for `whenRoom()` without holding a lock.
+   * Reserves space for a record of at most `boundBytes`. If that fails, wait for `waitForSpace()`
+   * without holding a lock.
    */
   admit(boundBytes: number, nowMs: number, referredBytes = 0): boolean {
     // Whatever the write evicts or replaces may stay in memory until the WAL has written it.
@@ -181,9 +196,9 @@ export class EffectRecorder implements EffectLog {
   }
 
   /**
-   * Makes sure that the open record, with what its commands will add and `boundBytes` more, can be published. Its shards
-   * are held, so nothing can be awaited: without credit in the ring it spills into a block of the store. If this fails,
-   * the earlier reservation remains.
+   * Makes sure that the open record, with what its commands will add and `boundBytes` more, can be
+   * published. Its shards are held, so nothing can be awaited: without credit in the ring it spills
+   * into a block of the store. If this fails, the earlier reservation remains.
    */
   #admitsGroup(boundBytes: number): boolean {
     const together = this.#openBytes + boundBytes, carrier = this.#carrier;
@@ -211,8 +226,8 @@ export class EffectRecorder implements EffectLog {
   }
 
   /**
-   * Call it between the commands of a script or transaction. Returns false if the record is full: it takes as much
-   * memory as the keys may.
+   * Call it between the commands of a script or transaction. Returns false if the record is full:
+   * it takes as much memory as the keys may.
    */
   #compactIfDue(): boolean {
     const writer = this.#writer, bytes = writer.totalBytes;
@@ -270,7 +285,10 @@ export class EffectRecorder implements EffectLog {
     return this.#ring.rejectsWrites ? this.#ring.reason : null;
   }
 
-  /** Whether a record of this size exceeds the limit, or is too long for the ring and no memory was found for it. */
+  /**
+   * Whether a record of this size exceeds the limit, or is too long for the ring and no memory was
+   * found for it.
+   */
   isTooLong(boundBytes: number): boolean {
     if (this.#reservedBytes > WAL_RECORD_BYTES_MAX) return true;
     return boundBytes > this.#partsBytes &&
@@ -535,7 +553,10 @@ export class EffectRecorder implements EffectLog {
     this.#keepCredit(0);
   }
 
-  /** With `interval`, writes wait while the sync is far behind, because a crash would lose more than is promised. */
+  /**
+   * With `interval`, writes wait while the sync is far behind, because a crash would lose more than
+   * is promised.
+   */
   #isLate(nowMs: number): boolean {
     const ring = this.#ring;
     if (ring.fsync !== FSYNC_INTERVAL) return false;

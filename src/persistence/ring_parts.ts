@@ -1,4 +1,5 @@
-// WAL records that refer to store memory: their form in the ring, and how the WAL writer reads them.
+// WAL records that refer to store memory: their form in the ring, and how the WAL writer reads
+// them.
 //
 //   u32 number of parts   u32 0   the parts, 20 bytes each   the record's own bytes
 //   u32 number of parts   u32 1   the carrier, as one part

@@ -54,8 +54,8 @@ export class Logger {
 
 /**
  * Creates a logger that posts records to the main thread. A record is dropped if `reserveSlot`
- * (`Settings.reserveLogLine`) finds the queue full. The next record that is sent reports the count as
- * `droppedBefore`.
+ * (`Settings.reserveLogLine`) finds the queue full. The next record that is sent reports the count
+ * as `droppedBefore`.
  */
 export function createWorkerLogger(
   source: string,

@@ -318,8 +318,9 @@ export class JsonWriter implements ReplyWriter {
   }
 
   /**
-   * Begins an element that may not be a JSON string. As the key of entry n of a map, it becomes the member `key:n`, and
-   * its value the member `value:n`. Quoting it instead would double its escapes at each level of nesting.
+   * Begins an element that may not be a JSON string. As the key of entry n of a map, it becomes the
+   * member `key:n`, and its value the member `value:n`. Quoting it instead would double its escapes
+   * at each level of nesting.
    */
   #beginUnquoted(): void {
     this.#beginElement();

@@ -17,7 +17,8 @@ export class RawWriter implements ReplyWriter {
   #markNumber = NaN;
 
   constructor(readonly out: ReplyBuffer) {
-    // There is only one value, so copies cannot pile up: allow copying while nothing is queued.
+    // Copy the value unless one is queued already. A body has only one, so copies cannot
+    // accumulate.
     out.copiedBytesMax = 1;
   }
 

@@ -17,13 +17,13 @@ const COPIED_PREFIX_BYTES_MAX = 1024;
 export interface Chunk {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly view: DataView<ArrayBuffer>;
-  /** The view that `headOf()` returned last. */
+  /** The view that `prefixOf()` returned last. */
   prefix: Uint8Array<ArrayBuffer>;
 }
 
 /**
- * Allocates a chunk of `sizeBytes` plus slack. With `isNear`, it comes from the thread's
- * WebAssembly memory, to which shared memory is copied fastest.
+ * Allocates a chunk of `sizeBytes`, plus padding for word stores. With `isNear` it is allocated in
+ * the thread's WebAssembly memory, because copies from the store to there are fastest.
  */
 export function createChunk(sizeBytes: number, isNear = false): Chunk {
   const count = sizeBytes + WORD_PADDING_BYTES;
@@ -135,7 +135,10 @@ export class ReplyBuffer {
     this.#markErrors = this.errors.length;
   }
 
-  /** Identifies the position of the mark, to tell whether it has moved. */
+  /**
+   * A number that identifies the mark's position. Callers compare two of them to see whether the
+   * mark has moved.
+   */
   get markedAt(): number {
     return this.#markSegments * 2 ** 32 + this.#markPosition;
   }

@@ -405,8 +405,9 @@ export function appendString(
 }
 
 /**
- * Hides the key from lookups, or shows it again, by flipping a bit of its hash in the index that selects no bucket.
- * Returns the key under which it is found now. It must be shown or removed before the shard is unlocked.
+ * Hides the key from lookups, or shows it again, by flipping a bit of its hash in the index that
+ * selects no bucket. Returns the key under which it is found now. It must be shown or removed
+ * before the shard is unlocked.
  */
 export function toggleHidden(shard: Shard, key: KeyRange): KeyRange {
   const hash = key.hash ^ (shard.addressShift > 0 ? 1 : 1 << 30);

@@ -65,9 +65,9 @@ export class KeyPrefetcher {
   }
 
   /**
-   * Prefetches one field of each hash that `prefetchRecords()` found. The field's name is the argument
-   * after the key, which `starts` and `ends` locate in `view`. Stores hints for `hintedField()` in
-   * `slots`, or 0.
+   * Prefetches one field of each hash that `prefetchRecords()` found. The field's name is the
+   * argument after the key, which `starts` and `ends` locate in `view`. Stores hints for
+   * `hintedField()` in `slots`, or 0.
    */
   prefetchFields(
     hashes: Int32Array,

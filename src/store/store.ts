@@ -777,8 +777,8 @@ export class Store {
   }
 
   /**
-   * Scans all shards with `walk()`, or with `scanDatabase()` if a database is given. Yields the shard after each step, with no
-   * lock held.
+   * Scans all shards with `walk()`, or with `scanDatabase()` if a database is given. Yields the
+   * shard after each step, with no lock held.
    */
   *scanInSteps(
     chains: number,

@@ -1,7 +1,7 @@
 // A latency histogram with log-linear buckets, after HdrHistogram (Tene).
 //
-// There are 32 buckets per power of two, so a bucket's middle is within 1/64 of its values. Values are nanoseconds, and
-// the last bucket holds everything from 68 s up.
+// There are 32 buckets per power of two, so a bucket's middle is within 1/64 of its values. Values
+// are nanoseconds, and the last bucket holds everything from 68 s up.
 const STEPS = 32;
 const STEP_BITS = 5;
 const EXPONENT_MAX = 36;
@@ -74,7 +74,9 @@ export class Latency {
   }
 }
 
-/** Returns the first bucket at or above 2 to the power of `exponent` ns. The exponent is at least 5. */
+/**
+ * Returns the first bucket at or above 2 to the power of `exponent` ns. The exponent is at least 5.
+ */
 export function bucketAbove(exponent: number): number {
   return Math.min(BUCKETS, (exponent - STEP_BITS + 1) * STEPS);
 }

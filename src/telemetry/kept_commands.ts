@@ -1,5 +1,5 @@
-// The arguments of a batch's commands, kept for the slow log. They are copied in one piece and cut apart on request,
-// because a copy per argument takes eight times as long as a pipelined command.
+// The arguments of a batch's commands, kept for the slow log. They are copied in one piece and cut
+// apart on request, because a copy per argument takes eight times as long as a pipelined command.
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { type Secrets, slowArguments } from "./slow_arguments.ts";
 

@@ -1,7 +1,9 @@
-// Counters by a label whose values are only known at run time, such as error codes, in bounded shared memory.
+// Counters by a label whose values are only known at run time, such as error codes, in bounded
+// shared memory.
 //
-// Each worker appends values to its own table, under a seqlock. Readers merge the tables by value. A table consists of
-// the sequence, the number of values, their lengths, their UTF-8 bytes, and their counters.
+// Each worker appends values to its own table, under a seqlock. Readers merge the tables by value.
+// A table consists of the sequence, the number of values, their lengths, their UTF-8 bytes, and
+// their counters.
 import { readSequenced, writeSequenced } from "../runtime/seqlock.ts";
 import type { LabelledRows } from "./table/counters.ts";
 

@@ -1,4 +1,5 @@
-// The server as one report sees it. Figures that several rows share are computed once, from shared memory alone.
+// The server as one report sees it. Figures that several rows share are computed once, from shared
+// memory alone.
 import { toWallMs } from "../clock.ts";
 import { DATABASE_COUNT } from "../limits.ts";
 import type { Store } from "../store/store.ts";

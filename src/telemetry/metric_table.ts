@@ -1,5 +1,5 @@
-// The table of all metrics, and the reports that follow from it: INFO's lines, STATS, and the dashboard's figures.
-// `prometheus_text.ts` and the manual read the same rows.
+// The table of all metrics, and the reports that follow from it: INFO's lines, STATS, and the
+// dashboard's figures. `prometheus_text.ts` and the manual read the same rows.
 import type { MetricSource } from "./metric_source.ts";
 import type { Counter, Labelled } from "./metrics.ts";
 import { COUNTER_ROWS, LABELLED_ROWS, type LabelledRows } from "./table/counters.ts";
@@ -47,7 +47,9 @@ function labelledGroup(name: Labelled, rows: LabelledRows): MetricGroup {
   });
 }
 
-/** Calls `visit` for each item that has rows for which `isWanted` holds. Other groups are not read. */
+/**
+ * Calls `visit` for each item that has rows for which `isWanted` holds. Other groups are not read.
+ */
 export function forEachItem(
   source: MetricSource,
   isWanted: (row: Metric, group: MetricGroup) => boolean,
@@ -68,7 +70,9 @@ function named(names: Names, value: Value): [string, NonNullable<Value>][] {
   return Object.entries(names).map(([name, format]) => [name, format(value as number)]);
 }
 
-/** Returns the table's lines for one section of INFO. A `#` in a name stands for the item's index. */
+/**
+ * Returns the table's lines for one section of INFO. A `#` in a name stands for the item's index.
+ */
 export function infoLines(source: MetricSource, title: string): InfoLine[] {
   const lines: InfoLine[] = [];
   const isWanted = (row: Metric, { section }: MetricGroup) =>

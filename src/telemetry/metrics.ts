@@ -32,7 +32,9 @@ type LabelledTables = {
   >;
 };
 
-/** The store's counters. They are never cleared, so CONFIG RESETSTAT records their values instead. */
+/**
+ * The store's counters. They are never cleared, so CONFIG RESETSTAT records their values instead.
+ */
 const STORE_COUNTERS = [
   "expired",
   "expiredActively",
@@ -57,7 +59,10 @@ const SLOW_LOG_NUMBER = 1;
 const USED_PEAK_KIB = 2;
 const PROCESS_WORDS = 16;
 
-/** Takes the place of an error text whose code has already been counted. No error reply has a line break. */
+/**
+ * Takes the place of an error text whose code has already been counted. No error reply has a line
+ * break.
+ */
 export const COUNTED_ERROR = "\n";
 
 /** The shared memory of the metrics. It can be posted to another thread. */
@@ -101,7 +106,9 @@ function mapLabelled<Value>(
   );
 }
 
-/** Returns the first word of an error, or `ERR` if it is too long or the only one, as Redis does. */
+/**
+ * Returns the first word of an error, or `ERR` if it is too long or the only one, as Redis does.
+ */
 function errorCode(text: string): string {
   const end = text.indexOf(" ");
   if (end <= 0 || end >= ERROR_CODE_BYTES_MAX) return "ERR";
@@ -151,7 +158,9 @@ export class WorkerMetrics {
     this.namespaces.reset();
   }
 
-  /** Records `count` commands that took `totalNs` together. Each is a sample of `weight` commands. */
+  /**
+   * Records `count` commands that took `totalNs` together. Each is a sample of `weight` commands.
+   */
   observe(totalNs: number, count: number, weight: number): void {
     const histogram = this.#histogram;
     histogram[bucketOf(totalNs / count)] += count * weight;

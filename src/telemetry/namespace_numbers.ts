@@ -30,7 +30,10 @@ export interface NamespaceNumbers {
 
 const decoder = new TextDecoder();
 
-/** The namespaces with the most lookups come first, then those with leases, then those with the most keys. */
+/**
+ * The namespaces with the most lookups come first, then those with leases, then those with the most
+ * keys.
+ */
 export function namespaceNumbers(
   { metrics, settings }: Pick<ServerFacts, "metrics" | "settings">,
   store: Store,

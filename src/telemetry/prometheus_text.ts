@@ -1,6 +1,7 @@
 // The metric table in the Prometheus text format, or as OpenMetrics.
 //
-// OpenMetrics names a family without the suffix `_total` or `_info`, states its unit, and ends in `# EOF`.
+// OpenMetrics names a family without the suffix `_total` or `_info`, states its unit, and ends in
+// `# EOF`.
 import type { MetricSource } from "./metric_source.ts";
 import { forEachItem, METRIC_GROUPS } from "./metric_table.ts";
 import type { Distribution, Metric } from "./table/metric_group.ts";

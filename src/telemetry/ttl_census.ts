@@ -1,4 +1,5 @@
-// The mean expiry time and the number of hashes with field TTLs of each database, estimated from a sample.
+// The mean expiry time and the number of hashes with field TTLs of each database, estimated from a
+// sample.
 import { DATABASE_COUNT, FORECAST_ENTRIES_PER_PART, FORECAST_PARTS } from "../limits.ts";
 import type { Store } from "../store/store.ts";
 
@@ -6,7 +7,9 @@ export function createTtlMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(2 * DATABASE_COUNT * 8);
 }
 
-/** One thread writes the estimates, and any thread reads them. Databases have the store's numbers. */
+/**
+ * One thread writes the estimates, and any thread reads them. Databases have the store's numbers.
+ */
 export class TtlCensus {
   readonly #meanExpiryMs: Float64Array;
   readonly #hashes: Float64Array;
@@ -25,8 +28,8 @@ export class TtlCensus {
   }
 
   /**
-   * Samples each part of each shard's index, from the fraction `start` of the part on. The result is exact if few keys
-   * have TTLs.
+   * Samples each part of each shard's index, from the fraction `start` of the part on. The result
+   * is exact if few keys have TTLs.
    */
   *update(store: Store, nowMs: number, start: number): Generator<void> {
     const [keys, sumMs, hashes] = [0, 1, 2].map(() => new Float64Array(DATABASE_COUNT));

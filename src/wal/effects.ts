@@ -126,9 +126,9 @@ export interface EffectSink {
 /** A sink that stores effects, and therefore needs space to be reserved beforehand. */
 export interface EffectLog extends EffectSink {
   /**
-   * Reserves space for up to `boundBytes` of effects. If it returns false, wait for `whenRoom()`
-   * with no lock held. `referredBytes` is the size of large values, which take disk space but are
-   * not copied into the ring.
+   * Reserves space for up to `boundBytes` of effects. If it returns false, wait for
+   * `waitForSpace()` with no lock held. `referredBytes` is the size of large values, which take
+   * disk space but are not copied into the ring.
    */
   admit(boundBytes: number, nowMs: number, referredBytes?: number): boolean;
   /**
@@ -144,8 +144,8 @@ export interface EffectLog extends EffectSink {
   /**
    * Collects all effects until `publish()` in one record, for a transaction or script. Call it
    * before each command. That command and the remaining ones add at most `keptBytes`, not counting
-   * what they request from `admitHeld()` and `hasRoomFor()`. Returns false if the record is full, so
-   * that no further write may run.
+   * what they request from `admitHeld()` and `hasRoomFor()`. Returns false if the record is full,
+   * so that no further write may run.
    */
   beginAtomic(keptBytes: number): boolean;
   /** Whether an eviction can be logged in addition to `keptBytes` for the running command. */

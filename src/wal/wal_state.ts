@@ -37,7 +37,8 @@ export const SYNC_TIME_EXPONENT_MIN = 10;
 const SYNC_TIMES_COUNT = 23;
 
 /**
- * The holder of the writer role: nobody, the WAL thread, or ROLE_FIRST_WORKER plus a worker's number.
+ * The holder of the writer role: nobody, the WAL thread, or ROLE_FIRST_WORKER plus a worker's
+ * number.
  */
 export const ROLE_FREE = 0;
 export const ROLE_WAL_THREAD = 1;

@@ -1,4 +1,5 @@
-// The memory of the HTTP bodies and WebSocket messages that one worker holds until it has answered them.
+// The memory of the HTTP bodies and WebSocket messages that one worker holds until it has answered
+// them.
 import { HTTP_BODY_BYTES_FREE } from "../../limits.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 
@@ -11,8 +12,9 @@ export class BodyBudget {
   constructor(readonly counters: Float64Array, readonly bytesMax: () => number) {}
 
   /**
-   * Charges bytes to a holder. Returns false, charging nothing, if others have exhausted the budget. A holder's first few
-   * bytes are always granted, because the number of holders is limited.
+   * Charges bytes to a holder. Returns false, charging nothing, if others have exhausted the
+   * budget. A holder's first few bytes are always granted, because the number of holders is
+   * limited.
    */
   hold(holder: BodyHolder, bytes: number): boolean {
     if (holder.heldBytes + bytes > HTTP_BODY_BYTES_FREE) {

@@ -1,4 +1,5 @@
-// The JSON routes of /v1: many keys at once, any command, and scanning. Loaded on first use, with the schemas.
+// The JSON routes of /v1: many keys at once, any command, and scanning. Loaded on first use, with
+// the schemas.
 import type { z } from "@hono/zod-openapi";
 import { BARE_FRAME, type JsonFrame, RESULT_FRAME } from "../../protocol/json_writer.ts";
 import { ErrorValue } from "../../protocol/value_writer.ts";
@@ -108,7 +109,10 @@ async function reply(
   return jsonReply(c, writer, isList);
 }
 
-/** Returns the validated body, or the refusal. Other clients are served while a long list is validated. */
+/**
+ * Returns the validated body, or the refusal. Other clients are served while a long list is
+ * validated.
+ */
 async function parse<Schema extends z.ZodObject>(
   c: RequestContext,
   text: string,

@@ -48,8 +48,8 @@ export class HttpServer {
   }
 
   /**
-   * Listens on one host. With `tls` it serves HTTPS, and replaces the listener that has an older certificate. Throws if it
-   * cannot.
+   * Listens on one host. With `tls` it serves HTTPS, and replaces the listener that has an older
+   * certificate. Throws if it cannot.
    */
   listen(hostname: string, port: number, tls: TlsPem | null = null): void {
     const serve = (service: Service) =>
@@ -79,7 +79,10 @@ export class HttpServer {
     this.#sweepTimer ??= setInterval(() => this.#sweep(), CONNECTION_SWEEP_MS);
   }
 
-  /** Frees the HTTPS port of a host for a listener with a new certificate. Requests in flight are answered. */
+  /**
+   * Frees the HTTPS port of a host for a listener with a new certificate. Requests in flight are
+   * answered.
+   */
   closeSecure(hostname: string): void {
     const old = this.#secure.get(hostname);
     if (old === undefined) return;

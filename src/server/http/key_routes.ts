@@ -78,7 +78,8 @@ export function getKey(c: RequestContext): Answer {
   if (lease !== null) return getLease(c, key, lease);
   const { runner, writers } = c.tools, writer = writers.takeRaw();
   if (isHead) c.session.readMode = READ_PLAIN;
-  // The reads of a batch are validated together, so both see one state. GET comes first, because it may wait.
+  // The reads of a batch are validated together, so both see one state. GET comes first, because it
+  // may wait.
   return andThen(runner.run(c.session, [["GET", key], ["PTTL", key]], writer), () => {
     const answer = readResponse(c, writer, isHead);
     writers.releaseRaw(writer);
@@ -245,8 +246,8 @@ async function matchingCondition(
 }
 
 /**
- * Changes a key whose value is too long to compare under the lock. The key is watched while its ETag is computed.
- * Returns null, or the refusal.
+ * Changes a key whose value is too long to compare under the lock. The key is watched while its
+ * ETag is computed. Returns null, or the refusal.
  */
 async function changeLong(
   c: RequestContext,

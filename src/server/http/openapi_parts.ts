@@ -1,4 +1,5 @@
-// The building blocks with which the route table describes its routes, loaded with the OpenAPI document.
+// The building blocks with which the route table describes its routes, loaded with the OpenAPI
+// document.
 import { z } from "@hono/zod-openapi";
 import * as schemas from "./json/json_schemas.ts";
 

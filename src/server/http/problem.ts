@@ -87,7 +87,10 @@ export function commandProblem(text: string): Response {
   return problem(BY_CODE[code] ?? "command-error", text);
 }
 
-/** Explains why a body was not read. The connection closes, because the rest of the body is not consumed. */
+/**
+ * Explains why a body was not read. The connection closes, because the rest of the body is not
+ * consumed.
+ */
 export function bodyProblem(name: ProblemName, bytesMax: number): Response {
   const headers = { connection: "close" };
   if (name === "unavailable") {

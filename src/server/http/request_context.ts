@@ -1,4 +1,5 @@
-// One HTTP request as its route sees it: its user and session, its body, and the worker's shared parts.
+// One HTTP request as its route sees it: its user and session, its body, and the worker's shared
+// parts.
 import { ConsistencyChoice } from "../../commands/cluster/consistency_choice.ts";
 import type { Services } from "../../commands/services.ts";
 import type { Engine } from "../../engine/engine.ts";
@@ -49,8 +50,9 @@ export class RequestContext implements BodyHolder {
   #session: HttpSession | null = null;
 
   /**
-   * `url` is as the client sent it, and its path starts at `pathStart`. `userName` is null without valid credentials,
-   * which only open routes accept. `level` is null for the server's consistency level.
+   * `url` is as the client sent it, and its path starts at `pathStart`. `userName` is null without
+   * valid credentials, which only open routes accept. `level` is null for the server's consistency
+   * level.
    */
   constructor(
     readonly tools: HttpTools,
@@ -71,8 +73,8 @@ export class RequestContext implements BodyHolder {
   }
 
   /**
-   * Reads the key that the URL has from `keyAt` on, without a batch. The result is that of `SingleReader.look()`. It never
-   * waits, so all requests share one session for it.
+   * Reads the key that the URL has from `keyAt` on, without a batch. The result is that of
+   * `SingleReader.look()`. It never waits, so all requests share one session for it.
    */
   lookUp(keyAt: number): number {
     const { runner, lookupSession } = this.tools;
@@ -105,7 +107,10 @@ export class RequestContext implements BodyHolder {
     this.tools.counters[COUNTER.bytesOut] += bytes;
   }
 
-  /** Reads a body of at most `bytesMax` bytes. It counts against the worker's budget until the response. */
+  /**
+   * Reads a body of at most `bytesMax` bytes. It counts against the worker's budget until the
+   * response.
+   */
   async readBody(bytesMax: number): Promise<Uint8Array<ArrayBuffer> | BodyFailure> {
     const { uploads, bodies } = this.tools, declared = Math.max(0, contentLength(this.request));
     if (declared > bytesMax) return "body-too-large";
@@ -115,7 +120,9 @@ export class RequestContext implements BodyHolder {
     return bodies.hold(this, body.buffer.byteLength) ? body : "unavailable";
   }
 
-  /** Reads a JSON body without parsing it. Returns no promise if the body is short and has arrived. */
+  /**
+   * Reads a JSON body without parsing it. Returns no promise if the body is short and has arrived.
+   */
   readText(): BodyText | Promise<BodyText> {
     const { uploads, bodies } = this.tools, text = uploads.takeText(this.request);
     if (text === null) {

@@ -1,4 +1,5 @@
-// The checks that precede routing: the client's address, the Host header, the page's origin, and credentials.
+// The checks that precede routing: the client's address, the Host header, the page's origin, and
+// credentials.
 import type { Config } from "../../config/config.ts";
 import type { Services } from "../../commands/services.ts";
 import { isLoopback } from "../../config/loopback.ts";
@@ -9,7 +10,10 @@ import { problem } from "./problem.ts";
 import type { RemoteClient } from "./request_context.ts";
 import { headerOf } from "../../runtime/request_parts.ts";
 
-/** A page of another origin may send these, because they change nothing and it cannot read the response. */
+/**
+ * A page of another origin may send these, because they change nothing and it cannot read the
+ * response.
+ */
 const SAFE_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
 /** No preflight precedes a WebSocket upgrade, so its origin is always checked. */
 export const SOCKET_PATH = "/ws";
@@ -52,7 +56,10 @@ export class RequestGuard {
     this.#services = services;
   }
 
-  /** Returns null if the request may proceed, and otherwise its response. `path` is as in the route table. */
+  /**
+   * Returns null if the request may proceed, and otherwise its response. `path` is as in the route
+   * table.
+   */
   refusal(
     request: Request,
     url: string,
@@ -84,7 +91,10 @@ export class RequestGuard {
     return isPreflight ? this.#preflight(request) : null;
   }
 
-  /** Returns the request's user, or null if its credentials are wrong or missing. Call after `refusal()`. */
+  /**
+   * Returns the request's user, or null if its credentials are wrong or missing. Call after
+   * `refusal()`.
+   */
   userOf(request: Request): string | null {
     const { users } = this.#services;
     if (this.#isForAll) return DEFAULT_USER;

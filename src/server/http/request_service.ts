@@ -1,7 +1,7 @@
 // The HTTP pipeline of one worker, loaded with the first request.
 //
-// A request passes the guard, gets a `RequestContext`, and goes to its row of the route table. Its response then gets
-// cluster redirects and CORS headers.
+// A request passes the guard, gets a `RequestContext`, and goes to its row of the route table. Its
+// response then gets cluster redirects and CORS headers.
 import {
   defaultLevel,
   LEVEL_NAMES,
@@ -49,7 +49,10 @@ export interface RequestServiceOptions {
   /** Holds responses back until the WAL has their changes. Null without persistence. */
   readonly gate: AnswerGate | null;
   readonly turns: Turns;
-  /** Whether each piece of a body is sent before the next is requested, as the runtime's server does. */
+  /**
+   * Whether each piece of a body is sent before the next is requested, as the runtime's server
+   * does.
+   */
   readonly isSentAtOnce: boolean;
   /** Why the server should get no requests now, or null. */
   notReadyReason(): string | null;
@@ -65,7 +68,10 @@ export class RequestService {
   readonly #options: RequestServiceOptions;
   readonly #tools: HttpTools;
   readonly #guard: RequestGuard;
-  /** The consistency level of requests that choose none. Null for those at which a replica answers too. */
+  /**
+   * The consistency level of requests that choose none. Null for those at which a replica answers
+   * too.
+   */
   readonly #defaultLevel: number | null;
   #sockets: SocketClients | null = null;
   /** Requests that wait for their response. */

@@ -1,6 +1,8 @@
-// The table of HTTP routes. The router, the guard, the tracing spans and the OpenAPI document all follow from it.
+// The table of HTTP routes. The router, the guard, the tracing spans and the OpenAPI document all
+// follow from it.
 //
-// Schemas, the document and the dashboard take several megabytes in each worker, so they are loaded on first use.
+// Schemas, the document and the dashboard take several megabytes in each worker, so they are loaded
+// on first use.
 import type { RouteConfig } from "@hono/zod-openapi";
 import { jsonReply, VALUES_FRAME } from "./json/json_reply.ts";
 import { withJsonText } from "./json/json_request.ts";
@@ -18,7 +20,10 @@ export interface Route {
   readonly path: string;
   /** Needs no credentials. */
   readonly isOpen?: boolean;
-  /** Is dispatched without Hono. Only for routes where that saves more than a tenth of a request's CPU time. */
+  /**
+   * Is dispatched without Hono. Only for routes where that saves more than a tenth of a request's
+   * CPU time.
+   */
   readonly isHot?: boolean;
   /** A GET handler also gets HEAD requests. */
   readonly handle: (c: RequestContext) => Answer;

@@ -1,4 +1,5 @@
-// GET /get and POST /put: a minimal JSON API, whose texts and status codes are fixed by existing clients.
+// GET /get and POST /put: a minimal JSON API, whose texts and status codes are fixed by existing
+// clients.
 import { quotedBytes } from "../../bytes/json_text.ts";
 import { MISSING, REJECTED, SINGLE_KEY_AT, UNSURE } from "../../engine/single_read.ts";
 import { HLD_TEXT_BYTES_MAX, HTTP_JSON_BYTES_MAX } from "../../limits.ts";

@@ -170,7 +170,7 @@ export class Connection extends ClientSession
       this.isClosing || this.#isLast;
     if (this.#isHandled) return null;
     if (isComplete) this.#prepareRead();
-    // Preparing may have dropped the client.
+    // `#prepareRead()` may have disconnected the client.
     this.#isHandled = this.#isClosed;
     return this.#isClosed ? null : this.#input.space;
   }
@@ -301,7 +301,8 @@ export class Connection extends ClientSession
     if (wait === null || ahead === null || wait.kind.atInputEnd === "unwatched") return;
     if (ahead.hasFailed) this.#close();
     else if (ahead.hasEnded) this.#host.engine.endInput(this);
-    // A coalesced read waits again, unless one of the new requests is a write.
+    // New input restarts a coalesced read, which then stops waiting if one of the new requests is a
+    // write.
     else if (wait.kind.atInputEnd === "retry" && ahead.filled > 0) wait.cancel();
   }
 
@@ -433,7 +434,8 @@ export class Connection extends ClientSession
     if (this.#isClosed) return { bytes: 0, sentBytes: 0, isWriting: false };
     this.#countOutput();
     const { bytes, valueBytes, isWriting } = this.#output;
-    // Values in the store have a limit of their own.
+    // Count Pub/Sub and MONITOR messages, but not values that are sent from the store. Those have
+    // their own limit.
     const messageBytes = this.subscriptions !== null || this.isMonitor ? valueBytes : 0;
     return { bytes: bytes + messageBytes, sentBytes: this.#sentTotal, isWriting };
   }
@@ -468,7 +470,7 @@ export class Connection extends ClientSession
     this.#countBuffers();
     if (this.#wait !== null) {
       if (this.#ahead!.filled < WATCHED_INPUT_BYTES) return true;
-      // Later writes stay in the socket, which slows their client down.
+      // Stop reading, so that further requests stay in the socket and slow the client down.
       if (this.#wait.kind.atInputEnd === "continue") return false;
       if (this.#wait.kind.atInputEnd === "close") return this.#keepsReading();
     }
@@ -477,8 +479,8 @@ export class Connection extends ClientSession
   }
 
   /**
-   * A client in a blocking pop must be read to the end of its input, or it would take an element after it has left.
-   * Disconnects it if there is no memory for that.
+   * A client in a blocking pop must be read to the end of its input, or it would take an element
+   * after it has left. Disconnects it if there is no memory for that.
    */
   #keepsReading(): boolean {
     if (this.#isClosed) return false;
@@ -620,7 +622,8 @@ export class Connection extends ClientSession
     const bytesMax = isNormal ? settings.clientOutputSoftBytes : settings.subscriberOutputSoftBytes;
     const secondsMax = isNormal ? settings.clientOutputSoftS : settings.subscriberOutputSoftS;
     const { unsentBytes: bytes, stalledSinceMs } = this.#output;
-    // A stalled client whose commands are delayed is below the limit only because of that delay.
+    // A client that has stopped reading counts as over the limit even below it: its replies stopped
+    // growing only because its commands were delayed.
     const isOver = bytes >= bytesMax || (this.#onRead !== null && stalledSinceMs > 0);
     if (bytesMax === 0 || !isOver) {
       this.#overSoftSinceMs = 0;
@@ -722,7 +725,7 @@ export class Connection extends ClientSession
       `ERR Protocol error: request of ${neededBytes} bytes is too large: ` +
         `at most ${this.#requestBytesMax()} (--max-value-bytes, --maxmemory)`,
     );
-    // Do not allocate a buffer for it.
+    // Do not grow the read buffer for the rejected request.
     this.#neededBytes = 0;
     this.isClosing = true;
   }
@@ -784,8 +787,9 @@ export class Connection extends ClientSession
 }
 
 /**
- * Whether the unparsed input is only the start of a short request, which is examined when its rest
- * arrives. Anything else may be the write that a read would wait for.
+ * Returns whether the unparsed input is only the start of a short request, which will be parsed as
+ * soon as its rest arrives. Other input may hold the write that a coalesced read is about to wait
+ * for.
  */
 function isLookedAtSoon(batch: RequestBatch, filled: number): boolean {
   return batch.neededBytes > 0 && filled + batch.neededBytes <= PARKED_INPUT_BYTES_MAX;

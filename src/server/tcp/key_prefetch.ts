@@ -8,7 +8,7 @@ import type { ReadBuffer } from "./read_buffer.ts";
 const REQUESTS_MAX = 64;
 const KEY_BYTES_MAX = 256;
 const ASTERISK = 0x2a, DOLLAR = 0x24, CR = 0x0d, ZERO = 0x30;
-/** Up to `\r` of a line such as `*2` or `$123`. */
+/** The longest header that is parsed here, without its CRLF: `*2` or `$123`. */
 const HEADER_BYTES_MAX = 4;
 
 /** The part of a connection's input that is read here. */

@@ -25,7 +25,8 @@ export class LingeringClose {
 
   /** Takes over a socket and closes it. No write may be in progress. */
   end(socket: Socket): void {
-    // Clients that end this many connections at once are not reading their replies.
+    // Above the limit, close at once. A client that ends so many connections is not reading their
+    // replies.
     if (this.#count >= this.#countMax) socket.close();
     else void this.#linger(socket);
   }

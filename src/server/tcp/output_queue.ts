@@ -234,7 +234,8 @@ export class OutputQueue implements Sender {
       const { round } = this.#shared;
       if (round === null) return this.#write();
       this.isWriting = true;
-      // It took no time to produce, so it does not count towards ending the round.
+      // Count 0 bytes: a shared message costs no time per client, so it should not end the round
+      // early.
       return round.add(this, 0);
     }
     this.#enqueueCopy(bytes, bytes.length, 1, heldTo);

@@ -12,7 +12,8 @@ const BUDGET_BYTES_MIN = 32 * 2 ** 20;
 
 export class UnreadLimits {
   /**
-   * For one client's queued replies and requests together, and for each of these across the worker.
+   * The limit on one client's queued replies and requests together. `allBytesMax` limits the
+   * worker's total of each.
    */
   clientBytesMax = 0;
   allBytesMax = 0;
@@ -44,7 +45,8 @@ export class UnreadLimits {
     this.clientBytesMax = clientOutputBytesMax;
     this.allBytesMax = allClientsOutputBytesMax / this.#workerCount;
     this.budgetBytes = Math.max(BUDGET_BYTES_MIN, 2 * this.allBytesMax);
-    // A client that reads short replies never stays above the soft limit.
+    // Pause commands at half the soft limit, so that a client that keeps reading is not dropped for
+    // exceeding it.
     const belowSoftBytes = clientOutputSoftBytes === 0 ? Infinity : clientOutputSoftBytes / 2;
     this.unreadValueBytesMax = Math.min(UNREAD_VALUES_BYTES_MAX, belowSoftBytes);
     this.unreadBytesMax = Math.max(

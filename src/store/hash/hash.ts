@@ -46,7 +46,7 @@ const STEPS_PER_CHANGE = 4;
 /** A segment shrinks when less than a quarter of it is used, unless it is small anyway. */
 const SHRINK_SHIFT = 2;
 const SHRINK_WORDS_MIN = 64;
-/** `makeRoom()` reserves this many times the data's size, to allow for segment splits. */
+/** `reserve()` reserves this many times the data's size, to allow for segment splits. */
 const RESERVE_FACTOR = 3;
 /**
  * Extra pages to reserve if available, because growing parts pass through many size classes.
@@ -171,8 +171,8 @@ export class Hash extends HashReader {
    * new, 0 if it existed, and −1 if out of memory, with nothing changed.
    *
    * Views must be readable for 3 bytes past the end, and `bytes` and `valueView` cover the same
-   * buffer. `created` is the value's memory from `allocateValue()`, or a block that holds the value.
-   * The caller owns it until the call succeeds.
+   * buffer. `created` is the value's memory from `allocateValue()`, or a block that holds the
+   * value. The caller owns it until the call succeeds.
    */
   set(
     view: DataView,
@@ -326,8 +326,8 @@ export class Hash extends HashReader {
   }
 
   /**
-   * Overwrites the value that `findPredicted()` found. `fitsCurrent()` must have returned true, and `view`
-   * must be readable for 3 bytes past `end`.
+   * Overwrites the value that `findPredicted()` found. `fitsCurrent()` must have returned true, and
+   * `view` must be readable for 3 bytes past `end`.
    */
   overwriteCurrent(view: DataView, start: number, end: number): void {
     const i32 = this.shard.i32, at = this.base + S.HEADER_WORDS + this.predicted - 1;
@@ -455,7 +455,7 @@ export class Hash extends HashReader {
     return hasFreeParts(shard, wordsEach + S.HEADER_WORDS + S.EXPIRY_WORDS, slots);
   }
 
-  /** Releases what is left of the reservation of `makeRoom()`. */
+  /** Releases what is left of the reservation of `reserve()`. */
   endReservation(): void {
     endGrant(this.shard);
   }

@@ -38,7 +38,10 @@ export function dropParts(shard: Shard, ref: number): void {
   D.dropSegments(shard, ref);
 }
 
-/** Frees segments of a queued leaf. Returns about how many parts they and their values had. */
+/**
+ * Frees the segments of a directory leaf that is queued for lazy freeing, up to about `partsMax`
+ * parts. Returns an estimate of the parts freed, including those of long values.
+ */
 export function freeDescendants(shard: Shard, leaf: number, partsMax: number): number {
   let freed = 0;
   D.drainLeaf(shard, leaf, (part) => {

@@ -28,7 +28,7 @@ const SHRINK_BYTES_MIN = 256;
 /** The most attempts to place one element: in its leaf, a neighbour, or a half of either. */
 export const STEPS_MAX = 8;
 /**
- * `makeRoom()` reserves this many times the data's size, and if available some extra pages, because
+ * `reserve()` reserves this many times the data's size, and if available some extra pages, because
  * growing parts pass through many size classes.
  */
 const RESERVE_FACTOR = 3;

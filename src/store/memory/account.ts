@@ -36,9 +36,9 @@ import {
  * 1.25 times the limit.
  */
 const BESIDE_PART = 1 / 16;
-/** Keys keep half of the limit. */
+/** Memory held for clients can reduce the keys' share to half of the limit. */
 const BEYOND_SHIFT = 1;
-/** They keep a quarter if they are evicted for incoming values. */
+/** Eviction for values that are being received can reduce it to a quarter. */
 const BEYOND_SENT_SHIFT = 2;
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
@@ -56,8 +56,8 @@ export const NO_OVERDRAFT = 0;
 export const ATOMIC_OVERDRAFT = 7;
 export const DRAINING_OVERDRAFT = 8;
 /**
- * A script or transaction is admitted only below this, so that the rest is certain to be available
- * to it.
+ * A script or transaction may start only if it stays below this many eighths of the overdraft. The
+ * rest is a safety margin for it.
  */
 const HEADROOM_FROM = 4;
 
@@ -188,7 +188,10 @@ export class Account {
     return this.usedBytes + bytes <= this.#overdrawnLimit(HEADROOM_FROM) * ACCOUNT_UNIT_BYTES;
   }
 
-  /** Until `endLoan()`, what this thread takes causes no eviction or rejection elsewhere. */
+  /**
+   * Starts a loan: until `endLoan()`, this thread's allocations are temporary, such as RENAME's
+   * copy. Other threads do not evict keys or reject writes because of them.
+   */
   beginLoan(): void {
     this.#lent = 0;
   }
@@ -209,15 +212,18 @@ export class Account {
     return Math.max(limit - Math.max(0, this.#lent), this.#overdrawnLimit(this.overdraft));
   }
 
-  /** Lowers the base of the overdraft as keys that exceed the limit are removed. Call it regularly once they are loaded. */
+  /**
+   * Lowers the base of the overdraft as keys that exceed the limit are removed. Call it regularly
+   * once they are loaded.
+   */
   lowerOverdraftBase(): void {
     const words = this.#words, used = Atomics.load(words, ACCOUNT_USED);
     if (used < Atomics.load(words, ACCOUNT_PLANNED)) Atomics.store(words, ACCOUNT_PLANNED, used);
   }
 
   /**
-   * Counted from the memory that was in use when the limit was lowered, or the data was loaded, if that is more than the
-   * limit. Such a cache can then still be drained.
+   * Counted from the memory that was in use when the limit was lowered, or the data was loaded, if
+   * that is more than the limit. Such a cache can then still be drained.
    */
   #overdrawnLimit(eighths: number): number {
     const words = this.#words, limit = Atomics.load(words, ACCOUNT_LIMIT);
@@ -323,9 +329,9 @@ export class Account {
   }
 
   /**
-   * The units to evict before a client starts to send `units`. They would be evicted for it later
-   * anyway, so keys keep less than otherwise. Memory held for the WAL counts too, but causes no
-   * rejection, because it is soon free.
+   * Returns the units to evict before a value of `units` is received. Storing it would evict them
+   * anyway, so the keys may shrink to a quarter of the limit. Memory held for the WAL is included,
+   * although it never causes a rejection, because it is freed soon.
    */
   takenByClients(units: number): number {
     const more = units + Atomics.load(this.#words, ACCOUNT_WAL);

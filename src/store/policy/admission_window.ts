@@ -6,8 +6,8 @@
 import { WINDOW_HEAD, WINDOW_TAIL } from "./frequency_sketch.ts";
 
 /**
- * During eviction the window holds at least 1/2^LEAST_SHIFT of the keys, and at most MOST times
- * that. The slack feeds background eviction, which runs before the new keys arrive.
+ * During eviction the window holds between 1/128 and 3/128 of the keys. Keys above the minimum give
+ * background eviction its candidates, since it runs before new keys arrive.
  */
 const LEAST_SHIFT = 7;
 const MOST = 3;

@@ -413,8 +413,8 @@ export class Evictor {
         freedUnits += used - usedUnits(shard.words);
         left -= used - usedUnits(shard.words);
         if (round > 0) removed += this.#compact(shard, MOVES_PER_HOLD);
-        // Emptying a page ignores the policy's order, so small shards first evict in order as much
-        // as is wanted.
+        // Emptying a page ignores the policy's order. A small shard therefore does it only after it
+        // has evicted the requested amount in that order.
         const isOrderSpent = share >= VICTIMS_PER_HOLD || freedUnits >= pages * L.PAGE_UNITS;
         if (round > 1 && isOrderSpent && !account.hasRoom(units)) removed += this.#emptyPage(shard);
         if (!isWithin) {

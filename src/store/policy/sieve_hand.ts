@@ -28,7 +28,10 @@ const STAMPS = 32_768;
 const BINS = STAMPS / STAMPS_PER_BIN;
 export const SIEVE_WORDS = BINS_AT + BINS;
 const UNUSED_WEIGHT = 4;
-/** A band holds about 1/16 of a shard's keys. Fewer than 1/128 at the newest end get no sweep. */
+/**
+ * A band holds about 1/16 of a shard's keys. If less than 1/128 of them remain ahead of the hand,
+ * it skips them and wraps around to the oldest.
+ */
 const BAND_SHIFT = 4;
 const LEAST_SHIFT = 7;
 /**

@@ -176,7 +176,10 @@ export function scoreAt(i32: Int32Array, base: number, index: number): number {
 
 /** A member's location, as filled in by `readMember()`. */
 export class MemberLocation {
-  /** Its first word and its length. If `isOutsideName(bytes)`, `word` is the stub. */
+  /**
+   * The index of the member's first word; `bytes` is its length. For a member stored outside the
+   * segment, this is the index of its stub.
+   */
   word = 0;
   bytes = 0;
 }

@@ -28,7 +28,7 @@ const SHRINK_WORDS_MIN = 32;
 export const MERGED_MEMBERS_MAX = 80;
 const MERGED_WORDS_MAX = 1200;
 /**
- * `makeRoom()` reserves this many times the data's size, and if available some extra pages, because
+ * `reserve()` reserves this many times the data's size, and if available some extra pages, because
  * growing parts pass through many size classes.
  */
 const RESERVE_FACTOR = 3;

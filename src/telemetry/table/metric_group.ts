@@ -1,29 +1,42 @@
-// The rows of the metric table. A row has a reader and public names, and a group has the rows that read the same items.
+// The rows of the metric table. A row has a reader and public names, and a group has the rows that
+// read the same items.
 import type { MetricSource } from "../metric_source.ts";
 import type { MetricNames } from "./metric_names.ts";
 
 export interface Metric<Item = unknown> extends MetricNames {
-  /** Returns null if there is no such figure at present. Prometheus takes numbers and `Distribution`s. */
+  /**
+   * Returns null if there is no such figure at present. Prometheus takes numbers and
+   * `Distribution`s.
+   */
   read(item: Item, source: MetricSource): number | string | object | null;
 }
 
 export interface MetricGroup<Item = unknown> {
   /** The title of the INFO section. */
   readonly section?: string;
-  /** What the rows describe: databases, namespaces, or the server. A part that is switched off has no items. */
+  /**
+   * What the rows describe: databases, namespaces, or the server. A part that is switched off has
+   * no items.
+   */
   items(source: MetricSource): readonly Item[];
   /** The Prometheus labels of an item. */
   readonly labels?: Readonly<
     Record<string, { of(item: Item, index: number): string | number }["of"]>
   >;
-  /** Gives each item one INFO line of this name, or none for null. The rows' `info` names are its fields. */
+  /**
+   * Gives each item one INFO line of this name, or none for null. The rows' `info` names are its
+   * fields.
+   */
   line?(item: Item, index: number): string | null;
   /** The field of the dashboard's `now` message that lists the items. */
   readonly dashboard?: string;
   readonly rows: readonly Metric<Item>[];
 }
 
-/** The value of a histogram or summary, in seconds. `counts` is cumulative, with one element per edge. */
+/**
+ * The value of a histogram or summary, in seconds. `counts` is cumulative, with one element per
+ * edge.
+ */
 export interface Distribution {
   readonly edgesS?: readonly number[];
   readonly counts?: readonly number[];
@@ -41,7 +54,10 @@ export function section(title: string, rows: readonly Metric<MetricSource>[]): M
   return group({ section: title, items: (source) => [source], rows });
 }
 
-/** INFO fields for events that never happen here. Dashboards for Redis draw them, and some fail without them. */
+/**
+ * INFO fields for events that never happen here. Dashboards for Redis draw them, and some fail
+ * without them.
+ */
 export function zeros(names: string): Metric[] {
   return names.split(/\s+/).map((info) => ({
     info,

@@ -1,4 +1,5 @@
-// The public names of a metric, which are the columns of the metric table, and the formats of its value.
+// The public names of a metric, which are the columns of the metric table, and the formats of its
+// value.
 
 /** Converts a value to the unit or text that one of its names has. */
 export type Format = (value: number) => string | number;
@@ -13,7 +14,10 @@ export interface MetricNames {
   readonly section?: string;
   readonly info?: Names;
   readonly stats?: Names;
-  /** The suffix `_total` makes it a counter, and `_info` an info metric. Any other is a gauge, unless `type` is set. */
+  /**
+   * The suffix `_total` makes it a counter, and `_info` an info metric. Any other is a gauge,
+   * unless `type` is set.
+   */
   readonly prometheus?: string;
   readonly type?: "histogram" | "summary";
   /** Constant labels, which distinguish rows with the same Prometheus name. */
@@ -52,8 +56,8 @@ export function withHuman(name: string): Names {
 }
 
 /**
- * Quotes a client's text for an INFO line, as a JSON string. Client libraries split a line at `,` and `=`, and some split
- * the reply at Unicode line separators, so these are escaped too.
+ * Quotes a client's text for an INFO line, as a JSON string. Client libraries split a line at `,`
+ * and `=`, and some split the reply at Unicode line separators, so these are escaped too.
  */
 export function quoted(text: string): string {
   return JSON.stringify(text).replace(

@@ -1,4 +1,5 @@
-// The metrics of the WAL and of snapshots. In Redis's field names, the AOF is the WAL and the RDB file is a snapshot.
+// The metrics of the WAL and of snapshots. In Redis's field names, the AOF is the WAL and the RDB
+// file is a snapshot.
 import { toWallMs } from "../../clock.ts";
 import { ProcessState } from "../../config/settings.ts";
 import { FSYNC_NAMES, type LogNumber } from "../../wal/wal_state.ts";

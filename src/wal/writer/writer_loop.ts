@@ -63,8 +63,8 @@ export class WriterLoop {
   }
 
   /**
-   * Runs until REQUEST_STOP, and returns whether the WAL was closed cleanly. It throws only for bugs,
-   * never for disk errors.
+   * Runs until REQUEST_STOP, and returns whether the WAL was closed cleanly. It throws only for
+   * bugs, never for disk errors.
    */
   run(): boolean {
     while (!this.#hasEnded) this.step();

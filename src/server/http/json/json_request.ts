@@ -1,4 +1,5 @@
-// The checks of a JSON body that precede parsing: media type, length, encoding, and the number of values.
+// The checks of a JSON body that precede parsing: media type, length, encoding, and the number of
+// values.
 import { HTTP_JSON_BYTES_MAX } from "../../../limits.ts";
 import { headerOf } from "../../../runtime/request_parts.ts";
 import { bodyProblem, problem } from "../problem.ts";
@@ -22,7 +23,10 @@ export function withJsonText(c: RequestContext, next: (text: string) => Answer):
   });
 }
 
-/** Call before parsing a body. Returns the refusal if it has too many values, or if the worker has no memory for them. */
+/**
+ * Call before parsing a body. Returns the refusal if it has too many values, or if the worker has
+ * no memory for them.
+ */
 export function reserveParsing(c: RequestContext, text: string): Response | null {
   const bytes = parsedBytes(text);
   if (typeof bytes === "string") return problem("bad-request", bytes);

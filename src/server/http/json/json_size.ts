@@ -1,4 +1,5 @@
-// Counts the values of a JSON text before it is parsed, because a value takes far more memory than its characters.
+// Counts the values of a JSON text before it is parsed, because a value takes far more memory than
+// its characters.
 import {
   ARGUMENTS_MAX,
   HTTP_JSON_CONTAINERS_MAX,
@@ -22,8 +23,8 @@ const commasLeft = new Int32Array(HTTP_JSON_DEPTH_MAX + 1);
 const isObject = new Uint8Array(HTTP_JSON_DEPTH_MAX + 1);
 
 /**
- * Returns the memory that parsing will need in addition to the text, or a message that names the exceeded limit. It does
- * not check the syntax.
+ * Returns the memory that parsing will need in addition to the text, or a message that names the
+ * exceeded limit. It does not check the syntax.
  */
 export function parsedBytes(text: string): number | string {
   let depth = 0, containers = 0, commas = 0;

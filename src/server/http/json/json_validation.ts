@@ -1,6 +1,7 @@
 // Validates an object with long lists against its schema, and stops at the first error.
 //
-// A schema collects the issues of all elements, which takes seconds and gigabytes for a million wrong ones.
+// A schema collects the issues of all elements, which takes seconds and gigabytes for a million
+// wrong ones.
 import { z } from "@hono/zod-openapi";
 import { HTTP_JSON_PIECE_ENTRIES } from "../../../limits.ts";
 import { Bytes } from "./json_schemas.ts";

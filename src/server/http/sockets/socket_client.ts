@@ -342,7 +342,10 @@ function queuedBytes(text: string): number {
   return text.length + STRING_HEADER_BYTES;
 }
 
-/** Returns the first thing that is wrong with a message, or null. Long lists are not passed to the schema. */
+/**
+ * Returns the first thing that is wrong with a message, or null. Long lists are not passed to the
+ * schema.
+ */
 function requestIssue(message: unknown, hasValidCommand: boolean): string | null {
   if (typeof message !== "object" || message === null || Array.isArray(message)) {
     return "the message must be an object";
