@@ -326,6 +326,7 @@ export const SCENARIOS: readonly Scenario[] = [{
       "COPY j t REPLACE; JSON.DEL t $.list[::2]",
       `JSON.MERGE j $ {"n":3}`,
     ],
+    "N log N": [`JSON.MERGE j $.list[*] {"x":null}`],
   },
 }, {
   name: "indexed documents",
@@ -338,6 +339,7 @@ export const SCENARIOS: readonly Scenario[] = [{
       "FT.SEARCH i w7x; FT.SEARCH i 'common w7x'; FT.SEARCH i w7x*",
       "FT.SEARCH i '@g:{g7} @n:[0 inf]'",
       "FT.SEARCH i '@g:{g7}=>[KNN 1 @v $v]' PARAMS 2 v abcdefgh",
+      "FT.SEARCH i '@g:{g7} @v:[VECTOR_RANGE 1 $v]' PARAMS 2 v abcdefgh",
       "FT.INFO i",
     ],
     "N": [
@@ -345,12 +347,25 @@ export const SCENARIOS: readonly Scenario[] = [{
       "FT.SEARCH i '@n:[0 {mid}]' SORTBY n DESC",
       "FT.SEARCH i *7x",
       "FT.AGGREGATE i * GROUPBY 1 @g REDUCE COUNT 0",
+      "FT.AGGREGATE i * GROUPBY 1 @n REDUCE TOLIST 1 @t REDUCE QUANTILE 2 @n 0.5",
+      "FT.AGGREGATE i * LOAD *",
+      "FT.AGGREGATE i * LOAD * WITHCURSOR COUNT 10 MAXIDLE 1",
       "FT.TAGVALS i g",
     ],
     "N log N": [
+      "FT.SEARCH i * LIMIT 0 {n}",
       "FT.SEARCH i * SORTBY t LIMIT 0 {n}",
+      "FT.SEARCH i '*=>[KNN {n} @v $v]' LIMIT 0 {n} PARAMS 2 v abcdefgh",
       "FT.SEARCH i '*=>[KNN 10 @v $v]' PARAMS 2 v abcdefgh",
     ],
+  },
+}, {
+  name: "terms of a query",
+  // A query has at most 10,000 words.
+  size: 90,
+  setup: "FT.CREATE i PREFIX 1 d SCHEMA t TEXT g TAG; * HSET d# t w#x g g#",
+  scripts: {
+    "N log N": ["FT.SEARCH i @g:{<g#|>g0}", "FT.SEARCH i <w#x|>w0x", "FT.SEARCH i <@g:{g#}|>w0x"],
   },
 }, {
   name: "words of a document",
@@ -359,7 +374,7 @@ export const SCENARIOS: readonly Scenario[] = [{
     `FT.CREATE i ON JSON SCHEMA $.t AS t TEXT; JSON.SET d $ {"t":[]}; JSON.ARRAPPEND d $.t ["w#"]`,
   scripts: {
     "1": ["FT.SEARCH i w7 NOCONTENT"],
-    "N": [`FT.SEARCH i '"w7 w8"' NOCONTENT`],
+    "N": [`FT.SEARCH i '"w7 w8"' NOCONTENT`, "FT.SEARCH i w7", "JSON.SET d $.hits 1"],
     "N log N": ["COPY d e; DEL e"],
   },
 }, {

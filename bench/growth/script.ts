@@ -4,6 +4,7 @@
 //   'a b'       one argument with spaces
 //   {n} {mid}   N, and N / 2
 //   [f# v]      these arguments N times, with # from 1 to N
+//   <t#|>       the same within one argument
 //   * A         the command N times, with # from 1 to N
 //   & A         another client sends the command, and may block or stay subscribed
 import { encodeCommands } from "../../tests/support/engine/engine_client.ts";
@@ -19,7 +20,8 @@ export function expand(script: string, size: number): Request[] {
   const requests: { text: string; isFromOther: boolean }[] = [];
   for (const command of script.split("; ")) {
     const [, repeats, other, body] = /^(\* )?(& )?(.*)$/s.exec(command)!;
-    const sized = body.replaceAll("{n}", String(size)).replaceAll("{mid}", String(size >> 1));
+    const sized = body.replaceAll("{n}", String(size)).replaceAll("{mid}", String(size >> 1))
+      .replace(/<([^<> ]*#[^<> ]*)>/g, (_, part) => numbered(part, size).join(""));
     const lines = repeats === undefined
       ? [sized.replace(/(?<= )\[([^\]]*#[^\]]*)\]/g, (_, part) => numbered(part, size).join(" "))]
       : numbered(sized, size);

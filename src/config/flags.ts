@@ -309,6 +309,14 @@ export const FLAGS = {
     fallback: "10000",
     help: "HNSW fields are searched exactly below this many vectors; 0 keeps all exact",
   },
+  "search-query-memory": {
+    ...memorySize(1024 ** 2, 4 * 1024 ** 3, "from 1mb to 4gb", true),
+    field: "searchQueryBytes",
+    parameter: "search-query-memory",
+    group: "Memory",
+    fallback: "0",
+    help: "memory for search queries and cursors; 0 is half of maxmemory, from 128mb to 2gb",
+  },
   "max-key-bytes": {
     ...wholeNumber("<bytes>", 1, KEY_BYTES_BOUND),
     field: "keyBytesMax",

@@ -196,6 +196,11 @@ export class Settings {
       : Math.max(clientOutputBytesMax, Math.floor(this.maxmemoryBytes / 2));
   }
 
+  /** The memory for all search queries and cursors. Much of it is heap, which limits the default. */
+  get queryBudgetBytes(): number {
+    return this.searchQueryBytes || Math.min(2 ** 31, Math.max(2 ** 27, this.maxmemoryBytes / 2));
+  }
+
   /** Returns a worker's memory limit for each of watched keys, subscriptions and blocking keys. */
   clientStateBytesMax(workerCount: number): number {
     return Math.max(CLIENT_STATE_BYTES_MIN, Math.floor(this.maxmemoryBytes / workerCount / 4));

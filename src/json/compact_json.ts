@@ -25,7 +25,9 @@ export class CompactJson {
    */
   at(depth: number): Uint8Array {
     if (depth + this.depth <= JSON_DEPTH_MAX) return this.bytes;
-    throw new JsonError(`ERR the document would be nested more than ${JSON_DEPTH_MAX} levels deep`);
+    throw new JsonError(
+      `ERR recursion limit exceeded: the document would be nested more than ${JSON_DEPTH_MAX} levels deep`,
+    );
   }
 }
 

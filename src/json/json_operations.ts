@@ -1,7 +1,7 @@
 // Computations on JSON values: merge patches, arithmetic, rounding and indentation.
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
 import { rebuild } from "./compact_json.ts";
-import { JsonError, type JsonNode, skipBlanks, skipString } from "./json_node.ts";
+import { JsonError, JsonNode, skipBlanks, skipString } from "./json_node.ts";
 import { JsonOutput, type SizeLimit } from "./json_output.ts";
 import { MemberIndex } from "./member_index.ts";
 
@@ -13,6 +13,20 @@ export function mergePatch(target: JsonNode | null, patch: JsonNode): Uint8Array
   );
   writeMerged(output, target, patch);
   return output.bytes;
+}
+
+/** Returns the value with the patch applied to the values inside it that have one of the offsets. */
+export function mergeInside(
+  node: JsonNode,
+  starts: ReadonlySet<number>,
+  patch: JsonNode,
+): JsonNode {
+  if (starts.size === 0) return node;
+  return JsonNode.root(rebuild(node, (inner, output) => {
+    if (inner === node || !starts.has(inner.start)) return false;
+    writeMerged(output, mergeInside(inner, starts, patch), patch);
+    return true;
+  }));
 }
 
 function writeMerged(output: JsonOutput, target: JsonNode | null, patch: JsonNode): void {
@@ -45,14 +59,18 @@ export function calculate(left: JsonNode, operator: Operator, right: JsonNode): 
   }
   if (operator !== "**" || b <= 64n || a * a <= 1n) {
     const result = operator === "+" ? a + b : operator === "*" ? a * b : a ** b;
-    if (BigInt.asIntN(64, result) === result) return String(result);
+    // As in RedisJSON, a signed integer becomes unsigned only as an element of an array.
+    const mayBeUnsigned = left.parent?.isArray || a >= 2n ** 63n || b >= 2n ** 63n;
+    const fits = BigInt.asIntN(64, result) === result ||
+      mayBeUnsigned && BigInt.asUintN(64, result) === result;
+    if (fits) return String(result);
   }
   throw new JsonError("ERR numeric overflow");
 }
 
 function floatText(value: number): string {
   if (!Number.isFinite(value)) throw new JsonError("ERR result is not a number");
-  const text = String(value).replace("e+", "e");
+  const text = (Math.abs(value) >= 1e16 ? value.toExponential() : String(value)).replace("e+", "e");
   return /[.e]/.test(text) ? text : `${text}.0`;
 }
 

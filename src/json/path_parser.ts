@@ -77,7 +77,7 @@ export function parsePath(source: string): ParsedPath {
     // A long chain of operators overflows the parser's stack.
     if (!(error instanceof JSONPathError || error instanceof RangeError)) throw error;
     const reason = error.message.replace(/ \('.*$/s, "");
-    throw new JsonError(`ERR invalid JSONPath '${source.slice(0, 100)}': ${reason}`);
+    throw new JsonError(`ERR Invalid JSONPath '${source.slice(0, 100)}': ${reason}`);
   }
 }
 

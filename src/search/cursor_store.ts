@@ -1,31 +1,39 @@
-// The cursors of an index. Their rows are in its shared memory, because any worker may receive the
-// next read.
+// The cursors of an index. They are in its shared memory, because any worker may receive the next
+// read. They count toward the budget of queries and not toward `maxmemory`, so they evict nothing.
 //
-//   cursor   next cursor · id · first chunk · rows already read from it
-//            | expiry time · idle time (float64) | page size
-//   chunk    next chunk · length | JSON array of rows
+//   cursor   next cursor · id · page count · page size | expiry time · idle time (float64)
+//            | position · length · language | lines
+//
+// A cursor is a run of pages. Its lines are Latin-1 text, and the first describes the others.
+import { Buffer } from "node:buffer";
+import { latin1 } from "../bytes/latin1.ts";
 import { SEARCH_CURSORS_MAX } from "../limits.ts";
-import { SearchError } from "./definition.ts";
-import { IndexOverflow } from "./memory/index_heap.ts";
-import { SLOT } from "./memory/index_memory.ts";
 import { isStepOver, type Work } from "../runtime/pacing.ts";
+import { SearchError } from "./definition.ts";
+import { PAGE_BYTES, PAGE_WORDS, SLOT } from "./memory/index_memory.ts";
 import type { SearchIndex } from "./search_index.ts";
+import { LANGUAGES } from "./text/word_forms.ts";
 
-const NEXT = 0, ID = 1, CHUNKS = 2, OFFSET = 3, EXPIRES_AT_MS = 4, IDLE_MS = 6, PAGE_ROWS = 8;
-const CURSOR_WORDS = 9, LENGTH = 1, TEXT = 2;
-const ROWS_PER_CHUNK = 100;
+const NEXT = 0, ID = 1, PAGES = 2, PAGE_ROWS = 3, EXPIRES_AT_MS = 4, IDLE_MS = 6;
+const POSITION = 8, LENGTH = 9, LANGUAGE = 10, LINES = 11;
+/** About this much is copied under one hold of the lock. */
+const BLOCK_BYTES = 32_768;
+const LINE_FEED = 10;
 const NOT_FOUND = "Cursor not found";
-const encoder = new TextEncoder(), decoder = new TextDecoder();
 
 export interface CursorOptions {
   readonly pageRows: number;
   readonly idleMs: number;
+  /** The query's LANGUAGE, whose stemmer a worker must load before it reads a page. */
+  readonly language?: string | undefined;
 }
 
-export interface CursorPage<Row> {
-  readonly rows: Row[];
-  /** 0 after the last page. */
+/** A cursor as one read finds it. Positions are byte offsets in its lines. */
+export interface CursorState {
   readonly id: number;
+  readonly pageRows: number;
+  readonly position: number;
+  readonly length: number;
 }
 
 export class CursorStore {
@@ -46,69 +54,103 @@ export class CursorStore {
     return count;
   }
 
-  /** Stores rows, which must be JSON-serializable, and returns the cursor's id. */
-  *create(rows: readonly unknown[], options: CursorOptions, nowMs: () => number): Work<number> {
-    const words = this.#words, { heap, memory } = this.index;
+  /**
+   * Stores a cursor that is positioned at its second line, and returns its id. All cursors of the
+   * server may take `bytesMax`.
+   */
+  *create(
+    lines: readonly string[],
+    options: CursorOptions,
+    bytesMax: number,
+    nowMs: () => number,
+  ): Work<number> {
+    const words = this.#words, length = lines.reduce((sum, line) => sum + line.length + 1, 0);
     const id = (crypto.getRandomValues(new Uint32Array(1))[0] >>> 1) || 1;
-    // A long idle time while the cursor is built, so that it expires only if it is abandoned.
-    const building = { ...options, idleMs: Math.max(options.idleMs, 60_000) };
+    this.expire(nowMs());
     this.#change(() => {
-      if (this.count >= SEARCH_CURSORS_MAX) {
-        throw new SearchError("ERR Too many cursors allocated for index");
+      const cursor = this.#allocate(length, bytesMax);
+      words[cursor + ID] = id;
+      words[cursor + PAGE_ROWS] = options.pageRows;
+      words[cursor + POSITION] = lines[0].length + 1;
+      words[cursor + LENGTH] = length;
+      words[cursor + LANGUAGE] = [...LANGUAGES].indexOf(options.language ?? "");
+      this.#doubles[(cursor + IDLE_MS) / 2] = options.idleMs;
+      this.#doubles[(cursor + EXPIRES_AT_MS) / 2] = Infinity;
+    });
+    let isComplete = false;
+    try {
+      for (let at = 0, position = 0; at < lines.length;) {
+        let block = "";
+        while (at < lines.length && block.length < BLOCK_BYTES) block += `${lines[at++]}\n`;
+        const bytes = Buffer.from(block, "latin1");
+        this.#change(() => this.#linesOf(id).set(bytes, position));
+        position += bytes.length;
+        if (isStepOver()) yield null;
       }
-      const cursor = heap.allocate(CURSOR_WORDS);
-      words.set([words[this.#head], id, 0, 0], cursor);
-      words[this.#head] = cursor;
-      this.#touch(cursor, building, nowMs());
-    }, id);
-    for (let chunk = Math.ceil(rows.length / ROWS_PER_CHUNK) - 1; chunk >= 0; chunk--) {
-      const part = rows.slice(chunk * ROWS_PER_CHUNK, (chunk + 1) * ROWS_PER_CHUNK);
-      const text = encoder.encode(JSON.stringify(part));
-      this.#change(() => {
-        const cursor = words[this.#linkTo(id)],
-          address = heap.allocate(TEXT + (text.length + 3 >> 2));
-        words.set([words[cursor + CHUNKS], text.length], address);
-        memory.bytesAt(address + TEXT, text.length).set(text);
-        words[cursor + CHUNKS] = address;
-      }, id);
-      if (isStepOver()) yield null;
+      this.#change(() => this.#touch(this.#find(id), nowMs()));
+      isComplete = true;
+      return id;
+    } finally {
+      if (!isComplete) this.index.write(() => this.#free(this.#linkTo(id)));
     }
-    this.#change(() => this.#touch(words[this.#linkTo(id)], options, nowMs()), id);
-    return id;
   }
 
-  /** `count` is 0 for the cursor's own page size. */
-  *read<Row>(id: number, count: number, nowMs: number): Work<CursorPage<Row>> {
-    const words = this.#words, { heap, memory } = this.index, rows: Row[] = [];
+  /** Starts a read, which restarts the idle time. */
+  open(id: number, nowMs: number): CursorState {
+    const words = this.#words;
     this.expire(nowMs);
-    for (let isLast = false;;) {
-      this.#change(() => {
-        const link = this.#linkTo(id), cursor = words[link], chunk = words[cursor + CHUNKS];
-        count ||= words[cursor + PAGE_ROWS];
-        this.#touch(
-          cursor,
-          { pageRows: count, idleMs: this.#doubles[(cursor + IDLE_MS) / 2] },
-          nowMs,
-        );
-        if (chunk !== 0) {
-          const text = memory.bytesAt(chunk + TEXT, words[chunk + LENGTH]).slice();
-          const all: Row[] = JSON.parse(decoder.decode(text)), from = words[cursor + OFFSET];
-          const end = words[cursor + OFFSET] = Math.min(all.length, from + count - rows.length);
-          rows.push(...all.slice(from, end));
-          if (end < all.length) return;
-          words.set([words[chunk + NEXT], 0], cursor + CHUNKS);
-          heap.free(chunk);
-        }
-        isLast = words[cursor + CHUNKS] === 0;
-        if (isLast) this.#free(link);
-      }, id);
-      if (isLast || rows.length === count) return { rows, id: isLast ? 0 : id };
-      if (isStepOver()) yield null;
+    return this.#change(() => {
+      const cursor = this.#find(id);
+      this.#touch(cursor, nowMs);
+      return {
+        id,
+        pageRows: words[cursor + PAGE_ROWS],
+        position: words[cursor + POSITION],
+        length: words[cursor + LENGTH],
+      };
+    });
+  }
+
+  /** Undefined if the cursor does not exist, or uses the language of the index. */
+  languageOf(id: number): string | undefined {
+    if (!this.index.isUsable) return undefined;
+    return this.index.read(() => {
+      const link = this.#linkTo(id);
+      return link === 0 ? undefined : [...LANGUAGES][this.#words[this.#words[link] + LANGUAGE]];
+    });
+  }
+
+  /** The lines from a position on. */
+  *lines({ id, length }: CursorState, position: number): Generator<string, void> {
+    while (position < length) {
+      const block = this.index.read(() => {
+        const all = this.#linesOf(id);
+        const end = all.indexOf(LINE_FEED, Math.min(length - 1, position + BLOCK_BYTES));
+        return all.slice(position, end);
+      });
+      position += block.length + 1;
+      yield* latin1(block).split("\n");
     }
+  }
+
+  /** Ends a read. Returns the id, or 0 if the cursor has reached its end and is deleted. */
+  advance(from: CursorState, position: number, pageRows: number, nowMs: number): number {
+    const words = this.#words, { id } = from;
+    return this.#change(() => {
+      const cursor = this.#find(id);
+      if (words[cursor + POSITION] !== from.position) {
+        throw new SearchError("ERR another client has read the cursor meanwhile");
+      }
+      if (position === from.length) return this.#free(this.#linkTo(id)), 0;
+      words[cursor + POSITION] = position;
+      words[cursor + PAGE_ROWS] = pageRows;
+      this.#touch(cursor, nowMs);
+      return id;
+    });
   }
 
   delete(id: number): void {
-    this.#change(() => this.#free(this.#linkTo(id)), id);
+    this.#change(() => (this.#find(id), this.#free(this.#linkTo(id))));
   }
 
   expire(nowMs: number): void {
@@ -121,46 +163,67 @@ export class CursorStore {
     });
   }
 
-  /**
-   * Runs `change` under the write lock. A cursor that does not fit is deleted, so that it cannot
-   * make the index overflow.
-   */
-  #change(change: () => void, id: number): void {
-    let isDone = false;
-    this.index.write(() => {
-      try {
-        change();
-        isDone = true;
-      } catch (error) {
-        if (!(error instanceof IndexOverflow)) throw error;
-        this.#free(this.#linkTo(id));
-        throw new SearchError("OOM the cursor does not fit the memory reserved for search indexes");
-      }
-    });
-    if (!isDone) throw new SearchError(NOT_FOUND);
+  /** Runs `change` under the write lock. */
+  #change<Result>(change: () => Result): Result {
+    const results: Result[] = [];
+    this.index.write(() => results.push(change()));
+    if (results.length === 0) throw new SearchError(NOT_FOUND);
+    return results[0];
   }
 
-  #touch(cursor: number, { pageRows, idleMs }: CursorOptions, nowMs: number): void {
-    this.#doubles[(cursor + EXPIRES_AT_MS) / 2] = nowMs + idleMs;
-    this.#doubles[(cursor + IDLE_MS) / 2] = idleMs;
-    this.#words[cursor + PAGE_ROWS] = pageRows;
+  #allocate(lineBytes: number, bytesMax: number): number {
+    const words = this.#words, { memory, slot } = this.index;
+    if (this.count >= SEARCH_CURSORS_MAX) {
+      throw new SearchError("ERR Too many cursors allocated for index");
+    }
+    const pages = Math.ceil((LINES * 4 + lineBytes) / PAGE_BYTES);
+    // The indexes keep most of their address space, whatever the budget is.
+    const limitBytes = Math.floor(Math.min(bytesMax, memory.buffer.byteLength / 8));
+    const fits = (memory.cursorPages + pages) * PAGE_BYTES <= limitBytes;
+    const cursor = fits ? memory.takePages(pages, slot) * PAGE_WORDS : 0;
+    if (cursor === 0) {
+      throw new SearchError(
+        `TOOLARGE the cursors would take more than ${limitBytes} bytes (search-query-memory): ` +
+          "ask for fewer rows, or read or delete other cursors",
+      );
+    }
+    words[cursor + NEXT] = words[this.#head];
+    words[cursor + PAGES] = pages;
+    words[this.#head] = cursor;
+    words[slot + SLOT.cursorPages] += pages;
+    return cursor;
   }
 
+  #touch(cursor: number, nowMs: number): void {
+    this.#doubles[(cursor + EXPIRES_AT_MS) / 2] = nowMs + this.#doubles[(cursor + IDLE_MS) / 2];
+  }
+
+  #linesOf(id: number): Uint8Array {
+    const cursor = this.#find(id);
+    return this.index.memory.bytesAt(cursor + LINES, this.#words[cursor + LENGTH]);
+  }
+
+  #find(id: number): number {
+    const link = this.#linkTo(id);
+    if (link === 0) throw new SearchError(NOT_FOUND);
+    return this.#words[link];
+  }
+
+  /** The address of the word that refers to the cursor, or 0. */
   #linkTo(id: number): number {
     const words = this.#words;
     for (let link = this.#head; words[link] !== 0; link = words[link] + NEXT) {
       if (words[words[link] + ID] === id) return link;
     }
-    throw new SearchError(NOT_FOUND);
+    return 0;
   }
 
   #free(link: number): void {
-    const words = this.#words, { heap } = this.index, cursor = words[link];
-    for (let chunk = words[cursor + CHUNKS], next; chunk !== 0; chunk = next) {
-      next = words[chunk + NEXT];
-      heap.free(chunk);
-    }
+    if (link === 0) return;
+    const words = this.#words, { memory, slot } = this.index;
+    const cursor = words[link], pages = words[cursor + PAGES];
     words[link] = words[cursor + NEXT];
-    heap.free(cursor);
+    words[slot + SLOT.cursorPages] -= pages;
+    memory.releasePages(slot, cursor / PAGE_WORDS, pages);
   }
 }

@@ -61,8 +61,11 @@ export interface IndexDefinition {
   /** Null for the default list. */
   readonly stopwords: readonly string[] | null;
   readonly language?: string;
-  /** The score of every document. */
+  /** The score of a document that has no number in `scoreField`. */
   readonly score?: number;
+  readonly scoreField?: Attribute;
+  /** An expression that a key must pass to be indexed. */
+  readonly filter?: string;
   /** Options without a value, such as NOFREQS. */
   readonly options?: readonly string[];
   /** Counts the changes that require existing keys to be scanned again. */
@@ -106,6 +109,13 @@ export function isSearchable(definition: IndexDefinition, field: IndexField): bo
 
 export function isStemmed(definition: IndexDefinition, field: IndexField): boolean {
   return field.type === "TEXT" && !isLegacy(definition) && !field.flags.includes("NOSTEM");
+}
+
+/** Whether RediSearch keeps a copy of the field in lower case, which some replies then have. */
+export function sortsFolded(definition: IndexDefinition, field: IndexField): boolean {
+  const isFoldable = field.type === "TEXT" || field.type === "TAG" && !field.isCaseSensitive;
+  return isFoldable && !isLegacy(definition) && !definition.isJson &&
+    field.flags.includes("SORTABLE") && !field.flags.includes("UNF");
 }
 
 export function hasOption(definition: IndexDefinition, option: string): boolean {

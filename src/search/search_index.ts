@@ -1,7 +1,9 @@
 // One thread's view of a search index. All its state is in shared memory, behind one readers-writer
 // lock that is held for a fraction of a millisecond at a time.
+import { JsonError } from "../json/json_node.ts";
 import { type IndexDefinition, SearchError } from "./definition.ts";
-import { DocumentParser } from "./documents/document_parser.ts";
+import { DocumentFilter } from "./documents/document_filter.ts";
+import { DocumentParser, type ParsedDocument } from "./documents/document_parser.ts";
 import type { DocumentSource } from "./documents/document_source.ts";
 import { DocumentTable } from "./documents/document_table.ts";
 import { IndexHeap, IndexOverflow, type MemoryAccount, UNIT_BYTES } from "./memory/index_heap.ts";
@@ -50,6 +52,7 @@ export class SearchIndex {
   /** By field number. */
   readonly vectors = new Map<number, VectorStore>();
   readonly #parser: DocumentParser;
+  readonly #filter: DocumentFilter | null;
   readonly #epoch: number;
 
   constructor(
@@ -75,6 +78,8 @@ export class SearchIndex {
       definition.fields.flatMap(({ type }, number) => type === "TEXT" ? [number] : []),
     );
     this.#parser = new DocumentParser(definition);
+    const { filter } = definition;
+    this.#filter = filter === undefined ? null : new DocumentFilter(filter, definition);
     this.#epoch = this.word(SLOT.id) === definition.id ? this.word(SLOT.epoch) : -1;
   }
 
@@ -195,12 +200,26 @@ export class SearchIndex {
   /** Indexes a key, or removes it if `source` is null. Its shard must be locked. */
   update(key: Uint8Array, hash: number, source: DocumentSource | null): void {
     const isDocument = source !== null && source.isJson === (this.definition.isJson ?? false);
-    const parsed = isDocument && this.isUsable ? this.#parser.parse(source) : null;
+    const parsed = isDocument && this.isUsable ? this.#parse(key, source) : null;
     this.write(() => {
       if (typeof parsed === "string") this.#noteFailure(parsed, key);
       else if (parsed !== null) return this.documents.put(key, hash, parsed, source!);
       this.documents.remove(key);
     });
+  }
+
+  /** Returns null if the filter leaves the document out, and the reason if it does not fit. */
+  #parse(key: Uint8Array, source: DocumentSource): ParsedDocument | string | null {
+    try {
+      if (this.#filter?.accepts(key, source) === false) return null;
+      return this.#parser.parse(
+        source,
+        (field) => this.read(() => this.documents.digestOf(key, field)),
+      );
+    } catch (error) {
+      if (error instanceof SearchError || error instanceof JsonError) return error.message;
+      throw error;
+    }
   }
 
   #noteFailure(reason: string, key: Uint8Array): void {

@@ -139,10 +139,19 @@ export class UserPermissions {
     prefixes: readonly Uint8Array[],
     access: KeyAccess,
   ): boolean {
-    return this.#selectors.some((selector) =>
-      checkSelector(selector, command, invocation) === null &&
-      prefixes.every((prefix) => allowsPrefix(selector, prefix, access))
-    );
+    return this.prefixTest(command, invocation, access)(prefixes);
+  }
+
+  /** Returns `mayUsePrefixes()` for one invocation, for prefixes that are only known later. */
+  prefixTest(
+    command: AclCommand,
+    invocation: Invocation,
+    access: KeyAccess,
+  ): (prefixes: readonly Uint8Array[]) => boolean {
+    const selectors = this.#selectors
+      .filter((selector) => checkSelector(selector, command, invocation) === null);
+    return (prefixes) =>
+      selectors.some((each) => prefixes.every((prefix) => allowsPrefix(each, prefix, access)));
   }
 
   /**

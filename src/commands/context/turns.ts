@@ -1,5 +1,5 @@
 // Runs the long work of commands in time slices, between which the worker serves its other clients.
-import { runNow, runPaced, runSlice, type Work } from "../../runtime/pacing.ts";
+import { runNow, runPaced, runSlice, type WaitingWork, type Work } from "../../runtime/pacing.ts";
 import type { Session } from "../../session.ts";
 import type { Services } from "../services.ts";
 import type { CommandContext, Finish } from "./context.ts";
@@ -21,7 +21,7 @@ let isServingQueue = false;
  * work must not use the context, which serves other commands meanwhile. It is cancelled if the
  * client disconnects. In a transaction it runs without yielding.
  */
-export function inTurns(c: CommandContext, work: Work<Finish>, turnMs = TURN_MS): void {
+export function inTurns(c: CommandContext, work: WaitingWork<Finish>, turnMs = TURN_MS): void {
   const first = begin(c, work, isServingQueue ? turnMs * FIRST_SLICE_PART : turnMs);
   if (first.done) return first.value(c.reply);
   c.park(
@@ -47,7 +47,7 @@ export function inTurnsBefore(c: CommandContext, work: Work, keep: () => void): 
 export async function withTurns<Result>(
   services: Services,
   session: Session,
-  work: Work<Result>,
+  work: WaitingWork<Result>,
   sliceMs: number,
 ): Promise<Result | undefined> {
   const pause = () => ownTurn(services);
@@ -57,7 +57,7 @@ export async function withTurns<Result>(
 
 function begin<Result>(
   { isInTransaction, services }: CommandContext,
-  work: Work<Result>,
+  work: WaitingWork<Result>,
   sliceMs: number,
 ): IteratorResult<unknown, Result> {
   services.reportAlive();

@@ -102,8 +102,9 @@ export function noSuchPath({ source }: ParsedPath): JsonError {
 }
 
 export function wrongType(expected: JsonType, found: JsonNode): JsonError {
+  const hint = expected === "array" ? ", not an array" : "";
   return new JsonError(
-    `WRONGTYPE wrong type of path value - expected ${expected} but found ${found.type}`,
+    `WRONGTYPE wrong type of path value - expected ${expected} but found ${found.type}${hint}`,
   );
 }
 

@@ -186,7 +186,7 @@ export const JSON_COMMANDS: readonly Command[] = [
   defineCommand({
     ...shrinking("arrpop"),
     name: "json.arrpop",
-    syntax: "key [path] [index:integer]",
+    syntax: "key [FORMAT=format(STRINGS | EXPAND1 | EXPAND)] [path] [index:integer]",
     arity: -2,
     keys: [keyAt(1, "RW access delete")],
     since: "1.0.0",
@@ -207,7 +207,8 @@ export const JSON_COMMANDS: readonly Command[] = [
     ...reading("get"),
     name: "json.get",
     cachedRead: { type: TYPE_JSON, writers: ["json.set"] },
-    syntax: "key [INDENT=indent] [NEWLINE=newline] [SPACE=space] [path...]",
+    syntax:
+      "key [INDENT=indent] [NEWLINE=newline] [SPACE=space] [FORMAT=format(STRING | EXPAND1 | EXPAND)] [path...]",
     arity: -2,
     since: "1.0.0",
     example: "<json> $",

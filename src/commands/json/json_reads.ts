@@ -7,11 +7,18 @@ import { createPathParser, type ParsedPath, parsePath } from "../../json/path_pa
 import { isEqual, StepCounter } from "../../json/path_selection.ts";
 import { JSON_COMMAND_STEPS_MAX } from "../../limits.ts";
 import { atomicReplyTooLarge, SYNTAX } from "../../protocol/error_replies.ts";
-import type { ReplyWriter, ValueSource } from "../../protocol/reply_writer.ts";
+import type { ValueSource } from "../../protocol/reply_writer.ts";
 import { type PinnedBlock, TYPE_JSON } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { failReplyTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 import * as json from "./json_access.ts";
+import {
+  type Expansion,
+  NEEDS_RESP3,
+  readFormat,
+  writeExpanded,
+  writeNode,
+} from "./reply_formats.ts";
 
 const OPEN = 91, CLOSE = 93;
 const NOTHING = new Uint8Array(0);
@@ -19,25 +26,54 @@ const LAYOUT_OPTIONS = ["INDENT", "NEWLINE", "SPACE"] as const;
 /** Each level of a document repeats the indentation. */
 const LAYOUT_BYTES_MAX = 1024;
 
-/** JSON.GET key [INDENT text] [NEWLINE text] [SPACE text] [path ...] */
+/** JSON.GET key [INDENT text] [NEWLINE text] [SPACE text] [FORMAT format] [path ...] */
 export function get(c: CommandContext): void {
   const paths: ParsedPath[] = [], parse = c.argCount > 3 ? createPathParser() : parsePath;
-  let layout: Layout | null = null;
+  let layout: Layout | null = null, expansion: Expansion | null = null;
   for (let at = 2; at < c.argCount; at++) {
     const option = LAYOUT_OPTIONS.find((name) => c.argIs(at, name));
     if (option !== undefined) {
       if (++at === c.argCount || c.argLength(at) > LAYOUT_BYTES_MAX) throw new JsonError(SYNTAX);
       (layout ??= { INDENT: NOTHING, NEWLINE: NOTHING, SPACE: NOTHING })[option] = c.argBytes(at);
+    } else if (at + 1 < c.argCount && c.argIs(at, "FORMAT")) {
+      if (!json.isResp3(c) && paths.length === 0) throw new JsonError(NEEDS_RESP3);
+      expansion = readFormat(c, ++at, "STRING");
     } else if (!c.argIs(at, "NOESCAPE")) paths.push(parse(c.argText(at)));
   }
   if (paths.length === 0) paths.push(parsePath("."));
   const ref = c.findOfType(1, TYPE_JSON);
   if (ref === 0) c.reply.nil();
   if (ref <= 0) return;
+  if (expansion !== null && json.isResp3(c)) return replyExpanded(c, paths, expansion);
   if (layout === null && paths.length === 1 && paths[0].isRoot) return replyWhole(c, paths[0]);
   json.withDocument(c, (root) => {
     const limit = json.replyLimit(c), text = serialize(root, paths, limit);
     json.writeResult(c.reply, layout === null ? text : indent(text, layout, limit));
+  });
+}
+
+/** Replies with an array of matches for each path. */
+function replyExpanded(
+  c: CommandContext,
+  paths: readonly ParsedPath[],
+  expansion: Expansion,
+): void {
+  json.withDocument(c, (root) => {
+    const steps = new StepCounter(JSON_COMMAND_STEPS_MAX);
+    c.reply.array(paths.length);
+    try {
+      for (const path of paths) {
+        const matches = path.select(root, steps);
+        c.reply.array(matches.length);
+        for (const node of matches) {
+          if (isReplyTooLarge(c)) return failReplyTooLarge(c);
+          writeExpanded(c.reply, node, expansion);
+        }
+      }
+    } catch (error) {
+      c.reply.rewind();
+      throw error;
+    }
   });
 }
 
@@ -250,26 +286,6 @@ export function resp(c: CommandContext): void {
     else if (matches.length === 0) throw json.noSuchPath(path);
     for (const node of path.isLegacy ? [matches[0]] : matches) writeNode(c.reply, node);
   });
-}
-
-export function writeNode(reply: ReplyWriter, node: JsonNode): void {
-  const { type, isObject } = node;
-  if (type === "null") reply.nil();
-  else if (type === "boolean") reply.status(node.source);
-  else if (type === "string") reply.bulkText(node.string);
-  else if (type === "number") reply.double(Number(node.source));
-  else if (type === "integer") {
-    const value = node.integer!;
-    if (BigInt.asIntN(64, value) === value) reply.bigInteger(value);
-    else reply.bigNumber(node.source);
-  } else {
-    reply.array(1 + node.length * (isObject ? 2 : 1));
-    reply.status(isObject ? "{" : "[");
-    for (const child of node.children()) {
-      if (isObject) reply.bulkText(child.name);
-      writeNode(reply, child);
-    }
-  }
 }
 
 /** JSON.DEBUG MEMORY key [path] */

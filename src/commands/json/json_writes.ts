@@ -10,7 +10,7 @@ import { OUT_OF_MEMORY, SYNTAX, wrongArity } from "../../protocol/error_replies.
 import type { ChangeEvent } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import * as json from "./json_access.ts";
-import { stringBytes, writeNode } from "./json_reads.ts";
+import { stringBytes } from "./json_reads.ts";
 import {
   type Change,
   documentTooLong,
@@ -18,6 +18,7 @@ import {
   type Reply,
   type Update,
 } from "./json_update.ts";
+import { NEEDS_RESP3, readFormat, writeExpanded, writeNode } from "./reply_formats.ts";
 
 const NOT_AT_ROOT = "ERR new objects must be created at the root";
 const OK: Reply = (reply) => reply.ok(), NIL: Reply = (reply) => reply.nil();
@@ -37,9 +38,12 @@ export function set(c: CommandContext): Update {
   let condition = "", round: ((value: number) => number) | undefined;
   for (let at = 4; at < c.argCount; at++) {
     const option = c.argText(at).toUpperCase();
-    if (option === "FPHA" && ++at < c.argCount) {
+    if (option === "FPHA") {
+      if (++at === c.argCount) throw new JsonError(wrongArity("json.set"));
       round = operations.FLOAT_ROUNDINGS.get(c.argText(at).toUpperCase());
-      if (round === undefined) throw new JsonError("ERR FPHA must be BF16, FP16, FP32 or FP64");
+      if (round === undefined) {
+        throw new JsonError("ERR invalid FPHA type: expected BF16, FP16, FP32 or FP64");
+      }
     } else if (condition === "" && (option === "NX" || option === "XX")) condition = option;
     else throw new JsonError(SYNTAX);
   }
@@ -112,16 +116,22 @@ export function merge(c: CommandContext): Update {
     if (path.isRoot) draft.whole = merged(root).bytes;
     else if (root === null) throw new JsonError(NOT_AT_ROOT);
     else {
-      const matches = outermost(path.select(root));
+      const all = path.select(root), matches = outermost(all);
       if (matches.length === 0) return deletes || addMember(draft, path, merged(null)) ? OK : NIL;
       const { valueBytesMax, maxmemoryBytes } = c.services.settings;
-      if (patch.bytes.length * matches.length > valueBytesMax) throw documentTooLong();
+      // Any other patch replaces a match, and with it the matches inside.
+      const inner = patch.root.isObject && all.length > matches.length ? all : [];
+      const starts = new Set(inner.map(({ start }) => start));
+      for (const { depth } of inner) patch.at(depth);
+      if (patch.bytes.length * (starts.size || matches.length) > valueBytesMax) {
+        throw documentTooLong();
+      }
       // Each match gets its own copy of the patch.
       let bytesLeft = Math.max(maxmemoryBytes, GATHERED_VALUE_BYTES_MIN);
       for (const node of matches) {
         if (deletes && node.parent!.isObject) edits.remove(node);
         else {
-          const value = merged(node).at(node.depth);
+          const value = merged(operations.mergeInside(node, starts, patch.root)).at(node.depth);
           if (patch.root.isObject && (bytesLeft -= value.length) < 0) {
             throw new JsonError(OUT_OF_MEMORY);
           }
@@ -133,13 +143,16 @@ export function merge(c: CommandContext): Update {
   });
 }
 
-/** JSON.DEL key [path] */
+/** JSON.DEL key [path]. It deletes the key if it leaves the root empty. */
 export function del(c: CommandContext): Update {
   const path = pathAt(c, 2, 3);
   return single("json.del", (draft) => {
     const matches = draft.root === null ? [] : outermost(path.select(draft.root));
-    if (!path.isRoot) matches.forEach((node) => draft.edits.remove(node));
-    else if (draft.root !== null) draft.whole = null;
+    const isEmptied = matches.length > 0 &&
+      (path.isRoot ||
+        matches.every(({ depth }) => depth === 1) && matches.length === draft.root!.length);
+    if (isEmptied) draft.whole = null;
+    else for (const node of matches) draft.edits.remove(node);
     return (reply) => reply.integer(matches.length);
   }, path.isRoot);
 }
@@ -255,19 +268,34 @@ export function arrinsert(c: CommandContext): Update {
   return insertion(c, "json.arrinsert", 4, json.integerArgument(c, 3));
 }
 
-/** JSON.ARRPOP key [path [index]]. An index out of range means the nearest end. */
+/** JSON.ARRPOP key [FORMAT format] [path [index]]. An index out of range means the nearest end. */
 export function arrpop(c: CommandContext): Update {
-  const index = json.integerArgument(c, 3, -1);
-  return changeEach("json.arrpop", pathAt(c, 2, 4), "array", (node, edits) => {
+  const hasFormat = c.argCount > 3 && c.argIs(2, "FORMAT"), at = hasFormat ? 4 : 2;
+  const expansion = hasFormat ? readFormat(c, 3, "STRINGS") : null;
+  if (hasFormat && !json.isResp3(c)) throw new JsonError(NEEDS_RESP3);
+  const index = json.integerArgument(c, at + 1, -1), path = pathAt(c, at, at + 2);
+  if (expansion !== null && path.isLegacy) {
+    throw new JsonError("ERR Legacy paths are supported only with FORMAT STRINGS");
+  }
+  return changeEach("json.arrpop", path, "array", (node, edits) => {
     const element = node.element(index) ?? node.element(index < 0 ? 0 : -1);
     if (element !== null) edits.remove(element);
     return element?.bytes ?? null;
   }, (result) => {
     // A path may match one array many times.
     const { bytesMax, error } = json.replyLimit(c);
-    const bytes = [result].flat().reduce((sum, each) => sum + (each?.length ?? 0), 0);
-    if (bytes > bytesMax) throw new JsonError(error);
-    return (reply) => json.writeResult(reply, result);
+    const popped = [result].flat();
+    if (popped.reduce((sum, each) => sum + (each?.length ?? 0), 0) > bytesMax) {
+      throw new JsonError(error);
+    }
+    if (expansion === null) return (reply) => json.writeResult(reply, result);
+    return (reply) => {
+      reply.array(popped.length);
+      for (const text of popped) {
+        if (text === null) reply.nil();
+        else writeExpanded(reply, JsonNode.root(text), expansion);
+      }
+    };
   });
 }
 

@@ -1,36 +1,83 @@
 // FT.AGGREGATE, and the pages of its cursors.
-import { ALL_FIELDS, bytesOf, DocumentColumns, SCORE } from "../../search/aggregate/columns.ts";
+//
+// A cursor lists the documents of its rows, in order. Each page reads them again, and repeats the
+// query's test and its APPLY and FILTER steps. Only rows that are no document of this node are
+// stored themselves: those of GROUPBY, and those of other shard groups.
+import { latin1 } from "../../bytes/latin1.ts";
+import type { Work } from "../../runtime/pacing.ts";
+import { ALL_FIELDS, DocumentColumns, SCORE } from "../../search/aggregate/columns.ts";
+import { bytesOf, textOf as valueText } from "../../search/aggregate/value.ts";
 import { type CursorOptions, CursorStore } from "../../search/cursor_store.ts";
 import type { IndexDefinition } from "../../search/definition.ts";
-import type { Work } from "../../runtime/pacing.ts";
+import type { ListedDocument, SearchRequest } from "../../search/query/hit.ts";
+import { IndexSnapshot } from "../../search/query/index_snapshot.ts";
 import { parseQuery } from "../../search/query/query_parser.ts";
+import { SearchRun } from "../../search/query/search_run.ts";
 import type { Finish } from "../context/context.ts";
 import { ArgumentReader, textOf } from "./argument_reader.ts";
 import { type Cell, type NamedRow, Pipeline } from "./pipeline_arguments.ts";
 import { QueryArguments, RESULTS_MAX } from "./query_arguments.ts";
-import { collect, type QueryPlan } from "./query_plan.ts";
-import { mapOf, resultMap, type Tree, writeTree } from "./search_replies.ts";
+import { forEach, type QueryContext, type QueryPlan, type QueryResults } from "./query_plan.ts";
+import { mapOf, type Tree } from "./search_replies.ts";
 
 /** The defaults of RediSearch. The idle time is also the most that a client can ask for. */
 const CURSOR_DEFAULTS: CursorOptions = { pageRows: 1000, idleMs: 300_000 };
+/** A page ends early at this share of the budget, so that large documents can be paged too. */
+const PAGE_BUDGET_SHARE = 1 / 16;
+const LINE_BYTES = 64;
 
-export function planAggregate(args: readonly Uint8Array[], definition: IndexDefinition): QueryPlan {
-  const reader = new ArgumentReader(args, 3),
-    options = new QueryArguments(),
-    pipeline = new Pipeline(reader);
-  let cursor: CursorOptions | null = null, addsScores = false;
-  while (!reader.isDone) {
-    const option = reader.option();
-    if (option === "ADDSCORES") addsScores = true;
-    else if (option === "WITHCURSOR") cursor = readCursorOptions(reader);
-    else if (!pipeline.read(option) && !options.read(option, reader)) reader.failUnknown();
-  }
-  const query = parseQuery(textOf(args[2]), definition, options);
-  const columns = new DocumentColumns(definition, query.vectors);
-  if (addsScores) columns.load(SCORE);
-  pipeline.compile(columns);
-  return {
-    requests: [{
+export function planAggregate(
+  args: readonly Uint8Array[],
+  definition: IndexDefinition,
+  isDistributed = false,
+): QueryPlan {
+  return new Aggregation(args, definition, isDistributed);
+}
+
+/** FT.CURSOR READ. `count` is 0 for the cursor's own page size. */
+export function* readCursor(context: QueryContext, id: number, count: number): Work<Finish> {
+  const { index, searches, budget } = context, store = new CursorStore(index);
+  const cursor = store.open(id, searches.nowMs()), pageRows = count || cursor.pageRows;
+  const [first] = store.lines(cursor, 0), words: string[] | null = JSON.parse(first);
+  budget.charge(first.length * 2);
+  const aggregation = words && new Aggregation(words.map(bytesOf), index.definition, false);
+  let { position } = cursor;
+  const lines = store.lines(cursor, position).map((line) => (position += line.length + 1, line));
+  yield* addPage(context, aggregation?.rowsOf(context, lines) ?? storedRows(lines), pageRows);
+  const nextId = store.advance(cursor, position, pageRows, searches.nowMs());
+  return context.results.finish(context.results.length, nextId);
+}
+
+class Aggregation implements QueryPlan {
+  readonly requests: readonly SearchRequest[];
+  readonly timeoutMs: number;
+  readonly #request: SearchRequest;
+  readonly #pipeline: Pipeline;
+  readonly #columns: DocumentColumns;
+  readonly #cursor: CursorOptions | null = null;
+  /** The column with each row's line, if the cursor lists documents. Otherwise −1. */
+  readonly #lineColumn: number = -1;
+  readonly #hasCount: boolean;
+
+  constructor(
+    readonly args: readonly Uint8Array[],
+    definition: IndexDefinition,
+    isDistributed: boolean,
+  ) {
+    const reader = new ArgumentReader(args, 3), options = new QueryArguments();
+    const pipeline = this.#pipeline = new Pipeline(reader);
+    let cursor: CursorOptions | null = null, addsScores = false;
+    while (!reader.isDone) {
+      const option = reader.option();
+      if (option === "ADDSCORES") addsScores = true;
+      else if (option === "WITHCURSOR") cursor = readCursorOptions(reader);
+      else if (!pipeline.read(option) && !options.read(option, reader)) reader.failUnknown();
+    }
+    const query = parseQuery(textOf(args[2]), definition, options);
+    const columns = new DocumentColumns(definition, query.vectors, options.dialect >= 3);
+    if (addsScores) columns.load(SCORE);
+    pipeline.compile(columns, options.hasCount);
+    const request = this.#request = {
       query,
       order: null,
       count: Infinity,
@@ -38,21 +85,65 @@ export function planAggregate(args: readonly Uint8Array[], definition: IndexDefi
       scorer: options.scorer,
       attributes: columns.attributes,
       readsAll: columns.has(ALL_FIELDS),
-      returnsArrays: options.dialect >= 3,
-    }],
-    timeoutMs: options.timeoutMs,
-    *finish({ hits: [{ flow }], index, searches, isResp3 }) {
-      const rows = yield* collect(pipeline.run((function* () {
-        for (const hit of flow) yield hit === null ? null : columns.rowOf(hit);
-      })()));
-      if (cursor === null) return yield* replyRows(rows, null, isResp3);
-      const rest = rows.splice(cursor.pageRows);
-      const id = rest.length === 0
-        ? 0
-        : yield* new CursorStore(index).create(rest, cursor, searches.nowMs);
-      return yield* replyRows(rows, id, isResp3);
-    },
-  };
+      returnsArrays: columns.hasArrays,
+    };
+    this.requests = [request];
+    this.timeoutMs = options.timeoutMs;
+    this.#columns = columns;
+    this.#hasCount = options.hasCount;
+    if (cursor === null) return;
+    this.#cursor = { ...cursor, language: options.language };
+    if (isDistributed || pipeline.seen.has("GROUPBY")) return;
+    // Scores change with every write, so the line keeps the one by which the row was sorted.
+    this.#lineColumn = columns.defineHidden(({ id, created, score }) =>
+      columns.usesScore ? `${id} ${created} ${score}` : `${id} ${created}`
+    );
+    this.requests = [{ ...request, attributes: columns.usedAttributes, readsAll: false }];
+  }
+
+  *finish({ hits: [{ flow }], context }: QueryResults<unknown>): Work<Finish> {
+    const { index, searches, budget, results } = context;
+    const pipeline = this.#pipeline, cursor = this.#cursor, listsDocuments = this.#lineColumn >= 0;
+    const rows = pipeline.run(this.#columns.rowsOf(flow), budget);
+    if (cursor === null) {
+      yield* forEach(rows, (row) => addRow(context, pipeline.named(row)));
+      return results.finish(pipeline.total);
+    }
+    const lines: string[] = [];
+    yield* forEach(rows, (row) => {
+      const line = listsDocuments
+        ? valueText(row[this.#lineColumn])
+        : JSON.stringify(pipeline.named(row));
+      budget.charge(LINE_BYTES + line.length);
+      lines.push(line);
+    });
+    let readCount = 0;
+    const unread = lines.values().map((line) => (readCount++, line));
+    const page = listsDocuments ? this.rowsOf(context, unread) : storedRows(unread);
+    yield* addPage(context, page, cursor.pageRows);
+    const count = this.#hasCount ? pipeline.total : results.length;
+    if (readCount === lines.length) return results.finish(count, 0);
+    lines.splice(0, readCount, JSON.stringify(listsDocuments ? this.args.map(latin1) : null));
+    const store = new CursorStore(index);
+    const id = yield* store.create(lines, cursor, budget.totalBytes / 4, searches.nowMs);
+    return results.finish(count, id);
+  }
+
+  /** The rows of a cursor's documents that still match. It reads no line ahead. */
+  *rowsOf(
+    { searches, index, budget }: QueryContext,
+    lines: IteratorObject<string>,
+  ): Generator<NamedRow | null, void> {
+    const listed = lines.map((line): ListedDocument => {
+      const [id, created, score] = line.split(" ").map(Number);
+      return { id, created, score };
+    });
+    const snapshot = new IndexSnapshot(searches, index, budget), pipeline = this.#pipeline;
+    const { flow } = new SearchRun(snapshot, { ...this.#request, listed });
+    for (const row of pipeline.runOnEachRow(this.#columns.rowsOf(flow), budget)) {
+      yield row && pipeline.named(row);
+    }
+  }
 }
 
 function readCursorOptions(reader: ArgumentReader): CursorOptions {
@@ -64,17 +155,19 @@ function readCursorOptions(reader: ArgumentReader): CursorOptions {
   }
 }
 
-/** `cursorId` is null without WITHCURSOR. */
-export function* replyRows(
-  rows: readonly NamedRow[],
-  cursorId: number | null,
-  isResp3: boolean,
-): Work<Finish> {
-  const maps = yield* collect(rows.values().map(rowTree));
-  const page = isResp3
-    ? resultMap(maps.map((row) => mapOf({ extra_attributes: row, values: [] })), rows.length)
-    : [rows.length, ...maps];
-  return (reply) => writeTree(reply, cursorId === null ? page : [page, cursorId], isResp3);
+function storedRows(lines: IteratorObject<string>): Iterable<NamedRow> {
+  return lines.map((line) => JSON.parse(line));
+}
+
+function addPage(context: QueryContext, rows: Iterable<NamedRow | null>, rowsMax: number): Work {
+  const { results, budget } = context, bytesMax = budget.totalBytes * PAGE_BUDGET_SHARE;
+  const isFull = () => results.length === rowsMax || results.bytes > bytesMax;
+  return forEach(rows, (row) => addRow(context, row), isFull);
+}
+
+function addRow({ results }: QueryContext, row: NamedRow): void {
+  const tree = rowTree(row);
+  results.add(results.isResp3 ? mapOf({ extra_attributes: tree, values: [] }) : tree);
 }
 
 export function rowTree(row: NamedRow): Tree {

@@ -68,10 +68,12 @@ export class ArgumentReader {
     fail(`ERR Bad arguments for ${this.#option}: expected ${expected}, got '${found}'`);
   }
 
+  #failMissing(): never {
+    fail(`ERR Bad arguments for ${this.#option}: Expected an argument, but none provided`);
+  }
+
   bytes(): Uint8Array {
-    if (this.isDone) {
-      fail(`ERR Bad arguments for ${this.#option}: Expected an argument, but none provided`);
-    }
+    if (this.isDone) this.#failMissing();
     return this.args[this.at++];
   }
 
@@ -107,7 +109,7 @@ export class ArgumentReader {
   /** `count argument ...` */
   list(countMax?: number): Uint8Array[] {
     const count = this.integer(0, countMax);
-    if (count > this.args.length - this.at) this.failValue("as many arguments as this count");
+    if (count > this.args.length - this.at) this.#failMissing();
     return this.args.slice(this.at, this.at += count);
   }
 

@@ -10,32 +10,36 @@ import { FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
 import type { Hits } from "../../search/query/hit.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
-import type { Session } from "../../session.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { DISCONNECTED, withTurns } from "../context/turns.ts";
-import type { Services } from "../services.ts";
 import { fail, textOf } from "./argument_reader.ts";
-import { isResp3, noSuchIndex } from "./index_access.ts";
-import { MergedHits, type Planner, QUERY_TURN_MS, type QueryPlan, timed } from "./query_plan.ts";
+import { noSuchIndex } from "./index_access.ts";
+import { answer, clientOf, type QueryClient } from "./query_execution.ts";
 import {
-  decodeHit,
+  MergedHits,
+  type Planner,
+  QUERY_TURN_MS,
+  type QueryContext,
+  type QueryPlan,
+  type QueryTimer,
+} from "./query_plan.ts";
+import {
+  decodeHits,
   type DefinitionList,
   fingerprintOf,
   type ShardResult,
 } from "./shard_protocol.ts";
 
+/** A group's result exists parsed, and as hits. */
+const RESULT_COPIES = 3;
 const MINUS = 45, LINE_FEED = 10;
 const encoder = new TextEncoder();
 
 export class ClusterSearch {
-  readonly #services: Services;
-  readonly #session: Session;
-  readonly #isResp3: boolean;
+  readonly #client: QueryClient;
 
   private constructor(c: CommandContext) {
-    this.#services = c.services;
-    this.#session = c.session;
-    this.#isResp3 = isResp3(c);
+    this.#client = clientOf(c);
   }
 
   /** Null if this node has all keys. */
@@ -49,8 +53,9 @@ export class ClusterSearch {
 
   /** The groups that own slots, in order. */
   get #groups(): number[] {
-    const groups = this.#services.cluster!.facts?.groups.filter(({ slots }) => slots.length > 0) ??
-      [];
+    const groups =
+      this.#client.services.cluster!.facts?.groups.filter(({ slots }) => slots.length > 0) ??
+        [];
     if (groups.length === 0) fail("CLUSTERDOWN The cluster is down");
     return groups.map(({ number }) => number).sort((a, b) => a - b);
   }
@@ -61,7 +66,12 @@ export class ClusterSearch {
       typeof arg === "string" ? encoder.encode(arg) : arg
     );
     const isRead = subcommand === "QUERY" || subcommand === "DEFINITIONS";
-    const reply = await this.#services.shardGroups!.ask(this.#session, group, words, isRead);
+    const reply = await this.#client.services.shardGroups!.ask(
+      this.#client.session,
+      group,
+      words,
+      isRead,
+    );
     if (reply[0] === MINUS) fail(textOf(reply.subarray(1, -2)));
     return textOf(reply.subarray(reply.indexOf(LINE_FEED) + 1, -2));
   }
@@ -95,12 +105,16 @@ export class ClusterSearch {
     planner: Planner,
     checked: SearchIndex | null,
   ): Promise<Finish> {
-    const { searches } = this.#services, session = this.#session, name = textOf(args[1]);
+    const { searches } = this.#client.services,
+      session = this.#client.session,
+      name = textOf(args[1]);
     const endsAtMs = performance.now() + FORWARD_MS_MAX;
     for (let index = checked;;) {
-      const results = index === null ? [null] : await this.#askAll(args, index);
+      const texts = index === null ? ["null"] : await this.#askAll(args, index);
+      const results = texts.map((text): ShardResult => JSON.parse(text));
       if (index !== null && coversAllSlots(results)) {
-        return this.#merge(planner(args, index.definition), results, index);
+        const heldBytes = texts.reduce((sum, { length }) => sum + length * RESULT_COPIES, 0);
+        return this.#merge(planner(args, index.definition, true), results, index, heldBytes);
       }
       if (performance.now() > endsAtMs) {
         fail("TRYAGAIN the shard groups disagree on their slots or indexes");
@@ -123,12 +137,10 @@ export class ClusterSearch {
     }
   }
 
-  #askAll(args: readonly Uint8Array[], { definition }: SearchIndex): Promise<ShardResult[]> {
+  #askAll(args: readonly Uint8Array[], { definition }: SearchIndex): Promise<string[]> {
     const fingerprint = fingerprintOf(definition);
     return Promise.all(
-      this.#groups.map(async (group) =>
-        JSON.parse(await this.#ask(group, "QUERY", fingerprint, ...args))
-      ),
+      this.#groups.map((group) => this.#ask(group, "QUERY", fingerprint, ...args)),
     );
   }
 
@@ -136,22 +148,23 @@ export class ClusterSearch {
     plan: QueryPlan,
     results: readonly NonNullable<ShardResult>[],
     index: SearchIndex,
+    heldBytes: number,
   ): Promise<Finish> {
-    const hits = plan.requests.map((request, number) => {
-      const parts = results.map(({ hits }, group): Hits => ({
-        total: hits[number].total,
-        flow: (function* () {
-          for (const hit of hits[number].hits) yield decodeHit(hit, group / results.length);
-        })(),
-      }));
-      return new MergedHits(request, parts);
-    });
-    const summaries = results.map(({ summary }) => summary), { searches } = this.#services;
-    const work = timed(
-      plan.finish({ hits, summaries, index, searches, isResp3: this.#isResp3 }),
-      plan.timeoutMs,
-    );
-    const finish = await withTurns(this.#services, this.#session, work, QUERY_TURN_MS);
+    const start = (context: QueryContext, timer: QueryTimer) => {
+      const hits = plan.requests.map((request, number) => {
+        const parts = results.map(({ hits }, group): Hits => ({
+          total: hits[number].total,
+          flow: decodeHits(hits[number].hits, group / results.length),
+        }));
+        return new MergedHits(request, parts);
+      });
+      timer.timeoutMs = plan.timeoutMs;
+      return plan.finish({ hits, summaries: results.map(({ summary }) => summary), context });
+    };
+    // Each group has counted the query.
+    const work = answer(this.#client, { index, heldBytes, isInfo: true, start });
+    const { services, session } = this.#client;
+    const finish = await withTurns(services, session, work, QUERY_TURN_MS);
     if (finish === undefined) throw new SearchError(DISCONNECTED);
     return finish;
   }

@@ -1,14 +1,9 @@
 // FT.HYBRID: a text search and a vector search, whose rankings are fused into one.
 import { latin1 } from "../../bytes/latin1.ts";
-import {
-  ALL_FIELDS,
-  byteText,
-  DocumentColumns,
-  KEY,
-  SCORE,
-} from "../../search/aggregate/columns.ts";
+import { ALL_FIELDS, DocumentColumns, KEY, SCORE } from "../../search/aggregate/columns.ts";
+import { byteText } from "../../search/aggregate/value.ts";
 import type { IndexDefinition } from "../../search/definition.ts";
-import type { Hit, SearchRequest } from "../../search/query/hit.ts";
+import { type Hit, hitBytes, type SearchRequest } from "../../search/query/hit.ts";
 import { ALL, type Query, type VectorQuery } from "../../search/query/query.ts";
 import { parseQuery } from "../../search/query/query_parser.ts";
 import { setVectorAttribute, vectorQuery } from "../../search/query/value_filters.ts";
@@ -17,7 +12,7 @@ import { rowTree } from "./aggregate_plan.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
 import { Pipeline } from "./pipeline_arguments.ts";
 import { QueryArguments, RESULTS_MAX } from "./query_arguments.ts";
-import { collect, type QueryPlan } from "./query_plan.ts";
+import { forEach, type QueryPlan } from "./query_plan.ts";
 import { Decimal, mapOf, writeTree } from "./search_replies.ts";
 
 const DEFAULT_NEAREST = 10, DEFAULT_ROWS = 10;
@@ -70,8 +65,18 @@ class HybridArguments extends QueryArguments {
   #readVectorOption(): boolean {
     const { reader } = this;
     if (reader.next === "KNN" || reader.next === "RANGE") {
-      this.isRange = reader.option() === "RANGE";
+      const method = reader.option(), left = reader.args.length - reader.at - 1;
+      this.isRange = method === "RANGE";
+      if (!/^\d+$/.test(reader.next)) {
+        fail("ERR Invalid argument count: expected an unsigned integer");
+      }
+      if (Number(reader.next) > left) {
+        fail(`ERR Expected arguments ${reader.next}, but ${left} were provided`);
+      }
       for (const [name, value] of reader.pairs()) {
+        if (/^(?:COMBINE|FILTER|PARAMS)$/i.test(name)) {
+          fail(`ERR Unknown argument \`${name}\` in ${method}`);
+        }
         if (/^YIELD_SCORE_AS$/i.test(name)) this.names[1] = textOf(value);
         else this.vectorAttributes.push([name, value]);
       }
@@ -103,6 +108,7 @@ class HybridArguments extends QueryArguments {
 }
 
 function withoutVectors(
+  clause: "SEARCH" | "VSIM FILTER",
   text: string,
   definition: IndexDefinition,
   options: HybridArguments,
@@ -110,10 +116,13 @@ function withoutVectors(
   const query = parseQuery(text, definition, options);
   return query.vectors.length === 0
     ? query
-    : fail("ERR Vector expressions are not allowed in SEARCH or FILTER of FT.HYBRID");
+    : fail(`ERR Vector expressions are not allowed in FT.HYBRID ${clause}`);
 }
 
 function similarityQuery(options: HybridArguments, definition: IndexDefinition): Query {
+  if (options.isRange && !options.vectorAttributes.some(([name]) => /^RADIUS$/i.test(name))) {
+    fail("ERR Missing required argument RADIUS");
+  }
   const name = /^\$(\w+)$/.exec(latin1(options.vector))?.[1];
   const blob = name === undefined
     ? options.vector
@@ -129,9 +138,8 @@ function similarityQuery(options: HybridArguments, definition: IndexDefinition):
   }
   const filter = vectorFilter === null
     ? ALL
-    : withoutVectors(vectorFilter, definition, options).filter;
+    : withoutVectors("VSIM FILTER", vectorFilter, definition, options).filter;
   if (!isRange) return { filter, nearest: vector, vectors: [vector] };
-  if (vector.radius === Infinity) fail("ERR Missing required argument RADIUS");
   return {
     filter: { kind: "and", of: [{ kind: "range", vector }, filter] },
     nearest: null,
@@ -148,7 +156,7 @@ function similarityOf({ distances: [exact] }: Hit, { field }: VectorQuery): numb
 export function planHybrid(args: readonly Uint8Array[], definition: IndexDefinition): QueryPlan {
   const options = new HybridArguments(new ArgumentReader(args)),
     { pipeline, names, window } = options;
-  const text = withoutVectors(options.text, definition, options),
+  const text = withoutVectors("SEARCH", options.text, definition, options),
     similar = similarityQuery(options, definition);
   const columns = new DocumentColumns(definition, []), isLoaded = pipeline.seen.has("LOAD");
   const rounded = (score?: number) =>
@@ -163,7 +171,7 @@ export function planHybrid(args: readonly Uint8Array[], definition: IndexDefinit
       true,
     );
   });
-  pipeline.compile(columns);
+  pipeline.compile(columns, true);
   const common = {
     count: window,
     offset: 0,
@@ -185,35 +193,36 @@ export function planHybrid(args: readonly Uint8Array[], definition: IndexDefinit
   return {
     requests,
     timeoutMs: options.timeoutMs,
-    *finish({ hits, isResp3 }) {
+    *finish({ hits, context: { budget, results } }) {
       const fused = new Map<string, FusedHit>();
       for (const [side, { flow }] of hits.entries()) {
-        (yield* collect(flow)).forEach((hit, rank) => {
+        let rank = 0;
+        yield* forEach(flow, (hit) => {
+          budget.charge(hitBytes(hit));
           const key = latin1(hit.key), found = fused.get(key) ?? { ...hit, score: 0, scores: [] };
           const score = found.scores[side] = side === 0
             ? hit.score
             : similarityOf(hit, similar.vectors[0]);
           found.score += options.isLinear
             ? options.weights[side] * score
-            : 1 / (options.constant + rank + 1);
+            : 1 / (options.constant + ++rank);
           fused.set(key, found);
         });
       }
       const ranked = [...fused.values()].sort((a, b) => b.score - a.score || a.created - b.created);
       for (const hit of ranked) hit.score = rounded(hit.score)!;
-      const rows = yield* collect(pipeline.run((function* () {
-        for (const hit of ranked) yield columns.rowOf(hit);
-      })()));
       const isLimited = pipeline.seen.has("LIMIT") || pipeline.seen.has("SORTBY");
+      const rows = pipeline.run(columns.rowsOf(ranked), budget);
+      yield* forEach(rows, (row) => {
+        if (isLimited || results.length < DEFAULT_ROWS) results.add(rowTree(pipeline.named(row)));
+      });
       const tree = mapOf({
-        total_results: fused.size,
-        results: yield* collect(
-          rows.slice(0, isLimited ? undefined : DEFAULT_ROWS).values().map(rowTree),
-        ),
+        total_results: pipeline.total,
+        results,
         warnings: [],
         execution_time: new Decimal(performance.now() - startedAtMs),
       });
-      return (reply) => writeTree(reply, tree, isResp3);
+      return (reply) => writeTree(reply, tree, results.isResp3);
     },
   };
 }

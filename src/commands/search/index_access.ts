@@ -24,15 +24,20 @@ export function openIndex(c: CommandContext, name: string, access: KeyAccess): S
 
 export function checkPermissions(
   c: CommandContext,
-  { prefixes }: IndexDefinition,
+  definition: IndexDefinition,
   access: KeyAccess,
 ): void {
-  const permissions = c.session.permissions;
-  if (permissions === null) return;
-  const covered = prefixes.length === 0
-    ? EVERY_KEY
-    : prefixes.map((prefix) => encoder.encode(prefix));
-  if (!permissions.mayUsePrefixes(c.command, c, covered, access)) fail(INDEX_DENIED);
+  if (c.session.permissions !== null && !mayAccess(c, access)(definition)) fail(INDEX_DENIED);
+}
+
+/** Returns a test for the keys of an index, which stays valid while the command waits. */
+export function mayAccess(
+  c: CommandContext,
+  access: KeyAccess,
+): (definition: IndexDefinition) => boolean {
+  const mayUse = c.session.permissions?.prefixTest(c.command, c, access) ?? (() => true);
+  return ({ prefixes }) =>
+    mayUse(prefixes.length === 0 ? EVERY_KEY : prefixes.map((prefix) => encoder.encode(prefix)));
 }
 
 /** Returns the reply for an expected error, and rethrows any other. */

@@ -19,7 +19,7 @@ import { createBulkDelete, writeFailure } from "../context/bulk_deletion.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { CHANGES, READS } from "../prefix_permissions.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
-import { checkPermissions, noSuchIndex, openIndex } from "./index_access.ts";
+import { checkPermissions, mayAccess, noSuchIndex, openIndex } from "./index_access.ts";
 import { readAlteration, readDefinition } from "./schema_arguments.ts";
 
 /**
@@ -60,8 +60,16 @@ export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
       name = textOf(args[1]);
     const find = finder(c);
     checkPermissions(c, definition, READS);
-    const definitions = () =>
-      find(name)?.name === name ? fail("Index already exists") : new Map([[name, definition]]);
+    // An index hides an alias of the same name, which redirects that alias's clients.
+    const mayChange = mayAccess(c, CHANGES);
+    const check = () => {
+      const old = find(name);
+      if (old?.name === name) fail("Index already exists");
+      if (old !== null && !mayChange(old.definition)) fail(`ERR Alias already exists: ${name}`);
+    };
+    // In a cluster, only the coordinating node knows the user, and it only parses the command.
+    if (find(name)?.name !== name) check();
+    const definitions = () => (check(), new Map([[name, definition]]));
     return { definitions, skipsScan };
   },
 

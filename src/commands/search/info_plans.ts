@@ -15,6 +15,8 @@ const MEBIBYTE = 2 ** 20;
 /** A posting, and the document's entry for it. */
 const POSTING_BYTES = (1 + TERM_WORDS) * 4;
 
+/** What a tag of FT.TAGVALS takes in addition to its text. */
+const TAG_BYTES = 64;
 const WORD_BYTES = 4, KEY_BRANCH_BYTES = 16;
 
 interface Statistics {
@@ -59,9 +61,8 @@ export function planInfo(
   return {
     requests: [],
     timeoutMs: 0,
-    isInfo: true,
     summarize: (index) => immediately(statisticsOf(index)),
-    finish({ summaries, index, isResp3 }) {
+    finish({ summaries, context: { index, results: { isResp3 } } }) {
       const sum = (name: string) =>
         summaries.reduce((total, { counts }) => total + (counts[name] ?? 0), 0);
       const megabytes = (bytes: number) => new Decimal(bytes / MEBIBYTE);
@@ -77,8 +78,10 @@ export function planInfo(
         index_definition: mapOf({
           key_type: definition.isJson ? "JSON" : "HASH",
           prefixes: prefixes.length === 0 ? [""] : prefixes,
+          filter: definition.filter,
           default_language: language === "english" ? undefined : language,
           default_score: String(score),
+          score_field: definition.scoreField?.name,
           indexes_all: "false",
         }),
         attributes: fields.map((field) => describe(field, isResp3)),
@@ -154,7 +157,9 @@ export function planTagValues(
       const prefix = termKey(definition.fields.indexOf(field), "");
       const visit = (term: number) => {
         if (dictionary.postingsOf(term).some((id) => snapshot.open(id) !== null)) {
-          tags.push(dictionary.textOf(term));
+          const tag = dictionary.textOf(term);
+          snapshot.budget.charge(TAG_BYTES + tag.length * 3);
+          tags.push(tag);
         }
         return !isStepOver();
       };
@@ -175,7 +180,7 @@ export function planAliasList(
 ): QueryPlan {
   const name = textOf(args[1]);
   if (aliases.includes(name)) fail(noSuchIndex(name));
-  return { requests: [], timeoutMs: 0, isInfo: true, finish: () => replySet(aliases) };
+  return { requests: [], timeoutMs: 0, finish: () => replySet(aliases) };
 }
 
 function replySet(texts: readonly string[]): ReturnType<QueryPlan["finish"]> {

@@ -14,7 +14,8 @@ import {
   type SortColumn,
   type Stage,
 } from "../../search/aggregate/stages.ts";
-import { numberText, type Row, type Value } from "../../search/aggregate/value.ts";
+import { JsonValue, numberText, type Row, type Value } from "../../search/aggregate/value.ts";
+import type { QueryBudget } from "../../search/query/query_budget.ts";
 import { type ArgumentReader, fail } from "./argument_reader.ts";
 import { readLimit, RESULTS_MAX } from "./query_arguments.ts";
 
@@ -36,9 +37,15 @@ interface Arrangement {
 export class Pipeline {
   /** The options that have been read. */
   readonly seen = new Set<string>();
+  /** After a run: the number of its rows, with those that SORTBY and LIMIT have counted. */
+  total = 0;
   /** They are compiled once the query is known, because its parameters may come last. */
   readonly #steps: (() => void)[] = [];
   readonly #stages: Stage[] = [];
+  /** The stages of APPLY and FILTER. */
+  readonly #rowStages: Stage[] = [];
+  #names: readonly string[] = [];
+  #countsAll = false;
   #documentColumns!: DocumentColumns;
   #columns!: Columns;
   #arrangement: Arrangement | null = null;
@@ -56,17 +63,42 @@ export class Pipeline {
     return true;
   }
 
-  compile(columns: DocumentColumns): void {
+  /** With `countsAll`, `total` does not depend on LIMIT. */
+  compile(columns: DocumentColumns, countsAll: boolean): void {
     this.#columns = this.#documentColumns = columns;
+    this.#countsAll = countsAll;
     for (const step of this.#steps) step();
     this.#endArrangement();
+    this.#names = this.#columns.names;
   }
 
-  *run(rows: Flow): Generator<NamedRow | null, void> {
-    const { names } = this.#columns;
-    for (const row of this.#stages.reduce((flow, stage) => stage(flow), rows)) {
-      yield row === null ? null : named(row, names);
+  *run(rows: Flow, budget: QueryBudget): Flow {
+    const run = { budget, omittedCount: 0 };
+    this.total = 0;
+    for (const row of this.#stages.reduce((flow, stage) => stage(flow, run), rows)) {
+      if (row !== null) this.total++;
+      yield row;
     }
+    this.total += run.omittedCount;
+  }
+
+  /** Runs only APPLY and FILTER, on rows that an earlier run has sorted and limited. */
+  runOnEachRow(rows: Flow, budget: QueryBudget): Flow {
+    return this.#rowStages.reduce((flow, stage) => stage(flow, { budget, omittedCount: 0 }), rows);
+  }
+
+  /** The fields from LOAD * that have no column of their own come last. */
+  named(row: Row): NamedRow {
+    const names = this.#names, pairs: [string, Cell][] = [];
+    names.forEach((name, column) => {
+      const value = row[column];
+      if (value !== undefined && name !== ALL_FIELDS) pairs.push([name, cellOf(value)]);
+    });
+    const all = row[names.indexOf(ALL_FIELDS)];
+    for (let i = 0; Array.isArray(all) && i < all.length; i += 2) {
+      if (!this.#columns.has(all[i]) || all[i] === ALL_FIELDS) pairs.push([all[i], all[i + 1]]);
+    }
+    return pairs;
   }
 
   #step(option: string): (() => void) | null {
@@ -86,12 +118,13 @@ export class Pipeline {
         const text = this.#word(), name = reader.accept("AS") ? this.#word() : text;
         return () => {
           const term = parseExpression(text, (each) => this.#columns.find(each));
-          this.#add(apply(term, this.#columns.add(name)));
+          this.#addRowStage(apply(term, this.#columns.add(name)));
         };
       }
       case "FILTER": {
         const text = this.#word();
-        return () => this.#add(filter(parseExpression(text, (name) => this.#columns.find(name))));
+        return () =>
+          this.#addRowStage(filter(parseExpression(text, (name) => this.#columns.find(name))));
       }
       default:
         return null;
@@ -101,6 +134,9 @@ export class Pipeline {
   /** `*` or `count name [AS name] ...` */
   #load(): () => void {
     const names: [name: string, as: string][] = [], isAll = this.reader.accept("*");
+    if (!isAll && !/^\d*$/.test(this.reader.next)) {
+      fail("ERR Bad arguments for LOAD: Expected number of fields or `*`");
+    }
     const words = isAll ? [] : this.#list();
     for (let i = 0; i < words.length; i++) {
       const name = words[i].replace(/^@/, ""), isRenamed = words[i + 1]?.toUpperCase() === "AS";
@@ -116,7 +152,7 @@ export class Pipeline {
 
   /** `count @name ... [REDUCE function count argument ... [AS name]] ...` */
   #groupBy(): () => void {
-    const { reader } = this, names = this.#list().map(columnName);
+    const { reader } = this, names = this.#list().map((word) => columnName(word, "GROUPBY"));
     const reducers: { name: string; words: string[]; as: string }[] = [];
     while (reader.accept("REDUCE")) {
       const name = reader.option(), words = this.#list();
@@ -137,9 +173,11 @@ export class Pipeline {
           before.find(words[0].replace(/^@/, "")).isNumeric;
         after.add(as, keepsType || /^M(?:IN|AX)$/i.test(name));
       }
-      if (after.names.length < names.length + reducers.length) {
-        fail("ERR GROUPBY specifies a property more than once");
-      }
+      const repeated = [...names, ...reducers.map(({ as }) => as)]
+        .find((name, i) => after.find(name).index !== i);
+      if (repeated !== undefined) fail(`ERR Property \`${repeated}\` specified more than once`);
+      // All groups exist anyway.
+      this.#countsAll = true;
       this.#columns = after;
     };
   }
@@ -150,7 +188,7 @@ export class Pipeline {
     if (words.at(-2)?.toUpperCase() === "MAX") this.reader.at -= words.splice(-2).length;
     for (let i = 0; i < words.length; i++) {
       const direction = words[i + 1]?.toUpperCase();
-      sortBy.push({ name: columnName(words[i]), isDescending: direction === "DESC" });
+      sortBy.push({ name: columnName(words[i], "SORTBY"), isDescending: direction === "DESC" });
       if (direction === "ASC" || direction === "DESC") i++;
     }
     const sortedMax = this.reader.accept("MAX") ? this.reader.integer(0, RESULTS_MAX) : 0;
@@ -170,14 +208,20 @@ export class Pipeline {
   #endArrangement(): void {
     if (this.#arrangement === null) return;
     const { sortBy, sortedMax, limit } = this.#arrangement;
-    const { offset, count } = limit ?? { offset: 0, count: sortedMax || DEFAULT_SORTED_ROWS };
-    this.#stages.push(arrange(sortBy, offset, count));
+    const countMax = sortedMax || (sortBy.length > 0 ? DEFAULT_SORTED_ROWS : Infinity);
+    const { offset, count } = limit ?? { offset: 0, count: countMax };
+    this.#stages.push(arrange(sortBy, offset, count, this.#countsAll));
     this.#arrangement = null;
   }
 
   #add(stage: Stage): void {
     this.#endArrangement();
     this.#stages.push(stage);
+  }
+
+  #addRowStage(stage: Stage): void {
+    this.#add(stage);
+    this.#rowStages.push(stage);
   }
 
   #list(): string[] {
@@ -189,26 +233,15 @@ export class Pipeline {
   }
 }
 
-function columnName(word: string): string {
+function columnName(word: string, step: string): string {
   if (word[0] === "@") return word.slice(1);
-  return fail(`ERR Bad arguments: Unknown property \`${word}\`. Did you mean \`@${word}\`?`);
-}
-
-/** The fields from LOAD * that have no column of their own come last. */
-function named(row: Row, names: readonly string[]): NamedRow {
-  const pairs: [string, Cell][] = [];
-  names.forEach((name, column) => {
-    const value = row[column];
-    if (value !== undefined && name !== ALL_FIELDS) pairs.push([name, cellOf(value)]);
-  });
-  const all = row[names.indexOf(ALL_FIELDS)];
-  for (let i = 0; Array.isArray(all) && i < all.length; i += 2) {
-    if (!names.includes(all[i])) pairs.push([all[i], all[i + 1]]);
-  }
-  return pairs;
+  return fail(
+    `ERR Bad arguments for ${step}: Unknown property \`${word}\`. Did you mean \`@${word}\`?`,
+  );
 }
 
 function cellOf(value: Value): Cell {
   if (typeof value === "number") return numberText(value);
+  if (value instanceof JsonValue) return value.shown;
   return value === null || typeof value === "string" ? value : value.map(cellOf);
 }

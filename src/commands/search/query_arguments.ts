@@ -15,25 +15,33 @@ const EXPANDERS = {
 export class QueryArguments extends QueryOptions {
   scorer: Scorer = DEFAULT_SCORER;
   timeoutMs = 0;
+  hasCount = false;
 
   /** Reads the values of an option. Returns false if it is not a common one. */
   read(option: string, reader: ArgumentReader): boolean {
     if (option === "PARAMS") {
       for (const [name, value] of reader.pairs()) this.parameters.set(name, value);
-    } else if (option === "DIALECT") this.dialect = reader.integer(1, 4);
+    } else if (option === "DIALECT") this.dialect = readDialect(reader);
     else if (option === "TIMEOUT") this.timeoutMs = reader.integer();
     else if (option === "SCORER") this.scorer = SCORERS.get(reader.choice([...SCORERS.keys()]))!;
     else if (option === "LANGUAGE") this.language = readLanguage(reader);
     else if (option === "VERBATIM") this.isVerbatim = true;
     else if (option === "NOSTOPWORDS") this.keepsStopwords = true;
     else if (option === "INORDER") this.isInOrder = true;
+    else if (option === "WITHCOUNT") this.hasCount = true;
     else if (option === "SLOP") this.slop = reader.integer(-1);
     else if (option === "EXPANDER") {
       this.expander =
         EXPANDERS[reader.choice(Object.keys(EXPANDERS) as (keyof typeof EXPANDERS)[])];
-    } else return option === "WITHCOUNT" || option === "WITHOUTCOUNT";
+    } else return option === "WITHOUTCOUNT";
     return true;
   }
+}
+
+function readDialect(reader: ArgumentReader): number {
+  if (reader.isDone) fail("ERR Need an argument for DIALECT");
+  if (/^0*[1-4]$/.test(reader.next)) return reader.integer();
+  return fail("ERR DIALECT requires a non negative integer >=1 and <= 4");
 }
 
 export function readLimit(reader: ArgumentReader): { offset: number; count: number } {

@@ -1,25 +1,27 @@
 // Runs a query plan on this node's index: the whole query, or one shard group's part of it.
 import { rangesOf, SLOTS } from "../../bytes/slots.ts";
-import type { Work } from "../../runtime/pacing.ts";
+import type { WaitingWork, Work } from "../../runtime/pacing.ts";
 import { IndexSnapshot } from "../../search/query/index_snapshot.ts";
+import { BudgetBusy, QueryBudget } from "../../search/query/query_budget.ts";
 import { SearchRun } from "../../search/query/search_run.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
-import type { Searches } from "../../search/searches.ts";
+import type { Session } from "../../session.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { DISCONNECTED, inTurns, withTurns } from "../context/turns.ts";
 import type { Services } from "../services.ts";
 import { planAggregate } from "./aggregate_plan.ts";
 import { planHybrid } from "./hybrid_plan.ts";
-import { errorReply, isResp3 } from "./index_access.ts";
+import { errorReply } from "./index_access.ts";
 import { planAliasList, planInfo, planTagValues } from "./info_plans.ts";
 import {
-  collect,
-  MergedHits,
+  forEach,
   type Planner,
   QUERY_TURN_MS,
+  type QueryContext,
   type QueryPlan,
-  timed,
+  QueryTimer,
 } from "./query_plan.ts";
+import { type ReplyFormat, replyFormatOf, ResultList } from "./result_list.ts";
 import { planSearch } from "./search_plan.ts";
 import { encodeHit, type ShardResult } from "./shard_protocol.ts";
 
@@ -33,59 +35,96 @@ export const PLANNERS: Readonly<Record<string, Planner>> = {
   "ft.aliaslist": planAliasList,
 };
 
-export function runLocally(c: CommandContext, index: SearchIndex, plan: QueryPlan): void {
-  runWork(c, index, plan, wholeQuery(c.services.searches, index, plan, isResp3(c)));
+/** These only describe the index, so they neither wait for its first scan nor count as queries. */
+const INFO_PLANNERS: ReadonlySet<Planner> = new Set([planInfo, planAliasList]);
+/** What an argument takes in addition to its bytes. */
+const ARGUMENT_BYTES = 128;
+/** A hit for another node exists as text, in the whole reply, and in that reply's bytes. */
+const SHARD_REPLY_COPIES = 3;
+
+/** The client of a query. Unlike a command's context, it stays valid while the query waits. */
+export interface QueryClient {
+  readonly services: Services;
+  readonly session: Session;
+  readonly format: ReplyFormat;
+  readonly canWait: boolean;
 }
 
-function* wholeQuery(
-  searches: Searches,
+export function clientOf(c: CommandContext): QueryClient {
+  const { services, session, isInTransaction } = c;
+  return { services, session, format: replyFormatOf(c), canWait: !isInTransaction };
+}
+
+export interface QueryTask {
+  readonly index: SearchIndex;
+  /** The memory that it holds even while it waits. */
+  readonly heldBytes: number;
+  /** It neither waits for the index's first scan nor counts as a query. */
+  readonly isInfo: boolean;
+  /** It is called again if the query has had to wait for memory. */
+  start(context: QueryContext, timer: QueryTimer): Work<Finish>;
+}
+
+/** With `isPart`, it replies with a ShardResult for the slots that this group owns. */
+export function runPlanned(
+  c: CommandContext,
   index: SearchIndex,
-  plan: QueryPlan,
-  isResp3: boolean,
-): Work<Finish> {
-  const snapshot = () => new IndexSnapshot(searches, index);
-  const summaries = plan.summarize === undefined ? [] : [yield* plan.summarize(index, snapshot)];
-  const hits = plan.requests.map((request) =>
-    new MergedHits(request, [new SearchRun(snapshot(), request)])
-  );
-  return yield* plan.finish({ hits, summaries, index, searches, isResp3 });
+  planner: Planner,
+  args: readonly Uint8Array[],
+  isPart = false,
+): void {
+  const { services } = c;
+  runTask(c, {
+    index,
+    heldBytes: args.reduce((sum, { length }) => sum + ARGUMENT_BYTES + length, 0),
+    isInfo: INFO_PLANNERS.has(planner),
+    start(context, timer) {
+      const plan = planner(args, index.definition, isPart);
+      timer.timeoutMs = plan.timeoutMs;
+      return isPart ? shardQuery(services, context, plan) : wholeQuery(context, plan);
+    },
+  });
 }
 
-/** Replies with a ShardResult for the keys of the slots that this group owns. */
-export function runShardQuery(c: CommandContext, index: SearchIndex, plan: QueryPlan): void {
-  runWork(c, index, plan, shardQuery(c.services, index, plan));
+function* wholeQuery(context: QueryContext, plan: QueryPlan): Work<Finish> {
+  const { searches, index, budget } = context;
+  const snapshot = () => new IndexSnapshot(searches, index, budget);
+  const summaries = plan.summarize === undefined ? [] : [yield* plan.summarize(index, snapshot)];
+  const hits = plan.requests.map((request) => new SearchRun(snapshot(), request));
+  return yield* plan.finish({ hits, summaries, context });
 }
 
 function* shardQuery(
-  { searches, cluster }: Services,
-  index: SearchIndex,
+  { cluster }: Services,
+  { searches, index, budget }: QueryContext,
   plan: QueryPlan,
 ): Work<Finish> {
   const { slots } = cluster!, { version, ownGroup } = slots, owned = new Uint8Array(SLOTS);
   for (let slot = 0; slot < SLOTS; slot++) owned[slot] = slots.ownerOf(slot) === ownGroup ? 1 : 0;
-  const snapshot = () => new IndexSnapshot(searches, index, owned), hits = [];
+  const snapshot = () => new IndexSnapshot(searches, index, budget, owned), parts: string[] = [];
   const summary = plan.summarize === undefined ? null : yield* plan.summarize(index, snapshot);
   for (const request of plan.requests) {
-    const run = new SearchRun(snapshot(), { ...request, offset: 0 });
-    const encoded = yield* collect(run.flow.map((hit) => hit === null ? null : encodeHit(hit)));
-    hits.push({ total: run.total, hits: encoded });
+    // The coordinator needs all of the nearest, to choose the nearest of all groups.
+    const count = request.query.nearest === null ? request.count : Infinity;
+    const run = new SearchRun(snapshot(), { ...request, count, offset: 0 }), hits: string[] = [];
+    yield* forEach(run.flow, (hit) => {
+      const text = JSON.stringify(encodeHit(hit));
+      budget.charge(ARGUMENT_BYTES + text.length * SHARD_REPLY_COPIES);
+      hits.push(text);
+    });
+    parts.push(`{"total":${run.total},"hits":[${hits}]}`);
   }
   // The keys of a slot that has moved meanwhile may have been deleted. The coordinator then asks
   // again.
   const covered = slots.version === version ? rangesOf((slot) => owned[slot] === 1) : [];
-  const text = JSON.stringify({ slots: covered, hits, summary } satisfies ShardResult);
-  return (reply) => reply.bulkText(text);
+  const rest = { slots: covered, summary } satisfies Omit<NonNullable<ShardResult>, "hits">;
+  return (reply) => reply.bulkText(`{"hits":[${parts}],${JSON.stringify(rest).slice(1)}`);
 }
 
-/** Runs `work` in time slices, between other clients' commands. Must be the handler's last call. */
-export function runWork(
-  c: CommandContext,
-  index: SearchIndex,
-  { timeoutMs, isInfo }: Pick<QueryPlan, "timeoutMs" | "isInfo">,
-  work: Work<Finish>,
-): void {
-  const { services, session } = c, { searches } = services;
-  const query = answer(work, timeoutMs, isInfo ? null : index);
+/** Runs a task in time slices, between other clients' commands. Must be the handler's last call. */
+export function runTask(c: CommandContext, task: QueryTask): void {
+  const { services, session } = c, { searches } = services, { index, isInfo } = task;
+  const query = answer(clientOf(c), task);
   if (!isInfo && c.isInTransaction) searches.fillNow(index, services.reportAlive);
   if (isInfo || index.isFilled || c.isInTransaction) return inTurns(c, query, QUERY_TURN_MS);
   // A result from a partly scanned index would look complete.
@@ -95,14 +134,34 @@ export function runWork(
   );
 }
 
-/** Turns errors of the work into replies, and counts it as a query of `index`. */
-function* answer(work: Work<Finish>, timeoutMs: number, index: SearchIndex | null): Work<Finish> {
-  let busyMs = 0;
+/** Runs a task within the budget of queries, and turns its errors into replies. */
+export function* answer(client: QueryClient, task: QueryTask): WaitingWork<Finish> {
+  const { services: { searches, settings }, session } = client, { index } = task;
+  const budget = new QueryBudget(index.memory.words, settings.queryBudgetBytes);
+  const timer = new QueryTimer();
   try {
-    return yield* timed(work, timeoutMs, (tookMs) => busyMs += tookMs);
+    for (;;) {
+      budget.charge(task.heldBytes);
+      const results = new ResultList(client.format, budget);
+      let finish: Finish | undefined;
+      try {
+        return finish = yield* timer.run(task.start({ index, searches, budget, results }, timer));
+      } catch (error) {
+        if (!(error instanceof BudgetBusy && client.canWait)) throw error;
+      } finally {
+        if (finish === undefined) results.discard();
+      }
+      budget.free();
+      budget.charge(task.heldBytes);
+      for (const turn = budget.isLarge ? null : budget.waitForTurn(); !budget.isLarge;) yield turn;
+      // Replies that nobody reads would otherwise add up.
+      while (session.outputWait) yield session.outputWait;
+      budget.release(task.heldBytes);
+    }
   } catch (error) {
     return (reply) => errorReply(error)(reply);
   } finally {
-    if (index?.exists) index.countQuery(busyMs);
+    budget.free();
+    if (!task.isInfo && index.exists) index.countQuery(timer.busyMs);
   }
 }

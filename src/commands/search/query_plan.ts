@@ -10,9 +10,11 @@ import {
   type SearchRequest,
 } from "../../search/query/hit.ts";
 import type { IndexSnapshot } from "../../search/query/index_snapshot.ts";
+import type { QueryBudget } from "../../search/query/query_budget.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import type { Searches } from "../../search/searches.ts";
 import type { Finish } from "../context/context.ts";
+import type { ResultList } from "./result_list.ts";
 
 /** Other clients wait at most this long for a query. */
 export const QUERY_TURN_MS = 0.4;
@@ -24,10 +26,6 @@ export interface QueryPlan<Summary = unknown> {
   readonly requests: readonly SearchRequest[];
   /** 0 for none. */
   readonly timeoutMs: number;
-  /**
-   * It only describes the index, so it neither waits for the initial scan nor counts as a query.
-   */
-  readonly isInfo?: boolean;
   /** Computes any other result that a shard group contributes. It must be JSON-serializable. */
   summarize?(index: SearchIndex, snapshot: () => IndexSnapshot): Work<Summary>;
   finish(results: QueryResults<Summary>): Work<Finish>;
@@ -38,31 +36,48 @@ export interface QueryResults<Summary> {
   readonly hits: readonly Hits[];
   /** From each shard group. */
   readonly summaries: readonly Summary[];
+  readonly context: QueryContext;
+}
+
+/** One attempt to run a query. */
+export interface QueryContext {
   /** The index on this node. */
   readonly index: SearchIndex;
   readonly searches: Searches;
-  readonly isResp3: boolean;
+  readonly budget: QueryBudget;
+  readonly results: ResultList;
 }
 
-export type Planner = (args: readonly Uint8Array[], definition: IndexDefinition) => QueryPlan;
+/** `isDistributed` says that the hits come from several shard groups. */
+export type Planner = (
+  args: readonly Uint8Array[],
+  definition: IndexDefinition,
+  isDistributed?: boolean,
+) => QueryPlan;
 
-/**
- * Runs the work, and throws once its steps have taken more than `timeoutMs`, unless that is 0.
- * Reports each step's time.
- */
-export function* timed<Result>(
-  work: Work<Result>,
-  timeoutMs: number,
-  onStep: (tookMs: number) => void = () => {},
-): Work<Result> {
-  for (let chargedMs = 0;; yield null) {
-    const startMs = performance.now();
-    startStep(startMs);
-    const step = work.next(), tookMs = performance.now() - startMs;
-    onStep(tookMs);
-    if (step.done) return step.value;
-    chargedMs += Math.min(tookMs, CHARGED_STEP_MS_MAX);
-    if (timeoutMs > 0 && chargedMs > timeoutMs) throw new SearchError("Timeout limit was reached");
+/** Counts the time of a query's steps. */
+export class QueryTimer {
+  busyMs = 0;
+  /** 0 for no limit. */
+  timeoutMs = 0;
+
+  /** Runs the work, and throws once its steps have taken more than `timeoutMs`. */
+  *run<Result>(work: Work<Result>): Work<Result> {
+    try {
+      for (let chargedMs = 0;; yield null) {
+        const startMs = performance.now();
+        startStep(startMs);
+        const step = work.next(), tookMs = performance.now() - startMs;
+        this.busyMs += tookMs;
+        if (step.done) return step.value;
+        chargedMs += Math.min(tookMs, CHARGED_STEP_MS_MAX);
+        if (this.timeoutMs > 0 && chargedMs > this.timeoutMs) {
+          throw new SearchError("Timeout limit was reached");
+        }
+      }
+    } finally {
+      work.return(undefined as Result);
+    }
   }
 }
 
@@ -105,19 +120,18 @@ function* firstOf(
   order: (a: Hit, b: Hit) => number,
 ): Work<Hit[]> {
   const first = new TopK(count, order);
-  for (const hit of flow) {
-    if (hit !== null) first.add(hit);
-    if (hit === null || isStepOver()) yield null;
-  }
+  yield* forEach(flow, (hit) => first.add(hit));
   return yield* first.drain();
 }
 
-/** Collects a stream's items into an array, yielding between steps. */
-export function* collect<Item>(flow: Iterable<Item | null>): Work<Item[]> {
-  const items: Item[] = [];
+/** Uses a stream's items until `isDone` returns true after one, yielding between steps. */
+export function* forEach<Item>(
+  flow: Iterable<Item | null>,
+  use: (item: Item) => void,
+  isDone?: () => boolean,
+): Work {
   for (const item of flow) {
-    if (item !== null) items.push(item);
-    if ((item === null || items.length % 16 === 0) && isStepOver()) yield null;
+    if (item !== null && (use(item), isDone?.())) return;
+    if (isStepOver()) yield null;
   }
-  return items;
 }

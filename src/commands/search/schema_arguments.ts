@@ -1,6 +1,8 @@
 // Parses the arguments of FT.CREATE and FT.ALTER into a definition.
+import type { JsonPath } from "../../json/json_path.ts";
 import { parsePath } from "../../json/path_parser.ts";
 import {
+  type Attribute,
   type IndexDefinition,
   type IndexField,
   type Metric,
@@ -8,6 +10,8 @@ import {
   type VectorField,
   type VectorType,
 } from "../../search/definition.ts";
+import { DocumentFilter } from "../../search/documents/document_filter.ts";
+import { numberOf } from "../../search/text/tokenizer.ts";
 import { LANGUAGES } from "../../search/text/word_forms.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
 
@@ -21,7 +25,7 @@ const STOPWORDS_MAX = 1024;
 const NAME_LENGTH_MAX = 1000;
 
 const INDEX_OPTIONS = ["MAXTEXTFIELDS", "NOOFFSETS", "NOHL", "NOFIELDS", "NOFREQS"];
-const UNSUPPORTED = ["FILTER", "TEMPORARY", "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD"];
+const UNSUPPORTED = ["TEMPORARY", "LANGUAGE_FIELD", "PAYLOAD_FIELD"];
 const FIELD_FLAGS = [
   "SORTABLE",
   "UNF",
@@ -46,13 +50,21 @@ export function readLanguage(reader: ArgumentReader): string {
   const language = reader.text().toLowerCase();
   return LANGUAGES.has(language)
     ? language
-    : fail(`ERR No such language: ${language.slice(0, 100)}`);
+    : fail(`ERR Invalid language: No such language: ${language.slice(0, 100)}`);
+}
+
+function readScore(reader: ArgumentReader): number {
+  const score = numberOf(reader.text());
+  return score >= 0 && score <= 1
+    ? score
+    : fail("ERR Invalid score: expected a number from 0 to 1");
 }
 
 /** FT.CREATE index [ON HASH | JSON] [PREFIX count prefix ...] [option ...] SCHEMA field ... */
 export function readDefinition(reader: ArgumentReader): SchemaChange {
   let isJson = false, skipsScan = false, language = "english", score = 1;
   let prefixes: string[] = [], stopwords: string[] | null = null;
+  let filter: string | null = null, scoreName: string | null = null;
   const options = new Set<string>();
   while (!reader.accept("SCHEMA")) {
     if (reader.isDone) fail("ERR No schema found");
@@ -61,8 +73,12 @@ export function readDefinition(reader: ArgumentReader): SchemaChange {
     else if (option === "PREFIX") prefixes = reader.list(PREFIXES_MAX).map(textOf);
     else if (option === "STOPWORDS") stopwords = reader.list(STOPWORDS_MAX).map(textOf);
     else if (option === "LANGUAGE") language = readLanguage(reader);
-    else if (option === "SCORE") score = reader.number(0, 1);
+    else if (option === "SCORE") score = readScore(reader);
+    else if (option === "SCORE_FIELD") scoreName = reader.text();
+    else if (option === "FILTER") filter = reader.text();
     else if (option === "SKIPINITIALSCAN") skipsScan = true;
+    // Every index lists all its documents.
+    else if (option === "INDEXALL") reader.choice(["ENABLE", "DISABLE"]);
     else if (INDEX_OPTIONS.includes(option)) options.add(option);
     else if (UNSUPPORTED.includes(option)) fail(`ERR FT.CREATE does not support ${option}`);
     else reader.failUnknown();
@@ -78,7 +94,11 @@ export function readDefinition(reader: ArgumentReader): SchemaChange {
     language,
     score,
     options: [...options],
+    ...scoreName === null ? {} : { scoreField: attributeOf(scoreName, isJson) },
+    ...filter === null ? {} : { filter },
   };
+  // This rejects an invalid expression before writers depend on it.
+  if (filter !== null) new DocumentFilter(filter, definition);
   return { definition, skipsScan };
 }
 
@@ -99,7 +119,7 @@ function readFields(
   const fields = [...old];
   if (reader.isDone) fail("ERR Fields arguments are missing");
   while (!reader.isDone) {
-    const field = readField(reader, isJson);
+    const field = withImpliedFlags(readField(reader, isJson), isJson);
     if (fields.some(({ alias }) => alias === field.alias)) {
       fail(`ERR Duplicate field in schema - ${field.alias}`);
     }
@@ -111,13 +131,19 @@ function readFields(
   return fields;
 }
 
+/** As in RediSearch, sortable values of JSON documents keep their case. */
+function withImpliedFlags(field: IndexField, isJson: boolean): IndexField {
+  const { flags } = field, isText = field.type === "TEXT" || field.type === "TAG";
+  const impliesUnf = isJson && isText && flags.includes("SORTABLE") && !flags.includes("UNF");
+  return impliesUnf ? { ...field, flags: [...flags, "UNF"] } : field;
+}
+
 function readField(reader: ArgumentReader, isJson: boolean): IndexField {
   const name = reader.text(), alias = reader.accept("AS") ? reader.text() : name;
   if (Math.max(name.length, alias.length) > NAME_LENGTH_MAX) {
     fail(`ERR a field name can have at most ${NAME_LENGTH_MAX} characters`);
   }
-  const flags: string[] = [],
-    base = { name, alias, flags, ...isJson ? { path: readPath(name) } : {} };
+  const flags: string[] = [], base = { ...attributeOf(name, isJson), alias, flags };
   const type = reader.isDone ? "" : reader.option();
   const readOptions = (readOwn: () => unknown = () => false) => {
     while (FIELD_FLAGS.includes(reader.next) ? flags.push(reader.option()) : readOwn());
@@ -155,13 +181,24 @@ function readField(reader: ArgumentReader, isJson: boolean): IndexField {
   return field;
 }
 
-function readPath(source: string): NonNullable<IndexField["path"]> {
-  const { segments } = parsePath(source);
+function attributeOf(name: string, isJson: boolean): Attribute {
+  return isJson ? { name, path: readPath(name) } : { name };
+}
+
+function readPath(source: string): JsonPath {
+  const segments = /^\$\w/.test(source) ? dotlessPath(source) : parsePath(source).segments;
   // Writers index documents without loading the regular expression engine.
   if (/"kind":"call","name":"(?:match|search)"/.test(JSON.stringify(segments))) {
     fail("ERR the path of an indexed field cannot use a regular expression");
   }
   return segments;
+}
+
+/** RediSearch reads `$a` as `$.a`. As a legacy path it names the member `$a`, which matches too. */
+function dotlessPath(source: string): JsonPath {
+  const [first, ...rest] = parsePath(`$.${source.slice(1)}`).segments;
+  const [legacy] = parsePath(source).segments;
+  return [{ ...first, selectors: [...first.selectors, ...legacy.selectors] }, ...rest];
 }
 
 function readVector(

@@ -6,14 +6,14 @@ import type { IndexDefinition } from "../../search/definition.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { READS } from "../prefix_permissions.ts";
-import { replyRows } from "./aggregate_plan.ts";
+import { readCursor } from "./aggregate_plan.ts";
 import { ArgumentReader, copyArguments, fail, textOf } from "./argument_reader.ts";
 import { ClusterSearch } from "./cluster_search.ts";
-import { checkPermissions, isResp3, openIndex } from "./index_access.ts";
+import { checkPermissions, mayAccess, openIndex } from "./index_access.ts";
 import { applyChange, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
-import type { NamedRow } from "./pipeline_arguments.ts";
 import { RESULTS_MAX } from "./query_arguments.ts";
-import { PLANNERS, runLocally, runShardQuery, runWork } from "./query_execution.ts";
+import { PLANNERS, runPlanned, runTask } from "./query_execution.ts";
+import type { QueryContext } from "./query_plan.ts";
 import { type DefinitionList, fingerprintOf } from "./shard_protocol.ts";
 
 export { respond } from "./index_access.ts";
@@ -28,6 +28,12 @@ export function loadLanguages(c: CommandContext): Promise<void> | null {
   }
   for (let i = 2; i < c.argCount - 1; i++) {
     if (c.argIs(i, "LANGUAGE")) loading ??= loadLanguage(c.argText(i + 1).toLowerCase());
+  }
+  if (c.argIs(0, "FT.CURSOR")) {
+    const index = c.services.searches.find(c.session.database, c.argText(2));
+    if (index !== null) {
+      loading ??= loadLanguage(new CursorStore(index).languageOf(c.argInteger(3)));
+    }
   }
   return loading;
 }
@@ -44,7 +50,7 @@ export const handlers = {
       cluster = ClusterSearch.of(c);
     if (cluster === null) {
       const index = openIndex(c, c.argText(1), READS);
-      return runLocally(c, index, planner(args, index.definition));
+      return runPlanned(c, index, planner, args);
     }
     const index = c.services.searches.find(c.session.database, c.argText(1));
     if (index !== null) checkPermissions(c, index.definition, READS);
@@ -62,9 +68,11 @@ export const handlers = {
 
   /** FT._LIST */
   list(c: CommandContext): Outcome {
+    const mayRead = mayAccess(c, READS);
     const finish = (list: DefinitionList): Finish => (reply) => {
-      reply.set(list.length);
-      for (const [name] of list) reply.bulkText(name);
+      const visible = list.filter(([, definition]) => mayRead(definition));
+      reply.set(visible.length);
+      for (const [name] of visible) reply.bulkText(name);
     };
     return ClusterSearch.of(c)?.definitions().then(finish) ?? finish(localDefinitions(c));
   },
@@ -76,16 +84,8 @@ export const handlers = {
     const id = reader.integer(),
       count = reader.accept("COUNT") ? reader.integer(1, RESULTS_MAX) : 0;
     if (!reader.isDone) fail(SYNTAX);
-    const wantsResp3 = isResp3(c), { nowMs } = c;
-    runWork(
-      c,
-      index,
-      { timeoutMs: 0, isInfo: true },
-      function* () {
-        const page = yield* new CursorStore(index).read<NamedRow>(id, count, nowMs);
-        return yield* replyRows(page.rows, page.id, wantsResp3);
-      }(),
-    );
+    const start = (context: QueryContext) => readCursor(context, id, count);
+    runTask(c, { index, heldBytes: 0, isInfo: true, start });
   },
 
   /** FT.CURSOR DEL index cursor */
@@ -102,7 +102,7 @@ export const handlers = {
     if (index === null || fingerprintOf(index.definition) !== textOf(fingerprint)) {
       return (reply) => reply.bulkText("null");
     }
-    runShardQuery(c, index, PLANNERS[commandName(args)](args, index.definition));
+    runPlanned(c, index, PLANNERS[commandName(args)], args, true);
   },
 
   /** FT._SHARD DEFINITIONS */

@@ -1,19 +1,29 @@
 // FT.SEARCH.
+import { Buffer } from "node:buffer";
+import { latin1 } from "../../bytes/latin1.ts";
 import { resolveAttribute } from "../../search/aggregate/columns.ts";
 import { numberText } from "../../search/aggregate/value.ts";
-import { fieldByAlias, type IndexDefinition } from "../../search/definition.ts";
+import { fieldByAlias, type IndexDefinition, sortsFolded } from "../../search/definition.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import type { Hit, Hits, Order, SearchRequest } from "../../search/query/hit.ts";
-import type { Query } from "../../search/query/query.ts";
+import type { Filter, Query } from "../../search/query/query.ts";
 import { parseQuery } from "../../search/query/query_parser.ts";
-import { fieldNumber, geoFilter, numberFilter } from "../../search/query/value_filters.ts";
+import {
+  fieldNumber,
+  geoFilter,
+  NO_MATCH,
+  numberFilter,
+} from "../../search/query/value_filters.ts";
 import { numberOf } from "../../search/text/tokenizer.ts";
 import { reportedDistance } from "../../search/vectors/vector_math.ts";
 import type { Finish } from "../context/context.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
 import { QueryArguments, readLimit } from "./query_arguments.ts";
-import { collect, type QueryPlan } from "./query_plan.ts";
-import { Decimal, mapOf, resultMap, type Tree, writeTree } from "./search_replies.ts";
+import { forEach, type QueryPlan } from "./query_plan.ts";
+import type { ResultList } from "./result_list.ts";
+import { Decimal, mapOf, type Tree } from "./search_replies.ts";
+
+const encoder = new TextEncoder();
 
 interface Returned {
   readonly name: string;
@@ -33,6 +43,7 @@ class SearchArguments extends QueryArguments {
 
   constructor(reader: ArgumentReader, definition: IndexDefinition) {
     super();
+    const conditions: string[][] = [];
     while (!reader.isDone) {
       const option = reader.option();
       if (option === "NOCONTENT") this.hasContent = false;
@@ -46,35 +57,55 @@ class SearchArguments extends QueryArguments {
       else if (option === "SORTBY") {
         this.sortBy = reader.text().replace(/^@/, "");
         this.isDescending = !reader.accept("ASC") && reader.accept("DESC");
-      } else if (option === "FILTER") {
-        const field = fieldNumber(definition, reader.text(), "NUMERIC");
-        this.filters.push(numberFilter(definition, field, readBound(reader), readBound(reader)));
-      } else if (option === "GEOFILTER") {
-        const field = fieldNumber(definition, reader.text(), "GEO");
-        this.filters.push(
-          geoFilter(definition, field, Array.from({ length: 4 }, () => reader.text())),
+      } else if (option === "FILTER" || option === "GEOFILTER") {
+        conditions.push(Array.from({ length: option === "FILTER" ? 3 : 5 }, () => reader.text()));
+      } else if (option === "HIGHLIGHT" || option === "SUMMARIZE") {
+        fail(
+          `ERR HIGHLIGHT/SUMMARIZE is not supported with ${
+            definition.isJson ? "JSON" : "hash"
+          } indexes`,
         );
-      } else if (!this.read(option, reader)) reader.failUnknown();
+      } else if (option === "EXPLAINSCORE") fail("ERR EXPLAINSCORE is not supported");
+      else if (!this.read(option, reader)) reader.failUnknown();
     }
+    for (const words of conditions) this.filters.push(conditionOf(words, definition, this.dialect));
     if (this.returned?.length === 0) this.hasContent = false;
   }
 }
 
-function readBound(reader: ArgumentReader): { value: number; isExclusive: boolean } {
-  const text = reader.text(),
-    isExclusive = text[0] === "(",
-    value = numberOf(text.slice(isExclusive ? 1 : 0));
-  return Number.isNaN(value) ? reader.failValue("a number") : { value, isExclusive };
+/**
+ * The arguments of FILTER (a field and two bounds) or GEOFILTER. In dialect 1, an unknown field
+ * matches nothing and an empty number is 0.
+ */
+function conditionOf(
+  [name, ...given]: string[],
+  definition: IndexDefinition,
+  dialect: number,
+): Filter {
+  if (dialect === 1 && fieldByAlias(definition, name) === undefined) return NO_MATCH;
+  const words = given.map((word, i) => {
+    if (word !== "" || i >= 2) return word;
+    return dialect === 1 ? "0" : fail("ERR Numeric/Geo filter value/s cannot be empty");
+  });
+  if (words.length > 2) return geoFilter(definition, fieldNumber(definition, name, "GEO"), words);
+  const [from, to] = words.map((word) => {
+    const isExclusive = word[0] === "(", value = numberOf(word.slice(isExclusive ? 1 : 0));
+    if (!Number.isNaN(value)) return { value, isExclusive };
+    return fail(`ERR Bad arguments for FILTER: expected a number, got '${word.slice(0, 100)}'`);
+  });
+  return numberFilter(definition, fieldNumber(definition, name, "NUMERIC"), from, to);
 }
 
+/** Of two entries with the same name in the reply, the first counts. */
 function readReturned(list: readonly Uint8Array[]): Returned[] {
-  const returned: Returned[] = [];
+  const returned = new Map<string, Returned>();
   for (let at = 0; at < list.length; at++) {
     const name = list[at].subarray(textOf(list[at])[0] === "@" ? 1 : 0);
     const isRenamed = at + 2 < list.length && /^AS$/i.test(textOf(list[at + 1]));
-    returned.push({ name: textOf(name), as: isRenamed ? list[at += 2] : name });
+    const as = isRenamed ? list[at += 2] : name;
+    if (!returned.has(latin1(as))) returned.set(latin1(as), { name: textOf(name), as });
   }
-  return returned;
+  return [...returned.values()];
 }
 
 /** Without SORTBY, results are ordered by vector distance if there is one, or else by score. */
@@ -102,7 +133,14 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
       ? distanceName
       : returned.find(({ name }) => name === distanceName)?.as ?? null
   );
-  const stored = (hasContent ? returned ?? [] : [])
+  // As in RediSearch, the whole document follows the field by which it is sorted.
+  const sortField = returned === null ? fieldByAlias(definition, options.sortBy ?? "") : undefined;
+  const sorted = sortField === undefined
+    ? []
+    : [{ name: sortField.alias, as: encoder.encode(sortField.alias) }];
+  const showsSortKey = sortField !== undefined && sortField.alias !== sortField.name &&
+    sortsFolded(definition, sortField);
+  const stored = (hasContent ? returned ?? sorted : [])
     .filter(({ name }) => query.vectors.every(({ distanceName }) => distanceName !== name));
   const request: SearchRequest = {
     query,
@@ -114,14 +152,20 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
     readsAll: hasContent && returned === null,
     returnsArrays: options.dialect >= 3,
   };
-  const contentOf = ({ distances, values, all }: Hit) => {
+  const contentOf = ({ distances, values, all, sortKey }: Hit) => {
     const content = new Map<Tree, Tree>();
     distanceNames.forEach((name, i) => {
       if (name === null || Number.isNaN(distances[i])) return;
       content.set(name, numberText(reportedDistance(distances[i], query.vectors[i].field)));
     });
     stored.forEach(({ as }, i) => values[i] !== null && content.set(as, values[i]));
-    for (let i = 0; i < all.length; i += 2) content.set(all[i], all[i + 1]);
+    const sortName = returned === null && values[0] != null ? stored[0].as : null;
+    if (sortName !== null && showsSortKey) content.set(sortName, sortKey);
+    for (let i = 0; i < all.length; i += 2) {
+      if (sortName === null || Buffer.compare(all[i], sortName) !== 0) {
+        content.set(all[i], all[i + 1]);
+      }
+    }
     return content;
   };
   const partsOf = (hit: Hit, isResp3: boolean) => {
@@ -147,7 +191,8 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
   return {
     requests: [request],
     timeoutMs: options.timeoutMs,
-    finish: ({ hits: [found], isResp3 }) => replyHits(found, options.limit, partsOf, isResp3),
+    finish: ({ hits: [found], context }) =>
+      replyHits(found, options.limit, partsOf, context.results),
   };
 }
 
@@ -155,12 +200,14 @@ function* replyHits(
   found: Hits,
   { offset, count }: SearchArguments["limit"],
   partsOf: (hit: Hit, isResp3: boolean) => Map<Tree, Tree>,
-  isResp3: boolean,
+  results: ResultList,
 ): Work<Finish> {
-  const hits = (yield* collect(found.flow)).slice(offset, offset + count);
-  const results = yield* collect(hits.values().map((hit) => partsOf(hit, isResp3)));
-  const tree: Tree[] = [found.total];
-  if (isResp3) return (reply) => writeTree(reply, resultMap(results, found.total), true);
-  for (const parts of results) for (const part of parts.values()) tree.push(part);
-  return (reply) => writeTree(reply, tree, false);
+  let rank = 0;
+  yield* forEach(found.flow, (hit) => {
+    if (rank++ < offset || rank > offset + count) return;
+    const parts = partsOf(hit, results.isResp3);
+    if (results.isResp3) results.add(parts);
+    else for (const part of parts.values()) results.add(part);
+  });
+  return results.finish(found.total);
 }

@@ -6,6 +6,15 @@ export class Decimal {
   constructor(readonly value: number) {}
 }
 
+/** An array whose elements may be encoded already. */
+export interface EncodedList {
+  readonly length: number;
+  writeTo(reply: ReplyWriter): void;
+}
+
+/** What a node of a tree takes in addition to its bytes. */
+const NODE_BYTES = 128;
+
 /** A Map is a flat array in RESP2. */
 export type Tree =
   | null
@@ -13,6 +22,7 @@ export type Tree =
   | string
   | Decimal
   | Uint8Array
+  | EncodedList
   | readonly Tree[]
   | ReadonlyMap<Tree, Tree>;
 
@@ -24,7 +34,8 @@ export function writeTree(reply: ReplyWriter, tree: Tree, isResp3: boolean): voi
   else if (tree instanceof Decimal) reply.double(tree.value);
   else if ("length" in tree) {
     reply.array(tree.length);
-    for (const each of tree) writeTree(reply, each, isResp3);
+    if ("writeTo" in tree) tree.writeTo(reply);
+    else for (const each of tree) writeTree(reply, each, isResp3);
   } else {
     if (isResp3) reply.map(tree.size);
     else reply.array(tree.size * 2);
@@ -41,7 +52,11 @@ export function mapOf(properties: Readonly<Record<string, Tree | undefined>>): M
   return map;
 }
 
-/** The RESP3 reply of FT.SEARCH and FT.AGGREGATE. */
-export function resultMap(results: readonly Tree[], total: number): Tree {
-  return mapOf({ attributes: [], format: "STRING", results, total_results: total, warning: [] });
+/** The memory that a tree takes. */
+export function treeBytes(tree: Tree): number {
+  if (typeof tree === "string" || tree instanceof Uint8Array) return NODE_BYTES + tree.length;
+  let bytes = NODE_BYTES;
+  if (Array.isArray(tree)) { for (const each of tree) bytes += treeBytes(each); }
+  if (tree instanceof Map) tree.forEach((value, key) => bytes += treeBytes(key) + treeBytes(value));
+  return bytes;
 }

@@ -3,6 +3,7 @@ import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import type { SlotRange } from "../../bytes/slots.ts";
 import { encodeDefinition, type IndexDefinition } from "../../search/definition.ts";
+import { JsonNumber } from "../../search/query/document_content.ts";
 import type { Hit } from "../../search/query/hit.ts";
 
 /** One group's share of a query. Null if its definition of the index is missing or different. */
@@ -23,6 +24,8 @@ type WireHit = readonly [
   sortText: string | null,
   values: readonly (string | null)[],
   all: readonly string[],
+  /** The positions of the values that are JSON numbers. Older nodes do not send them. */
+  jsonNumbers?: readonly number[],
 ];
 
 export function fingerprintOf(definition: IndexDefinition | undefined): string {
@@ -40,6 +43,7 @@ export function encodeHit({ key, created, score, sortKey, distances, values, all
     typeof sortKey === "string" ? sortKey : null,
     values.map((value) => value === null ? null : toText(value)),
     all.map(toText),
+    values.flatMap((value, i) => value instanceof JsonNumber ? [i] : []),
   ];
 }
 
@@ -47,15 +51,29 @@ export function encodeHit({ key, created, score, sortKey, distances, values, all
  * `tieBreak` is below 1, and orders documents of different groups that have the same sequence
  * number.
  */
-export function decodeHit([key, numbers, sortText, values, all]: WireHit, tieBreak: number): Hit {
+export function* decodeHits(hits: readonly WireHit[], tieBreak: number): Generator<Hit, void> {
+  for (const hit of hits) yield decodeHit(hit, tieBreak);
+}
+
+function decodeHit(
+  [key, numbers, sortText, values, all, jsonNumbers]: WireHit,
+  tieBreak: number,
+): Hit {
   const [created, score, sortNumber, ...distances] = numbers.map(Number);
   return {
+    id: -1,
     key: toBytes(key),
     created: created + tieBreak,
     score,
     sortKey: Number.isNaN(sortNumber) ? sortText : sortNumber,
     distances,
-    values: values.map((value) => value === null ? null : toBytes(value)),
+    values: values.map((value, i) =>
+      value === null
+        ? null
+        : jsonNumbers?.includes(i)
+        ? new JsonNumber(toBytes(value))
+        : toBytes(value)
+    ),
     all: all.map(toBytes),
   };
 }

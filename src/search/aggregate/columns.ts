@@ -1,12 +1,29 @@
 // The columns of rows at each stage of an aggregation. A document attribute becomes a column when
 // it is first referenced.
 import { latin1 } from "../../bytes/latin1.ts";
+import { JsonNode } from "../../json/json_node.ts";
 import { parsePath } from "../../json/path_parser.ts";
-import { type Attribute, fieldByAlias, type IndexDefinition, SearchError } from "../definition.ts";
+import {
+  type Attribute,
+  fieldByAlias,
+  type IndexDefinition,
+  type IndexField,
+  SearchError,
+  sortsFolded,
+} from "../definition.ts";
+import { JsonNumber } from "../query/document_content.ts";
 import type { Hit } from "../query/hit.ts";
 import type { VectorQuery } from "../query/query.ts";
 import { reportedDistance } from "../vectors/vector_math.ts";
-import type { Row, Value } from "./value.ts";
+import {
+  bytesOf,
+  byteText,
+  JsonValue,
+  numberIn,
+  numberText,
+  type Row,
+  type Value,
+} from "./value.ts";
 
 export interface Column {
   readonly index: number;
@@ -20,7 +37,7 @@ type Source = (hit: Hit) => Value | undefined;
 export const KEY = "__key", SCORE = "__score";
 /** The name of the column for LOAD *, which holds all field names and values in one list. */
 export const ALL_FIELDS = "";
-const encoder = new TextEncoder(), decoder = new TextDecoder();
+const decoder = new TextDecoder();
 
 /** Resolves a name in RETURN or LOAD to an index field, a hash field or a JSONPath. */
 export function resolveAttribute(definition: IndexDefinition, name: string): Attribute {
@@ -60,10 +77,20 @@ export class Columns {
 export class DocumentColumns extends Columns {
   /** The attributes that the search must read from each document. */
   readonly attributes: Attribute[] = [];
+  /** Those of them that a step refers to. The others are only returned. */
+  readonly usedAttributes: (Attribute | null)[] = [];
+  usesScore = false;
   /** How to read each column from a hit. Undefined for computed columns. */
   readonly #sources: (Source | undefined)[] = [];
+  /** For each loaded column, the position of its attribute. */
+  readonly #positions = new Map<string, number>();
 
-  constructor(readonly definition: IndexDefinition, vectors: readonly VectorQuery[]) {
+  /** With `hasArrays`, the hits have an array of all matches for each JSON attribute. */
+  constructor(
+    readonly definition: IndexDefinition,
+    vectors: readonly VectorQuery[],
+    readonly hasArrays = false,
+  ) {
     super();
     vectors.forEach(({ distanceName, field }, i) => {
       if (distanceName === null) return;
@@ -77,26 +104,47 @@ export class DocumentColumns extends Columns {
     this.#sources[this.add(name, isNumeric)] = source;
   }
 
-  load(name: string, as = name): void {
+  /** Adds a column after all others, which no step can name and no reply has. */
+  defineHidden(source: Source): number {
+    const index = this.names.length;
+    this.#sources[index] = source;
+    return index;
+  }
+
+  /** `isImplied` says that no LOAD names it. */
+  load(name: string, as = name, isImplied = false): void {
     if (name === as && this.has(name)) return;
     if (name === KEY) return this.define(as, ({ key }) => latin1(key));
+    this.usesScore ||= name === SCORE;
     if (name === SCORE) return this.define(as, ({ score }) => score, true);
-    const text = decoder.decode(bytesOf(name));
-    const at = this.attributes.push(resolveAttribute(this.definition, text)) - 1;
-    const isNumeric = fieldByAlias(this.definition, text)?.type === "NUMERIC";
-    this.define(
-      as,
-      ({ values }) => values[at] === null ? undefined : latin1(values[at]),
-      isNumeric,
-    );
+    const { definition } = this, text = decoder.decode(bytesOf(name));
+    const at = this.attributes.push(resolveAttribute(definition, text)) - 1;
+    this.usedAttributes.push(null);
+    this.#positions.set(as, at);
+    const field = fieldByAlias(definition, text), convert = this.#converter(field, isImplied);
+    const source = ({ values }: Hit) => values[at] === null ? undefined : convert(values[at]);
+    this.define(as, source, field?.type === "NUMERIC");
+  }
+
+  override find(name: string): Column {
+    const column = super.find(name), at = this.#positions.get(name);
+    if (at !== undefined) this.usedAttributes[at] = this.attributes[at];
+    return column;
+  }
+
+  #converter(field: IndexField | undefined, isImplied: boolean): (bytes: Uint8Array) => Value {
+    if (this.definition.isJson) return this.hasArrays ? firstOfMatches : jsonValueOf;
+    if (field?.type === "NUMERIC") return canonicalNumber;
+    const isFolded = isImplied && field !== undefined && sortsFolded(this.definition, field);
+    return isFolded ? (bytes) => byteText(decoder.decode(bytes).toLowerCase()) : latin1;
   }
 
   loadAll(): void {
     this.define(ALL_FIELDS, ({ all }) => all.map((each) => latin1(each)));
   }
 
-  rowOf(hit: Hit): Row {
-    return Array.from(this.#sources, (source) => source?.(hit));
+  *rowsOf(hits: Iterable<Hit | null>): Generator<Row | null, void> {
+    for (const hit of hits) yield hit && Array.from(this.#sources, (source) => source?.(hit));
   }
 
   protected override missing(name: string): Column {
@@ -104,18 +152,25 @@ export class DocumentColumns extends Columns {
     if (name !== KEY && name !== SCORE && !this.has(ALL_FIELDS) && !isField) {
       throw new SearchError(`Property \`${name}\` not loaded nor in schema`);
     }
-    this.load(name);
+    this.load(name, name, true);
     return this.find(name);
   }
 }
 
-/** Converts a string to the form that values use: one character per UTF-8 byte. */
-export function byteText(text: string): string {
-  return latin1(encoder.encode(text));
+function jsonValueOf(bytes: Uint8Array): Value {
+  return bytes instanceof JsonNumber ? new JsonValue(latin1(bytes), true) : latin1(bytes);
 }
 
-export function bytesOf(text: string): Uint8Array<ArrayBuffer> {
-  const bytes = new Uint8Array(text.length);
-  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
-  return bytes;
+/** As in RediSearch, steps see the first match, or its first element if it is an array. */
+function firstOfMatches(bytes: Uint8Array): Value {
+  const match = JsonNode.root(bytes).firstChild!,
+    first = match.isArray && match.firstChild || match;
+  const text = first.isString ? byteText(first.string) : latin1(first.bytes);
+  return new JsonValue(text, first.isNumber, latin1(bytes));
+}
+
+/** Gives equal numbers the same text, so that they form one group. Integers keep all digits. */
+function canonicalNumber(bytes: Uint8Array): Value {
+  const text = latin1(bytes);
+  return /^-?[1-9]\d*$/.test(text) ? text : numberText(numberIn(text));
 }

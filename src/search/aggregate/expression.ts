@@ -9,8 +9,7 @@
 //   value    number · text · @name · NULL · function(or, ...) · (or) · -value
 //   text     '...' or "...", in which a backslash escapes the next character
 import { SearchError } from "../definition.ts";
-import { QUERY_CHARACTERS_MAX } from "../query/query_parser.ts";
-import { SyntaxCursor, unescaped } from "../query/syntax_cursor.ts";
+import { QUERY_CHARACTERS_MAX, SyntaxCursor, unescaped } from "../query/syntax_cursor.ts";
 import { FUNCTIONS } from "./functions.ts";
 import { compareValues, isTrue, numberIn, orNull, type Row, type Value } from "./value.ts";
 
@@ -153,6 +152,9 @@ class ExpressionParser extends SyntaxCursor {
   }
 
   #call(name: string): Term {
+    if (this.next() !== "(") {
+      this.fail(`Syntax error at offset ${this.at}: Unknown symbol '${name}'`);
+    }
     const called = Object.hasOwn(FUNCTIONS, name.toLowerCase()) && FUNCTIONS[name.toLowerCase()];
     if (!called) throw new SearchError(`ERR Unknown function name '${name}'`);
     const terms: Term[] = [], { least, most, call } = called;

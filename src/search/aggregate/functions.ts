@@ -1,8 +1,9 @@
 // The built-in functions of FILTER and APPLY expressions.
+import { latin1 } from "../../bytes/latin1.ts";
 import { positionOf } from "../documents/document_parser.ts";
 import { metresBetween } from "../query/value_filters.ts";
 import { countOccurrences } from "./occurrences.ts";
-import { isTrue, numberIn, orNull, textOf, type Value } from "./value.ts";
+import { bytesOf, isTrue, numberIn, orNull, textOf, type Value } from "./value.ts";
 
 export interface ValueFunction {
   /** The minimum and maximum number of arguments. */
@@ -14,6 +15,8 @@ export interface ValueFunction {
 const PARTS_MAX = 1024;
 /** Longer results become NULL. Otherwise chained format() calls could grow exponentially. */
 const RESULT_LENGTH_MAX = 1_000_000;
+/** V8 copies shorter slices itself. */
+const SHARED_SLICE_MIN = 13;
 const DAY_S = 86_400;
 const MONTHS =
   "January February March April May June July August September October November December"
@@ -106,7 +109,12 @@ function part(value: Value, from: number, count: number): Value {
   if (value === null || from !== from || count !== count) return null;
   const text = textOf(value), start = Math.trunc(from), length = Math.trunc(count);
   const first = Math.max(0, start < 0 ? text.length + start : start);
-  return text.slice(first, length < 0 ? text.length + length : first + length);
+  return copyOf(text.slice(first, length < 0 ? text.length + length : first + length));
+}
+
+/** A slice keeps its whole string alive, which the query's budget would not count. */
+function copyOf(slice: string): string {
+  return slice.length < SHARED_SLICE_MIN ? slice : latin1(bytesOf(slice));
 }
 
 /** Replaces each `%s` with the next value. */
@@ -142,7 +150,7 @@ function split(value: Value, separators: Value = ",", strip: Value = " "): Value
     let first = start, last = end;
     while (first < last && around.has(text[first])) first++;
     while (last > first && around.has(text[last - 1])) last--;
-    if (last > first) parts.push(text.slice(first, last));
+    if (last > first) parts.push(copyOf(text.slice(first, last)));
     start = end + 1;
   }
   return parts;

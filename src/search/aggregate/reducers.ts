@@ -1,6 +1,7 @@
 // The REDUCE functions of GROUPBY.
 import { SearchError } from "../definition.ts";
-import { compareValues, numberIn, type Row, textOf, type Value } from "./value.ts";
+import type { QueryBudget } from "../query/query_budget.ts";
+import { compareValues, numberIn, type Row, textOf, type Value, valueBytes } from "./value.ts";
 import type { Lookup } from "./expression.ts";
 
 /** A reducer's state for one group. */
@@ -9,12 +10,14 @@ export interface Accumulator {
   result(): Value;
 }
 
+/** Creates the accumulator of a group, which charges the values that it keeps. */
+export type AccumulatorFactory = (budget: QueryBudget) => Accumulator;
+
 interface Reducer {
   /** The minimum and maximum number of arguments. */
   readonly least: number;
   readonly most: number;
-  /** Parses the arguments, and returns a function that creates an accumulator for each group. */
-  readonly begin: (args: ReducerArguments) => () => Accumulator;
+  readonly begin: (args: ReducerArguments) => AccumulatorFactory;
 }
 
 interface ReducerArguments {
@@ -26,6 +29,8 @@ interface ReducerArguments {
 }
 
 const SAMPLE_MAX = 1000;
+/** The memory of a map's entry, and of a number in an array and in its sorted copy. */
+const ENTRY_BYTES = 96, NUMBER_BYTES = 24;
 
 export const REDUCERS: Readonly<Record<string, Reducer>> = {
   COUNT: { least: 0, most: 0, begin: () => () => folding(0, (count) => count + 1) },
@@ -33,10 +38,10 @@ export const REDUCERS: Readonly<Record<string, Reducer>> = {
   // Exact here, although Redis only estimates it.
   COUNT_DISTINCTISH: distinctReducer((values) => values.length),
   TOLIST: distinctReducer((values) => values),
-  SUM: numericReducer((numbers) => numbers.sum),
+  SUM: numericReducer((numbers) => numbers.count === 0 ? NaN : numbers.sum),
   MIN: extreme(-1),
   MAX: extreme(1),
-  AVG: numericReducer((numbers) => numbers.count === 0 ? null : numbers.sum / numbers.count),
+  AVG: numericReducer((numbers) => numbers.sum / numbers.count),
   STDDEV: numericReducer((numbers) =>
     numbers.count < 2 ? 0 : Math.sqrt(numbers.squares / (numbers.count - 1))
   ),
@@ -50,11 +55,12 @@ export function readReducer(
   name: string,
   words: readonly string[],
   lookup: Lookup,
-): () => Accumulator {
+): AccumulatorFactory {
   const reducer = Object.hasOwn(REDUCERS, name.toUpperCase()) && REDUCERS[name.toUpperCase()];
   if (!reducer) throw new SearchError(`ERR No such reducer: ${name}`);
   if (words.length < reducer.least || words.length > reducer.most) {
-    throw new SearchError(`ERR Bad arguments for ${name}: wrong number of arguments`);
+    const reason = reducer.most === 0 ? "Count accepts 0 values only" : "wrong number of arguments";
+    throw new SearchError(`ERR Bad arguments for ${name}: ${reason}`);
   }
   return reducer.begin({
     words,
@@ -90,12 +96,14 @@ function distinctReducer(result: (values: Value[]) => Value): Reducer {
     most: 1,
     begin: (args) => {
       const read = args.stored(0);
-      return () => {
+      return (budget) => {
         const values = new Map<string, Value>();
         return {
           add: (row) => {
             const value = read(row);
-            if (value !== null) values.set(textOf(value), value);
+            if (value === null || values.has(textOf(value))) return;
+            budget.charge(ENTRY_BYTES + valueBytes(value));
+            values.set(textOf(value), value);
           },
           result: () => result([...values.values()]),
         };
@@ -118,14 +126,13 @@ function extreme(sign: number): Reducer {
         let best: number | bigint | null = null;
         return {
           add: (row) => {
-            const value = read(row),
-              isLong = typeof value === "string" && /^-?\d{16,20}$/.test(value);
-            const number = isLong ? BigInt(value) : numberIn(value);
+            const value = read(row), text = typeof value === "number" ? "" : textOf(value);
+            const number = /^-?\d{16,20}$/.test(text) ? BigInt(text) : numberIn(value);
             if (
               number === number && (best === null || (sign < 0 ? number < best : number > best))
             ) best = number;
           },
-          result: () => typeof best === "bigint" ? String(best) : best,
+          result: () => typeof best === "bigint" ? String(best) : best ?? -sign * Infinity,
         };
       };
     },
@@ -134,14 +141,23 @@ function extreme(sign: number): Reducer {
 
 class RunningStats {
   count = 0;
-  sum = 0;
   /** The sum of squared deviations from the mean, updated by Welford's method (1962). */
   squares = 0;
   #mean = 0;
+  #sum = 0;
+  /** The rounding errors of `#sum` (Neumaier, 1974). */
+  #error = 0;
+
+  get sum(): number {
+    return Number.isFinite(this.#sum) ? this.#sum + this.#error : this.#sum;
+  }
 
   add(number: number): void {
     this.count++;
-    this.sum += number;
+    const before = this.#sum, sum = this.#sum += number;
+    this.#error += Math.abs(before) >= Math.abs(number)
+      ? before - sum + number
+      : number - sum + before;
     const delta = number - this.#mean;
     this.#mean += delta / this.count;
     this.squares += delta * (number - this.#mean);
@@ -170,28 +186,30 @@ function numericReducer(result: (numbers: RunningStats) => Value): Reducer {
 }
 
 /** `@name quantile [resolution]`. The result is exact, so the resolution is ignored. */
-function quantile(args: ReducerArguments): () => Accumulator {
+function quantile(args: ReducerArguments): AccumulatorFactory {
   const read = args.column(0), part = args.number(1);
   if (!(part >= 0 && part <= 1)) {
     throw new SearchError("ERR Bad arguments for QUANTILE: expected a number from 0 to 1");
   }
-  return () => {
+  return (budget) => {
     const numbers: number[] = [];
     return {
       add: (row) => {
         const number = numberIn(read(row));
-        if (number === number) numbers.push(number);
+        if (number !== number) return;
+        budget.charge(NUMBER_BYTES);
+        numbers.push(number);
       },
       result: () => {
         const sorted = Float64Array.from(numbers).sort();
-        return sorted[Math.max(0, Math.ceil(part * sorted.length) - 1)] ?? null;
+        return sorted[Math.max(0, Math.ceil(part * sorted.length) - 1)] ?? NaN;
       },
     };
   };
 }
 
 /** `@name [BY @other [ASC | DESC]]` */
-function firstValue(args: ReducerArguments): () => Accumulator {
+function firstValue(args: ReducerArguments): AccumulatorFactory {
   const { words } = args, read = args.stored(0);
   const order = words[3]?.toUpperCase() ?? "ASC";
   if (
@@ -201,7 +219,7 @@ function firstValue(args: ReducerArguments): () => Accumulator {
     throw new SearchError("ERR Bad arguments for FIRST_VALUE: @name [BY @other [ASC | DESC]]");
   }
   const by = words.length > 1 ? args.column(2) : null, sign = order === "ASC" ? 1 : -1;
-  return () => {
+  return (budget) => {
     let first: Value = null, least: Value = null, hasValue = false;
     return {
       add: (row) => {
@@ -210,8 +228,10 @@ function firstValue(args: ReducerArguments): () => Accumulator {
           (least === null || compareValues(key, least) * sign < 0);
         if (hasValue && !isEarlier) return;
         hasValue = true;
+        budget.release(valueBytes([first, least]));
         first = read(row);
         least = key;
+        budget.charge(valueBytes([first, least]));
       },
       result: () => first,
     };
@@ -219,21 +239,24 @@ function firstValue(args: ReducerArguments): () => Accumulator {
 }
 
 /** `@name size`: a uniform sample by reservoir sampling (Vitter's algorithm R, 1985). */
-function randomSample(args: ReducerArguments): () => Accumulator {
+function randomSample(args: ReducerArguments): AccumulatorFactory {
   const read = args.stored(0), size = args.number(1);
   if (!Number.isInteger(size) || size < 1 || size > SAMPLE_MAX) {
     throw new SearchError(
       `ERR Bad arguments for RANDOM_SAMPLE: expected a size from 1 to ${SAMPLE_MAX}`,
     );
   }
-  return () => {
+  return (budget) => {
     const sample: Value[] = [];
     let count = 0;
     return {
       add: (row) => {
+        if (read(row) === null) return;
         const at = count < size ? count : Math.floor(Math.random() * (count + 1));
         count++;
-        if (at < size) sample[at] = read(row);
+        if (at >= size) return;
+        if (at < sample.length) budget.release(valueBytes(sample[at]));
+        budget.charge(valueBytes(sample[at] = read(row)));
       },
       result: () => sample,
     };

@@ -3,17 +3,37 @@
 // A stream yields null where the caller may pause. A stage that buffers rows yields null at least
 // once every `ROWS_PER_PAUSE` rows of its output.
 import { SearchError } from "../definition.ts";
+import type { QueryBudget } from "../query/query_budget.ts";
 import { TopK } from "../query/top_k.ts";
 import type { Term } from "./expression.ts";
-import type { Accumulator } from "./reducers.ts";
-import { compareValues, isTrue, numberIn, type Row, textOf, type Value } from "./value.ts";
+import type { Accumulator, AccumulatorFactory } from "./reducers.ts";
+import {
+  compareValues,
+  isTrue,
+  numberIn,
+  plainOf,
+  type Row,
+  textOf,
+  type Value,
+  valueBytes,
+} from "./value.ts";
 
 export type Flow = Generator<Row | null, void>;
-export type Stage = (rows: Flow) => Flow;
+export type Stage = (rows: Flow, run: StageRun) => Flow;
+
+/** What the stages of one run share. */
+export interface StageRun {
+  /** A stage charges the values that it creates or keeps. */
+  readonly budget: QueryBudget;
+  /** The rows since the last GROUPBY that SORTBY and LIMIT have counted, but not passed on. */
+  omittedCount: number;
+}
 
 const ROWS_PER_PAUSE = 64;
 /** The most groups that one row can belong to. */
 const GROUPS_PER_ROW_MAX = 10_000;
+/** The memory of a group or a sorted row without its values, and of an empty accumulator. */
+const ENTRY_BYTES = 192, ACCUMULATOR_BYTES = 512;
 
 export function filter(term: Term): Stage {
   return function* (rows) {
@@ -22,10 +42,12 @@ export function filter(term: Term): Stage {
 }
 
 export function apply(term: Term, column: number): Stage {
-  return function* (rows) {
+  return function* (rows, { budget }) {
     for (const row of rows) {
-      if (row !== null) row[column] = term(row);
+      const bytes = row === null ? 0 : valueBytes(row[column] = term(row));
+      budget.charge(bytes);
       yield row;
+      budget.release(bytes);
     }
   };
 }
@@ -36,18 +58,24 @@ export interface SortColumn {
   readonly isDescending: boolean;
 }
 
-/** SORTBY and LIMIT. Without columns, keeps the input order. Missing values sort last. */
-export function arrange(columns: readonly SortColumn[], offset: number, count: number): Stage {
-  return function* (rows) {
-    const flow = columns.length === 0 ? rows : sorted(rows, columns, offset + count);
+/**
+ * SORTBY and LIMIT. Without columns, it keeps the input order, and stops reading after the last row
+ * unless `countsAll`. Missing values sort last.
+ */
+export function arrange(
+  columns: readonly SortColumn[],
+  offset: number,
+  count: number,
+  countsAll = false,
+): Stage {
+  const isExhaustive = countsAll || columns.length > 0, end = count === 0 ? 0 : offset + count;
+  return function* (rows, run) {
     let at = 0;
-    if (count === 0) return;
-    for (const row of flow) {
-      if (row === null) yield null;
-      else if (at++ >= offset) {
-        yield row;
-        if (at === offset + count) return;
-      }
+    if (end === 0 && !isExhaustive) return;
+    for (const row of columns.length === 0 ? rows : sorted(rows, columns, end, run)) {
+      if (row === null || at++ >= offset && at <= end) yield row;
+      else if (isExhaustive) run.omittedCount++;
+      if (at === end && !isExhaustive) return;
     }
   };
 }
@@ -58,19 +86,27 @@ interface Ranked {
   readonly at: number;
 }
 
-function* sorted(rows: Flow, columns: readonly SortColumn[], count: number): Flow {
+function* sorted(rows: Flow, columns: readonly SortColumn[], count: number, run: StageRun): Flow {
   const found = new TopK<Ranked>(
     count,
     (a, b) => compareRows(a.row, b.row, columns) || a.at - b.at,
   );
   let at = 0;
   for (const row of rows) {
-    if (row === null) yield null;
-    else found.add({ row, at: at++ });
+    if (row === null) {
+      yield null;
+      continue;
+    }
+    const dropped = found.add({ row, at: at++ });
+    if (dropped !== undefined) run.omittedCount++;
+    run.budget.charge(valueBytes(row) + (dropped ? -valueBytes(dropped.row) : ENTRY_BYTES));
   }
-  for (const [i, { row }] of (yield* found.drain()).entries()) {
+  // Each row is dropped once it is passed on, so that it is not counted again in the reply.
+  for (const left = (yield* found.drain()).reverse(); left.length > 0;) {
+    const { row } = left.pop()!;
+    run.budget.release(ENTRY_BYTES + valueBytes(row));
     yield row;
-    if (i % ROWS_PER_PAUSE === 0) yield null;
+    if (left.length % ROWS_PER_PAUSE === 0) yield null;
   }
 }
 
@@ -93,20 +129,22 @@ function compareRows(a: Row, b: Row, columns: readonly SortColumn[]): number {
 }
 
 function sortValue(value: Value | undefined, isNumeric: boolean): Value {
-  if (!isNumeric) return value ?? null;
+  if (!isNumeric) return plainOf(value ?? null);
   const number = numberIn(value);
   return number === number ? number : null;
 }
 
 /** GROUPBY. Yields a row per group: the grouping values, then the reducers' results. */
-export function group(columns: readonly number[], reducers: readonly (() => Accumulator)[]): Stage {
-  return function* (rows) {
+export function group(columns: readonly number[], reducers: readonly AccumulatorFactory[]): Stage {
+  return function* (rows, run) {
+    const { budget } = run, groupBytes = ENTRY_BYTES + reducers.length * ACCUMULATOR_BYTES;
     const groups = new Map<string, { readonly key: Row; readonly of: readonly Accumulator[] }>();
     const add = (key: Value[], row: Row) => {
       const name = key.map(encodeKeyPart).join("");
       let found = groups.get(name);
       if (found === undefined) {
-        found = { key, of: reducers.map((create) => create()) };
+        budget.charge(groupBytes + name.length + valueBytes(key));
+        found = { key, of: reducers.map((create) => create(budget)) };
         groups.set(name, found);
       }
       for (const each of found.of) each.add(row);
@@ -115,7 +153,7 @@ export function group(columns: readonly number[], reducers: readonly (() => Accu
       if (row === null) yield null;
       else for (const key of keysOf(columns.map((index) => row[index] ?? null))) add(key, row);
     }
-    let count = 0;
+    let count = run.omittedCount = 0;
     for (const { key, of } of groups.values()) {
       yield [...key, ...of.map((each) => each.result())];
       if (++count % ROWS_PER_PAUSE === 0) yield null;
@@ -138,7 +176,11 @@ function keysOf(values: readonly Value[]): Value[][] {
   }
   let keys: Value[][] = [[]];
   for (const value of values) {
-    const each = Array.isArray(value) && value.length > 0 ? value as readonly Value[] : [value];
+    const each: readonly Value[] = !Array.isArray(value)
+      ? [value]
+      : value.length > 0
+      ? value
+      : [null];
     keys = keys.flatMap((key) => each.map((one) => [...key, one]));
   }
   return keys;

@@ -1,5 +1,5 @@
 // Extracts what an index needs from a document: terms, numbers, coordinates and vectors.
-import { JsonError, type JsonNode } from "../../json/json_node.ts";
+import { JsonNode } from "../../json/json_node.ts";
 import { JSON_PATH_MATCHES_MAX, SEARCH_TEXT_LENGTH_MAX } from "../../limits.ts";
 import {
   hasOption,
@@ -13,6 +13,14 @@ import {
 import { numberOf, tagsOf, Tokenizer } from "../text/tokenizer.ts";
 import { decodeVector, encodeVector, vectorBytesOf } from "../vectors/vector_math.ts";
 import type { DocumentSource } from "./document_source.ts";
+import {
+  type ByteRange,
+  CHARACTERS,
+  type Digest,
+  DIGESTED_BYTES_MIN,
+  digestOf,
+  WORD_COUNT,
+} from "./field_digest.ts";
 
 export interface ParsedTerm {
   readonly field: number;
@@ -24,7 +32,13 @@ export interface ParsedTerm {
   address: number;
 }
 
-export type ParsedField =
+export type ParsedField = ParsedValues & {
+  readonly digest: Digest | null;
+  /** Whether the field's indexed values and terms remain, and `values` follow them. */
+  readonly keepsOld: boolean;
+};
+
+type ParsedValues =
   /** The words in order. Null separates the values of a multi-value field. */
   | { readonly type: "TEXT"; readonly values: readonly (ParsedTerm | null)[] }
   | { readonly type: "TAG"; readonly values: readonly [] }
@@ -36,12 +50,17 @@ export class ParsedDocument {
   readonly terms: ParsedTerm[] = [];
   /** Null for a missing field. */
   readonly fields: (ParsedField | null)[] = [];
-  /** The number of words and the count of the most frequent one, both weighted. */
+  /** The weighted number of words. */
   length = 0;
-  frequencyMax = 0;
+  /** From SCORE_FIELD, or NaN. */
+  score = NaN;
+
+  /** `weights` is 0 for fields other than TEXT. Without `hasCounts`, each word counts once. */
+  constructor(readonly weights: readonly number[], readonly hasCounts: boolean) {}
 }
 
 const LATITUDE_MAX = 85.05112878;
+const NO_DIGEST = { digest: null, keptCount: 0 };
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Parses `longitude,latitude`. Returns null if it is invalid. */
@@ -54,49 +73,74 @@ export function positionOf(text: string): [number, number] | null {
 
 export class DocumentParser {
   readonly #tokenizer: Tokenizer;
+  readonly #weights: readonly number[];
   #vector = new Float64Array(0);
   #lengthLeft = 0;
 
   constructor(readonly definition: IndexDefinition) {
     this.#tokenizer = new Tokenizer(definition);
+    this.#weights = definition.fields.map((field) => field.type === "TEXT" ? field.weight : 0);
   }
 
-  /** Returns the reason if the document does not fit the schema. */
-  parse(source: DocumentSource): ParsedDocument | string {
-    const document = new ParsedDocument();
+  /**
+   * Throws if the document does not fit the schema. `oldDigest` looks up a field of the
+   * document as it is indexed, so that only what has changed is parsed.
+   */
+  parse(
+    source: DocumentSource,
+    oldDigest: (field: number) => Digest | null,
+  ): ParsedDocument {
+    const document = new ParsedDocument(this.#weights, !hasOption(this.definition, "NOFREQS"));
     this.#lengthLeft = SEARCH_TEXT_LENGTH_MAX;
-    try {
-      this.definition.fields.forEach((field, number) => {
-        document.fields.push(this.#field(source, field, number, document));
-      });
-      return document;
-    } catch (error) {
-      if (error instanceof SearchError || error instanceof JsonError) return error.message;
-      throw error;
-    }
+    this.definition.fields.forEach((field, number) => {
+      const values = source.isJson
+        ? jsonValues(source.select(field), field)
+        : hashValues(source, field);
+      document.fields.push(values && this.#field(values, number, document, oldDigest));
+    });
+    const { scoreField } = this.definition, score = scoreField && source.firstValue(scoreField);
+    if (score) document.score = numberOf(decoder.decode(score));
+    return document;
   }
 
   #field(
-    source: DocumentSource,
-    field: IndexField,
+    all: readonly ByteRange[],
     number: number,
     document: ParsedDocument,
-  ): ParsedField | null {
-    if (field.type === "VECTOR") return this.#vectors(source, field);
-    const texts = source.isJson ? jsonTexts(source.select(field), field) : hashTexts(source, field);
-    if (texts === null) return null;
-    for (const { length } of texts) this.#lengthLeft -= length;
-    if (this.#lengthLeft < 0) fail(field, `the text exceeds ${SEARCH_TEXT_LENGTH_MAX} characters`);
+    oldDigest: (field: number) => Digest | null,
+  ): ParsedField {
+    const { definition } = this, field = definition.fields[number];
+    const isNumeric = field.type === "NUMERIC" || field.type === "GEO";
+    const isDigested = !isNumeric &&
+      all.reduce((sum, { start, end }) => sum + end - start, 0) >= DIGESTED_BYTES_MIN;
+    const { digest, keptCount } = isDigested
+      ? digestOf(all, oldDigest(number), definition.id)
+      : NO_DIGEST;
+    const added = all.slice(keptCount), keepsOld = keptCount > 0;
+    if (field.type === "VECTOR") {
+      return {
+        type: "VECTOR",
+        values: added.map((each) => this.#blob(each, field)),
+        digest,
+        keepsOld,
+      };
+    }
+    const texts = added.map(textOf);
+    const characters = texts.reduce((sum, { length }) => sum + length, digest?.[CHARACTERS] ?? 0);
+    if ((this.#lengthLeft -= characters) < 0) {
+      fail(field, `the text exceeds ${SEARCH_TEXT_LENGTH_MAX} characters`);
+    }
+    if (digest !== null) digest[CHARACTERS] = characters;
     if (field.type !== "TEXT" && field.type !== "TAG") {
       const values = texts.flatMap((text) =>
         field.type === "GEO" ? positionOf(text) ?? NaN : numberOf(text)
       );
       if (values.some(Number.isNaN)) fail(field, `invalid ${field.type.toLowerCase()} value`);
-      return { type: "NUMERIC", values };
+      return { type: "NUMERIC", values, digest, keepsOld };
     }
-    if (!isSearchable(this.definition, field)) return { type: "TAG", values: [] };
+    if (!isSearchable(definition, field)) return { type: "TAG", values: [], digest, keepsOld };
     const terms = new Map<string, ParsedTerm>();
-    const hasForms = isStemmed(this.definition, field) || "phonetic" in field;
+    const hasForms = isStemmed(definition, field) || "phonetic" in field;
     const termOf = (text: string) => {
       let term = terms.get(text);
       if (term === undefined) {
@@ -107,77 +151,80 @@ export class DocumentParser {
     };
     if (field.type === "TAG") {
       for (const text of texts) for (const tag of tagsOf(text, field)) termOf(tag).count = 1;
-      return { type: "TAG", values: [] };
+      return { type: "TAG", values: [], digest, keepsOld };
     }
-    const values: (ParsedTerm | null)[] = [], hasCounts = !hasOption(this.definition, "NOFREQS");
+    const values: (ParsedTerm | null)[] = [];
+    let wordCount = digest?.[WORD_COUNT] ?? 0;
     for (const text of texts) {
-      if (values.length > 0) values.push(null);
+      if (wordCount > 0) values.push(null);
       const isEmpty = text === "" && field.flags.includes("INDEXEMPTY");
       for (const word of isEmpty ? [""] : this.#tokenizer.words(text)) {
         const term = termOf(word);
-        term.count = hasCounts ? term.count + 1 : 1;
+        term.count++;
         values.push(term);
-        document.length += field.weight;
-        document.frequencyMax = Math.max(document.frequencyMax, term.count * field.weight);
+        wordCount++;
       }
     }
-    return { type: "TEXT", values: hasOption(this.definition, "NOOFFSETS") ? [] : values };
+    document.length += wordCount * field.weight;
+    if (digest !== null) digest[WORD_COUNT] = wordCount;
+    return {
+      type: "TEXT",
+      values: hasOption(definition, "NOOFFSETS") ? [] : values,
+      digest,
+      keepsOld,
+    };
   }
 
-  #vectors(source: DocumentSource, field: VectorField): ParsedField | null {
-    const blob = source.isJson ? null : source.peek(field)?.slice() ?? null;
-    const values = source.isJson
-      ? jsonVectors(source.select(field), field)
-      : blob === null
-      ? []
-      : [blob];
+  #blob(value: ByteRange, field: VectorField): Uint8Array {
+    const blob = value instanceof JsonNode ? jsonVector(value, field) : value.text.slice();
+    const bytes = vectorBytesOf(field);
+    if (blob.length !== bytes) fail(field, `the vector has ${blob.length} bytes, not ${bytes}`);
     if (this.#vector.length !== field.dimensions) this.#vector = new Float64Array(field.dimensions);
-    for (const value of values) {
-      const bytes = vectorBytesOf(field);
-      if (value.length !== bytes) fail(field, `the vector has ${value.length} bytes, not ${bytes}`);
-      if (!decodeVector(value, field, this.#vector)) fail(field, "the vector is not finite");
-    }
-    return values.length === 0 ? null : { type: "VECTOR", values };
+    if (!decodeVector(blob, field, this.#vector)) fail(field, "the vector is not finite");
+    return blob;
   }
 }
 
-function hashTexts(source: DocumentSource, field: IndexField): string[] | null {
-  const bytes = source.peek(field);
-  return bytes === null ? null : [decoder.decode(bytes)];
+/** The value is valid until the next field is read. */
+function hashValues(source: DocumentSource, field: IndexField): ByteRange[] | null {
+  const text = source.peek(field);
+  return text && [{ text, start: 0, end: text.length }];
 }
 
-/** An array counts as its elements, and nulls are skipped. */
-function jsonTexts(matches: readonly JsonNode[], field: IndexField): string[] | null {
+/** Nulls are skipped. An array counts as its elements, unless it is a vector. */
+function jsonValues(matches: readonly JsonNode[], field: IndexField): JsonNode[] | null {
   const present = matches.filter((node) => !isNull(node));
   if (present.length === 0) return null;
+  if (field.type === "VECTOR") return present;
   return present.values().flatMap((node) => node.isArray ? node.children() : [node])
     .filter((node) => !isNull(node))
     .map((node, i) => {
       if (i === JSON_PATH_MATCHES_MAX) fail(field, `more than ${JSON_PATH_MATCHES_MAX} values`);
-      if (field.type === "NUMERIC" ? node.isNumber : node.isString) {
-        return node.isString ? node.string : node.source;
-      }
-      if (field.type === "TAG" && node.type === "boolean") return node.source;
+      if (field.type === "NUMERIC" ? node.isNumber : node.isString) return node;
+      if (field.type === "TAG" && node.type === "boolean") return node;
       return fail(field, `a JSON ${node.type} cannot be indexed as ${field.type}`);
     }).toArray();
+}
+
+function textOf(value: ByteRange): string {
+  if (!(value instanceof JsonNode)) return decoder.decode(value.text);
+  return value.isString ? value.string : value.source;
 }
 
 /** A float64 as JSON, with its comma. */
 const SHORT_ELEMENT_BYTES = 26;
 
-function jsonVectors(matches: readonly JsonNode[], field: VectorField): Uint8Array[] {
-  return matches.filter((node) => !isNull(node)).map((node) => {
-    // Parsing anything else could create millions of objects.
-    const isShort = node.end - node.start <= field.dimensions * SHORT_ELEMENT_BYTES;
-    const mayBeVector = node.isArray && (isShort ||
-      node.length === field.dimensions && node.children().every(({ isNumber }) => isNumber));
-    const values: unknown[] = mayBeVector ? JSON.parse(node.source) : [];
-    if (values.length !== field.dimensions || !values.every((value) => typeof value === "number")) {
-      return fail(field, `expected an array of ${field.dimensions} numbers`);
-    }
-    return encodeVector(values, field.numbers) ??
-      fail(field, `a number is not an ${field.numbers}`);
-  });
+function jsonVector(node: JsonNode, field: VectorField): Uint8Array {
+  // Parsing anything else could create millions of objects.
+  const isShort = node.end - node.start <= field.dimensions * SHORT_ELEMENT_BYTES;
+  const mayBeVector = node.isArray && (isShort ||
+    node.length === field.dimensions && node.children().every(({ isNumber }) => isNumber));
+  const values: unknown[] = mayBeVector ? JSON.parse(node.source) : [];
+  if (values.length !== field.dimensions || !values.every((value) => typeof value === "number")) {
+    return fail(field, `expected an array of ${field.dimensions} numbers`);
+  }
+  return encodeVector(values, field.numbers) ??
+    fail(field, `a number is not an ${field.numbers}`);
 }
 
 function isNull(node: JsonNode): boolean {

@@ -54,6 +54,14 @@ export class DocumentSource {
     return this.#hash.liveCount() > 0;
   }
 
+  /** A hash's field, or a path's first match with a string unquoted. Valid until the next call. */
+  firstValue(attribute: Attribute): Uint8Array | null {
+    if (!this.isJson) return this.peek(attribute);
+    const [first] = this.select(attribute);
+    if (first === undefined || first.type === "null") return null;
+    return first.isString ? encoder.encode(first.string) : first.bytes;
+  }
+
   // ---- JSON; nodes are valid until the next document is opened ----------------------------------
 
   get root(): JsonNode {
@@ -86,11 +94,13 @@ export class DocumentSource {
     return this.#copyValue(this.#scratch(hash.lengthBytes));
   }
 
-  /** Copies of all names and values, alternating. */
-  allFields(): Uint8Array[] {
+  /** Copies of all names and values, alternating. `reserve` is called before each copy. */
+  allFields(reserve: (bytes: number) => void): Uint8Array[] {
     const found: Uint8Array[] = [], hash = this.#hash, { location } = hash;
     for (hash.rewind(); hash.next();) {
       const { u8 } = nameReader.read(this.#shard, location.nameWord, location.nameBytes);
+      reserve(nameReader.end - nameReader.start);
+      reserve(hash.lengthBytes);
       found.push(u8.slice(nameReader.start, nameReader.end));
       found.push(this.#copyValue(new Uint8Array(hash.lengthBytes)));
     }

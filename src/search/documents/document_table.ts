@@ -9,6 +9,7 @@ import type { TermDictionary } from "../text/term_dictionary.ts";
 import type { VectorStore } from "../vectors/vector_store.ts";
 import type { ParsedDocument, ParsedField } from "./document_parser.ts";
 import * as D from "./document_view.ts";
+import { type Digest, DIGEST_WORDS } from "./field_digest.ts";
 
 export interface Expiry {
   readonly expiresAtMs: number;
@@ -39,9 +40,20 @@ export class DocumentTable {
     const { heap, dictionary } = this, { words, doubles, floats } = heap.memory;
     const { terms, fields } = document, oldRecord = this.keys.find(key);
     const old = oldRecord === 0 ? null : this.#old.open(oldRecord);
+    const kept = fields.some((field) => field?.keepsOld) ? this.#keptEntries(old!, fields) : [];
+    let termCount = kept.length;
+    for (const term of terms) {
+      term.address = dictionary.intern(term.field, term.text, term.hasForms);
+      if (!fields[term.field]!.keepsOld || old!.findTerm(term.address) === 0) termCount++;
+    }
+    const counts = fields.map((field, number) =>
+      field === null ? -1 : field.values.length + (field.keepsOld ? old!.countOf(number) : 0)
+    );
     const fieldsAt = D.KEY + keyWords(key), termsAt = fieldsAt + fields.length * 2;
-    const valuesAt = termsAt + terms.length * D.TERM_WORDS;
-    const record = heap.allocate(fields.reduce((end, field) => endOf(field, end), valuesAt));
+    const valuesAt = termsAt + termCount * D.TERM_WORDS;
+    const record = heap.allocate(
+      fields.reduce((end, field, i) => endOf(field, counts[i], end), valuesAt),
+    );
     const id = old?.id ?? this.ids.add(record), head = record / 2;
     const sequence = ++doubles[(heap.slot + SLOT.sequence) / 2];
     doubles[head + D.CREATED] = old?.created ?? sequence;
@@ -50,30 +62,18 @@ export class DocumentTable {
     doubles[head + D.FIELD_EXPIRES_AT_MS] = expiry.fieldExpiresAtMs;
     words[record + D.HASH] = hash;
     words[record + D.FIELD_COUNT] = fields.length;
-    words[record + D.TERM_COUNT] = terms.length;
+    words[record + D.TERM_COUNT] = termCount;
     words[record + D.CLUSTER_SLOT] = slotOf(key);
     words[record + D.ID] = id;
+    floats[record + D.SCORE] = document.score;
     floats[record + D.LENGTH] = document.length;
-    floats[record + D.FREQUENCY_MAX] = document.frequencyMax;
-
-    for (const term of terms) {
-      term.address = dictionary.intern(term.field, term.text, term.hasForms);
-    }
-    terms.sort((a, b) => a.address - b.address).forEach(({ address, count }, i) => {
-      const entry = record + termsAt + i * D.TERM_WORDS, kept = old?.findTerm(address) ?? 0;
-      words[entry] = address;
-      words[entry + D.COUNT] = count;
-      words[entry + D.POSITION] = kept === 0
-        ? dictionary.addPosting(address, id)
-        : words[kept + D.POSITION];
-      if (kept !== 0) words[kept + D.POSITION] = -1;
-    });
+    floats[record + D.FREQUENCY_MAX] = this.#writeTerms(record + termsAt, id, document, kept, old);
     fields.reduce((end, field, number) => {
       const start = startOf(field, end);
-      words[record + fieldsAt + number * 2] = start;
-      words[record + fieldsAt + number * 2 + 1] = field?.values.length ?? -1;
+      words[record + fieldsAt + number * 2] = start | (field?.digest ? D.HAS_DIGEST : 0);
+      words[record + fieldsAt + number * 2 + 1] = counts[number];
       if (field !== null) this.#writeValues(field, number, record + start, id, old);
-      return endOf(field, end);
+      return endOf(field, counts[number], end);
     }, valuesAt);
     this.keys.put(record, key);
     this.ids.set(id, record);
@@ -85,6 +85,12 @@ export class DocumentTable {
   idOf(key: Uint8Array): number {
     const record = this.keys.find(key);
     return record === 0 ? -1 : this.heap.words[record + D.ID];
+  }
+
+  /** The digest of a field as it is indexed, if it has one. Needs only the read lock. */
+  digestOf(key: Uint8Array, field: number): Digest | null {
+    const record = this.keys.find(key);
+    return record === 0 ? null : this.#other.open(record).digestOf(field);
   }
 
   setExpiry(key: Uint8Array, expiresAtMs: number): void {
@@ -101,6 +107,47 @@ export class DocumentTable {
     this.ids.remove(id);
   }
 
+  /** The addresses of the old record's entries for the terms of the fields that keep their values. */
+  #keptEntries(old: D.DocumentView, fields: ParsedDocument["fields"]): number[] {
+    const { words } = old, kept: number[] = [];
+    for (let i = 0, entry = old.termsAt; i < old.termCount; i++, entry += D.TERM_WORDS) {
+      if (fields[this.dictionary.fieldOf(words[entry])]?.keepsOld) kept.push(entry);
+    }
+    return kept;
+  }
+
+  /**
+   * Merges the kept entries and the parsed terms by address, and takes over their postings from the
+   * old record. Returns the highest weighted count.
+   */
+  #writeTerms(
+    entry: number,
+    id: number,
+    { terms, weights, hasCounts }: ParsedDocument,
+    kept: readonly number[],
+    old: D.DocumentView | null,
+  ): number {
+    const { dictionary, heap: { words } } = this;
+    let frequencyMax = 0;
+    terms.sort((a, b) => a.address - b.address);
+    for (let i = 0, j = 0; i < kept.length || j < terms.length; entry += D.TERM_WORDS) {
+      const isKept = i < kept.length && (j === terms.length || words[kept[i]] <= terms[j].address);
+      const term = isKept ? words[kept[i]] : terms[j].address;
+      const oldEntry = isKept ? kept[i++] : old?.findTerm(term) ?? 0;
+      let count = isKept ? words[oldEntry + D.COUNT] : 0;
+      if (j < terms.length && terms[j].address === term) count += terms[j++].count;
+      if (!hasCounts) count = 1;
+      words[entry] = term;
+      words[entry + D.COUNT] = count;
+      words[entry + D.POSITION] = oldEntry === 0
+        ? dictionary.addPosting(term, id)
+        : words[oldEntry + D.POSITION];
+      if (oldEntry !== 0) words[oldEntry + D.POSITION] = -1;
+      frequencyMax = Math.max(frequencyMax, count * weights[dictionary.fieldOf(term)]);
+    }
+    return frequencyMax;
+  }
+
   #writeValues(
     field: ParsedField,
     number: number,
@@ -109,12 +156,21 @@ export class DocumentTable {
     old: D.DocumentView | null,
   ): void {
     const { words, doubles } = this.heap.memory;
+    if (field.digest) words.set(field.digest, start - DIGEST_WORDS);
+    const keptCount = field.keepsOld ? old!.countOf(number) : 0;
+    if (keptCount > 0) {
+      const from = old!.startOf(number);
+      words.copyWithin(start, from, from + keptCount);
+      if (field.type === "VECTOR") words.fill(0, from, from + keptCount);
+      start += keptCount;
+    }
     if (field.type === "NUMERIC") doubles.set(field.values, start / 2);
     else if (field.type === "TEXT") {
       field.values.forEach((term, i) => words[start + i] = term?.address ?? 0);
     } else if (field.type === "VECTOR") {
       field.values.forEach((blob, i) => {
-        const oldAt = old !== null && i < old.countOf(number) ? old.startOf(number) + i : 0;
+        const isReplacing = old !== null && keptCount === 0 && i < old.countOf(number);
+        const oldAt = isReplacing ? old.startOf(number) + i : 0;
         words[start + i] = this.vectors.get(number)!.put(id, blob, oldAt === 0 ? 0 : words[oldAt]);
         if (oldAt !== 0) words[oldAt] = 0;
       });
@@ -151,10 +207,10 @@ export class DocumentTable {
 
 /** Returns the offset of a field's values, aligned to 8 bytes if they are float64s. */
 function startOf(field: ParsedField | null, previousEnd: number): number {
+  if (field?.digest) return previousEnd + DIGEST_WORDS;
   return field?.type === "NUMERIC" ? previousEnd + (previousEnd & 1) : previousEnd;
 }
 
-function endOf(field: ParsedField | null, previousEnd: number): number {
-  const count = field?.values.length ?? 0;
-  return startOf(field, previousEnd) + (field?.type === "NUMERIC" ? count * 2 : count);
+function endOf(field: ParsedField | null, count: number, previousEnd: number): number {
+  return startOf(field, previousEnd) + Math.max(0, count) * (field?.type === "NUMERIC" ? 2 : 1);
 }

@@ -6,15 +6,18 @@
 //
 // Terms are sorted by address. A field's start is relative to the record, and its count is −1 if it
 // is missing. Its values are term addresses in word order (TEXT), float64s (NUMERIC, GEO) or node
-// addresses (VECTOR).
+// addresses (VECTOR). The values of a long field follow its digest (`field_digest.ts`).
 import type { IndexMemory } from "../memory/index_memory.ts";
+import { type Digest, DIGEST_WORDS } from "./field_digest.ts";
 
 /** Offsets in 32-bit words. */
 export const HASH = 8, FIELD_COUNT = 9, TERM_COUNT = 10, LENGTH = 11, FREQUENCY_MAX = 12;
-export const CLUSTER_SLOT = 13, ID = 14, KEY = 15;
+export const CLUSTER_SLOT = 13, ID = 14, SCORE = 15, KEY = 16;
 /** Offsets in float64s. The first two fields hold values of the index's write sequence. */
 export const CREATED = 0, UPDATED = 1, EXPIRES_AT_MS = 2, FIELD_EXPIRES_AT_MS = 3;
 export const TERM_WORDS = 3, POSITION = 1, COUNT = 2;
+/** A flag in a field's start. */
+export const HAS_DIGEST = 1 << 30;
 
 /** Valid while the index is locked. */
 export class DocumentView {
@@ -68,6 +71,11 @@ export class DocumentView {
     return this.floats[this.record + LENGTH];
   }
 
+  /** NaN unless the document has a score of its own. */
+  get score(): number {
+    return this.floats[this.record + SCORE];
+  }
+
   get frequencyMax(): number {
     return this.floats[this.record + FREQUENCY_MAX];
   }
@@ -79,7 +87,14 @@ export class DocumentView {
 
   /** The address of a field's first value. */
   startOf(field: number): number {
-    return this.record + this.words[this.#fieldsAt + field * 2];
+    return this.record + (this.words[this.#fieldsAt + field * 2] & HAS_DIGEST - 1);
+  }
+
+  /** Returns a copy, or null if the field is short or missing. */
+  digestOf(field: number): Digest | null {
+    if (this.countOf(field) < 0 || this.words[this.#fieldsAt + field * 2] < HAS_DIGEST) return null;
+    const end = this.startOf(field);
+    return [...this.words.subarray(end - DIGEST_WORDS, end)];
   }
 
   numberAt(field: number, index: number): number {

@@ -23,6 +23,8 @@ const FREE_FROM = 2;
 /** Pages from this one on have never been used. */
 const USED_TO = 3;
 const LAST_EPOCH = 4;
+/** Atomic: the state of `query_budget.ts`, in a cache line of its own. */
+export const BUDGET = { poolUnits: 16, nextTicket: 17, servedTicket: 18 } as const;
 
 const SLOTS_AT = 64;
 export const SLOT_WORDS = 512;
@@ -68,8 +70,9 @@ export const SLOT = {
   documents: 24,
   newTerms: 29,
   wordCount: 32,
+  cursorPages: 33,
   /** A length, followed by that many bytes. */
-  lastFailure: 33,
+  lastFailure: 34,
   sizeClasses: 96,
   vectors: 192,
 } as const;
@@ -163,6 +166,15 @@ export class IndexMemory {
   }
 
   // ---- pages ------------------------------------------------------------------------------------
+
+  /** The pages that the cursors of all indexes take. */
+  get cursorPages(): number {
+    let pages = 0;
+    for (let slot = SLOTS_AT; slot < TABLE_AT; slot += SLOT_WORDS) {
+      pages += Atomics.load(this.words, slot + SLOT.cursorPages);
+    }
+    return pages;
+  }
 
   entryOf(page: number): number {
     return TABLE_AT + page * ENTRY_WORDS;

@@ -53,7 +53,7 @@ export class Candidate extends DocumentView {
     for (const field of this.textFields) {
       if (this.countOf(field) <= 0) continue;
       for (let at = this.startOf(field), end = at + this.countOf(field); at < end; at++) {
-        if (words[at] === 0) position += VALUE_GAP;
+        if (words[at] === 0) position += VALUE_GAP - 1;
         else visit(words[at], position++);
       }
       position++;

@@ -7,27 +7,45 @@ import type { DocumentSource } from "../documents/document_source.ts";
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 const ROOT_NAME = encoder.encode("$");
 
+/** The text of a JSON number, as opposed to a string of digits. */
+export class JsonNumber extends Uint8Array {}
+
+/** Is told the length of each value, and throws if the query cannot hold it. */
+export type Reserve = (bytes: number) => void;
+
 /** Returns null if the attribute is missing. Unless `isArray`, a JSON string is unquoted. */
 export function readValue(
   source: DocumentSource,
   attribute: Attribute,
   isArray: boolean,
+  reserve: Reserve,
 ): Uint8Array | null {
-  if (!source.isJson) return source.peek(attribute)?.slice() ?? null;
+  if (!source.isJson) {
+    const value = source.peek(attribute);
+    return value && (reserve(value.length), value.slice());
+  }
   const matches = source.select(attribute, matchesPattern), [first] = matches;
-  if (first === undefined) return null;
-  if (isArray) return arrayOf(matches.map(({ bytes }) => bytes));
-  return first.isString
+  if (first === undefined || !isArray && first.type === "null") return null;
+  if (isArray) {
+    // A path may match a value many times, so the array can be much longer than the document.
+    reserve(matches.reduce((sum, { start, end }) => sum + end - start + 1, 1));
+    return arrayOf(matches.map(({ bytes }) => bytes));
+  }
+  const value = first.isString
     ? encoder.encode(first.string)
-    : first.type === "null"
-    ? null
+    : first.isNumber
+    ? new JsonNumber(first.bytes)
     : first.bytes.slice();
+  reserve(value.length);
+  return value;
 }
 
 /** All names and values, alternating. A JSON document is one value with the name `$`. */
-export function readAll(source: DocumentSource, isArray: boolean): Uint8Array[] {
-  if (!source.isJson) return source.allFields();
+export function readAll(source: DocumentSource, isArray: boolean, reserve: Reserve): Uint8Array[] {
+  if (!source.isJson) return source.allFields(reserve);
   const { bytes } = source.root;
+  reserve(ROOT_NAME.length);
+  reserve(bytes.length + (isArray ? 2 : 0));
   return [ROOT_NAME, isArray ? arrayOf([bytes]) : bytes.slice()];
 }
 

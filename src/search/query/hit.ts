@@ -20,11 +20,24 @@ export interface SearchRequest {
   /** The score of every match if the query has no words. The default is the index's SCORE. */
   readonly wordlessScore?: number;
   /** The attributes to read from each document, and whether to read the whole document too. */
-  readonly attributes: readonly Attribute[];
+  readonly attributes: readonly (Attribute | null)[];
   readonly readsAll: boolean;
   /** Dialect 3: JSON values are returned as an array of all matches. */
   readonly returnsArrays: boolean;
+  /** For a cursor: only these documents are tested, in this order. */
+  readonly listed?: Iterable<ListedDocument>;
 }
+
+export interface ListedDocument {
+  readonly id: number;
+  /** Distinguishes it from a later document with the same id. */
+  readonly created: number;
+  /** Replaces the current score. */
+  readonly score: number | undefined;
+}
+
+/** What a hit or one of its values takes in addition to its bytes. */
+export const OBJECT_BYTES = 256;
 
 /** Null if the document lacks the field. */
 export type SortKey = number | string | null;
@@ -36,6 +49,8 @@ export interface Ranked {
 }
 
 export interface Hit extends Ranked {
+  /** Only valid on the node that has the document. */
+  readonly id: number;
   readonly key: Uint8Array;
   score: number;
   /** Exact, for each of the query's vectors. NaN if the document is out of range. */
@@ -69,6 +84,14 @@ export function byDistance(a: Hit, b: Hit): number {
   return a.distances[0] - b.distances[0] || a.created - b.created;
 }
 
-export function normalizeScores(hits: readonly Hit[], highest: number): void {
-  if (highest > 0) hits.forEach((hit) => hit.score /= highest);
+/** The memory that a hit takes. */
+export function hitBytes({ key, sortKey, values, all }: Hit): number {
+  let bytes = 2 * OBJECT_BYTES + key.length + sortKeyBytes(sortKey);
+  for (const value of values) if (value !== null) bytes += OBJECT_BYTES + value.length;
+  for (const value of all) bytes += OBJECT_BYTES + value.length;
+  return bytes;
+}
+
+export function sortKeyBytes(key: SortKey): number {
+  return typeof key === "string" ? key.length * 2 : 0;
 }

@@ -9,6 +9,7 @@ import type { SearchIndex } from "../search_index.ts";
 import type { Searches } from "../searches.ts";
 import { Candidate } from "./candidate.ts";
 import type { Matcher } from "./matchers.ts";
+import type { QueryBudget } from "./query_budget.ts";
 import type { Corpus } from "./scorers.ts";
 
 /** If postings list more than this share of the documents, a full scan is at least as fast. */
@@ -25,6 +26,7 @@ export class IndexSnapshot implements Corpus {
   constructor(
     readonly searches: Searches,
     readonly index: SearchIndex,
+    readonly budget: QueryBudget,
     readonly ownedSlots: Uint8Array | null = null,
   ) {
     const { memory, slot } = index;
@@ -121,6 +123,8 @@ export class IndexSnapshot implements Corpus {
   /** The distinct ids that the matcher lists, in order. Null for all. */
   *#candidates(matcher: Matcher): Work<ArrayLike<number> | null> {
     if (matcher.estimate > Math.max(1, this.documentCount * LISTED_SHARE_MAX)) return null;
+    // The lists and their concatenation.
+    this.budget.charge(matcher.estimate * 8);
     const lists: Int32Array[] = [];
     const size = this.index.read(() => {
       matcher.collect!((ids) => lists.push(new Int32Array(ids)));
@@ -131,6 +135,7 @@ export class IndexSnapshot implements Corpus {
       lists.reduce((at, list) => (ids.set(list, at), at + list.length), 0);
       return ids.sort().filter((id, i) => id !== ids[i - 1]);
     }
+    this.budget.charge(size);
     const isListed = new Uint8Array(size);
     for (const list of lists) for (let i = 0; i < list.length; i++) isListed[list[i]] = 1;
     if (isStepOver()) yield null;

@@ -1,11 +1,17 @@
 // The executable form of filters. The most selective matcher lists candidates, and every matcher is
 // then tested on each candidate's record. All methods need the index's lock.
+import { TERM_WORDS } from "../documents/document_view.ts";
 import type { Candidate } from "./candidate.ts";
 import type { Scorer } from "./scorers.ts";
+
+/** A union of more parts looks up which of them a document may match. */
+const TESTED_PARTS_MAX = 8;
 
 export interface Matcher {
   /** The most documents that `collect()` lists. Infinity if it cannot list them. */
   readonly estimate: number;
+  /** If present, every match that is older than the query has one of these terms. */
+  readonly requiredTerms?: readonly number[] | undefined;
   /** Passes on lists of document ids, which together include all matches. */
   collect?(use: (ids: ArrayLike<number>) => void): void;
   test(document: Candidate): boolean;
@@ -19,6 +25,7 @@ export function intersection(of: readonly Matcher[], slop?: number, isInOrder = 
   const ordered = of.toSorted((a, b) => a.estimate - b.estimate || 0), [driver] = ordered;
   return {
     estimate: driver.estimate,
+    requiredTerms: driver.requiredTerms,
     collect: (use) => driver.collect!(use),
     test(document) {
       for (const each of ordered) if (!each.test(document)) return false;
@@ -34,21 +41,45 @@ export function intersection(of: readonly Matcher[], slop?: number, isInOrder = 
 }
 
 export function union(of: readonly Matcher[], { takesBest }: Scorer): Matcher {
+  const partsFor = of.length > TESTED_PARTS_MAX ? partLookup(of) : () => of;
+  const score = (document: Candidate) => {
+    let total = 0;
+    for (const each of partsFor(document)) {
+      const score = each.score !== undefined && each.test(document) ? each.score(document) : 0;
+      total = takesBest ? Math.max(total, score) : total + score;
+    }
+    return total;
+  };
   return {
     estimate: of.reduce((sum, { estimate }) => sum + estimate, 0),
+    requiredTerms: of.every((each) => each.requiredTerms !== undefined)
+      ? of.flatMap((each) => each.requiredTerms!)
+      : undefined,
     collect: (use) => of.forEach((each) => each.collect!(use)),
     test(document) {
-      for (const each of of) if (each.test(document)) return true;
+      for (const each of partsFor(document)) if (each.test(document)) return true;
       return false;
     },
-    ...wordParts(of, (document) => {
-      let total = 0;
-      for (const each of of) {
-        const score = each.score !== undefined && each.test(document) ? each.score(document) : 0;
-        total = takesBest ? Math.max(total, score) : total + score;
-      }
-      return total;
-    }),
+    ...wordParts(of, score, partsFor),
+  };
+}
+
+/** Returns a function that finds the parts which a document may match from its terms, in order. */
+function partLookup(of: readonly Matcher[]): (document: Candidate) => readonly Matcher[] {
+  const byTerm = new Map<number, number[]>(), others: number[] = [];
+  of.forEach(({ requiredTerms }, part) => {
+    if (requiredTerms === undefined) others.push(part);
+    else for (const term of requiredTerms) byTerm.get(term)?.push(part) ?? byTerm.set(term, [part]);
+  });
+  return ({ isNewer, words, termsAt, termCount }) => {
+    if (isNewer || termCount + others.length > of.length) return of;
+    const parts = [...others];
+    for (let i = 0; i < termCount; i++) {
+      const found = byTerm.get(words[termsAt + i * TERM_WORDS]);
+      if (found !== undefined) { for (const part of found) parts.push(part); }
+    }
+    const distinct = parts.length > 1 ? [...new Set(parts)].sort((a, b) => a - b) : parts;
+    return distinct.map((part) => of[part]);
   };
 }
 
@@ -67,6 +98,7 @@ export function optional(of: Matcher): Matcher {
 export function weighted(of: Matcher, weight: number): Matcher {
   return {
     estimate: of.estimate,
+    requiredTerms: of.requiredTerms,
     collect: (use) => of.collect!(use),
     test: (document) => of.test(document),
     ...wordParts([of], (document) => of.score!(document) * weight),
@@ -100,10 +132,14 @@ export function wordDistance(parts: readonly Matcher[], document: Candidate): nu
 function wordParts(
   of: readonly Matcher[],
   score: (document: Candidate) => number,
+  partsFor: (document: Candidate) => readonly Matcher[] = () => of,
 ): Partial<Matcher> {
   if (of.every((each) => each.score === undefined)) return {};
   const positions = (document: Candidate) =>
-    positionLists(of.filter((each) => each.test(document)), document).flat().sort((a, b) => a - b);
+    positionLists(partsFor(document).filter((each) => each.test(document)), document).flat().sort((
+      a,
+      b,
+    ) => a - b);
   return { score, positions };
 }
 

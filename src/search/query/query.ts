@@ -88,3 +88,9 @@ export function anyOf(filters: readonly Filter[]): Filter {
   const of = filters.filter((each) => each !== NOTHING);
   return of.length > 1 ? { kind: "or", of } : of[0] ?? NOTHING;
 }
+
+/** The filters that a filter consists of. */
+export function partsOf(filter: Filter): readonly Filter[] {
+  if (!("of" in filter)) return [];
+  return filter.kind === "and" || filter.kind === "or" ? filter.of : [filter.of];
+}

@@ -16,30 +16,33 @@ import {
   SearchError,
   type TagField,
 } from "../definition.ts";
-import { numberOf } from "../text/tokenizer.ts";
+import { foldCase, numberOf } from "../text/tokenizer.ts";
 import {
   ALL,
   allOf,
   anyOf,
   type Filter,
+  NOTHING,
   type Query,
   type QueryOptions,
   type VectorQuery,
 } from "./query.ts";
-import { SyntaxCursor, unescaped } from "./syntax_cursor.ts";
-import { escaped, TermFilters } from "./term_filters.ts";
+import { QUERY_CHARACTERS_MAX, SyntaxCursor, unescaped } from "./syntax_cursor.ts";
+import { escaped, tagText, TermFilters } from "./term_filters.ts";
 import * as values from "./value_filters.ts";
 
 const NESTING_MAX = 100;
-/** Regular expressions run out of stack on longer texts. */
-export const QUERY_CHARACTERS_MAX = 4_000_000;
 /** Limited, because each filter is tested against every candidate. */
 const FILTERS_MAX = 10_000;
+const PARAMETER_BYTES_MAX = 8_000_000;
 const PATTERN_CHARS_MAX = 256;
 const WORD = /\$?(?:\\.|[^\s\\(){}[\]|@:;"'~=<>,$%*-]|(?<=[^\s(|:~-])['-])+/sy;
 const QUOTED = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/sy;
 const WILDCARD = /w'(?:\\.|[^'\\])*'/sy;
 const TAG = /(?:\\.|[^\\|}])+/sy;
+const QUOTED_TAG = new RegExp(`\\*?(?:${QUOTED.source})\\*?(?=\\s*[|}])`, "sy");
+/** A parameter among the words of a tag. */
+const TAG_PARAMETER = /(?<=^\*?|\s)\$(\w+)(?=\s|\*?$)/g;
 const ATTRIBUTES = /=>\s*\{/y;
 const PHONETIC_AHEAD = /\$phonetic\s*:/i;
 const COMPARISONS = ["==", "!=", ">=", "<=", ">", "<"];
@@ -57,10 +60,12 @@ export function parseQuery(
 class QueryParser extends SyntaxCursor {
   #depth = 0;
   #filterCount = 0;
+  #parameterBytes = 0;
   readonly #ranges: VectorQuery[] = [];
   readonly #terms: TermFilters;
   /** The fields in which words are searched. */
   #texts: readonly number[];
+  readonly #allTexts: readonly number[];
   /**
    * The value of `$phonetic` for the filters that have it, by their offset. Null if the query has
    * none.
@@ -71,7 +76,7 @@ class QueryParser extends SyntaxCursor {
   constructor(text: string, readonly definition: IndexDefinition, readonly options: QueryOptions) {
     super(text);
     this.#terms = new TermFilters(definition, options);
-    this.#texts = options.textFields?.map((name) => this.#textField(name)) ??
+    this.#texts = this.#allTexts = options.textFields?.map((name) => this.#textField(name)) ??
       definition.fields.flatMap(({ type }, number) => type === "TEXT" ? [number] : []);
     this.#phonetics = PHONETIC_AHEAD.test(text) ? new Map() : null;
   }
@@ -80,9 +85,14 @@ class QueryParser extends SyntaxCursor {
     if (this.text.length > QUERY_CHARACTERS_MAX) {
       this.fail(`The query is longer than ${QUERY_CHARACTERS_MAX} characters`);
     }
+    if (this.next() === "") return { filter: NOTHING, nearest: null, vectors: [] };
     // An attribute follows the words that it applies to, so a first pass finds it.
     if (this.#phonetics !== null) this.#expression();
-    this.at = this.#ranges.length = this.#filterCount = 0;
+    this.at =
+      this.#ranges.length =
+      this.#filterCount =
+      this.#parameterBytes =
+        0;
     const { slop, isInOrder, filters } = this.options;
     let filter = this.#withProximity(this.#expression(), slop, isInOrder);
     if (filters.length > 0) filter = { kind: "and", of: [filter, ...filters] };
@@ -271,22 +281,26 @@ class QueryParser extends SyntaxCursor {
   #tag(number: number, field: TagField): Filter {
     const terms = this.#terms, pattern = this.#wildcard();
     if (pattern !== null) {
-      return terms.wildcard([number], field.isCaseSensitive ? pattern : pattern.toLowerCase());
+      return terms.wildcard([number], field.isCaseSensitive ? pattern : foldCase(pattern));
     }
     const parameter = this.match(/\*?\$\w+\*?(?=\s*[|}])/y);
     if (parameter !== null) {
-      const source = parameter.replace(
-        /\$(\w+)/,
-        (_, name) => escaped(decoder.decode(this.#parameter(name))),
-      );
-      return terms.tag(number, field, source);
+      const source = parameter.replace(TAG_PARAMETER, (_, name) => this.#escapedParameter(name));
+      // An empty value is data, so it is no error if the field has no empty tags.
+      const isMissing = source === "" && !field.flags.includes("INDEXEMPTY");
+      return isMissing ? values.NO_MATCH : terms.tag(number, field, source);
     }
-    const quoted = this.match(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'(?=\s*[|}])/sy);
-    if (quoted !== null) return terms.tag(number, field, escaped(unescaped(quoted.slice(1, -1))));
+    const quoted = this.match(QUOTED_TAG)
+      ?.replace(/["']([^]*)["']/, (_, inner) => escaped(tagText(inner)));
+    if (quoted !== undefined) return terms.tag(number, field, quoted);
     if (this.next() === '"') this.fail("Syntax error: a quotation mark is not closed");
     const source = this.match(TAG) ?? this.failHere(), trimmed = source.trimEnd();
     const endsInEscape = trimmed.replace(/\\[^]/g, "").endsWith("\\");
-    return terms.tag(number, field, endsInEscape ? source.slice(0, trimmed.length + 1) : trimmed);
+    const words = (endsInEscape ? source.slice(0, trimmed.length + 1) : trimmed).replace(
+      TAG_PARAMETER,
+      (word, name) => this.options.parameters.has(name) ? this.#escapedParameter(name) : word,
+    );
+    return terms.tag(number, field, words);
   }
 
   // ---- words ------------------------------------------------------------------------------------
@@ -296,8 +310,12 @@ class QueryParser extends SyntaxCursor {
     if (++this.#filterCount > FILTERS_MAX * 2) {
       this.fail(`The query has more than ${FILTERS_MAX} terms`);
     }
-    if (pattern !== null) return terms.wildcard(fields, pattern.toLowerCase());
+    if (pattern !== null) return terms.wildcard(fields, foldCase(pattern));
     const quoted = this.match(QUOTED);
+    // An empty string in no particular field is like a stop word, unless some field has one.
+    if (quoted?.length === 2 && fields === this.#allTexts && !terms.hasEmpty(fields)) {
+      return NOTHING;
+    }
     if (quoted !== null) return terms.phrase(fields, quoted.slice(1, -1));
     const distance = this.match(/%{1,3}/y)?.length ?? 0;
     const hasLeadingStar = distance === 0 && this.accept("*"),
@@ -372,7 +390,14 @@ class QueryParser extends SyntaxCursor {
   }
 
   #parameter(name: string): Uint8Array {
-    return this.options.parameters.get(name) ?? this.fail(`No such parameter \`${name}\``);
+    const value = this.options.parameters.get(name) ?? this.fail(`No such parameter \`${name}\``);
+    // Each use is a copy, so a short query could otherwise expand to gigabytes.
+    if ((this.#parameterBytes += value.length) <= PARAMETER_BYTES_MAX) return value;
+    return this.fail(`The query uses more than ${PARAMETER_BYTES_MAX} bytes of parameters`);
+  }
+
+  #escapedParameter(name: string): string {
+    return escaped(decoder.decode(this.#parameter(name)));
   }
 
   #name(): string {

@@ -1,7 +1,8 @@
 // Runs one search request on the local index, in steps.
 //
 // Filtering and ranking use the index alone. Each hit is then loaded with its shard locked, and
-// tested again if it has changed, so a reply never mixes two versions of a document.
+// tested again if it has changed, so a reply never mixes two versions of a document. Hits are
+// loaded as they are consumed, and count toward the query's budget until the next one is requested.
 import type { DocumentSource } from "../documents/document_source.ts";
 import { eachInSteps, isStepOver, type Work } from "../../runtime/pacing.ts";
 import { completeTerms } from "../text/word_forms.ts";
@@ -15,22 +16,32 @@ import {
   byDistance,
   comparing,
   type Hit,
+  hitBytes,
   type Hits,
-  normalizeScores,
+  type ListedDocument,
+  OBJECT_BYTES,
   type Order,
   type Ranked,
   type SearchRequest,
   type SortKey,
+  sortKeyBytes,
 } from "./hit.ts";
 import type { IndexSnapshot } from "./index_snapshot.ts";
 import * as matchers from "./matchers.ts";
-import { ALL, type Filter, type VectorQuery } from "./query.ts";
+import { ALL, type Filter, partsOf, type VectorQuery } from "./query.ts";
 import { TermMatcher } from "./term_matcher.ts";
 
 /** Spare matches, which replace those that are deleted before they are loaded. */
 const SPARE_MATCHES = 4;
 /** A reported distance is rounded to a float32. */
 const RADIUS_SLACK = 2 ** -22;
+
+/** Hits are loaded in batches, within which a document that has changed moves to its new rank. */
+const BATCH_BYTES_MAX = 524_288;
+/** For more neighbours than this, only the content of those that are returned is read. */
+const EAGER_NEAREST_MAX = 32;
+/** The memory of a filter with its matcher, and of a match or an entry of a map. */
+const FILTER_BYTES = 512, MATCH_BYTES = 96;
 
 interface Match extends Ranked {
   readonly id: number;
@@ -41,51 +52,66 @@ export class SearchRun implements Hits {
   readonly flow: Generator<Hit | null, void> = this.#run();
   /** For each range filter, the exact distances of the documents within it. */
   readonly #ranges = new Map<VectorQuery, Map<number, number>>();
+  /** For each range filter, the inner intersections that it is a part of. */
+  readonly #branches = new Map<VectorQuery, matchers.Matcher[]>();
   readonly #probes = new Map<VectorQuery, VectorProbe>();
   #matcher!: matchers.Matcher;
   /** The operands of the outermost intersection. */
   #parts: readonly matchers.Matcher[] = [];
   #highestScore = 0;
+  #hasLoadedNewer = false;
+  readonly #reserve = (bytes: number) => this.snapshot.budget.charge(OBJECT_BYTES + bytes);
 
   constructor(readonly snapshot: IndexSnapshot, readonly request: SearchRequest) {}
 
   *#run(): Generator<Hit | null, void> {
-    const { snapshot: { index }, request: { query, order, scorer } } = this;
+    const { snapshot: { index, budget }, request: { query, order, scorer, listed } } = this;
+    budget.charge(filterCount(query.filter) * FILTER_BYTES);
     for (const each of query.vectors) {
+      budget.charge(each.values.byteLength);
       this.#probes.set(each, new VectorProbe(index.vectors.get(each.fieldNumber)!, each));
     }
-    this.#matcher = yield* this.#compile(query.filter);
-    if (query.nearest === null && order === null && !scorer.isNormalized) {
-      return yield* this.#stream();
-    }
-    const hits = query.nearest === null
-      ? yield* this.#first(order ?? { by: "score", isDescending: true })
-      : yield* this.#nearest(query.nearest);
-    if (scorer.isNormalized) normalizeScores(hits, this.#highestScore);
-    yield* hits;
+    this.#matcher = yield* this.#compile(query.filter, []);
+    if (listed !== undefined) yield* this.#loadListed(listed);
+    else if (query.nearest !== null) yield* this.#nearestInOrder(query.nearest);
+    else if (order === null && !scorer.isNormalized) yield* this.#stream();
+    else yield* this.#first(order ?? { by: "score", isDescending: true });
   }
 
-  *#compile(filter: Filter): Work<matchers.Matcher> {
+  /** The result matters only for documents that pass all of `context`. */
+  *#compile(filter: Filter, context: readonly matchers.Matcher[]): Work<matchers.Matcher> {
     const { snapshot, request: { scorer } } = this, { index, searches } = snapshot;
     const scanning = (test: matchers.Matcher["test"]) => ({ estimate: Infinity, test });
     if (isStepOver()) yield null;
     switch (filter.kind) {
       case "all":
         return scanning(() => true);
-      case "and":
+      case "and": {
+        // Ranges come last, so that they compare only the vectors that pass the other parts.
+        const others: (matchers.Matcher | null)[] = [], of: matchers.Matcher[] = [];
+        for (const each of filter.of) {
+          others.push(rangesIn(each).length > 0 ? null : yield* this.#compile(each, context));
+        }
+        const narrower = [...context, ...others.filter((each) => each !== null)];
+        for (const each of filter.of) {
+          of.push(others[of.length] ?? (yield* this.#compile(each, narrower)));
+        }
+        const all = matchers.intersection(of, filter.slop, filter.isInOrder);
+        if (filter === this.request.query.filter) this.#parts = of;
+        else for (const range of rangesIn(filter)) this.#branches.get(range)!.push(all);
+        return all;
+      }
       case "or": {
         const of: matchers.Matcher[] = [];
-        for (const each of filter.of) of.push(yield* this.#compile(each));
-        if (filter.kind === "or") return matchers.union(of, scorer);
-        if (filter === this.request.query.filter) this.#parts = of;
-        return matchers.intersection(of, filter.slop, filter.isInOrder);
+        for (const each of filter.of) of.push(yield* this.#compile(each, context));
+        return matchers.union(of, scorer);
       }
       case "not":
-        return matchers.negation(yield* this.#compile(filter.of));
+        return matchers.negation(yield* this.#compile(filter.of, context));
       case "optional":
-        return matchers.optional(yield* this.#compile(filter.of));
+        return matchers.optional(yield* this.#compile(filter.of, context));
       case "weighted":
-        return matchers.weighted(yield* this.#compile(filter.of), filter.weight);
+        return matchers.weighted(yield* this.#compile(filter.of, context), filter.weight);
       case "missing":
         return scanning((document) => document.countOf(filter.field) < 0);
       case "number":
@@ -104,7 +130,7 @@ export class SearchRun implements Hits {
           new Set(index.read(() => filter.keys.map((key) => index.documents.idOf(key)))),
         );
       case "range":
-        return matchers.memberOf(yield* this.#within(filter.vector));
+        return matchers.memberOf(yield* this.#within(filter.vector, context));
       default:
         if (filter.kind === "stem" || filter.kind === "sound") {
           yield* completeTerms(searches, index);
@@ -126,14 +152,23 @@ export class SearchRun implements Hits {
   *#loadEach(ids: readonly number[]): Generator<Hit | null, void> {
     for (const id of ids) {
       const hit = this.#load(id, true);
-      if (hit !== null) yield (this.total++, hit);
+      if (hit !== null) this.total++, yield* this.#emit([hit]);
+      if (isStepOver()) yield null;
+    }
+  }
+
+  *#loadListed(listed: Iterable<ListedDocument>): Generator<Hit | null, void> {
+    for (const { id, created, score } of listed) {
+      const hit = this.#load(id, true);
+      if (hit?.created === created) yield score === undefined ? hit : { ...hit, score };
+      if (hit !== null) this.snapshot.budget.release(hitBytes(hit));
       if (isStepOver()) yield null;
     }
   }
 
   /** Counts all matches, and loads the first in that order. */
-  *#first(order: Order): Work<Hit[]> {
-    const { snapshot, request: { count, offset } } = this, matcher = this.#matcher;
+  *#first(order: Order): Generator<Hit | null, void> {
+    const { snapshot, request: { count } } = this, { budget } = snapshot, matcher = this.#matcher;
     const compare = comparing(order),
       first = new TopK<Match>(count && count + SPARE_MATCHES, compare);
     const { by } = order, { fields } = snapshot.index.definition;
@@ -145,13 +180,11 @@ export class SearchRun implements Hits {
       if (!matcher.test(document)) return null;
       this.total++;
       if (this.request.scorer.isNormalized) this.#score(document);
-      if (count > 0) {
-        first.add({
-          id: document.id,
-          created: document.created,
-          sortKey: this.#sortKey(document, source),
-        });
-      }
+      if (count === 0) return null;
+      const sortKey = this.#sortKey(document, source);
+      const dropped = first.add({ id: document.id, created: document.created, sortKey });
+      const freedBytes = dropped === undefined ? 0 : MATCH_BYTES + sortKeyBytes(dropped.sortKey);
+      budget.charge(MATCH_BYTES + sortKeyBytes(sortKey) - freedBytes);
       return null;
     };
     yield* snapshot.scan(matcher, (document) => {
@@ -159,23 +192,56 @@ export class SearchRun implements Hits {
         deferred.push(document.id);
       } else if (!needsSource) add(document, null);
     }, () => eachInSteps(deferred.splice(0), (id) => snapshot.load(id, add)));
-    const hits: Hit[] = [];
-    let isReordered = false;
-    for (const match of yield* first.drain()) {
-      if (hits.length >= count) break;
-      const hit = this.#load(match.id, hits.length >= offset);
+    yield* this.#loadInOrder(yield* first.drain(), compare);
+  }
+
+  /** Loads as many of the matches as the request wants. */
+  *#loadInOrder(
+    matches: readonly Match[],
+    compare: (a: Hit, b: Hit) => number,
+  ): Generator<Hit | null, void> {
+    const { count, offset } = this.request;
+    let batch: Hit[] = [], batchBytes = 0, loaded = 0;
+    for (let at = 0; at < matches.length && loaded < count; at++) {
+      const hit = this.#load(matches[at].id, loaded >= offset);
       if (hit === null) this.total--;
-      else hits.push(hit);
-      if (hit !== null && hit.sortKey !== match.sortKey) isReordered = true;
+      // Hits before the offset have no content, so they must stay there.
+      else if (loaded++ < offset) yield* this.#emit([hit]);
+      else if (batch.push(hit), (batchBytes += hitBytes(hit)) > BATCH_BYTES_MAX) {
+        yield* this.#emit(this.#hasLoadedNewer ? batch.sort(compare) : batch);
+        batch = [], batchBytes = 0;
+      }
       if (isStepOver()) yield null;
     }
-    // Hits before the offset have no content, so they must stay there.
-    return isReordered ? hits.slice(0, offset).concat(hits.slice(offset).sort(compare)) : hits;
+    yield* this.#emit(this.#hasLoadedNewer ? batch.sort(compare) : batch);
+  }
+
+  *#emit(hits: readonly Hit[]): Generator<Hit, void> {
+    const highest = this.request.scorer.isNormalized ? this.#highestScore : 0;
+    for (const hit of hits) {
+      if (highest > 0) hit.score /= highest;
+      yield hit;
+      this.snapshot.budget.release(hitBytes(hit));
+    }
   }
 
   // ---- vectors ----------------------------------------------------------------------------------
 
-  *#nearest(query: VectorQuery): Work<Hit[]> {
+  *#nearestInOrder(query: VectorQuery): Generator<Hit | null, void> {
+    const { order, count, attributes, readsAll } = this.request;
+    const isEager = query.count <= EAGER_NEAREST_MAX || attributes.length === 0 && !readsAll;
+    let hits = yield* this.#nearest(query, isEager);
+    this.total = hits.length;
+    const compare = order === null ? byDistance : comparing(order);
+    if (order !== null) {
+      const sorted = new TopK<Hit>(hits.length, compare);
+      yield* eachInSteps(hits, (hit) => sorted.add(hit));
+      hits = yield* sorted.drain();
+    }
+    yield* isEager ? this.#emit(hits.slice(0, count)) : this.#loadInOrder(hits, compare);
+  }
+
+  *#nearest(query: VectorQuery, hasContent: boolean): Work<Hit[]> {
     const { snapshot, request } = this, { count } = query, probe = this.#probes.get(query)!;
     const filter = request.query.filter === ALL ? null : this.#matcher;
     if (count === 0) return [];
@@ -189,29 +255,34 @@ export class SearchRun implements Hits {
       const worst = () => best.count < count ? Infinity : best.last.distances[0];
       while (queue.count > 0 && queue.keys[0] <= worst()) {
         const id = queue.pop();
-        const hit = seen.has(id) ? null : this.#load(id, true, worst());
-        if (hit !== null) best.add(hit);
+        const hit = seen.has(id) ? null : this.#load(id, hasContent, worst());
+        const dropped = hit === null ? undefined : best.add(hit);
+        snapshot.budget.charge(MATCH_BYTES - (dropped === undefined ? 0 : hitBytes(dropped)));
         seen.add(id);
         if (isStepOver()) yield null;
       }
       // Otherwise candidates have changed meanwhile, or several vectors belong to one document.
-      if (found.isApproximate ? best.count === count : worst() <= limit) {
-        this.total = best.count;
-        return yield* best.drain();
-      }
+      const isComplete = found.isApproximate ? best.count === count : worst() <= limit;
+      const hits = yield* best.drain();
+      if (isComplete) return hits;
+      for (const hit of hits) snapshot.budget.release(hitBytes(hit));
       wanted *= 8;
     }
   }
 
-  *#within(query: VectorQuery): Work<Map<number, number>> {
+  *#within(query: VectorQuery, context: readonly matchers.Matcher[]): Work<Map<number, number>> {
     const { snapshot } = this,
       distances = new Map<number, number>(),
       probe = this.#probes.get(query)!;
     this.#ranges.set(query, distances);
+    this.#branches.set(query, []);
+    // The documents of a cursor are measured when they are loaded.
+    if (this.request.listed !== undefined) return distances;
     const reach = query.radius + RADIUS_SLACK * (1 + query.radius);
-    const { queue } = yield* new VectorCandidates(snapshot, probe, null, Infinity, reach).find(
-      true,
-    );
+    const filter = context.length === 0 ? null : matchers.intersection(context);
+    const candidates = new VectorCandidates(snapshot, probe, filter, Infinity, reach);
+    const { queue } = yield* candidates.find(true);
+    snapshot.budget.charge(queue.count * MATCH_BYTES);
     while (queue.count > 0) {
       snapshot.load(queue.pop(), (document, source) => this.#measure(query, document, source));
       if (isStepOver()) yield null;
@@ -227,11 +298,17 @@ export class SearchRun implements Hits {
     else within.delete(document.id);
   }
 
+  /** Undefined unless the range is among the reasons why the document matches. */
+  #distanceWithin(query: VectorQuery, document: Candidate): number | undefined {
+    const isReason = this.#branches.get(query)!.every((branch) => branch.test(document));
+    return isReason ? this.#ranges.get(query)!.get(document.id) : undefined;
+  }
+
   // ---- hits -------------------------------------------------------------------------------------
 
   /**
    * Null if the document is gone, no longer matches, or is farther than `distanceMax` from the KNN
-   * vector.
+   * vector. The hit is charged to the budget.
    */
   #load(id: number, hasContent: boolean, distanceMax = Infinity): Hit | null {
     const { query: { nearest, vectors }, attributes, readsAll, returnsArrays } = this.request;
@@ -240,27 +317,34 @@ export class SearchRun implements Hits {
         ? 0
         : this.#probes.get(nearest)!.exactDistance(document, source);
       if (!(distance <= distanceMax)) return null;
-      if (document.isNewer) {
+      this.#hasLoadedNewer ||= document.isNewer;
+      if (document.isNewer || this.request.listed !== undefined) {
         for (const range of this.#ranges.keys()) this.#measure(range, document, source);
       }
       if (!this.#matcher.test(document)) return null;
       const distances = vectors.map((each) =>
-        each === nearest ? distance : this.#ranges.get(each)!.get(id) ?? NaN
+        each === nearest ? distance : this.#distanceWithin(each, document) ?? NaN
       );
+      const sortKey = this.#sortKey(document, source, distance), reserve = this.#reserve;
+      reserve(OBJECT_BYTES + key.length + sortKeyBytes(sortKey));
       return {
+        id,
         key,
         created: document.created,
         score: this.#score(document),
-        sortKey: this.#sortKey(document, source, distance),
+        sortKey,
         distances,
-        values: hasContent ? attributes.map((each) => readValue(source, each, returnsArrays)) : [],
-        all: hasContent && readsAll ? readAll(source, returnsArrays) : [],
+        values: hasContent
+          ? attributes.map((each) => each && readValue(source, each, returnsArrays, reserve))
+          : [],
+        all: hasContent && readsAll ? readAll(source, returnsArrays, reserve) : [],
       };
     });
   }
 
   #score(document: Candidate): number {
-    const { scorer } = this.request, { score: documentScore = 1 } = this.snapshot.index.definition;
+    const { scorer } = this.request, { score: indexScore = 1 } = this.snapshot.index.definition;
+    const documentScore = Number.isFinite(document.score) ? document.score : indexScore;
     const sum = this.#matcher.score?.(document);
     let score = sum === undefined
       ? this.request.wordlessScore ?? documentScore
@@ -277,10 +361,19 @@ export class SearchRun implements Hits {
       const vector = query.vectors[by.vector];
       return vector === query.nearest
         ? nearestDistance
-        : this.#ranges.get(vector)!.get(document.id) ?? null;
+        : this.#distanceWithin(vector, document) ?? null;
     }
     const field = this.snapshot.index.definition.fields[by.field];
     if (field.type !== "NUMERIC") return readSortText(source!, field);
     return document.countOf(by.field) > 0 ? document.numberAt(by.field, 0) : null;
   }
+}
+
+function rangesIn(filter: Filter): VectorQuery[] {
+  return filter.kind === "range" ? [filter.vector] : partsOf(filter).flatMap(rangesIn);
+}
+
+function filterCount(filter: Filter): number {
+  const own = filter.kind === "keys" ? filter.keys.length : 1;
+  return partsOf(filter).reduce((sum, each) => sum + filterCount(each), own);
 }

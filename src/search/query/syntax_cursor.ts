@@ -1,5 +1,8 @@
 // The base of the query and expression parsers. Every method except `until()` skips leading blanks.
 
+/** Regular expressions run out of stack on longer texts. */
+export const QUERY_CHARACTERS_MAX = 4_000_000;
+
 export abstract class SyntaxCursor {
   protected at = 0;
 

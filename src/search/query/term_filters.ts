@@ -8,7 +8,7 @@ import {
   SearchError,
   type TagField,
 } from "../definition.ts";
-import { normalTag, Tokenizer } from "../text/tokenizer.ts";
+import { foldCase, normalTag, Tokenizer } from "../text/tokenizer.ts";
 import { soundOf, stemOf } from "../text/word_forms.ts";
 import { isNear, wildcardOf } from "../text/word_patterns.ts";
 import { anyOf, type Filter, NOTHING, type QueryOptions } from "./query.ts";
@@ -36,7 +36,7 @@ export class TermFilters {
   /** A parameter's value matches as one term, or as the words that it splits into. */
   parameter(fields: readonly number[], text: string, isPhonetic?: boolean): Filter {
     if (text === "") return this.phrase(fields, text);
-    const whole = text.toLowerCase(), split = this.word(fields, text, isPhonetic);
+    const whole = foldCase(text), split = this.word(fields, text, isPhonetic);
     if (this.#tokenizer.split(text)[0] === whole) return split;
     return anyOf([{ kind: "term", fields, text: whole }, split]);
   }
@@ -69,7 +69,7 @@ export class TermFilters {
   }
 
   fuzzy(fields: readonly number[], source: string, distance: number): Filter {
-    const word = unescaped(source).toLowerCase();
+    const word = foldCase(unescaped(source));
     return { kind: "pattern", fields, text: "", test: (term) => isNear(term, word, distance) };
   }
 
@@ -83,11 +83,18 @@ export class TermFilters {
     const hasLeadingStar = source.length > 1 && source[0] === "*";
     const hasTrailingStar = source.length > 1 && source.replace(/\\[^]/g, "_").endsWith("*");
     const inner = source.slice(hasLeadingStar ? 1 : 0, hasTrailingStar ? -1 : undefined);
-    const text = normalTag(unescaped(inner), field), fields = [number];
+    const fields = [number], plain = tagText(inner);
     if (hasLeadingStar || hasTrailingStar) {
-      return affixFilter(fields, text, hasLeadingStar, hasTrailingStar);
+      // Blanks next to a star are inside the tag, so they are not trimmed.
+      const part = field.isCaseSensitive ? plain : foldCase(plain);
+      return affixFilter(fields, part, hasLeadingStar, hasTrailingStar);
     }
+    const text = normalTag(plain, field);
     return text === "" ? this.#empty(fields) : { kind: "term", fields, text };
+  }
+
+  hasEmpty(fields: readonly number[]): boolean {
+    return fields.some((field) => this.definition.fields[field].flags.includes("INDEXEMPTY"));
   }
 
   requirePositions(): void {
@@ -104,8 +111,7 @@ export class TermFilters {
 
   #empty(fields: readonly number[]): Filter {
     const { definition } = this;
-    const hasEmpty = fields.some((field) => definition.fields[field].flags.includes("INDEXEMPTY"));
-    if (hasEmpty) return { kind: "term", fields, text: "" };
+    if (this.hasEmpty(fields)) return { kind: "term", fields, text: "" };
     if (
       isLegacy(definition) ||
       !fields.some((field) => isSearchable(definition, definition.fields[field]))
@@ -137,6 +143,11 @@ export class TermFilters {
     }
     return anyOf(of);
   }
+}
+
+/** Removes a tag's escapes. A backslash before a letter or digit is part of the tag. */
+export function tagText(source: string): string {
+  return source.replace(/\\([^a-z0-9])/gi, "$1");
 }
 
 /** Makes all punctuation literal. */

@@ -10,14 +10,17 @@ import type { SearchIndex } from "../search_index.ts";
 import { formPrefix, SOUND, STEM, termKey } from "../text/term_dictionary.ts";
 import { soundOf, stemOf } from "../text/word_forms.ts";
 import type { Candidate } from "./candidate.ts";
+import type { IndexSnapshot } from "./index_snapshot.ts";
 import type { Matcher } from "./matchers.ts";
 import type { TermFilter } from "./query.ts";
-import type { Corpus, Scorer } from "./scorers.ts";
+import type { Scorer } from "./scorers.ts";
 
 /** A pattern with more terms is tested by text on every document, so no match is missed. */
 const EXPANSIONS_MAX = 20_000;
 /** Up to this many terms are looked up in a document one by one. */
 const LOOKUPS_MAX = 8;
+/** What a term takes in addition to its text. */
+const TERM_BYTES = 256;
 const NO_ENTRIES: readonly number[] = [];
 
 export class TermMatcher implements Matcher {
@@ -31,12 +34,14 @@ export class TermMatcher implements Matcher {
   constructor(readonly index: SearchIndex, readonly filter: TermFilter) {}
 
   /** Looks the terms up. It must run before any other method. */
-  *resolve(scorer: Scorer, corpus: Corpus): Work<this> {
+  *resolve(scorer: Scorer, corpus: IndexSnapshot): Work<this> {
     const { index, filter } = this,
       { dictionary, definition: { fields }, memory: { words } } = index;
     const add = (term: number) => {
       this.#terms.push(term);
-      this.#keys.push(dictionary.terms.keyOf(term));
+      const key = dictionary.terms.keyOf(term);
+      corpus.budget.charge(TERM_BYTES + key.length);
+      this.#keys.push(key);
       this.estimate += dictionary.documentCountOf(term);
     };
     for (const field of filter.fields) {
@@ -78,6 +83,10 @@ export class TermMatcher implements Matcher {
     this.score = score;
     this.positions = positions;
     return this;
+  }
+
+  get requiredTerms(): readonly number[] | undefined {
+    return this.estimate === Infinity ? undefined : this.#terms;
   }
 
   collect(use: (ids: ArrayLike<number>) => void): void {

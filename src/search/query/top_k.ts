@@ -24,11 +24,14 @@ export class TopK<Item> {
     return this.#heap[0];
   }
 
-  add(item: Item): void {
+  /** Returns the item that is dropped, if the heap is full. */
+  add(item: Item): Item | undefined {
     const heap = this.#heap, order = this.#order;
     if (heap.length === this.#countMax) {
-      if (heap.length > 0 && order(item, heap[0]) < 0) this.#sink(item);
-      return;
+      const last = heap[0];
+      if (heap.length === 0 || order(item, last) >= 0) return item;
+      this.#sink(item);
+      return last;
     }
     let at = heap.length;
     for (let up = (at - 1) >> 1; at > 0 && order(heap[up], item) < 0; up = (at - 1) >> 1) {

@@ -63,7 +63,9 @@ export function geoFilter(
   const centre = positionOf(`${words[0]},${words[1]}`),
     unit = UNIT_METRES.get(words[3].toLowerCase());
   if (centre === null) throw new SearchError("Invalid GeoFilter lat/lon");
-  if (unit === undefined) throw new SearchError("Invalid GeoFilter unit: expected m, km, mi or ft");
+  if (unit === undefined) {
+    throw new SearchError("Invalid GeoFilter unit: Unknown distance unit, not m, km, mi or ft");
+  }
   const radius = numberOf(words[2]) * unit;
   if (!(radius >= 0)) throw new SearchError("Invalid GeoFilter radius");
   if (!isSearchable(definition, definition.fields[field])) return NO_MATCH;
@@ -115,17 +117,17 @@ export function setVectorAttribute(query: VectorQuery, name: string, text: strin
   const value = numberOf(text), upper = name.toUpperCase();
   const check = (isValid: boolean, expected: string) => {
     if (!isValid) {
-      throw new SearchError(`Invalid value for ${upper}: expected ${expected}, got '${text}'`);
+      throw new SearchError(`Invalid ${upper} value: expected ${expected}, got '${text}'`);
     }
     return value;
   };
   const positive = () => check(Number.isInteger(value) && value > 0, "a positive integer");
   switch (upper) {
     case "K":
-      query.count = check(
-        Number.isInteger(value) && value >= 0 && value <= NEAREST_MAX,
-        `an integer from 0 to ${NEAREST_MAX}`,
-      );
+      if (value > NEAREST_MAX) {
+        throw new SearchError(`KNN K parameter is too large: at most ${NEAREST_MAX}`);
+      }
+      query.count = check(Number.isInteger(value) && value >= 0, "an integer that is not negative");
       return true;
     case "RADIUS":
       query.radius = check(value >= 0, "a number that is not negative");

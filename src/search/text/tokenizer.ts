@@ -23,9 +23,7 @@ export class Tokenizer {
     readonly language = definition.language ?? "english",
     stopwords = definition.stopwords,
   ) {
-    this.#stopwords = stopwords === null
-      ? STOPWORDS
-      : new Set(stopwords.map((word) => word.toLowerCase()));
+    this.#stopwords = stopwords === null ? STOPWORDS : new Set(stopwords.map(foldCase));
     this.#pattern = isLegacy(definition) ? LEGACY_WORD_PART : WORD_PART;
   }
 
@@ -38,7 +36,7 @@ export class Tokenizer {
 
   /** Like `words()`, but keeps stop words. */
   split(text: string): string[] {
-    const lower = text.toLowerCase(), pattern = this.#pattern, words: string[] = [];
+    const lower = foldCase(text), pattern = this.#pattern, words: string[] = [];
     pattern.lastIndex = 0;
     for (let end = -1, match; (match = pattern.exec(lower)) !== null; end = pattern.lastIndex) {
       const part = match[0][0] === "\\" ? match[0].slice(1) : match[0];
@@ -61,6 +59,11 @@ function segment(word: string): string[] {
   return words;
 }
 
+/** Lower case, with one form of sigma. Otherwise a prefix would end in another letter than its word. */
+export function foldCase(text: string): string {
+  return text.toLowerCase().replaceAll("ς", "σ");
+}
+
 export function tagsOf(text: string, field: TagField): string[] {
   const tags = (field.separator === "" ? [text] : text.split(field.separator))
     .map((tag) => normalTag(tag, field));
@@ -69,7 +72,7 @@ export function tagsOf(text: string, field: TagField): string[] {
 
 export function normalTag(tag: string, { isCaseSensitive, separator }: TagField): string {
   const trimmed = separator === "" ? tag : tag.trim();
-  return isCaseSensitive ? trimmed : trimmed.toLowerCase();
+  return isCaseSensitive ? trimmed : foldCase(trimmed);
 }
 
 /** NaN if the text is not a number. */

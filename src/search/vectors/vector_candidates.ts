@@ -37,6 +37,9 @@ const FILTER_FIRST_SHARE = 0.25;
 /** The number of code bytes in one call of the kernel. */
 const BATCH_BYTES = 262_144;
 
+/** An entry of the queue or of a list of ids, with the spare capacity of its array. */
+const ENTRY_BYTES = 32;
+
 const acceptAll = () => true;
 
 export class VectorCandidates {
@@ -203,6 +206,7 @@ export class VectorCandidates {
       if (!snapshot.isStale(document) && !filter.test(document)) return;
       const { words } = document;
       for (let i = 0; i < document.countOf(fieldNumber); i++) {
+        snapshot.budget.charge(ENTRY_BYTES);
         ids.push(words[words[document.startOf(fieldNumber) + i] + TAG] >> GENERATION_BITS);
       }
     });
@@ -224,6 +228,7 @@ export class VectorCandidates {
     if (!this.#accepts(id)) return;
     // If the arithmetic has overflowed, only the exact vector can tell.
     const isBounded = Number.isFinite(distance) && Number.isFinite(error);
+    this.snapshot.budget.charge(ENTRY_BYTES);
     this.queue.push(isBounded ? distance - error : -Infinity, id);
     if (!isBounded || this.count === Infinity) return;
     uppers.pushLimited(-(distance + error), id, this.count);

@@ -82,7 +82,7 @@ Deno.test("FT.AGGREGATE groups, sorts and computes as RediSearch does", async ()
       "0",
       "1",
     ),
-    [1, ["n", "38", "key", "k34"]],
+    [13, ["n", "38", "key", "k34"]],
   );
   assert.deepEqual(await rows("@n:[3 3]", "LOAD", "*", "APPLY", "@n * 2", "AS", "double"), [
     1,
@@ -96,7 +96,7 @@ Deno.test("FT.AGGREGATE groups, sorts and computes as RediSearch does", async ()
     "GROUPBY 1 @t LOAD 1 @n": /LOAD cannot be applied after GROUPBY/,
     "LIMIT 0": /LIMIT requires two arguments/,
     "LIMIT 0 x": /LIMIT: expected an integer/,
-    "LOAD 5 @n": /as many arguments as this count/,
+    "LOAD 5 @n": /LOAD: Expected an argument/,
     "FILTER @n>": /in the expression: Syntax error at offset 3/,
     "WITHCURSOR COUNT 0": /COUNT: expected an integer from 1/,
     "SUMMARIZE": /Unknown argument `SUMMARIZE`/,

@@ -280,9 +280,9 @@ Deno.test("FT.CREATE and FT.SEARCH report invalid and unsupported arguments", as
   const vector = (...attributes: string[]) =>
     `SCHEMA v VECTOR FLAT ${attributes.length} ${attributes.join(" ")}`;
   const errors: Readonly<Record<string, RegExp>> = {
-    "ON JSON SCHEMA $[ TEXT": /invalid JSONPath/,
+    "ON JSON SCHEMA $[ TEXT": /Invalid JSONPath/,
     "ON LIST SCHEMA a TEXT": /expected one of HASH, JSON, got 'LIST'/,
-    "FILTER @a>1 SCHEMA a TEXT": /does not support FILTER/,
+    "TEMPORARY 1 SCHEMA a TEXT": /does not support TEMPORARY/,
     "LANGUAGE klingon SCHEMA a TEXT": /No such language/,
     "PREFIX 3 a SCHEMA a": /No schema found/,
     "PREFIX x a SCHEMA a TEXT": /PREFIX: expected an integer/,
@@ -309,7 +309,7 @@ Deno.test("FT.CREATE and FT.SEARCH report invalid and unsupported arguments", as
     "LIMIT 0 -1": /LIMIT: expected an integer of at least 0/,
     "SORTBY x": /not loaded nor in schema/,
     "PARAMS 1 x": /PARAM VALUE pairs/,
-    "SUMMARIZE": /Unknown argument `SUMMARIZE`/,
+    "SUMMARIZE": /SUMMARIZE is not supported/,
     "SORTBY": /SORTBY: Expected an argument/,
   };
   for (const [text, error] of Object.entries(wrong)) {

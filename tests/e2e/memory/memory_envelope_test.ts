@@ -3,20 +3,22 @@
 import assert from "node:assert/strict";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { LOADS, withClients } from "../../support/servers/envelope_loads.ts";
+import { type Load, LOADS, withClients } from "../../support/servers/envelope_loads.ts";
 import { needsLinux } from "../../support/needs.ts";
 import { connect, encodeCommand, plain } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 import { untilInfo } from "../../support/servers/server_numbers.ts";
 
 const LINUX = needsLinux("/proc");
-const FORMULA = "128 MiB + 1.5 × maxmemory + workers × (64 MiB + 6 × B) + connections × 16 KiB + O";
-const MAXMEMORY_MIB = 64, CONNECTIONS_MAX = 400;
+const FORMULA =
+  "128 MiB + 1.5 × maxmemory + workers × (64 MiB + 6 × B) + connections × 16 KiB + Q + O";
+const MAXMEMORY_MIB = 64, CONNECTIONS_MAX = 400, QUERIES_MIB = 128;
 
 /** The formula for one worker. With this `maxmemory`, B and the overdraft have their least value of 64 MiB. */
-function boundMib(overdraws: boolean): number {
+function boundMib({ overdraws, searches }: Load): number {
   const overdraftMib = overdraws ? MAXMEMORY_MIB + 2 * 64 : 0;
-  return 128 + 1.5 * MAXMEMORY_MIB + 64 + 6 * 64 + CONNECTIONS_MAX / 64 + overdraftMib;
+  const queriesMib = searches ? QUERIES_MIB : 0;
+  return 128 + 1.5 * MAXMEMORY_MIB + 64 + 6 * 64 + CONNECTIONS_MAX / 64 + queriesMib + overdraftMib;
 }
 
 function statusMib({ pid }: RunningServer, field: "VmHWM" | "RssAnon"): number {
@@ -44,14 +46,14 @@ Deno.test("peak RSS stays within the manual's formula, and falls back", LINUX, a
   await client.pipeline([["JSON.SET", "key", "$", "1"], ["EVAL", "return 1", "0"], ["SAVE"]]);
   await (await fetch(`http://127.0.0.1:${server.httpPort}/v1/keys/none/ttl`)).bytes();
   const emptyMib = statusMib(server, "RssAnon");
-  for (const [name, { run, overdraws = false }] of Object.entries(LOADS)) {
+  for (const [name, load] of Object.entries(LOADS)) {
     await t.step(name, async () => {
       resetPeak(server);
-      await run(server);
+      await load.run(server);
       assert.equal(plain(await client.command("PING")), "+PONG");
       const peakMib = Math.ceil(statusMib(server, "VmHWM"));
-      console.log(`${name}: ${peakMib} of ${Math.floor(boundMib(overdraws))} MiB`);
-      assert.ok(peakMib <= boundMib(overdraws), `${peakMib} MiB`);
+      console.log(`${name}: ${peakMib} of ${Math.floor(boundMib(load))} MiB`);
+      assert.ok(peakMib <= boundMib(load), `${peakMib} MiB`);
     });
   }
   await client.command("FLUSHALL");

@@ -86,6 +86,7 @@ export class EnginePath {
   lastWait: Promise<void> = Promise.resolve();
   readonly engine: Engine;
   readonly memory: StoreMemory;
+  readonly searches: Searches;
   /** Null, and empty, unless the worker belongs to a cluster node. */
   readonly link: NodeLink | null;
   readonly nodeInboxes: readonly SharedArrayBuffer[] = [];
@@ -114,7 +115,7 @@ export class EnginePath {
       hashKey: [11, 7],
     });
     const store = new Store(memory), clock = new Clock(memory.clock);
-    const searches = new Searches({
+    const searches = this.searches = new Searches({
       store,
       memory: hasIndexMemory ? createIndexMemory(config.maxmemoryBytes) : null,
       nowMs: () => clock.nowMs(),

@@ -1,6 +1,6 @@
 // A store with one search index and no server. Hashes whose keys start with `k` are indexed.
 import { ArgumentReader } from "../../../src/commands/search/argument_reader.ts";
-import { collect, MergedHits } from "../../../src/commands/search/query_plan.ts";
+import { forEach } from "../../../src/commands/search/query_plan.ts";
 import { readDefinition } from "../../../src/commands/search/schema_arguments.ts";
 import { planSearch } from "../../../src/commands/search/search_plan.ts";
 import { WORD_PADDING_BYTES } from "../../../src/limits.ts";
@@ -10,6 +10,7 @@ import { createIndexMemory, SLOT } from "../../../src/search/memory/index_memory
 import { startStep, type Work } from "../../../src/runtime/pacing.ts";
 import type { Hit } from "../../../src/search/query/hit.ts";
 import { IndexSnapshot } from "../../../src/search/query/index_snapshot.ts";
+import { QueryBudget } from "../../../src/search/query/query_budget.ts";
 import { SearchRun } from "../../../src/search/query/search_run.ts";
 import type { SearchIndex } from "../../../src/search/search_index.ts";
 import { Searches } from "../../../src/search/searches.ts";
@@ -151,11 +152,11 @@ export class IndexedStore {
       vector ?? "",
     ];
     const [request] = planSearch(args.map(toBytes), this.index.definition).requests;
-    const found = new MergedHits(request, [
-      new SearchRun(new IndexSnapshot(this.searches, this.index), request),
-    ]);
-    const hits = finish(collect(found.flow), between).slice(request.offset);
-    return { total: found.total, hits };
+    const budget = new QueryBudget(this.index.memory.words, 2 ** 32), hits: Hit[] = [];
+    const found = new SearchRun(new IndexSnapshot(this.searches, this.index, budget), request);
+    finish(forEach(found.flow, (hit) => hits.push(hit)), between);
+    budget.free();
+    return { total: found.total, hits: hits.slice(request.offset) };
   }
 
   /** The keys of the hits. */

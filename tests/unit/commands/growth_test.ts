@@ -6,6 +6,7 @@ import { Interpreter } from "../../../src/scripts/interpreter.ts";
 import { Store } from "../../../src/store/store.ts";
 import { WaitTable } from "../../../src/store/tables/wait_table.ts";
 import { RowTree } from "../../../src/store/stream/row_tree.ts";
+import { countCalls } from "../../support/call_counts.ts";
 import { EngineClient, errorOf } from "../../support/engine/engine_client.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import { plain } from "../../support/clients/resp_client.ts";
@@ -14,26 +15,6 @@ async function run(client: EngineClient, ...commands: string[][]): Promise<unkno
   const replies = await client.pipeline(commands);
   assert.deepEqual(replies.map(errorOf).filter((error) => error !== null), []);
   return plain(replies.at(-1)!);
-}
-
-/** How often a method is called while `action` runs. */
-async function countCalls<Name extends string>(
-  prototype: Record<NoInfer<Name>, (...args: never[]) => unknown>,
-  name: Name,
-  action: () => Promise<unknown>,
-): Promise<number> {
-  const original = prototype[name];
-  let calls = 0;
-  prototype[name] = function (this: unknown, ...args) {
-    calls++;
-    return original.apply(this, args);
-  };
-  try {
-    await action();
-  } finally {
-    prototype[name] = original;
-  }
-  return calls;
 }
 
 function times<T>(count: number, create: (i: number) => T): T[] {

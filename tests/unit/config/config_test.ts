@@ -95,6 +95,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     requirepass: "",
     requirepassFile: null,
     searchGraphVectorsMin: 10000,
+    searchQueryBytes: 0,
     configPath: null,
     enablesDebug: "no",
     eventClasses: "",

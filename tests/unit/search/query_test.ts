@@ -203,7 +203,6 @@ Deno.test("long texts and numbers are indexed in full", () => {
 
 Deno.test("an invalid query is rejected with its cause", () => {
   const errors: Readonly<Record<string, RegExp>> = {
-    "": /Syntax error at offset 0$/,
     "@text:": /Syntax error at offset 6/,
     "@text|n:hello": /Expected a TEXT field, but 'n' is NUMERIC/,
     '"hello': /Syntax error at offset 0/,
@@ -219,10 +218,10 @@ Deno.test("an invalid query is rejected with its cause", () => {
     "(@t:{a}": /Syntax error at offset 7/,
     "@t:{a})": /Syntax error at offset 6 near \)/,
     "fox=>{$colour: red}": /Invalid attribute colour/,
-    "*=>[KNN -1 @v $v]": /K: expected an integer from 0 to/,
+    "*=>[KNN -1 @v $v]": /K value: expected an integer/,
     "*=>[KNN 1 @t $v]": /Expected a VECTOR field/,
     "*=>[KNN 1 @v $w]": /No such parameter `w`/,
-    "*=>[KNN 1 @v $v EF_RUNTIME x]": /EF_RUNTIME: expected a positive integer/,
+    "*=>[KNN 1 @v $v EF_RUNTIME x]": /EF_RUNTIME value: expected a positive integer/,
     "*=>[KNN 1 @v $short]": /blob size \(7\) does not match index's expected size \(8\)/,
     ["(".repeat(200)]: /nested more than 100 levels/,
     ["-".repeat(100_000)]: /nested more than 100 levels/,

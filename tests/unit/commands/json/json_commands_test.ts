@@ -10,12 +10,13 @@ import { ByteDisk } from "../../../support/faults/byte_disk.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { LoggedPath } from "../../../support/engine/logged_path.ts";
 import { SERVER_ID } from "../../../support/engine/log_maker.ts";
+import { EngineClient } from "../../../support/engine/engine_client.ts";
 import { linesOf } from "../../../support/clients/reply_lines.ts";
 import { openStore, type StoreAccess } from "../../../support/store/store_access.ts";
 import { checkInvariants } from "../../../support/store/store_invariants.ts";
 
 const WRONG_TYPE = "-WRONGTYPE Operation against a key holding the wrong kind of value";
-const BAD_PATH = "-ERR invalid JSONPath '$[': unclosed bracketed selection";
+const BAD_PATH = "-ERR Invalid JSONPath '$[': unclosed bracketed selection";
 
 const CASES: readonly (readonly [line: string, reply: string])[] = [
   ['JSON.SET a . {"n":[1,2]}', "OK"],
@@ -88,6 +89,24 @@ const PATH_CASES: readonly (readonly [lines: string, replies: string])[] = [
   ['JSON.GET k $.l[?(@>1&&@!=3)]; JSON.GET k $[?(@.n=~"(?i)^X")]', '[2] [{"n":"x"}]'],
   ["JSON.SET k $.a.z [1]; JSON.SET k $..n 7; JSON.GET k a", 'OK OK {"n":7,"f":1.0,"z":[1]}'],
   ["JSON.SET k $.t 1 NX; JSON.SET k $.u 1 XX; JSON.SET k $.u.v 1", "nil nil nil"],
+  [
+    'JSON.SET new $ {"a":1,"b":2}; JSON.DEL new $.a; EXISTS new; JSON.DEL new $.b; EXISTS new',
+    "OK 1 1 1 0",
+  ],
+  [
+    "JSON.SET new $ [[1],2]; JSON.DEL new $[0][0]; EXISTS new; JSON.DEL new $..*; EXISTS new",
+    "OK 1 1 2 0",
+  ],
+  ["JSON.SET new $ []; JSON.DEL new $[0]; EXISTS new", "OK 0 1"],
+  [
+    'JSON.SET new $ {"b":{"b":1}}; JSON.MERGE new $..b {"f":3}; JSON.GET new',
+    'OK OK {"b":{"b":{"f":3},"f":3}}',
+  ],
+  [
+    "JSON.NUMINCRBY k l[0] 9223372036854775807; JSON.NUMMULTBY k a.f 2e16",
+    "9223372036854775808 2e16",
+  ],
+  ["JSON.GET k FORMAT EXPAND $", "-ERR FORMAT argument is not supported on RESP2"],
   ["JSON.SET k $.l[3] 1", "-ERR array index out of range"],
   ["JSON.SET new $.a 1", "-ERR new objects must be created at the root"],
   ['JSON.SET k $ {"a":1,"b":"\\u00e9\\/","a":2}; JSON.GET k', 'OK {"a":2,"b":"é/"}'],
@@ -127,7 +146,7 @@ const PATH_CASES: readonly (readonly [lines: string, replies: string])[] = [
   ],
   [
     `JSON.SET k $.a.n ${"[".repeat(127)}${"]".repeat(127)}`,
-    "-ERR the document would be nested more than 128 levels deep",
+    "-ERR recursion limit exceeded: the document would be nested more than 128 levels deep",
   ],
   [
     `JSON.SET k $ ${"[0,".repeat(100)}0${"]".repeat(100)}; JSON.GET k $${"[?@..*".repeat(8)}${
@@ -149,6 +168,24 @@ Deno.test("JSON commands read and change the values at a path", () => {
     run("DEL new");
     run(`JSON.SET k $ ${STORE}`);
     assert.equal(lines.split("; ").flatMap(run).join(" "), replies, lines);
+  }
+});
+
+Deno.test("FORMAT returns JSON values as RESP3 types", async () => {
+  const client = new EngineClient(new EnginePath().engine);
+  await client.pipeline([["HELLO", "3"], ["JSON.SET", "k", "$", '[{"a":[true,null]},1.5,"s"]']]);
+  const replies = {
+    "JSON.GET k FORMAT EXPAND $[0] $.x": "*2 *1 %1 $1 a *2 #t _ *0",
+    "JSON.GET k FORMAT EXPAND1 $[0,1]": '*1 *2 $17 {"a":[true,null]} ,1.5',
+    "JSON.GET k FORMAT STRING $[1]": "$5 [1.5]",
+    "JSON.GET k FORMAT JSON $": "-ERR wrong reply format: expected STRING, EXPAND1 or EXPAND",
+    "JSON.ARRPOP k FORMAT STRINGS $": '*1 $3 "s"',
+    "JSON.ARRPOP k FORMAT EXPAND $ 0": "*1 %1 $1 a *2 #t _",
+    "JSON.ARRPOP k FORMAT EXPAND .": "-ERR Legacy paths are supported only with FORMAT STRINGS",
+  };
+  for (const [line, expected] of Object.entries(replies)) {
+    const reply = new TextDecoder().decode(await client.send(command(...line.split(" "))));
+    assert.equal(reply.trim().replaceAll("\r\n", " "), expected, line);
   }
 });
 

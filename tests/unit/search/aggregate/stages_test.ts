@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readReducer, REDUCERS } from "../../../../src/search/aggregate/reducers.ts";
 import { arrange, type Flow, group, type Stage } from "../../../../src/search/aggregate/stages.ts";
 import type { Row, Value } from "../../../../src/search/aggregate/value.ts";
+import { QueryBudget } from "../../../../src/search/query/query_budget.ts";
 
 function* flow(rows: readonly Row[]): Flow {
   for (const row of rows) {
@@ -14,8 +15,9 @@ function* flow(rows: readonly Row[]): Flow {
 /** The rows that come out, and the most of them between two pauses. */
 function run(rows: readonly Row[], ...stages: Stage[]): { rows: Row[]; longest: number } {
   const found: Row[] = [];
+  const state = { budget: new QueryBudget(new Int32Array(64), 2 ** 32), omittedCount: 0 };
   let count = 0, longest = 0;
-  for (const row of stages.reduce((each, stage) => stage(each), flow(rows))) {
+  for (const row of stages.reduce((each, stage) => stage(each, state), flow(rows))) {
     count = row === null ? 0 : count + 1;
     longest = Math.max(longest, count);
     if (row !== null) found.push(row);
@@ -79,10 +81,10 @@ Deno.test("group() yields a row per group, and each reducer matches Redis", () =
   }
   const [, sample] = reduce("RANDOM_SAMPLE", "2", "2")[0] as [string, string[]];
   assert.ok(sample.length === 2 && sample.every((each) => "xz".includes(each)));
-  assert.deepEqual(reduce("AVG", "2")[0], ["a", null], "no number is among them");
+  assert.deepEqual(reduce("AVG", "2")[0], ["a", NaN], "no number is among them");
   const lists: Row[] = [[["a", "b"]], [["b"]], [[]]];
   const counted = run(lists, group([0], [readReducer("COUNT", [], lookup)]));
-  assert.deepEqual(counted.rows, [["a", 1], ["b", 2], [[], 1]]);
+  assert.deepEqual(counted.rows, [["a", 1], ["b", 2], [null, 1]]);
   const many = Array.from({ length: 1000 }, (_, i): Row => [i, i]);
   assert.ok(run(many, group([0], [])).longest <= 65);
   for (

@@ -1,0 +1,100 @@
+// The memory that queries may hold outside `maxmemory`. All workers share one budget:
+//
+//   1/4   a pool for running queries
+//   1/2   one large query at a time
+//   1/4   cursors (`cursor_store.ts`)
+//
+// A query that outgrows the pool becomes the large one. If there is one already, it frees all that
+// it holds, waits in line and starts again. The large query never waits, so there is no deadlock.
+import { SearchError } from "../definition.ts";
+import { BUDGET } from "../memory/index_memory.ts";
+
+/** The pool is granted in these units, so that few charges touch shared memory. */
+const UNIT_BYTES = 16_384;
+/** Only queries up to this size may use the second half of the pool, so that they rarely wait. */
+const SMALL_BYTES_MAX = 2 ** 20;
+const POLL_MS = 2;
+
+/** Thrown by `charge()` if the query can only continue as the large one, and that turn is taken. */
+export class BudgetBusy extends SearchError {
+  constructor() {
+    super("TRYAGAIN other queries are using the memory for queries (search-query-memory)");
+  }
+}
+
+/** Resolves when this worker's earlier queries have had their turn, so that only one polls. */
+let line: Promise<void> = Promise.resolve();
+
+/** One query's share of the budget. Sizes are estimates that include the objects' overhead. */
+export class QueryBudget {
+  /** Whether it is the large query. */
+  isLarge = false;
+  #usedBytes = 0;
+  #grantedBytes = 0;
+  #poolUnits = 0;
+  #isInLine = false;
+
+  /** `words` is the memory of the indexes, and `totalBytes` the budget of the whole server. */
+  constructor(readonly words: Int32Array, readonly totalBytes: number) {}
+
+  /** Throws a SearchError if the memory is not available. */
+  charge(bytes: number): void {
+    if ((this.#usedBytes += bytes) > this.#grantedBytes) this.#grow();
+  }
+
+  release(bytes: number): void {
+    this.#usedBytes -= bytes;
+  }
+
+  /** Returns everything to the budget. The query may then start again. */
+  free(): void {
+    this.#leavePool();
+    if (this.isLarge) Atomics.add(this.words, BUDGET.servedTicket, 1);
+    this.isLarge = this.#isInLine = false;
+    this.#usedBytes = this.#grantedBytes = 0;
+  }
+
+  /** Resolves when this is the large query. After `free()` it passes its turn on. */
+  waitForTurn(): Promise<void> {
+    const { words } = this, ticket = Atomics.add(words, BUDGET.nextTicket, 1);
+    this.#isInLine = true;
+    return line = line.then(async () => {
+      while (Atomics.load(words, BUDGET.servedTicket) !== ticket) {
+        await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+      }
+      if (this.#isInLine) this.#becomeLarge();
+      else Atomics.add(words, BUDGET.servedTicket, 1);
+    });
+  }
+
+  #grow(): void {
+    const { words, totalBytes } = this, usedBytes = this.#usedBytes;
+    if (usedBytes > totalBytes / 2) {
+      throw new SearchError(
+        `TOOLARGE the query needs more than ${Math.floor(totalBytes / 2)} bytes, half of ` +
+          "search-query-memory: ask for fewer rows or fields, or use a cursor",
+      );
+    }
+    const units = Math.ceil((usedBytes - this.#grantedBytes) / UNIT_BYTES);
+    const poolBytes = (Atomics.add(words, BUDGET.poolUnits, units) + units) * UNIT_BYTES;
+    this.#poolUnits += units;
+    this.#grantedBytes += units * UNIT_BYTES;
+    if (poolBytes <= totalBytes / (usedBytes > SMALL_BYTES_MAX ? 8 : 4)) return;
+    const served = Atomics.load(words, BUDGET.servedTicket);
+    if (Atomics.compareExchange(words, BUDGET.nextTicket, served, served + 1) !== served) {
+      throw new BudgetBusy();
+    }
+    this.#becomeLarge();
+  }
+
+  #becomeLarge(): void {
+    this.#leavePool();
+    this.isLarge = true;
+    this.#grantedBytes = this.totalBytes / 2;
+  }
+
+  #leavePool(): void {
+    Atomics.sub(this.words, BUDGET.poolUnits, this.#poolUnits);
+    this.#poolUnits = 0;
+  }
+}
