@@ -790,3 +790,6 @@ export const SEARCH_INDEXES_MAX = 128;
 export const SEARCH_TEXT_LENGTH_MAX = 16_000_000;
 /** For each index, as in RediSearch. */
 export const SEARCH_CURSORS_MAX = 128;
+
+/** Concurrent reads of the disk cache per worker. Each takes a descriptor and a buffer. */
+export const DISK_READS_MAX = 16;

@@ -7,6 +7,7 @@
 import { resolve } from "node:path";
 import { readPasswordFile } from "./cli/password_file.ts";
 import { readConfigText, writeConfigText } from "./cli/config_store.ts";
+import { openDiskCache, superviseDiskThread } from "./cli/disk_cache_startup.ts";
 import { PortClaims } from "./cli/port_claims.ts";
 import { readyLine } from "./cli/ready_line.ts";
 import { fitReservation, reservationBytes, storeOptions } from "./cli/startup_reservation.ts";
@@ -59,7 +60,7 @@ import { ClientFiles, findClientCapacity, hasFilesForThread } from "./process/op
 import type { ClientPlaces, StartMessage } from "./process/worker_messages.ts";
 import { createSettingsMemory, Settings } from "./config/settings.ts";
 import { createIndexMemory } from "./search/memory/index_memory.ts";
-import { createStoreMemory } from "./store/store_memory.ts";
+import { createStoreMemory, type StoreMemory, type StoreOptions } from "./store/store_memory.ts";
 import { EVICTION_POLICIES } from "./config/eviction_policies.ts";
 import { startupLines } from "./process/startup_log.ts";
 import { isTracingIgnored } from "./runtime/active_span.ts";
@@ -165,8 +166,10 @@ async function serve(): Promise<void> {
   const dump = ring !== null && config.cluster === null ? planImport(config, logger) : null;
   const clusterMemory = config.cluster === null ? null : createClusterMemory();
   const nodeInboxes = clusterMemory === null ? [] : createNodeInboxes(config.workerCount);
-  const memory = reserveMemory(config, reservation, ring?.capacityBytes ?? 0);
   logStartup(config, settings, ring, logger);
+  const diskCache = openDiskCache(config, logger);
+  if ("error" in diskCache) refuse(diskCache.error, EXIT_ENVIRONMENT);
+  const memory = reserveMemory(config, reservation, ring?.capacityBytes ?? 0, diskCache.options);
   for (const notice of config.notices) logger.info(notice);
   for (const warning of config.warnings) logger.warning(warning);
   for (const host of skipped) {
@@ -182,6 +185,7 @@ async function serve(): Promise<void> {
       ...memory,
       usersMemory,
       ringMemory: ring?.memory ?? null,
+      cacheFile: diskCache.file,
       clusterMemory,
       nodeInboxes,
       clientPlaces: clients.places,
@@ -218,8 +222,22 @@ async function serve(): Promise<void> {
       ),
   });
   stopOnSignals({ stop: (signal) => supervisor.stop(signal), end: Deno.exit, logger });
-  if (ring !== null) {
+  const startDiskThread = diskCache.file === undefined ? () => {} : superviseDiskThread(
+    spawnThread("disk_thread", "disk"),
+    {
+      config,
+      file: diskCache.file,
+      storeMemory: memory.storeMemory as StoreMemory,
+      settingsMemory,
+      ringMemory: ring?.memory ?? null,
+    },
+    logger,
+    (text) => supervisor.fail(text, EXIT_BROKEN_INVARIANT),
+  );
+  if (ring === null) startDiskThread();
+  else {
     log = new LogThreads({
+      hasDiskValues: diskCache.file?.isNew === false,
       config,
       ringMemory: ring.memory,
       clusterMemory,
@@ -237,10 +255,11 @@ async function serve(): Promise<void> {
           : spawnThread(name === "log" ? "wal_thread" : "snapshot_thread", name),
       canSpawn: hasFilesForThread,
       logger,
-      onLoaded: () =>
-        dump === null
-          ? supervisor.loaded()
-          : void runImport(dump, config, supervisor, log!, logger),
+      onLoaded: () => {
+        startDiskThread();
+        if (dump === null) supervisor.loaded();
+        else void runImport(dump, config, supervisor, log!, logger);
+      },
       onFailed: (text, environment) =>
         supervisor.fail(text, environment ? EXIT_ENVIRONMENT : EXIT_BROKEN_INVARIANT),
       showProgress: isTerminal() && !isLogJson
@@ -400,7 +419,7 @@ function openRing(
 }
 
 function spawnThread(
-  entry: "worker_thread" | "wal_thread" | "snapshot_thread" | "cluster_thread",
+  entry: "worker_thread" | "wal_thread" | "snapshot_thread" | "cluster_thread" | "disk_thread",
   name: string,
 ): Worker {
   return new Worker(new URL(`./${entry}${ENDING}`, import.meta.url), { type: "module", name });
@@ -479,10 +498,11 @@ function reserveMemory(
   config: Config,
   reservation: Reservation,
   ringBytes: number,
+  disk: StoreOptions["disk"],
 ): Pick<StartMessage, "storeMemory" | "metricsMemory" | "messagesMemory" | "searchMemory"> {
   try {
     return {
-      storeMemory: createStoreMemory({ ...storeOptions(config, reservation), ringBytes }),
+      storeMemory: createStoreMemory({ ...storeOptions(config, reservation), ringBytes, disk }),
       metricsMemory: createMetricsMemory(config.workerCount),
       messagesMemory: createMessagesMemory(config.maxmemoryBytes),
       searchMemory: createIndexMemory(config.maxmemoryBytes),

@@ -6,6 +6,7 @@
 // other than a disk error ends the process.
 import { Clock } from "./clock.ts";
 import { Settings } from "./config/settings.ts";
+import { sweepShard } from "./disk_cache/reference_eviction.ts";
 import { EvictionLog } from "./engine/eviction_log.ts";
 import { SPARE_FILES } from "./limits.ts";
 import { EffectRecorder } from "./persistence/effect_recorder.ts";
@@ -42,7 +43,9 @@ scope.onmessage = ({ data }) => {
   }
 };
 
-function run({ config, ringMemory, storeMemory, settingsMemory }: LogThreadStart): void {
+function run(
+  { config, ringMemory, storeMemory, settingsMemory, hasDiskValues }: LogThreadStart,
+): void {
   const ring = new Ring(ringMemory), memory = storeMemory as StoreMemory, store = new Store(memory);
   const settings = new Settings(settingsMemory), clock = new Clock(memory.clock);
   const disk = new ReservingDisk(new DirectoryDisk(config.dataDir, SPARE_FILES));
@@ -69,7 +72,9 @@ function run({ config, ringMemory, storeMemory, settingsMemory }: LogThreadStart
     writer.open();
     ring.setNumber("sequence", firstSequence - 1);
     ring.setNumber("syncedSequence", firstSequence - 1);
-    evictLoaded(settings, clock.nowMs(), ring, store, writer);
+    if (hasDiskValues !== true) evictValuesOnDisk(ring, store, writer);
+    // With a disk cache, values that do not fit move there once the server runs.
+    if (!store.disk.isOn) evictLoaded(settings, clock.nowMs(), ring, store, writer);
   } catch (error) {
     // The main thread exits, and the data remains in the WAL.
     return refuse(`--data-dir ${config.dataDir} cannot be written`, error);
@@ -105,6 +110,23 @@ function fail(error: string): void {
 
 function log(level: "info" | "warning" | "error", text: string): void {
   scope.postMessage({ type: "log", level, text });
+}
+
+/** Evicts the keys whose values were in a disk cache that is gone, and logs their removal. */
+function evictValuesOnDisk(ring: Ring, store: Store, writer: LogWriter): void {
+  const { values } = store.diskTotals();
+  if (values === 0) return;
+  const recorder = new EffectRecorder(store, ring);
+  const evictor = new Evictor(store, new EvictionLog(recorder));
+  for (const shard of store.shards) {
+    for (const isStarved of sweepShard(store, evictor, shard, Infinity, "startup")) {
+      if (isStarved) writer.drain();
+    }
+  }
+  writer.drain();
+  recorder.close();
+  const cause = store.disk.isOn ? "its file was missing, or had another size" : "it is off";
+  log("warning", `evicted: ${values} keys whose values were in the disk cache, because ${cause}`);
 }
 
 /** Evicts keys until the loaded data fits in maxmemory, and logs their removal. */

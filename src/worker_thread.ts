@@ -18,6 +18,9 @@ import { ExpirySweeper } from "./engine/expiry_sweeper.ts";
 import type { Services } from "./commands/services.ts";
 import { startSampling } from "./telemetry/sampler.ts";
 import { listParameters } from "./config/parameters.ts";
+import { type CacheFile, OpenCacheFile } from "./disk_cache/cache_file.ts";
+import { ValueReader } from "./disk_cache/value_reader.ts";
+import { DISK_READS_MAX } from "./limits.ts";
 import { Engine } from "./engine/engine.ts";
 import {
   cpuSeconds,
@@ -168,6 +171,7 @@ async function start(message: StartMessage): Promise<void> {
     endChores();
   };
   void parts.bus.reader.run();
+  void engine.disk?.followTail();
   nodes?.serve(engine, log.createGate(), reportError);
   opened.then(
     () => scope.postMessage({ type: "listening" }),
@@ -319,6 +323,10 @@ function createServices(
   const throttle = new AuthThrottle(metrics.counters);
   const services: Services = {
     config,
+    diskReader: message.cacheFile === undefined ? undefined : new ValueReader(
+      new OpenCacheFile(message.cacheFile as CacheFile, DISK_READS_MAX),
+      store.disk,
+    ),
     relay: nodes?.relay ?? null,
     shardGroups: nodes?.forwarder ?? null,
     abort,

@@ -19,6 +19,19 @@ export interface PieceLocator {
   seek(offset: number, bytesMax: number): number;
 }
 
+/** A value in one contiguous array. */
+export class FlatBytes implements PiecewiseBytes {
+  constructor(readonly bytes: Uint8Array) {}
+
+  get lengthBytes(): number {
+    return this.bytes.length;
+  }
+
+  piece(offset: number, bytesMax: number): Uint8Array {
+    return this.bytes.subarray(offset, offset + bytesMax);
+  }
+}
+
 /** Copies up to `bytesMax` bytes of the piece at `offset` into `to` at `at`. Returns the count. */
 export function copyPiece(
   from: PiecewiseBytes,

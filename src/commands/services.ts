@@ -2,6 +2,7 @@
 import type { Bus } from "../process/bus.ts";
 import type { Config } from "../config/config.ts";
 import type { Parameter } from "../config/parameter_kinds.ts";
+import type { ValueReader } from "../disk_cache/value_reader.ts";
 import type { Messages } from "../messages/messages.ts";
 import type { Searches } from "../search/searches.ts";
 import type { Session, Sessions } from "../session.ts";
@@ -44,6 +45,8 @@ export interface Services extends ServerFacts {
   readonly monitor: MonitorFeed;
   /** Pub/Sub channels and their subscribers. */
   readonly messages: Messages;
+  /** Absent if the disk cache is off. */
+  readonly diskReader?: ValueReader | undefined;
   /** Search indexes. */
   readonly searches: Searches;
   /** Null on a standalone server. */

@@ -2,6 +2,7 @@
 // no I/O, and reports any error as one line.
 
 import { type Platform, platform } from "../runtime/platform.ts";
+import { diskCacheConflict } from "./eviction_policies.ts";
 import { counted } from "./counted.ts";
 import {
   environmentName,
@@ -183,7 +184,8 @@ export function parseConfig(
     if (portTrouble(settings) === ALL_PORTS_OFF) return { error: unsupported, isHostError: true };
     notices.push(`${unsupported} and is ignored`);
   }
-  const trouble = portTrouble(settings) ?? tlsTrouble(settings) ?? clusterTrouble(settings);
+  const trouble = portTrouble(settings) ?? tlsTrouble(settings) ?? clusterTrouble(settings) ??
+    diskCacheTrouble(settings);
   if (trouble !== null) return { error: trouble };
   const sizes = sizesFor(settings, memoryLimitBytes, facts, notices);
   // A cluster node persists to the replication log instead of a local WAL.
@@ -227,6 +229,20 @@ function clusterTrouble({ clusterTlsCertFile, clusterTlsKeyFile }: Settled): str
   return (clusterTlsCertFile === null) === (clusterTlsKeyFile === null)
     ? null
     : "--cluster-tls-cert-file and --cluster-tls-key-file must be given together";
+}
+
+function diskCacheTrouble(
+  { diskCacheBytes, cluster, evictionPolicy, admission }: Settled,
+): string | null {
+  if (diskCacheBytes === 0) return null;
+  if (cluster !== null) {
+    return "--disk-cache cannot be combined with --cluster: replicas could not read this node's file";
+  }
+  const conflict = diskCacheConflict(evictionPolicy, admission);
+  const flag = admission === "none"
+    ? `--maxmemory-policy ${evictionPolicy}`
+    : `--admission ${admission}`;
+  return conflict === null ? null : `--disk-cache cannot be combined with ${flag}: ${conflict}`;
 }
 
 function tlsTrouble(

@@ -65,3 +65,13 @@ export function isVolatile(policy: number): boolean {
   return policy === VOLATILE_LRU || policy === VOLATILE_LFU || policy === VOLATILE_RANDOM ||
     policy === VOLATILE_TTL;
 }
+
+/** Returns why the disk cache cannot work with this policy and admission filter, or null. */
+export function diskCacheConflict(policy: string, admission: string): string | null {
+  if (admission !== "none") {
+    return "a filter that rejects new keys would keep them from the disk too";
+  }
+  return policy === "allkeys-lru" || policy === "allkeys-lfu"
+    ? null
+    : "it needs allkeys-lru or allkeys-lfu, because any value on disk is evicted in time";
+}

@@ -32,6 +32,7 @@ import { REDIS_VERSION } from "../version.ts";
 
 const MIB = 1024 ** 2;
 export const MAXMEMORY_BYTES_MAX = 1024 ** 4;
+const DISK_CACHE_BYTES_MAX = 64 * 1024 ** 4;
 const CLIENTS_MAX_BOUND = 1_000_000;
 const SECONDS_MAX = 2 ** 31 - 1;
 export const KEY_BYTES_BOUND = 32_768; // A record with this key and the longest inline value fits a page.
@@ -300,6 +301,44 @@ export const FLAGS = {
     group: "Memory",
     fallback: "0",
     help: "compress strings from this size up to 64kb if that saves an eighth; 0 disables",
+  },
+  "disk-cache": {
+    ...memorySize(MIB, DISK_CACHE_BYTES_MAX, "from 1mb to 64tb", true),
+    field: "diskCacheBytes",
+    group: "Memory",
+    fallback: "0",
+    help: "move strings that would be evicted to a file of this size; 0 disables",
+  },
+  "disk-cache-dir": {
+    ...path("the path of a directory"),
+    field: "diskCacheDir",
+    group: "Memory",
+    fallback: null,
+    absent: null,
+    byDefault: "the data directory",
+    help: "directory for the disk cache's file",
+  },
+  "disk-cache-min-bytes": {
+    ...memorySize(256, VALUE_BYTES_BOUND, "from 256 to 512mb"),
+    field: "diskCacheValueBytesMin",
+    group: "Memory",
+    fallback: "4kb",
+    help: "smaller strings are evicted instead of moved to the disk cache",
+  },
+  "disk-cache-write-limit": {
+    ...memorySize(MIB, 1024 ** 5, "of at least 1mb", true),
+    field: "diskCacheBytesPerDayMax",
+    group: "Memory",
+    fallback: "0",
+    help: "bytes per day that the disk cache may write, to limit the drive's wear; 0 is no limit",
+  },
+  "disk-cache-wait-ms": {
+    ...wholeNumber("<ms>", 0, 60_000),
+    field: "diskCacheWaitMs",
+    group: "Memory",
+    fallback: "500",
+    help:
+      "at full memory, writes wait for the disk cache while it writes each batch within this time; 0 evicts at once",
   },
   "search-graph-min-vectors": {
     ...wholeNumber("<count>", 0, 1_000_000_000),

@@ -3,6 +3,7 @@
 import { COMPACT_BYTES_MIN, COMPACT_PERCENT, DATABASE_COUNT } from "../limits.ts";
 import { clientBufferLimits } from "./client_buffer_limits.ts";
 import type { Config } from "./config.ts";
+import { diskCacheConflict } from "./eviction_policies.ts";
 import { EVENT_CLASSES } from "./event_classes.ts";
 import { FLAGS, MAXMEMORY_BYTES_MAX } from "./flags.ts";
 import { LIVE_SETTINGS } from "./live_settings.ts";
@@ -69,7 +70,16 @@ export function listParameters(
     ),
   };
   return [
-    ...live.map((parameter) => ({ ...parameter, ...own[parameter.name] })),
+    ...live.map((parameter) => ({ ...parameter, ...own[parameter.name] })).map((parameter) =>
+      config.diskCacheBytes === 0 ? parameter : fitDiskCache(parameter)
+    ),
+    ...config.diskCacheBytes === 0 ? [] : [
+      fixed("disk-cache", config.diskCacheBytes),
+      fixed("disk-cache-dir", config.diskCacheDir ?? config.absoluteDataDir ?? config.dataDir),
+      fixed("disk-cache-min-bytes", config.diskCacheValueBytesMin),
+      fixed("disk-cache-write-limit", config.diskCacheBytesPerDayMax),
+      fixed("disk-cache-wait-ms", config.diskCacheWaitMs),
+    ],
     {
       name: "cache-rule",
       flag: "cache-rule",
@@ -116,6 +126,22 @@ export function listParameters(
     fixed("unixsocket", config.unixSocket ?? ""),
     fixed("unixsocketperm", config.unixSocketMode?.toString(8) ?? "0"),
   ];
+}
+
+/** Makes the parameter reject the policies and admission filters that the disk cache cannot work with. */
+function fitDiskCache(parameter: Parameter): Parameter {
+  const { flag, set } = parameter;
+  if (flag !== "maxmemory-policy" && flag !== "admission") return parameter;
+  return {
+    ...parameter,
+    set: (text) => {
+      const word = text.toLowerCase();
+      const conflict = flag === "admission"
+        ? diskCacheConflict("allkeys-lru", word)
+        : diskCacheConflict(word, "none");
+      return conflict === null ? set!(text) : `the disk cache is on: ${conflict}`;
+    },
+  };
 }
 
 function maxmemory(settings: Settings, config: Config, ceilingBytes: number): Parameter {

@@ -65,6 +65,7 @@ export class Admission {
   readonly #room: MemoryReservation;
   readonly #router: Router | null;
   readonly #keyBytesMax: number;
+  readonly #hasDiskCache: boolean;
   /** The longest argument in the text protocol, or 0 if only the usual limits apply. */
   readonly #textBytesMax: number;
   readonly #defaultLevel: number;
@@ -87,6 +88,7 @@ export class Admission {
     this.memory = new MemoryAdmission(context, room, metrics);
     this.pause = new ClientPause(context);
     this.#router = router;
+    this.#hasDiskCache = context.store.disk.isOn;
     this.#keyBytesMax = config.keyBytesMax;
     this.#defaultLevel = defaultLevel(config);
     this.#textBytesMax = config.textDialect === "hld" ? HLD_TEXT_BYTES_MAX : 0;
@@ -321,15 +323,31 @@ export class Admission {
 
   #checkMemory(command: Command, path: EntryPath): Decision {
     if (path === IN_SCRIPT) return null;
+    if (this.#hasDiskCache && path === FROM_CLIENT && (command.deniesOom || command.needsLua)) {
+      const freed = this.memory.waitForDisk(this.#storedBytes());
+      if (freed !== null) return Wait.toRetry(RESOURCE, freed);
+    }
     if (command.deniesOom) return this.memory.checkCommand();
     return !command.needsLua || path === QUEUEING || this.memory.beginAtomic(this.#storageError())
       ? null
       : this.#waitForEviction();
   }
 
+  /** The memory that the command's arguments need. Most of a received block is counted already. */
+  #storedBytes(): number {
+    const { batch, first, argCount, store } = this.#context, last = first + argCount - 1;
+    const isReceived = batch.stagedArg >= first && batch.stagedArg <= last;
+    const receivedBytes = isReceived
+      ? Math.min(batch.stagedValue!.lengthBytes, store.account.limitBytes / 16)
+      : 0;
+    return batch.argEnd[last] - batch.argStart[first] + receivedBytes;
+  }
+
   #beginExec(): Decision {
-    const hasWrites = this.#context.session.transaction?.hasWrites;
-    if (!hasWrites || this.#effects?.rejectionReason() != null) return null;
+    const { transaction } = this.#context.session;
+    if (!transaction?.hasWrites || this.#effects?.rejectionReason() != null) return null;
+    const freed = this.#hasDiskCache ? this.memory.waitForDisk(transaction.storedBytes) : null;
+    if (freed !== null) return Wait.toRetry(RESOURCE, freed);
     return this.memory.beginAtomic(this.#storageError()) ? null : this.#waitForEviction();
   }
 

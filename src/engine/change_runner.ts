@@ -18,6 +18,7 @@ import {
   DRAINING_OVERDRAFT,
   INLINE_VALUE_BYTES_MAX,
   NO_OVERDRAFT,
+  type StagedBlock,
   type Store,
 } from "../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
@@ -25,6 +26,7 @@ import type { EffectLog } from "../wal/effects.ts";
 import type { Admission } from "./admission.ts";
 import { keyHashesOf, keysOf } from "./command_keys.ts";
 import { type MemoryReservation, waitForLogSpace } from "./memory_reservation.ts";
+import type { DiskTier } from "./disk/disk_tier.ts";
 import { effectBytes } from "./effect_bytes.ts";
 import type { HeldShards } from "./held_shards.ts";
 import { WriteRules } from "./rules/write_rules.ts";
@@ -48,6 +50,8 @@ export class ChangeRunner {
   /** Set by the engine, because it runs commands through this runner. */
   keys!: KeyService;
 
+  /** Set by the engine if the disk cache is on. */
+  disk: DiskTier | null = null;
   readonly rules: WriteRules;
 
   readonly #context: CommandContext;
@@ -144,6 +148,10 @@ export class ChangeRunner {
       }
       this.#shards.setKeys(c, command);
       this.#runAgain(command);
+      if (c.retry.needsDisk) {
+        this.#waitForDisk(command);
+        next--;
+      }
       this.#endTries();
     }
     this.#end();
@@ -176,7 +184,8 @@ export class ChangeRunner {
     this.#runLocked(command);
     this.#runAgain(command);
     this.#releaseMemory(command);
-    this.#countGroup(keysOf(c, command).count);
+    if (c.retry.needsDisk) this.#waitForDisk(command);
+    else this.#countGroup(keysOf(c, command).count);
     this.#endTries();
     this.#end();
     c.targetIndex = 0;
@@ -233,6 +242,7 @@ export class ChangeRunner {
       } else {
         // WAL space is never awaited under a lock.
         if (c.isLocked && (!c.isInTransaction || c.retry.needsLogSpace)) return;
+        if (c.retry.needsDisk && this.#canRestart()) return;
         if (helps++ === CHANGE_TRIES_MAX) return;
         if (!this.#provide(command)) return;
       }
@@ -271,10 +281,29 @@ export class ChangeRunner {
   #make(command: Command): boolean {
     const { retry, staging } = this.#context;
     if (retry.needsLogSpace) return this.#room.admitMore();
+    if (retry.needsDisk) return this.disk!.evictRequested();
     // With one key the staged block may be an argument. With several it is a result, which is
     // computed again.
     if (command.kind !== CHANGE) staging.discard();
     return retry.prepare();
+  }
+
+  /** False if the command's value was received into a block that has been freed since. */
+  #canRestart(): boolean {
+    const { batch: { stagedArg, stagedValue }, first, argCount } = this.#context;
+    return stagedArg < first || stagedArg >= first + argCount ||
+      !(stagedValue as StagedBlock).isLinked;
+  }
+
+  /** The command has changed nothing, and starts again when its values have been read. */
+  #waitForDisk(command: Command): void {
+    const c = this.#context;
+    // A block that a value was received into stays with its connection.
+    c.staging.restore(c.staging.take().filter(({ block }) => block !== c.batch.stagedValue));
+    c.reply.rewind();
+    c.retry.clear();
+    c.targetIndex = 0;
+    c.wait = this.disk!.waitForAll(command);
   }
 
   /** Replies with an error if the last attempt has failed too. */

@@ -45,6 +45,7 @@ export class CommandFailures {
     c.releasePins();
     c.staging.discard();
     c.decompressedValues.clear();
+    c.diskValues.takeRequests();
     c.retry.clear();
     c.store.account.endReserve();
     c.store.account.endLoan();

@@ -23,6 +23,7 @@ import type { UnblockRequest } from "../commands/connection/client_modes.ts";
 import { selectDatabase } from "../commands/databases.ts";
 import { INTERNAL_ERROR, isRoutingError } from "../protocol/error_replies.ts";
 import type { Services } from "../commands/services.ts";
+import { DiskTier } from "./disk/disk_tier.ts";
 import { HeldCommands } from "./held_commands.ts";
 import { HeldShards } from "./held_shards.ts";
 import { RemainingKeys } from "./remaining_keys.ts";
@@ -81,6 +82,8 @@ export class Engine implements Runners {
   readonly #reads: ReadRunner;
   readonly #changes: ChangeRunner;
   readonly #readRules: ReadRules;
+  /** Null if the disk cache is off. */
+  readonly disk: DiskTier | null;
   /** Blocked clients. */
   readonly waits: Unblocker;
   /** Holds one group of the remaining keys of an MGET. Allocated lazily. */
@@ -164,6 +167,17 @@ export class Engine implements Runners {
       silent,
       () => this.#prepareAlone(),
     );
+    this.disk =
+      this.#reads.disk =
+      this.#changes.disk =
+      this.longReads.disk =
+        services.diskReader === undefined
+          ? null
+          : new DiskTier(this.#context, effects, this.#room, services.diskReader, (run) => {
+            this.#prepareAlone();
+            run();
+            this.#settle();
+          });
     services.messages.listenTo(store, () => this.#context.session);
     services.bus.answer("client-unblock", (asked) => {
       const { id, isError } = asked as UnblockRequest;
@@ -261,8 +275,10 @@ export class Engine implements Runners {
     return result;
   }
 
-  /** Continues a paused MGET until it is done or the output buffer is full again. */
-  resume(session: Session, left: RemainingKeys, reply: ReplyWriter): void {
+  /** Continues a paused MGET until it is done or the output buffer is full again, or returns its wait for the disk. */
+  resume(session: Session, left: RemainingKeys, reply: ReplyWriter): Wait | null {
+    let wait: Wait | null = null;
+    this.disk?.begin(0);
     const c = this.#context, batch = this.#batchLeft ??= new RequestBatch(), { out } = reply;
     this.#enter(session, batch, reply, this.clock.nowMs());
     c.reply = reply;
@@ -271,10 +287,15 @@ export class Engine implements Runners {
     this.#accounts.notesLookups = false;
     reply.continueArray?.(left.count * (left.command.definition.repliesPerKey ?? 1));
     try {
-      while (left.count > 0 && !out.isFull) {
+      while (left.count > 0 && !out.isFull && wait === null) {
         const count = left.load(batch, this.store, session.database);
         this.#ahead.loadedTo = 0;
-        this.#reads.runGroup(left.command, 1, count);
+        if (this.#reads.runGroup(left.command, 1, count)) this.disk?.release(session);
+        else {
+          left.unload(count);
+          wait = this.disk!.wait();
+          this.#settle();
+        }
       }
     } catch (error) {
       this.#failures.report(error, left.command.name);
@@ -286,6 +307,7 @@ export class Engine implements Runners {
     reply.continueArray?.(0);
     this.countLookups(c.hits, c.misses);
     if (out.errors.length > 0) this.countErrors(reply);
+    return wait;
   }
 
   #begin(session: Session, batch: RequestBatch, from: number, resp: ReplyWriter): void {
@@ -307,6 +329,7 @@ export class Engine implements Runners {
     this.#ahead.pass(batch, from, session.database);
     settings.setRunning(this.services.workerIndex, true);
     this.#admission.begin();
+    if (this.disk !== null) this.disk.begin(batch.commandArg[from]);
     this.#readRules.begin(this.#changes.rules.rules = settings.cacheRules);
   }
 
@@ -343,6 +366,9 @@ export class Engine implements Runners {
     this.#admission.end();
     this.services.settings.setRunning(this.services.workerIndex, false);
     c.forgetPins();
+    if (this.disk !== null) {
+      this.disk.end(session, this.#result.outcome === WAIT ? this.#result.wait : null, next > from);
+    }
     if (this.#effects !== null) this.#effects.settle();
     if (c.compressor.count !== 0) c.compressor.run();
     if (this.store.listeners.hasPendingEvents) this.store.listeners.unlocked();
@@ -439,8 +465,8 @@ export class Engine implements Runners {
     if (wait !== null) {
       if (!wait.isRetry) this.#startWait(wait, TABLE[this.#numberOf[next - 1]]);
       else {
-        // A group of writes has stopped at the one that waits.
-        if (kind !== CHANGE) next = index;
+        // A group has stopped at the command that waits.
+        if (kind !== CHANGE && kind !== READ) next = index;
         session.replyMode = replyMode;
         this.#startWait(wait, TABLE[this.#numberOf[next]]);
         return next;
@@ -585,7 +611,10 @@ export class Engine implements Runners {
     const shard = this.store.shardOf(
       this.store.hash(batch.view, keyStart, keyEnd, session.database),
     );
-    const canEvict = () => !this.#isPaused && this.#room.admitsRemovals(0);
+    // While the disk thread keeps up, it frees the memory.
+    const canEvict = () =>
+      !this.#isPaused && this.store.disk.readyUntilMs <= this.clock.nowMs() &&
+      this.#room.admitsRemovals(0);
     return this.#context.staging.receive(shard, batch.openBulkBytes, canEvict);
   }
 
@@ -614,6 +643,7 @@ export class Engine implements Runners {
    */
   forget(session: Session): void {
     this.#waiting.cancel(session);
+    this.disk?.release(session);
     this.#context.leases.forget(session);
     this.services.messages.forget(session);
     this.transactions.queue.end(session);
@@ -630,9 +660,14 @@ export class Engine implements Runners {
     this.#room.begin(this.clock.nowMs());
     if (this.#effects?.rejectionReason() != null || this.#isPaused) return false;
     const isMore = this.#room.evictor.runAhead(shard);
+    this.#settle();
+    return isMore;
+  }
+
+  /** Ends work outside a batch that may have changed keys. */
+  #settle(): void {
     this.#effects?.settle();
     if (this.store.listeners.hasPendingEvents) this.store.listeners.unlocked();
-    return isMore;
   }
 
   /**
@@ -643,8 +678,31 @@ export class Engine implements Runners {
     this.#room.begin(this.clock.nowMs());
     if (this.#effects?.rejectionReason() != null || !this.#room.admitsRemovals(0)) return;
     this.#room.evictor.makeSureOf(bytes);
-    this.#effects?.settle();
-    if (this.store.listeners.hasPendingEvents) this.store.listeners.unlocked();
+    this.#settle();
+  }
+
+  /** Leaves the keys from argument `from` on to `resume()`. */
+  #pause(command: Command, from: number, last: number): void {
+    const c = this.#context;
+    this.#result.remainingKeys = new RemainingKeys(c, command, from, last);
+    this.#result.outcome = FULL;
+    c.reply.continueArray?.(0);
+  }
+
+  /**
+   * Runs a read of one group of strings, which can start again after a wait for the disk. A longer one waits between its
+   * groups, or for all values beforehand if its client cannot pause. Returns false if the command has yet to run.
+   */
+  #runWithDisk(command: Command, last: number): boolean {
+    const c = this.#context, disk = this.disk!;
+    if (last < command.firstKey + KEYS_PER_GROUP * command.keyStep) {
+      if (this.#reads.runWhole(command, last)) command.run(c);
+      else c.wait = disk.wait();
+      return true;
+    }
+    if (c.reply.out.fullBytes === Infinity) disk.requestValues(command, false);
+    if (c.diskValues.isRequested) c.wait = disk.wait();
+    return c.wait !== null;
   }
 
   #runSeveralKeys(command: Command): void {
@@ -659,6 +717,9 @@ export class Engine implements Runners {
     }
     const last = lastKeyOf(c, command), { repliesPerKey = 1 } = command.definition;
     c.count = 0;
+    const readsDisk = this.disk !== null && command.kind === K.READ_EACH &&
+      command.definition.group === "string";
+    if (readsDisk && this.#runWithDisk(command, last)) return;
     if (command.begin!(c, Math.floor((last - command.firstKey) / command.keyStep) + 1) === false) {
       return;
     }
@@ -666,15 +727,18 @@ export class Engine implements Runners {
     for (let from = command.firstKey; from <= last; from += step) {
       const to = Math.min(last, from + step - 1);
       this.#repliesOwed = (Math.floor((last - from) / command.keyStep) + 1) * repliesPerKey;
-      if (command.kind === K.READ_EACH) this.#reads.runGroup(command, from, to);
-      else this.#changes.runGroup(command, from, to);
-      // Only MGET replies before its last key, so only it can fill the output buffer here.
-      if (c.reply.out.isFull && to < last) {
-        this.#result.remainingKeys = new RemainingKeys(c, command, from + step, last);
-        this.#result.outcome = FULL;
-        c.reply.continueArray?.(0);
-        return;
+      if (command.kind !== K.READ_EACH) this.#changes.runGroup(command, from, to);
+      else {
+        while (!this.#reads.runGroup(command, from, to)) {
+          if (readsDisk && c.reply.out.fullBytes !== Infinity) {
+            return this.#pause(command, from, last);
+          }
+          // Part of the reply has been written, or EXISTS has found a key that is about to be evicted.
+          this.disk!.evictRequested(readsDisk ? "not_loaded" : "disk_full");
+        }
       }
+      // Only MGET replies before its last key, so only it can fill the output buffer here.
+      if (c.reply.out.isFull && to < last) return this.#pause(command, from + step, last);
       // This client's replies cannot be paused, so stop before gigabytes are buffered.
       if (c.reply.out.segmentBytes > this.services.settings.clientOutputBytesMax) {
         const keys = Math.floor((last - to) / command.keyStep);

@@ -3,11 +3,12 @@
 import type { Command } from "../commands/command.ts";
 import * as K from "../commands/command_definition.ts";
 import type { CommandContext, Finish } from "../commands/context/context.ts";
-import { INTERNAL_ERROR } from "../protocol/error_replies.ts";
+import { INTERNAL_ERROR, OUT_OF_MEMORY } from "../protocol/error_replies.ts";
 import type { KeyRange } from "../store/store.ts";
 import type { ChangeRunner } from "./change_runner.ts";
 import type { CommandFailures } from "./command_failures.ts";
 import { keysOf, lastKeyOf } from "./command_keys.ts";
+import type { DiskTier } from "./disk/disk_tier.ts";
 import type { HeldShards } from "./held_shards.ts";
 import { notifyMisses } from "./miss_events.ts";
 import { noteReads } from "./read_notes.ts";
@@ -35,6 +36,7 @@ export class HeldCommands {
     try {
       const isDone = this.#run(command, finish, outputBytesMax);
       c.store.endUnloggedChange();
+      if (c.diskValues.isRequested) throw new Error("a value on disk was not loaded");
       if (c.misses > misses) notifyMisses(c, command);
       return isDone;
     } catch (error) {
@@ -50,6 +52,12 @@ export class HeldCommands {
     const c = this.#context;
     c.needsLock = false;
     c.retry.clear();
+    const { disk } = this;
+    if (disk !== null && !command.needsLua) {
+      // It cannot wait for a value that was not loaded beforehand.
+      disk.requestValues(command, true);
+      if (!disk.evictRequested()) return c.reply.error(OUT_OF_MEMORY), false;
+    }
     if (c.session.tracking !== null) noteReads(c, command);
     if (this.#changes.rules.isActive && !command.mayWrite) this.#noteSeen(command);
     switch (command.kind) {
@@ -72,6 +80,11 @@ export class HeldCommands {
       default:
         return command.prepare?.(c) === false || this.#changes.runHeld(command);
     }
+  }
+
+  /** Null if the disk cache is off. */
+  get disk(): DiskTier | null {
+    return this.#changes.disk;
   }
 
   /** Records that the starting transaction depends on a watched key's value. */

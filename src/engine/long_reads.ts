@@ -14,6 +14,8 @@ import { RequestBatch } from "../protocol/request_batch.ts";
 import type { Session } from "../session.ts";
 import type { KeyWatch, Shard } from "../store/store.ts";
 import type { BatchAccounts } from "./batch_accounts.ts";
+import type { DiskTier } from "./disk/disk_tier.ts";
+import { awaitInRuntime } from "../runtime/runtime_work.ts";
 import { hashKeys } from "./command_keys.ts";
 import { loadArguments } from "./loaded_arguments.ts";
 import { untilDone } from "../runtime/pacing.ts";
@@ -40,6 +42,8 @@ interface Attempt {
 
 /** Runs a worker's long reads one at a time, so that it buffers at most one such reply. */
 export class LongReader implements LongReads {
+  /** Set by the engine if the disk cache is on. */
+  disk: DiskTier | null = null;
   readonly #context: CommandContext;
   readonly #accounts: BatchAccounts;
   readonly #silent: DroppingWriter;
@@ -92,8 +96,9 @@ export class LongReader implements LongReads {
     let read: LongRead | null | undefined;
     for (let tries = 1; read === undefined && !session.isClosing; tries++) {
       out.discard();
-      read = await this.#try(reader, reply, tries === LONG_READ_TRIES_MAX);
+      read = await this.#try(reader, reply, tries >= LONG_READ_TRIES_MAX);
     }
+    this.disk?.release(session);
     const end = read?.end?.bind(read);
     if (end !== undefined) {
       await withTurns(
@@ -142,6 +147,12 @@ export class LongReader implements LongReads {
           isFinal ? Infinity : beganAtMs + LONG_READ_TURN_MS,
         );
         reader.ms += performance.now() - beganAtMs;
+        if (c.diskValues.isRequested) {
+          // The value has moved to disk since the command began.
+          this.disk!.begin(c.first);
+          await awaitInRuntime(this.disk!.wait().done);
+          return undefined;
+        }
         if (this.#isTooLarge(reply)) attempt.read = null;
         const { read, at, isChanged } = attempt;
         if (isChanged) return undefined;
@@ -174,7 +185,7 @@ export class LongReader implements LongReads {
       } else {
         attempt.isChanged = store.isWatchBroken(watch, c.key(command.firstKey), c.nowMs) ||
           this.#isReplica && store.changeCountOf(shard) !== attempt.changes ||
-          c.peek(command.firstKey) === 0;
+          c.peek(command.firstKey) === 0 || c.isOnDisk;
       }
       const { read } = attempt;
       while (read !== null && !attempt.isChanged && attempt.at < read.pieces) {

@@ -16,6 +16,8 @@ const SLICE_MS = 2;
  * Scripts and transactions wait while eviction is behind by more than this fraction of the limit.
  */
 const LAG_PART = 1 / 16;
+/** A write that waits for the disk thread checks memory at least this often. */
+const DISK_LOOK_MS = 10;
 
 export class MemoryAdmission {
   readonly #context: CommandContext;
@@ -66,6 +68,22 @@ export class MemoryAdmission {
     this.#hasHeadroom = account.hasHeadroom(0);
     return !hasEvicted ||
       this.#hasHeadroom && account.overdraftBytes <= account.limitBytes * LAG_PART;
+  }
+
+  /**
+   * Returns a promise if a write of `bytes` should wait for the disk thread to free memory, instead
+   * of evicting. That is only while the disk keeps up.
+   */
+  waitForDisk(bytes: number): Promise<void> | null {
+    const { store: { disk }, nowMs, diskValues, session } = this.#context, account = this.#account;
+    bytes += diskValues.copies.get(session)?.bytes ?? 0;
+    if (disk.hasRoom(account, 2, bytes) || bytes > account.limitBytes) return null;
+    if (bytes > disk.demandBytes) disk.demandBytes = bytes;
+    disk.wake();
+    const leftMs = disk.readyUntilMs - nowMs;
+    if (leftMs <= 0 || disk.hasRoom(account, 1, bytes)) return null;
+    disk.count("writeWaits");
+    return disk.progressed(Math.min(leftMs, DISK_LOOK_MS));
   }
 
   /**

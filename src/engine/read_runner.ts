@@ -18,6 +18,7 @@ import type { Store } from "../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { BatchAccounts } from "./batch_accounts.ts";
 import type { Admission } from "./admission.ts";
+import type { DiskTier } from "./disk/disk_tier.ts";
 import { GroupLookups } from "./group_lookups.ts";
 import type { HeldShards } from "./held_shards.ts";
 import type { LookAhead } from "./look_ahead.ts";
@@ -30,6 +31,9 @@ const pause: () => void = (Atomics as { pause?: () => void }).pause ?? (() => {}
 
 /** One per worker. */
 export class ReadRunner {
+  /** Set by the engine if the disk cache is on. */
+  disk: DiskTier | null = null;
+  #isWhole = false;
   readonly #context: CommandContext;
   readonly #store: Store;
   readonly #ahead: LookAhead;
@@ -107,6 +111,10 @@ export class ReadRunner {
     c.reply.rewind();
     c.hits = hits;
     c.misses = misses;
+    if (c.diskValues.isRequested) {
+      const requests = c.diskValues.takeRequests();
+      if (group > 0 && store.validateReads(shards, begun, group)) c.diskValues.upcoming = requests;
+    }
     if (c.decompressedValues.isRequested) {
       if (group > 0 && store.validateReads(shards, begun, group)) c.decompressedValues.decompress();
       else c.decompressedValues.clear();
@@ -126,7 +134,12 @@ export class ReadRunner {
     while (index < next && c.wait === null) {
       c.first = batch.commandArg[index];
       c.argCount = batch.commandArg[index + 1] - c.first;
-      this.#read(COMMANDS.all[this.#ahead.numberOf[index]]);
+      const command = COMMANDS.all[this.#ahead.numberOf[index]];
+      if (!this.#readDecompressing(command, 0, 0)) {
+        c.wait = this.disk!.waitForAll(command);
+        break;
+      }
+      this.#limitReply();
       if (this.#notesLookups()) this.#lookups.note(index - first, c);
       index++;
     }
@@ -134,30 +147,32 @@ export class ReadRunner {
     return index;
   }
 
-  #read(command: Command): void {
-    this.#readDecompressing(command, 0, 0);
-    this.#limitReply();
-  }
-
   /**
    * Reads until the handler asks for no more compressed values. `from` and `to` are the keys of a
-   * READ_EACH command.
+   * READ_EACH command. Returns false, without a reply, if it has requested values on disk.
    */
-  #readDecompressing(command: Command, from: number, to: number): void {
+  #readDecompressing(command: Command, from: number, to: number): boolean {
     const c = this.#context, values = c.decompressedValues, { hits, misses, count } = c;
     for (let rounds = 1;; rounds++) {
       if (command.kind === READ) this.#readOnce(command);
       else this.#readShards(command, from, to);
-      if (!values.isRequested) break;
-      values.decompress();
+      if (!values.isRequested && !c.diskValues.isRequested) break;
       c.reply.rewind();
       c.hits = hits;
       c.misses = misses;
       c.count = count;
+      if (c.diskValues.isRequested) {
+        c.releasePins();
+        c.retry.clear();
+        values.clear();
+        return false;
+      }
+      values.decompress();
       // Other threads keep changing the value.
       if (rounds >= PLAIN_ROUNDS_MAX) values.isImmediate = true;
     }
     values.isImmediate = false;
+    return true;
   }
 
   #limitReply(): void {
@@ -196,10 +211,11 @@ export class ReadRunner {
       if ((begun & 1) === 0) {
         this.#runUnlocked(command);
         if (store.validateRead(shard, begun)) {
-          if (!c.needsLock || values.isRequested) return;
+          if (!c.needsLock || values.isRequested || c.diskValues.isRequested) return;
           break;
         }
         if (values.isRequested) values.clearRequested();
+        if (c.diskValues.isRequested) c.diskValues.takeRequests();
         this.#metrics.counters[COUNTER.readRetries]++;
         store.noteRetry(shard);
         c.reply.rewind();
@@ -230,7 +246,10 @@ export class ReadRunner {
   runAll(command: Command): void {
     const c = this.#context, values = c.decompressedValues, hits = c.hits, misses = c.misses;
     this.#shards.setKeys(c, command);
-    this.#readDecompressing(command, 0, 0);
+    if (!this.#readDecompressing(command, 0, 0)) {
+      c.wait = this.disk!.waitForAll(command);
+      return;
+    }
     if (!values.isEmpty) values.clear();
     this.#limitReply();
     if (!this.#notesLookups()) return;
@@ -239,17 +258,28 @@ export class ReadRunner {
     this.#accounts.noteLookup(c.batch, c.first + positions[0], c.hits - hits, c.misses - misses);
   }
 
-  /** Runs a READ_EACH command atomically for its keys `from` to `to`. */
-  runGroup(command: Command, from: number, to: number): void {
+  /** Like `runGroup()`, for all keys and including `begin()`, so that no part of the reply stays on false. */
+  runWhole(command: Command, last: number): boolean {
+    this.#isWhole = true;
+    try {
+      return this.runGroup(command, command.firstKey, last);
+    } finally {
+      this.#isWhole = false;
+    }
+  }
+
+  /** Runs a READ_EACH command atomically for its keys `from` to `to`. Returns false if it has requested values on disk. */
+  runGroup(command: Command, from: number, to: number): boolean {
     const c = this.#context, values = c.decompressedValues, hits = c.hits, misses = c.misses;
     // Only the first keys of the batch were prefetched. Later groups are prefetched as they run.
     if (c.first + to > this.#ahead.loadedTo) {
       this.#ahead.loadGroup(c.batch, command, c.first, from, to);
     }
     this.#shards.setRange(c, command, from, to);
-    this.#readDecompressing(command, from, to);
+    if (!this.#readDecompressing(command, from, to)) return false;
     if (this.#notesLookups()) this.#lookups.countKeys(c, command, from, to, hits, misses);
     if (!values.isEmpty) values.clear();
+    return true;
   }
 
   /** Reads from all of `#shards` atomically: first without their locks, and then with them. */
@@ -269,6 +299,7 @@ export class ReadRunner {
         if (isValid && !c.needsLock) return;
         // It is requested again under the lock, with all the others.
         if (c.decompressedValues.isRequested) c.decompressedValues.clearRequested();
+        if (c.diskValues.isRequested) c.diskValues.takeRequests();
         this.#metrics.counters[COUNTER.readRetries]++;
         c.reply.rewind();
         c.hits = hits;
@@ -301,6 +332,7 @@ export class ReadRunner {
   #runKeys(command: Command, from: number, to: number): void {
     const c = this.#context, notesLookups = this.#notesLookups();
     if (command.kind === READ_ALL) return command.run(c);
+    if (this.#isWhole) command.begin!(c, Math.floor((to - from) / command.keyStep) + 1);
     let keys = 0;
     for (let key = from; key <= to && !c.needsLock; key += command.keyStep) {
       command.each!(c, key);

@@ -38,6 +38,11 @@ export class RemainingKeys {
     return this.#starts.length - 1 - this.#next;
   }
 
+  /** Puts back the `count` keys that were loaded last. */
+  unload(count: number): void {
+    this.#next -= count;
+  }
+
   /** Loads the next group of keys as arguments 1 and up of `batch`, and returns their number. */
   load(batch: RequestBatch, store: Store, database: number): number {
     const count = Math.min(this.count, KEYS_PER_GROUP), starts = this.#starts;

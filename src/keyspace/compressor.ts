@@ -104,7 +104,7 @@ export class Compressor {
       const store = this.#store, shard = store.shardOf(key.hash);
       store.lockRead(shard);
       const ref = entries.findKey(shard, key);
-      const stored = ref !== 0 && record.isCompressed(shard, ref)
+      const stored = ref !== 0 && record.isEncoded(shard, ref) && !record.isOnDisk(shard, ref)
         ? compressed.storedCopy(shard, ref)
         : null;
       store.unlockRead(shard);
@@ -124,7 +124,7 @@ export class Compressor {
     store.enterWrite(shard);
     const ref = entries.findKey(shard, key);
     // If the value has changed, the command will notice.
-    const isSame = ref !== 0 && record.isCompressed(shard, ref) &&
+    const isSame = ref !== 0 && record.isEncoded(shard, ref) &&
       compressed.storedEquals(shard, ref, stored);
     const isPut = !isSame || entries.reencodeString(shard, ref, plain, false);
     store.leaveWrite(shard);
@@ -139,7 +139,7 @@ export class Compressor {
 function findPlain(shard: Shard, key: KeyRange): number {
   const ref = entries.findKey(shard, key);
   if (ref === 0 || !record.isText(shard, ref)) return 0;
-  if (record.isCompressed(shard, ref)) return 0;
+  if (record.isEncoded(shard, ref)) return 0;
   const valueBytes = record.valueBytesOf(shard, ref);
   return valueBytes < COMPRESS_BYTES_MIN || valueBytes > COMPRESS_BYTES_MAX ? 0 : ref;
 }

@@ -4,9 +4,14 @@
 // again.
 //
 // The file is long because every method works on the record that was found last.
-import { OUT_OF_MEMORY, VALUE_CORRUPT, WRONG_TYPE } from "../protocol/error_replies.ts";
+import {
+  DISK_VALUES_TOO_LARGE,
+  OUT_OF_MEMORY,
+  VALUE_CORRUPT,
+  WRONG_TYPE,
+} from "../protocol/error_replies.ts";
 import { INTEGER_BYTES_MAX, parseInteger } from "../bytes/number_format.ts";
-import { joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
+import { FlatBytes, joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
 import { COPIED_RANGE_BYTES_MAX } from "../limits.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { Session } from "../session.ts";
@@ -15,6 +20,7 @@ import {
   entries,
   INLINE_VALUE_BYTES_MAX,
   type KeyRange,
+  NOT_NOTED,
   type PinnedBlock,
   record,
   type Shard,
@@ -27,13 +33,15 @@ import {
 import { CommandArguments } from "./arguments.ts";
 import { PinnedRange } from "./pinned_range.ts";
 import { DecompressedValues } from "./decompressed_values.ts";
+import type { DiskCopy } from "../disk_cache/disk_copy.ts";
+import { DiskValues } from "./disk_values.ts";
 import { Retry } from "./retry.ts";
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const { hintedRecord, isExpired, valueBytesOf } = record;
 const STRING = TYPE_STRING, INLINE_BYTES_MAX = INLINE_VALUE_BYTES_MAX;
 
-const EMPTY = new Uint8Array(0);
+const EMPTY = new FlatBytes(new Uint8Array(0));
 export const EMPTY_VIEW = new DataView(new ArrayBuffer(8));
 
 export class KeyReader extends CommandArguments {
@@ -56,6 +64,7 @@ export class KeyReader extends CommandArguments {
   readonly retry = new Retry();
   /** The decompressed values that the command reads. */
   readonly decompressedValues = new DecompressedValues();
+  readonly diskValues: DiskValues;
   /**
    * A key in another database, set by a command's `prepare()`. While `targetIndex` is not 0, that
    * argument index refers to the key named by argument `targetFrom`, in `targetDatabase`.
@@ -80,6 +89,7 @@ export class KeyReader extends CommandArguments {
 
   constructor(readonly store: Store) {
     super();
+    this.diskValues = new DiskValues(store);
   }
 
   /**
@@ -161,16 +171,61 @@ export class KeyReader extends CommandArguments {
 
   /** The length of the value found. */
   get valueBytes(): number {
-    if (record.isCompressed(this.shard, this.ref)) {
+    if (record.isEncoded(this.shard, this.ref)) {
       return compressed.plainBytesOf(this.shard, this.ref);
     }
     return record.valueBytesOf(this.shard, this.ref);
   }
 
+  get isOnDisk(): boolean {
+    return record.isOnDisk(this.shard, this.ref);
+  }
+
   /**
-   * Returns the decompressed value. On null the handler must return, because a retry was requested
-   * or an error was sent.
+   * Returns the command's copy of the value on disk. On null the handler must return, because a retry
+   * was requested or an error was sent.
    */
+  diskCopy(): DiskCopy | null {
+    const { diskValues, shard, ref } = this, copy = diskValues.copyOf(this.session, shard, ref);
+    if (copy?.value != null) return copy;
+    if (copy?.isOverLimit) {
+      this.reply.error(DISK_VALUES_TOO_LARGE);
+      return null;
+    }
+    diskValues.request(shard, ref);
+    if (!this.isLocked) this.needsLock = true;
+    if (this.isInTransaction) this.retry.after(() => diskValues.actions!.evictRequested());
+    else this.retry.forDisk();
+    return null;
+  }
+
+  /** Like `diskCopy()`, and counts the read. */
+  #readCopy(): DiskCopy | null {
+    const copy = this.diskCopy();
+    if (copy === null) return null;
+    copy.isUsed = true;
+    copy.mayPromote = this.readClock !== NOT_NOTED;
+    return copy;
+  }
+
+  /** Returns a value that is compressed or on disk, or null as `diskCopy()` does. */
+  #decoded(): StringValue | null {
+    if (this.isOnDisk) return this.#readCopy()?.value ?? null;
+    const plain = this.#decompressed();
+    return plain === null ? null : new FlatBytes(plain);
+  }
+
+  /** Replies with bytes `[from, to)` of a value that is compressed or on disk. */
+  #replyDecoded(from: number, to: number): void {
+    const copy = this.isOnDisk ? this.#readCopy() : undefined;
+    const value = copy === undefined ? this.#decoded() : copy?.value;
+    if (value == null) return;
+    // A value that is shorter than expected indicates a torn read.
+    if (to > value.lengthBytes) this.needsLock = true;
+    else if (copy?.isLong) this.reply.bulkSource(copy.source(from, to));
+    else this.reply.bulk((value as FlatBytes).bytes, from, to);
+  }
+
   #decompressed(): Uint8Array | null {
     const values = this.decompressedValues;
     if (this.isInTransaction) values.isImmediate = true;
@@ -250,11 +305,7 @@ export class KeyReader extends CommandArguments {
   replyValue(): void {
     const { shard, ref } = this;
     if (record.isIndirect(shard, ref)) {
-      if (record.isCompressed(shard, ref)) {
-        const plain = this.#decompressed();
-        if (plain !== null) this.reply.bulk(plain, 0, plain.length);
-        return;
-      }
+      if (record.isEncoded(shard, ref)) return this.#replyDecoded(0, this.valueBytes);
       if (record.isBlock(shard, ref)) {
         return this.#replyBlock(0, record.valueBytesOf(shard, ref));
       }
@@ -281,29 +332,27 @@ export class KeyReader extends CommandArguments {
   }
 
   /**
-   * The value found, which must not be compressed. A lock-free read never follows a block
-   * reference, because it may be torn.
+   * The value found, after `openRead()`. A lock-free read never follows a block reference, because it
+   * may be torn.
    */
   get value(): StringValue {
+    if (record.isEncoded(this.shard, this.ref)) return this.#decoded() ?? EMPTY;
     return this.isLocked ? stringValue(this.shard, this.ref) : slotValue(this.shard, this.ref);
   }
 
   /** Returns a copy of the value found. Needs the lock if it may be a block. */
   valueCopy(): Uint8Array<ArrayBuffer> {
-    if (record.isCompressed(this.shard, this.ref)) {
-      return new Uint8Array(this.#decompressed() ?? EMPTY);
-    }
     const { value } = this;
     return joinPieces(value, 0, value.lengthBytes);
   }
 
   /**
    * Prepares the string found for `piece()`, and returns its length. Returns −1 if the handler must
-   * return and be run again, under the lock or after decompression.
+   * return and be run again, under the lock, after decompression or after a read from disk.
    */
   openRead(): number {
     const { shard, ref } = this;
-    if (record.isCompressed(shard, ref)) return this.#decompressed()?.length ?? -1;
+    if (record.isEncoded(shard, ref)) return this.#decoded()?.lengthBytes ?? -1;
     if (this.isLocked || !record.isBlock(shard, ref)) return this.value.lengthBytes;
     this.needsLock = true;
     return -1;
@@ -320,9 +369,6 @@ export class KeyReader extends CommandArguments {
 
   /** Returns the longest contiguous piece of the value at `offset`, up to `bytesMax`. */
   piece(offset: number, bytesMax: number): Uint8Array {
-    if (record.isCompressed(this.shard, this.ref)) {
-      return (this.#decompressed() ?? EMPTY).subarray(offset, offset + bytesMax);
-    }
     return this.value.piece(offset, bytesMax);
   }
 
@@ -382,13 +428,7 @@ export class KeyReader extends CommandArguments {
   replyRange(from: number, to: number): void {
     const shard = this.shard;
     if (record.isBlock(shard, this.ref)) return this.#replyBlock(from, to);
-    if (record.isCompressed(shard, this.ref)) {
-      const plain = this.#decompressed();
-      if (plain === null) return;
-      if (to <= plain.length) this.reply.bulk(plain, from, to);
-      else this.needsLock = true;
-      return;
-    }
+    if (record.isEncoded(shard, this.ref)) return this.#replyDecoded(from, to);
     // A value that is shorter than expected indicates a torn read.
     if (record.isLong(shard, this.ref)) {
       const { value } = this;

@@ -2,7 +2,7 @@
 // returns without a reply. The engine provides what was missing and runs the handler again. The
 // request must come before the handler changes anything.
 
-const NONE = 0, MEMORY = 1, LOG_SPACE = 2, PREPARATION = 3;
+const NONE = 0, MEMORY = 1, LOG_SPACE = 2, PREPARATION = 3, DISK = 4;
 
 /**
  * One per worker, reused for every command. The request methods return false, so that a handler can
@@ -27,6 +27,15 @@ export class Retry {
 
   get needsLogSpace(): boolean {
     return this.#reason === LOG_SPACE;
+  }
+
+  get needsDisk(): boolean {
+    return this.#reason === DISK;
+  }
+
+  /** The command starts again once the requested values have been read from disk. */
+  forDisk(): false {
+    return this.#request(DISK, 0, null);
   }
 
   forMemory(bytes = 0): false {

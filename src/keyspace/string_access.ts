@@ -189,14 +189,18 @@ export class StringAccess {
   }
 
   /**
-   * Returns true unless the value that `findForWrite()` found is compressed. In that case it
-   * requests decompression and a retry.
+   * Returns true unless the value that `findForWrite()` found is compressed or on disk. In that
+   * case it requests the plain value in memory, and a retry.
    */
   isPlain(keyIndex: number): boolean {
     const { c } = this;
     const isCorrupt = c.compressor.isCorrupt;
     c.compressor.isCorrupt = false;
-    if (c.ref === 0 || !record.isCompressed(c.shard, c.ref)) return true;
+    if (c.ref === 0 || !record.isEncoded(c.shard, c.ref)) return true;
+    if (c.isOnDisk) {
+      const copy = c.diskCopy();
+      return copy !== null && c.retry.after(() => c.diskValues.actions!.promote(copy));
+    }
     if (isCorrupt) {
       c.reply.error(VALUE_CORRUPT);
       return false;

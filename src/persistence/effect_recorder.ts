@@ -11,7 +11,7 @@ import {
   UNSYNCED_MS_MAX,
   WAL_RECORD_BYTES_MAX,
 } from "../limits.ts";
-import { SET_ELEMENTS } from "../wal/effect_kinds.ts";
+import { SET_ELEMENTS, VALUE_ON_DISK } from "../wal/effect_kinds.ts";
 import type { EffectDeadlines, EffectKey, EffectLog } from "../wal/effects.ts";
 import { EFFECT_OVERHEAD_BYTES, FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
 import {
@@ -304,7 +304,9 @@ export class EffectRecorder implements EffectLog {
       return;
     }
     // A value is logged right after it is stored, and compressed only later.
-    if (record.isCompressed(shard, ref)) throw new Error("a compressed value was to be logged");
+    if (record.isEncoded(shard, ref) && !record.isOnDisk(shard, ref)) {
+      throw new Error("a compressed value was to be logged");
+    }
     const valueBytes = record.valueBytesOf(shard, ref);
     this.#putHead(shard, ref, valueBytes);
     if (record.isBlock(shard, ref)) this.#refer(shard, ref, 0, valueBytes);
@@ -329,7 +331,7 @@ export class EffectRecorder implements EffectLog {
       shard.i32,
       record.keyStartOf(shard, ref) >>> 2,
       keyBytes,
-      record.typeOf(shard, ref),
+      record.isOnDisk(shard, ref) ? VALUE_ON_DISK : record.typeOf(shard, ref),
       record.expiresAtMsOf(shard, ref),
       valueBytes,
       record.softEndsAtMsOf(shard, ref),

@@ -25,12 +25,14 @@ import {
   REMOVE,
   SEARCH_INDEX,
   VALUE_JSON,
+  VALUE_ON_DISK,
   VALUE_STRING,
 } from "../wal/effect_kinds.ts";
 import { fillPieces, joinPieces } from "../bytes/piecewise_bytes.ts";
 import {
   accessStamp,
   compressed,
+  diskReferences,
   entries,
   INLINE_VALUE_BYTES_MAX,
   type KeyPrefetcher,
@@ -38,6 +40,7 @@ import {
   LONG_VALUE_BYTES_MAX,
   record,
   setDeadlines,
+  type Shard,
   type Store,
   stringValue,
   TYPE_STRING,
@@ -174,7 +177,13 @@ export class EntryLoader implements RecordTarget {
     }
     if (kind === PUT_SOFT || kind === PUT && reader.elements === null) {
       const { type } = reader;
-      if (type !== VALUE_STRING && type !== VALUE_JSON) return `value of unknown type ${type}`;
+      if (type === VALUE_ON_DISK) {
+        if (!diskReferences.isReference(this.#view, reader.valueStart, reader.valueEnd)) {
+          return "an invalid reference to the disk cache";
+        }
+      } else if (type !== VALUE_STRING && type !== VALUE_JSON) {
+        return `value of unknown type ${type}`;
+      }
       if (keyBytes > KEY_BYTES_BOUND) return this.#flushBatch() ?? this.#putRenamed(reader);
       const i = this.#count++;
       this.#hash[i] = this.#store.hash(
@@ -276,12 +285,13 @@ export class EntryLoader implements RecordTarget {
     const key = this.keyOf(reader), shard = store.shardOf(key.hash);
     store.lockWrite(shard);
     let ref = entries.findKey(shard, key);
-    if (ref === 0 || record.typeOf(shard, ref) !== TYPE_STRING) {
+    // A later put holds the result of a change to a value that a snapshot found on disk.
+    if (ref === 0 || record.typeOf(shard, ref) !== TYPE_STRING || record.isOnDisk(shard, ref)) {
       this.ignored++;
       store.unlockWrite(shard);
       return null;
     }
-    const isCompressed = record.isCompressed(shard, ref);
+    const isCompressed = record.isEncoded(shard, ref);
     const old = isCompressed ? decompressValue(compressed.storedCopy(shard, ref)) : null;
     if (isCompressed && old === null) {
       store.unlockWrite(shard);
@@ -362,7 +372,7 @@ export class EntryLoader implements RecordTarget {
     const ref = entries.findKey(shard, key);
     // Another loading thread may have stored a later version of the key, with another type. If
     // there is no memory for the compressed copy, the value stays uncompressed.
-    if (ref !== 0 && record.isText(shard, ref)) {
+    if (ref !== 0 && record.isText(shard, ref) && !record.isOnDisk(shard, ref)) {
       entries.reencodeString(shard, ref, stored, true);
     }
     store.unlockWrite(shard);
@@ -382,9 +392,17 @@ export class EntryLoader implements RecordTarget {
     }
     store.lockWrite(shard);
     const isStored = entries.putString(shard, key, value, expiresAtMs, stamp, softEndsAtMs);
-    if (isStored && type !== TYPE_STRING) entries.setTextType(shard, key, type);
+    if (isStored && type === VALUE_ON_DISK) this.#markOnDisk(shard, entries.findKey(shard, key));
+    else if (isStored && type !== TYPE_STRING) entries.setTextType(shard, key, type);
     store.unlockWrite(shard);
     return isStored;
+  }
+
+  #markOnDisk(shard: Shard, ref: number): void {
+    const { loadedEnds } = this.#store.disk,
+      { position, lengthBytes } = diskReferences.referenceOf(shard, ref);
+    diskReferences.markOnDisk(shard, ref);
+    loadedEnds[shard.number] = Math.max(loadedEnds[shard.number], position + lengthBytes);
   }
 
   #putInBlock(

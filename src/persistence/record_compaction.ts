@@ -86,7 +86,7 @@ export class RecordCompaction {
     const shard = this.#store.shardOf(key.hash), found = entries.findKey(shard, key);
     const ref = found !== 0 && record.isTransient(shard, found) ? 0 : found;
     // A compressed value cannot be logged. Only its expiry time has changed.
-    if (ref !== 0 && record.isCompressed(shard, ref)) return;
+    if (ref !== 0 && record.isEncoded(shard, ref)) return;
     if (ref !== 0 && loggedBytes < REDUNDANCY_MIN * this.#store.bytesOf(shard, ref)) return;
     const { length, totalBytes, parts } = buffer, partCount = parts.length;
     // A copy, because the buffer may move meanwhile. Keys are read in whole words.

@@ -9,7 +9,7 @@
 // The file is long because each form of value is copied in its own way, into the same frame and
 // under the same lock.
 import { mappedBytes } from "../bytes/mapped_bytes.ts";
-import { SNAPSHOT_CHAINS_PER_HOLD, SNAPSHOT_FRAME_BYTES, WORD_PADDING_BYTES } from "../limits.ts";
+import { SNAPSHOT_CHAINS_PER_HOLD, SNAPSHOT_FRAME_BYTES } from "../limits.ts";
 import type { Disk, DiskFile } from "../wal/disk/disk_interface.ts";
 import {
   FRAME_HEADER_BYTES,
@@ -17,6 +17,7 @@ import {
   FRAME_SNAPSHOT_END,
   writeFrameHeader,
 } from "../wal/files/frame.ts";
+import { VALUE_ON_DISK } from "../wal/effect_kinds.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import {
   EFFECT_OVERHEAD_BYTES,
@@ -206,7 +207,7 @@ class SnapshotWriter {
     const type = record.typeOf(shard, ref), encoder = this.#encoders[type];
     if (encoder !== undefined) return this.#visitElements(encoder, shard, ref);
     if (record.isLong(shard, ref) && record.valueBytesOf(shard, ref) > INLINE_VALUE_BYTES_MAX) {
-      this.#deferred.push({ key: this.#keyOf(shard, ref), type });
+      this.#deferred.push({ key: this.#options.store.copyKey(shard, ref), type });
     } else this.#copyString(shard, ref);
   };
 
@@ -239,7 +240,8 @@ class SnapshotWriter {
   #copyString(shard: Shard, ref: number): void {
     const writer = this.#writer, keyBytes = record.keyBytesOf(shard, ref);
     const suffix = this.#deadlinesOf(shard, ref);
-    const isBlock = record.isBlock(shard, ref), isCompressed = record.isCompressed(shard, ref);
+    const isBlock = record.isBlock(shard, ref), isOnDisk = record.isOnDisk(shard, ref);
+    const isCompressed = record.isEncoded(shard, ref) && !isOnDisk;
     const valueBytes = isCompressed
       ? compressed.plainBytesOf(shard, ref)
       : record.valueBytesOf(shard, ref);
@@ -250,7 +252,7 @@ class SnapshotWriter {
       shard.i32,
       record.keyStartOf(shard, ref) >>> 2,
       keyBytes,
-      record.typeOf(shard, ref),
+      isOnDisk ? VALUE_ON_DISK : record.typeOf(shard, ref),
       record.expiresAtMsOf(shard, ref),
       valueBytes,
       record.softEndsAtMsOf(shard, ref),
@@ -296,22 +298,11 @@ class SnapshotWriter {
       this.#entries++;
       return this.#append(this.#deadlinesOf(shard, ref));
     }
-    this.#deferred.push({ key: this.#keyOf(shard, ref), type: record.typeOf(shard, ref) });
+    this.#deferred.push({
+      key: this.#options.store.copyKey(shard, ref),
+      type: record.typeOf(shard, ref),
+    });
     this.#entries++;
-  }
-
-  /** Returns a copy of the record's key. */
-  #keyOf(shard: Shard, ref: number): KeyRange {
-    const start = record.keyStartOf(shard, ref), end = start + record.keyBytesOf(shard, ref);
-    const bytes = new Uint8Array(end - start + WORD_PADDING_BYTES);
-    bytes.set(shard.u8.subarray(start, end));
-    return {
-      hash: this.#options.store.hashOfRecord(shard, ref),
-      database: record.databaseOf(shard, ref),
-      view: new DataView(bytes.buffer),
-      start: 0,
-      end: end - start,
-    };
   }
 
   /**

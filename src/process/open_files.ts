@@ -4,7 +4,7 @@
 // 10,000 clients would take 0.1 s and 5 MB. Startup therefore probes only enough to find the usual
 // limits of 256 and 1024, and the rest is probed as clients connect.
 import type { Config } from "../config/config.ts";
-import { LINGERING_SOCKETS_MAX } from "../limits.ts";
+import { DISK_READS_MAX, LINGERING_SOCKETS_MAX } from "../limits.ts";
 import { NULL_DEVICE } from "../runtime/platform.ts";
 import type { ClientPlaces } from "./worker_messages.ts";
 
@@ -38,6 +38,7 @@ type FilesOf = Pick<
   Config,
   | "workerCount"
   | "isPersistent"
+  | "diskCacheBytes"
   | "hosts"
   | "httpPort"
   | "httpsPort"
@@ -141,15 +142,16 @@ type ClientLimit = { clientsMax: number; readonly connectedClients: number };
 
 /** Returns the descriptors that the server needs for itself. */
 function filesOfThreads(
-  { workerCount, isPersistent, hosts, unixSocket, ...ports }: FilesOf,
+  { workerCount, isPersistent, diskCacheBytes, hosts, unixSocket, ...ports }: FilesOf,
 ): number {
-  const threads = workerCount + (isPersistent ? 2 : 0);
+  const threads = workerCount + (isPersistent ? 2 : 0) + (diskCacheBytes > 0 ? 1 : 0);
+  const cacheFiles = diskCacheBytes > 0 ? workerCount * DISK_READS_MAX + 2 : 0;
   const { port, httpPort, tlsPort, httpsPort } = ports;
   const open = [port, httpPort, tlsPort, httpsPort].filter((each) => each !== null).length;
   const listeners = hosts.length * open * workerCount;
   return DISK_FILES_KEPT + threads * FILES_PER_THREAD +
     workerCount * (DISK_FILES_PER_WORKER + LOOP_FILES_PER_WORKER) +
-    listeners + (unixSocket === null ? 0 : 1);
+    cacheFiles + listeners + (unixSocket === null ? 0 : 1);
 }
 
 /** Whether there are enough free descriptors for another thread. */

@@ -17,6 +17,8 @@ export interface LogThreadStart {
   readonly messagesMemory: unknown;
   /** The ACL users, which a cluster replicates. */
   readonly usersMemory?: SharedArrayBuffer | undefined;
+  /** Whether the disk cache is on, and has the file of the last run. */
+  readonly hasDiskValues?: boolean | undefined;
   /** The inboxes between the workers and the cluster thread. */
   readonly nodeInboxes: readonly SharedArrayBuffer[];
   /** For the snapshot thread: the 16-byte ID in every file of the data directory. */

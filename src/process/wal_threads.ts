@@ -26,6 +26,8 @@ export interface LogThreadsOptions {
   readonly searchMemory: unknown;
   readonly messagesMemory: unknown;
   readonly usersMemory?: SharedArrayBuffer;
+  /** See `LogThreadStart`. */
+  readonly hasDiskValues?: boolean;
   readonly spawn: (name: "log" | "keeper") => LogThread;
   /** Whether the process can open the files that a new thread needs. */
   readonly canSpawn: () => boolean;
@@ -149,6 +151,7 @@ export class LogThreads {
       searchMemory: clusterMemory === null ? null : this.#options.searchMemory,
       messagesMemory: clusterMemory === null ? null : this.#options.messagesMemory,
       usersMemory: this.#options.usersMemory,
+      hasDiskValues: this.#options.hasDiskValues,
       nodeInboxes,
       serverId,
     };

@@ -36,6 +36,8 @@ export interface StartMessage {
   /** The WAL's ring. Null without persistence. */
   readonly ringMemory: SharedArrayBuffer | null;
   readonly clusterMemory: SharedArrayBuffer | null;
+  /** The file of the disk cache. Absent if it is off. */
+  readonly cacheFile?: unknown;
   /** The inboxes shared with the cluster thread. Empty without a cluster. */
   readonly nodeInboxes: readonly SharedArrayBuffer[];
   /** The most that CONFIG SET maxmemory may ask for. */

@@ -290,3 +290,6 @@ export function nameTooLong(label: string, bytes: number, bytesMax: number): str
 
 /** For a handler that threw an exception. */
 export const INTERNAL_ERROR = "ERR internal error while running the command; see the server log";
+
+export const DISK_VALUES_TOO_LARGE =
+  "TOOLARGE the command reads more than 128 MiB of values from the disk cache: use fewer keys";

@@ -21,6 +21,7 @@ const SYMBOLS = {
   epoll_ctl: { parameters: [INT, INT, INT, BUFFER], result: INT },
   epoll_wait: { parameters: [INT, BUFFER, INT, INT], result: INT },
   eventfd: { parameters: [INT, INT], result: INT },
+  fallocate: { parameters: [INT, INT, LONG, LONG], result: INT },
   fcntl: { parameters: [INT, INT, INT], result: INT },
   madvise: { parameters: [BUFFER, SIZE, INT], result: INT },
   poll: { parameters: [BUFFER, SIZE, INT], result: INT },

@@ -11,7 +11,7 @@
 export type Work<Result = void> = Generator<null, Result>;
 
 /** Work that may also yield a promise. It must yield it again if it is resumed too early. */
-export type WaitingWork<Result> = Generator<Promise<unknown> | null, Result>;
+export type WaitingWork<Result = void> = Generator<Promise<unknown> | null, Result>;
 
 /** Also the longest that a writer waits for an index's lock. */
 const STEP_MS = 0.25;

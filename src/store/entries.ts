@@ -21,7 +21,7 @@ import {
   reuseSlot,
   slotUnits,
 } from "./memory/arena.ts";
-import { copyPieces, fillPieces } from "../bytes/piecewise_bytes.ts";
+import { copyPieces, fillPieces, FlatBytes } from "../bytes/piecewise_bytes.ts";
 import { copyIn } from "../bytes/shared_copy.ts";
 import { copyShort } from "../bytes/short_copy.ts";
 import { appendToBlock, linkBlock, type StagedBlock } from "./memory/block.ts";
@@ -64,7 +64,13 @@ import {
   valueStartOf,
 } from "./record.ts";
 import type { Shard } from "./shard.ts";
-import { stringValue } from "./string/string_value.ts";
+import {
+  DISK_REFERENCE_BYTES,
+  type DiskReference,
+  markOnDisk,
+  writeReference,
+} from "./string/disk_reference.ts";
+import { type StringValue, stringValue } from "./string/string_value.ts";
 import { dropOutside, lazyFreeStep } from "./memory/value_memory.ts";
 import { valueTypeOf } from "./value_types.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
@@ -579,31 +585,78 @@ export function reencodeString(
   bytes: Uint8Array,
   isCompressed: boolean,
 ): boolean {
-  const i32 = shard.i32, headerWords = (valueStartOf(shard, ref) >>> 2) - ref * 2;
-  const isInParts = !isCompressed && bytes.length > L.PLAIN_VALUE_BYTES_MAX;
-  const part = isInParts ? allocateLong(shard, shard.buckets[shard.slot], 0, bytes.length) : 0;
-  if (isInParts && part === 0) return false;
-  const storedBytes = isInParts ? L.REFERENCE_BYTES : bytes.length;
-  const created = allocateSlot(shard, (headerWords * 4 + storedBytes + 7) >>> 3);
+  if (!isCompressed) return moveToMemory(shard, ref, new FlatBytes(bytes)) !== 0;
+  const created = allocateLike(shard, ref, L.FLAG_ENCODED, bytes.length, bytes.length);
+  if (created === 0) return false;
+  copyIn(bytes, 0, bytes.length, shard.u8, valueStartOf(shard, created));
+  countCompressed(shard, created, 1);
+  replaceForm(shard, ref, created);
+  return true;
+}
+
+/**
+ * Replaces the value of the string found last with a reference, and returns the new record. It may
+ * overdraw `maxmemory`, because it frees more. Returns 0 if the address space is exhausted.
+ */
+export function moveToDisk(shard: Shard, ref: number, reference: DiskReference): number {
+  const created = allocateLike(shard, ref, 0, DISK_REFERENCE_BYTES, DISK_REFERENCE_BYTES, true);
+  if (created === 0) return 0;
+  writeReference(shard, created, reference);
+  markOnDisk(shard, created);
+  return replaceForm(shard, ref, created);
+}
+
+/**
+ * Replaces the encoded string found last with its plain value, which must be a staged block if it is
+ * longer than LONG_VALUE_BYTES_MAX. Returns the new record, or 0 if out of memory.
+ */
+export function moveToMemory(shard: Shard, ref: number, value: StringValue): number {
+  const { lengthBytes } = value, isInBlock = lengthBytes > L.LONG_VALUE_BYTES_MAX;
+  const isInParts = !isInBlock && lengthBytes > L.PLAIN_VALUE_BYTES_MAX;
+  const part = isInParts ? allocateLong(shard, shard.buckets[shard.slot], 0, lengthBytes) : 0;
+  if (isInParts && part === 0) return 0;
+  const flags = isInBlock ? L.FLAG_BLOCK : isInParts ? L.FLAG_PARTS : 0;
+  const storedBytes = flags === 0 ? lengthBytes : L.REFERENCE_BYTES;
+  const created = allocateLike(shard, ref, flags, lengthBytes, storedBytes);
   if (created === 0) {
     if (part !== 0) dropLong(shard, part);
-    return false;
+    return 0;
   }
+  const word = valueStartOf(shard, created) >>> 2;
+  if (isInBlock) {
+    const block = value as StagedBlock;
+    assertOwnBlock(shard, block);
+    shard.i32[word] = block.firstPage + 1;
+    linkBlock(block);
+  } else {
+    if (isInParts) shard.i32[word] = part;
+    copyPieces(value, stringValue(shard, created), 0, lengthBytes);
+  }
+  return replaceForm(shard, ref, created);
+}
+
+/** Allocates a record with the key and deadlines of `ref`, for its value in another form. */
+function allocateLike(
+  shard: Shard,
+  ref: number,
+  flags: number,
+  valueBytes: number,
+  storedBytes: number,
+  isForced = false,
+): number {
+  const i32 = shard.i32, headerWords = (valueStartOf(shard, ref) >>> 2) - ref * 2;
+  const created = allocateSlot(shard, (headerWords * 4 + storedBytes + 7) >>> 3, isForced);
+  if (created === 0) return 0;
   i32.copyWithin(created * 2, ref * 2, ref * 2 + headerWords);
-  i32[created * 2] &= ~L.FLAGS_INDIRECT;
-  i32[created * 2 + 1] = bytes.length;
-  if (isInParts) {
-    i32[created * 2] |= L.FLAG_PARTS;
-    i32[created * 2 + headerWords] = part;
-  }
-  fillPieces(stringValue(shard, created), 0, bytes);
-  if (isCompressed) {
-    i32[created * 2] |= L.FLAG_COMPRESSED;
-    countCompressed(shard, created, 1);
-  }
+  i32[created * 2] = (i32[created * 2] & ~L.FLAGS_INDIRECT) | flags;
+  i32[created * 2 + 1] = valueBytes;
+  return created;
+}
+
+function replaceForm(shard: Shard, old: number, created: number): number {
   shard.buckets[shard.slot + L.BUCKET_REFS] = created;
-  freeRecord(shard, ref);
-  return true;
+  freeRecord(shard, old);
+  return created;
 }
 
 function writeHeader(

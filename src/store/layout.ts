@@ -81,6 +81,10 @@ export const WATCHED_KEYS = EXPIRED_ACTIVELY + 3;
 /** Values handed to lazy freeing: all of them, and those before its list was last empty. */
 export const LAZY_VALUES = EXPIRED_ACTIVELY + 4;
 export const LAZY_VALUES_FREED = EXPIRED_ACTIVELY + 5;
+/** Values in the disk cache: their number, their size, and the memory of their keys in 8-byte units. */
+export const DISK_VALUES = EXPIRED_ACTIVELY + 6;
+export const DISK_VALUE_KIB = EXPIRED_ACTIVELY + 7;
+export const DISK_KEY_UNITS = EXPIRED_ACTIVELY + 8;
 /**
  * The keys that cache rules protect from eviction, and those of them that have a TTL. The counts
  * are valid for the rules with this ID; 0 means that there are none. See `protected_keys.ts`.
@@ -207,14 +211,18 @@ export const EXPIRY_TO_WORDS = 14;
  * The value has parts outside its record, which refers to them. See `value_types.ts`.
  */
 export const FLAG_PARTS = 1 << 12;
-/** A compressed string. The record holds one word of plain length, then the compressed bytes. */
-export const FLAG_COMPRESSED = 1 << 9;
+/**
+ * A string that is compressed or on disk. The record holds one word of plain length, then the
+ * compressed bytes or the rest of a reference (`disk_reference.ts`).
+ */
+export const FLAG_ENCODED = 1 << 9;
+export const FLAG_ON_DISK = 1 << 11;
 /**
  * Set on a part that belongs to a long value (`long_value.ts`), not to a collection's structure.
  */
 export const FLAG_VALUE_PART = 1 << 8;
 /** With any of these flags, the record does not hold its value as plain inline bytes. */
-export const FLAGS_INDIRECT = FLAG_BLOCK | FLAG_PARTS | FLAG_COMPRESSED;
+export const FLAGS_INDIRECT = FLAG_BLOCK | FLAG_PARTS | FLAG_ENCODED | FLAG_ON_DISK;
 export const KEY_SHIFT = 16;
 /** The bits of word 0 that help identify a key: its length and database. */
 export const KEY_NAME_MASK = 0xffff00f0 | 0;

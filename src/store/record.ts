@@ -161,9 +161,14 @@ export function isBlock(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAG_BLOCK) !== 0;
 }
 
-/** Returns whether the value is compressed. See `compressed.ts`. */
-export function isCompressed(shard: Shard, ref: number): boolean {
-  return (shard.i32[ref * 2] & L.FLAG_COMPRESSED) !== 0;
+/** Returns whether the value is compressed or on disk. See `compressed.ts`. */
+export function isEncoded(shard: Shard, ref: number): boolean {
+  return (shard.i32[ref * 2] & L.FLAG_ENCODED) !== 0;
+}
+
+/** Returns whether the value is in the disk cache. See `disk_reference.ts`. */
+export function isOnDisk(shard: Shard, ref: number): boolean {
+  return (shard.i32[ref * 2] & L.FLAG_ON_DISK) !== 0;
 }
 
 /** Returns whether the value has parts outside its record. See `value_types.ts`. */
@@ -190,7 +195,7 @@ export function isLong(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAG_PARTS) !== 0 && isText(shard, ref);
 }
 
-/** Returns whether the value is in a block, in parts or compressed. */
+/** Returns whether the value is in a block, in parts, compressed or on disk. */
 export function isIndirect(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAGS_INDIRECT) !== 0;
 }

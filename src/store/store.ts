@@ -13,7 +13,7 @@
 //
 // Methods that take a lock themselves say so. No method waits for anything but a lock. The file is
 // long because other folders may import only this one; most methods delegate to another file.
-import { DATABASE_COUNT } from "../limits.ts";
+import { DATABASE_COUNT, WORD_PADDING_BYTES } from "../limits.ts";
 import {
   accessStamp,
   countAt,
@@ -91,6 +91,9 @@ import { addWatch, hasChanged, removeWatch, type WatchMark } from "./tables/watc
 import { countListener, hasInterestIn } from "./interests.ts";
 import * as mutation from "./mutation.ts";
 import { RuleState } from "./tables/rule_state.ts";
+import { DiskState } from "./tables/disk_state.ts";
+import { protectionOf } from "./policy/protected_keys.ts";
+import { CacheRules } from "../config/cache_rules.ts";
 
 export type { AwaitedKey, ChangeEvent, ChangeListener, LeasedKey, WaitEntry, WaitTable };
 export { ATOMIC_OVERDRAFT, DRAINING_OVERDRAFT, NO_OVERDRAFT } from "./memory/account.ts";
@@ -139,6 +142,20 @@ export { mutating };
 export { setDeadlines, setTransient } from "./deadlines.ts";
 export type { Deadlines } from "./record.ts";
 export type { LeaseTable, RuleState };
+/** The disk cache. */
+export * as diskReferences from "./string/disk_reference.ts";
+export type { DiskReference } from "./string/disk_reference.ts";
+export { CandidateSampler, type DiskCandidate, findCandidate } from "./policy/disk_candidates.ts";
+export {
+  ANY_IN_MEMORY,
+  DISK_EVICTION_CAUSES,
+  type DiskCounter,
+  type DiskEvictionCause,
+  type DiskState,
+  type DiskStatus,
+  NO_CANDIDATES,
+  ONLY_CANDIDATES,
+} from "./tables/disk_state.ts";
 export { setWaitHeartbeat } from "./shard_lock.ts";
 /** Record-level functions. The caller holds the shard's lock, or validates a lock-free read. */
 export { compressed, entries, hashes, record };
@@ -168,6 +185,8 @@ const MOVES_PER_RECLAIM = 4096;
  * SLOTS_SEEN_PER_MOVE slots costs as much as one move.
  */
 const BACKGROUND_MOVES = 64;
+/** The same for records of several KiB. */
+const LONG_MOVES = 8;
 const SLOTS_SEEN_PER_MOVE = 8;
 /** Parts that background lazy freeing frees per lock acquisition. */
 const BACKGROUND_FREES = 256;
@@ -197,6 +216,8 @@ export class Store {
   /** Leases of the clients that are computing a key's value. */
   readonly leases: LeaseTable;
   readonly ruleState: RuleState;
+  readonly disk: DiskState;
+  #rules: CacheRules = CacheRules.NONE;
   readonly #k0: number;
   readonly #k1: number;
 
@@ -215,6 +236,7 @@ export class Store {
     this.waits = new WaitTable(memory.waits, memory.shards.length);
     this.leases = new LeaseTable(memory.leases, this.shards, this.waits);
     this.ruleState = new RuleState(memory.ruleState);
+    this.disk = new DiskState(memory.disk, memory.shards.length);
     // Added first, so that other listeners see leases already updated for the change.
     this.listeners.add(this.leases);
     [this.#k0, this.#k1] = memory.hashKey;
@@ -558,6 +580,23 @@ export class Store {
     endMutation();
   }
 
+  /** Returns a copy of a record's key. Without the lock it may be torn. */
+  copyKey(shard: Shard, ref: number): KeyRange {
+    const start = record.keyStartOf(shard, ref), end = record.keyBytesOf(shard, ref);
+    const bytes = new Uint8Array(end + WORD_PADDING_BYTES), view = new DataView(bytes.buffer);
+    const database = record.databaseOf(shard, ref);
+    bytes.set(shard.u8.subarray(start, start + end));
+    return { hash: this.hash(view, 0, end, database), database, view, start: 0, end };
+  }
+
+  /** Sets the rules by which this thread's `shard.protection` says which keys must stay. */
+  useRules(rules: CacheRules): void {
+    if (rules === this.#rules) return;
+    this.#rules = rules;
+    const protection = protectionOf(rules);
+    for (const shard of this.shards) shard.protection = protection;
+  }
+
   /** Returns the hash of a record's key. Requires the lock. */
   hashOfRecord(shard: Shard, ref: number): number {
     const start = record.keyStartOf(shard, ref) >>> 2, bytes = record.keyBytesOf(shard, ref);
@@ -655,6 +694,18 @@ export class Store {
         shard.words[L.PAGES_USED] < before && this.account.overdraftBytes > 0;
       lock.leaveWrite(shard.words);
     }
+  }
+
+  /** Moves a few records out of a sparse page, under the shard's lock. Returns false if there is none. */
+  compactBriefly(shard: Shard): boolean {
+    const { words } = shard;
+    if (words[L.FREE_SLOT_UNITS] < L.PAGE_UNITS) return false;
+    lock.lockWrite(words);
+    const moved = words[L.RECORDS_MOVED];
+    this.#compact(shard, LONG_MOVES);
+    const isMore = words[L.RECORDS_MOVED] !== moved;
+    lock.unlockWrite(words);
+    return isMore;
   }
 
   #lazyFreeStep(shard: Shard): void {
@@ -868,6 +919,17 @@ export class Store {
     return statistics.totals(this.shards, this.account, this.eviction);
   }
 
+  /** Returns the number of all keys and of those on disk, the size of their values and the memory of their keys. */
+  diskTotals(): { entries: number; values: number; valueBytes: number; keyBytes: number } {
+    const sum = (word: number) => this.shards.reduce((total, { words }) => total + words[word], 0);
+    return {
+      entries: sum(L.ENTRIES),
+      values: sum(L.DISK_VALUES),
+      valueBytes: sum(L.DISK_VALUE_KIB) * 1024,
+      keyBytes: sum(L.DISK_KEY_UNITS) * 8,
+    };
+  }
+
   /** Returns the memory that all keys would use without compression. No snapshot is larger. */
   uncompressedBytes(): number {
     const { pageBytes, freeSlotBytes, compressedSavedBytes } = this.totals();
@@ -889,6 +951,7 @@ export class Store {
     words.fill(0, L.DB_ENTRIES, L.DB_EXPIRING + DATABASE_COUNT);
     words.fill(0, L.DATABASE_GROUPS, L.DATABASE_GROUPS + L.GROUP_COUNT);
     words.fill(0, L.COMPRESSED, L.COMPRESSED_UNITS + 1);
+    words.fill(0, L.DISK_VALUES, L.DISK_KEY_UNITS + 1);
     words[L.PROTECTED_KEYS] = words[L.PROTECTED_EXPIRING] = 0;
   }
 }

@@ -13,6 +13,7 @@ import { createShardMemories, Shard, shardBytes, type ShardMemory } from "./shar
 import { keyCapacity, planStore, type StoreSizing } from "./store_plan.ts";
 import { createStringTableMemory, STRING_TABLE_BYTES } from "./tables/string_table.ts";
 import { createWaitMemory, waitTableBytes } from "./tables/wait_table.ts";
+import { createDiskMemory, type DiskOptions } from "./tables/disk_state.ts";
 import { createRuleStateMemory } from "./tables/rule_state.ts";
 
 /** The buffers that are posted to each thread that uses the store. */
@@ -32,6 +33,7 @@ export interface StoreMemory {
   readonly waits: SharedArrayBuffer;
   readonly leases: SharedArrayBuffer;
   readonly ruleState: SharedArrayBuffer;
+  readonly disk: SharedArrayBuffer;
   /** The random 64-bit key of the hash function. */
   readonly hashKey: readonly [number, number];
 }
@@ -39,6 +41,8 @@ export interface StoreMemory {
 export interface StoreOptions extends StoreSizing {
   /** The size of the WAL ring, which takes memory in addition to the keys. */
   readonly ringBytes?: number;
+  /** Absent if the disk cache is off. */
+  readonly disk?: DiskOptions | undefined;
   /**
    * The store is long-lived: startup may take some milliseconds per GiB so that large values are
    * copied faster.
@@ -91,6 +95,7 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
     ),
     leases: createLeaseMemory(isKeysOnly ? shardCount * EMPTY_PART_BYTES : LEASE_TABLE_BYTES),
     ruleState: createRuleStateMemory(),
+    disk: createDiskMemory(shardCount, options.disk),
     hashKey: options.hashKey ?? [random[0], random[1]],
   };
   const account = new Account(memory.account);

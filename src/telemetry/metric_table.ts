@@ -3,6 +3,7 @@
 import type { MetricSource } from "./metric_source.ts";
 import type { Counter, Labelled } from "./metrics.ts";
 import { COUNTER_ROWS, LABELLED_ROWS, type LabelledRows } from "./table/counters.ts";
+import { DISK_GROUPS } from "./table/disk_rows.ts";
 import { KEY_GROUPS } from "./table/key_rows.ts";
 import { MEMORY_GROUPS } from "./table/memory_rows.ts";
 import { group, type Metric, type MetricGroup, section } from "./table/metric_group.ts";
@@ -25,6 +26,7 @@ export const METRIC_GROUPS: readonly MetricGroup[] = [
   ...SERVER_GROUPS,
   ...KEY_GROUPS,
   ...MEMORY_GROUPS,
+  ...DISK_GROUPS,
   ...PERSISTENCE_GROUPS,
   ...CLUSTER_GROUPS,
 ];

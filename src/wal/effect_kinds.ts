@@ -72,6 +72,8 @@ export const VALUE_SORTED_SET = 5;
 export const VALUE_LIST = 6;
 export const VALUE_STREAM = 7;
 export const VALUE_JSON = 8;
+/** A string in the disk cache. The value is a reference; see `store/string/disk_reference.ts`. */
+export const VALUE_ON_DISK = 9;
 
 /** Flags for the parts of an effect, which follow its kind in this order. */
 export const DATABASE = 1;
@@ -214,6 +216,7 @@ export const VALUE_LAYOUTS: Readonly<Record<number, ValueLayout | undefined>> = 
   [VALUE_LIST]: { name: "list", elements: ELEMENTS },
   [VALUE_STREAM]: { name: "stream", elements: ROWS },
   [VALUE_JSON]: { name: "json", elements: null },
+  [VALUE_ON_DISK]: { name: "disk", elements: null },
 };
 
 function plain(name: string, parts: number): EffectKind {

@@ -217,7 +217,7 @@ Deno.test("a corrupt compressed value causes errors, and can be overwritten", ()
   run("SET", "good", sentence(randomFrom(SEED), 3000));
   const key = new StoreAccess(path.memory).key("k"), shard = store.shardOf(key.hash);
   const ref = entries.findKey(shard, key);
-  assert.ok(record.isCompressed(shard, ref));
+  assert.ok(record.isEncoded(shard, ref));
   shard.u8.fill(0xff, record.valueStartOf(shard, ref) + 4, record.valueStartOf(shard, ref) + 20);
   const damaged = "-ERR the compressed value of this key is corrupt\r\n";
   for (

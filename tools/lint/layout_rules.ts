@@ -31,6 +31,7 @@ const REPLICATION_IMPORTS: readonly string[] = [
  */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   cli: [
+    "disk_cache",
     "telemetry",
     "cluster/migration",
     "messages",
@@ -75,6 +76,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   engine: [
     "commands",
+    "disk_cache",
     "keyspace",
     "messages",
     "search",
@@ -87,6 +89,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "bytes",
   ],
   commands: [
+    "disk_cache",
     "json",
     "keyspace",
     "messages",
@@ -99,7 +102,8 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "config",
     "bytes",
   ],
-  keyspace: ["store", "rdb", "config", "bytes"],
+  disk_cache: ["store", "telemetry", "config", "bytes", "runtime"],
+  keyspace: ["disk_cache", "store", "rdb", "config", "bytes"],
   messages: ["telemetry", "store", "process", "config", "bytes"],
   search: ["json", "store", "config", "bytes"],
   json: ["bytes"],
@@ -151,6 +155,7 @@ const SEAM_USERS: readonly string[] = [
   "engine",
   "commands",
   "keyspace",
+  "disk_cache",
   "telemetry",
   "scripts",
   "users",
@@ -171,6 +176,7 @@ const STORE_MEMORY = "src/store/store_memory.ts";
 /** Files other than thread entries that may use `Deno` and Node's system modules. */
 const HOST_FILES: readonly string[] = [
   "src/bytes/digest.ts",
+  "src/disk_cache/cache_file.ts",
   "src/process/host.ts",
   "src/process/open_files.ts",
   "src/process/stop_signals.ts",

@@ -11,6 +11,7 @@ import { NOT_AN_INTEGER } from "../../protocol/error_replies.ts";
 import { HashAccess } from "../../keyspace/hash_access.ts";
 import { LeaseMonitor } from "../../keyspace/lease_monitor.ts";
 import { ListAccess } from "../../keyspace/list_access.ts";
+
 import type { Services } from "../services.ts";
 import { SetAccess } from "../../keyspace/set_access.ts";
 import { StreamAccess } from "../../keyspace/stream_access.ts";

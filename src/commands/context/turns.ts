@@ -1,5 +1,5 @@
 // Runs the long work of commands in time slices, between which the worker serves its other clients.
-import { runNow, runPaced, runSlice, type WaitingWork, type Work } from "../../runtime/pacing.ts";
+import { runNow, runPaced, runSlice, type WaitingWork } from "../../runtime/pacing.ts";
 import type { Session } from "../../session.ts";
 import type { Services } from "../services.ts";
 import type { CommandContext, Finish } from "./context.ts";
@@ -34,7 +34,7 @@ export function inTurns(c: CommandContext, work: WaitingWork<Finish>, turnMs = T
  * Like `inTurns()`, for a command's `prepare()`. Returns false if the work continues later. When it
  * ends, `keep` is called to save the result, and the command runs again.
  */
-export function inTurnsBefore(c: CommandContext, work: Work, keep: () => void): boolean {
+export function inTurnsBefore(c: CommandContext, work: WaitingWork, keep: () => void): boolean {
   if (begin(c, work, TURN_MS).done) return true;
   c.parkBefore(withTurns(c.services, c.session, work, TURN_MS).then(keep));
   return false;

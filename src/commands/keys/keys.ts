@@ -37,7 +37,10 @@ function replyDeleted(c: CommandContext): void {
 
 /** EXISTS key [key ...]; a key given twice counts twice. */
 function existsOne(c: CommandContext, index: number): void {
-  if (exists(c, index)) c.count++;
+  if (!exists(c, index)) return;
+  c.count++;
+  // Clients such as LMCache expect the value to be there afterwards, so the key is evicted first.
+  if (c.isOnDisk && !c.isInTransaction) c.diskValues.requestIfDue(c.shard, c.ref);
 }
 
 /**

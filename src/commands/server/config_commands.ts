@@ -150,6 +150,7 @@ function sizeError(c: CommandContext): string | null {
 /** CONFIG RESETSTAT */
 function resetStatistics(c: CommandContext): void {
   c.services.metrics.resetStoreCounters(c.store.totals());
+  c.store.disk.resetCounters();
   c.park(
     c.services.bus.ask("reset-statistics", null).then(
       () => (reply) => reply.ok(),

@@ -48,7 +48,9 @@ export function replyInfo(c: CommandContext): void {
   for (let i = 1; i < c.argCount; i++) asked.push(c.argText(i));
   const source = currentMetrics(c);
   c.reply.verbatim(infoText(
-    wantedTitles(asked).map((title) => [
+    wantedTitles(asked).filter((title) => title !== "Disk" || c.store.disk.status !== "off").map((
+      title,
+    ) => [
       title,
       [...FACTS[title]?.(c) ?? [], ...infoLines(source, title)],
     ]),

@@ -3,7 +3,7 @@
 import { parseDouble } from "../../bytes/double_text.ts";
 import { SORTED_BYTES_MAX, SORTED_VALUES_BYTES_MIN } from "../../limits.ts";
 import { NOT_SORTABLE, sortTooLarge } from "../../protocol/error_replies.ts";
-import type { Work } from "../../runtime/pacing.ts";
+import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { KeyPattern } from "./key_pattern.ts";
 import { sortedIndexes } from "./merge_sort.ts";
@@ -29,27 +29,34 @@ type Comparison = (a: number, b: number) => number;
 export class SortJob {
   /** The result or an error reply, once `work` has ended. */
   result: Sorted | string = "";
-  readonly work: Work = this.#run();
+  readonly work: WaitingWork = this.#run();
   readonly reader: SortReader;
   readonly lookup: ValueLookup;
   readonly #valuesBytesMax: number;
 
-  constructor(c: CommandContext, readonly request: SortRequest) {
+  /** Without `mayWait`, `work` never waits for the disk cache. */
+  constructor(c: CommandContext, readonly request: SortRequest, mayWait = true) {
     const { maxmemoryBytes } = c.services.settings;
     this.#valuesBytesMax = Math.min(
       SORTED_BYTES_MAX,
       Math.max(SORTED_VALUES_BYTES_MIN, maxmemoryBytes),
     );
     this.reader = new SortReader(c, request);
-    this.lookup = new ValueLookup(c.store, c.session.database, c.nowMs, c.readClock);
+    this.lookup = new ValueLookup(
+      c.store,
+      c.session.database,
+      c.nowMs,
+      c.readClock,
+      mayWait && !c.isInTransaction ? c.services.diskReader ?? null : null,
+    );
   }
 
-  *#run(): Work {
+  *#run(): WaitingWork {
     const source = yield* this.reader.read();
     this.result = typeof source === "string" ? source : yield* this.#sort(source);
   }
 
-  *#sort(source: SortSource): Work<Sorted | string> {
+  *#sort(source: SortSource): WaitingWork<Sorted | string> {
     const { elements, from, to } = source, { gets, isDescending } = this.request;
     let indexAt = (i: number) => from + i;
     if (source.isSorted) {
@@ -80,11 +87,12 @@ export class SortJob {
     elements: ValueTexts,
     count: number,
     indexAt: (i: number) => number,
-  ): Work<ValueTexts | null> {
+  ): WaitingWork<ValueTexts | null> {
     const texts = new ValueTexts();
     for (let i = 0; i < count; i++) {
       for (const pattern of patterns) {
         this.lookup.add(pattern, elements, indexAt(i), texts);
+        if (this.lookup.isOnDisk) yield* this.lookup.addFromDisk(texts);
         if (texts.lengthBytes + texts.count * BYTES_PER_TEXT > this.#valuesBytesMax) return null;
         if (texts.count % LOOKUPS_PER_STEP === 0) yield null;
       }
@@ -93,7 +101,7 @@ export class SortJob {
   }
 
   /** Returns the comparison for ALPHA, or an error reply. A missing value sorts first. */
-  *#byText(elements: ValueTexts, by: KeyPattern | null): Work<Comparison | string> {
+  *#byText(elements: ValueTexts, by: KeyPattern | null): WaitingWork<Comparison | string> {
     if (by === null) return (a, b) => elements.compareBytes(a, b);
     const texts = yield* this.#lookUp([by], elements, elements.count, (i) => i);
     if (texts === null) return sortTooLarge(this.#valuesBytesMax);
@@ -105,13 +113,14 @@ export class SortJob {
    * Returns the numeric comparison, or an error reply. A missing value counts as 0. Equal weights
    * are ordered by the elements' bytes.
    */
-  *#byNumber(elements: ValueTexts, by: KeyPattern | null): Work<Comparison | string> {
+  *#byNumber(elements: ValueTexts, by: KeyPattern | null): WaitingWork<Comparison | string> {
     const weights = new Float64Array(elements.count),
       values = by === null ? elements : new ValueTexts();
     for (let i = 0; i < elements.count; i++) {
       if (by !== null) {
         values.clear();
         this.lookup.add(by, elements, i, values);
+        if (this.lookup.isOnDisk) yield* this.lookup.addFromDisk(values);
       }
       const at = by === null ? i : 0;
       if (!values.isAbsent(at)) {

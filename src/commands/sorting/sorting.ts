@@ -18,7 +18,7 @@ import { runReading } from "../context/locked_read.ts";
 import { keepSorted, takeSorted } from "./kept_jobs.ts";
 import { lengthBytesOf, SortJob } from "./sort_job.ts";
 import { readSortRequest, type SortRequest } from "./sort_request.ts";
-import { runNow, type Work } from "../../runtime/pacing.ts";
+import { runNow, type WaitingWork } from "../../runtime/pacing.ts";
 
 /** The options that take values, for the key finder. */
 const SORT_OPTIONS = { BY: 1, LIMIT: 2, GET: 1, STORE: 1 };
@@ -36,7 +36,7 @@ function isSortable(c: CommandContext): boolean {
 }
 
 /** Sorts, and returns the reply. No lock is held, except those of a transaction. */
-function* sortAndReply(c: CommandContext, request: SortRequest): Work<Finish> {
+function* sortAndReply(c: CommandContext, request: SortRequest): WaitingWork<Finish> {
   const { runners, services: { settings } } = c, job = new SortJob(c, request);
   try {
     yield* job.work;
@@ -125,14 +125,14 @@ function sortAgain(c: CommandContext): boolean {
   const { request } = stored!, { by, gets } = request;
   if (readAgain++ < READ_AGAIN_MAX) {
     return c.retry.after(() => {
-      const job = stored = new SortJob(c, request);
+      const job = stored = new SortJob(c, request, false);
       job.reader.watch();
       queueMicrotask(() => job.reader.release());
       runNow(job.work, c.services.reportAlive);
       return true;
     });
   }
-  const job = stored = new SortJob(c, request);
+  const job = stored = new SortJob(c, request, false);
   queueMicrotask(() => job.reader.release());
   // Keys of other shards cannot be read while this one is locked.
   const needsOthers = by?.key != null || gets.some(({ key }) => key !== null);

@@ -3,6 +3,8 @@ import { decompressValue } from "../../bytes/value_codec.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
 import {
   compressed,
+  type DiskReference,
+  diskReferences,
   type Hash,
   type KeyRange,
   record,
@@ -11,6 +13,8 @@ import {
   TYPE_HASH,
   TYPE_STRING,
 } from "../../store/store.ts";
+import type { ValueReader } from "../../disk_cache/value_reader.ts";
+import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { KeyPattern } from "./key_pattern.ts";
 import type { ValueTexts } from "./value_texts.ts";
 
@@ -20,6 +24,7 @@ export class ValueLookup {
   hits = 0;
   misses = 0;
   readonly #hash: Hash;
+  #onDisk: DiskReference | null = null;
   #bytes = new Uint8Array(KEY_BYTES_START);
   #view = new DataView(this.#bytes.buffer);
 
@@ -29,6 +34,8 @@ export class ValueLookup {
     readonly database: number,
     readonly nowMs: number,
     readonly stamp: number,
+    /** Null if the command cannot wait. Values on disk then count as missing. */
+    readonly diskReader: ValueReader | null,
   ) {
     this.#hash = store.createHash();
   }
@@ -48,6 +55,19 @@ export class ValueLookup {
     this.#bytes.set(suffix, suffixAt);
     this.#bytes.set(field, fieldAt);
     this.#addValue(keyEnd, pattern.field === null ? -1 : fieldAt, fieldAt + field.length, found);
+  }
+
+  /** Whether the last `add()` has found a value on disk, and must be completed with `addFromDisk()`. */
+  get isOnDisk(): boolean {
+    return this.#onDisk !== null;
+  }
+
+  *addFromDisk(found: ValueTexts): WaitingWork {
+    const reading = this.diskReader?.readForWork(this.#onDisk!);
+    this.#onDisk = null;
+    const bytes = reading === undefined ? null : yield* reading;
+    if (bytes === null) found.addAbsent();
+    else found.append(bytes, 0, bytes.length);
   }
 
   #ensureCapacity(bytes: number): void {
@@ -81,7 +101,8 @@ export class ValueLookup {
         found.append(shard.u8, start, start + values.lengthBytes);
       }
     } else if (ref === 0 || type !== TYPE_STRING) found.addAbsent();
-    else if (record.isCompressed(shard, ref)) stored = compressed.storedCopy(shard, ref);
+    else if (record.isOnDisk(shard, ref)) this.#onDisk = diskReferences.referenceOf(shard, ref);
+    else if (record.isEncoded(shard, ref)) stored = compressed.storedCopy(shard, ref);
     else {
       const value = stringValue(shard, ref);
       found.addPieces(value, value.lengthBytes);

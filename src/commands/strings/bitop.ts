@@ -4,17 +4,11 @@
 // copies and pinned blocks, and then stored under the locks. If a source has changed in between,
 // the result is recomputed under the locks.
 import { BITOP_NOT_KEYS, SYNTAX } from "../../protocol/error_replies.ts";
-import { startsWith } from "../../bytes/piecewise_bytes.ts";
-import {
-  type Block,
-  type PinnedBlock,
-  record,
-  type StringValue,
-  stringValue,
-} from "../../store/store.ts";
+import { FlatBytes, startsWith } from "../../bytes/piecewise_bytes.ts";
+import { type Block, type PinnedBlock, record, type StringValue } from "../../store/store.ts";
 import { CHANGE_ALL, type Command, defineCommand, keyAt, keyRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { FlatBytes } from "./string_scan.ts";
+
 import { latin1 } from "../../bytes/latin1.ts";
 import { REPEATED_BYTES_MAX } from "../../limits.ts";
 
@@ -91,11 +85,9 @@ function bitop(c: CommandContext): void {
 function currentSource(c: CommandContext): Source {
   if (c.ref === 0) return ABSENT;
   const { shard, ref } = c;
-  if (record.isCompressed(shard, ref)) {
-    return { value: new FlatBytes(c.piece(0, c.valueBytes)), page: -1 };
-  }
+
   const page = record.isBlock(shard, ref) ? record.blockPageOf(shard, ref) : -1;
-  return { value: stringValue(shard, ref), page };
+  return { value: c.value, page };
 }
 
 /** Computes the result without locks. The sources stay pinned until it is stored or discarded. */

@@ -6,12 +6,11 @@ import {
   LCS_TOO_LARGE,
   SYNTAX,
 } from "../../protocol/error_replies.ts";
-import { joinPieces } from "../../bytes/piecewise_bytes.ts";
+import { FlatBytes, joinPieces } from "../../bytes/piecewise_bytes.ts";
 import { type PinnedBlock, TYPE_STRING } from "../../store/store.ts";
 import { type Command, defineCommand, keyRange, READ_EACH } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { argPosition } from "./string_ranges.ts";
-import { FlatBytes } from "./string_scan.ts";
 
 const EMPTY = new FlatBytes(new Uint8Array(0));
 

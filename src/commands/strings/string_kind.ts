@@ -1,5 +1,5 @@
 // The string type's implementation of generic key commands such as DUMP, RESTORE and COPY.
-import { fillPieces } from "../../bytes/piecewise_bytes.ts";
+import { fillPieces, joinPieces } from "../../bytes/piecewise_bytes.ts";
 import { INTEGER_BYTES_MAX, parseBigInteger } from "../../bytes/number_format.ts";
 import { LONG_READ_BYTES } from "../../limits.ts";
 import { beginString, STRING_OVERHEAD_BYTES, stringPayload } from "../../rdb/payload.ts";
@@ -38,6 +38,11 @@ function logBytes({ valueBytes }: CommandContext): number {
 }
 
 function dump(c: CommandContext): Uint8Array | undefined {
+  if (c.isOnDisk) {
+    // It does not count as a read, or an export would push out the values that it has yet to read.
+    const value = c.diskCopy()?.value;
+    return value == null ? undefined : stringPayload(joinPieces(value, 0, value.lengthBytes));
+  }
   if (c.valueBytes > LONG_READ_BYTES) {
     // This requires the lock, because a lock-free read of the length may be torn.
     if (c.openRead() >= 0) dumpPieces(c);

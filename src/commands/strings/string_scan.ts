@@ -1,22 +1,10 @@
 // Scans of strings that are too long to process under a lock. The value is copied or pinned under
 // the lock, and scanned after the lock is released.
-import { INLINE_VALUE_BYTES_MAX, record, type StringValue } from "../../store/store.ts";
+import { FlatBytes } from "../../bytes/piecewise_bytes.ts";
+import { INLINE_VALUE_BYTES_MAX, type StringValue } from "../../store/store.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { inTurns } from "../context/turns.ts";
 import type { Work } from "../../runtime/pacing.ts";
-
-/** A `StringValue` backed by one contiguous array. */
-export class FlatBytes implements StringValue {
-  constructor(readonly bytes: Uint8Array) {}
-
-  get lengthBytes(): number {
-    return this.bytes.length;
-  }
-
-  piece(offset: number, bytesMax: number): Uint8Array {
-    return this.bytes.subarray(offset, offset + bytesMax);
-  }
-}
 
 /** An incremental computation over a string. */
 export interface StringScan {
@@ -28,8 +16,8 @@ export interface StringScan {
 /**
  * Runs a search over the string that `find()` found. It must be the last step of a READ command.
  *
- * A lock-free read, which may see torn bytes, searches immediately, as does a read of a short or
- * compressed value. Other values are copied or pinned, and searched after the lock is released. The
+ * A lock-free read, which may see torn bytes, searches immediately, as does a read of a short
+ * value. Other values are copied or pinned, and searched after the lock is released. The
  * search of a pinned block yields to other clients.
  */
 export function scanString(c: CommandContext, begin: (value: StringValue) => StringScan): void {
@@ -37,9 +25,6 @@ export function scanString(c: CommandContext, begin: (value: StringValue) => Str
   if (length < 0) return;
   const pinned = c.pinFound();
   if (pinned === null) {
-    if (record.isCompressed(c.shard, c.ref)) {
-      return scanNow(c, begin(new FlatBytes(c.piece(0, length))));
-    }
     if (!c.isLocked || length <= INLINE_VALUE_BYTES_MAX) return scanNow(c, begin(c.value));
     const copy = new FlatBytes(c.valueCopy());
     c.afterUnlock = () => scanNow(c, begin(copy));

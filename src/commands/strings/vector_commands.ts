@@ -12,7 +12,7 @@ import type { CommandContext, Finish } from "../context/context.ts";
 import { inTurns } from "../context/turns.ts";
 import { movedAwayError, slotOfPrefix } from "../cluster/slot_owner.ts";
 import { ID_BYTES, VectorReader } from "./vector_reader.ts";
-import type { Work } from "../../runtime/pacing.ts";
+import type { WaitingWork } from "../../runtime/pacing.ts";
 
 const FLOAT_BYTES = 4;
 
@@ -47,12 +47,13 @@ function vecget(c: CommandContext): void {
 }
 
 function* readVectors(
-  { runners, services }: CommandContext,
+  { runners, services, isInTransaction }: CommandContext,
   reader: VectorReader,
   slot: number,
-): Work<Finish> {
+): WaitingWork<Finish> {
   for (;; yield null) {
     const isDone = reader.step();
+    if (services.diskReader && !isInTransaction) yield* reader.readFromDisk(services.diskReader);
     // Check after reading, because a migrating slot's keys are deleted only after it has moved.
     const rejection = movedAwayError(services.cluster, slot);
     if (rejection !== null) return (reply) => reply.error(rejection);

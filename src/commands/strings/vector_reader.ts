@@ -2,9 +2,13 @@
 import { writeBigInteger } from "../../bytes/number_format.ts";
 import { joinPieces } from "../../bytes/piecewise_bytes.ts";
 import { decompressValue } from "../../bytes/value_codec.ts";
+import type { ValueReader } from "../../disk_cache/value_reader.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
+import type { WaitingWork } from "../../runtime/pacing.ts";
 import {
   compressed,
+  type DiskReference,
+  diskReferences,
   entries,
   type KeyPrefetcher,
   type KeyRange,
@@ -34,6 +38,8 @@ export class VectorReader {
   /** One state per vector. */
   readonly states: Uint8Array<ArrayBuffer>;
   hits = 0;
+  /** The vectors on disk that `step()` has found, and left missing. */
+  readonly onDisk: { readonly index: number; readonly reference: DiskReference }[] = [];
 
   readonly #store: Store;
   readonly #loader: KeyPrefetcher;
@@ -99,7 +105,7 @@ export class VectorReader {
       key.slotHint = this.#slots[i];
       key.start = i * step;
       key.end = this.#ends[i];
-      const state = this.#read((this.#next + i) * this.#vectorBytes);
+      const state = this.#read(this.#next + i);
       this.states[this.#next + i] = state;
       if (state !== MISSING) this.hits++;
     }
@@ -107,11 +113,27 @@ export class VectorReader {
     return this.#next === this.#count;
   }
 
+  /** Reads the vectors of `onDisk`, all at once. */
+  *readFromDisk(diskReader: ValueReader): WaitingWork {
+    const reads = this.onDisk.splice(0).map(({ index, reference }) => {
+      const vector = this.vectors.subarray(
+        index * this.#vectorBytes,
+        (index + 1) * this.#vectorBytes,
+      );
+      return { index, vector, reading: diskReader.readForWork(reference, vector) };
+    });
+    for (const { index, vector, reading } of reads) {
+      if ((yield* reading) === null) vector.fill(0);
+      else this.states[index] = FOUND, this.hits++;
+    }
+  }
+
   /**
-   * Copies the current key's value to offset `to` and returns its state. The read is lock-free if
+   * Copies the current key's value to vector `index` and returns its state. The read is lock-free if
    * the value is inline, uncompressed and not being written.
    */
-  #read(to: number): number {
+  #read(index: number): number {
+    const to = index * this.#vectorBytes;
     const store = this.#store,
       shard = store.shardOf(this.#key.hash),
       vectorBytes = this.#vectorBytes;
@@ -136,6 +158,11 @@ export class VectorReader {
     const value = this.#lockedValue(shard);
     store.unlockRead(shard);
     if (value === null) return MISSING;
+    if ("position" in value) {
+      if (value.lengthBytes !== vectorBytes) return WRONG_LENGTH;
+      this.onDisk.push({ index, reference: value });
+      return MISSING;
+    }
     const plain = value.isCompressed ? decompressValue(value.bytes) : value.bytes;
     if (plain?.length !== vectorBytes) return WRONG_LENGTH;
     this.vectors.set(plain, to);
@@ -143,11 +170,12 @@ export class VectorReader {
   }
 
   /** Returns a copy of the string in its stored form, or null if the key holds no string. */
-  #lockedValue(shard: Shard): { bytes: Uint8Array; isCompressed: boolean } | null {
+  #lockedValue(shard: Shard): { bytes: Uint8Array; isCompressed: boolean } | DiskReference | null {
     const ref = entries.findKey(shard, this.#key);
     if (ref === 0 || record.isExpired(shard, ref, this.#nowMs)) return null;
     if (record.typeOf(shard, ref) !== TYPE_STRING) return null;
-    if (record.isCompressed(shard, ref)) {
+    if (record.isOnDisk(shard, ref)) return diskReferences.referenceOf(shard, ref);
+    if (record.isEncoded(shard, ref)) {
       return { bytes: compressed.storedCopy(shard, ref), isCompressed: true };
     }
     // A value of the wrong length is not copied.

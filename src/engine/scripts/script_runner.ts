@@ -153,6 +153,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     const args = { batch: c.batch, first: c.first + 3, keyCount, count };
     const { reply } = c, { analysis } = script;
     this.#holdShards(c, analysis.usesOnlyDeclaredKeys ? keyCount : -1);
+    if (this.#waitsForDisk(c)) return;
     this.#begin(c, args);
     reply.mark();
     try {
@@ -177,6 +178,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (!this.#admit(c, true, found.flags.includes("allow-oom"))) return;
     const args = { batch: c.batch, first: c.first + 3, keyCount, count }, { reply } = c;
     this.#holdShards(c, -1);
+    if (this.#waitsForDisk(c)) return;
     this.#begin(c, args);
     this.#kind = RUNNING_FUNCTION;
     reply.mark();
@@ -333,6 +335,19 @@ export class ScriptRunner implements Scripts, ScriptHost {
     shards.addAll();
     shards.hold();
     selectDatabase(session, settings, session.databaseNumber);
+  }
+
+  /** Unlocks and starts to wait if the value of a declared key must be read from disk first. */
+  #waitsForDisk(c: CommandContext): boolean {
+    const { disk } = this.#held;
+    if (disk === null || this.#isNested) return false;
+    const command = COMMANDS.resolve(c.batch, c.first, c.argCount)!;
+    hashKeys(c, command, c.session.database);
+    disk.requestValues(command, true);
+    if (!c.diskValues.isRequested) return false;
+    this.#shards.release();
+    c.wait = disk.wait();
+    return true;
   }
 
   #begin(c: CommandContext, args: ScriptArguments): void {

@@ -9,6 +9,7 @@ import type { CommandContext } from "../../commands/context/context.ts";
 import { stageLargeArguments } from "../../keyspace/large_arguments.ts";
 import { blockBytes } from "../../keyspace/staging.ts";
 import type { MemoryReservation } from "../memory_reservation.ts";
+import type { DiskTier } from "../disk/disk_tier.ts";
 import { hashKeys } from "../command_keys.ts";
 import { NestedCall } from "../nested_call.ts";
 import { HeldShards } from "../held_shards.ts";
@@ -78,6 +79,29 @@ export class TransactionPlan {
     this.#silent.drop();
     outer.restore(c);
     return asked.length === 0 ? null : Promise.all(asked);
+  }
+
+  /** Requests the values on disk that the commands may need. Returns whether there are any. */
+  requestValues(
+    c: CommandContext,
+    transaction: Transaction,
+    disk: DiskTier,
+    isLocked: boolean,
+  ): boolean {
+    const outer = new NestedCall(),
+      walk = new DatabaseWalk(c),
+      { session } = c,
+      { database } = session;
+    outer.save(c);
+    for (const queued of transaction.commands) {
+      this.load(c, transaction, queued);
+      hashKeys(c, queued.command, session.database = walk.database);
+      disk.requestValues(queued.command, isLocked);
+      walk.pass(c, queued.command);
+    }
+    session.database = database;
+    outer.restore(c);
+    return c.diskValues.isRequested;
   }
 
   /**

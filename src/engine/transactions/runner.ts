@@ -77,6 +77,8 @@ export class TransactionRunner implements Transactions {
       const answers = this.#plan.ask(c, transaction);
       if (answers !== null) return Wait.toRetry(WORK, answers);
     }
+    const { disk } = this.held;
+    if (disk !== null && this.#plan.requestValues(c, transaction, disk, false)) return disk.wait();
     if (effects === null || !transaction.hasWrites || effects.rejectionReason() !== null) {
       return null;
     }
@@ -95,6 +97,7 @@ export class TransactionRunner implements Transactions {
     const refusal = this.#refusal(transaction);
     if (refusal !== null) c.reply.error(refusal);
     else if (this.#plan.stage(c, transaction) && this.#plan.hold(c, transaction)) {
+      if (this.#waitsForDisk(c, transaction)) return;
       this.#runHeld(c, transaction);
     } else {
       c.reply.error(errors.execAborted(errors.OUT_OF_MEMORY));
@@ -103,6 +106,20 @@ export class TransactionRunner implements Transactions {
     this.#outer.restore(c);
     c.staging.discard();
     this.queue.end(session);
+  }
+
+  /**
+   * Unlocks and starts to wait if a value has moved to disk since `prepare()`. A transaction that has staged large values
+   * cannot start again, so the key is then evicted.
+   */
+  #waitsForDisk(c: CommandContext, transaction: Transaction): boolean {
+    const { disk } = this.held;
+    if (disk === null || transaction.commands.some(({ blocks }) => blocks.length > 0)) return false;
+    if (!this.#plan.requestValues(c, transaction, disk, true)) return false;
+    this.#plan.release();
+    this.#outer.restore(c);
+    c.wait = disk.wait();
+    return true;
   }
 
   #refusal(transaction: Transaction): string | null {

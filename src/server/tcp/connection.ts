@@ -211,7 +211,8 @@ export class Connection extends ClientSession
     this.#host.gate?.begin();
     while (this.#remainingKeys !== null) {
       if (this.#hasMuchUnread()) return this.#untilRead();
-      this.#replyOn(this.#remainingKeys);
+      const reading = this.#replyOn(this.#remainingKeys);
+      if (reading !== null) return awaitInRuntime(reading.done);
     }
     let from = 0;
     this.#neededBytes = 0;
@@ -503,16 +504,17 @@ export class Connection extends ClientSession
     onRead?.();
   }
 
-  /** Continues a partly sent reply. */
-  #replyOn(left: RemainingKeys): void {
+  /** Continues a partly sent reply. Returns its wait if values must be read from disk first. */
+  #replyOn(left: RemainingKeys): Wait | null {
     const { engine, text, resp, out } = this.#host;
     this.#boundReplies();
-    engine.resume(this, left, left.isText ? text : resp);
+    const wait = engine.resume(this, left, left.isText ? text : resp);
     if (left.count === 0) {
       this.#remainingKeys = null;
       for (const bytes of this.#pushed.splice(0)) out.write(bytes, 0, bytes.length);
     }
     this.#flush();
+    return wait;
   }
 
   #flush(): void {

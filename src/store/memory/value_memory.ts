@@ -1,6 +1,7 @@
 // Freeing and measuring a value's memory, for every form in which it can be stored.
 import { CLASS_UNITS, classOfUnits, freeSlot } from "./arena.ts";
 import { countCompressed } from "../string/compressed.ts";
+import { countOnDisk } from "../string/disk_reference.ts";
 import * as L from "../layout.ts";
 import { dropBlock } from "./page.ts";
 import {
@@ -10,6 +11,7 @@ import {
   inlineBytesOf,
   isBlock,
   isIndirect,
+  isOnDisk,
   keyBytesOf,
   mayHaveParts,
   recordUnits,
@@ -27,6 +29,7 @@ export function dropOutside(shard: Shard, ref: number): void {
   if (mayHaveParts(shard, ref)) dropParts(shard, ref);
   else if (!isIndirect(shard, ref)) return;
   else if (isBlock(shard, ref)) dropBlock(shard, blockPageOf(shard, ref));
+  else if (isOnDisk(shard, ref)) countOnDisk(shard, ref, -1);
   else countCompressed(shard, ref, -1);
 }
 

@@ -55,7 +55,7 @@ import { valueTypeOf } from "../value_types.ts";
 import { rejuvenateClocks } from "./clock_walk.ts";
 import { CLOCK_MEANING, type EvictionState } from "./eviction_state.ts";
 import { EvictableMemory } from "./evictable_memory.ts";
-import { candidateCount, needsRecount, protectionOf, recountProtected } from "./protected_keys.ts";
+import { candidateCount, needsRecount, recountProtected } from "./protected_keys.ts";
 import { type Choice, chooseStalest, chooseVictim } from "./victim_choice.ts";
 import {
   type Candidate,
@@ -66,6 +66,8 @@ import {
 } from "./victim_pool.ts";
 import { mutating } from "../mutation.ts";
 import { CacheRules } from "../../config/cache_rules.ts";
+import type { DiskEvictionCause, DiskState } from "../tables/disk_state.ts";
+import { evictionCause, exemptionWithDisk } from "./disk_candidates.ts";
 import type { RuleState } from "../tables/rule_state.ts";
 
 /** Keys evicted when a write finds no memory, so that the next writes find some. */
@@ -144,6 +146,7 @@ interface EvictableStore {
   readonly account: Account;
   readonly accessClock: AccessClock;
   readonly ruleState: RuleState;
+  readonly disk: DiskState;
   readonly eviction: readonly EvictionState[];
   lockWrite(shard: Shard): void;
   unlockWrite(shard: Shard): void;
@@ -152,6 +155,7 @@ interface EvictableStore {
   compactInBackground(shard: Shard, nowMs: number): void;
   moveRecords(shard: Shard, movesMax: number): void;
   hashOfRecord(shard: Shard, ref: number): number;
+  useRules(rules: CacheRules): void;
 }
 
 export class Evictor {
@@ -183,6 +187,7 @@ export class Evictor {
     this.#store = store;
     this.#sink = sink;
     this.evictable = new EvictableMemory(store.shards);
+    this.#setExemption(store.disk.isOn);
   }
 
   /** Sets the policy, the time and the admission setting for the calls that follow. */
@@ -196,9 +201,14 @@ export class Evictor {
   useRules(rules: CacheRules): void {
     if (rules === this.#rules) return;
     this.#rules = rules;
-    const protection = protectionOf(rules);
-    for (const shard of this.#store.shards) shard.protection = protection;
-    this.#by.isExempt = protection?.covers ?? null;
+    this.#store.useRules(rules);
+    this.#setExemption(this.#store.disk.isOn);
+  }
+
+  /** With `followsDisk`, the keys that the disk cache should keep are exempt too. */
+  #setExemption(followsDisk: boolean): void {
+    const { shards, disk } = this.#store, covers = shards[0].protection?.covers ?? null;
+    this.#by.isExempt = followsDisk ? exemptionWithDisk(disk, covers) : covers;
   }
 
   /** Whether the policy or a cache rule forbids evicting some keys. */
@@ -292,11 +302,13 @@ export class Evictor {
     // Evict nothing for a value that can never fit.
     if (pages * L.PAGE_BYTES > this.#store.account.limitBytes) return false;
     if (this.#reclaim(pages, isReserved, isWithin)) return true;
-    const { spared } = this;
-    if (spared.length === 0) return false;
+    const { spared } = this, { isOn } = this.#store.disk;
+    this.#setExemption(false);
+    let isMade = isOn && this.#reclaim(pages, isReserved, isWithin);
     this.spared = NONE_SPARED;
-    const isMade = this.#reclaim(pages, isReserved, isWithin);
+    isMade ||= spared.length > 0 && this.#reclaim(pages, isReserved, isWithin);
     this.spared = spared;
+    this.#setExemption(isOn);
     return isMade;
   }
 
@@ -462,6 +474,8 @@ export class Evictor {
     rejuvenateClocks(shard, state, this.#store.accessClock.tick);
     this.#store.compactInBackground(shard, this.#by.nowMs);
     if (this.#by.policy === NO_EVICTION) return false;
+    // The disk thread frees the memory instead.
+    if (this.#store.disk.readyUntilMs > this.#by.nowMs) return false;
     const words = shard.words, { account } = this.#store;
     const isShort = () =>
       !account.hasRoom(0) || !account.hasRoom(L.PAGE_ACCOUNT_UNITS) &&
@@ -593,9 +607,21 @@ export class Evictor {
   /** Removes the key at `slot`. Returns false if it must stay or the WAL has no space. */
   #remove(shard: Shard, slot: number): boolean {
     if (this.spared.length > 0 && this.spared.includes(shard.buckets[slot])) return false;
-    const ref = shard.buckets[slot + L.BUCKET_REFS], sink = this.#sink;
+    const ref = shard.buckets[slot + L.BUCKET_REFS], { isExempt, nowMs } = this.#by;
+    if (isExempt !== null && !isExpired(shard, ref, nowMs) && isExempt(shard, ref)) return false;
+    return this.#discard(shard, slot, null);
+  }
+
+  /** Evicts the key found last in a write-locked shard, whatever the policy. Returns false if the WAL has no space. */
+  evictFound(shard: Shard, cause: DiskEvictionCause): boolean {
+    const isEvicted = this.#discard(shard, shard.slot, cause);
+    if (!isHolding()) this.#sink?.publish();
+    return isEvicted;
+  }
+
+  #discard(shard: Shard, slot: number, cause: DiskEvictionCause | null): boolean {
+    const ref = shard.buckets[slot + L.BUCKET_REFS], sink = this.#sink, { disk } = this.#store;
     const isGone = isExpired(shard, ref, this.#by.nowMs);
-    if (!isGone && this.#by.isExempt?.(shard, ref)) return false;
     const isUnlogged = isTransient(shard, ref) && !this.#store.ruleState.isMigrating;
     if (sink !== null && (!isGone || sink.logsExpired === true) && !isUnlogged) {
       if (!sink.admits(keyBytesOf(shard, ref), shard.buckets[slot])) {
@@ -607,6 +633,8 @@ export class Evictor {
     if (isGone) shard.words[L.EXPIRED_COUNT]++;
     else {
       this.#store.eviction[shard.number].noteEvicted();
+      if (disk.isOn) cause ??= evictionCause(disk, shard, ref);
+      if (cause !== null) disk.count(cause);
       const type = typeOf(shard, ref);
       const mayBeQueue = type === L.TYPE_LIST || type === L.TYPE_STREAM ||
         type === L.TYPE_SORTED_SET;

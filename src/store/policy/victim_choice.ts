@@ -39,6 +39,8 @@ const WINDOW = 16;
 const UNPROTECTED_MIN = 3;
 /** Buckets examined per victim. Each costs a few cache misses if its records are read. */
 const CHAINS_MAX = 256;
+/** The same until the first key that may be evicted, if most keys have their value on disk. */
+const CHAINS_WITH_DISK_MAX = 1024;
 /** Buckets skipped because they have no expiring key. Eight expiry bounds share a cache line. */
 const CHAINS_PASSED_MAX = 65_536;
 /** Attempts to find the key that expires next. Each corrects a bound that was too early. */
@@ -77,7 +79,11 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
     if (slot !== 0 || isExempt === null) return slot;
   }
   // An evictable key exists, however many protected ones precede it.
-  const chainsUntilFirst = isExempt === null ? CHAINS_MAX : count;
+  const chainsUntilFirst = shard.protection !== null
+    ? count
+    : isExempt === null
+    ? CHAINS_MAX
+    : Math.min(count, CHAINS_WITH_DISK_MAX);
   let bucket = isRandom ? nextRandom() % count : state[HAND];
   let best = 0, bestScore = -Infinity, seen = 0;
   let isProtected = 0, stalest = 0, stalestScore = -1;

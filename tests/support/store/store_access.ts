@@ -93,10 +93,11 @@ export class StoreAccess {
       store.unlockRead(shard);
       return null;
     }
-    if (record.isCompressed(shard, ref)) {
-      const stored = compressed.storedCopy(shard, ref);
+    if (record.isEncoded(shard, ref)) {
+      const stored = compressed.storedCopy(shard, ref), isOnDisk = record.isOnDisk(shard, ref);
       store.unlockRead(shard);
-      return decompressValue(stored);
+      // A reference stands for its value.
+return isOnDisk ? stored : decompressValue(stored);
     }
     if (!record.isBlock(shard, ref)) {
       const value = joinPieces(slotValue(shard, ref), 0, record.valueBytesOf(shard, ref));

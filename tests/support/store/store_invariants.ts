@@ -5,6 +5,7 @@
 // because pages, slots, blocks and index are checked against each other.
 import { DATABASE_COUNT } from "../../../src/limits.ts";
 import { CLASS_UNITS, classOfUnits } from "../../../src/store/memory/arena.ts";
+import { DISK_REFERENCE_BYTES } from "../../../src/store/string/disk_reference.ts";
 import * as L from "../../../src/store/layout.ts";
 import type { Banks } from "../../../src/store/memory/bank.ts";
 import type { Shard, Store } from "../../../src/store/store.ts";
@@ -190,6 +191,8 @@ class ShardCheck {
   readonly #slabs: number[] = [];
   /** Linked blocks, and whether a record refers to them. */
   readonly #blocks = new Map<number, boolean>();
+  #onDisk = 0;
+  #onDiskKib = 0;
   #compressed = 0;
   #compressedUnits = 0;
   readonly #view: DataView;
@@ -270,6 +273,8 @@ class ShardCheck {
     this.#same("slab pages", this.#words[L.SLAB_PAGES], this.#slabs.length);
     this.#same("free slot units", this.#words[L.FREE_SLOT_UNITS], freeUnits);
     this.#same("pinned", this.#words[L.PINNED], pins);
+    this.#same("on disk", this.#words[L.DISK_VALUES], this.#onDisk);
+    this.#same("KiB on disk", this.#words[L.DISK_VALUE_KIB], this.#onDiskKib);
     this.#same("compressed", this.#words[L.COMPRESSED], this.#compressed);
     this.#same("saved units", this.#words[L.COMPRESSED_UNITS], this.#compressedUnits);
     this.census.slabPages += this.#slabs.length;
@@ -316,12 +321,13 @@ class ShardCheck {
     const isString = type === L.TYPE_STRING || type === L.TYPE_JSON;
     const deadlineBytes = deadlineBytesOf(word);
     const flags = word & 0xff00 & ~(L.FLAG_EXPIRY | L.FLAG_SOFT_TTL | L.FLAGS_CACHE_RULE);
-    const isCompressed = isString && flags === L.FLAG_COMPRESSED;
+    const isCompressed = isString && flags === L.FLAG_ENCODED;
+    const isOnDisk = type === L.TYPE_STRING && flags === (L.FLAG_ENCODED | L.FLAG_ON_DISK);
     const isBlock = isString && flags === L.FLAG_BLOCK;
     const isReferring = isBlock || isString && flags === L.FLAG_PARTS;
     // At most one flag may describe where the value is stored.
     const isKnown = type === L.TYPE_PART || flags === 0 || flags === L.FLAG_PARTS ||
-      isCompressed || isBlock;
+      isCompressed || isOnDisk || isBlock;
     if (!isKnown) this.#fail(`${where}: flags ${flags}`);
     if (valueBytes < 0) this.#fail(`${where}: ${valueBytes} bytes of value`);
     if (!isReferring && valueBytes > L.INLINE_VALUE_BYTES_MAX) {
@@ -341,6 +347,11 @@ class ShardCheck {
     }
     const firstWord = i32[(key + padded + deadlineBytes) / 4];
     if (isBlock) this.#claimBlock(firstWord - 1, valueBytes, where);
+    if (isOnDisk) {
+      this.#same(`${where}: bytes of a reference`, valueBytes, DISK_REFERENCE_BYTES);
+      this.#onDisk++;
+      this.#onDiskKib += Math.ceil(firstWord / 1024);
+    }
     if (isCompressed) {
       this.#compressed++;
       this.#compressedUnits += (firstWord - valueBytes) >> 3;

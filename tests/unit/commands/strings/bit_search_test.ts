@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { countOnes, findBit } from "../../../../src/commands/strings/bit_search.ts";
-import { FlatBytes } from "../../../../src/commands/strings/string_scan.ts";
+import { FlatBytes } from "../../../../src/bytes/piecewise_bytes.ts";
 import type { StringValue } from "../../../../src/store/store.ts";
 
 /** A value in pieces of a maximum length, some at odd addresses. */

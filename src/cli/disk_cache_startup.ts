@@ -1,0 +1,60 @@
+// Opens the disk cache's file at startup, and starts its thread.
+
+import type { Config } from "../config/config.ts";
+import { formatMemorySize } from "../config/memory_size.ts";
+import { type CacheFile, prepareCacheFile } from "../disk_cache/cache_file.ts";
+import type { DiskThreadStart, MessageFromDisk } from "../disk_cache/disk_messages.ts";
+import type { Logger } from "../process/logger.ts";
+import type { StoreOptions } from "../store/store_memory.ts";
+import { diskSpaceOf } from "../wal/disk/disk_space.ts";
+
+export interface OpenedDiskCache {
+  /** Undefined if the disk cache is off, or its disk cannot be used. */
+  readonly file?: CacheFile;
+  readonly options?: StoreOptions["disk"];
+}
+
+/** Only another server's use of the file is an error. Without a usable disk the server runs from memory. */
+export function openDiskCache(config: Config, logger: Logger): OpenedDiskCache | { error: string } {
+  if (config.diskCacheBytes === 0) return {};
+  const directory = config.diskCacheDir ?? config.dataDir;
+  const valueBytesMin = config.diskCacheValueBytesMin;
+  try {
+    const file = prepareCacheFile(directory, config.diskCacheBytes);
+    if (file === null) {
+      return {
+        error: `the disk cache in ${directory} is in use by another server: ` +
+          "stop it, or choose another --disk-cache-dir",
+      };
+    }
+    const { capacityBytes, path, isDirect } = file, { totalBytes } = diskSpaceOf(directory);
+    const through = isDirect ? "with direct I/O" : "through the page cache";
+    logger.info(`disk cache: ${formatMemorySize(capacityBytes)} in ${path}, ${through}`);
+    const driveBytes = Number.isFinite(totalBytes) ? totalBytes : 0;
+    return { file, options: { capacityBytes, valueBytesMin, driveBytes } };
+  } catch (error) {
+    logger.warning(
+      `the disk cache in ${directory} cannot be used (${(error as Error).message}): ` +
+        "values are evicted instead of moved to disk, until a restart",
+    );
+    return { options: { capacityBytes: 0, valueBytesMin, driveBytes: 0 } };
+  }
+}
+
+/** Returns the function that lets the thread run, which must be called once the data is loaded. */
+export function superviseDiskThread(
+  thread: Worker,
+  start: DiskThreadStart,
+  logger: Logger,
+  fail: (text: string) => void,
+): () => void {
+  thread.onmessage = ({ data }: MessageEvent<MessageFromDisk>) => {
+    if (data.type === "log") logger[data.level](data.text);
+    else fail(`the disk thread failed: ${data.error}`);
+  };
+  thread.onerror = (event) => {
+    event.preventDefault();
+    fail(`the disk thread failed: ${event.message}`);
+  };
+  return () => thread.postMessage(start);
+}

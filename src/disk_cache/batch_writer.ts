@@ -1,0 +1,95 @@
+// Appends a batch of values to the disk cache's ring, through one aligned buffer.
+
+import { crc32 } from "node:zlib";
+import { copyPiece } from "../bytes/piecewise_bytes.ts";
+import {
+  type DiskReference,
+  type DiskState,
+  LONG_VALUE_BYTES_MAX,
+  type StringValue,
+} from "../store/store.ts";
+import {
+  ioBytes,
+  itemBytes,
+  itemHeader,
+  locate,
+  type RingFile,
+  wholeSectors,
+} from "./ring_file.ts";
+
+export const BATCH_BYTES_MAX = 4 * 2 ** 20;
+/** A batch of at most this size stays in the buffer until its end. A larger one is a single block. */
+export const BUFFER_BYTES = BATCH_BYTES_MAX + LONG_VALUE_BYTES_MAX + 65_536;
+
+export class BatchWriter {
+  readonly #buffer = ioBytes(BUFFER_BYTES);
+  /** 53 random bits. */
+  readonly #runId = Number(crypto.getRandomValues(new BigUint64Array(1))[0] >> 11n);
+  /** The position of the buffer's first byte, and the bytes in it. */
+  #position = 0;
+  #filled = 0;
+
+  /** `onWritten` is called after each part of a value that is longer than the buffer. */
+  constructor(
+    readonly file: RingFile,
+    readonly state: DiskState,
+    readonly onWritten: () => void,
+  ) {}
+
+  begin(): void {
+    this.#position = this.state.head;
+    this.#filled = 0;
+  }
+
+  /** Adds a value. If it fits the buffer, this does no I/O and may be called under a lock. */
+  add(value: StringValue): DiskReference {
+    const { lengthBytes } = value, position = this.#position + this.#filled;
+    const item = { runId: this.#runId, position, lengthBytes }, header = itemHeader(item);
+    this.#buffer.set(header, this.#filled);
+    this.#filled += header.length;
+    let checksum = 0;
+    for (let offset = 0; offset < lengthBytes;) {
+      if (this.#filled === BUFFER_BYTES) {
+        this.#flush();
+        this.onWritten();
+      }
+      const from = this.#filled, end = Math.min(lengthBytes, offset + BUFFER_BYTES - from);
+      while (offset < end) {
+        const count = copyPiece(value, offset, end - offset, this.#buffer, this.#filled);
+        offset += count;
+        this.#filled += count;
+      }
+      checksum = crc32(this.#buffer.subarray(from, this.#filled), checksum);
+    }
+    this.#filled = position + itemBytes(lengthBytes) - this.#position;
+    return { ...item, checksum: checksum | 0 };
+  }
+
+  /** Returns the bytes of a value of the last batch, which must have fitted the buffer. */
+  bytesOf({ position, lengthBytes }: DiskReference): Uint8Array {
+    const start = position - this.#position + itemBytes(0);
+    return this.#buffer.subarray(start, start + lengthBytes);
+  }
+
+  /** Writes and syncs the batch, and advances the ring's head. Throws on a disk error. */
+  commit(): void {
+    const start = this.#position;
+    this.#flush();
+    this.file.sync();
+    this.state.head = this.#position;
+    this.#position = start;
+  }
+
+  #flush(): void {
+    const { file, state } = this, end = wholeSectors(this.#filled);
+    this.#buffer.fill(0, this.#filled, end);
+    for (let at = 0; at < end;) {
+      const { offset, count } = locate(this.#position + at, end - at, state.capacityBytes);
+      file.write(this.#buffer.subarray(at, at + count), offset);
+      state.count("writtenBytes", count);
+      at += count;
+    }
+    this.#position += end;
+    this.#filled = 0;
+  }
+}

@@ -1,0 +1,109 @@
+// The disk cache's file on a real file system: its creation at startup, and each thread's access.
+
+import fs from "node:fs";
+import { join } from "node:path";
+import { bindLibc, errno, libc } from "../runtime/libc.ts";
+import { alignedBytes, type RingFile, SECTOR_BYTES } from "./ring_file.ts";
+
+export const CACHE_FILE_NAME = "disk-cache.mfc";
+const ENOSPC = 28, EFBIG = 27;
+
+/** What the threads need in order to open the file. */
+export interface CacheFile {
+  readonly path: string;
+  readonly capacityBytes: number;
+  /** Whether reads and writes bypass the page cache. */
+  readonly isDirect: boolean;
+  /** Whether its contents were created now, so that no earlier reference is valid. */
+  readonly isNew: boolean;
+}
+
+/** Keeps the lock from being garbage collected. */
+const locks: Deno.FsFile[] = [];
+
+/**
+ * Locks the file, and creates it unless it has this size. Reads only its header. Returns null if
+ * another server uses it. Throws on a disk error.
+ */
+export function prepareCacheFile(directory: string, sizeBytes: number): CacheFile | null {
+  Deno.mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const path = join(directory, CACHE_FILE_NAME);
+  // A file of its own, because a lock on Windows excludes this process's other descriptors.
+  const lock = Deno.openSync(`${path}.lock`, { write: true, create: true });
+  if (!lock.tryLockSync(true)) return null;
+  locks.push(lock);
+
+  const capacityBytes = sizeBytes - sizeBytes % SECTOR_BYTES;
+  const header = new Uint8Array(SECTOR_BYTES), found = new Uint8Array(SECTOR_BYTES);
+  new TextEncoder().encodeInto(`mayfly disk cache 1 ${capacityBytes}\n`, header);
+  const fd = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600);
+  try {
+    fs.readSync(fd, found, 0, SECTOR_BYTES, 0);
+    const isNew = fs.fstatSync(fd).size !== SECTOR_BYTES + capacityBytes ||
+      found.some((byte, i) => byte !== header[i]);
+    if (isNew) create(fd, header, SECTOR_BYTES + capacityBytes);
+    return { path, capacityBytes, isDirect: allowsDirectIo(path), isNew };
+  } finally {
+    fs.closeSync(fd);
+  }
+}
+
+/** Reserves the space if it can, so that the disk cache cannot fill the WAL's disk later. */
+function create(fd: number, header: Uint8Array, fileBytes: number): void {
+  fs.ftruncateSync(fd, 0);
+  const isRefused = bindLibc() === null && libc!.fallocate(fd, 0, 0n, BigInt(fileBytes)) < 0;
+  if (isRefused && [ENOSPC, EFBIG].includes(errno())) {
+    fs.ftruncateSync(fd, 0);
+    throw new Error(`there is no space for ${fileBytes} bytes`);
+  }
+  fs.ftruncateSync(fd, fileBytes);
+  fs.writeSync(fd, header, 0, header.length, 0);
+  fs.fsyncSync(fd);
+}
+
+function allowsDirectIo(path: string): boolean {
+  if (!fs.constants.O_DIRECT) return false;
+  let fd = -1;
+  try {
+    fd = fs.openSync(path, fs.constants.O_RDONLY | fs.constants.O_DIRECT);
+    return fs.readSync(fd, alignedBytes(SECTOR_BYTES), 0, SECTOR_BYTES, 0) === SECTOR_BYTES;
+  } catch {
+    return false;
+  } finally {
+    if (fd >= 0) fs.closeSync(fd);
+  }
+}
+
+/** One thread's descriptors. They are opened at once, so the file may be renamed or deleted later. */
+export class OpenCacheFile implements RingFile {
+  /** The runtime serves one call per descriptor at a time, so each concurrent read has its own. */
+  readonly #idle: number[];
+
+  constructor({ path, isDirect }: CacheFile, count: number) {
+    const flags = fs.constants.O_RDWR | (isDirect ? fs.constants.O_DIRECT : 0);
+    this.#idle = Array.from({ length: count }, () => fs.openSync(path, flags));
+  }
+
+  read(into: Uint8Array, offset: number): Promise<number> {
+    const fd = this.#idle.pop()!;
+    return new Promise((resolve, reject) =>
+      fs.read(fd, into, 0, into.length, offset, (error, count) => {
+        this.#idle.push(fd);
+        if (error) reject(error);
+        else resolve(count);
+      })
+    );
+  }
+
+  write(bytes: Uint8Array, offset: number): void {
+    for (let at = 0; at < bytes.length;) {
+      const count = fs.writeSync(this.#idle[0], bytes, at, bytes.length - at, offset + at);
+      if (count === 0) throw new Error("nothing was written");
+      at += count;
+    }
+  }
+
+  sync(): void {
+    fs.fdatasyncSync(this.#idle[0]);
+  }
+}

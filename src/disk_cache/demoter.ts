@@ -1,0 +1,218 @@
+// Keeps memory free by moving the stalest strings to the disk cache, ahead of need.
+//
+// It runs in the disk thread, one batch per step. While it makes progress it says so in the shared
+// state, and writes that find memory short then wait for it instead of evicting. If the disk is
+// slow, has failed or has reached its write limit, the workers evict as they do without it.
+
+import { BY_FREQUENCY, clockKindOf } from "../config/eviction_policies.ts";
+import { ProcessState, type Settings } from "../config/settings.ts";
+import {
+  accessStamp,
+  ANY_IN_MEMORY,
+  CandidateSampler,
+  type DiskCandidate,
+  type DiskState,
+  type DiskStatus,
+  NO_CANDIDATES,
+  ONLY_CANDIDATES,
+  setCounting,
+  type Store,
+} from "../store/store.ts";
+import type { EffectLog } from "../wal/effects.ts";
+import { BATCH_BYTES_MAX, BatchWriter, BUFFER_BYTES } from "./batch_writer.ts";
+import { itemBytes, type RingFile, wholeSectors } from "./ring_file.ts";
+import { ValueMover } from "./value_move.ts";
+
+export const IDLE_MS = 100;
+const SWEEP_LOOK_MS = 2;
+const RETRY_MS = 1000;
+/** A sample that leads to no write is repeated after this many times its duration. */
+const SAMPLE_PAUSE_FACTOR = 50, SAMPLE_PAUSE_MS_MIN = 5;
+/** Memory stays free for a large write for this long. */
+const DEMAND_MS = 5000;
+/** Keys on disk take at most this part of `maxmemory`. Beyond it, the oldest part is evicted. */
+const KEYS_PART_MAX = 1 / 2, KEYS_EVICTED_PART = 1 / 16;
+/** Accesses during a sample must not seem to be from the clock's last lap. */
+const TICKS_AHEAD = 2048;
+/** With fewer keys, insertions alone advance the access clock too slowly to order them. */
+const COARSE_CLOCK_KEYS = 8192;
+const DAY_MS = 86_400_000;
+/** The write limit allows a burst of an hour's share. */
+const BURST_PART = 1 / 24;
+
+export interface DemoterOptions {
+  readonly store: Store;
+  readonly settings: Settings;
+  readonly file: RingFile;
+  readonly effects: EffectLog | null;
+  /** 0 means no limit. */
+  readonly bytesPerDayMax: number;
+  /** How long writes wait for a batch. */
+  readonly waitMs: number;
+  nowMs(): number;
+  log(level: "info" | "warning" | "error", text: string): void;
+}
+
+export class Demoter {
+  readonly #options: DemoterOptions;
+  readonly #state: DiskState;
+  readonly #sampler: CandidateSampler;
+  readonly #mover: ValueMover;
+  #due: DiskCandidate[] = [];
+  #busyAtMs = 0;
+  #retryAtMs = 0;
+  /** The bytes that the write limit allows, as of a time. Negative after a batch that exceeded it. */
+  #allowedBytes: number;
+  #allowedAtMs: number;
+  #hasLoggedLimit = false;
+
+  /** The store must have been loaded. */
+  constructor(options: DemoterOptions) {
+    const { store, file, effects, nowMs } = this.#options = options;
+    const state = this.#state = store.disk;
+    this.#sampler = new CandidateSampler(store.shards, state);
+    const writer = new BatchWriter(file, state, () => this.#promise(nowMs()));
+    this.#mover = new ValueMover(store, writer, effects, nowMs);
+    this.#allowedBytes = options.bytesPerDayMax * BURST_PART;
+    this.#allowedAtMs = nowMs();
+    state.head = wholeSectors(itemBytes(Math.max(...state.loadedEnds)));
+    state.raiseTail(state.tailFor(state.head));
+  }
+
+  /** Does one step. Returns the time to rest in ms, or null if there is no work until memory is short. */
+  step(): number | null {
+    const { store, settings, effects } = this.#options, state = this.#state;
+    const nowMs = this.#options.nowMs();
+    const isFrozen = settings.state > ProcessState.READY || settings.pauseEndsAtMs > nowMs ||
+      effects?.rejectionReason() != null;
+    if (isFrozen) return this.#giveUp(IDLE_MS);
+    if (state.hasRoom(store.account, 2, state.demandBytes)) {
+      if (nowMs - this.#busyAtMs > DEMAND_MS) state.demandBytes = 0;
+      if (state.status === "ok") this.#promise(nowMs + IDLE_MS);
+      return null;
+    }
+    this.#busyAtMs = nowMs;
+    this.#limitKeys();
+    if (this.#compact()) {
+      if (state.status === "ok") this.#promise(nowMs);
+      return 0;
+    }
+
+    const isBlocked = nowMs < this.#retryAtMs || !this.#isWithinLimit(nowMs);
+    if (this.#due.length === 0 || isBlocked) {
+      const startMs = performance.now();
+      this.#sample(nowMs, isBlocked);
+      const pauseMs = (performance.now() - startMs) * SAMPLE_PAUSE_FACTOR;
+      if (isBlocked) return this.#giveUp(Math.max(IDLE_MS, pauseMs));
+      if (this.#due.length === 0) {
+        state.demandBytes = 0;
+        return this.#giveUp(Math.max(SAMPLE_PAUSE_MS_MIN, pauseMs));
+      }
+    }
+    return this.#moveBatch(nowMs);
+  }
+
+  /** Lets writers wait for the next batch. */
+  #promise(fromMs: number): void {
+    const { waitMs } = this.#options;
+    this.#state.readyUntilMs = waitMs === 0 ? 0 : fromMs + waitMs;
+  }
+
+  #giveUp(restMs: number): number {
+    this.#state.readyUntilMs = 0;
+    return restMs;
+  }
+
+  /** Turns the slots of moved values into free pages. Returns whether that has freed enough. */
+  #compact(): boolean {
+    const { store } = this.#options, state = this.#state;
+    for (let shards = store.shards; shards.length > 0;) {
+      shards = shards.filter((shard) => store.compactBriefly(shard));
+      if (state.hasRoom(store.account, 2, state.demandBytes)) return true;
+    }
+    return false;
+  }
+
+  #sample(nowMs: number, isBlocked: boolean): void {
+    const { store, settings } = this.#options, kind = clockKindOf(settings.evictionPolicy, false);
+    if (kind === BY_FREQUENCY) setCounting(settings.lfuLogFactor, settings.lfuDecayMinutes, nowMs);
+    store.useRules(settings.cacheRules);
+    const tick = (store.accessClock.at(nowMs) + TICKS_AHEAD) & 0xffff;
+    const { due, isCrowded } = this.#sampler.sample(accessStamp(kind, tick, false));
+    this.#due = due;
+    this.#state.victims = !isCrowded
+      ? ONLY_CANDIDATES
+      : due.length === 0 && !isBlocked
+      ? NO_CANDIDATES
+      : ANY_IN_MEMORY;
+  }
+
+  #moveBatch(nowMs: number): number {
+    const { store, waitMs } = this.#options, state = this.#state, due = this.#due;
+    const wanted = Math.min(BATCH_BYTES_MAX, state.regionBytes, state.reserveBytes(store.account));
+    let from = due.length, bytes = 0;
+    do bytes += itemBytes(due[--from].lengthBytes); while (
+      from > 0 && bytes < wanted && bytes + itemBytes(due[from - 1].lengthBytes) <= BUFFER_BYTES
+    );
+    if (!this.#makeSpace(wholeSectors(bytes))) return SWEEP_LOOK_MS;
+
+    const { head } = state;
+    let moved: number;
+    try {
+      moved = this.#mover.move(due.splice(from).reverse());
+    } catch (error) {
+      if (store.isMutating || store.hasWriteLocks) throw error;
+      state.count("writeErrors");
+      this.#retryAtMs = this.#options.nowMs() + RETRY_MS;
+      this.#setStatus("failed", `cannot be written (${(error as Error).message})`);
+      return this.#giveUp(0);
+    }
+    this.#allowedBytes -= state.head - head;
+    if (moved === 0) return 0;
+    this.#setStatus("ok", "");
+    const { entries } = store.diskTotals();
+    if (entries < COARSE_CLOCK_KEYS) store.accessClock.noteEvicted(moved, Math.max(256, entries));
+    const endMs = this.#options.nowMs();
+    if (endMs - nowMs > waitMs) return this.#giveUp(0);
+    this.#promise(endMs);
+    return 0;
+  }
+
+  /** Has the workers evict the oldest values. Returns whether `bytes` can be written now. */
+  #makeSpace(bytes: number): boolean {
+    const state = this.#state, { head } = state;
+    state.raiseTail(state.tailFor(head + bytes));
+    return head + bytes <= state.writableEnd;
+  }
+
+  /** Has the workers evict the oldest keys on disk if those take too much memory. */
+  #limitKeys(): void {
+    const { store } = this.#options, state = this.#state, { head, tail } = state;
+    const isSwept = state.writableEnd >= tail + state.capacityBytes;
+    if (isSwept && store.diskTotals().keyBytes > store.account.limitBytes * KEYS_PART_MAX) {
+      state.raiseTail(Math.ceil(tail + (head - tail) * KEYS_EVICTED_PART));
+    }
+  }
+
+  #isWithinLimit(nowMs: number): boolean {
+    const { bytesPerDayMax } = this.#options;
+    if (bytesPerDayMax === 0) return true;
+    const earnedBytes = bytesPerDayMax * (nowMs - this.#allowedAtMs) / DAY_MS;
+    this.#allowedBytes = Math.min(bytesPerDayMax * BURST_PART, this.#allowedBytes + earnedBytes);
+    this.#allowedAtMs = nowMs;
+    if (this.#allowedBytes > 0) return true;
+    this.#setStatus("write-limit", "has reached --disk-cache-write-limit");
+    return false;
+  }
+
+  /** Logs each failure and recovery, and the first time that the write limit is reached. */
+  #setStatus(status: DiskStatus, problem: string): void {
+    const { log } = this.#options, before = this.#state.status;
+    if (status === before) return;
+    this.#state.status = status;
+    if (before === "failed" && status === "ok") log("info", "the disk cache is written again");
+    if (status === "ok" || status === "write-limit" && this.#hasLoggedLimit) return;
+    this.#hasLoggedLimit ||= status === "write-limit";
+    log("warning", `the disk cache ${problem}: values are evicted instead of moved to disk`);
+  }
+}

@@ -1,0 +1,88 @@
+// A command's own copy of a value on disk. Its memory counts as that of clients.
+//
+// A long copy is a block of the store, from which a reply is sent in place. A short one is a pooled
+// buffer, because the garbage collector would let them pile up.
+
+import { FlatBytes } from "../bytes/piecewise_bytes.ts";
+import { COPIED_RANGE_BYTES_MAX } from "../limits.ts";
+import type { ValueSource } from "../protocol/reply_writer.ts";
+import type { DiskReference, KeyRange, StagedBlock, Store, StringValue } from "../store/store.ts";
+import type { KeyOnDisk } from "./reference_eviction.ts";
+
+const UNIT_BYTES = 4096;
+const POOLED_BYTES_MAX = 2 ** 21;
+/** This thread's unused buffers, by their size in units. */
+const pool: Uint8Array[][] = [];
+let pooledBytes = 0;
+
+export class DiskCopy implements KeyOnDisk {
+  readonly key: KeyRange;
+  readonly reference: DiskReference;
+  /** Null until it has been read and checked. */
+  value: StringValue | null = null;
+  /** Why the read failed, or null. */
+  problem: string | null = null;
+  /** Whether it was not read, because the command's other copies take too much memory. */
+  isOverLimit = false;
+  /** Whether a command has read it, and whether that may bring the value back into memory. */
+  isUsed = false;
+  mayPromote = false;
+
+  readonly #store: Store;
+  #memory: StagedBlock | Uint8Array | null = null;
+  #holders = 1;
+
+  constructor(store: Store, { key, reference }: KeyOnDisk) {
+    this.#store = store;
+    this.key = key;
+    this.reference = reference;
+  }
+
+  get isLong(): boolean {
+    return this.reference.lengthBytes > COPIED_RANGE_BYTES_MAX;
+  }
+
+  /** Returns the memory to read into. No lock may be held. */
+  allocate(): StringValue {
+    const store = this.#store, { lengthBytes } = this.reference;
+    const shard = store.shardOf(this.key.hash), units = Math.ceil(lengthBytes / UNIT_BYTES);
+    const block = this.isLong ? store.stageReceived(shard, lengthBytes) : null;
+    if (block !== null) return this.#memory = block;
+    const pooled = pool[units]?.pop();
+    pooledBytes -= pooled?.length ?? 0;
+    this.#memory = pooled ?? new Uint8Array(units * UNIT_BYTES);
+    store.account.addForClients(units);
+    return new FlatBytes(this.#memory.subarray(0, lengthBytes));
+  }
+
+  /** Returns bytes `[from, to)` for a reply, which keeps the copy until it has been sent. */
+  source(from: number, to: number): ValueSource {
+    const value = this.value!;
+    this.hold();
+    return {
+      lengthBytes: to - from,
+      piece: (offset, bytesMax) =>
+        value.piece(from + offset, Math.min(bytesMax, to - from - offset)),
+      release: () => this.release(),
+    };
+  }
+
+  hold(): void {
+    this.#holders++;
+  }
+
+  /** The last call frees the memory, and takes a shard's lock. */
+  release(): void {
+    const memory = this.#memory;
+    if (--this.#holders > 0 || memory === null) return;
+    this.value = this.#memory = null;
+    if (!(memory instanceof Uint8Array)) return memory.discard();
+    const units = memory.length / UNIT_BYTES;
+    this.#store.account.addForClients(-units);
+    if (this.isLong) return;
+    // Starting over lets the pool follow a change of sizes.
+    if (pooledBytes + memory.length > POOLED_BYTES_MAX) pool.length = pooledBytes = 0;
+    pooledBytes += memory.length;
+    (pool[units] ??= []).push(memory);
+  }
+}

@@ -1,0 +1,76 @@
+// Evicts keys whose value is on disk. Each removal is logged, or a restart would bring it back.
+
+import {
+  type DiskEvictionCause,
+  type DiskReference,
+  diskReferences,
+  entries,
+  type Evictor,
+  type KeyRange,
+  record,
+  type Shard,
+  type Store,
+} from "../store/store.ts";
+
+/** About 300 keys. */
+const CHAINS_PER_HOLD = 32;
+
+/** A key, and the reference that it had. */
+export interface KeyOnDisk {
+  readonly key: KeyRange;
+  readonly reference: DiskReference;
+}
+
+/** Without the lock the result may be torn. */
+export function keyOnDisk(store: Store, shard: Shard, ref: number): KeyOnDisk {
+  return { key: store.copyKey(shard, ref), reference: diskReferences.referenceOf(shard, ref) };
+}
+
+/** Returns the key's record if it still has the reference, or 0. Requires the lock. */
+export function findOnDisk(shard: Shard, { key, reference }: KeyOnDisk): number {
+  const ref = entries.findKey(shard, key);
+  const isSame = ref !== 0 && record.isOnDisk(shard, ref) &&
+    diskReferences.isSameReference(diskReferences.referenceOf(shard, ref), reference);
+  return isSame ? ref : 0;
+}
+
+/**
+ * Evicts the key if it still has the reference, and returns whether it did. `evictor.isStarved` then
+ * says whether the WAL lacked space. The shard may be held by a transaction, but not locked.
+ */
+export function evictOnDisk(
+  store: Store,
+  evictor: Evictor,
+  found: KeyOnDisk,
+  cause: DiskEvictionCause,
+): boolean {
+  const shard = store.shardOf(found.key.hash);
+  evictor.isStarved = false;
+  store.enterWrite(shard);
+  const isEvicted = findOnDisk(shard, found) !== 0 && evictor.evictFound(shard, cause);
+  store.leaveWrite(shard);
+  return isEvicted;
+}
+
+/** Evicts a shard's keys with values below `position`. Yields between steps: true if the WAL lacks space. */
+export function* sweepShard(
+  store: Store,
+  evictor: Evictor,
+  shard: Shard,
+  position: number,
+  cause: DiskEvictionCause,
+): Generator<boolean, void> {
+  const due: KeyOnDisk[] = [];
+  const visit = (_: Shard, ref: number) => {
+    if (!record.isOnDisk(shard, ref) || diskReferences.positionOf(shard, ref) >= position) return;
+    due.push(keyOnDisk(store, shard, ref));
+  };
+  let cursor = 0;
+  do {
+    cursor = store.scanShard(shard, cursor, CHAINS_PER_HOLD, visit);
+    for (const found of due.splice(0)) {
+      while (!evictOnDisk(store, evictor, found, cause) && evictor.isStarved) yield true;
+    }
+    yield false;
+  } while (cursor !== 0);
+}

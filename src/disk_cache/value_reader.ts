@@ -1,0 +1,173 @@
+// Reads values from the disk cache without blocking, and checks each against its reference.
+//
+// A value is read in chunks of whole sectors, through a few aligned buffers. Long values take turns
+// with the others, so that a short one never waits for all of a long one.
+
+import { crc32 } from "node:zlib";
+import { fillPieces, FlatBytes, piecesOf, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
+import { DISK_READS_MAX } from "../limits.ts";
+import type { WaitingWork } from "../runtime/pacing.ts";
+import type { DiskReference, DiskState } from "../store/store.ts";
+import { bucketOf } from "../telemetry/histogram.ts";
+import {
+  ioBytes,
+  ITEM_HEADER_BYTES,
+  itemHeader,
+  locate,
+  type RingFile,
+  SECTOR_BYTES,
+  wholeSectors,
+} from "./ring_file.ts";
+
+const CHUNK_BYTES = 262_144;
+/** All reads fail if none ends during this many checks. Checks are counted, because the thread may be busy. */
+const STALLED_CHECKS = 8;
+const CHECK_MS = 250;
+
+interface Job {
+  readonly reference: DiskReference;
+  readonly target: PiecewiseBytes;
+  readonly resolve: (problem: string | null) => void;
+  readonly startedAtMs: number;
+  /** The position of the next chunk, and the end of the last. */
+  next: number;
+  readonly end: number;
+  running: number;
+}
+
+interface Outcome {
+  bytes: Uint8Array | null | undefined;
+}
+
+/** One per worker. */
+export class ValueReader {
+  readonly #buffers: Uint8Array[];
+  /** The jobs that have not ended, and those of them that have chunks left to start. */
+  readonly #jobs = new Set<Job>();
+  #queue: Job[] = [];
+  #timer: ReturnType<typeof setInterval> | undefined;
+  #quietChecks = 0;
+
+  constructor(readonly file: RingFile, readonly state: DiskState, readonly checkMs = CHECK_MS) {
+    const bytes = ioBytes(DISK_READS_MAX * CHUNK_BYTES);
+    this.#buffers = Array.from(
+      { length: DISK_READS_MAX },
+      (_, i) => bytes.subarray(i * CHUNK_BYTES, (i + 1) * CHUNK_BYTES),
+    );
+  }
+
+  /**
+   * Fills `target` with the value. Resolves to null, or to the reason why the contents are invalid.
+   * Nothing is written to `target` afterwards.
+   */
+  read(reference: DiskReference, target: PiecewiseBytes): Promise<string | null> {
+    const { position, lengthBytes } = reference;
+    const next = position - position % SECTOR_BYTES;
+    const end = wholeSectors(position + ITEM_HEADER_BYTES + lengthBytes);
+    return new Promise((resolve) => {
+      const startedAtMs = performance.now();
+      const job = { reference, target, resolve, startedAtMs, next, end, running: 0 };
+      this.#jobs.add(job);
+      if (this.#quietChecks >= STALLED_CHECKS && this.#buffers.length === 0) {
+        return this.#end(job, "earlier reads have not ended");
+      }
+      if (this.#jobs.size === 1) this.#quietChecks = 0;
+      this.#timer ??= setInterval(() => this.#check(), this.checkMs);
+      this.#queue.push(job);
+      this.#startChunks();
+    });
+  }
+
+  /** Starts to read a value for long work. The returned work ends with its bytes, or null if they cannot be read. */
+  readForWork(
+    reference: DiskReference,
+    into = new Uint8Array(reference.lengthBytes),
+  ): WaitingWork<Uint8Array | null> {
+    const outcome: Outcome = { bytes: undefined };
+    const reading = this.read(reference, new FlatBytes(into)).then((problem) => {
+      if (problem === null) this.state.count("hits");
+      outcome.bytes = problem === null ? into : null;
+    });
+    return untilRead(reading, outcome);
+  }
+
+  #startChunks(): void {
+    while (this.#buffers.length > 0 && this.#queue.length > 0) {
+      const job = this.#queue.shift()!;
+      if (!this.#jobs.has(job)) continue;
+      const position = job.next, wanted = Math.min(CHUNK_BYTES, job.end - position);
+      const { offset, count } = locate(position, wanted, this.state.capacityBytes);
+      job.next += count;
+      if (job.next < job.end) this.#queue.push(job);
+      void this.#readChunk(job, position, offset, count);
+    }
+  }
+
+  async #readChunk(job: Job, position: number, offset: number, count: number): Promise<void> {
+    const buffer = this.#buffers.pop()!, chunk = buffer.subarray(0, count);
+    let problem: string | null = null;
+    job.running++;
+    try {
+      if (await this.file.read(chunk, offset) < count) problem = "the file is too short";
+    } catch (error) {
+      problem = (error as Error).message;
+    }
+    job.running--;
+    this.#quietChecks = 0;
+    if (this.#jobs.has(job)) {
+      problem ??= copyChunk(job, position, chunk);
+      if (problem !== null) this.#end(job, problem);
+      else if (job.running === 0 && job.next === job.end) this.#end(job, checkValue(job));
+    }
+    this.#buffers.push(buffer);
+    this.#startChunks();
+  }
+
+  #end(job: Job, problem: string | null): void {
+    const { state } = this, tookNs = Math.round((performance.now() - job.startedAtMs) * 1e6);
+    this.#jobs.delete(job);
+    Atomics.add(state.latency, bucketOf(tookNs), 1n);
+    state.count("readNs", tookNs);
+    if (problem === null) state.count("readBytes", job.reference.lengthBytes);
+    job.resolve(problem);
+  }
+
+  #check(): void {
+    if (this.#jobs.size === 0) return this.close();
+    if (++this.#quietChecks < STALLED_CHECKS) return;
+    this.#queue = [];
+    const problem = `no read has ended for ${STALLED_CHECKS * this.checkMs} ms`;
+    for (const job of this.#jobs) this.#end(job, problem);
+  }
+
+  /** Stops the timer, until the next read. */
+  close(): void {
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+  }
+}
+
+function* untilRead(reading: Promise<void>, outcome: Outcome): WaitingWork<Uint8Array | null> {
+  while (outcome.bytes === undefined) yield reading;
+  return outcome.bytes;
+}
+
+/** Checks the chunk's part of the item's header, and copies its part of the value. */
+function copyChunk({ reference, target }: Job, position: number, chunk: Uint8Array): string | null {
+  const itemAt = reference.position - position, valueAt = itemAt + ITEM_HEADER_BYTES;
+  if (valueAt > 0) {
+    const header = itemHeader(reference);
+    for (let at = Math.max(0, itemAt); at < Math.min(valueAt, chunk.length); at++) {
+      if (chunk[at] !== header[at - itemAt]) return "the file has other data in its place";
+    }
+  }
+  const from = Math.max(0, valueAt);
+  fillPieces(target, from - valueAt, chunk.subarray(from, valueAt + reference.lengthBytes));
+  return null;
+}
+
+function checkValue({ reference, target }: Job): string | null {
+  let checksum = 0;
+  for (const piece of piecesOf(target, 0, reference.lengthBytes)) checksum = crc32(piece, checksum);
+  return (checksum | 0) === reference.checksum ? null : "its checksum is wrong";
+}

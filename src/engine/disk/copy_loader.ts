@@ -1,0 +1,93 @@
+// Reads the copies that commands have requested, within a budget of memory, and frees them.
+
+import type { CommandContext } from "../../commands/context/context.ts";
+import type { DiskCopy } from "../../disk_cache/disk_copy.ts";
+import type { ValueReader } from "../../disk_cache/value_reader.ts";
+import type { CommandCopies } from "../../keyspace/disk_values.ts";
+
+/** The copies of all waiting commands take at most this part of `maxmemory`, or those of one command. */
+const BUDGET_PART = 1 / 8;
+/** How often a command checks whether other clients have read their long replies. */
+const LOOK_MS = 5;
+
+/** One per worker. */
+export class CopyLoader {
+  /** The bytes of each command that holds copies, and their sum. */
+  readonly #held = new Map<CommandCopies, number>();
+  #heldBytes = 0;
+  /** The commands that wait for the budget, oldest first. They hold nothing, so none waits for ever. */
+  readonly #waiting = new Map<
+    CommandCopies,
+    { copies: DiskCopy[]; resolve(done: unknown): void }
+  >();
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(readonly context: CommandContext, readonly reader: ValueReader) {}
+
+  /** Resolves when each of the command's new `copies` has a value or a problem. */
+  load(command: CommandCopies, copies: DiskCopy[]): Promise<unknown> {
+    if (copies.length === 0) return Promise.resolve();
+    if (this.#held.has(command) || this.#waiting.size === 0 && this.#fits(copies)) {
+      return this.#start(command, copies);
+    }
+    return new Promise((resolve) => {
+      this.#waiting.set(command, { copies, resolve });
+      this.#startWaiting();
+    });
+  }
+
+  /** No lock may be held. */
+  free(command: CommandCopies): void {
+    for (const copy of command.values()) copy.release();
+    this.#heldBytes -= this.#held.get(command) ?? 0;
+    this.#held.delete(command);
+    this.#waiting.get(command)?.resolve(null);
+    this.#waiting.delete(command);
+    this.#startWaiting();
+  }
+
+  #fits(copies: readonly DiskCopy[]): boolean {
+    const { store: { account }, services: { config } } = this.context;
+    if (!account.hasRoomForClients && copies.some(({ isLong }) => isLong)) return false;
+    const budgetBytes = account.limitBytes * BUDGET_PART / config.workerCount;
+    return this.#heldBytes === 0 || this.#heldBytes + lengthOf(copies) <= budgetBytes;
+  }
+
+  #startWaiting(): void {
+    let isSkipped = false;
+    for (const [command, { copies, resolve }] of this.#waiting) {
+      if (this.#fits(copies)) {
+        this.#waiting.delete(command);
+        resolve(this.#start(command, copies));
+      } else if (this.context.store.account.hasRoomForClients) break;
+      // Slow clients hold the memory, which must not delay short values.
+      else isSkipped = true;
+    }
+    if (!isSkipped) return;
+    this.#timer ??= setTimeout(() => {
+      this.#timer = undefined;
+      this.#startWaiting();
+    }, LOOK_MS);
+  }
+
+  #start(command: CommandCopies, copies: readonly DiskCopy[]): Promise<unknown> {
+    const bytes = lengthOf(copies);
+    this.#held.set(command, (this.#held.get(command) ?? 0) + bytes);
+    this.#heldBytes += bytes;
+    const reads = copies.map((copy) => this.#read(copy));
+    return reads.length === 1 ? reads[0] : Promise.all(reads);
+  }
+
+  async #read(copy: DiskCopy): Promise<void> {
+    const target = copy.allocate();
+    // Its client may leave meanwhile.
+    copy.hold();
+    copy.problem = await this.reader.read(copy.reference, target);
+    if (copy.problem === null) copy.value = target;
+    copy.release();
+  }
+}
+
+function lengthOf(copies: readonly DiskCopy[]): number {
+  return copies.reduce((sum, { reference }) => sum + reference.lengthBytes, 0);
+}

@@ -1,0 +1,221 @@
+// The engine's side of the disk cache: commands wait for their values, and then run again.
+//
+// A command that holds locks for a transaction cannot wait. Its declared keys are loaded beforehand,
+// and any other key whose value it needs is evicted, so that it sees a miss. So is a key whose value
+// cannot be read.
+
+import type { Command } from "../../commands/command.ts";
+import type { CommandContext } from "../../commands/context/context.ts";
+import { Wait, WORK } from "../../commands/context/wait.ts";
+import { DiskCopy } from "../../disk_cache/disk_copy.ts";
+import { evictOnDisk, type KeyOnDisk, sweepShard } from "../../disk_cache/reference_eviction.ts";
+import type { ValueReader } from "../../disk_cache/value_reader.ts";
+import { CommandCopies, type DiskActions } from "../../keyspace/disk_values.ts";
+import { PLAIN_BYTES_PER_COMMAND } from "../../limits.ts";
+import { awaitInRuntime } from "../../runtime/runtime_work.ts";
+import type { Session } from "../../session.ts";
+import { type DiskEvictionCause, diskReferences, record } from "../../store/store.ts";
+import type { EffectLog } from "../../wal/effects.ts";
+import type { MemoryReservation } from "../memory_reservation.ts";
+import { CopyLoader } from "./copy_loader.ts";
+import { Promotion } from "./promotion.ts";
+import { keysNeedingValues } from "./value_needs.ts";
+
+/** After this many waits of one command, keys that were moved to disk yet again are evicted. */
+const ROUNDS_MAX = 8;
+/** The values of the following reads of a pipeline are read at the same time, up to this size. */
+const READ_AHEAD_BYTES = 262_144;
+const READ_ERROR_LOG_MS = 60_000;
+const SWEEP_SLICE_MS = 1;
+const FROZEN_LOOK_MS = 100;
+
+/** One per worker, if the disk cache is on. */
+export class DiskTier implements DiskActions {
+  readonly #context: CommandContext;
+  readonly #effects: EffectLog | null;
+  readonly #room: MemoryReservation;
+  readonly #betweenBatches: (run: () => void) => void;
+  readonly #loader: CopyLoader;
+  readonly #promotion: Promotion;
+  /** The first argument of the batch's first command, which owns the session's copies. */
+  #resumedAt = 0;
+  /** The wait that `wait()` returned last. */
+  #lastWait: Wait | null = null;
+
+  /** `betweenBatches` runs a function while no command does. */
+  constructor(
+    context: CommandContext,
+    effects: EffectLog | null,
+    room: MemoryReservation,
+    reader: ValueReader,
+    betweenBatches: (run: () => void) => void,
+  ) {
+    this.#context = context;
+    this.#effects = effects;
+    this.#room = room;
+    this.#betweenBatches = betweenBatches;
+    this.#loader = new CopyLoader(context, reader);
+    this.#promotion = new Promotion(context, effects, room, betweenBatches);
+    context.diskValues.actions = this;
+  }
+
+  promote(copy: DiskCopy): boolean {
+    return this.#promotion.promote(copy);
+  }
+
+  // ---- the life of copies -----------------------------------------------------------------------
+
+  /** Commands start to run, at the batch's argument `first`. */
+  begin(first: number): void {
+    this.#resumedAt = first;
+  }
+
+  /** They have stopped. The session keeps its copies only if their command will soon run again. */
+  end(session: Session, wait: Wait | null, hasProgressed: boolean): void {
+    const { diskValues } = this.#context;
+    diskValues.requests.length = diskValues.upcoming.length = 0;
+    const isKept = wait !== null && wait.isRetry &&
+      (wait === this.#lastWait || !hasProgressed && !wait.kind.isBlocked);
+    if (!isKept) this.release(session);
+  }
+
+  /** Frees the session's copies. No lock may be held. */
+  release(session: Session): void {
+    const { diskValues, store } = this.#context, copies = diskValues.copies.get(session);
+    if (copies === undefined) return;
+    diskValues.copies.delete(session);
+    for (const copy of copies.values()) {
+      if (copy.isUsed) store.disk.count("hits");
+      if (copy.mayPromote) this.#promotion.noteRead(copy);
+    }
+    this.#loader.free(copies);
+  }
+
+  // ---- loading ----------------------------------------------------------------------------------
+
+  /** Requests the values that the loaded command may need. Its keys are hashed. */
+  requestValues(command: Command, isLocked: boolean): void {
+    const c = this.#context, { store, diskValues } = c;
+    for (const index of keysNeedingValues(c, command)) {
+      const shard = store.shardOf(c.key(index).hash);
+      if (!isLocked) store.lockRead(shard);
+      const ref = c.peek(index);
+      if (ref !== 0 && record.isOnDisk(shard, ref)) {
+        const copy = diskValues.copyOf(c.session, shard, ref);
+        if (copy === null || copy.problem !== null) diskValues.request(shard, ref);
+      } else if (ref !== 0 && !c.isInTransaction) {
+        // The value must not move to disk while the command waits for the others.
+        store.noteAccess(shard, shard.slot, c.readClock);
+      }
+      if (!isLocked) store.unlockRead(shard);
+    }
+  }
+
+  /** Starts to read the requested values. The loaded command runs again afterwards. No lock may be held. */
+  wait(): Wait {
+    const c = this.#context, { session, diskValues } = c;
+    if (c.first !== this.#resumedAt) this.release(session);
+    const copies = diskValues.copies.get(session) ?? new CommandCopies(), added: DiskCopy[] = [];
+    diskValues.copies.set(session, copies);
+    copies.rounds++;
+    for (const found of diskValues.takeRequests()) {
+      const known = copies.get(found.reference.position);
+      if (known !== undefined && known.problem === null && isSame(known, found)) continue;
+      if (known !== undefined || copies.rounds > ROUNDS_MAX) this.#evict(found, "not_loaded");
+      else this.#add(copies, found, added);
+    }
+    for (const found of diskValues.upcoming.splice(0)) {
+      if (copies.has(found.reference.position)) continue;
+      if (copies.bytes + found.reference.lengthBytes > READ_AHEAD_BYTES) break;
+      this.#add(copies, found, added);
+    }
+    return this.#lastWait = Wait.toRetry(WORK, this.#loader.load(copies, added));
+  }
+
+  /** Like `wait()`, and also for the command's other keys, which its handler may not have reached. */
+  waitForAll(command: Command): Wait {
+    if (!command.hasOneKey) this.requestValues(command, false);
+    return this.wait();
+  }
+
+  #add(copies: CommandCopies, found: KeyOnDisk, added: DiskCopy[]): void {
+    const copy = new DiskCopy(this.#context.store, found),
+      { position, lengthBytes } = found.reference;
+    copies.set(position, copy);
+    copy.isOverLimit = copies.size > 2 && copies.bytes + lengthBytes > PLAIN_BYTES_PER_COMMAND;
+    if (copy.isOverLimit) return;
+    copies.bytes += lengthBytes;
+    added.push(copy);
+  }
+
+  // ---- eviction ---------------------------------------------------------------------------------
+
+  evictRequested(cause: DiskEvictionCause = "not_loaded"): boolean {
+    return this.#context.diskValues.takeRequests().every((found) => this.#evict(found, cause));
+  }
+
+  /** Returns false if a transaction has no WAL space for the removal. */
+  #evict(found: KeyOnDisk, cause: DiskEvictionCause): boolean {
+    const { store, session, diskValues, services, nowMs, isInTransaction } = this.#context;
+    const { evictor, evictionLog } = this.#room;
+    const problem = diskValues.copies.get(session)?.get(found.reference.position)?.problem ?? null;
+    while (!evictOnDisk(store, evictor, found, problem === null ? cause : "read_failed")) {
+      if (!evictor.isStarved) return true;
+      if (isInTransaction) return false;
+      evictionLog!.awaitRoom();
+    }
+    if (problem === null) return true;
+
+    if (store.disk.takeLogTurn(nowMs, READ_ERROR_LOG_MS)) {
+      services.log(
+        "warning",
+        `a value in the disk cache cannot be read (${problem}): its key was evicted; ` +
+          "further failures within a minute are only counted",
+      );
+    }
+    return true;
+  }
+
+  /** Sweeps whenever the ring's tail has moved. Never resolves. */
+  async followTail(): Promise<never> {
+    const { disk } = this.#context.store;
+    for (let tail = 0;; await awaitInRuntime(this.sweep())) {
+      await disk.tailAbove(tail);
+      tail = disk.tail;
+    }
+  }
+
+  /** Evicts the keys of this worker's shards that the ring's tail has passed. */
+  async sweep(): Promise<void> {
+    const { store, services } = this.#context, { disk } = store, effects = this.#effects;
+    const { workerIndex, config: { workerCount }, settings } = services;
+    for (const shard of store.shards.filter(({ number }) => number % workerCount === workerIndex)) {
+      const { tail } = disk;
+      if (disk.swept[shard.number] >= tail) continue;
+      const cause = tail > disk.tailFor(disk.head + disk.valueBytesMax)
+        ? "memory_full"
+        : "disk_full";
+      const steps = sweepShard(store, this.#room.evictor, shard, tail, cause);
+      for (let isDone = false; !isDone;) {
+        let pause: Promise<unknown> | undefined;
+        this.#betweenBatches(() => {
+          if (settings.pauseEndsAtMs > this.#context.nowMs || effects?.rejectionReason() != null) {
+            pause = new Promise((resolve) => setTimeout(resolve, FROZEN_LOOK_MS));
+          }
+          const endsAtMs = performance.now() + SWEEP_SLICE_MS;
+          while (pause === undefined && !isDone && performance.now() < endsAtMs) {
+            const step = steps.next();
+            isDone = step.done === true;
+            if (step.value === true) pause = effects!.waitForSpace();
+          }
+        });
+        await (pause ?? services.yieldToClients());
+      }
+      disk.swept[shard.number] = tail;
+    }
+  }
+}
+
+function isSame(a: KeyOnDisk, b: KeyOnDisk): boolean {
+  return diskReferences.isSameReference(a.reference, b.reference);
+}

@@ -1,0 +1,105 @@
+// Brings values from disk back into memory: for a write that changes one, and after a second read.
+
+import { copyPieces } from "../../bytes/piecewise_bytes.ts";
+import type { CommandContext } from "../../commands/context/context.ts";
+import type { DiskCopy } from "../../disk_cache/disk_copy.ts";
+import { findOnDisk } from "../../disk_cache/reference_eviction.ts";
+import { logStoredForm, storedFormLogBytes } from "../../disk_cache/value_move.ts";
+import { RECLAIM_TRIES_MAX } from "../../limits.ts";
+import { entries, LONG_VALUE_BYTES_MAX, record, type StagedBlock } from "../../store/store.ts";
+import type { EffectLog } from "../../wal/effects.ts";
+import type { MemoryReservation } from "../memory_reservation.ts";
+
+/** A value returns to memory if it is read twice within reads of this part of `maxmemory`. */
+const REREAD_PART = 1 / 4;
+
+type Outcome = "done" | "no memory" | "no WAL space";
+
+/** One per worker. */
+export class Promotion {
+  readonly #queued: DiskCopy[] = [];
+
+  /** `betweenBatches` runs a function while no command does. */
+  constructor(
+    readonly context: CommandContext,
+    readonly effects: EffectLog | null,
+    readonly room: MemoryReservation,
+    readonly betweenBatches: (run: () => void) => void,
+  ) {}
+
+  /** For the running write. Evicts if necessary. Returns false if out of memory. */
+  promote(copy: DiskCopy): boolean {
+    const c = this.context, { store, staging, nowMs } = c, { lengthBytes } = copy.reference;
+    const { evictionLog, logBytes } = this.room;
+    if (evictionLog !== null && !c.isInTransaction) evictionLog.keptBytes = logBytes;
+    let outcome: Outcome = "no memory";
+    for (let tries = 0; tries < RECLAIM_TRIES_MAX; tries++) {
+      outcome = this.#try(copy, c.isInTransaction ? 0 : logBytes, c.isInTransaction);
+      if (outcome === "done") break;
+      if (outcome === "no memory") {
+        if (!staging.reclaim(nowMs, lengthBytes, true)) break;
+      } else if (c.isInTransaction) break;
+      else this.effects!.admitBlocking(logBytes + 2 * logBytesOf(copy), nowMs);
+    }
+    store.account.endReserve();
+    return outcome === "done";
+  }
+
+  /** Promotes the value after the reply if it was read before, and if that needs no eviction or wait. */
+  noteRead(copy: DiskCopy): void {
+    const { store: { disk, account }, services } = this.context;
+    if (!disk.isReadAgain(copy.reference.position, account.limitBytes * REREAD_PART)) return;
+    copy.hold();
+    if (this.#queued.push(copy) > 1) return;
+    void services.yieldToClients().then(() => this.betweenBatches(() => this.#promoteQueued()));
+  }
+
+  #promoteQueued(): void {
+    const { store: { disk, account }, services: { settings }, nowMs } = this.context;
+    const mayWrite = settings.pauseEndsAtMs <= nowMs && this.effects?.rejectionReason() == null;
+    for (const copy of this.#queued.splice(0)) {
+      const { lengthBytes } = copy.reference;
+      if (lengthBytes <= account.limitBytes * REREAD_PART) {
+        disk.demandBytes = Math.max(disk.demandBytes, lengthBytes);
+        const isPossible = mayWrite && disk.hasRoom(account, 1, lengthBytes) &&
+          this.effects?.admit(logBytesOf(copy), nowMs, lengthBytes) !== false;
+        if (isPossible) this.#try(copy, 0, false);
+      }
+      copy.release();
+    }
+    if (!disk.hasRoom(account, 2, disk.demandBytes)) disk.wake();
+  }
+
+  #try(copy: DiskCopy, keptBytes: number, isInTransaction: boolean): Outcome {
+    const { store, nowMs } = this.context, { effects } = this, value = copy.value!;
+    const { hash } = copy.key, shard = store.shardOf(hash);
+    let block: StagedBlock | null = null, outcome: Outcome = "done";
+    if (value.lengthBytes > LONG_VALUE_BYTES_MAX) {
+      block = store.stage(shard, value.lengthBytes);
+      if (block === null) return "no memory";
+      copyPieces(value, block, 0, value.lengthBytes);
+    }
+    store.enterWrite(shard);
+    // If the key has changed, its command will notice.
+    const old = findOnDisk(shard, copy);
+    const isLogged = old !== 0 && effects !== null && !record.isTransient(shard, old);
+    if (isLogged && !effects.admitEviction(keptBytes, logBytesOf(copy), nowMs)) {
+      outcome = "no WAL space";
+    } else if (old !== 0) {
+      const ref = entries.moveToMemory(shard, old, block ?? value);
+      if (ref === 0) outcome = "no memory";
+      else store.disk.count("promotions");
+      if (ref !== 0 && isLogged) logStoredForm(effects, shard, ref, hash);
+      if (!isInTransaction) effects?.publish();
+    }
+    store.leaveWrite(shard);
+    block?.discard();
+    return outcome;
+  }
+}
+
+/** A block is logged by reference. */
+function logBytesOf({ key, reference: { lengthBytes } }: DiskCopy): number {
+  const copiedBytes = lengthBytes > LONG_VALUE_BYTES_MAX ? 0 : lengthBytes;
+  return storedFormLogBytes(key.end - key.start, copiedBytes);
+}

@@ -1,0 +1,143 @@
+// Which strings may move to the disk cache, the order in which they do, and which keys the evictor
+// takes while the disk cache is on.
+//
+// A hand circles the index of all shards. Keys are in hash order, so each stretch is a random
+// sample, and its stalest quarter is due. That reads four record headers per key that moves, times
+// the ratio of keys to candidates, and needs no marks that every write would have to maintain.
+
+import { clockOf, slotOfHash, visitChain } from "../buckets/bucket_index.ts";
+import * as L from "../layout.ts";
+import { isEncoded, isOnDisk, typeOf, valueBytesOf } from "../record.ts";
+import type { Shard } from "../shard.ts";
+import { lockRead, unlockRead } from "../shard_lock.ts";
+import { plainBytesOf } from "../string/compressed.ts";
+import {
+  type DiskEvictionCause,
+  type DiskState,
+  NO_CANDIDATES,
+  ONLY_CANDIDATES,
+} from "../tables/disk_state.ts";
+import { staleness } from "./access.ts";
+import type { ExemptionTest } from "./sieve_hand.ts";
+
+/** A sample ends at the first number of candidates, or at the second once it has this many keys. */
+const SAMPLE_CANDIDATES_MAX = 2048, SAMPLE_CANDIDATES_MIN = 64, SAMPLE_KEYS = 65_536;
+const OTHERS_SAMPLED_MAX = 256;
+const DUE_PART = 1 / 4;
+/** About 300 keys, or 20 µs. */
+const CHAINS_PER_HOLD = 64;
+/** While candidates and free memory make up this part of `maxmemory`, no other key is evicted. */
+const CANDIDATES_PART_MIN = 1 / 4;
+
+export interface DiskCandidate {
+  readonly shard: Shard;
+  readonly hash: number;
+  /** The access clock and the plain length when it was sampled. */
+  readonly clock: number;
+  readonly lengthBytes: number;
+  readonly staleness: number;
+}
+
+export interface CandidateSample {
+  /** The candidates that should move to disk, the stalest last. */
+  readonly due: DiskCandidate[];
+  /** Whether other keys take most of the memory. They then compete with candidates by staleness. */
+  readonly isCrowded: boolean;
+}
+
+/** Whether the record is a string in memory of a size that the disk cache takes. */
+export function isCandidate(disk: DiskState, shard: Shard, ref: number): boolean {
+  const bytes = valueBytesOf(shard, ref);
+  return bytes >= disk.valueBytesMin && bytes <= disk.valueBytesMax &&
+    typeOf(shard, ref) === L.TYPE_STRING;
+}
+
+/** Returns the candidate's record and sets `shard.slot`, or 0 if it was used or changed. Requires the lock. */
+export function findCandidate(disk: DiskState, candidate: DiskCandidate): number {
+  const { shard, hash, clock, lengthBytes } = candidate, slot = slotOfHash(shard, hash);
+  if (slot === 0 || shard.clocks[clockOf(slot)] !== clock) return 0;
+  const ref = shard.buckets[slot + L.BUCKET_REFS];
+  if (!isCandidate(disk, shard, ref) || lengthOf(shard, ref) !== lengthBytes) return 0;
+  shard.slot = slot;
+  return ref;
+}
+
+/** Extends the evictor's test for keys that must stay by those that it should take last. */
+export function exemptionWithDisk(disk: DiskState, covers: ExemptionTest | null): ExemptionTest {
+  return (shard, ref) => {
+    const { victims } = disk;
+    const isPassed = isCandidate(disk, shard, ref)
+      ? victims === NO_CANDIDATES
+      : victims === ONLY_CANDIDATES || isOnDisk(shard, ref);
+    return isPassed || covers !== null && covers(shard, ref);
+  };
+}
+
+/** Returns why the evictor removes this record, or null if it could never have been on disk. */
+export function evictionCause(
+  disk: DiskState,
+  shard: Shard,
+  ref: number,
+): DiskEvictionCause | null {
+  if (isOnDisk(shard, ref)) return "memory_full";
+  if (!isCandidate(disk, shard, ref)) return null;
+  const { status } = disk;
+  return status === "ok" ? "disk_behind" : status === "failed" ? "disk_failed" : "write_limit";
+}
+
+export class CandidateSampler {
+  #shardNumber = 0;
+  #bucket = 0;
+
+  constructor(readonly shards: readonly Shard[], readonly disk: DiskState) {}
+
+  /** Samples the next stretch of the index, at most one lap. `stamp` is later than any access. */
+  sample(stamp: number): CandidateSample {
+    const { shards, disk } = this, candidates: DiskCandidate[] = [], others: number[] = [];
+    const sum = (word: number) => shards.reduce((total, { words }) => total + words[word], 0);
+    let keys = 0, candidateBytes = 0, shard = shards[0];
+    const visit = (slot: number) => {
+      const ref = shard.buckets[slot + L.BUCKET_REFS], clock = shard.clocks[clockOf(slot)];
+      const isOther = !isCandidate(disk, shard, ref);
+      keys++;
+      if (isOther && (others.length === OTHERS_SAMPLED_MAX || isOnDisk(shard, ref))) return;
+      if (shard.protection?.covers(shard, ref)) return;
+      if (isOther) return void others.push(staleness(clock, stamp));
+      const hash = shard.buckets[slot], lengthBytes = lengthOf(shard, ref);
+      candidates.push({ shard, hash, clock, lengthBytes, staleness: staleness(clock, stamp) });
+      candidateBytes += valueBytesOf(shard, ref);
+    };
+    for (let left = sum(L.BUCKETS); left > 0;) {
+      const wanted = keys < SAMPLE_KEYS ? SAMPLE_CANDIDATES_MAX : SAMPLE_CANDIDATES_MIN;
+      if (candidates.length >= wanted) break;
+      shard = shards[this.#shardNumber];
+      left -= this.#visitChains(shard, Math.min(left, CHAINS_PER_HOLD), visit);
+    }
+
+    const { limitBytes, usedBytes } = shards[0].account;
+    const estimatedBytes = candidateBytes * sum(L.ENTRIES) / Math.max(1, keys);
+    const isCrowded = others.length > 0 &&
+      estimatedBytes + Math.max(0, limitBytes - usedBytes) < limitBytes * CANDIDATES_PART_MIN;
+    const stalenessMin = isCrowded ? others.sort((a, b) => a - b)[others.length >>> 1] : 0;
+    const due = candidates.sort((a, b) => a.staleness - b.staleness)
+      .slice(-Math.ceil(candidates.length * DUE_PART))
+      .filter((each) => each.staleness >= stalenessMin);
+    return { due, isCrowded };
+  }
+
+  /** Advances the hand by up to `count` buckets under one lock. Returns how many, at least 1. */
+  #visitChains(shard: Shard, count: number, visit: (slot: number) => void): number {
+    lockRead(shard.words);
+    const from = this.#bucket, buckets = shard.words[L.BUCKETS];
+    const end = Math.min(buckets, from + count);
+    for (let bucket = from; bucket < end; bucket++) visitChain(shard, bucket, visit);
+    unlockRead(shard.words);
+    this.#bucket = end < buckets ? end : 0;
+    if (end === buckets) this.#shardNumber = (this.#shardNumber + 1) % this.shards.length;
+    return Math.max(1, end - from);
+  }
+}
+
+function lengthOf(shard: Shard, ref: number): number {
+  return isEncoded(shard, ref) ? plainBytesOf(shard, ref) : valueBytesOf(shard, ref);
+}

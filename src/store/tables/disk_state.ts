@@ -1,0 +1,270 @@
+// The disk cache's state in shared memory: its ring, the signals between threads, and its counters.
+//
+// Positions grow without wrapping, and a position's offset in the file is its remainder by the
+// capacity. Invariant: `head <= writableEnd`, so nothing is overwritten while a key refers to it.
+//
+//      swept        tail                     head        writableEnd = swept + capacity
+//   ─────┼────────────┼────────────────────────┼────────────┼─────
+//        │  evicting  │    values of keys      │    free    │
+
+import { ACCOUNT_UNIT_BYTES } from "../layout.ts";
+import type { Account } from "../memory/account.ts";
+
+export const DISK_STATUSES = ["off", "ok", "failed", "write-limit"] as const;
+export type DiskStatus = typeof DISK_STATUSES[number];
+
+/** Why a key was evicted although the disk cache is on. The first three concern values in memory. */
+export const DISK_EVICTION_CAUSES = [
+  "disk_behind",
+  "disk_failed",
+  "write_limit",
+  "disk_full",
+  "memory_full",
+  "read_failed",
+  "not_loaded",
+  "startup",
+] as const;
+export type DiskEvictionCause = typeof DISK_EVICTION_CAUSES[number];
+
+const COUNTERS = [
+  ...DISK_EVICTION_CAUSES,
+  "hits",
+  "demotions",
+  "promotions",
+  "storedBytes",
+  "writtenBytes",
+  "readBytes",
+  "readNs",
+
+  "writeErrors",
+  "writeWaits",
+] as const;
+export type DiskCounter = typeof COUNTERS[number];
+
+/** Which keys the evictor takes first. A candidate is a string in memory that could move to disk. */
+export const ANY_IN_MEMORY = 0, ONLY_CANDIDATES = 1, NO_CANDIDATES = 2;
+
+export interface DiskOptions {
+  /** A multiple of the sector size. 0 if the file could not be opened. */
+  readonly capacityBytes: number;
+  readonly valueBytesMin: number;
+  /** The size of the file system, or 0 if it is unknown. */
+  readonly driveBytes: number;
+}
+
+const REGIONS = 16;
+/** A longer value would empty much of the disk cache. */
+const VALUE_PART_MAX = 1 / 4;
+/** Writes wait below this much free memory. It holds a group of short writes. */
+const RESERVE_PART = 1 / 32, RESERVE_BYTES_MIN = 2 ** 20, RESERVE_PART_MAX = 1 / 8;
+const LATENCY_BUCKETS = 1024;
+const RECENT_READS = 65_536;
+
+// The numbers, as float64. Each has one writer, except DEMAND, where a lost update is repeated.
+const CAPACITY = 0, VALUE_MIN = 1, DRIVE = 2, HEAD = 3, TAIL = 4, READY_UNTIL = 5, DEMAND = 6;
+const WRITTEN_EVER = 7, ERROR_LOGGED_AT = 8, NUMBERS = 16;
+// The signals, as int32.
+const STATUS = 0, VICTIMS = 1, IS_ASLEEP = 2, PROGRESS = 3, TAIL_MOVES = 4, SIGNALS = 16;
+
+export function createDiskMemory(shardCount: number, options?: DiskOptions): SharedArrayBuffer {
+  const sharedBytes = (NUMBERS + shardCount * 2 + COUNTERS.length + LATENCY_BUCKETS) * 8;
+  const memory = new SharedArrayBuffer(
+    sharedBytes + SIGNALS * 4 + (options === undefined ? 0 : RECENT_READS * 8),
+  );
+  if (options === undefined) return memory;
+  new Float64Array(memory).set([options.capacityBytes, options.valueBytesMin, options.driveBytes]);
+  const state = new DiskState(memory, shardCount);
+  state.status = state.isOn ? "ok" : "failed";
+  // The disk thread may start after the first writes.
+  if (state.isOn) state.readyUntilMs = Infinity;
+  return memory;
+}
+
+export class DiskState {
+  readonly isOn: boolean;
+  readonly capacityBytes: number;
+  readonly regionBytes: number;
+  readonly valueBytesMin: number;
+  readonly valueBytesMax: number;
+  readonly driveBytes: number;
+  /** By shard: no reference is below this position. */
+  readonly swept: Float64Array;
+  /** By shard: the end of the last value that a loaded reference names. Guarded by its lock. */
+  readonly loadedEnds: Float64Array;
+  /** The histogram of read latency. */
+  readonly latency: BigInt64Array;
+  readonly #numbers: Float64Array;
+  readonly #counters: BigInt64Array;
+  readonly #signals: Int32Array;
+  /** Pairs of a position's low bits and the KiB that had been read when it was. */
+  readonly #recentReads: Int32Array;
+
+  constructor(memory: SharedArrayBuffer, shardCount: number) {
+    let end = 0;
+    const next = (bytes: number) => (end += bytes) - bytes;
+    this.#numbers = new Float64Array(memory, next(NUMBERS * 8), NUMBERS);
+    this.swept = new Float64Array(memory, next(shardCount * 8), shardCount);
+    this.loadedEnds = new Float64Array(memory, next(shardCount * 8), shardCount);
+    this.#counters = new BigInt64Array(memory, next(COUNTERS.length * 8), COUNTERS.length);
+    this.latency = new BigInt64Array(memory, next(LATENCY_BUCKETS * 8), LATENCY_BUCKETS);
+    this.#signals = new Int32Array(memory, next(SIGNALS * 4), SIGNALS);
+    this.#recentReads = new Int32Array(memory, end);
+    this.capacityBytes = this.#numbers[CAPACITY];
+    this.isOn = this.capacityBytes > 0;
+    this.regionBytes = this.capacityBytes / REGIONS;
+    this.valueBytesMin = this.#numbers[VALUE_MIN];
+    this.valueBytesMax = this.capacityBytes * VALUE_PART_MAX;
+    this.driveBytes = this.#numbers[DRIVE] || this.capacityBytes;
+  }
+
+  get status(): DiskStatus {
+    return DISK_STATUSES[Atomics.load(this.#signals, STATUS)];
+  }
+  set status(status: DiskStatus) {
+    Atomics.store(this.#signals, STATUS, DISK_STATUSES.indexOf(status));
+  }
+
+  get victims(): number {
+    return this.#signals[VICTIMS];
+  }
+  set victims(victims: number) {
+    this.#signals[VICTIMS] = victims;
+  }
+
+  // ---- the ring ---------------------------------------------------------------------------------
+
+  get head(): number {
+    return this.#numbers[HEAD];
+  }
+  set head(position: number) {
+    this.#numbers[HEAD] = position;
+  }
+
+  get tail(): number {
+    return this.#numbers[TAIL];
+  }
+
+  get writableEnd(): number {
+    return Math.min(...this.swept) + this.capacityBytes;
+  }
+
+  /** Returns the tail that keeps one region free ahead of `head`. */
+  tailFor(head: number): number {
+    return Math.max(0, Math.ceil(head / this.regionBytes) + 1 - REGIONS) * this.regionBytes;
+  }
+
+  /** Asks the workers to evict the keys whose values are below `position`. */
+  raiseTail(position: number): void {
+    if (position <= this.tail) return;
+    this.#numbers[TAIL] = position;
+    this.#signal(TAIL_MOVES);
+  }
+
+  /** Resolves when the tail is above `position`, or at least has moved. */
+  async tailAbove(position: number): Promise<void> {
+    const moves = Atomics.load(this.#signals, TAIL_MOVES);
+    if (this.tail <= position) await Atomics.waitAsync(this.#signals, TAIL_MOVES, moves).value;
+  }
+
+  /** Whether the value at `position` is being evicted, or is in the region that is emptied next. */
+  isDueForEviction(position: number): boolean {
+    return position < Math.max(this.tail, this.tailFor(this.head + this.regionBytes));
+  }
+
+  // ---- writers and the disk thread --------------------------------------------------------------
+
+  /** Until this time, memory can be expected to be freed by moving values to disk. */
+  get readyUntilMs(): number {
+    return this.#numbers[READY_UNTIL];
+  }
+  set readyUntilMs(atMs: number) {
+    this.#numbers[READY_UNTIL] = atMs;
+    this.#signal(PROGRESS);
+  }
+
+  /** The size of the largest recent write, for which memory is kept free too. */
+  get demandBytes(): number {
+    return this.#numbers[DEMAND];
+  }
+  set demandBytes(bytes: number) {
+    this.#numbers[DEMAND] = bytes;
+  }
+
+  reserveBytes({ limitBytes }: Account): number {
+    const bytes = Math.max(limitBytes * RESERVE_PART, RESERVE_BYTES_MIN);
+    return Math.min(bytes, limitBytes * RESERVE_PART_MAX);
+  }
+
+  /** Whether `bytes` and this many reserves are free. The disk thread keeps two free. */
+  hasRoom(account: Account, reserves: number, bytes: number): boolean {
+    const wantedBytes = this.reserveBytes(account) * reserves + bytes;
+    return account.hasRoom(Math.ceil(wantedBytes / ACCOUNT_UNIT_BYTES));
+  }
+
+  /** Blocks the disk thread until `wake()` or the timeout. */
+  sleep(timeoutMs: number): void {
+    Atomics.store(this.#signals, IS_ASLEEP, 1);
+    Atomics.wait(this.#signals, IS_ASLEEP, 1, timeoutMs);
+    Atomics.store(this.#signals, IS_ASLEEP, 0);
+  }
+
+  wake(): void {
+    if (this.#signals[IS_ASLEEP] === 0) return;
+    Atomics.store(this.#signals, IS_ASLEEP, 0);
+    Atomics.notify(this.#signals, IS_ASLEEP);
+  }
+
+  /** Resolves after the disk thread's next step, or the timeout. */
+  async progressed(timeoutMs: number): Promise<void> {
+    const signals = this.#signals;
+    await Atomics.waitAsync(signals, PROGRESS, Atomics.load(signals, PROGRESS), timeoutMs).value;
+  }
+
+  #signal(word: number): void {
+    Atomics.add(this.#signals, word, 1);
+    Atomics.notify(this.#signals, word);
+  }
+
+  // ---- reads and statistics ---------------------------------------------------------------------
+
+  /**
+   * Notes a read of the value at `position`. Returns whether it was also read within the last
+   * `windowBytes` of reads. Collisions and races only make the answer wrong.
+   */
+  isReadAgain(position: number, windowBytes: number): boolean {
+    const recent = this.#recentReads, tag = (position / 8 + 1) | 0;
+    const at = (Math.imul(tag, 0x9e3779b1) >>> 16) * 2;
+    const readKib = (this.counter("readBytes") / 1024) | 0;
+    const isAgain = recent[at] === tag && (readKib - recent[at + 1]) >>> 0 <= windowBytes / 1024;
+    recent[at] = tag;
+    recent[at + 1] = readKib;
+    return isAgain;
+  }
+
+  /** Returns true at most once per `intervalMs` in the whole server, except in a race. */
+  takeLogTurn(nowMs: number, intervalMs: number): boolean {
+    const lastMs = this.#numbers[ERROR_LOGGED_AT];
+    if (lastMs !== 0 && nowMs - lastMs < intervalMs) return false;
+    this.#numbers[ERROR_LOGGED_AT] = nowMs;
+    return true;
+  }
+
+  count(name: DiskCounter, amount = 1): void {
+    Atomics.add(this.#counters, COUNTERS.indexOf(name), BigInt(amount));
+    if (name === "writtenBytes") this.#numbers[WRITTEN_EVER] += amount;
+  }
+
+  counter(name: DiskCounter): number {
+    return Number(Atomics.load(this.#counters, COUNTERS.indexOf(name)));
+  }
+
+  /** Since the start, whatever `resetCounters()` does. */
+  get writtenBytesEver(): number {
+    return this.#numbers[WRITTEN_EVER];
+  }
+
+  resetCounters(): void {
+    this.#counters.fill(0n);
+    this.latency.fill(0n);
+  }
+}
