@@ -61,14 +61,16 @@ export class RandomCalls implements Chooser {
   /** Whether the call being generated repeats an argument very often. Its values are then short. */
   #isHuge = false;
 
-  constructor(random: Random) {
+  constructor(random: Random, readonly commands = FUZZED) {
     this.#random = random;
   }
 
   next(): string[] {
-    let command = this.pick(FUZZED);
+    let command = this.pick(this.commands);
     // The reply of COMMAND takes as long as a hundred other calls.
-    while (command.name.startsWith("command") && !this.oneIn(20)) command = this.pick(FUZZED);
+    while (command.name.startsWith("command") && !this.oneIn(20)) {
+      command = this.pick(this.commands);
+    }
     this.#isHuge = false;
     const generated = this.oneIn(5) ? sampleCall(command) : generateCall(command, this);
     const call = generated.map((word) => typeof word === "string" ? word : this.#key(word.key));

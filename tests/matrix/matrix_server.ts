@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../src/bytes/slots.ts";
 import { NODE_PRIMARY, NODE_REPLICA } from "../../src/process/shared_cluster_state.ts";
-import { EngineClient, errorOf } from "../support/engine/engine_client.ts";
+import type { Store } from "../../src/store/store.ts";
+import { DiskMover } from "../support/engine/disk_mover.ts";
+import { encodeCommands, EngineClient, errorOf } from "../support/engine/engine_client.ts";
 import { EnginePath } from "../support/engine/engine_path.ts";
 import { HttpPath } from "../support/engine/http_path.ts";
 import { LoggedPath } from "../support/engine/logged_path.ts";
@@ -30,21 +32,27 @@ const OWN_SLOT = slotOf(new TextEncoder().encode(OWN_TAG));
 export class MatrixServer {
   readonly #clusterState = createBoard(1);
   readonly #owners = Uint16Array.from({ length: SLOTS }, (_, slot) => isOfFirst(slot) ? 1 : 2);
-  readonly #logged = new LoggedPath(FLAGS, 2 ** 22, undefined, this.#clusterState);
-  readonly path: EnginePath = this.#logged.path;
-  readonly http: HttpPath = new HttpPath({ path: this.path });
+  readonly #logged: LoggedPath;
+  readonly path: EnginePath;
+  readonly http: HttpPath;
   readonly proxy: EnginePath = new EnginePath(
     null,
     [...FLAGS, "--cluster-forward", "yes"],
     null,
     createBoard(2),
   );
-  readonly #admin = new EngineClient(this.path.engine);
-  readonly #account = this.path.engine.store.account;
+  readonly #admin: EngineClient;
+  readonly #account: Store["account"];
+  #mover: DiskMover | undefined;
   #isChanged = false;
   #fillers = 0;
 
-  constructor() {
+  constructor(flags: readonly string[] = []) {
+    this.#logged = new LoggedPath([...FLAGS, ...flags], 2 ** 22, undefined, this.#clusterState);
+    this.path = this.#logged.path;
+    this.http = new HttpPath({ path: this.path });
+    this.#admin = new EngineClient(this.path.engine);
+    this.#account = this.path.engine.store.account;
     const pubSub = new LocalPubSub();
     connectNode(this.path, 1, pubSub);
     connectNode(this.proxy, 2, pubSub);
@@ -130,6 +138,25 @@ export class MatrixServer {
       `${OWN_TAG}* coalesce=2ms soft-ttl=1ms max-age=1h field-ttl=1h persist=no evict=no`;
     const { settings } = this.path.engine.services;
     if (settings.cacheRules.text !== rule) assert.equal(settings.setCacheRules(rule), null);
+  }
+
+  /** Lengthens the strings among the keys under test, and moves them to disk. */
+  moveToDisk(isHyperLogLog: boolean): void {
+    const { path } = this, mover = this.#mover ??= new DiskMover(this.#logged);
+    const elements = Array.from({ length: 300 }, (_, i) => String(i));
+    let strings = 0;
+    for (const key of [0, 1, 2, 3].map((i) => `${OWN_TAG}key${i}`)) {
+      if (path.replies(encodeCommands([["TYPE", key]])) !== "+string\r\n") continue;
+      strings++;
+      if (Number(path.replies(encodeCommands([["STRLEN", key]])).slice(1)) >= 256) continue;
+      path.replies(
+        encodeCommands([
+          isHyperLogLog ? ["PFADD", key, ...elements] : ["SET", key, "x".repeat(300)],
+        ]),
+      );
+    }
+    while (mover.moveBatch());
+    assert.ok(path.engine.store.diskTotals().values >= strings);
   }
 
   get isPaused(): boolean {

@@ -90,7 +90,9 @@ async function checkCell(
     const isShared = path.name === "pipeline" || path.startsEmpty;
     return probe.isReached && !isShared ? "the handler ran before the rejection" : null;
   }
-  if (error !== null && !HANDLER_ERRORS.test(error)) return error;
+  if (error !== null && !HANDLER_ERRORS.test(error) && !state.handlerErrors?.test(error)) {
+    return error;
+  }
   return probe.isReached ? null : "the handler was not reached";
 }
 
@@ -126,7 +128,7 @@ for (const state of STATES) {
     sanitizeOps: false,
     sanitizeResources: false,
     async fn() {
-      const server = new MatrixServer(), failures: string[] = [];
+      const server = new MatrixServer(state.flags), failures: string[] = [];
       await using paths = await openEntryPaths(server);
       let cells = 0;
       for (const command of TESTED) {

@@ -54,6 +54,9 @@ export interface State {
   readonly isRestricted: boolean;
   /** Whether the other node can proxy the command to this one. */
   readonly hasProxy: boolean;
+  /** Further flags of the server, and the errors that handlers may then reply with. */
+  readonly flags?: readonly string[];
+  readonly handlerErrors?: RegExp;
   /** The calls to try. None if the state says nothing about the command. */
   calls(command: Command): Call[];
   /** Runs before the keys are created. */
@@ -202,6 +205,18 @@ export const STATES: readonly State[] = [
     name: "cache rule",
     calls: (each) => each.keys.length === 0 ? [] : [callOf(each, "runs")],
     prepare: (server) => server.setCacheRule(),
+  },
+  {
+    ...USUAL,
+    name: "value on disk",
+    flags: ["--disk-cache", "64mb", "--disk-cache-min-bytes", "256"],
+    // No value that is long enough is a number, and a script's undeclared key is evicted.
+    handlerErrors: /not an integer|not a valid float|no such key/,
+    calls: (each) =>
+      [callOf(each, "runs")].filter(({ keys }) =>
+        keys.some(({ type }) => type === "string" || type === "hll")
+      ),
+    enter: (server, { definition }) => server.moveToDisk(definition.group === "hyperloglog"),
   },
   {
     ...USUAL,

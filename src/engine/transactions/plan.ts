@@ -89,15 +89,15 @@ export class TransactionPlan {
     isLocked: boolean,
   ): boolean {
     const outer = new NestedCall(),
-      walk = new DatabaseWalk(c),
+      databases = new DatabaseTracker(c),
       { session } = c,
       { database } = session;
     outer.save(c);
     for (const queued of transaction.commands) {
       this.load(c, transaction, queued);
-      hashKeys(c, queued.command, session.database = walk.database);
+      hashKeys(c, queued.command, session.database = databases.database);
       disk.requestValues(queued.command, isLocked);
-      walk.pass(c, queued.command);
+      databases.pass(c, queued.command);
     }
     session.database = database;
     outer.restore(c);

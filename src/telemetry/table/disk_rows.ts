@@ -68,8 +68,8 @@ export const DISK_GROUPS: readonly MetricGroup[] = [
       info: "disk_cache_write_waits", prometheus: "mayfly_disk_cache_write_waits_total" },
     { help: "Failed writes to the disk cache.", read: count("writeErrors"),
       info: "disk_cache_write_errors", prometheus: "mayfly_disk_cache_write_errors_total" },
-    ...DISK_EVICTION_CAUSES.map((cause) => ({
-      help: "Evicted keys whose value was on disk or could have moved there, by cause.", read: count(cause),
+    ...DISK_EVICTION_CAUSES.map((cause, i) => ({
+      ...i === 0 ? { help: "Evicted keys whose value was on disk or could have moved there, by cause." } : {}, read: count(cause),
       info: `disk_cache_evicted_${cause}`, prometheus: "mayfly_disk_cache_evicted_keys_total", labels: { cause },
       dashboard: `disk.evicted_${cause}`,
     })),

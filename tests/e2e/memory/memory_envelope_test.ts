@@ -3,9 +3,14 @@
 import assert from "node:assert/strict";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { type Load, LOADS, withClients } from "../../support/servers/envelope_loads.ts";
+import { DISK_LOADS, type Load, LOADS, withClients } from "../../support/servers/envelope_loads.ts";
 import { needsLinux } from "../../support/needs.ts";
-import { connect, encodeCommand, plain } from "../../support/clients/resp_client.ts";
+import {
+  connect,
+  encodeCommand,
+  plain,
+  type RespClient,
+} from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 import { untilInfo } from "../../support/servers/server_numbers.ts";
 
@@ -35,6 +40,24 @@ function untilBelow(server: RunningServer, mib: number): Promise<number> {
   return until(`RSS is below ${mib} MiB`, look, (now) => now < mib, 60_000);
 }
 
+async function runLoads(
+  t: Deno.TestContext,
+  server: RunningServer,
+  client: RespClient,
+  loads: Readonly<Record<string, Load>>,
+): Promise<void> {
+  for (const [name, load] of Object.entries(loads)) {
+    await t.step(name, async () => {
+      resetPeak(server);
+      await load.run(server);
+      assert.equal(plain(await client.command("PING")), "+PONG");
+      const peakMib = Math.ceil(statusMib(server, "VmHWM"));
+      console.log(`${name}: ${peakMib} of ${Math.floor(boundMib(load))} MiB`);
+      assert.ok(peakMib <= boundMib(load), `${peakMib} MiB`);
+    });
+  }
+}
+
 Deno.test("peak RSS stays within the manual's formula, and falls back", LINUX, async (t) => {
   const manual = Deno.readTextFileSync(new URL("../../../docs/memory.md", import.meta.url));
   assert.ok(manual.includes(FORMULA));
@@ -46,22 +69,30 @@ Deno.test("peak RSS stays within the manual's formula, and falls back", LINUX, a
   await client.pipeline([["JSON.SET", "key", "$", "1"], ["EVAL", "return 1", "0"], ["SAVE"]]);
   await (await fetch(`http://127.0.0.1:${server.httpPort}/v1/keys/none/ttl`)).bytes();
   const emptyMib = statusMib(server, "RssAnon");
-  for (const [name, load] of Object.entries(LOADS)) {
-    await t.step(name, async () => {
-      resetPeak(server);
-      await load.run(server);
-      assert.equal(plain(await client.command("PING")), "+PONG");
-      const peakMib = Math.ceil(statusMib(server, "VmHWM"));
-      console.log(`${name}: ${peakMib} of ${Math.floor(boundMib(load))} MiB`);
-      assert.ok(peakMib <= boundMib(load), `${peakMib} MiB`);
-    });
-  }
+  await runLoads(t, server, client, LOADS);
+
   await client.command("FLUSHALL");
   // The worker keeps its pooled buffers and its compiled code.
   const endMib = await untilBelow(server, emptyMib + 64);
   console.log(
     `anonymous memory: ${emptyMib.toFixed(0)} MiB at first, ${endMib.toFixed(0)} at the end`,
   );
+});
+
+Deno.test("the formula holds with a disk cache", LINUX, async (t) => {
+  using data = new DataDirectory();
+  const flags = [
+    "--maxmemory",
+    `${MAXMEMORY_MIB}mb`,
+    "--disk-cache",
+    "512mb",
+    "--disk-cache-dir",
+    data.path,
+  ];
+  await using server = await startServer({ workers: 1, flags });
+  using client = await connect(server.port, { timeoutMs: 60_000 });
+  await runLoads(t, server, client, DISK_LOADS);
+  await untilInfo(client, "client_value_bytes", 0, 60_000);
 });
 
 Deno.test("a script that fills the overdraft takes its data and one copy", LINUX, async () => {

@@ -5,6 +5,8 @@ import { Bus } from "../../../src/process/bus.ts";
 import { Clock } from "../../../src/clock.ts";
 import { createObservers } from "../../../src/engine/observers.ts";
 import type { Services } from "../../../src/commands/services.ts";
+import { ValueReader } from "../../../src/disk_cache/value_reader.ts";
+import { MemoryRingFile } from "../faults/memory_ring_file.ts";
 import { Engine } from "../../../src/engine/engine.ts";
 import { DONE, type RunResult, WAIT } from "../../../src/engine/run_result.ts";
 import {
@@ -68,6 +70,8 @@ export interface SharedMemories {
   readonly store: StoreMemory;
   readonly inboxes: readonly SharedArrayBuffer[];
   readonly workerIndex: number;
+  /** The contents of the disk cache's file. */
+  readonly cacheBytes?: Uint8Array | undefined;
 }
 
 /** One worker's parser, engine and writers over a store of their own; no thread, no socket. */
@@ -87,6 +91,8 @@ export class EnginePath {
   readonly engine: Engine;
   readonly memory: StoreMemory;
   readonly searches: Searches;
+  /** Null without a disk cache. */
+  readonly cacheFile: MemoryRingFile | null = null;
   /** Null, and empty, unless the worker belongs to a cluster node. */
   readonly link: NodeLink | null;
   readonly nodeInboxes: readonly SharedArrayBuffer[] = [];
@@ -113,8 +119,20 @@ export class EnginePath {
       maxmemoryBytes: config.maxmemoryBytes,
       maxValueBytes: config.valueBytesMax,
       hashKey: [11, 7],
+      disk: config.diskCacheBytes === 0 ? undefined : {
+        capacityBytes: config.diskCacheBytes,
+        valueBytesMin: config.diskCacheValueBytesMin,
+        driveBytes: 0,
+      },
     });
     const store = new Store(memory), clock = new Clock(memory.clock);
+    if (store.disk.isOn) {
+      this.cacheFile = shared?.cacheBytes
+        ? new MemoryRingFile(shared.cacheBytes)
+        : MemoryRingFile.create(store.disk.capacityBytes);
+      // No write may wait for a disk thread that the test does not run.
+      if (shared === null) store.disk.readyUntilMs = 0;
+    }
     const searches = this.searches = new Searches({
       store,
       memory: hasIndexMemory ? createIndexMemory(config.maxmemoryBytes) : null,
@@ -133,6 +151,9 @@ export class EnginePath {
         ...known,
         searches,
         cluster,
+        diskReader: this.cacheFile === null
+          ? undefined
+          : new ValueReader(this.cacheFile, store.disk),
         relay: this.link?.relay ?? null,
         shardGroups: this.link?.forwarder ?? null,
       },

@@ -21,6 +21,7 @@ export async function runEngineWorkers<T, R>(
   task: T,
   label: string,
   msMax: number,
+  cacheBytes?: Uint8Array,
 ): Promise<R[]> {
   const inboxes = Array.from({ length: count }, () => createInboxMemory());
   const workers = inboxes.map(() => new Worker(url, { type: "module" }));
@@ -36,7 +37,10 @@ export async function runEngineWorkers<T, R>(
           };
           const late = new Error(`${label}: worker ${workerIndex} does not end`);
           timers.push(setTimeout(() => reject(late), msMax));
-          const message: EngineTask<T> = { shared: { store, inboxes, workerIndex }, task };
+          const message: EngineTask<T> = {
+            shared: { store, inboxes, workerIndex, cacheBytes },
+            task,
+          };
           worker.postMessage(message);
         })
       ),

@@ -6,6 +6,7 @@ import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
 import { WriterLoop } from "../../../src/wal/writer/writer_loop.ts";
 import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
 import { StoreParts } from "../../../src/persistence/ring_parts.ts";
+import type { Disk } from "../../../src/wal/disk/disk_interface.ts";
 import { ByteDisk } from "../faults/byte_disk.ts";
 import { EnginePath } from "./engine_path.ts";
 import { SERVER_ID } from "./log_maker.ts";
@@ -15,7 +16,7 @@ import type { SharedClusterState } from "../../../src/process/shared_cluster_sta
 
 const NO_WAITING = { gather: () => {}, rest: () => {}, sleep: () => {} };
 
-export class LoggedPath {
+export class LoggedPath<WalDisk extends Disk = ByteDisk> {
   readonly path: EnginePath;
   readonly #ring: Ring;
   #recorder!: EffectRecorder;
@@ -24,7 +25,7 @@ export class LoggedPath {
   constructor(
     flags: readonly string[],
     ringBytes: number,
-    readonly disk = new ByteDisk(),
+    readonly disk = new ByteDisk() as Disk as WalDisk,
     cluster: SharedClusterState | null = null,
   ) {
     const ring = this.#ring = new Ring(createRingMemory(ringBytes));
@@ -42,6 +43,11 @@ export class LoggedPath {
     ring.releaseRole();
     const clock = new Clock(this.path.memory.clock), nowMs = () => 0, log = () => {};
     this.#loop = new WriterLoop({ ring, writer, waiting: NO_WAITING, clock, nowMs, log });
+  }
+
+  /** Returns a recorder for another thread. */
+  createRecorder(): EffectRecorder {
+    return new EffectRecorder(this.path.engine.store, this.#ring);
   }
 
   /** Writes the ring's contents to the WAL. */

@@ -240,3 +240,29 @@ export const LOADS: Readonly<Record<string, Load>> = {
     },
   },
 };
+
+const keys = (count: number, prefix: string) => times(count, (i) => `${prefix}${i}`);
+
+/** The loads for a server with a disk cache, in this order. */
+export const DISK_LOADS: Readonly<Record<string, Load>> = {
+  "disk cache: five times the memory, in values of all sizes": {
+    async run(server) {
+      const long = bytes(4 * MIB), short = bytes(30_000);
+      await sendAll(server, 1, keys(50, "long").map((key) => ["SET", key, long]));
+      await sendAll(server, 1, keys(4000, "short").map((key) => ["SET", key, short]));
+    },
+  },
+  "disk cache: the longest reads from several clients": {
+    run: (server) =>
+      sendAll(server, 3, [["MGET", ...keys(50, "long")], ["MGET", ...keys(2000, "short")]]),
+  },
+  "disk cache: slow readers": {
+    run: (server) =>
+      withClients(server, 200, async (clients) => {
+        for (const [i, client] of clients.entries()) {
+          await client.send(encodeCommand(["MGET", `long${i % 50}`, `long${(i + 1) % 50}`]));
+        }
+        await sendAll(server, 1, [["GET", "short0"], ["BLPOP", "nothing", "2"]]);
+      }),
+  },
+};

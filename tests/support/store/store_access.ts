@@ -97,7 +97,7 @@ export class StoreAccess {
       const stored = compressed.storedCopy(shard, ref), isOnDisk = record.isOnDisk(shard, ref);
       store.unlockRead(shard);
       // A reference stands for its value.
-return isOnDisk ? stored : decompressValue(stored);
+      return isOnDisk ? stored : decompressValue(stored);
     }
     if (!record.isBlock(shard, ref)) {
       const value = joinPieces(slotValue(shard, ref), 0, record.valueBytesOf(shard, ref));

@@ -71,6 +71,11 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     activeExpireEffort: 1,
     cacheRules: "",
     compressMinBytes: 0,
+    diskCacheBytes: 0,
+    diskCacheDir: null,
+    diskCacheValueBytesMin: 4096,
+    diskCacheBytesPerDayMax: 0,
+    diskCacheWaitMs: 500,
     clientsMax: 10_000,
     redisVersion: "8.4.0",
     keyBytesMax: 32_768,
@@ -503,5 +508,26 @@ Deno.test("isLoopback() recognizes every spelling of loopback, and nothing else"
   for (const address of near) assert.equal(isLoopback(address), true, address);
   for (const address of [...far, "::ffff:10.0.0.1", "10.0.0.1"]) {
     assert.equal(isLoopback(address), false, address);
+  }
+});
+
+Deno.test("parseConfig() rejects what the disk cache cannot be combined with", () => {
+  for (
+    const flags of [
+      "--maxmemory-policy volatile-lru",
+      "--maxmemory-policy noeviction",
+      "--admission tinylfu",
+      "--cluster nats://127.0.0.1",
+    ]
+  ) {
+    const parsed = parseConfig(`--disk-cache 1gb ${flags}`.split(" "), {}, {
+      coreCount: 1,
+      memoryBytes: 2 ** 32,
+    });
+    assert.ok(
+      "error" in parsed &&
+        parsed.error.startsWith(`--disk-cache cannot be combined with ${flags.split(" ")[0]}`),
+      flags,
+    );
   }
 });

@@ -12,7 +12,7 @@ import { durationText } from "./number_texts.js";
 import { PasswordDialog } from "./password_dialog.js";
 import { SampleColumns } from "./sample_columns.js";
 import { ServerTables } from "./server_tables.js";
-import { OVERVIEW_TILES, Tiles } from "./tiles.js";
+import { DISK_TILES, OVERVIEW_TILES, Tiles } from "./tiles.js";
 
 const WINDOWS_S = [60, 300, 900];
 const SOCKET_URL = `${location.protocol === "https:" ? "wss" : "ws"}://${location.host}/ws`;
@@ -29,6 +29,8 @@ const state = {
   frame: 0,
 };
 const tiles = new Tiles(byId("tiles"), OVERVIEW_TILES);
+/** Null unless the server has a disk cache. */
+let diskTiles = null;
 const tables = new ServerTables({
   nodes: byId("nodes"),
   workers: byId("workers"),
@@ -79,6 +81,10 @@ function onMessage({ facts, samples, now, slow, parameters }) {
   const { overview, inference } = state.pages;
   overview.samples.append(samples);
   tiles.show({ now, last: (field) => overview.samples.last(field) });
+  byId("disk-tiles").hidden = now.disk === undefined;
+  if (now.disk !== undefined) {
+    (diskTiles ??= new Tiles(byId("disk-tiles"), DISK_TILES)).show(now.disk);
+  }
   tables.show({ now, slow, parameters });
   inference.show(now);
   drawCharts();

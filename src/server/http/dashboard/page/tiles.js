@@ -48,6 +48,55 @@ export const OVERVIEW_TILES = [
   },
 ];
 
+/** Totals since the start. Each function receives the `disk` part of a message. */
+export const DISK_TILES = [
+  {
+    id: "disk-hits",
+    label: "Hits from disk",
+    figure: ({ hits, memoryHits }) => hits === 0 ? "–" : partText(hits / (hits + memoryHits)),
+    detail: ({ hits, memoryHits }) =>
+      `${countText(hits)}, and ${countText(memoryHits)} from memory`,
+  },
+  {
+    id: "disk-latency",
+    label: "Disk read, p99",
+    figure: ({ readUsP99 }) => readUsP99 === 0 ? "–" : timeText(readUsP99),
+    detail: ({ readUsP50 }) => readUsP50 === 0 ? "no reads" : `p50 ${timeText(readUsP50)}`,
+  },
+  {
+    id: "disk-used",
+    label: "Disk cache used",
+    figure: ({ usedBytes }) => bytesText(usedBytes),
+    detail: ({ sizeBytes }) => `of ${bytesText(sizeBytes)}`,
+    part: ({ usedBytes, sizeBytes }) => usedBytes / Math.max(1, sizeBytes),
+  },
+  {
+    id: "disk-keys",
+    label: "Keys on disk",
+    figure: ({ keys }) => countText(keys),
+    detail: ({ status }) => `status: ${status}`,
+  },
+  {
+    id: "disk-evictions",
+    label: "Disk cache evictions",
+    figure: (disk) => countText(evictions(disk).reduce((sum, [, count]) => sum + count, 0)),
+    detail: (disk) =>
+      evictions(disk).map(([cause, count]) => `${cause} ${countText(count)}`).join(", ") || "none",
+  },
+  {
+    id: "disk-wear",
+    label: "Drive writes per day",
+    figure: ({ driveWritesPerDay }) => driveWritesPerDay.toFixed(2),
+    detail: ({ writtenBytesPerDay }) => `${bytesText(writtenBytesPerDay)} per day`,
+  },
+];
+
+/** Returns the causes that have occurred, each with its count. */
+function evictions(disk) {
+  return Object.entries(disk).filter(([name, count]) => name.startsWith("evicted_") && count > 0)
+    .map(([name, count]) => [name.split("_").slice(1).join(" "), count]);
+}
+
 export class Tiles {
   #tiles;
 
