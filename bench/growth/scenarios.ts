@@ -146,6 +146,7 @@ export const SCENARIOS: readonly Scenario[] = [{
       "XACK x g {mid}-0; XCLAIM x g c 0 {mid}-0 FORCE",
       "XPENDING x g {mid} + 5",
       "XAUTOCLAIM x g c 0 {mid} COUNT 5",
+      "XREADGROUP GROUP g c COUNT 5 CLAIM 0 STREAMS x >",
       "XREADGROUP GROUP g c COUNT 5 STREAMS x {mid}",
       "XCLAIM x g d 0 1-0; XGROUP DELCONSUMER x g d; XCLAIM x g c 0 1-0 FORCE",
     ],

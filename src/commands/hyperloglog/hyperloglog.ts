@@ -13,6 +13,7 @@ import {
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { cardinalityOf } from "./cardinality.ts";
+import { recallCount, rememberCount } from "./count_cache.ts";
 import { ElementHash } from "./element_hash.ts";
 import {
   BYTES_MAX,
@@ -93,18 +94,31 @@ function pfadd(c: CommandContext): void {
 
 /** PFCOUNT key [key ...] */
 function pfcount(c: CommandContext): void {
-  const registers = new Uint8Array(REGISTERS), isOne = c.argCount === 2;
+  if (c.argCount === 2) return countOne(c);
+  const registers = new Uint8Array(REGISTERS);
   let isAny = false;
   for (let i = 1; i < c.argCount; i++) {
     if (c.find(i) === 0) continue;
     const bytes = readSketch(c);
     if (bytes === null) return;
-    const stored = isOne ? cachedCount(bytes) : -1;
-    if (stored >= 0) return c.reply.integer(stored);
     if (!mergeRegisters(registers, bytes)) return c.reply.error(CORRUPTED_SKETCH);
     isAny = true;
   }
   c.reply.integer(isAny ? cardinalityOf(registers) : 0);
+}
+
+function countOne(c: CommandContext): void {
+  if (c.find(1) === 0) return c.reply.integer(0);
+  const bytes = readSketch(c), { hash: keyHash } = c.key(1);
+  if (bytes === null) return;
+  let count = cachedCount(bytes);
+  if (count < 0) count = recallCount(keyHash, bytes);
+  if (count < 0) {
+    const registers = new Uint8Array(REGISTERS);
+    if (!mergeRegisters(registers, bytes)) return c.reply.error(CORRUPTED_SKETCH);
+    rememberCount(keyHash, bytes, count = cardinalityOf(registers));
+  }
+  c.reply.integer(count);
 }
 
 /** PFMERGE destkey [sourcekey ...] */

@@ -83,6 +83,7 @@ function planReads(c: CommandContext, given: ReadArguments): StreamRead[] | null
     }
     if (isCharacter(c, at, ">")) {
       const key = streams === 1 ? "" : latin1(c.argBytes(keyIndex));
+      if (claimIdleMs >= 0) c.stream.stream.groups.indexIdle(group.number);
       const idle = claimIdleMs < 0 || claimedKeys.has(key)
         ? []
         : idleEntries(c, group, claimIdleMs, countMax);
@@ -115,10 +116,9 @@ function idleEntries(
   countMax: number,
 ): Pending[] {
   const untilMs = minIdleMs === 0 ? Infinity : nowMs - minIdleMs, found: Pending[] = [];
-  const rank = ({ consumer }: Pending) => consumer === NO_CONSUMER ? 0 : 1;
-  const idle = stream.groups.pending(group.number, 0, { untilMs })
-    .sort((a, b) => rank(a) - rank(b) || a.deliveredAtMs - b.deliveredAtMs);
-  for (const pending of idle) if (stream.has(pending.id) && found.push(pending) >= countMax) break;
+  for (const pending of stream.groups.idle(group.number, untilMs)) {
+    if (stream.has(pending.id) && found.push(pending) >= countMax) break;
+  }
   return found;
 }
 

@@ -109,7 +109,12 @@ function replyFull(c: CommandContext, countMax: number): void {
     reply.bulkText("pel-count");
     reply.integer(stream.groups.pendingCount(group.number));
     reply.bulkText("nacked-count");
-    reply.integer(stream.groups.pending(group.number, 0, { untilMs: -Infinity }).length);
+    reply.integer(
+      stream.groups.consumers(group.number).reduce(
+        (left, { number }) => left - stream.groups.pendingCount(number),
+        stream.groups.pendingCount(group.number),
+      ),
+    );
     replyPending(c, group, countMax);
     replyConsumers(c, group, countMax);
   }

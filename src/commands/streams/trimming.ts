@@ -61,21 +61,15 @@ function acknowledgedRuns(
   countMax: number,
 ): Run[] {
   const last = groups.map(({ lastId }) => lastId).reduce((a, b) => a.compare(b) < 0 ? a : b);
-  const pending = new Set(
-    groups.flatMap(({ number }) =>
-      stream.groups.pending(number, 0, { last }).map(({ id }) => id.text)
-    ),
-  );
   const runs: Run[] = [];
   let run: Run | null = null;
-  for (
-    let hasEntry = stream.seek(START), left = countMax;
-    hasEntry && left > 0;
-    hasEntry = stream.next()
-  ) {
+  // Looking up a pending entry moves the cursor, so each step seeks.
+  for (let left = countMax, next = new StreamId(); left > 0 && stream.seek(next);) {
     const id = stream.id.clone();
     if (id.compare(last) > 0 || maxLength < 0 && id.compare(minId) >= 0) break;
-    if (pending.has(id.text)) {
+    // The greatest ID has no successor, so it is the last one to examine.
+    if (!next.copy(id).increment()) left = 0;
+    if (groups.some(({ number }) => stream.groups.findPending(number, id) !== null)) {
       run = null;
       continue;
     }

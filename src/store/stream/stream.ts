@@ -4,7 +4,8 @@
 // A stream is one tree of rows. Entries are in space 0, keyed by ID, and a long entry continues in
 // further pieces. The rows of groups follow (see `stream_groups.ts`). The record holds the tree's
 // header, the number of entries, the next group or consumer number, the last ID, the greatest
-// explicitly deleted ID, and the number of entries ever added (float64).
+// explicitly deleted ID, the number of entries ever added (float64), and whether any group has had
+// an index of idle entries.
 //
 // A thread reuses one object for all streams. Only long iterations need the lock; otherwise the
 // caller validates the seqlock. Every change requires the write lock, and either completes or, if
@@ -28,7 +29,8 @@ const NEXT_NUMBER = TREE_WORDS + 1;
 const LAST_ID = TREE_WORDS + 2;
 const MAX_DELETED = TREE_WORDS + 6;
 const ADDED = TREE_WORDS + 10;
-const RECORD_WORDS = TREE_WORDS + 12;
+const INDEXED = TREE_WORDS + 12;
+const RECORD_WORDS = TREE_WORDS + 13;
 
 const ENTRIES = 0;
 const PIECE_MAX = 2 ** 32 - 1;
@@ -54,7 +56,7 @@ export class Stream {
   end = 0;
 
   readonly #rows = new RowTree();
-  readonly groups: StreamGroups = new StreamGroups(this.#rows);
+  readonly groups: StreamGroups = new StreamGroups(this.#rows, INDEXED);
   readonly dedup: StreamDedup = new StreamDedup(this.#rows);
   #header = 0;
 

@@ -23,6 +23,7 @@ import {
   NO_CONSUMER,
   type Pending,
 } from "./group_state.ts";
+import { IdleIndex } from "./idle_index.ts";
 import { readId, RowKey, writeId } from "./row_key.ts";
 import { consumerRow, groupRow, pendingRow, type StreamRow } from "./row_text.ts";
 import { ROW_BYTES_MAX, RowTree } from "./row_tree.ts";
@@ -36,6 +37,8 @@ const WORD_MAX = 2 ** 32 - 1;
 const GROUP_WORDS = 6;
 const CONSUMER_WORDS = 4;
 const PENDING_BYTES = 16;
+/** Up to this many pending entries, scanning them costs less than keeping an index. */
+const SCANNED_PENDING_MAX = 32;
 /** The longest name of a group or consumer, which must fit in one row with those words. */
 export const STREAM_NAME_BYTES_MAX = ROW_BYTES_MAX - GROUP_WORDS * 4;
 const FIRST = new StreamId();
@@ -59,7 +62,16 @@ export class StreamGroups {
   /** A second cursor, which reads the group's pending row while `rows` is at the consumer's. */
   readonly #details = new RowTree();
 
-  constructor(readonly rows: RowTree) {}
+  readonly #idle: IdleIndex;
+
+  /** `indexedWord` is the word of a stream's header that is set once any group has an `IdleIndex`. */
+  constructor(readonly rows: RowTree, readonly indexedWord: number) {
+    this.#idle = new IdleIndex(rows);
+  }
+
+  get #mayHaveIndex(): boolean {
+    return this.#shard.i32[this.#header + this.indexedWord] !== 0;
+  }
 
   /** Called after `rows` has been opened on a stream. */
   open(shard: Shard, header: number): void {
@@ -233,6 +245,7 @@ export class StreamGroups {
 
   #removePendingOf(number: number): void {
     this.rows.removeMany(from.at(PENDING + number, FIRST), to.at(PENDING + number, LAST));
+    if (this.#mayHaveIndex) this.#idle.drop(number);
   }
 
   /** Like `remove()`, by number. It also works if the group's own row is missing. */
@@ -240,6 +253,7 @@ export class StreamGroups {
     const consumers = this.consumers(number);
     this.#removePendingOfAll(number, consumers);
     for (const { id } of this.pending(number)) this.removePending(number, id);
+    if (this.#mayHaveIndex) this.#idle.drop(number);
     for (const consumer of consumers) this.#remove(CONSUMERS, number, consumer);
     const group = this.all().find((each) => each.number === number);
     if (group !== undefined) this.#remove(GROUPS, 0, group);
@@ -306,8 +320,27 @@ export class StreamGroups {
     return found;
   }
 
+  /** Makes `idle()` fast for a group with many pending entries. Requires the write lock. */
+  indexIdle(group: number): void {
+    if (this.pendingCount(group) <= SCANNED_PENDING_MAX || this.#idle.exists(group)) return;
+    this.#shard.i32[this.#header + this.indexedWord] = 1;
+    this.#idle.create(group, this.pending(group));
+  }
+
+  /** Yields the released entries, and then those delivered up to `untilMs`, each by delivery time. */
+  *idle(group: number, untilMs: number): Generator<Pending> {
+    if (this.#mayHaveIndex && this.#idle.exists(group)) {
+      for (const id of this.#idle.ids(group, untilMs)) yield this.findPending(group, id)!;
+      return;
+    }
+    const rank = ({ consumer }: Pending) => consumer === NO_CONSUMER ? 0 : 1;
+    yield* this.pending(group, 0, { untilMs })
+      .sort((a, b) => rank(a) - rank(b) || a.deliveredAtMs - b.deliveredAtMs);
+  }
+
   /** Inserts or updates a pending entry. Returns false and changes nothing if out of memory. */
-  putPending(group: number, { id, consumer, deliveries, deliveredAtMs }: Pending): boolean {
+  putPending(group: number, pending: Pending): boolean {
+    const { id, consumer, deliveries, deliveredAtMs } = pending;
     const { rows } = this, before = this.findPending(group, id);
     const isOther = before === null || before.consumer !== consumer;
     const isOwned = consumer !== NO_CONSUMER;
@@ -321,6 +354,7 @@ export class StreamGroups {
     i32[word + 1] = Math.min(deliveries, DELIVERIES_MAX);
     view.setFloat64((word + 2) * 4, deliveredAtMs, true);
     if (isOther && before !== null) this.#removeOwner(before);
+    if (this.#mayHaveIndex) this.#idle.update(group, before, pending);
     return true;
   }
 
@@ -330,6 +364,7 @@ export class StreamGroups {
     if (before === null) return false;
     rows.removeOne(from.at(PENDING + group, before.id));
     this.#removeOwner(before);
+    if (this.#mayHaveIndex) this.#idle.update(group, before, null);
     return true;
   }
 

@@ -101,6 +101,15 @@ function checkPending(rows: readonly Row[], nextNumber: number, where: string): 
   }
   for (const { key: [space, ms, seq], content } of rows) {
     const number = space - 2n;
+    // The index for CLAIM has a marker, and a row for each pending entry of its group.
+    if (space >= 2n ** 31n) {
+      const group = 2n ** 32n - 1n - space;
+      const count = (of: bigint) => rows.filter(({ key }) => key[0] === of).length;
+      if (ms === 0n && (!groups.has(group) || count(space) !== count(group + 2n) + 1)) {
+        fail(`${where}: the index of group ${group} does not match its pending entries`);
+      }
+      continue;
+    }
     // A released entry has no consumer.
     if (groups.has(number) && content[0] === 0) continue;
     if (groups.has(number)) ofGroups.push(`${number} ${content[0]} ${ms}-${seq}`);

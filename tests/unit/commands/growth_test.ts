@@ -105,3 +105,58 @@ Deno.test("another worker finds a function that has moved to another library", a
   }
   assert.equal(errorOf(await other.command(...load("y", "B"))), "ERR Function B already exists");
 });
+
+Deno.test("trimming with ACKED, CLAIM and XINFO do not read all pending entries", async () => {
+  const client = new EngineClient(new EnginePath().engine),
+    words = (text: string) => text.split(" ");
+  await run(
+    client,
+    ...times(1000, (i) => ["XADD", "x", `${i}-0`, "f", "v"]),
+    words("XGROUP CREATE x g 100"),
+    words("XREADGROUP GROUP g c STREAMS x >"),
+    words("XREADGROUP GROUP g c CLAIM 900000 STREAMS x >"),
+    words("XCLAIM x g c 0 700-0 TIME 2000"),
+    words("XCLAIM x g c 0 900-0 800-0 600-0 TIME 1000"),
+    words("XNACK x g FAIL IDS 1 950-0"),
+    words("XACK x g 800-0"),
+  );
+  const claim = async (count: number) => {
+    const reply = await run(
+      client,
+      words(`XREADGROUP GROUP g d COUNT ${count} CLAIM 900000 STREAMS x >`),
+    );
+    return (reply as string[][][][] | null)?.[0][1].map(([id]) => id);
+  };
+  const steps = await countCalls(RowTree.prototype, "next", async () => {
+    assert.match(String(await run(client, words("XINFO STREAM x FULL"))), /nacked-count,1,/);
+    assert.deepEqual([await claim(3), await claim(9), await claim(9)], [
+      ["950-0", "600-0", "900-0"],
+      ["700-0"],
+      undefined,
+    ]);
+    assert.equal(await run(client, words("XADD x ACKED MAXLEN 990 * f v"), words("XLEN x")), 990);
+  });
+  assert.ok(steps < 200, `${steps} rows`);
+  // An ID that the index cannot hold makes CLAIM scan again.
+  await run(
+    client,
+    words("XADD x 4102444800000-70000 f v"),
+    words("XREADGROUP GROUP g c STREAMS x >"),
+  );
+  await run(client, words("XCLAIM x g c 0 4102444800000-70000 TIME 1000"));
+  assert.deepEqual(await claim(9), ["4102444800000-70000"]);
+});
+
+Deno.test("PFCOUNT estimates an unchanged sketch only once", async () => {
+  const client = new EngineClient(new EnginePath().engine);
+  const count = await run(client, ["PFADD", "p", ...times(5000, String)], ["PFCOUNT", "p"]);
+  // The estimate ends with this call.
+  const estimates = await countCalls(Math, "round", async () => {
+    assert.equal(await run(client, ["PFCOUNT", "p"]), count);
+  });
+  assert.equal(estimates, 0);
+  assert.notEqual(
+    await run(client, ["PFADD", "p", ...times(99, (i) => `x${i}`)], ["PFCOUNT", "p"]),
+    count,
+  );
+});

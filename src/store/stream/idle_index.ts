@@ -1,0 +1,80 @@
+// An index of a group's pending entries in the order in which XREADGROUP CLAIM takes them.
+//
+// Only a group that is read with CLAIM gets one. Its rows have no content and are never logged:
+//
+//   space   2^32 − 1 − the group's number
+//   ms      the delivery time plus one, and OWNED unless the entry was released; 0 marks the index
+//   seq     the entry's ID, as 48 bits of milliseconds and 16 of sequence
+//
+// If an ID does not fit or memory runs out, the index is dropped, and CLAIM scans instead.
+import { StreamId } from "../../bytes/stream_id.ts";
+import { NO_CONSUMER, type Pending } from "./group_state.ts";
+import { RowKey } from "./row_key.ts";
+import type { RowTree } from "./row_tree.ts";
+
+const WORD = 2 ** 32;
+/** In the high word of the time. */
+const OWNED = 2 ** 24;
+const FIRST = new StreamId();
+const LAST = new StreamId().setMax();
+const from = new RowKey();
+const to = new RowKey();
+
+const spaceOf = (group: number) => WORD - 1 - group;
+
+function fitsIndex({ id }: Pending): boolean {
+  return id.msHigh < 2 ** 16 && id.seqHigh === 0 && id.seqLow < 2 ** 16;
+}
+
+function keyOf(group: number, { id, consumer, deliveredAtMs }: Pending): RowKey {
+  const ms = Math.max(0, Math.floor(deliveredAtMs)) + 1;
+  return from.at(spaceOf(group), FIRST).set(
+    Math.floor(ms / WORD) + (consumer === NO_CONSUMER ? 0 : OWNED),
+    ms % WORD,
+    (id.msHigh << 16 | id.msLow >>> 16) >>> 0,
+    (id.msLow << 16 | id.seqLow) >>> 0,
+  );
+}
+
+export class IdleIndex {
+  constructor(readonly rows: RowTree) {}
+
+  exists(group: number): boolean {
+    return this.rows.find(from.at(spaceOf(group), FIRST));
+  }
+
+  create(group: number, all: readonly Pending[]): void {
+    if (!all.every(fitsIndex) || !this.rows.put(from.at(spaceOf(group), FIRST), 0)) return;
+    if (!all.every((pending) => this.rows.put(keyOf(group, pending), 0))) this.drop(group);
+  }
+
+  /** Replaces an entry's row, if the group has an index. Either side may be null. */
+  update(group: number, before: Pending | null, after: Pending | null): void {
+    if (!this.exists(group)) return;
+    if (before !== null) this.rows.removeOne(keyOf(group, before));
+    if (after === null || fitsIndex(after) && this.rows.put(keyOf(group, after), 0)) return;
+    this.drop(group);
+  }
+
+  drop(group: number): void {
+    this.rows.removeMany(from.at(spaceOf(group), FIRST), to.at(spaceOf(group), LAST));
+  }
+
+  /**
+   * Yields the IDs of the released entries, and then of those delivered up to `untilMs`. The caller
+   * may move the cursor in between.
+   */
+  *ids(group: number, untilMs: number): Generator<StreamId> {
+    const { rows } = this, { key } = rows, next = new RowKey().at(spaceOf(group), FIRST);
+    while (next.increment() && rows.seek(next) && key.space === next.space) {
+      if (key.msHigh >= OWNED && (key.msHigh - OWNED) * WORD + key.msLow - 1 > untilMs) return;
+      const { seqHigh, seqLow } = next.copy(key);
+      yield new StreamId().set(
+        seqHigh >>> 16,
+        (seqHigh << 16 | seqLow >>> 16) >>> 0,
+        0,
+        seqLow & 0xffff,
+      );
+    }
+  }
+}
