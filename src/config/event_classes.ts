@@ -2,10 +2,10 @@
 import type { LiveValue } from "./value_kinds.ts";
 
 /**
- * A letter's index is its bit. K and E select the keyspace and keyevent channels. The frequent
- * events `n` (new key) and `m` (key miss) are not part of `A`.
+ * A letter's index is its bit, and Redis prints them in this order. `A` stands for those before
+ * `n`, and the other capitals select channels. No event has the class `a`, which is for arrays.
  */
-const LETTERS = "g$lshzxetdnKEm";
+const LETTERS = "g$lshzxetdanocKEmSTIV";
 const ALL = 2 ** LETTERS.indexOf("n") - 1;
 
 export const GENERIC_EVENTS: number = bitOf("g");
@@ -19,11 +19,18 @@ export const EVICTED_EVENTS: number = bitOf("e");
 export const STREAM_EVENTS: number = bitOf("t");
 export const MODULE_EVENTS: number = bitOf("d");
 export const NEW_EVENTS: number = bitOf("n");
+export const OVERWRITE_EVENTS: number = bitOf("o");
+export const TYPE_CHANGE_EVENTS: number = bitOf("c");
 export const MISS_EVENTS: number = bitOf("m");
 export const BY_KEY: number = bitOf("K");
 export const BY_EVENT: number = bitOf("E");
+/** The channels for events on hash fields, by what their names contain. */
+export const FIELDS_BY_KEY: number = bitOf("S");
+export const FIELDS_BY_EVENT: number = bitOf("T");
+export const FIELDS_BY_NAME: number = bitOf("I");
+export const FIELDS_BY_EVENT_AND_KEY: number = bitOf("V");
 
-const INVALID = "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
+const INVALID = "Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'.";
 
 export const EVENT_CLASSES: LiveValue = {
   isWide: false,
@@ -31,15 +38,16 @@ export const EVENT_CLASSES: LiveValue = {
     let bits = 0;
     for (const letter of text) {
       if (letter === "A") bits |= ALL;
-      // Redis 8.8 writes the class of arrays, which do not exist here.
-      else if (letter === "a") continue;
       else if (!LETTERS.includes(letter)) return INVALID;
       else bits |= bitOf(letter);
     }
     return bits;
   },
   write: (value) => {
-    const bits = Number(value), isAll = (bits & ALL) === ALL, rest = isAll ? bits & ~ALL : bits;
+    // A list of the classes of earlier versions also stands for all.
+    const bits = Number(value),
+      isAll = ((bits | bitOf("a")) & ALL) === ALL,
+      rest = isAll ? bits & ~ALL : bits;
     return `${isAll ? "A" : ""}${
       [...LETTERS].filter((each) => (rest & bitOf(each)) !== 0).join("")
     }`;

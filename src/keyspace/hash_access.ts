@@ -9,6 +9,7 @@ import {
   KEEP_EXPIRY,
   mutating,
   NameReservation,
+  type Shard,
   TYPE_HASH,
 } from "../store/store.ts";
 import type { KeyAccess } from "./key_access.ts";
@@ -207,7 +208,7 @@ export class HashAccess extends HashReader {
     for (let at = begin; at < end; at += 2) {
       hash.findPredicted(view, argStart[at], argEnd[at]);
       hash.overwriteCurrent(view, argStart[at + 1], argEnd[at + 1]);
-      this.#recordChange(SET, at - first, at + 1 - first, 0);
+      this.#changes.add(SET, at - first, at + 1 - first, 0);
     }
     return true;
   }
@@ -284,7 +285,7 @@ export class HashAccess extends HashReader {
       if (typeof allocated === "number" && allocated !== 0) hash.freeValue(valueBytes, allocated);
       this.c.requestMemory(valueBytes + Math.max(end - start, this.#names.bytes));
       this.#discard();
-    } else this.#recordChange(SET, fieldIndex, valueIndex, hash.location.expiresAtMs);
+    } else this.#changes.add(SET, fieldIndex, valueIndex, hash.location.expiresAtMs);
     return result;
   }
 
@@ -294,7 +295,7 @@ export class HashAccess extends HashReader {
     if (!this.isOpen) return false;
     const { batch, first } = this.c, at = first + fieldIndex;
     if (!this.hash.remove(batch.view, batch.argStart[at], batch.argEnd[at])) return false;
-    this.#recordChange(DELETED, fieldIndex, 0, 0);
+    this.#changes.add(DELETED, fieldIndex, 0, 0);
     return true;
   }
 
@@ -312,7 +313,7 @@ export class HashAccess extends HashReader {
       this.#discard();
       return false;
     }
-    if (result > 0) this.#recordChange(EXPIRES, fieldIndex, 0, expiresAtMs);
+    if (result > 0) this.#changes.add(EXPIRES, fieldIndex, 0, expiresAtMs);
     return true;
   }
 
@@ -376,6 +377,7 @@ export class HashAccess extends HashReader {
   commit(event: ChangeEvent, keyIndex: number): boolean {
     const c = this.c, hash = this.hash;
     if (this.#preallocated.length > 0) this.#freePreallocated();
+    if (!this.#changes.isEmpty && this.#wantsFields(hash.shard)) this.#changes.reportFields();
     if (this.isNew) {
       if (hash.fieldCount === 0) {
         this.#discard();
@@ -404,9 +406,28 @@ export class HashAccess extends HashReader {
     return true;
   }
 
-  /** Records a change for the WAL. A new hash is logged in full instead. */
-  #recordChange(kind: number, fieldIndex: number, valueIndex: number, expiresAtMs: number): void {
-    if (!this.isNew) this.#changes.add(kind, fieldIndex, valueIndex, expiresAtMs);
+  /** Names the fields of the next event: every `step`th argument of `[from, end)`. */
+  reportFields(keyIndex: number, from: number, end: number, step: number): void {
+    const { c } = this;
+    if (!this.#wantsFields(c.store.shardOf(c.key(keyIndex).hash))) return;
+    for (let i = from; i < end; i += step) c.store.listeners.subkeys.push(c.argBytes(i));
+  }
+
+  /** Raises an event for such fields. */
+  notifyFields(
+    event: ChangeEvent,
+    keyIndex: number,
+    from: number,
+    end: number,
+    step: number,
+  ): void {
+    this.reportFields(keyIndex, from, end, step);
+    this.c.notify(event, keyIndex);
+  }
+
+  #wantsFields(shard: Shard): boolean {
+    const { store } = this.c;
+    return store.isObserved(shard) && store.listeners.wantsSubkeys();
   }
 
   /** Links the new hash to its key and logs it in full. */
@@ -423,6 +444,7 @@ export class HashAccess extends HashReader {
   #discard(): void {
     if (!this.isNew) return;
     this.hash.discard();
+    this.#changes.clear();
     this.isNew = false;
   }
 }

@@ -1,4 +1,4 @@
-// The changes that one command makes to the fields of an existing hash, collected for the WAL.
+// The changes that one command makes to the fields of a hash, for the WAL and for notifications.
 import { type Hash, LONG_VALUE_BYTES_MAX } from "../store/store.ts";
 import { joinPieces } from "../bytes/piecewise_bytes.ts";
 import { EXPIRE_FIELDS, REMOVE_FIELDS, SET_FIELDS } from "../wal/effect_kinds.ts";
@@ -41,6 +41,13 @@ export class HashChanges {
     this.#changes[i * 2] = fieldIndex * 4 + kind;
     this.#changes[i * 2 + 1] = valueIndex;
     this.#expiry[i] = expiresAtMs;
+  }
+
+  /** Passes the names of the changed fields to the next event, unless the handler has named some. */
+  reportFields(): void {
+    const { c } = this, { subkeys } = c.store.listeners;
+    if (subkeys.length > 0) return;
+    for (let i = 0; i < this.#count; i++) subkeys.push(c.argBytes(this.#changes[i * 2] >> 2));
   }
 
   #grow(): void {

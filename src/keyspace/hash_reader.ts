@@ -148,7 +148,7 @@ export class HashReader {
     return this.hash.earliestMs === 0 ? this.hash.fieldCount : -1;
   }
 
-  /** Whether the hash is one segment in insertion order: up to 128 fields and 8 KiB. */
+  /** Whether the hash is one segment: up to 128 fields and 8 KiB. */
   get isSmall(): boolean {
     return !this.hash.isLarge;
   }
@@ -176,7 +176,7 @@ export class HashReader {
    */
   get pieces(): number {
     const { c, hash } = this;
-    if (!this.isOpen || !hash.isLarge || !c.isLocked || hash.isDue) return 0;
+    if (!this.isOpen || !c.isLocked || hash.isOrdered || hash.isDue) return 0;
     const isLong = hash.fieldCount > LONG_READ_ELEMENTS || hash.bytesBound(0) > LONG_READ_BYTES;
     return isLong ? hash.segmentCount : 0;
   }

@@ -1,21 +1,29 @@
 // Keyspace notifications: publishes changes to keys on Redis's `__keyspace@` and `__keyevent@`
-// channels. Each change that this worker makes is reported here while its shard is locked, and the
+// channels, and those to hash fields on its `__subkey` channels.
+// Each change that this worker makes is reported here while its shard is locked, and the
 // message is sent afterwards.
+import { latin1 } from "../bytes/latin1.ts";
 import {
   BY_EVENT,
   BY_KEY,
   EVICTED_EVENTS,
   EXPIRED_EVENTS,
+  FIELDS_BY_EVENT,
+  FIELDS_BY_EVENT_AND_KEY,
+  FIELDS_BY_KEY,
+  FIELDS_BY_NAME,
   GENERIC_EVENTS,
   HASH_EVENTS,
   LIST_EVENTS,
   MISS_EVENTS,
   MODULE_EVENTS,
   NEW_EVENTS,
+  OVERWRITE_EVENTS,
   SET_EVENTS,
   SORTED_SET_EVENTS,
   STREAM_EVENTS,
   STRING_EVENTS,
+  TYPE_CHANGE_EVENTS,
 } from "../config/event_classes.ts";
 import { ProcessState, type Settings } from "../config/settings.ts";
 import { DATABASE_COUNT } from "../limits.ts";
@@ -100,30 +108,108 @@ const CLASSES: Readonly<Record<ChangeEvent, number>> = {
   zremrangebyscore: SORTED_SET_EVENTS,
   zunionstore: SORTED_SET_EVENTS,
 };
+/** The events of commands that replace a key's whole value. */
+const OVERWRITING = /^(?:set|\w+store|rename_to|copy_to)$/;
+/** Redis reports the overwrite after these events, and before the others. */
+const OVERWRITES_LATE = /^(?:rename_to|copy_to|restore)$/;
+const OVERWRITE_CLASSES = OVERWRITE_EVENTS | TYPE_CHANGE_EVENTS;
+const FIELD_CHANNELS = FIELDS_BY_KEY | FIELDS_BY_EVENT | FIELDS_BY_NAME | FIELDS_BY_EVENT_AND_KEY;
+const NEWLINE = 10;
 const encoder = new TextEncoder();
 
 /** Queues a message. It must not block, and must copy both arguments before it returns. */
 export type EventSender = (channel: Uint8Array, data: Uint8Array) => void;
 
+function joined(parts: readonly (string | Uint8Array)[]): Uint8Array {
+  const pieces = parts.map((part) => typeof part === "string" ? encoder.encode(part) : part);
+  const all = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
+  pieces.reduce((at, piece) => (all.set(piece, at), at + piece.length), 0);
+  return all;
+}
+
+function bytesOf(view: DataView, start: number, end: number): Uint8Array {
+  return new Uint8Array(view.buffer, view.byteOffset + start, end - start);
+}
+
 export class KeyEvents implements ChangeListener {
-  constructor(readonly settings: Settings, readonly send: EventSender) {}
+  /** What the store has reported of the keys whose commands have not raised their event yet. */
+  readonly #linked = new Map<string, "added" | "retyped">();
+
+  /** `subkeys` holds the fields that the current event concerns. */
+  constructor(
+    readonly settings: Settings,
+    readonly send: EventSender,
+    readonly subkeys: readonly Uint8Array[],
+  ) {}
 
   mayWant(): boolean {
     return this.settings.eventClasses !== 0;
   }
 
-  changed(event: ChangeEvent, database: number, key: Uint8Array): void {
+  wantsSubkeys(): boolean {
     const classes = this.settings.eventClasses;
-    if ((classes & CLASSES[event]) !== 0) this.#send(event, database, key);
+    return (classes & FIELD_CHANNELS) !== 0 && (classes & HASH_EVENTS) !== 0;
+  }
+
+  changed(event: ChangeEvent, database: number, key: Uint8Array): void {
+    const classes = this.settings.eventClasses, own = classes & CLASSES[event];
+    const overwrites = (classes & OVERWRITE_CLASSES) !== 0 && OVERWRITING.test(event);
+    const isLate = overwrites && OVERWRITES_LATE.test(event);
+    if (overwrites && !isLate) this.#sendOverwrite(database, key);
+    if (own !== 0) this.#send(event, database, key);
+    if (own === HASH_EVENTS && this.subkeys.length > 0) this.#sendFields(event, database, key);
+    if (isLate) this.#sendOverwrite(database, key);
+    if (this.#linked.size > 0) this.#linked.delete(`${database} ${latin1(key)}`);
   }
 
   added(database: number, view: DataView, start: number, end: number): void {
     const { settings } = this;
     // Keys that are loaded at startup are not new.
-    if ((settings.eventClasses & NEW_EVENTS) === 0 || settings.state === ProcessState.STARTING) {
-      return;
+    if (settings.state === ProcessState.STARTING) return;
+    this.#noteLinked("added", database, view, start, end);
+    if (settings.eventClasses & NEW_EVENTS) this.#send("new", database, bytesOf(view, start, end));
+  }
+
+  retyped(database: number, view: DataView, start: number, end: number): void {
+    this.#noteLinked("retyped", database, view, start, end);
+  }
+
+  #noteLinked(
+    how: "added" | "retyped",
+    database: number,
+    view: DataView,
+    start: number,
+    end: number,
+  ) {
+    if ((this.settings.eventClasses & OVERWRITE_CLASSES) === 0) return;
+    this.#linked.set(`${database} ${latin1(bytesOf(view, start, end))}`, how);
+  }
+
+  #sendOverwrite(database: number, key: Uint8Array): void {
+    const classes = this.settings.eventClasses;
+    const how = this.#linked.size === 0 ? null : this.#linked.get(`${database} ${latin1(key)}`);
+    if (how === "added") return;
+    if (classes & OVERWRITE_EVENTS) this.#send("overwritten", database, key);
+    if (classes & TYPE_CHANGE_EVENTS && how === "retyped") {
+      this.#send("type_changed", database, key);
     }
-    this.#send("new", database, new Uint8Array(view.buffer, view.byteOffset + start, end - start));
+  }
+
+  #sendFields(event: string, database: number, key: Uint8Array): void {
+    const { subkeys } = this, classes = this.settings.eventClasses;
+    const at = `@${this.#numberOf(database)}__:`;
+    const list = joined(subkeys.flatMap((name, i) => [`${i > 0 ? "," : ""}${name.length}:`, name]));
+    const send = (channel: (string | Uint8Array)[], data: (string | Uint8Array)[]) =>
+      this.send(joined(channel), joined(data));
+    if (classes & FIELDS_BY_KEY) send([`__subkeyspace${at}`, key], [`${event}|`, list]);
+    if (classes & FIELDS_BY_EVENT) {
+      send([`__subkeyevent${at}${event}`], [`${key.length}:`, key, "|", list]);
+    }
+    // A newline in the key would make the channel's name ambiguous.
+    if (classes & FIELDS_BY_NAME && !key.includes(NEWLINE)) {
+      for (const name of subkeys) send([`__subkeyspaceitem${at}`, key, "\n", name], [event]);
+    }
+    if (classes & FIELDS_BY_EVENT_AND_KEY) send([`__subkeyspaceevent${at}${event}|`, key], [list]);
   }
 
   /** Whether `missed()` should be called. */
@@ -139,11 +225,7 @@ export class KeyEvents implements ChangeListener {
   #send(event: string, database: number, key: Uint8Array): void {
     const classes = this.settings.eventClasses, number = this.#numberOf(database);
     if ((classes & BY_KEY) !== 0) {
-      const prefix = encoder.encode(`__keyspace@${number}__:`);
-      const channel = new Uint8Array(prefix.length + key.length);
-      channel.set(prefix);
-      channel.set(key, prefix.length);
-      this.send(channel, encoder.encode(event));
+      this.send(joined([`__keyspace@${number}__:`, key]), encoder.encode(event));
     }
     if ((classes & BY_EVENT) !== 0) {
       this.send(encoder.encode(`__keyevent@${number}__:${event}`), key);
@@ -152,7 +234,9 @@ export class KeyEvents implements ChangeListener {
 
   replaced(): void {}
 
-  unlocked(): void {}
+  unlocked(): void {
+    if (this.#linked.size > 0) this.#linked.clear();
+  }
 
   /** Returns the number by which clients select this database. */
   #numberOf(database: number): number {

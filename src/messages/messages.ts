@@ -284,7 +284,7 @@ export class Messages {
     this.#store = store;
     this.#writer = writer;
     const send = (channel: Uint8Array, data: Uint8Array) => this.#publishEvent(channel, data);
-    this.keyEvents = new KeyEvents(this.#settings, send);
+    this.keyEvents = new KeyEvents(this.#settings, send, store.listeners.subkeys);
     store.listeners.add(this.keyEvents);
     store.listeners.add(this.tracking);
     this.countInterest();

@@ -96,6 +96,10 @@ export interface ChangeListener {
   changed(event: ChangeEvent, database: number, key: Uint8Array, hash: number | null): void;
   /** Called for a new key, `view[start..end)`, under the lock and before `changed()`. */
   added?(database: number, view: DataView, start: number, end: number): void;
+  /** Called like `added()` when a key's value is replaced by one of another type. */
+  retyped?(database: number, view: DataView, start: number, end: number): void;
+  /** Whether it reads `ChangeListeners.subkeys`. */
+  wantsSubkeys?(): boolean;
   /** Called when a database (−1 for all) is flushed or swapped. All shards are locked. */
   replaced(database: number): void;
   /** Called once no lock is held, to do the work that `changed()` and `replaced()` queued. */
@@ -105,6 +109,8 @@ export interface ChangeListener {
 export class ChangeListeners {
   /** Whether an event has occurred since the last `unlocked()`, which must then be called. */
   hasPendingEvents = false;
+  /** The hash fields that the next event concerns. Filled only if `wantsSubkeys()`. */
+  readonly subkeys: Uint8Array[] = [];
   readonly #all = new Set<ChangeListener>();
   /** The same listeners as an array, which is faster to iterate on each change. */
   #list: readonly ChangeListener[] = [];
@@ -138,10 +144,19 @@ export class ChangeListeners {
   changed(event: ChangeEvent, database: number, key: Uint8Array, hash: number | null): void {
     this.hasPendingEvents = true;
     for (const listener of this.#all) listener.changed(event, database, key, hash);
+    if (this.subkeys.length > 0) this.subkeys.length = 0;
   }
 
   added(database: number, view: DataView, start: number, end: number): void {
     for (const listener of this.#list) listener.added?.(database, view, start, end);
+  }
+
+  retyped(database: number, view: DataView, start: number, end: number): void {
+    for (const listener of this.#list) listener.retyped?.(database, view, start, end);
+  }
+
+  wantsSubkeys(): boolean {
+    return this.#list.some((listener) => listener.wantsSubkeys?.());
   }
 
   replaced(database: number): void {

@@ -120,6 +120,7 @@ export function putString(
   const ref = findKey(shard, key);
   const valueBytes = value.end - value.start;
   if (ref !== 0 && fitsInPlace(shard, ref, expiresAtMs, valueBytes, softEndsAtMs !== 0)) {
+    if (shard.words[L.LISTENERS] !== 0) reportTypeChange(shard, key, ref, L.TYPE_STRING);
     shard.i32[ref * 2] = (shard.i32[ref * 2] & ~L.TYPE_MASK) | L.TYPE_STRING;
     shard.i32[ref * 2 + 1] = valueBytes;
     setExpiry(shard, ref, expiresAtMs);
@@ -566,7 +567,15 @@ function link(shard: Shard, key: KeyRange, old: number, created: number, stamp: 
   shard.buckets[shard.slot + L.BUCKET_REFS] = created;
   noteAccess(shard, shard.slot, stamp);
   if (expiresAtMs !== 0) noteExpiry(shard, key.hash, expiresAtMs);
+  if (words[L.LISTENERS] !== 0) {
+    reportTypeChange(shard, key, old, shard.i32[created * 2] & L.TYPE_MASK);
+  }
   freeRecord(shard, old);
+}
+
+function reportTypeChange(shard: Shard, key: KeyRange, old: number, type: number): void {
+  if ((shard.i32[old * 2] & L.TYPE_MASK) === type) return;
+  shard.listeners.retyped(key.database, key.view, key.start, key.end);
 }
 
 function freeRecord(shard: Shard, ref: number): void {

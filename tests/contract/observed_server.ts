@@ -65,8 +65,8 @@ export class ObservedServer {
     const [client, subscriber, tracker] = await Promise.all(
       [port, port, port].map((each) => connect(each)),
     );
-    await client.command("CONFIG", "SET", "notify-keyspace-events", "AE");
-    await subscriber.pipeline([["PSUBSCRIBE", "__keyevent@*"], ["SUBSCRIBE", MARK]]);
+    await client.command("CONFIG", "SET", "notify-keyspace-events", "AEocT");
+    await subscriber.pipeline([["PSUBSCRIBE", "__*keyevent@*"], ["SUBSCRIBE", MARK]]);
     await tracker.pipeline([["HELLO", "3"], ["CLIENT", "TRACKING", "ON"]]);
     return new ObservedServer(client, subscriber, tracker);
   }
@@ -117,7 +117,7 @@ export class ObservedServer {
     const own: string[] = [];
     while (all.length < count) {
       const [channel, key] = (plain(await this.subscriber.reply()) as string[]).slice(-2);
-      if (channel !== MARK) own.push(`${channel.slice("__keyevent".length)} ${key}`);
+      if (channel !== MARK) own.push(`${channel.replace("__keyevent", "")} ${key}`);
       else all.push(own.splice(0));
     }
     return all;

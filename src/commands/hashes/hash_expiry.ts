@@ -172,8 +172,9 @@ function hsetex(c: CommandContext): void {
   }
   if (expiresAtMs > 0 && expiresAtMs <= c.nowMs) {
     // The fields expire immediately: raise the events of setting and then deleting them.
-    c.notify("hset", 1);
+    hash.notifyFields("hset", 1, from, end, 2);
     if (found !== 0) { for (let i = from; i < end; i += 2) hash.remove(i); }
+    hash.reportFields(1, from, end, 2);
     if (!hash.commit("hdel", 1)) c.notify("hdel", 1);
     if (found === 0) c.notify("del", 1);
     return reply.integer(1);
@@ -183,7 +184,7 @@ function hsetex(c: CommandContext): void {
   for (let i = from; i < end && isSet; i += 2) {
     isSet = hash.set(1, i, i + 1, expiresAtMs) >= 0;
   }
-  if (hash.commit("hset", 1) && expiresAtMs > 0) c.notify("hexpire", 1);
+  if (hash.commit("hset", 1) && expiresAtMs > 0) hash.notifyFields("hexpire", 1, from, end, 2);
   if (isSet) reply.integer(1);
 }
 

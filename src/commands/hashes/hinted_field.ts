@@ -87,6 +87,6 @@ export function overwriteHintedField(
     effects.elements(SET_FIELDS, c.key(keyIndex), 1);
     effects.field(view, start, end, 0, view, valueStart, valueEnd);
   }
-  if (c.store.isObserved(shard)) c.notify("hset", keyIndex);
+  if (c.store.isObserved(shard)) c.hash.notifyFields("hset", keyIndex, 2, 3, 1);
   return true;
 }

@@ -12,7 +12,8 @@
 //   word 6      the segment at which the current expiry pass resumes
 //   words 7, 8  the earliest expiry time that this pass has seen
 //   word 9      size of the names and values stored outside the segments, in 8-byte units
-//   word 10...  references to the leaves
+//   word 10     the word after the list of `field_order.ts`, or 0 if the fields have no order
+//   word 11...  references to the leaves
 //
 // A leaf is a part with references to 64 segments, which are 0 for empty ones. A segment's parts
 // carry its number, and leaf n has the number −1 − n. Each leaf links to the previous leaf, so that
@@ -34,7 +35,8 @@ export const REAP_AT = 6;
 export const REAP_EARLIEST = 7;
 /** See `outside_fields.ts`. */
 export const OUTSIDE = 9;
-const LEAVES = 10;
+export const ORDER_END = 10;
+const LEAVES = 11;
 const LEAF_SHIFT = 6;
 const LEAF_REFS = 1 << LEAF_SHIFT;
 /** As many leaves as fit in a record: 8 million fields at 32 per segment. Then segments grow. */

@@ -1,10 +1,12 @@
 // Deletion of expired hash fields. The caller holds the shard's write lock, and deletes a hash that
 // becomes empty.
-import { EXPIRED_FIELDS } from "../layout.ts";
+import { joinPieces } from "../../bytes/piecewise_bytes.ts";
+import { EXPIRED_FIELDS, LISTENERS } from "../layout.ts";
 import type { Shard } from "../shard.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import * as D from "./directory.ts";
 import { isSparse, merge } from "./large_hash.ts";
+import { isOutsideName, outsideName } from "../memory/outside_name.ts";
 import { nextPart, partBase, partWords } from "../memory/part.ts";
 import { dropField } from "./outside_fields.ts";
 import * as S from "./segment.ts";
@@ -25,6 +27,7 @@ export function reapSegment(
   nowMs: number,
 ): number {
   const { i32 } = shard;
+  const notesNames = shard.words[LISTENERS] !== 0 && shard.listeners.wantsSubkeys();
   let removed = 0, earliestMs = 0;
   reapedWords = reapedUnits = 0;
   for (let index = 0; index < S.countOf(i32, base);) {
@@ -32,6 +35,7 @@ export function reapSegment(
     const { expiresAtMs } = place;
     if (expiresAtMs !== 0 && expiresAtMs <= nowMs) {
       reapedWords += place.entryWords + 1;
+      if (notesNames) shard.listeners.subkeys.push(copyName(shard));
       reapedUnits += dropField(shard, place);
       S.removeField(i32, base, capacity, index, place);
       removed++;
@@ -45,6 +49,13 @@ export function reapSegment(
   S.setEarliest(i32, base, earliestMs);
   shard.words[EXPIRED_FIELDS] += removed;
   return removed;
+}
+
+function copyName(shard: Shard): Uint8Array {
+  const { nameWord, nameBytes } = place;
+  return isOutsideName(nameBytes)
+    ? joinPieces(outsideName(shard, nameWord), 0, nameBytes)
+    : shard.u8.slice(nameWord * 4, nameWord * 4 + nameBytes);
 }
 
 /**

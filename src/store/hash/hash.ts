@@ -16,6 +16,7 @@ import type { Shard } from "../shard.ts";
 import { compactSegment } from "./segment_compaction.ts";
 import * as D from "./directory.ts";
 import { reapLarge, reapSegment } from "./field_expiry.ts";
+import * as O from "./field_order.ts";
 import { prepareCopy } from "./hash_copy.ts";
 import { convertToLarge, convertToSmall } from "./hash_forms.ts";
 import { HashReader } from "./hash_reader.ts";
@@ -33,8 +34,8 @@ import { dropField } from "./outside_fields.ts";
 import * as S from "./segment.ts";
 
 /**
- * The limits of a small hash, which is one segment in its record. Compare Redis's
- * `hash-max-listpack-entries`.
+ * The limits of a small hash, which is one segment in its record. Scanning more slots would take
+ * longer than a lookup in a large hash.
  */
 const SMALL_FIELDS_MAX = 128;
 const SMALL_WORDS_MAX = 2048;
@@ -115,19 +116,16 @@ export class Hash extends HashReader {
     fields: number,
   ): boolean {
     const segments = large.segmentsFor(fields, words), kind = this.type | L.FLAG_PARTS;
-    const created = entries.prepareRecord(
-      shard,
-      key,
-      kind,
-      D.directoryBytes(segments),
-      expiresAtMs,
-    );
+    const isOrdered = this.type === L.TYPE_HASH && O.fitsOrder(fields, words);
+    const bytes = isOrdered ? O.orderedDirectoryBytes(fields) : D.directoryBytes(segments);
+    const created = entries.prepareRecord(shard, key, kind, bytes, expiresAtMs);
     if (created === 0) return false;
     if (!D.initDirectory(shard, created, key.hash, segments)) {
       entries.discardPrepared(shard, created);
       return false;
     }
     this.openForWrite(shard, created, 0, key.hash, nowMs);
+    if (isOrdered) O.beginOrder(shard, this.header);
     this.#partWords = Math.ceil(words / segments);
     return true;
   }
@@ -241,9 +239,29 @@ export class Hash extends HashReader {
       if (this.isInParts) {
         i32[this.header + D.FIELDS]++;
         i32[this.header + D.WORDS] += location.entryWords + 1;
+        if (i32[this.header + D.ORDER_END] !== 0) this.#addToOrder();
       }
     }
     return true;
+  }
+
+  /** Records the rank of the field just added. A hash that lacks the memory loses its order. */
+  #addToOrder(): void {
+    const { shard } = this, fields = this.fieldCount, bytes = valueBytesOf(shard, this.ref);
+    if (fields > O.ORDERED_FIELDS_MAX) return this.#dropOrder();
+    if (O.isOrderFull(shard, this.header, bytes)) {
+      const wanted = O.orderedDirectoryBytes(fields);
+      if (wanted > bytes && !this.#resizeDirectory(wanted)) return this.#dropOrder();
+      // This may list the new field already, which does no harm.
+      O.compactOrder(shard, this.header, this.k0, this.k1);
+    }
+    O.appendToOrder(shard, this.header, this.name.hash);
+  }
+
+  #dropOrder(): void {
+    const { i32 } = this.shard;
+    i32[this.header + D.ORDER_END] = 0;
+    this.#resizeDirectory(D.directoryBytes(i32[this.header + D.SEGMENTS]));
   }
 
   /**
@@ -503,10 +521,10 @@ export class Hash extends HashReader {
       } else if (!this.#ensureSmallSpace(need, -1)) return false;
     }
     if (this.isInParts) {
-      const number = isInParts ? this.number : D.segmentNumber(
-        hashKey(name.view, name.start, name.bytes, this.k0, this.k1, 0),
-        i32[this.header + D.SEGMENTS],
-      );
+      if (!isInParts) name.hash = hashKey(name.view, name.start, name.bytes, this.k0, this.k1, 0);
+      const number = isInParts
+        ? this.number
+        : D.segmentNumber(name.hash, i32[this.header + D.SEGMENTS]);
       const part = large.partWithSpace(
         shard,
         this.header,
@@ -649,7 +667,7 @@ export class Hash extends HashReader {
   }
 
   #becomeSmall(): boolean {
-    const { shard, ref } = this, created = convertToSmall(shard, ref);
+    const { shard, ref } = this, created = convertToSmall(shard, ref, this.k0, this.k1);
     if (created !== 0) D.dropSegments(shard, ref);
     return this.#replaceRecord(created);
   }
@@ -670,23 +688,20 @@ export class Hash extends HashReader {
   #grow(): void {
     const { shard } = this, i32 = shard.i32;
     for (let steps = 0; steps < STEPS_PER_CHANGE && large.isCrowded(shard, this.header); steps++) {
-      const segments = i32[this.header + D.SEGMENTS];
-      if (
-        D.directoryBytes(segments + 1) > valueBytesOf(shard, this.ref) &&
-        !this.#growDirectory(segments + 1)
-      ) {
-        return;
-      }
+      const isTooLong = !O.fitsOrder(0, i32[this.header + D.WORDS]);
+      if (isTooLong && O.hasOrder(shard, this.header)) this.#dropOrder();
+      const bytes = D.directoryBytes(i32[this.header + D.SEGMENTS] + 1);
+      if (bytes > valueBytesOf(shard, this.ref) && !this.#resizeDirectory(bytes)) return;
       if (!large.split(shard, this.header, this.#ownerHash, this.k0, this.k1)) return;
     }
   }
 
-  #growDirectory(segments: number): boolean {
-    const { shard, ref } = this, bytes = D.directoryBytes(segments);
+  #resizeDirectory(bytes: number): boolean {
+    const { shard, ref } = this, keptBytes = Math.min(bytes, valueBytesOf(shard, ref));
     const created = entries.reallocateRecord(shard, ref, L.FLAG_PARTS, bytes);
     if (created === 0) return false;
     const from = this.header, to = D.headerOf(shard, created);
-    shard.i32.copyWithin(to, from, from + (D.directoryBytes(segments - 1) >>> 2));
+    shard.i32.copyWithin(to, from, from + (keptBytes >>> 2));
     entries.replaceRecord(shard, this.slot, ref, created);
     this.ref = created;
     this.header = to;

@@ -13,6 +13,7 @@ import {
   partWords,
   setNextPart,
 } from "../memory/part.ts";
+import { copyOrder } from "./field_order.ts";
 import { dropParts } from "./hash_parts.ts";
 import { copyValues } from "./outside_fields.ts";
 import * as S from "./segment.ts";
@@ -57,7 +58,8 @@ function copyLarge(
   expiresAtMs: number,
 ): number {
   const from = D.headerOf(shard, ref), segments = shard.i32[from + D.SEGMENTS];
-  const kind = typeOf(shard, ref) | L.FLAG_PARTS, bytes = D.directoryBytes(segments);
+  const kind = typeOf(shard, ref) | L.FLAG_PARTS;
+  const bytes = Math.max(D.directoryBytes(segments), shard.i32[from + D.ORDER_END] * 4);
   const created = prepareRecord(target, key, kind, bytes, expiresAtMs);
   if (created === 0) return 0;
   const header = D.headerOf(target, created);
@@ -71,6 +73,7 @@ function copyLarge(
     freeSlot(target, created);
     return 0;
   }
+  copyOrder(shard, from, target, header);
   target.i32[header + D.FIELDS] = shard.i32[from + D.FIELDS];
   target.i32[header + D.WORDS] = shard.i32[from + D.WORDS];
   S.writeTime(target.i32, header + D.EARLIEST, S.readTime(shard.i32, from + D.EARLIEST));

@@ -7,9 +7,10 @@ import { freeSlot } from "../memory/arena.ts";
 import { reallocateRecord } from "../entries.ts";
 import { storedNameHash } from "../memory/outside_name.ts";
 import * as L from "../layout.ts";
-import { valueBytesOf, valueStartOf } from "../record.ts";
+import { typeOf, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
+import * as O from "./field_order.ts";
 import { partWithSpace, segmentsFor } from "./large_hash.ts";
 import { nextPart, partBase, partWords } from "../memory/part.ts";
 import { fieldUnits } from "./outside_fields.ts";
@@ -30,10 +31,13 @@ export function convertToLarge(
   const i32 = shard.i32, base = valueStartOf(shard, ref) >>> 2;
   const capacity = valueBytesOf(shard, ref) >>> 2, count = S.countOf(i32, base);
   const words = S.liveWords(i32, base) + count, segments = segmentsFor(count, words);
-  const created = reallocateRecord(shard, ref, L.FLAG_PARTS, D.directoryBytes(segments));
+  const isOrdered = typeOf(shard, ref) === L.TYPE_HASH;
+  const bytes = isOrdered ? O.orderedDirectoryBytes(count) : D.directoryBytes(segments);
+  const created = reallocateRecord(shard, ref, L.FLAG_PARTS, bytes);
   if (created === 0) return 0;
   const header = D.headerOf(shard, created);
   let isComplete = D.initDirectory(shard, created, ownerHash, segments), units = 0;
+  if (isOrdered) O.beginOrder(shard, header);
   for (let index = 0; index < count && isComplete; index++) {
     S.readEntry(i32, base, capacity, index, place);
     const hash = storedNameHash(i32, place.nameWord, place.nameBytes, k0, k1);
@@ -44,6 +48,7 @@ export function convertToLarge(
       const bits = S.slotBits(i32, base, index);
       addCopy(i32, partBase(shard, part), partWords(shard, part), bits);
       units += fieldUnits(shard, place);
+      if (isOrdered) O.appendToOrder(shard, header, hash);
     }
   }
   if (!isComplete) {
@@ -60,21 +65,28 @@ export function convertToLarge(
 }
 
 /** Creates a small hash with the few fields of a large one. Returns 0 if out of memory. */
-export function convertToSmall(shard: Shard, ref: number): number {
+export function convertToSmall(shard: Shard, ref: number, k0: number, k1: number): number {
   const i32 = shard.i32, header = D.headerOf(shard, ref), segments = i32[header + D.SEGMENTS];
   const wanted = i32[header + D.WORDS] + S.HEADER_WORDS + S.EXPIRY_WORDS;
   const created = reallocateRecord(shard, ref, 0, wanted * 4);
   if (created === 0) return 0;
   const to = valueStartOf(shard, created) >>> 2, toCapacity = valueBytesOf(shard, created) >>> 2;
   S.clearSegment(i32, to);
+  const copy = (part: number, index: number) => {
+    const base = partBase(shard, part);
+    S.readEntry(i32, base, partWords(shard, part), index, place);
+    addCopy(i32, to, toCapacity, S.slotBits(i32, base, index));
+  };
+  if (O.hasOrder(shard, header)) {
+    const fields = new Int32Array(i32[header + D.FIELDS] * O.FIELD_NUMBERS);
+    O.listFields(shard, header, k0, k1, fields);
+    for (let at = 0; at < fields.length; at += O.FIELD_NUMBERS) copy(fields[at], fields[at + 1]);
+    return created;
+  }
   for (let number = 0; number < segments; number++) {
     for (let part = D.firstPart(shard, header, number); part !== 0; part = nextPart(shard, part)) {
-      const base = partBase(shard, part), capacity = partWords(shard, part);
-      const count = S.countOf(i32, base);
-      for (let index = 0; index < count; index++) {
-        S.readEntry(i32, base, capacity, index, place);
-        addCopy(i32, to, toCapacity, S.slotBits(i32, base, index));
-      }
+      const count = S.countOf(i32, partBase(shard, part));
+      for (let index = 0; index < count; index++) copy(part, index);
     }
   }
   return created;

@@ -10,6 +10,7 @@ import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
 import { nextPart, partBase, partWords } from "../memory/part.ts";
+import * as O from "./field_order.ts";
 import { FieldName } from "./field_name.ts";
 import {
   blockPageAt,
@@ -57,6 +58,10 @@ export class HashReader {
   #isFirst = true;
   /** The segment at which iteration stops, exclusive. */
   #walkEnd = Infinity;
+  /** While a large hash is iterated in order: its fields, and the range that is left of them. */
+  #listed = new Int32Array(0);
+  #listedAt = 0;
+  #listedEnd = -1;
 
   /** `k0` and `k1` are the key of the store's hash function, which also hashes field names. */
   constructor(protected readonly k0: number, protected readonly k1: number) {}
@@ -86,6 +91,12 @@ export class HashReader {
     return this.isInParts;
   }
 
+  /** Whether the fields are iterated in insertion order, and scanned in one step. */
+  get isOrdered(): boolean {
+    const { shard, header } = this;
+    return !this.isInParts || O.hasOrder(shard, header) && shard.i32[header + D.OUTSIDE] === 0;
+  }
+
   /** The number of fields, including expired ones that have not been deleted yet. */
   get fieldCount(): number {
     const i32 = this.shard.i32;
@@ -109,7 +120,7 @@ export class HashReader {
   liveCount(): number {
     if (!this.isDue) return this.fieldCount;
     let count = 0;
-    for (this.rewind(); this.next();) count++;
+    for (this.rewind(0, D.SEGMENTS_MAX); this.next();) count++;
     return count;
   }
 
@@ -292,14 +303,22 @@ export class HashReader {
   rewind(from = 0, end = Infinity): void {
     this.openRecord();
     this.#walkEnd = end;
-    if (this.isInParts) this.enter(from, D.firstPart(this.shard, this.header, from));
+    this.#listedEnd = -1;
+    if (!this.isInParts) return;
+    if (from > 0 || end !== Infinity || !this.isOrdered) {
+      return this.enter(from, D.firstPart(this.shard, this.header, from));
+    }
+    if (this.#listed.length === 0) {
+      this.#listed = new Int32Array(O.ORDERED_FIELDS_MAX * O.FIELD_NUMBERS);
+    }
+    const count = O.listFields(this.shard, this.header, this.k0, this.k1, this.#listed);
+    this.#listedAt = 0;
+    this.#listedEnd = count * O.FIELD_NUMBERS;
   }
 
-  /**
-   * Moves to the next unexpired field, or returns false at the end. A small hash is iterated in
-   * insertion order.
-   */
+  /** Moves to the next unexpired field, or returns false at the end. */
   next(): boolean {
+    if (this.#listedEnd >= 0) return this.#nextListed();
     const { shard, location } = this, i32 = shard.i32;
     for (;;) {
       const count = this.part === 0 && this.isInParts
@@ -311,6 +330,18 @@ export class HashReader {
       }
       if (!this.isInParts || !this.#nextPart()) return false;
     }
+  }
+
+  #nextListed(): boolean {
+    const { shard, location } = this, listed = this.#listed;
+    while (this.#listedAt < this.#listedEnd) {
+      this.enter(0, listed[this.#listedAt]);
+      this.index = listed[this.#listedAt + 1];
+      this.#listedAt += O.FIELD_NUMBERS;
+      S.readEntry(shard.i32, this.base, this.capacity, this.index, location);
+      if (location.expiresAtMs === 0 || location.expiresAtMs > this.nowMs) return true;
+    }
+    return false;
   }
 
   protected enter(number: number, part: number): void {
@@ -337,13 +368,13 @@ export class HashReader {
   /**
    * Does one step of HSCAN: calls `visit()` at each field of the segments from `cursor` on, until
    * about `countMin` were seen. Returns the next cursor, or 0 at the end. A field that exists
-   * throughout the scan is visited at least once, even if the hash resizes. A small hash is visited
+   * throughout the scan is visited at least once, even if the hash resizes. An ordered hash is visited
    * in one step, and a large one requires the lock.
    */
   scan(cursor: number, countMin: number, visit: (hash: this) => void): number {
     const { shard } = this;
     this.rewind();
-    if (!this.isInParts) {
+    if (this.isOrdered) {
       while (this.next()) visit(this);
       return 0;
     }

@@ -145,7 +145,7 @@ export function checkHash(
   if ((i32[ref * 2] & L.FLAG_PARTS) === 0) {
     return checkSegment(store, shard, top, i32[ref * 2 + 1] >>> 2, where, nameOnce, outside);
   }
-  const segments = i32[top + 1], capacity = (i32[ref * 2 + 1] >>> 2) - 10;
+  const segments = i32[top + 1], capacity = (i32[ref * 2 + 1] >>> 2) - 11;
   if (segments < 1 || Math.ceil(segments / 64) > capacity) {
     throw new Error(`${where}: ${segments} segments with room for ${capacity} leaves`);
   }
@@ -162,10 +162,10 @@ export function checkHash(
   };
   const high = 2 ** Math.ceil(Math.log2(segments + 1)) - 1;
   for (let number = 0; number < segments; number++) {
-    const leaf = i32[top + 10 + (number >>> 6)];
+    const leaf = i32[top + 11 + (number >>> 6)];
     if (number % 64 === 0) {
       part(leaf, -1 - number / 64);
-      const before = number === 0 ? 0 : i32[top + 9 + (number >>> 6)];
+      const before = number === 0 ? 0 : i32[top + 10 + (number >>> 6)];
       if (i32[leaf * 2 + 4] !== before) {
         throw new Error(`${where}: leaf ${leaf} refers to ${i32[leaf * 2 + 4]}, not to ${before}`);
       }

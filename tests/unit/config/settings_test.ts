@@ -232,7 +232,7 @@ Deno.test("setParameters() answers Redis's error texts and changes nothing", () 
   const integer = "argument couldn't be parsed into an integer";
   const between = (min: number, max: number) =>
     `argument must be between ${min} and ${max} inclusive`;
-  const WRONG_CLASS = "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
+  const WRONG_CLASS = "Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'.";
   const cases: [[string, string][], string][] = [
     [[["maxmemory", "abc"]], about("maxmemory", memory)],
     [[["maxmemory", "-1"]], about("maxmemory", memory)],

@@ -1,0 +1,114 @@
+// The insertion order of a large hash that Redis would still keep in a listpack.
+//
+// Such a hash has one leaf. After its reference, the directory has a list with the hash of each name
+// that was added. Lookups never read it, and deletions leave it unchanged: a field's rank is the
+// last position of its hash. Stale positions are dropped when the list is full.
+import { storedNameHash } from "../memory/outside_name.ts";
+import { nextPart, partBase, partWords } from "../memory/part.ts";
+import type { Shard } from "../shard.ts";
+import * as D from "./directory.ts";
+import * as S from "./segment.ts";
+
+/** Redis's defaults: 512 fields whose names and values have 64 bytes. They may have TTLs. */
+export const ORDERED_FIELDS_MAX = 512;
+const ORDERED_WORDS_MAX = ORDERED_FIELDS_MAX * (S.entryWordsFor(64, 64, true) + 1);
+const LIST = D.directoryBytes(1) >>> 2;
+/** A larger record may have more space, which stays unused. */
+const POSITIONS_MAX = 768;
+const TABLE_MASK = 2047;
+/** The numbers that `listFields()` writes for each field: its part, slot index and name's hash. */
+export const FIELD_NUMBERS = 3;
+
+const place = new S.FieldLocation();
+/** An open-addressing table from a name's hash to its last position, plus one. */
+const table = new Int32Array(TABLE_MASK + 1);
+/** The fields by position. Names whose hashes collide go after the last position. */
+const ranked = new Int32Array((POSITIONS_MAX + ORDERED_FIELDS_MAX) * FIELD_NUMBERS);
+
+/** Returns whether a hash of this size keeps its order. */
+export function fitsOrder(fields: number, words: number): boolean {
+  return fields <= ORDERED_FIELDS_MAX && words <= ORDERED_WORDS_MAX;
+}
+
+/** Returns the size of a directory with space for the order of `fields` fields, and some more. */
+export function orderedDirectoryBytes(fields: number): number {
+  return (LIST + fields + (fields >>> 2) + 2) * 4;
+}
+
+export function hasOrder(shard: Shard, header: number): boolean {
+  return shard.i32[header + D.ORDER_END] !== 0;
+}
+
+/** Empties the list, which makes the hash an ordered one. */
+export function beginOrder(shard: Shard, header: number): void {
+  shard.i32[header + D.ORDER_END] = LIST;
+}
+
+/** Returns whether the list is full, in a directory of `directoryBytes`. */
+export function isOrderFull(shard: Shard, header: number, directoryBytes: number): boolean {
+  return shard.i32[header + D.ORDER_END] >= Math.min(directoryBytes >>> 2, LIST + POSITIONS_MAX);
+}
+
+export function appendToOrder(shard: Shard, header: number, nameHash: number): void {
+  const { i32 } = shard;
+  i32[header + i32[header + D.ORDER_END]++] = nameHash;
+}
+
+/** Copies the list into a directory that has space for it. */
+export function copyOrder(shard: Shard, from: number, target: Shard, to: number): void {
+  const end = target.i32[to + D.ORDER_END] = shard.i32[from + D.ORDER_END];
+  target.i32.set(shard.i32.subarray(from + LIST, from + end), to + LIST);
+}
+
+/** Drops the positions of deleted fields. */
+export function compactOrder(shard: Shard, header: number, k0: number, k1: number): void {
+  if (shard.i32[header + D.ORDER_END] - LIST < shard.i32[header + D.FIELDS]) return;
+  const count = listFields(shard, header, k0, k1, ranked);
+  beginOrder(shard, header);
+  for (let i = 0; i < count; i++) appendToOrder(shard, header, ranked[i * FIELD_NUMBERS + 2]);
+}
+
+/**
+ * Writes FIELD_NUMBERS for each field in insertion order, and returns the number of fields. Expired
+ * fields are included. Requires the lock.
+ */
+export function listFields(
+  shard: Shard,
+  header: number,
+  k0: number,
+  k1: number,
+  into: Int32Array,
+): number {
+  const { i32 } = shard, list = header + LIST, positions = i32[header + D.ORDER_END] - LIST;
+  table.fill(0);
+  for (let at = 0; at < positions; at++) table[cellOf(i32, list, i32[list + at])] = at + 1;
+  ranked.fill(0, 0, positions * FIELD_NUMBERS);
+  let end = positions * FIELD_NUMBERS;
+  for (let number = 0; number < i32[header + D.SEGMENTS]; number++) {
+    for (let part = D.firstPart(shard, header, number); part !== 0; part = nextPart(shard, part)) {
+      const base = partBase(shard, part), capacity = partWords(shard, part);
+      for (let index = 0, count = S.countOf(i32, base); index < count; index++) {
+        S.readEntry(i32, base, capacity, index, place);
+        const hash = storedNameHash(i32, place.nameWord, place.nameBytes, k0, k1) | 0;
+        let at = (table[cellOf(i32, list, hash)] - 1) * FIELD_NUMBERS;
+        if (at < 0 || ranked[at] !== 0) at = (end += FIELD_NUMBERS) - FIELD_NUMBERS;
+        ranked[at] = part;
+        ranked[at + 1] = index;
+        ranked[at + 2] = hash;
+      }
+    }
+  }
+  let written = 0;
+  for (let at = 0; at < end; at += FIELD_NUMBERS) {
+    if (ranked[at] === 0) continue;
+    for (let i = 0; i < FIELD_NUMBERS; i++) into[written++] = ranked[at + i];
+  }
+  return written / FIELD_NUMBERS;
+}
+
+/** Returns the table's cell that has this hash, or the free one where it belongs. */
+function cellOf(i32: Int32Array, list: number, hash: number): number {
+  let cell = hash >>> 8 & TABLE_MASK;
+  while (table[cell] !== 0 && i32[list + table[cell] - 1] !== hash) cell = cell + 1 & TABLE_MASK;
+  return cell;
+}
