@@ -30,7 +30,7 @@ export const OUT_OF_RANGE = Infinity;
  * accurate to about 1 s.
  */
 export function readExpiryTime(c: CommandContext, index: number, form: TimeForm): number {
-  const small = c.argInteger(index), fromMs = form.isRelative ? c.nowMs : fromWallMs(0);
+  const small = c.argSafeInteger(index), fromMs = form.isRelative ? c.nowMs : fromWallMs(0);
   if (small < EXACT_MAX && small > -EXACT_MAX) {
     return fromMs + (form.isSeconds ? small * 1000 : small);
   }

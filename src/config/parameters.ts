@@ -151,7 +151,7 @@ function maxmemory(settings: Settings, config: Config, ceilingBytes: number): Pa
     // In Redis 0 means no limit. Here it means the default, as on the command line.
     const bytes = Math.min(asked === 0 ? config.maxmemoryDefaultBytes : asked, bytesMax);
     settings.maxmemoryBytes = bytes;
-    settings.maxmemoryRequestedBytes = asked === 0 ? bytes : asked;
+    settings.maxmemoryRequestedBytes = asked;
   };
   return {
     ...changeable(

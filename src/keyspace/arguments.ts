@@ -1,6 +1,6 @@
 // The arguments of the running command, read in place from its batch. Argument 0 is the command
 // name.
-import { parseInteger } from "../bytes/number_format.ts";
+import { parseBigInteger, parseInteger } from "../bytes/number_format.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { isWord } from "../protocol/key_spec.ts";
 import { QUOTED_ARGUMENT_BYTES_MAX } from "../limits.ts";
@@ -55,8 +55,16 @@ export class CommandArguments {
     return isWord(this.batch, this.first + index, word);
   }
 
-  /** Returns NaN unless the argument is a safe integer. */
+  /** Returns NaN unless the argument is a 64-bit integer. Clamps it to ±(2^53 − 1). */
   argInteger(index: number): number {
+    const small = this.argSafeInteger(index);
+    if (small === small) return small;
+    const given = parseBigInteger(this.batch.bytes, this.argStart(index), this.argEnd(index));
+    return given === null ? NaN : given < 0n ? Number.MIN_SAFE_INTEGER : Number.MAX_SAFE_INTEGER;
+  }
+
+  /** For exact arithmetic. Returns NaN unless the argument is an integer within ±(2^53 − 1). */
+  argSafeInteger(index: number): number {
     return parseInteger(this.batch.bytes, this.argStart(index), this.argEnd(index));
   }
 }

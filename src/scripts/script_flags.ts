@@ -1,4 +1,5 @@
 // Parsing of a script's shebang line, such as `#!lua flags=no-writes,allow-oom`.
+import { splitWords } from "../config/quoted_words.ts";
 import { SHEBANG_BYTES_MAX } from "../limits.ts";
 
 const NEWLINE = 10;
@@ -35,12 +36,14 @@ export function readScriptFlags(text: Uint8Array): ScriptFlags | string {
   const codeStart = text.indexOf(NEWLINE);
   if (codeStart < 0) return "Invalid script shebang";
   if (codeStart > SHEBANG_BYTES_MAX) return `The shebang is longer than ${SHEBANG_BYTES_MAX} bytes`;
-  const [engine, ...options] = decoder.decode(text.subarray(0, codeStart)).trim().split(/\s+/);
+  const words = splitWords(decoder.decode(text.subarray(0, codeStart)));
+  if (words === null) return "Invalid engine in script shebang";
+  const [engine, ...options] = words;
   if (engine !== "#!lua") return `Unexpected engine in script shebang: ${engine}`;
   const flags = new Set<string>();
   for (const option of options) {
     if (!option.startsWith("flags=")) return `Unknown lua shebang option: ${option}`;
-    for (const flag of option.slice(6).split(",")) {
+    for (const flag of option === "flags=" ? [] : option.slice(6).split(",")) {
       if (!SCRIPT_FLAGS.includes(flag)) return `Unexpected flag in script shebang: ${flag}`;
       flags.add(flag);
     }

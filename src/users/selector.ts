@@ -132,12 +132,13 @@ export class Selector {
   }
 
   #addKeys(rule: string): string | null {
-    const found = /^(?:%(?<access>[rw]+))?~(?<pattern>.*)$/is.exec(rule);
-    if (found === null) return SYNTAX;
     if (this.hasAllKeys) {
       return "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have any effect. Try 'resetkeys' to start with an empty list of patterns";
     }
-    const { access = "rw", pattern } = found.groups!;
+    // Permissions without a pattern, such as `%RW`, apply to the empty key.
+    const found = /^(?:%(?<access>[rw]+))?(?:~(?<pattern>.*))?$/is.exec(rule);
+    if (found === null) return SYNTAX;
+    const { access = "rw", pattern = "" } = found.groups!;
     const old = this.#keys.get(pattern);
     const reads = /r/i.test(access) || old?.reads === true;
     const writes = /w/i.test(access) || old?.writes === true;

@@ -111,7 +111,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   persistence: ["store", "wal", "config", "bytes"],
   store: ["config", "bytes"],
   process: ["config", "bytes"],
-  scripts: ["bytes"],
+  scripts: ["config", "bytes"],
   users: ["bytes"],
   protocol: ["bytes"],
   rdb: ["bytes"],

@@ -30,7 +30,7 @@ const digits = new Uint8Array(INTEGER_BYTES_MAX + 12);
 
 /** HINCRBY key field increment. Allocates only a view while the sum is within ±2^53. */
 function hincrby(c: CommandContext): void {
-  const increment = c.argInteger(3);
+  const increment = c.argSafeInteger(3);
   const given = increment === increment
     ? null
     : parseBigInteger(c.bytes, c.argStart(3), c.argEnd(3));

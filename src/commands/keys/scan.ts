@@ -125,7 +125,7 @@ function randomKey(c: CommandContext): void {
  * anything else.
  */
 export function readCursor(c: CommandContext, index: number): number {
-  const small = c.argInteger(index);
+  const small = c.argSafeInteger(index);
   if (small >= 0) return small;
   if (c.argLength(index) === 2 && c.argText(index) === "-0") return 0;
   const digits = c.argLength(index) > CURSOR_BYTES_MAX

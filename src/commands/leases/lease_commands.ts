@@ -71,7 +71,7 @@ function readOptions(c: CommandContext): boolean {
     // TOKEN is internal. It passes the token that a blocked client was assigned when it blocked.
     const isToken = c.session.id === 0 && c.argIs(i, "TOKEN");
     if (!(isLease || isWait || isToken) || i + 1 === c.argCount) return failed(c, SYNTAX);
-    const number = c.argInteger(++i);
+    const number = c.argSafeInteger(++i);
     if (number !== number) return failed(c, NOT_AN_INTEGER);
     if (number < (isWait ? 0 : 1)) return failed(c, LEASE_TIME);
     if (isLease) options.leaseMs = number;
@@ -184,7 +184,7 @@ function hasReply(c: CommandContext): boolean {
 
 /** LEASE key token ms. Replies 1, or 0 if the token is no longer valid. */
 function lease(c: CommandContext): void {
-  const token = c.argInteger(2), lastsMs = c.argInteger(3);
+  const token = c.argSafeInteger(2), lastsMs = c.argSafeInteger(3);
   if (token !== token || lastsMs !== lastsMs) return c.failNotInteger();
   if (lastsMs < 0) return c.reply.error(LEASE_TIME);
   const { leases } = c.store, key = leasedKey(c), shard = c.store.shardOf(key.hash);

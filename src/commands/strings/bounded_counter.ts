@@ -109,7 +109,7 @@ function readOptions(c: CommandContext): boolean {
 
 /** Redis reports a malformed increment or bound before it looks at the key. */
 function isValidNumber(c: CommandContext, index: number, name: string): boolean {
-  if (index === 0 || !Number.isNaN(c.argInteger(index))) return true;
+  if (index === 0 || !Number.isNaN(c.argSafeInteger(index))) return true;
   if (!options.isFloat) return bigArgument(c, index, name) !== null;
   const given = parseLongDoubleBytes(c.argBytes(index));
   if (given === INFINITE && index === options.by) return fail(c, INCREMENT_INFINITE);
@@ -128,7 +128,9 @@ function areBoundsCrossed(c: CommandContext): boolean {
     const lowerSign = infinitySign(c, lower), upperSign = infinitySign(c, upper);
     return lowerSign > upperSign;
   }
-  if (lower === 0 || upper === 0 || c.argInteger(lower) <= c.argInteger(upper)) return false;
+  if (lower === 0 || upper === 0 || c.argSafeInteger(lower) <= c.argSafeInteger(upper)) {
+    return false;
+  }
   return bigArgument(c, lower, "LBOUND")! > bigArgument(c, upper, "UBOUND")!;
 }
 
@@ -137,9 +139,9 @@ function areBoundsCrossed(c: CommandContext): boolean {
 /** Adds an integer. Does not allocate while all numbers are within ±2^53. */
 function addInteger(c: CommandContext, expiresAtMs: number): void {
   const { by, lower, upper } = options;
-  const increment = by === 0 ? 1 : c.argInteger(by);
-  const min = lower === 0 ? -Infinity : c.argInteger(lower);
-  const max = upper === 0 ? Infinity : c.argInteger(upper);
+  const increment = by === 0 ? 1 : c.argSafeInteger(by);
+  const min = lower === 0 ? -Infinity : c.argSafeInteger(lower);
+  const max = upper === 0 ? Infinity : c.argSafeInteger(upper);
   const exists = c.findForWrite(1) !== 0;
   if (exists && !c.requireString()) return;
   const old = exists ? c.valueInteger() : 0;

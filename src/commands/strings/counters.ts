@@ -18,7 +18,7 @@ function addOne(sign: 1 | -1): (c: CommandContext) => void {
 /** INCRBY key increment, DECRBY key decrement */
 function addArgument(sign: 1 | -1): (c: CommandContext) => void {
   return (c) => {
-    const small = c.argInteger(2);
+    const small = c.argSafeInteger(2);
     // `-small` could be −0, which would be stored with its sign.
     if (small === small) return add(c, sign === 1 ? small : 0 - small);
     const given = parseBigInteger(c.bytes, c.argStart(2), c.argEnd(2));

@@ -64,7 +64,7 @@ export function readSetOptions(c: CommandContext, from: number, options: SetOpti
       softIndex = ++i;
     }
   }
-  if (options.leaseIndex !== 0 && !(c.argInteger(options.leaseIndex) > 0)) {
+  if (options.leaseIndex !== 0 && !(c.argSafeInteger(options.leaseIndex) > 0)) {
     return fail(c, LEASE_TOKEN);
   }
   if (softForm !== null) {

@@ -12,7 +12,6 @@ import {
   LONG_DOUBLE_ZERO,
   parseLongDoubleBytes,
 } from "../../bytes/long_double.ts";
-import { parseBigInteger } from "../../bytes/number_format.ts";
 import { fillPieces } from "../../bytes/piecewise_bytes.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -25,10 +24,7 @@ const POSITION_MAX = 2 ** 52;
 
 /** Parses argument `index` as an int64 clamped to ±2^52. Returns NaN if it is not an integer. */
 export function argPosition(c: CommandContext, index: number): number {
-  const small = c.argInteger(index);
-  if (small === small) return Math.max(-POSITION_MAX, Math.min(POSITION_MAX, small));
-  const given = parseBigInteger(c.bytes, c.argStart(index), c.argEnd(index));
-  return given === null ? NaN : given < 0n ? -POSITION_MAX : POSITION_MAX;
+  return Math.max(-POSITION_MAX, Math.min(POSITION_MAX, c.argInteger(index)));
 }
 
 /** GETRANGE key start end, SUBSTR key start end. Negative offsets count from the end. */

@@ -94,7 +94,7 @@ function setWithOptions(c: CommandContext): void {
   } else if (!c.string.put(1, 2, expiresAtMs)) return;
   else if (options.expiresAtMs !== 0) c.notify("expire", 1);
   if (leaseIndex !== 0) {
-    c.leases.retie(c.session, c.argInteger(leaseIndex), 0);
+    c.leases.retie(c.session, c.argSafeInteger(leaseIndex), 0);
     if (heldMs >= 0) c.leases.noteComputed(c.argBytes(1), heldMs);
   }
   if (!repliesOld) c.reply.ok();
@@ -106,7 +106,7 @@ function setWithOptions(c: CommandContext): void {
  * since GETLEASE.
  */
 function leaseHeldMs(c: CommandContext, index: number): number {
-  const { hash, database } = c.key(1), { leases } = c.store, token = c.argInteger(index);
+  const { hash, database } = c.key(1), { leases } = c.store, token = c.argSafeInteger(index);
   const key = { hash, database, bytes: c.argBytes(1) }, shard = c.store.shardOf(hash);
   return leases.isValid(shard, key, token) ? leases.heldMs(shard, key, token) : NaN;
 }

@@ -1,5 +1,6 @@
 // A worker's loaded function libraries. Their code is in a `StringTable` that all workers share. A
 // worker reloads the libraries that have changed there, or all of them after a compaction.
+import { splitWords } from "../../config/quoted_words.ts";
 import type { FunctionLibrary } from "../../commands/context/context.ts";
 import type { Interpreter } from "../../scripts/interpreter.ts";
 import type { RegisteredFunction } from "../../scripts/function_loader.ts";
@@ -91,7 +92,9 @@ export class FunctionCatalog {
     if (code[0] !== 35 || code[1] !== 33) return "Missing library metadata";
     if (headEnd < 0) return "Invalid library metadata";
     if (headEnd > SHEBANG_BYTES_MAX) return `The shebang is longer than ${SHEBANG_BYTES_MAX} bytes`;
-    const [engine, ...options] = decoder.decode(code.subarray(2, headEnd)).trim().split(/\s+/);
+    const words = splitWords(decoder.decode(code.subarray(0, headEnd)));
+    if (words === null) return "Invalid library metadata";
+    const engine = words[0].slice(2), options = words.slice(1);
     let name: string | null = null;
     for (const option of options) {
       if (!/^name=/i.test(option)) return `Invalid metadata value given: ${option}`;
