@@ -453,13 +453,15 @@ async function runImport(
   logger: Logger,
 ): Promise<void> {
   logger.info(`importing ${path}`);
-  const { keys, error } = await supervisor.importFile(path), failure = await log.snapshot();
+  const { keys, skipped, error } = await supervisor.importFile(path),
+    failure = await log.snapshot();
   if (failure !== null) {
     return supervisor.fail(`cannot write a snapshot of ${path}: ${failure}`, EXIT_ENVIRONMENT);
   }
   endImport(dataDir);
   if (error === null) {
     logger.info(`imported ${counted(keys, "key")} from ${path}, which is no longer used`);
+    for (const line of skipped) logger.warning(`${path}: ${line.trim()}`);
   } else logger.warning(notImportedWarning(path, error));
   supervisor.loaded();
 }

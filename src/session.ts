@@ -169,6 +169,11 @@ export interface Session {
    * Set by CLUSTER STRAYKEYS READ: read-only commands on slots with stray keys run on this node.
    */
   readsStrayKeys?: boolean;
+  /**
+   * Set by CLIENT REPLAY: its commands run at this time at the latest, which may be Infinity. 0 or
+   * absent for an ordinary client.
+   */
+  replayAtMs?: number;
   /** Null outside of MULTI, while nothing is watched. */
   transaction: SessionTransaction | null;
   /**

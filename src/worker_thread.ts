@@ -141,6 +141,7 @@ async function start(message: StartMessage): Promise<void> {
   const services = createServices(message, parts, log, nodes);
   const silent = new SilentWriter(new ReplyChunkPool());
   const engine = new Engine(store, services, clock, metrics, log.recorder, silent, nodes?.router);
+  const openClient = services.openClient = () => createLoaderClient(engine, reportError);
   importFile = async (path) => {
     const { importDump } = await import(
       "./cli/transfer/dump_import.ts"
@@ -150,7 +151,7 @@ async function start(message: StartMessage): Promise<void> {
       settings,
       reportAlive,
       yieldToClients,
-      run: createLoaderClient(engine, reportError),
+      run: openClient(),
     };
     scope.postMessage(await importDump(host, path));
   };

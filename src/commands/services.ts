@@ -36,6 +36,11 @@ export interface ShardGroups {
   ): Promise<Uint8Array>;
 }
 
+/** Runs commands without restrictions, and returns their replies in RESP2. */
+export type InternalClient = (
+  commands: readonly (readonly (string | Uint8Array)[])[],
+) => Promise<Uint8Array>;
+
 export interface Services extends ServerFacts {
   readonly config: Config;
   readonly parameters: readonly Parameter[];
@@ -75,6 +80,8 @@ export interface Services extends ServerFacts {
   readonly denials: DenialLog;
   /** Null without --aclfile. */
   readonly userFile: UserFile | null;
+  /** Creates an in-process client. Set once the worker has an engine. */
+  openClient?: () => InternalClient;
   /** Records a failed authentication. Resolves when the throttle allows the reply. */
   wrongPassword(): Promise<void>;
 }

@@ -2,6 +2,7 @@
 //
 // The file is long because every accessor depends on the one layout below.
 
+import type { Session } from "../session.ts";
 import { type Config } from "./config.ts";
 import {
   CLIENT_STATE_BYTES_MIN,
@@ -52,6 +53,7 @@ const LOG_LINES_PENDING = CONNECTED_CLIENTS + 1;
 const DATABASES_BYTES_AT = COUNTS_BYTES_AT + LINE_BYTES;
 const DATABASE_VERSION = DATABASES_BYTES_AT / 4;
 const DATABASE_TABLE = DATABASES_BYTES_AT + 4;
+const REPLAYING_CLIENTS = DATABASE_VERSION + 8;
 const ACTIVE_EXPIRE = DATABASE_VERSION + 9;
 const PAUSE_TICKET = DATABASE_VERSION + 10;
 const PAUSE_TURN = DATABASE_VERSION + 11;
@@ -250,6 +252,18 @@ export class Settings {
   }
   set isActiveExpire(isOn: boolean) {
     Atomics.store(this.#int32, ACTIVE_EXPIRE, isOn ? 1 : 0);
+  }
+
+  /** Whether any client has called CLIENT REPLAY. Its commands may extend TTLs that have passed. */
+  get isReplaying(): boolean {
+    return this.#int32[REPLAYING_CLIENTS] !== 0;
+  }
+
+  /** Sets a client's `replayAtMs`, and counts the clients that replay. */
+  setReplay(session: Session, atMs: number): void {
+    const change = (atMs === 0 ? 0 : 1) - (session.replayAtMs ? 1 : 0);
+    if (change !== 0) Atomics.add(this.#int32, REPLAYING_CLIENTS, change);
+    if (change !== 0 || atMs !== 0) session.replayAtMs = atMs;
   }
 
   /** When CLIENT PAUSE ends for writes, in Unix ms. No pause ends later. Read once per batch. */

@@ -330,6 +330,7 @@ export class Engine implements Runners {
     settings.setRunning(this.services.workerIndex, true);
     this.#admission.begin();
     if (this.disk !== null) this.disk.begin(batch.commandArg[from]);
+    if (session.replayAtMs) c.nowMs = Math.min(nowMs, session.replayAtMs);
     this.#readRules.begin(this.#changes.rules.rules = settings.cacheRules);
   }
 
@@ -644,6 +645,7 @@ export class Engine implements Runners {
   forget(session: Session): void {
     this.#waiting.cancel(session);
     this.disk?.release(session);
+    this.services.settings.setReplay(session, 0);
     this.#context.leases.forget(session);
     this.services.messages.forget(session);
     this.transactions.queue.end(session);

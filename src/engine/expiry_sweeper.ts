@@ -34,7 +34,7 @@ export interface SweeperParts {
   readonly store: Store;
   readonly settings: Pick<
     Settings,
-    "isActiveExpire" | "activeExpireEffort" | "state" | "pauseEndsAtMs"
+    "isActiveExpire" | "isReplaying" | "activeExpireEffort" | "state" | "pauseEndsAtMs"
   >;
   /** The worker's counters. The sweeper updates those for expiry. */
   readonly counters: Float64Array;
@@ -128,7 +128,8 @@ export class ExpirySweeper {
    */
   get #isOn(): boolean {
     const { settings, nowMs } = this.#parts;
-    return settings.isActiveExpire && settings.state !== ProcessState.STARTING &&
+    return settings.isActiveExpire && !settings.isReplaying &&
+      settings.state !== ProcessState.STARTING &&
       !(settings.pauseEndsAtMs > nowMs());
   }
 

@@ -64,7 +64,8 @@ export class MemoryReservation {
     const { evictionPolicy, isAdmitting } = settings;
     const kind = clockKindOf(evictionPolicy, isAdmitting);
     if (kind === BY_FREQUENCY) setCounting(settings.lfuLogFactor, settings.lfuDecayMinutes, nowMs);
-    this.evictor.begin(evictionPolicy, nowMs, isAdmitting);
+    // During a replay, removing a key whose TTL has passed must count as an eviction.
+    this.evictor.begin(evictionPolicy, settings.isReplaying ? 0 : nowMs, isAdmitting);
     this.evictor.useRules(settings.cacheRules);
     if (this.evictionLog !== null) {
       this.evictionLog.nowMs = nowMs;

@@ -63,6 +63,8 @@ export interface ImportMessage {
 export interface ImportedMessage {
   readonly type: "imported";
   readonly keys: number;
+  /** A line for each reason for which keys were skipped. */
+  readonly skipped: readonly string[];
   /** Why nothing was imported, or null. */
   readonly error: string | null;
 }

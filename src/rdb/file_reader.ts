@@ -5,6 +5,7 @@
 import { Crc64 } from "./crc64.ts";
 import { ENCODED_LZF } from "./encoding.ts";
 import { unpack } from "./lzf.ts";
+import { KEY_METADATA } from "./module.ts";
 import { RdbReader } from "./reader.ts";
 
 const EOF = 255;
@@ -19,6 +20,8 @@ const MODULE_AUXILIARY = 247;
 const FUNCTION = 245;
 /** A cluster slot and its key counts. */
 const SLOT = 244;
+/** In Valkey's files, the opcode of key metadata stands for a slot migration in progress. */
+const SLOT_IMPORT = KEY_METADATA;
 
 const HEADER_BYTES = 9;
 const CHECKSUM_BYTES = 8;
@@ -32,7 +35,7 @@ const STRING_BYTES_MAX = 2 ** 32;
 
 /**
  * The layout of each value type. `s` is a string, `l` a length, `d` a double as text, `m` a module
- * value, `x` a stream, and a digit that many bytes. Parentheses stand for a count, followed by that
+ * value, `x` a stream, `a` an array, and a digit that many bytes. Parentheses stand for a count, followed by that
  * many repetitions.
  */
 const SHAPES: Readonly<Record<number, string>> = {
@@ -61,6 +64,7 @@ const SHAPES: Readonly<Record<number, string>> = {
   25: "8s",
   26: "x",
   27: "x",
+  28: "a",
 };
 /** Valkey 9 and later number their versions from here, and use types above 22 differently. */
 const VERSION_VALKEY = 80;
@@ -71,6 +75,9 @@ const STREAM_3 = 21;
 /** Redis 8.6 added producers, and 8.8 entries released by XNACK. */
 const STREAM_4 = 26;
 const STREAM_5 = 27;
+const ARRAY_INTEGER = 1;
+const ARRAY_FLOAT = 2;
+const decoder = new TextDecoder();
 
 /**
  * SHAPES, parsed into a number of leading bytes, the repeated parts, and the parts that occur once.
@@ -95,6 +102,10 @@ export class RdbFileReader {
   database = 0;
   /** The code of the function libraries read so far. */
   readonly libraries: Uint8Array[] = [];
+  /** The data that modules have stored outside of keys, each starting with the module type's ID. */
+  readonly moduleData: Uint8Array[] = [];
+  /** The file's properties that concern replication. */
+  readonly properties = new Map<string, string>();
   /** The number of bytes read from the file. */
   readBytes = 0;
 
@@ -131,7 +142,7 @@ export class RdbFileReader {
     this.#verifiesChecksum = verifiesChecksum;
     this.keyIn = this.textIn = this.bytes;
     this.#need(HEADER_BYTES);
-    const prefix = new TextDecoder().decode(this.bytes.subarray(0, HEADER_BYTES));
+    const prefix = decoder.decode(this.bytes.subarray(0, HEADER_BYTES));
     const found = /^(?:REDIS|VALKEY)(\d{3,4})$/.exec(prefix);
     if (found === null) throw new Error("it is not an RDB file: it does not start with REDIS");
     this.version = Number(found[1]);
@@ -161,7 +172,11 @@ export class RdbFileReader {
           break;
         case EXPIRES_AT_MS:
           this.#need(8);
-          this.expiresAtMs = Number(this.#view.getBigInt64(this.#at, true));
+          // 0 stands for no expiry here, and larger numbers would not be exact.
+          this.expiresAtMs = Math.min(
+            Math.max(1, Number(this.#view.getBigInt64(this.#at, true))),
+            Number.MAX_SAFE_INTEGER,
+          );
           this.#at += 8;
           break;
         case RESIZE:
@@ -170,10 +185,15 @@ export class RdbFileReader {
         case SLOT:
           this.#skipParts("lll");
           break;
-        case AUXILIARY:
-          this.#skipString();
-          this.#skipString();
+        case SLOT_IMPORT:
+          if (this.version >= VERSION_VALKEY) this.#skipSlotImport();
+          else this.#skipKeyMetadata();
           break;
+        case AUXILIARY: {
+          const name = decoder.decode(this.#string()), value = this.#string();
+          if (name.startsWith("repl-")) this.properties.set(name, decoder.decode(value));
+          break;
+        }
         case FREQUENCY:
           this.#skip(1);
           break;
@@ -181,8 +201,8 @@ export class RdbFileReader {
           this.#length();
           break;
         case MODULE_AUXILIARY:
-          this.#length();
-          this.#skipModule();
+          this.#skipParts("m");
+          this.moduleData.push(this.bytes.slice(this.#mark + 1, this.#at));
           break;
         case FUNCTION:
           this.libraries.push(this.#string());
@@ -207,6 +227,7 @@ export class RdbFileReader {
     const key = packed === null ? null : packed.slice();
     if (shape === "s") this.#skipString();
     else if (shape === "x") this.#skipStream(type);
+    else if (shape === "a") this.#skipArray();
     else this.#skipValue(type);
     this.#valueStart = this.#mark + keyBytes;
     this.keyIn = key ?? this.bytes;
@@ -289,6 +310,30 @@ export class RdbFileReader {
       else if (part === 3) this.#skip(4);
       else if (part === 4) this.#skip(8);
       else this.#skipString();
+    }
+  }
+
+  #skipKeyMetadata(): void {
+    for (let classes = this.#length(); classes > 0; classes--) {
+      this.#skip(4);
+      this.#skipModule();
+    }
+  }
+
+  /** Skips the migration's name and its slot ranges. */
+  #skipSlotImport(): void {
+    this.#skipString();
+    for (let ranges = this.#length(); ranges > 0; ranges--) this.#skipParts("ll");
+  }
+
+  /** Skips the optional insertion index, and each element's index, tag, and number or string. */
+  #skipArray(): void {
+    let count = this.#length();
+    if (this.#length() !== 0) this.#length();
+    for (; count > 0; count--) {
+      this.#length();
+      const tag = this.#length();
+      this.#skipParts(tag === ARRAY_INTEGER || tag === ARRAY_FLOAT ? "8" : "s");
     }
   }
 

@@ -4,7 +4,15 @@
 import { FOOTER_BYTES, isFooterValid, writeFooter } from "./footer.ts";
 import { type FieldCursor, type HashFields, isHashType, readHash, writeHash } from "./hash.ts";
 import { isListType, readList, RestoredElements } from "./list.ts";
-import { type JsonText, readModule, TYPE_MODULE, UnknownType, writeJson } from "./module.ts";
+import {
+  type JsonText,
+  KEY_METADATA,
+  readModule,
+  skipKeyMetadata,
+  TYPE_MODULE,
+  UnknownType,
+  writeJson,
+} from "./module.ts";
 import { PayloadOverLimit, RdbReader } from "./reader.ts";
 import { isSetType, type MemberCursor, readSet, type SetMembers, writeSet } from "./set.ts";
 import { isSortedSetType, readSortedSet, type RestoredScores } from "./sorted_set.ts";
@@ -20,6 +28,7 @@ const RDB_VERSION_FIELD_TIMES = 12;
 /** The maximum size of a string's payload, not counting the string. */
 export const STRING_OVERHEAD_BYTES = 32;
 const TYPE_STRING = 0;
+const TYPE_ARRAY = 28;
 const REUSED_BYTES_MAX = 4096;
 
 /** The result of `readPayload()` if the checksum does not match. */
@@ -104,7 +113,12 @@ export function readPayload(
   if (opened === null) return WRONG_PAYLOAD;
   const { view, end } = opened;
   if (end < 2) return WRONG_FORMAT;
-  const reader = new RdbReader(view, 1, end, unpackedBytesMax), type = payload[0];
+  const reader = new RdbReader(view, 1, end, unpackedBytesMax);
+  let type = payload[0];
+  if (type === KEY_METADATA) {
+    if (!skipKeyMetadata(reader)) return WRONG_FORMAT;
+    type = payload[reader.at++];
+  }
   try {
     const value = readValue(reader, type);
     if (value instanceof UnknownType) return value;
@@ -131,7 +145,7 @@ function readValue(reader: RdbReader, type: number): RestoredValue | UnknownType
     ? readStream(reader, type)
     : type === TYPE_MODULE
     ? readModule(reader)
-    : new UnknownType(type);
+    : new UnknownType(type, type === TYPE_ARRAY ? "an array" : undefined);
 }
 
 /** Verifies the checksum, and returns the offset of the footer. Returns null on a mismatch. */

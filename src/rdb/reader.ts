@@ -123,12 +123,17 @@ export class RdbReader {
     return true;
   }
 
+  /** Counts bytes that decoding creates. Returns false if they exceed the limit. */
+  expand(bytes: number): boolean {
+    this.unpackedBytesMax -= bytes;
+    this.isTooLong = this.unpackedBytesMax < 0;
+    return !this.isTooLong;
+  }
+
   #unpacked(packed: Uint8Array, bytes: number): Uint8Array | null {
     // Check before allocating, because the declared length may be false.
     if (unpackedBytes(packed, 0, packed.length) !== bytes) return null;
-    this.unpackedBytesMax -= bytes;
-    this.isTooLong = this.unpackedBytesMax < 0;
-    if (this.isTooLong) return null;
+    if (!this.expand(bytes)) return null;
     const value = new Uint8Array(bytes);
     return unpack(packed, 0, packed.length, value, bytes) ? value : null;
   }

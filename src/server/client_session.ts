@@ -36,6 +36,7 @@ export abstract class ClientSession implements Session {
   replyMode = REPLY_ON;
   consistency: SessionConsistency | null = null;
   isNoTouch = false;
+  replayAtMs = 0;
   isNoEvict = false;
   isMonitor = false;
   isClosing = false;

@@ -6,7 +6,7 @@ const COMMANDS: ReadonlySet<string> = new Set(
     "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset",
     "arnext arop arring arscan arseek arset",
     "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
-    "failover migrate psync replconf replicaof restore-asking slaveof sync",
+    "failover migrate psync replicaof restore-asking slaveof",
     "clusterscan commandlog hotkeys pfdebug pfselftest sflush trimslots",
     "client|import-source script|debug",
   ].flatMap((line) => line.split(" ")),

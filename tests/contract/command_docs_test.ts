@@ -15,6 +15,7 @@ import { isUnsupported } from "./unsupported.ts";
  */
 const DIFFERENCES: Readonly<Record<string, string>> = {
   "debug doc_flags": "its subcommands here are meant for testing applications",
+  "replconf doc_flags": "it is not for replicas here, but for redis-cli",
 };
 const DOCS_FIELDS = ["since", "group", "doc_flags", "deprecated_since"];
 const INFO_FIELDS = "name arity flags first last step categories tips keys subcommands".split(" ");

@@ -24,9 +24,9 @@ export const UNSUPPORTED: readonly Unsupported[] = [
   },
   {
     feature: "Redis replication",
-    names: "failover psync replconf replicaof slaveof sync shutdown:FAILOVER shutdown:SAFE " +
+    names: "failover psync replicaof slaveof shutdown:FAILOVER shutdown:SAFE " +
       "client|import-source",
-    alternative: "[a cluster](cluster.md); `mayfly import` to copy data",
+    alternative: "[a cluster](cluster.md); `mayfly import --follow` to copy data",
   },
   {
     feature: "Key and slot migration",

@@ -18,9 +18,9 @@ const EXCLUDED = new RegExp(`^(?:${
     // They reach the bystander keys.
     "flushall|swapdb|select",
     // They have no reply, several, or a late one.
-    "[ps]?(?:un)?subscribe|monitor|client\\|(?:reply|pause)|debug\\|sleep|wait|waitaof",
+    "[ps]?(?:un)?subscribe|monitor|client\\|(?:reply|replay|pause)|debug\\|sleep|wait|waitaof",
     // They end the connection or change its protocol. The fuzzer uses MULTI and EXEC itself.
-    "quit|shutdown|reset|hello|client\\|kill|multi|exec|discard",
+    "quit|sync|shutdown|reset|hello|client\\|kill|multi|exec|discard",
   ].join("|")
 })$`);
 export const FUZZED: readonly Command[] = COMMANDS.all.filter(({ name }) => !EXCLUDED.test(name));

@@ -47,6 +47,10 @@ export class ReplyReader {
     let start = from + 1, end = at - 1;
     if (kind === BULK || kind === INTEGER || kind === LIST) {
       this.number = parseInteger(bytes, start, end);
+      // An integer beyond 2^53 is rounded.
+      if (kind === INTEGER && this.number !== this.number) {
+        this.number = Number(decoder.decode(bytes.subarray(start, end)));
+      }
       if (this.number !== this.number) this.#fail();
       if (kind === BULK && this.number >= 0) {
         start = at + 1;

@@ -7,12 +7,15 @@ import { RdbFileReader } from "../../rdb/file_reader.ts";
 import { FOOTER_BYTES, writeFooter } from "../../rdb/footer.ts";
 import type { HashFields } from "../../rdb/hash.ts";
 import { readPayload } from "../../rdb/payload.ts";
-import { AofReader, hasPreamble } from "./aof_files.ts";
+import { readModuleData } from "../../rdb/search_indexes.ts";
+import { hasPreamble } from "./aof_files.ts";
+import { CorruptLog, LogReader, textOf, type Words } from "./log_reader.ts";
 
 /** About 127 years. An expiry time at or above this value is a shifted one. */
 export const EXPIRY_SHIFT_MS = 4e12;
 
-export type Words = readonly (string | Uint8Array)[];
+/** Later times are reduced to this one, in the year 255,000, so that shifting them is exact. */
+const FAR_MS = 8e15;
 
 /** The RDB types of hashes whose fields have TTLs. */
 const TIMED_HASH_TYPES = [22, 24, 25];
@@ -23,14 +26,6 @@ const EXPIRY_ARGUMENTS: Readonly<Record<string, number>> = {
   EXPIREAT: 1000,
   HEXPIREAT: 1000,
 };
-const decoder = new TextDecoder();
-
-const textOf = (word: string | Uint8Array | undefined): string =>
-  typeof word === "string"
-    ? word
-    : word === undefined || word.length > 24
-    ? ""
-    : decoder.decode(word).toUpperCase();
 
 export class AofCommands {
   /**
@@ -39,6 +34,8 @@ export class AofCommands {
    */
   hasFieldTtls = false;
   isTruncated = false;
+  /** The module types whose data was skipped. */
+  readonly unreadable: string[] = [];
 
   constructor(readonly paths: readonly string[]) {}
 
@@ -53,9 +50,10 @@ export class AofCommands {
       try {
         if (hasPreamble(file)) yield* this.#preamble(file);
         yield ["SELECT", "0"];
-        yield* this.#commands(new AofReader(file));
+        yield* this.#commands(file);
       } catch (error) {
-        throw new Error(`${path}: ${(error as Error).message}`, { cause: error });
+        const advice = error instanceof CorruptLog ? "; repair it with redis-check-aof --fix" : "";
+        throw new Error(`${path}: ${(error as Error).message}${advice}`, { cause: error });
       }
     }
   }
@@ -73,21 +71,20 @@ export class AofCommands {
       yield* this.#restore(key.slice(), payload, String(expiresAtMs));
     }
     for (const code of reader.libraries) yield ["FUNCTION", "LOAD", "REPLACE", code];
+    const { commands, unreadable } = readModuleData(reader.moduleData);
+    this.unreadable.push(...unreadable);
+    yield ["SELECT", "0"];
+    yield* commands;
     file.seekSync(reader.endBytes, Deno.SeekMode.Start);
   }
 
-  *#commands(reader: AofReader): Generator<Words> {
-    let queued: Uint8Array[][] | null = null;
-    for (let words = reader.next(); words !== null; words = reader.next()) {
-      const name = textOf(words[0]);
-      if (name === "MULTI") queued = [];
-      else if (name === "EXEC") {
-        for (const each of queued ?? []) yield* this.#shifted(each);
-        queued = null;
-      } else if (queued !== null) queued.push(words);
-      else yield* this.#shifted(words);
+  *#commands(file: Deno.FsFile): Generator<Words> {
+    const offset = file.seekSync(0, Deno.SeekMode.Current);
+    const reader = new LogReader((into) => file.readSync(into), offset);
+    for (let commands = reader.next(); commands !== null; commands = reader.next()) {
+      for (const words of commands) yield* this.#shifted(words);
     }
-    this.isTruncated = reader.isTruncated || queued !== null;
+    this.isTruncated = reader.isMidway;
   }
 
   *#shifted(words: Uint8Array[]): Generator<Words> {
@@ -136,7 +133,7 @@ export class AofCommands {
 }
 
 function shift(time: string, unitMs: number): string {
-  return String(BigInt(time) + BigInt(EXPIRY_SHIFT_MS / unitMs));
+  return String(Math.min(Number(time), FAR_MS / unitMs) + EXPIRY_SHIFT_MS / unitMs);
 }
 
 /** Returns the index of the command's absolute expiry time (−1 if it has none) and its unit. */

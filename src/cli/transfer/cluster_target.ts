@@ -55,6 +55,11 @@ export class ClusterTarget {
     tally.kept = tally.libraries > libraries ? kept : Math.min(tally.kept, kept + 1);
   }
 
+  /** Any node passes the change on to the others. */
+  changeIndex(command: readonly string[]): Promise<void> {
+    return this.#targetOf(this.#map.primaries[0] ?? this.#seed).changeIndex(command);
+  }
+
   close(): void {
     for (const target of this.#targets.values()) target.close();
   }

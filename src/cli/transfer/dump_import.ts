@@ -2,11 +2,14 @@
 import { CommandBatch } from "./command_batch.ts";
 import { addCommand } from "./import_commands.ts";
 import { openFile } from "./file_source.ts";
+import { UNREADABLE_MODULE_DATA } from "./import_target.ts";
 import { ProgressLine } from "./progress_line.ts";
+import { SkippedKeys } from "./skipped_keys.ts";
 import { EVICTION_POLICIES } from "../../config/eviction_policies.ts";
 import type { Settings } from "../../config/settings.ts";
 import type { ImportedMessage } from "../../process/worker_messages.ts";
 
+const UNSUPPORTED_TYPE = /^ERR DUMP payload contains .* not supported$/;
 const decoder = new TextDecoder();
 
 /** The worker that imports. */
@@ -18,17 +21,25 @@ export interface ImportHost {
   yieldToClients(): Promise<void>;
 }
 
-/** Stores all keys and function libraries of the file, or none. */
+/**
+ * Stores all keys and function libraries of the file, or none. Only values of unsupported types and
+ * unsupported search indexes are skipped.
+ */
 export async function importDump(host: ImportHost, path: string): Promise<ImportedMessage> {
   const { settings, reportAlive, yieldToClients } = host;
   const { evictionPolicy } = settings;
-  /** Throws for the first error reply. Each command has one line as its reply. */
-  const run = async (batch: CommandBatch): Promise<void> => {
+  const skipped = new SkippedKeys();
+  /** Returns the number of commands that succeeded. Each has one line as its reply. */
+  const run = async (batch: CommandBatch, maySkip = UNSUPPORTED_TYPE): Promise<number> => {
     const replies = decoder.decode(await host.run(batch.commands())).split("\r\n");
-    const failed = replies.findIndex((reply) => reply[0] === "-");
-    if (failed >= 0) {
-      throw new Error(`${JSON.stringify(batch.keyTextOf(failed))}: ${replies[failed].slice(1)}`);
+    const before = skipped.count;
+    for (const [entry, reply] of replies.entries()) {
+      if (reply[0] !== "-") continue;
+      const key = batch.keyTextOf(entry), reason = reply.slice(1);
+      if (!maySkip.test(reason)) throw new Error(`${JSON.stringify(key)}: ${reason}`);
+      skipped.add(reason, key);
     }
+    return batch.count - (skipped.count - before);
   };
   const command = (...words: (string | Uint8Array)[]) => run(addCommand(new CommandBatch(), words));
   // Eviction would drop keys silently.
@@ -40,19 +51,22 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
     try {
       await source.transfer(async (batch, database) => {
         await command("SELECT", String(database));
-        await run(batch);
-        keys += batch.count;
+        keys += await run(batch);
         await yieldToClients();
       });
-      for (const code of (await source.functions()).codes) await command("FUNCTION", "LOAD", code);
+      const { codes, commands = [], unreadable = [] } = await source.definitions();
+      for (const code of codes) await command("FUNCTION", "LOAD", code);
+      await command("SELECT", "0");
+      for (const words of commands) await run(addCommand(new CommandBatch(), words), /^/);
+      for (const name of unreadable) skipped.add(UNREADABLE_MODULE_DATA, name);
     } finally {
       source.close();
     }
-    return { type: "imported", keys, error: null };
+    return { type: "imported", keys, skipped: skipped.lines(), error: null };
   } catch (error) {
     await command("FLUSHALL");
     await command("FUNCTION", "FLUSH");
-    return { type: "imported", keys: 0, error: (error as Error).message };
+    return { type: "imported", keys: 0, skipped: [], error: (error as Error).message };
   } finally {
     settings.evictionPolicy = evictionPolicy;
   }

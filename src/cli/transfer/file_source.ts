@@ -1,9 +1,10 @@
 // An RDB file as the source of an import.
 import { RdbFileReader } from "../../rdb/file_reader.ts";
 import { FOOTER_BYTES, writeFooter } from "../../rdb/footer.ts";
+import { readModuleData } from "../../rdb/search_indexes.ts";
 import { CommandBatch } from "./command_batch.ts";
 import { addRestore, addSet } from "./import_commands.ts";
-import type { FunctionLibraries, ImportSource, StoreBatch } from "./import_source.ts";
+import type { Definitions, ImportSource, StoreBatch } from "./import_source.ts";
 import type { ProgressLine } from "./progress_line.ts";
 import { ToolFailure } from "../tool_failure.ts";
 
@@ -13,6 +14,8 @@ export interface FileImportOptions {
   /** Null selects all databases. */
   readonly database: number | null;
   readonly replaces: boolean;
+  /** Keys that have expired by this time are skipped. The default is the current time. */
+  readonly nowMs?: number;
 }
 
 /** Reads into the buffer. Returns the number of bytes read, or null at the end of the file. */
@@ -59,6 +62,8 @@ interface OpenedFile {
   readonly size: number;
   /** Whether the whole file has already been validated. */
   readonly isChecked: boolean;
+  /** Whether other data may follow the keys. */
+  readonly isPreamble?: boolean;
   fail(error: unknown): never;
   close(): void;
 }
@@ -74,6 +79,7 @@ export class FileSource implements ImportSource {
 
   constructor(read: Read, choice: FileImportOptions, file: OpenedFile) {
     this.#reader = new RdbFileReader(read, !file.isChecked);
+    this.#reader.isPreamble = file.isPreamble ?? false;
     this.#choice = choice;
     this.#file = file;
   }
@@ -82,8 +88,14 @@ export class FileSource implements ImportSource {
     return this.#reader.readBytes / this.#file.size;
   }
 
-  functions(): FunctionLibraries {
-    return { codes: this.#reader.libraries, refusal: null };
+  /** In a snapshot for a replica: the database that the stream of changes starts in. */
+  get streamDatabase(): number {
+    return Math.max(0, Number(this.#reader.properties.get("repl-stream-db") ?? 0));
+  }
+
+  definitions(): Definitions {
+    const { libraries, moduleData } = this.#reader;
+    return { codes: libraries, refusal: null, ...readModuleData(moduleData) };
   }
 
   close(): void {
@@ -101,7 +113,7 @@ export class FileSource implements ImportSource {
 
   /** Fills a batch with keys of one database and returns its number, or null at the end. */
   #fill(batch: CommandBatch): number | null {
-    const choice = this.#choice, nowMs = Date.now();
+    const choice = this.#choice, nowMs = choice.nowMs ?? Date.now();
     batch.clear();
     let database = -1;
     while (!batch.isFull && this.#find()) {
@@ -131,6 +143,7 @@ export class FileSource implements ImportSource {
     try {
       this.#isOver ||= !this.#reader.next();
     } catch (error) {
+      this.#isOver = true;
       this.#file.fail(error);
     }
     return !this.#isOver;

@@ -9,11 +9,13 @@ import {
   endpointOf,
   integerParser,
 } from "../client/client_options.ts";
+import type { Endpoint } from "../client/connection.ts";
 import { ClusterMap } from "./cluster_map.ts";
 import { ClusterTarget } from "./cluster_target.ts";
+import { follow } from "./follow_command.ts";
 import { openFile } from "./file_source.ts";
 import type { ImportSource } from "./import_source.ts";
-import { ImportTally, ImportTarget } from "./import_target.ts";
+import { CONNECTIONS, ImportTally, ImportTarget, storeDefinitions } from "./import_target.ts";
 import { LiveSource } from "./live_source.ts";
 import { ProgressLine } from "./progress_line.ts";
 import { DATABASE_MAX, parseAddress, ServerSource } from "./server_source.ts";
@@ -25,14 +27,11 @@ interface ImportOptions extends ClientOptions {
   readonly match?: string;
   readonly db?: number;
   readonly replace: boolean;
+  readonly follow?: true;
 }
 
 const EXIT_FAILED = 1;
-/**
- * The number of batches in flight. Connections are assigned to the server's workers at random, so
- * with fewer of them, all might land on one worker.
- */
-const CONNECTIONS = 8;
+const EXIT_USAGE = 2;
 
 /** Creates the command. It fails on an unreadable source, unreachable server or rejected key. */
 export function importCommand(output: ToolOutput): Command {
@@ -45,7 +44,12 @@ export function importCommand(output: ToolOutput): Command {
         .argParser(integerParser(0, DATABASE_MAX)),
     )
     .option("--replace", "replace existing keys", false)
+    .addOption(
+      new Option("--follow", "replicate a running server until Ctrl-C; the target must be empty")
+        .conflicts(["match", "db"]),
+    )
     .action(async (from: string, options: ImportOptions) => {
+      if (options.follow) return await follow(wholeServer(from), endpointOf(options), output);
       const isFiltered = options.match !== undefined || options.db !== undefined;
       if (await importIfAppendOnly(from, endpointOf(options), isFiltered, output)) return;
       const tally = new ImportTally(), link = endpointOf(options);
@@ -60,9 +64,9 @@ export function importCommand(output: ToolOutput): Command {
         source = await open(from, options, line, tally);
         await importKeys(source, targets, tally, line);
         await source.verify?.();
-        const { codes, refusal } = await source.functions();
-        for (const code of codes) await targets[0].loadLibrary(code, options.replace);
-        output.print(describe(from, tally, source.expired, refusal, line.seconds));
+        const definitions = await source.definitions();
+        await storeDefinitions(definitions, targets[0], options.replace, tally);
+        output.print(describe(from, tally, source.expired, definitions.refusal, line.seconds));
       } finally {
         source?.close();
         for (const target of targets) target.close();
@@ -74,6 +78,12 @@ export function importCommand(output: ToolOutput): Command {
         `${counted(count, "key")} could not be stored`,
       );
     });
+}
+
+function wholeServer(from: string): Endpoint {
+  const address = /^rediss?:\/\//.test(from) ? parseAddress(from) : null;
+  if (address?.database === null) return address.link;
+  throw new ToolFailure(EXIT_USAGE, "--follow needs redis://host:port, without a database number");
 }
 
 async function open(
@@ -120,7 +130,7 @@ async function importKeys(
 
 function describe(
   name: string,
-  { stored, libraries, kept, skipped }: ImportTally,
+  { stored, libraries, indexes, kept, skipped }: ImportTally,
   expired: number,
   functionsRefusal: string | null,
   seconds: number,
@@ -131,6 +141,7 @@ function describe(
   if (libraries > 0) {
     lines.push(`  ${counted(libraries, "function library", "function libraries")}`);
   }
+  if (indexes > 0) lines.push(`  ${counted(indexes, "search index", "search indexes")}`);
   if (kept > 0) lines.push(`  ${kept} skipped: they already exist (use --replace to overwrite)`);
   if (expired > 0) lines.push(`  ${expired} skipped: they have expired`);
   if (functionsRefusal !== null) {

@@ -75,14 +75,12 @@ export function addCommand(
   batch: CommandBatch,
   words: readonly (string | Uint8Array)[],
 ): CommandBatch {
-  const [name, ...args] = words.map((word) =>
-    typeof word === "string" ? encoder.encode(word) : word
-  );
   batch.entry(NOTHING, words.length);
-  if (args.length === 0) batch.key(name, 0, name.length);
-  else batch.bulk(name, 0, name.length);
-  args.forEach((word, i) =>
-    i === 0 ? batch.key(word, 0, word.length) : batch.bulk(word, 0, word.length)
-  );
+  const keyIndex = Math.min(1, words.length - 1);
+  for (let i = 0; i < words.length; i++) {
+    const word = words[i], bytes = typeof word === "string" ? encoder.encode(word) : word;
+    if (i === keyIndex) batch.key(bytes, 0, bytes.length);
+    else batch.bulk(bytes, 0, bytes.length);
+  }
   return batch;
 }

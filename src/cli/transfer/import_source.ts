@@ -1,4 +1,5 @@
 // The interface of import sources, which supply keys as batches of commands that store them.
+import type { ModuleData } from "../../rdb/search_indexes.ts";
 import type { CommandBatch } from "./command_batch.ts";
 
 /** A source's function libraries. */
@@ -9,16 +10,19 @@ export interface FunctionLibraries {
   readonly refusal: string | null;
 }
 
+/** What a source has besides keys. */
+export type Definitions = FunctionLibraries & Partial<ModuleData>;
+
 /** Stores a batch in one database. The batch may be reused once the promise resolves. */
 export type StoreBatch = (batch: CommandBatch, database: number) => Promise<void>;
 
 export interface ImportSource {
   /** Passes batches to `store` until the source is exhausted. Calls may run concurrently. */
   transfer(store: StoreBatch): Promise<void>;
-  /** Call after `carry()`. Throws if keys may have been missed. */
+  /** Call after `transfer()`. Throws if keys may have been missed. */
   verify?(): Promise<void>;
-  /** Returns the function libraries. Call after all keys have been read. */
-  functions(): FunctionLibraries | Promise<FunctionLibraries>;
+  /** Call after all keys have been read. */
+  definitions(): Definitions | Promise<Definitions>;
   /** The number of keys skipped because they had expired. */
   readonly expired: number;
   /** The fraction read so far, from 0 to 1, or NaN if unknown. */

@@ -1,15 +1,44 @@
 // The server that an import writes to, and the import's counters.
 import type { CommandBatch } from "./command_batch.ts";
+import type { Definitions } from "./import_source.ts";
+import { DATABASE_MAX } from "./server_source.ts";
 import { SkippedKeys } from "./skipped_keys.ts";
 import { ERROR, STATUS } from "../client/reply_reader.ts";
 import { ErrorReply } from "../client/connection.ts";
 import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection.ts";
 
+/**
+ * The number of batches in flight. Connections are assigned to the server's workers at random, so
+ * with fewer of them, all might land on one worker.
+ */
+export const CONNECTIONS = 8;
+export const NO_SUCH_DATABASE = `the target has only the databases 0 to ${DATABASE_MAX}`;
+export const UNREADABLE_MODULE_DATA = "the data of these module types is not supported";
+
+/** Throws if the error means that the target accepts no writes, whatever their keys. */
+export function checkTargetError(target: string, reason: string): void {
+  if (/^(?:OOM|MISCONF|NOAUTH) /.test(reason)) throw new ErrorReply(target, "a write", reason);
+}
+
+/** Loads function libraries and creates search indexes. Existing indexes are kept. */
+export async function storeDefinitions(
+  { codes, commands = [], unreadable = [] }: Definitions,
+  target: Pick<ImportTarget, "loadLibrary" | "changeIndex">,
+  replaces: boolean,
+  { skipped }: ImportTally,
+): Promise<void> {
+  for (const code of codes) await target.loadLibrary(code, replaces);
+  for (const command of commands) await target.changeIndex(command);
+  for (const name of unreadable) skipped.add(UNREADABLE_MODULE_DATA, name);
+}
+
 export class ImportTally {
   stored = 0;
   /** Function libraries loaded. */
   libraries = 0;
-  /** Keys and libraries skipped because they already existed. */
+  /** Search indexes created. */
+  indexes = 0;
+  /** Keys, libraries and indexes skipped because they already existed. */
   kept = 0;
   readonly skipped = new SkippedKeys();
 }
@@ -18,7 +47,8 @@ export class ImportTarget {
   readonly link: RetryingConnection;
   readonly #tally: ImportTally;
 
-  constructor(options: RetryingEndpoint, tally: ImportTally) {
+  /** If `stopsWhenFull`, a target that is out of memory or disk space is an exception. */
+  constructor(options: RetryingEndpoint, tally: ImportTally, readonly stopsWhenFull = false) {
     this.link = new RetryingConnection(options);
     this.#tally = tally;
   }
@@ -34,11 +64,16 @@ export class ImportTarget {
     willRetry: (entry: number, error: string) => boolean = () => false,
   ): Promise<void> {
     const { replies } = this.link, tally = this.#tally;
+    if (database > DATABASE_MAX) {
+      for (let i = 0; i < batch.count; i++) tally.skipped.add(NO_SUCH_DATABASE, batch.keyTextOf(i));
+      return;
+    }
     await this.link.send(batch, database, 1, (entry) => {
       if (replies.kind === STATUS) tally.stored++;
       else if (replies.kind !== ERROR) tally.kept++;
       else {
         const reason = replies.text();
+        if (this.stopsWhenFull) checkTargetError(this.link.name, reason);
         if (reason.startsWith("BUSYKEY")) tally.kept++;
         else if (!willRetry(entry, reason)) tally.skipped.add(reason, batch.keyTextOf(entry));
       }
@@ -48,13 +83,30 @@ export class ImportTarget {
   /** Loads a function library. An existing library of that name is kept, unless `replaces`. */
   async loadLibrary(code: Uint8Array, replaces: boolean): Promise<void> {
     const text = new TextDecoder().decode(code), words = replaces ? ["REPLACE"] : [];
+    const isLoaded = await this.#define(
+      ["FUNCTION", "LOAD", ...words, text],
+      text.split("\n", 1)[0],
+    );
+    if (isLoaded) this.#tally.libraries++;
+  }
+
+  /** Runs a command that creates a search index or adds to its definition. */
+  async changeIndex(command: readonly string[]): Promise<void> {
+    if (await this.#define(command, command[1]) && command[0] === "FT.CREATE") {
+      this.#tally.indexes++;
+    }
+  }
+
+  async #define(command: readonly string[], name: string): Promise<boolean> {
+    const { link } = this;
     try {
-      await this.link.withRetries(() => this.link.request(["FUNCTION", "LOAD", ...words, text]));
-      this.#tally.libraries++;
+      await link.withRetries(() => link.select(0).then(() => link.request(command)));
+      return true;
     } catch (error) {
       if (!(error instanceof ErrorReply)) throw error;
       if (/already exists/.test(error.reason)) this.#tally.kept++;
-      else this.#tally.skipped.add(error.reason, text.split("\n", 1)[0]);
+      else this.#tally.skipped.add(error.reason, name);
+      return false;
     }
   }
 }

@@ -21,7 +21,7 @@ export class LiveSource implements ImportSource {
     for (const source of this.#sources) source.close();
   }
 
-  functions(): Promise<FunctionLibraries> {
+  definitions(): Promise<FunctionLibraries> {
     return functionsOf(this.#sources);
   }
 

@@ -2,23 +2,31 @@
 
 /** How many keys are listed per reason. The rest are only counted. */
 const NAMED_MAX = 10;
+/** Some reasons name the key, so their number needs a limit too. */
+const REASONS_MAX = 100;
 
 export class SkippedKeys {
   count = 0;
+  onNewReason: (reason: string, key: string) => void = () => {};
   readonly #reasons = new Map<string, { count: number; readonly keys: string[] }>();
 
   add(reason: string, key: string): void {
+    reason = reason.replace(/, with args beginning with.*/s, "");
+    if (!this.#reasons.has(reason) && this.#reasons.size >= REASONS_MAX) reason = "other errors";
+    if (!this.#reasons.has(reason)) this.onNewReason(reason, key);
     const known = this.#reasons.get(reason) ?? { count: 0, keys: [] };
     this.count++;
     known.count++;
-    if (known.keys.length < NAMED_MAX) known.keys.push(JSON.stringify(key));
+    if (known.keys.length < NAMED_MAX && !known.keys.includes(JSON.stringify(key))) {
+      known.keys.push(JSON.stringify(key));
+    }
     this.#reasons.set(reason, known);
   }
 
   /** Returns one line per reason. */
   lines(): string[] {
     return Array.from(this.#reasons, ([reason, { count, keys }]) => {
-      const more = count > keys.length ? ", ..." : "";
+      const more = count > NAMED_MAX && keys.length === NAMED_MAX ? ", ..." : "";
       return `  ${count} skipped: ${reason}: ${keys.join(", ")}${more}`;
     });
   }

@@ -1,6 +1,7 @@
 // CLIENT subcommands that change how clients are served: REPLY, PAUSE, NO-EVICT, NO-TOUCH,
 // CONSISTENCY and UNBLOCK.
 import { NO_SUCH_LEVEL, SYNTAX, wrongSubcommand } from "../../protocol/error_replies.ts";
+import { fromWallMs } from "../../clock.ts";
 import { REPLY_OFF, REPLY_ON, REPLY_SKIP } from "../../session.ts";
 import { NOT_NOTED } from "../../store/store.ts";
 import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
@@ -103,7 +104,39 @@ function consistency(c: CommandContext): void {
   c.reply.ok();
 }
 
+/**
+ * CLIENT REPLAY ON [unix-time-milliseconds] | OFF
+ *
+ * For a client that applies another server's log some time after it was written. A key must not
+ * expire before the commands that found it alive on that server have been applied.
+ */
+function replay(c: CommandContext): void {
+  const isOn = c.argIs(2, "ON");
+  if (!isOn && !c.argIs(2, "OFF") || c.argCount > (isOn ? 4 : 3)) return c.reply.error(SYNTAX);
+  const wallMs = c.argCount === 4 ? c.argInteger(3) : Infinity;
+  if (!(wallMs > 0)) return c.failNotInteger();
+  if (c.services.cluster !== null) return c.reply.error("ERR a cluster node cannot replay a log");
+  const atMs = isOn ? Math.max(1, fromWallMs(wallMs)) : 0;
+  c.services.settings.setReplay(c.session, atMs);
+  c.nowMs = Math.min(c.runners.clock.nowMs(), atMs || Infinity);
+  c.reply.ok();
+}
+
 export const CLIENT_MODE_COMMANDS: readonly Command[] = [
+  defineCommand({
+    name: "client|replay",
+    syntax: "enabled(ON | OFF) [unix-time-milliseconds:unix-time]",
+    arity: -3,
+    flags: ["admin", "noscript", "loading", "stale", "while_paused"],
+    unlistedFlags: ["no_multi"],
+    group: "connection",
+    since: OWN_SINCE,
+    complexity: "O(1)",
+    example: "OFF",
+    summary:
+      "Apply Redis's log as of a past time, with background expiry off; used by mayfly import",
+    run: replay,
+  }),
   defineCommand({
     name: "client|reply",
     syntax: "on_off_skip(ON | OFF | SKIP)",

@@ -156,6 +156,7 @@ function reset(c: CommandContext): void {
   }
   session.isNoTouch = false;
   session.isNoEvict = false;
+  c.services.settings.setReplay(session, 0);
   if (session.readsStrayKeys === true) session.readsStrayKeys = false;
   c.services.monitor.end(session);
   c.services.messages.end(session);

@@ -67,6 +67,8 @@ export function readFieldExpiry(
     if (atMs <= FIELD_EXPIRES_AT_MS_MAX) {
       return form.isRelative && given > 0n ? c.jitteredExpiry(atMs) : atMs;
     }
+    // Valkey accepts and logs later times.
+    if (c.session.replayAtMs) return FIELD_EXPIRES_AT_MS_MAX;
     c.reply.error(invalidExpire(name));
   }
   return NaN;

@@ -104,7 +104,8 @@ function readClaim(c: CommandContext): ClaimOptions | null {
     } else return reply.error(errors.unknownClaimOption(c.argExcerpt(i))), null;
   }
   // As in Redis, an invalid time is not an error, because the client's clock may differ from ours.
-  if (deliveredAtMs < 0 || deliveredAtMs > nowMs) deliveredAtMs = nowMs;
+  const latestMs = c.session.replayAtMs ? c.runners.clock.nowMs() : nowMs;
+  if (deliveredAtMs < 0 || deliveredAtMs > latestMs) deliveredAtMs = latestMs;
   return { ids, isForced, hasOnlyIds, deliveredAtMs, deliveries, lastId };
 }
 
@@ -181,7 +182,7 @@ function xautoclaim(c: CommandContext): void {
   for (let i = 6; i < argCount; i++) {
     if (c.argIs(i, "JUSTID")) hasOnlyIds = true;
     else if (c.argIs(i, "COUNT") && i + 1 < argCount) {
-      left = c.argInteger(++i);
+      left = c.argSafeInteger(++i);
       if (!(left > 0)) return reply.error(COUNT_TOO_SMALL);
     } else return reply.error(SYNTAX);
   }

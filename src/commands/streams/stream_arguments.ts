@@ -121,6 +121,8 @@ const AUTO_ID: AddArguments = {
 export function readAddOrTrimArguments(c: CommandContext, isAdding: boolean): AddArguments | null {
   const { reply, argCount } = c;
   if (isAdding && isCharacter(c, 2, "*")) return AUTO_ID;
+  // Redis logs the ID that it has generated, and `=` for `~`, and keeps the other options.
+  const isLogged = Boolean(c.session.replayAtMs);
   const id = new StreamId(), minId = new StreamId();
   const fail = (error: string) => {
     reply.error(error);
@@ -162,13 +164,13 @@ export function readAddOrTrimArguments(c: CommandContext, isAdding: boolean): Ad
     } else if (isAdding) {
       idKind = readStreamId(id, c.bytes, c.argStart(i), c.argEnd(i));
       if (idKind === 0) return fail(errors.BAD_ID);
-      if (producerIndex !== 0) return fail(errors.IDMP_WITH_ID);
+      if (producerIndex !== 0 && !isLogged) return fail(errors.IDMP_WITH_ID);
       break;
     } else return fail(SYNTAX);
   }
   if (limit > 0 && !hasStrategy) return fail(errors.LIMIT_ALONE);
   if (!isAdding && !hasStrategy) return fail(errors.NO_STRATEGY);
-  if (limit >= 0 && !isApproximate) return fail(errors.LIMIT_EXACT);
+  if (limit >= 0 && !isApproximate && !isLogged) return fail(errors.LIMIT_EXACT);
   const trimming = !hasStrategy ? null : {
     maxLength,
     minId,

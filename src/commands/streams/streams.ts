@@ -64,7 +64,9 @@ function xadd(c: CommandContext): void {
   let name: MessageName | null = null;
   if (producerIndex !== 0) {
     name = readMessageName(c, producerIndex, c.argIs(producerIndex - 1, "IDMP") ? 0 : firstField);
-    if (name === null || found !== 0 && repliedDuplicate(c, name)) return;
+    if (name === null || idKind === 0 && found !== 0 && repliedDuplicate(c, name)) return;
+    // Redis logs `*` only for a duplicate, which this server may have forgotten by now.
+    if (idKind === 0 && c.session.replayAtMs) return reply.nil();
   }
   if (found === 0) last.setMin();
   else stream.readLastId(last);

@@ -206,8 +206,7 @@ Deno.test({
   ...needsReference(),
   async fn() {
     const cases: [write: string, cause: RegExp][] = [
-      ["VADD vectors VALUES 1 1 a", /"vectors"/],
-      ["ARSET array 0 a", /type/],
+      [`SET ${"k".repeat(70_000)} 1`, /key/],
       [Array.from({ length: 40 }, (_, i) => `SETRANGE large${i} 1000000 x`).join(";"), /OOM/],
     ];
     for (const [write, cause] of cases) {
@@ -282,7 +281,7 @@ withEach("import replays an appendonlydir, also given one of its files", async (
     assert.match(stdout, /incomplete/);
     assert.deepEqual(await contents(server.port), expected);
   }
-  assert.match((await load(directory)).stderr, /only be replayed on an empty/);
+  assert.match((await load(directory)).stderr, /needs an empty standalone server/);
 });
 
 Deno.test("the first eviction of a queue is logged once, and CONFIG GET dir is absolute", async () => {

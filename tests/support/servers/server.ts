@@ -185,7 +185,7 @@ export class RunningServer {
 }
 
 /** The child process and its output. */
-class MayflyProcess {
+export class MayflyProcess {
   readonly pid: number;
   /** Resolves once the process has ended and its output is read to the end. */
   readonly exit: Promise<number>;

@@ -23,6 +23,7 @@ function open(workerIndex = 0, workerCount = 1) {
   const access = openStore({ shardCount: 4, maxmemoryBytes: 2 ** 24 });
   const settings = {
     isActiveExpire: true,
+    isReplaying: false,
     activeExpireEffort: 1,
     pauseEndsAtMs: 0,
     state: ProcessState.READY as ProcessState,

@@ -158,7 +158,7 @@ Deno.test("files from Redis 8.6 and Valkey 9.1 import completely, and a module v
     const source = fileOf(bytes), to = new EnginePath(), tally = await bring(source, linkTo(to));
     assert.deepEqual([tally.stored, tally.skipped.count], [15, skipped], name);
     if (skipped > 0) assert.match(tally.skipped.lines()[0], /module type vectorset .*: "vectors"$/);
-    assert.equal(source.functions().codes.length, 1);
+    assert.equal(source.definitions().codes.length, 1);
     await to.allReplies(encode("SELECT 0\r\n"));
     for (const [call, reply] of SAVED) {
       const lines = linesOf(await to.allReplies(encode(`${call}\r\n`)));

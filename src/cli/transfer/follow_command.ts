@@ -1,0 +1,137 @@
+// `mayfly import --follow`: replicates a running server or cluster until it is interrupted.
+import { counted } from "../../config/counted.ts";
+import { formatMemorySize } from "../../config/memory_size.ts";
+import { askOnce, ConnectionError, type Endpoint } from "../client/connection.ts";
+import type { ToolOutput } from "../tool_failure.ts";
+import { FollowedPrimary } from "./followed_primary.ts";
+import { Follower, POLL_MS, sleep } from "./follower.ts";
+import { ImportTally } from "./import_target.ts";
+import { Replayer } from "./replayer.ts";
+
+/** Without a terminal, the progress is printed this often. */
+const REPORT_MS = 10_000;
+/** A target that has caught up is reported as behind from this lag on. */
+const BEHIND_MS = 5000;
+/** A terminal and a task runner may both deliver one Ctrl-C. A later signal ends the tool at once. */
+const SAME_SIGNAL_MS = 1000;
+const EXIT_INTERRUPTED = 130;
+
+/** Throws unless the target ends up with everything that the source had at the interrupt. */
+export async function follow(
+  source: Endpoint,
+  target: Endpoint,
+  output: ToolOutput,
+): Promise<void> {
+  const tally = new ImportTally();
+  const print = (line: string) => {
+    output.progress?.("");
+    output.print(`${line}\n`);
+  };
+  tally.skipped.onNewReason = (reason, key) => print(`skipping ${JSON.stringify(key)}: ${reason}`);
+  const checkEvictions = await prepareTarget(target, tally);
+  using resources = new DisposableStack();
+  const followers = (await FollowedPrimary.findAll(source))
+    .map((primary) => resources.use(new Follower(primary, target, tally, print)));
+  let isRunning = true, isStopping = false;
+  resources.use(onStopSignal(() => {
+    isStopping = true;
+    for (const follower of followers) follower.stop();
+  }));
+  print(`following ${followers.map(({ name }) => name).join(", ")}`);
+  const watch = async () => {
+    for (let hasCaughtUp = false, reportedAtMs = performance.now(); isRunning;) {
+      const isCaughtUp = followers.every((follower) => follower.isCaughtUp);
+      await checkEvictions().catch((error) => {
+        // The followers wait for a target that restarts.
+        if (!(error instanceof ConnectionError)) throw error;
+      });
+      if (!isRunning) return;
+      const status = statusOf(followers, tally);
+      const isBehind = followers.some((each) => each.activity !== null || each.lagMs > BEHIND_MS);
+      if (!isStopping && isCaughtUp && !hasCaughtUp) {
+        hasCaughtUp = true;
+        print("caught up: to switch, stop the writes to the source and press Ctrl-C");
+      } else if (!isStopping && isBehind && hasCaughtUp) {
+        hasCaughtUp = false;
+        print(`no longer caught up: ${status}`);
+      }
+      if (output.progress !== null) output.progress(status);
+      else if (performance.now() - reportedAtMs >= REPORT_MS) {
+        reportedAtMs = performance.now();
+        print(status);
+      }
+      await sleep(POLL_MS);
+    }
+  };
+  try {
+    await Promise.race([Promise.all(followers.map((follower) => follower.run())), watch()]);
+  } finally {
+    isRunning = false;
+    output.progress?.("");
+  }
+  for (const { name, appliedOffset } of followers) {
+    if (appliedOffset !== null) print(`${name}: stopped at offset ${appliedOffset}`);
+  }
+  for (const line of tally.skipped.lines()) print(line);
+  await checkEvictions();
+  followers.forEach(checkComplete);
+  const { count } = tally.skipped;
+  if (count > 0) throw new Error(`${counted(count, "key or command", "keys or commands")} skipped`);
+  print("the target has every write that the source had acknowledged at the interrupt");
+}
+
+/** Checks the target. Returns a function that throws if it has evicted keys since. */
+async function prepareTarget(target: Endpoint, tally: ImportTally): Promise<() => Promise<void>> {
+  using connection = new Replayer(target, tally.skipped);
+  await connection.openEmpty("--follow");
+  await connection.ask(["CLIENT", "REPLAY", "OFF"]);
+  const evictedOf = (info: unknown) => Number(/^evicted_keys:(\d+)/m.exec(String(info))?.[1] ?? 0);
+  let before = evictedOf(await connection.ask(["INFO", "stats"]));
+  return async () => {
+    const evicted = evictedOf(await askOnce(target, ["INFO", "stats"]));
+    // A restart or CONFIG RESETSTAT lowers the counter.
+    before = Math.min(before, evicted);
+    if (evicted === before) return;
+    throw new Error(
+      `${target.name} has evicted ${
+        counted(evicted - before, "key")
+      }: raise its maxmemory, run FLUSHALL on it and start again`,
+    );
+  };
+}
+
+function checkComplete({ name, appliedOffset, finalOffset }: Follower): void {
+  if (appliedOffset === null) {
+    throw new Error(`stopped before the snapshot of ${name} was loaded: the target is incomplete`);
+  }
+  if (finalOffset === null) {
+    throw new Error(`${name} did not confirm its offset, so later writes may be missing`);
+  }
+  if (appliedOffset < finalOffset) {
+    throw new Error(`${name} is at offset ${finalOffset}, so its last writes are missing`);
+  }
+}
+
+function statusOf(followers: readonly Follower[], { stored }: ImportTally): string {
+  const busy = followers.find(({ activity }) => activity !== null);
+  if (busy !== undefined) {
+    return `${followers.length > 1 ? `${busy.name}: ` : ""}${busy.activity}, ${stored} keys stored`;
+  }
+  const sum = (of: (follower: Follower) => number) => followers.reduce((all, f) => all + of(f), 0);
+  const lagS = Math.max(...followers.map(({ lagMs }) => lagMs)) / 1000;
+  const lag = formatMemorySize(sum(({ lagBytes }) => lagBytes));
+  const age = Number.isFinite(lagS) ? `, ${lagS.toFixed(1)} s` : "";
+  return `offset ${sum(({ appliedOffset }) => appliedOffset ?? 0)}, lag ${lag}${age}`;
+}
+
+function onStopSignal(stop: () => void): Disposable {
+  const signals: Deno.Signal[] = Deno.build.os === "windows" ? ["SIGINT"] : ["SIGINT", "SIGTERM"];
+  let firstAtMs: number | undefined;
+  const listener = () => {
+    firstAtMs ??= performance.now();
+    if (performance.now() - firstAtMs > SAME_SIGNAL_MS) Deno.exit(EXIT_INTERRUPTED);
+    stop();
+  };
+  for (const signal of signals) Deno.addSignalListener(signal, listener);
+  return { [Symbol.dispose]: () => signals.forEach((s) => Deno.removeSignalListener(s, listener)) };
+}

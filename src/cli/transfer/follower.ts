@@ -1,0 +1,335 @@
+// Replicates one primary into the target. Three loops run concurrently: one receives the primary's
+// data into temporary files, one applies it, and one asks the primary how far it has written.
+//
+// A lost link resumes at the last byte received. If the connection to the target is lost, nobody
+// knows which commands it has applied, so the follower starts again from a new snapshot.
+import { formatMemorySize } from "../../config/memory_size.ts";
+import { ConnectionError, type Endpoint, ErrorReply } from "../client/connection.ts";
+import { FileSource } from "./file_source.ts";
+import type { FollowedPrimary, Position } from "./followed_primary.ts";
+import { CONNECTIONS, type ImportTally, ImportTarget, storeDefinitions } from "./import_target.ts";
+import { LogReader, textOf } from "./log_reader.ts";
+import { Replayer, SCAN_COUNT } from "./replayer.ts";
+import { type History, IS_TEMPORARY, ReplicationLink } from "./replication_link.ts";
+
+export const POLL_MS = 200;
+const RETRY_MS = 1000;
+/** After a stop signal, the longest wait for the next bytes that the primary has written. */
+const LAST_BYTES_MS = 3000;
+/** The target has caught up if it has applied what the primary had this long ago. */
+const CAUGHT_UP_MS = 1000;
+
+export const sleep = (ms: number): Promise<void> => new Promise((done) => setTimeout(done, ms));
+
+export class Follower implements Disposable {
+  /** The offset up to which the target has the primary's data. Null until a snapshot is loaded. */
+  appliedOffset: number | null = null;
+  /** The primary's offset after `stop()`. Null if it could not be asked. */
+  finalOffset: number | null = null;
+  #history: History | null = null;
+  #link: ReplicationLink | null = null;
+  #isLinked = false;
+  #snapshot: FileSource | null = null;
+  /** The newest position, the oldest one not yet applied, and the newest one applied. */
+  #latest: Position | null = null;
+  #awaited: Position | null = null;
+  #reached: Position | null = null;
+  #isStopping = false;
+  #isReceiving = true;
+  #isClosed = false;
+  #hasWritten = false;
+  /** End the waits of the loops that apply and that poll. */
+  #wake: () => void = () => {};
+  #endPause: () => void = () => {};
+
+  /** `notify` prints a message about the link. */
+  constructor(
+    readonly primary: FollowedPrimary,
+    readonly target: Endpoint,
+    readonly tally: ImportTally,
+    readonly notify: (message: string) => void,
+  ) {}
+
+  get name(): string {
+    return this.primary.endpoint.name;
+  }
+
+  /** Replicates until `stop()`. Throws if it cannot continue. */
+  async run(): Promise<void> {
+    this.#latest = await this.primary.position();
+    await Promise.all([this.#receive(), this.#poll(), this.#apply()]);
+  }
+
+  /** Makes `run()` end when everything that the primary has written until now is applied. */
+  stop(): void {
+    this.#isStopping = true;
+    this.#endPause();
+  }
+
+  /** How long ago the primary had the data that the target has now. */
+  get lagMs(): number {
+    return performance.now() - (this.#reached?.askedAtMs ?? -Infinity);
+  }
+
+  get isCaughtUp(): boolean {
+    return this.#isLinked && this.lagMs < CAUGHT_UP_MS;
+  }
+
+  get lagBytes(): number {
+    return Math.max(0, (this.#latest?.offset ?? 0) - (this.appliedOffset ?? 0));
+  }
+
+  /** Describes what it does other than applying changes, or returns null. */
+  get activity(): string | null {
+    const bytes = this.#link?.snapshotBytes ?? 0;
+    if (!this.#isLinked) {
+      if (bytes > 0) return `receiving the snapshot: ${formatMemorySize(bytes)}`;
+      return this.#history === null ? "waiting for the snapshot" : "reconnecting";
+    }
+    if (this.appliedOffset !== null) return null;
+    return `loading the snapshot: ${Math.floor((this.#snapshot?.part ?? 0) * 100)} %`;
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    this.#stopReceiving();
+    this.#replaceHistory(null);
+    this.primary[Symbol.dispose]();
+  }
+
+  // ---- the primary ------------------------------------------------------------------------------
+
+  async #receive(): Promise<void> {
+    for (let reported = ""; this.#isReceiving;) {
+      try {
+        using link = this.#link = new ReplicationLink(this.primary.endpoint);
+        const old = this.#history, history = await link.synchronize(old, this.#latest!.sourceMs);
+        if (history !== old) this.#replaceHistory(history);
+        // The history was given up while the primary agreed to continue it.
+        else if (history !== this.#history) continue;
+        if (old !== null) {
+          this.notify(
+            history === old
+              ? `${this.name}: resumed at offset ${history.receivedOffset}`
+              : `${this.name} cannot resume at offset ${old.receivedOffset}: loading a new snapshot`,
+          );
+        }
+        this.#isLinked = true;
+        reported = "";
+        await link.receive(history, () => this.#wake());
+      } catch (error) {
+        if (!isTemporary(error)) throw withAdvice(error);
+        if (this.#isReceiving && error.message !== reported) {
+          this.notify(`${reported = error.message}; reconnecting`);
+        }
+      }
+      this.#isLinked = false;
+      this.#link = null;
+      // Each attempt may cost the primary a snapshot.
+      if (this.#isReceiving) await sleep(this.#history === null ? RETRY_MS : POLL_MS);
+    }
+  }
+
+  async #poll(): Promise<void> {
+    while (!this.#isClosed) {
+      const isLast = this.#isStopping, { endpoint } = this.primary;
+      const position = await this.primary.position().catch((error) => {
+        if (!isTemporary(error)) throw error;
+        return null;
+      });
+      if (this.primary.endpoint.name !== endpoint.name) this.#link?.[Symbol.dispose]();
+      this.#latest = position ?? this.#latest;
+      this.#noteProgress();
+      this.#link?.acknowledge(this.appliedOffset ?? 0);
+      if (isLast) return await this.#receiveUpTo(position);
+      if (this.#isStopping) continue;
+      await new Promise<void>((done) => setTimeout(this.#endPause = done, POLL_MS));
+    }
+  }
+
+  async #receiveUpTo(last: Position | null): Promise<void> {
+    let seenOffset = -1, seenAtMs = 0;
+    for (let history = this.#history; history !== null && last !== null; history = this.#history) {
+      const { id, receivedOffset } = history;
+      if (id === last.id) this.finalOffset = last.offset;
+      if (id === last.id && receivedOffset >= last.offset) break;
+      if (receivedOffset !== seenOffset) seenOffset = receivedOffset, seenAtMs = performance.now();
+      if (performance.now() - seenAtMs > LAST_BYTES_MS) break;
+      await sleep(1);
+    }
+    this.#stopReceiving();
+  }
+
+  #stopReceiving(): void {
+    this.#isReceiving = false;
+    this.#link?.[Symbol.dispose]();
+    this.#wake();
+  }
+
+  #replaceHistory(history: History | null): void {
+    this.#history?.[Symbol.dispose]();
+    this.#history = history;
+    this.appliedOffset =
+      this.finalOffset =
+      this.#awaited =
+      this.#reached =
+        null;
+    this.#wake();
+  }
+
+  #noteProgress(): void {
+    const isOwn = (position: Position | null) => position?.id === this.#history?.id;
+    for (const position of [this.#awaited, this.#latest]) {
+      if (position === null || !isOwn(position)) continue;
+      if (position.offset <= (this.appliedOffset ?? -1)) this.#reached = position;
+    }
+    const awaited = this.#awaited;
+    if (awaited === null || !isOwn(awaited) || awaited.offset <= (this.appliedOffset ?? -1)) {
+      this.#awaited = this.#latest;
+    }
+  }
+
+  // ---- the target -------------------------------------------------------------------------------
+
+  async #apply(): Promise<void> {
+    while (this.#isReceiving || this.#history !== null) {
+      const history = this.#history;
+      if (history === null) {
+        await this.#idle();
+        continue;
+      }
+      using target = new Replayer(this.target, this.tally.skipped);
+      try {
+        await this.#open(target);
+        await this.#loadSnapshot(history, target);
+        await this.#applyStream(history, target);
+        if (history === this.#history) return;
+      } catch (error) {
+        if (history !== this.#history) continue;
+        if (!(error instanceof ConnectionError)) throw error;
+        this.notify(`${error.message}; starting again from a new snapshot`);
+        this.#replaceHistory(null);
+        this.#link?.[Symbol.dispose]();
+      }
+    }
+  }
+
+  /** Waits for a target that restarts. */
+  async #open(target: Replayer): Promise<void> {
+    for (;;) {
+      try {
+        await target.open();
+        return void await target.run([["DBSIZE"]]);
+      } catch (error) {
+        if (!(error instanceof ConnectionError) || !this.#isReceiving) throw error;
+        target.disconnect();
+        await sleep(POLL_MS);
+      }
+    }
+  }
+
+  async #loadSnapshot(history: History, target: Replayer): Promise<void> {
+    const { snapshot, sourceMs } = history, setup = replayAt(sourceMs), { tally } = this;
+    await target.run([setup]);
+    if (this.#hasWritten) await this.#deleteOwnKeys(target);
+    if (this.#hasWritten && !this.primary.isInCluster) await target.run([["FUNCTION", "FLUSH"]]);
+    this.#hasWritten = true;
+    const choice = { matches: null, database: null, replaces: true, nowMs: sourceMs };
+    const source = this.#snapshot = new FileSource(snapshot.read, choice, {
+      size: snapshot.unreadBytes,
+      isChecked: false,
+      isPreamble: true,
+      fail: (error) => {
+        throw new Error(`the snapshot of ${this.name} cannot be read: ${(error as Error).message}`);
+      },
+      close: () => snapshot[Symbol.dispose](),
+    });
+    const targets = Array.from(
+      { length: CONNECTIONS },
+      () => new ImportTarget({ ...this.target, setup }, tally, true),
+    );
+    try {
+      // Nothing may be in flight when the next snapshot is loaded.
+      const results = await Promise.allSettled(
+        targets.map((each) => source.transfer((batch, database) => each.store(batch, database))),
+      );
+      for (const result of results) if (result.status === "rejected") throw result.reason;
+      await storeDefinitions(source.definitions(), targets[0], true, tally);
+    } finally {
+      source.close();
+      for (const each of targets) each.close();
+    }
+    // A snapshot from a replica may be followed by commands without a SELECT.
+    target.add(["SELECT", String(source.streamDatabase)]);
+  }
+
+  /** Returns when the stream has ended, or the history has been replaced. */
+  async #applyStream(history: History, target: Replayer): Promise<void> {
+    const log = new LogReader(history.stream.read, history.startOffset);
+    // The next batch is read while the target applies the previous one.
+    let applying = Promise.resolve();
+    while (history === this.#history) {
+      const isLast = !this.#isReceiving;
+      let isDrained = false, isAsked = false;
+      target.add(replayAt(Math.max(history.sourceMs, this.#reached?.sourceMs ?? 0)));
+      while (!target.isFull && !isDrained) {
+        const commands = log.next();
+        isDrained = commands === null;
+        for (const words of commands ?? []) {
+          const name = textOf(words[0]);
+          isAsked ||= name === "REPLCONF";
+          if (this.primary.isInCluster && name.startsWith("FLUSH")) {
+            await applying;
+            await target.flush();
+            await this.#deleteOwnKeys(target);
+          } else target.add(words, name);
+        }
+      }
+      const { offset } = log;
+      await applying;
+      applying = target.flush().then(() => {
+        if (history !== this.#history) return;
+        this.appliedOffset = offset;
+        this.#noteProgress();
+        if (isAsked) this.#link?.acknowledge(offset);
+      });
+      applying.catch(() => {});
+      if (!isDrained) continue;
+      await applying;
+      if (isLast) return;
+      if (history.stream.unreadBytes === 0 && this.#isReceiving) await this.#idle();
+    }
+    await applying;
+  }
+
+  async #deleteOwnKeys(target: Replayer): Promise<void> {
+    if (!this.primary.isInCluster) return void await target.run([["FLUSHALL"]]);
+    for await (const keys of target.scan((cursor) => ["SCAN", cursor, "COUNT", SCAN_COUNT])) {
+      await target.run(keys.filter((key) => this.primary.owns(key)).map((key) => ["UNLINK", key]));
+    }
+  }
+
+  /** Waits for news. It ends regularly, so that a lost connection to the target is noticed. */
+  async #idle(): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = setTimeout(this.#wake = resolve, POLL_MS);
+    await promise;
+    clearTimeout(timer);
+  }
+}
+
+function replayAt(sourceMs: number): string[] {
+  return ["CLIENT", "REPLAY", "ON", String(sourceMs)];
+}
+
+function isTemporary(error: unknown): error is Error {
+  return error instanceof ConnectionError ||
+    error instanceof ErrorReply && IS_TEMPORARY.test(error.reason);
+}
+
+function withAdvice(error: unknown): unknown {
+  if (!(error instanceof ErrorReply) || !error.message.includes("PSYNC")) return error;
+  return new Error(
+    `${error.message}. --follow needs PSYNC, which managed services forbid: stop the writers, and run mayfly import without --follow`,
+  );
+}

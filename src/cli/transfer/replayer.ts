@@ -1,0 +1,129 @@
+// A connection that applies Redis's logged commands to the target, in order and at most once.
+import { Connection, ConnectionError, type Endpoint } from "../client/connection.ts";
+import { ERROR, INTEGER, LIST } from "../client/reply_reader.ts";
+import { CommandBatch } from "./command_batch.ts";
+import { addCommand } from "./import_commands.ts";
+import { checkTargetError, NO_SUCH_DATABASE } from "./import_target.ts";
+import { textOf, type Words } from "./log_reader.ts";
+import { replayOf } from "./logged_commands.ts";
+import { DATABASE_MAX } from "./server_source.ts";
+import type { SkippedKeys } from "./skipped_keys.ts";
+
+export const SCAN_COUNT = "1000";
+const NEEDS_NO_DATABASE = /^(?:FLUSHALL|SWAPDB|FUNCTION|SCRIPT|S?PUBLISH|CLIENT)$/;
+const decoder = new TextDecoder();
+
+export type RawReply = Uint8Array | number | null | RawReply[];
+
+export class Replayer extends Connection {
+  #batch = new CommandBatch();
+  #spare = new CommandBatch();
+  /** The errors that entries of the batch may ignore. */
+  #ignored = new Map<number, RegExp>();
+  #hasDatabase = true;
+
+  /** `failed` collects the commands that the target rejects. */
+  constructor(endpoint: Endpoint, readonly failed: SkippedKeys) {
+    super(endpoint);
+  }
+
+  get isFull(): boolean {
+    return this.#batch.isFull;
+  }
+
+  /** Queues a logged command. `name` is its first word, in upper case. */
+  add(words: Words, name = textOf(words[0])): void {
+    const replay = replayOf(name, words);
+    if (replay === null) return;
+    if (name === "SELECT") this.#hasDatabase = Number(textOf(words[1])) <= DATABASE_MAX;
+    if (this.#hasDatabase || NEEDS_NO_DATABASE.test(name)) {
+      if (replay.ignored !== undefined) this.#ignored.set(this.#batch.count, replay.ignored);
+      addCommand(this.#batch, replay.words);
+    } else if (name !== "SELECT") {
+      const key = words[1] ?? name;
+      this.failed.add(NO_SUCH_DATABASE, typeof key === "string" ? key : decoder.decode(key));
+    }
+  }
+
+  /**
+   * Applies the queued commands. More may be queued meanwhile, but only one call may be pending.
+   * Throws if the target accepts no writes at all.
+   */
+  async flush(): Promise<void> {
+    const batch = this.#batch, ignored = this.#ignored, { replies } = this;
+    [this.#batch, this.#spare, this.#ignored] = [this.#spare, batch, new Map()];
+    const sent = this.#send(batch);
+    for (let entry = 0; entry < batch.count; entry++) {
+      for (let parts = 1; parts > 0; parts--) {
+        if (!replies.next()) await this.readPart();
+        if (replies.kind === LIST) parts += Math.max(0, replies.number);
+        if (replies.kind !== ERROR) continue;
+        const reason = this.#checked(replies.text());
+        if (!ignored.get(entry)?.test(reason)) this.failed.add(reason, batch.keyTextOf(entry));
+      }
+    }
+    await sent;
+    batch.clear();
+  }
+
+  /** Runs commands of the tool itself, and returns strings as bytes. Throws for an error reply. */
+  async run(commands: readonly Words[]): Promise<RawReply[]> {
+    const sent = this.#send(commands.reduce(addCommand, new CommandBatch()));
+    const all: RawReply[] = [];
+    while (all.length < commands.length) all.push(await this.#readRaw());
+    await sent;
+    return all;
+  }
+
+  /** Yields the names that a command of the SCAN family returns, step by step. */
+  async *scan(command: (cursor: string) => Words): AsyncGenerator<Uint8Array[]> {
+    let cursor = "0";
+    do {
+      const [[next, names]] = await this.run([command(cursor)]) as [Uint8Array, Uint8Array[]][];
+      cursor = decoder.decode(next);
+      if (names.length > 0) yield names;
+    } while (cursor !== "0");
+  }
+
+  /** Connects, and throws unless the target is empty and standalone. */
+  async openEmpty(purpose: string): Promise<void> {
+    await this.open();
+    const info = String(await this.ask(["INFO", "keyspace", "cluster"]));
+    const advice = /^cluster_enabled:1/m.test(info)
+      ? "is a cluster node; import into a standalone server, and then from it with redis://"
+      : /^db\d+:/m.test(info)
+      ? "has keys; run FLUSHALL on it first"
+      : null;
+    if (advice === null) return;
+    throw new Error(`${purpose} needs an empty standalone server, but ${this.name} ${advice}`);
+  }
+
+  #send(batch: CommandBatch): Promise<void> {
+    if (batch.count === 0) return Promise.resolve();
+    const sent = this.write(batch.from(0));
+    // If writing fails, so does reading, which is awaited first.
+    sent.catch(() => {});
+    return sent;
+  }
+
+  async #readRaw(): Promise<RawReply> {
+    const { replies } = this;
+    if (!replies.next()) await this.readPart();
+    if (replies.kind === ERROR) {
+      throw new Error(`${this.name} replied: ${this.#checked(replies.text())}`);
+    }
+    if (replies.isNull) return null;
+    if (replies.kind === INTEGER) return replies.number;
+    if (replies.kind !== LIST) return replies.bytes.slice(replies.start, replies.end);
+    const items: RawReply[] = [];
+    for (const count = replies.number; items.length < count;) items.push(await this.#readRaw());
+    return items;
+  }
+
+  /** Returns the error's text. Throws if it applies to every write. */
+  #checked(reason: string): string {
+    if (reason.startsWith("LOADING")) throw new ConnectionError(this, `${this.name}: ${reason}`);
+    checkTargetError(this.name, reason);
+    return reason;
+  }
+}

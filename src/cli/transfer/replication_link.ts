@@ -1,0 +1,153 @@
+// The replica's side of Redis's replication protocol.
+//
+//   PSYNC id offset   +CONTINUE [id], then the stream from that offset
+//                     +FULLRESYNC id offset, then a snapshot, then the stream
+//   snapshot          $length, or $EOF:mark if it is sent while it is written and ends with the mark
+import { Connection, ConnectionError, type Endpoint, ErrorReply } from "../client/connection.ts";
+import { type ClientSocket, encodeRequest, writeAll } from "../client/socket.ts";
+import { Spool } from "./spool.ts";
+
+const READ_BYTES = 1 << 20;
+const LINE_BYTES_MAX = 4096;
+const MARK_BYTES = 40;
+/** A primary sends something at least every 10 s by default. This is Redis's `repl-timeout`. */
+const SILENCE_MS_MAX = 60_000;
+export const IS_TEMPORARY = /^(?:LOADING|NOMASTERLINK|MASTERDOWN|BUSY|TRYAGAIN|CLUSTERDOWN)/;
+const decoder = new TextDecoder();
+
+/** A snapshot and the stream of changes that follows it. */
+export class History implements Disposable {
+  readonly snapshot = new Spool();
+  readonly stream = new Spool();
+  /** The replication offset of the last byte in `stream`. */
+  receivedOffset: number;
+
+  /** `sourceMs` is a time on the primary's clock before it took the snapshot. */
+  constructor(public id: string, readonly startOffset: number, readonly sourceMs: number) {
+    this.receivedOffset = startOffset;
+  }
+
+  [Symbol.dispose](): void {
+    this.snapshot[Symbol.dispose]();
+    this.stream[Symbol.dispose]();
+  }
+}
+
+/** One connection to a primary. Its methods throw a ConnectionError when it is lost. */
+export class ReplicationLink implements Disposable {
+  /** The bytes of the snapshot that have arrived. */
+  snapshotBytes = 0;
+  readonly #connection: Connection;
+  readonly #buffer = new Uint8Array(READ_BYTES);
+  #socket: ClientSocket | null = null;
+  #heardAtMs = performance.now();
+  #isStreaming = false;
+  #isAcknowledging = false;
+
+  constructor(endpoint: Endpoint) {
+    this.#connection = new Connection(endpoint);
+  }
+
+  /** Continues `history` if the primary can, and returns it. Otherwise receives a new snapshot. */
+  async synchronize(history: History | null, sourceMs: number): Promise<History> {
+    const connection = this.#connection;
+    await connection.open();
+    // Valkey sends its own RDB types only to a replica of a version that knows them.
+    for (const option of [["capa", "eof", "capa", "psync2"], ["version", "9.1.0"]]) {
+      // If it is refused, PSYNC's reply says more.
+      await connection.ask(["REPLCONF", ...option]).catch((error) => {
+        if (!(error instanceof ErrorReply)) throw error;
+      });
+    }
+    const from = history === null ? ["?", "-1"] : [history.id, `${history.receivedOffset + 1}`];
+    await connection.write(encodeRequest(["PSYNC", ...from]));
+    this.#socket = connection.detach();
+    const line = await this.#readLine(), [status, id, offset] = line.split(" ");
+    if (status === "+CONTINUE" && history !== null) {
+      history.id = id ?? history.id;
+      return history;
+    }
+    if (IS_TEMPORARY.test(line.slice(1))) this.#fail(line.slice(1));
+    if (status !== "+FULLRESYNC" || !/^\d+$/.test(offset)) {
+      throw new ErrorReply(connection.name, "PSYNC", line.slice(1).replace(/, with args.*/, ""));
+    }
+    const created = new History(id, Number(offset), sourceMs);
+    try {
+      await this.#receiveSnapshot(created.snapshot);
+    } catch (error) {
+      created[Symbol.dispose]();
+      throw error;
+    }
+    return created;
+  }
+
+  /** Appends to the history's stream until the connection ends. */
+  async receive(history: History, onData: () => void): Promise<never> {
+    this.#isStreaming = true;
+    // A primary that has sent a mark starts the stream at the first acknowledgment.
+    this.acknowledge(0);
+    for (;;) {
+      const bytes = await this.#read(READ_BYTES);
+      history.stream.write(bytes);
+      history.receivedOffset += bytes.length;
+      onData();
+    }
+  }
+
+  /**
+   * Reports the offset that the target has applied, which WAIT on the primary counts. Call it
+   * regularly: it also closes a connection that has gone silent.
+   */
+  acknowledge(offset: number): void {
+    if (performance.now() - this.#heardAtMs > SILENCE_MS_MAX) return this[Symbol.dispose]();
+    if (!this.#isStreaming || this.#isAcknowledging || this.#socket === null) return;
+    this.#isAcknowledging = true;
+    // A failure is noticed by reading.
+    writeAll(this.#socket, encodeRequest(["REPLCONF", "ACK", String(offset)]))
+      .then(() => this.#isAcknowledging = false, () => {});
+  }
+
+  [Symbol.dispose](): void {
+    this.#connection.close();
+    try {
+      this.#socket?.close();
+    } catch {
+      // A failed socket may be closed already.
+    }
+    this.#socket = null;
+  }
+
+  async #receiveSnapshot(into: Spool): Promise<void> {
+    const line = await this.#readLine(),
+      [, mark, length] = /^\$(?:EOF:(.{40})|(\d+))$/.exec(line) ??
+        this.#fail(`no snapshot was sent: ${line}`);
+    const totalBytes = mark === undefined ? Number(length) : Infinity;
+    for (let tail = ""; this.snapshotBytes < totalBytes && tail !== mark;) {
+      const bytes = await this.#read(Math.min(READ_BYTES, totalBytes - this.snapshotBytes));
+      into.write(bytes);
+      this.snapshotBytes += bytes.length;
+      tail = (tail + String.fromCharCode(...bytes.subarray(-MARK_BYTES))).slice(-MARK_BYTES);
+    }
+  }
+
+  /** Skips the empty lines that a primary sends while it prepares a snapshot. */
+  async #readLine(): Promise<string> {
+    let line = "";
+    while (!line.endsWith("\n") && line.length < LINE_BYTES_MAX) {
+      line = (line + decoder.decode(await this.#read(1))).trimStart();
+    }
+    return line.trimEnd();
+  }
+
+  /** Returns a view that is valid until the next call. */
+  async #read(bytesMax: number): Promise<Uint8Array> {
+    const count = await this.#socket?.read(this.#buffer.subarray(0, bytesMax)).catch(() => null);
+    if (!count) this.#fail("the replication link was closed");
+    this.#heardAtMs = performance.now();
+    return this.#buffer.subarray(0, count);
+  }
+
+  #fail(reason: string): never {
+    throw new ConnectionError(this.#connection, `${this.#connection.name}: ${reason}`);
+  }
+}

@@ -1,0 +1,83 @@
+// SYNC and REPLCONF, as far as `redis-cli --rdb` and `--functions-rdb` need them.
+import { SYNTAX } from "../../protocol/error_replies.ts";
+import type { Session } from "../../session.ts";
+import type { CommandContext } from "../context/context.ts";
+import { type Command, defineCommand } from "../define_command.ts";
+import { EVERY_KEY, mayUsePrefixes, READS } from "../prefix_permissions.ts";
+
+const NO_REPLICAS = "ERR Redis replication is not supported; SYNC only serves redis-cli --rdb";
+const NEEDS_ALL_KEYS = "NOPERM SYNC needs read access to all keys";
+/** Options that do not change what is sent. */
+const IGNORED = /^(?:capa|rdb-only|ip-address|version|rdb-no-compress|rdb-no-checksum)$/;
+
+/** What clients have declared with REPLCONF. */
+const declared = new WeakMap<Session, "replica" | "functions">();
+/** Each transfer buffers a whole value, so a worker runs only one. */
+let isTransferring = false;
+
+/** REPLCONF option value [option value ...] */
+function replconf(c: CommandContext): void {
+  if (c.argCount % 2 === 0) return c.reply.error(SYNTAX);
+  for (let i = 1; i < c.argCount; i += 2) {
+    const option = c.argExcerpt(i).toLowerCase();
+    if (option === "listening-port") {
+      // A replica would load the file and then wait for changes that never come.
+      declared.set(c.session, "replica");
+      return c.reply.error(NO_REPLICAS);
+    }
+    if (option === "rdb-filter-only") {
+      if (!c.argIs(i + 1, "FUNCTIONS")) {
+        return c.reply.error(`ERR Unsupported rdb-filter-only option: ${c.argExcerpt(i + 1)}`);
+      }
+      declared.set(c.session, "functions");
+    } else if (!IGNORED.test(option)) {
+      return c.reply.error(`ERR Unrecognized REPLCONF option: ${c.argExcerpt(i)}`);
+    }
+  }
+  c.reply.ok();
+}
+
+/** SYNC. Sends an RDB file, and closes the connection. */
+function sync(c: CommandContext): void {
+  const { session, services, store } = c, role = declared.get(session);
+  if (!mayUsePrefixes(c, EVERY_KEY, READS, NEEDS_ALL_KEYS)) return;
+  const isPlainTcp = session.traffic !== undefined && !c.isText && !session.speaksJson;
+  if (role === "replica" || !isPlainTcp || services.openClient === undefined) {
+    return c.reply.error(NO_REPLICAS);
+  }
+  if (isTransferring) return c.reply.error("ERR another SYNC is in progress; try again later");
+  isTransferring = true;
+  const send = async () => {
+    try {
+      const { RdbTransfer } = await import("./rdb_transfer.ts");
+      await new RdbTransfer(store, services, session).send(role !== "functions");
+    } finally {
+      isTransferring = false;
+      session.isClosing = true;
+    }
+    return () => {};
+  };
+  c.park(send());
+}
+
+export const SYNC_COMMANDS: readonly Command[] = [
+  defineCommand({
+    name: "replconf",
+    arity: -1,
+    flags: ["admin", "noscript", "loading", "stale", "allow_busy"],
+    group: "server",
+    since: "3.0.0",
+    complexity: "O(1)",
+    summary: "Choose what SYNC sends",
+    run: replconf,
+  }),
+  defineCommand({
+    name: "sync",
+    arity: 1,
+    flags: ["admin", "noscript", "no_async_loading", "no_multi"],
+    group: "server",
+    since: "1.0.0",
+    summary: "Send all data as an RDB file, for redis-cli --rdb",
+    run: sync,
+  }),
+];
