@@ -51,7 +51,9 @@ function tracking(c: CommandContext): void {
   if (!c.argIs(2, "ON")) return reply.error(SYNTAX);
   const options = { ...asked, prefixes }, refusal = optionsError(options, trackerOf(session));
   if (refusal !== null) return reply.error(`ERR ${refusal}`);
-  if (redirectId === 0) {
+  if (redirectId === 0 && session.isOneRequest) {
+    reply.error("ERR CLIENT TRACKING needs a connection that stays open: use TCP or WebSocket");
+  } else if (redirectId === 0) {
     if (messages.tracking.begin(session, options)) reply.ok();
     else reply.error(TRACKING_FULL);
   } else if (c.isInTransaction) {

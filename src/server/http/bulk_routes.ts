@@ -5,18 +5,14 @@ import { BARE_FRAME, type JsonFrame, RESULT_FRAME } from "../../protocol/json_wr
 import { ErrorValue } from "../../protocol/value_writer.ts";
 import type { Header } from "../../runtime/response_parts.ts";
 import type { Command } from "../command_runner.ts";
+import { sizeError } from "./argument_size.ts";
 import { commandsOf } from "./json/command_body.ts";
 import { takeJsonText } from "./json/json_body.ts";
 import { JSON_INIT, jsonReply, REPLIES_TOO_LARGE, VALUES_FRAME } from "./json/json_reply.ts";
 import { reserveParsing } from "./json/json_request.ts";
 import { argumentOf, EntriesBody, type Entry, KeysBody } from "./json/json_schemas.ts";
 import { firstIssue } from "./json/json_validation.ts";
-import {
-  databaseParameter,
-  queryDecode,
-  queryParameter,
-  WRONG_DATABASE,
-} from "./percent_decoding.ts";
+import { queryDecode, queryParameter } from "./percent_decoding.ts";
 import { commandProblem, problem } from "./problem.ts";
 import type { RequestContext } from "./request_context.ts";
 import { FRESH } from "./value_response.ts";
@@ -51,6 +47,8 @@ export async function mset(c: RequestContext, text: string): Promise<Response> {
     : isSplit
     ? entries.map(setCommand)
     : [["MULTI"], ...entries.map(setCommand), ["EXEC"]];
+  const tooLong = sizeRefusal(c, commands);
+  if (tooLong !== null) return tooLong;
   const failed = (await c.run(commands)).find((value) => value instanceof ErrorValue);
   c.tools.runner.forget(c.session);
   if (failed !== undefined) return commandProblem(failed.text);
@@ -63,7 +61,7 @@ export async function command(c: RequestContext, text: string): Promise<Response
   if (refusal !== null) return refusal;
   const body = await commandsOf(text, () => c.tools.services.yieldToClients());
   if (typeof body === "string") return problem("bad-request", body);
-  return reply(c, body.commands, RESULT_FRAME, body.isList);
+  return sizeRefusal(c, body.commands) ?? reply(c, body.commands, RESULT_FRAME, body.isList);
 }
 
 /** GET /v1/keys?match=&cursor=&count=&type=&db= */
@@ -82,10 +80,8 @@ export async function scan({ url, session, tools }: RequestContext): Promise<Res
     if (bytes === null) return problem("bad-request", `${name}: invalid percent-encoding`);
     command.push(name.toUpperCase(), bytes);
   }
-  const database = databaseParameter(url);
-  if (database === null) return problem("bad-request", WRONG_DATABASE);
   const { runner, writers } = tools, writer = writers.takeJson(BARE_FRAME);
-  await runner.run(session.select(database), [command], writer);
+  await runner.run(session, [command], writer);
   const failed = writer.errorText;
   const page = failed === null && !session.isKilled ? takeJsonText(writer) : "";
   writers.releaseJson(writer);
@@ -94,6 +90,11 @@ export async function scan({ url, session, tools }: RequestContext): Promise<Res
   const [next, keys] = JSON.parse(page);
   const headers: Header[] = [["content-type", "application/json"], FRESH];
   return new Response(JSON.stringify({ cursor: next, keys }), { headers });
+}
+
+function sizeRefusal(c: RequestContext, commands: readonly Command[]): Response | null {
+  const error = sizeError(commands, c.tools.services.settings.valueBytesMax);
+  return error === null ? null : problem("body-too-large", error);
 }
 
 async function reply(

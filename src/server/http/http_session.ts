@@ -14,9 +14,6 @@ export class HttpSession extends ClientSession {
   /** For an HTTP request, this means that its replies were too large. */
   isKilled = false;
   override readonly speaksJson: boolean = true;
-  /** The HTTP request that this session serves. Its waits end when the client disconnects. */
-  request: Request | null = null;
-  isOneRequest = false;
   #id = 0;
 
   constructor(
@@ -36,7 +33,7 @@ export class HttpSession extends ClientSession {
   }
 
   abortSignal(_wait: Wait): AbortSignal | null {
-    return this.request?.signal ?? null;
+    return null;
   }
 
   kill(): void {

@@ -16,9 +16,10 @@ import {
   tagOf,
 } from "./entity_tag.ts";
 import { leasedResponse, readLease } from "./lease_parameters.ts";
-import { databaseParameter, percentDecode, WRONG_DATABASE } from "./percent_decoding.ts";
+import { percentDecode } from "./percent_decoding.ts";
 import { bodyProblem, commandProblem, problem } from "./problem.ts";
 import { type PutOptions, readPutOptions } from "./put_options.ts";
+import { applyQuery, DELETE_OPTIONS } from "./query_options.ts";
 import { andThen, type Answer, type RequestContext } from "./request_context.ts";
 import { headerOf } from "../../runtime/request_parts.ts";
 import { contentLength } from "./content_length.ts";
@@ -46,15 +47,12 @@ type Key = string | Uint8Array;
 type Condition = (tag: string) => boolean;
 
 /** Selects the request's database, and returns its key or the refusal. */
-function selectKey({ url, pathStart, session }: RequestContext): Key | Response {
-  const queryStart = url.indexOf("?", pathStart);
+function selectKey(c: RequestContext, unsupported?: readonly string[]): Key | Response {
+  const { url, pathStart } = c, queryStart = url.indexOf("?", pathStart);
   const text = url.slice(pathStart + KEY_OFFSET, queryStart < 0 ? url.length : queryStart);
   const key = text.includes("%") ? percentDecode(text) : text;
   if (key === null) return problem("bad-request", "invalid percent-encoding");
-  const database = databaseParameter(url);
-  if (database === null) return problem("bad-request", WRONG_DATABASE);
-  session.select(database);
-  return key;
+  return applyQuery(c, unsupported) ?? key;
 }
 
 function queryOf({ url }: RequestContext): string {
@@ -277,7 +275,7 @@ async function changeLong(
 }
 
 export async function deleteKey(c: RequestContext): Promise<Response> {
-  const key = selectKey(c);
+  const key = selectKey(c, DELETE_OPTIONS);
   if (key instanceof Response) return key;
   const ifMatch = headerOf(c.request, "if-match"),
     ifNoneMatch = headerOf(c.request, "if-none-match");

@@ -12,17 +12,44 @@ const DESCRIPTION =
 interface DescribedRoute {
   readonly method: string;
   readonly path: string;
+  readonly isOpen?: boolean;
   readonly describe?: (parts: typeof docs) => Omit<RouteConfig, "method" | "path">;
+}
+
+/** The failures that come from the request pipeline, and not from the route's own handler. */
+function sharedResponses(
+  { method, path, isOpen }: DescribedRoute,
+  { request }: Pick<RouteConfig, "request">,
+): RouteConfig["responses"] {
+  const hasJsonBody = method === "POST" && path.startsWith("/v1/");
+  const usesKeys = !isOpen && request !== undefined;
+  return {
+    400: docs.failure("the request is invalid"),
+    403: docs.failure("the user, host or origin is not allowed"),
+    503: docs.failure("the server is loading, overloaded or otherwise unavailable"),
+    ...!isOpen && { 401: docs.failure("the credentials are missing or wrong") },
+    ...usesKeys && {
+      307: docs.failure("another node of the cluster serves the request"),
+      500: docs.failure("the outcome is unknown, or an internal error"),
+    },
+    ...hasJsonBody && {
+      408: docs.failure("the upload stalled"),
+      413: docs.failure("the body or a value is too long"),
+      415: docs.failure("the content type is not application/json"),
+    },
+  };
 }
 
 export function createDocuments(
   routes: readonly DescribedRoute[],
 ): Record<"json" | "page", () => Response> {
   const app = new OpenAPIHono();
-  for (const { method, path, describe } of routes) {
+  for (const route of routes) {
+    const { method, path, describe } = route;
     if (describe === undefined) continue;
     const lower = method.toLowerCase() as RouteConfig["method"];
-    app.openAPIRegistry.registerPath({ ...describe(docs), method: lower, path });
+    const own = describe(docs), responses = { ...sharedResponses(route, own), ...own.responses };
+    app.openAPIRegistry.registerPath({ ...own, responses, method: lower, path });
   }
   const document: object = app.getOpenAPI31Document({
     openapi: "3.1.0",

@@ -21,9 +21,14 @@ export const plain = (description: string) => ({
   description,
   content: { "text/plain": { schema: z.string() } },
 });
+/** A JSON request. Every route that takes one also takes a database. */
 export const body = (schema: z.ZodType) => ({
+  query: DATABASE,
   body: { required: true, content: { "application/json": { schema } } },
 });
+
+const flag = (description: string) =>
+  z.string().optional().describe(`${description}. Off if false, 0, no or off`);
 
 export const KEY = z.object({
   key: z.string().describe("percent-encoded; may contain any byte, including slashes").openapi({
@@ -32,7 +37,9 @@ export const KEY = z.object({
   }),
 });
 export const DATABASE = z.object({
-  db: z.int().min(0).max(15).optional().describe("the database; 0 by default"),
+  db: z.int().min(0).max(15).optional().describe(
+    "the database; 0 by default. Others need the permission for SELECT",
+  ),
 });
 export const TAG_CONDITIONS = z.object({
   "if-match": z.string().optional(),
@@ -97,9 +104,9 @@ export const PUT_KEY = {
         "milliseconds after which the value is stale",
       ),
       lease: z.int().positive().optional().describe("only if this lease token is valid"),
-      keepttl: z.string().optional().describe("keep the TTL"),
-      nx: z.string().optional().describe("only if the key does not exist; like If-None-Match: *"),
-      xx: z.string().optional().describe("only if the key exists; like If-Match: *"),
+      keepttl: flag("keep the TTL"),
+      nx: flag("only if the key does not exist; like If-None-Match: *"),
+      xx: flag("only if the key exists; like If-Match: *"),
     }),
     headers: z.object({
       "if-match": z.string().optional().describe("only if the value has this ETag"),
@@ -111,6 +118,8 @@ export const PUT_KEY = {
     201: { description: "created", headers: TAG_HEADERS },
     204: { description: "replaced", headers: TAG_HEADERS },
     412: failure("the precondition failed"),
+    408: failure("the upload stalled"),
+    409: failure("If-Match was given, and the key does not hold a string"),
     413: failure("the value is too long"),
     507: failure("out of memory"),
   },
@@ -127,6 +136,7 @@ export const DELETE_KEY = {
   responses: {
     204: { description: "deleted" },
     404: failure("no such key"),
+    409: failure("a condition was given, and the key does not hold a string"),
     412: failure("the precondition failed"),
   },
 };

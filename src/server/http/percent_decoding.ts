@@ -1,7 +1,5 @@
 // The parts of a URL. Percent-encoded text is decoded to bytes, which need not be UTF-8.
-import { DATABASE_COUNT } from "../../limits.ts";
 
-export const WRONG_DATABASE = "db must be an integer from 0 to 15";
 const PERCENT = 37;
 const PLUS = 43;
 const SPACE = 32;
@@ -47,13 +45,6 @@ function digit(code: number | undefined): number {
   if (code >= 48 && code <= 57) return code - 48;
   const letter = code | 32;
   return letter >= 97 && letter <= 102 ? letter - 87 : -1;
-}
-
-/** Returns the `db` parameter, 0 if it is missing, or null if it is invalid. */
-export function databaseParameter(url: string): number | null {
-  const text = queryParameter(url, "db");
-  if (text === null) return 0;
-  return /^\d{1,2}$/.test(text) && Number(text) < DATABASE_COUNT ? Number(text) : null;
 }
 
 /** Returns the undecoded value of the first parameter with this name, or null. */

@@ -84,6 +84,8 @@ export function commandProblem(text: string): Response {
   if (code === "READONLY") return problem("elsewhere", text);
   if (text === UNBLOCKED_BY_ROLE) return problem("unavailable", text);
   if (code === "MOVED") return problem("elsewhere", text, { [OWNER_HEADER]: text.split(" ")[2] });
+  // The client can retry, and is then redirected to the new primary.
+  if (text === UNBLOCKED_BY_ROLE) return problem("unavailable", text);
   return problem(BY_CODE[code] ?? "command-error", text);
 }
 

@@ -1,5 +1,6 @@
 // Converts the query and headers of PUT /v1/keys/{key} to options of SET.
 import { headerOf } from "../../runtime/request_parts.ts";
+import { hasOption } from "./query_options.ts";
 
 /** `ifMatch` holds the ETags of which the current value must have one. */
 export interface PutOptions {
@@ -38,7 +39,7 @@ export function readPutOptions(query: string, request: Request): PutOptions | st
     if (!NAMES.has(name)) return `unknown parameter ${name.slice(0, 40)}`;
     if (given.getAll(name).length > 1) return `${name} is given twice`;
   }
-  const times = ["ttl", "pttl", "keepttl"].filter((name) => given.has(name));
+  const times = ["ttl", "pttl", "keepttl"].filter((name) => hasOption(given, name));
   if (times.length > 1) return `${times.join(" and ")} are mutually exclusive`;
   if (given.has("softex") && given.has("softpx")) return "softex and softpx are mutually exclusive";
   for (const name of ["ttl", "pttl", "softex", "softpx", "lease"] as const) {
@@ -47,14 +48,14 @@ export function readPutOptions(query: string, request: Request): PutOptions | st
     if (!/^[1-9]\d{0,15}$/.test(text)) return `${name} must be a positive integer`;
     args.push(SET_OPTIONS_OF[name], text);
   }
-  if (given.has("keepttl")) args.push("KEEPTTL");
+  if (hasOption(given, "keepttl")) args.push("KEEPTTL");
   const ifMatch = headerOf(request, "if-match");
   const ifNoneMatch = headerOf(request, "if-none-match");
   if (ifNoneMatch !== null && ifNoneMatch.trim() !== "*") {
     return "If-None-Match of a PUT can only be *";
   }
-  const isAbsent = given.has("nx") || ifNoneMatch !== null;
-  const isPresent = given.has("xx") || ifMatch?.trim() === "*";
+  const isAbsent = hasOption(given, "nx") || ifNoneMatch !== null;
+  const isPresent = hasOption(given, "xx") || ifMatch?.trim() === "*";
   const tags = ifMatch !== null && ifMatch.trim() !== "*" ? ifMatch : null;
   if (isAbsent && (isPresent || tags !== null)) return "the conditions are mutually exclusive";
   if (isAbsent) args.push("NX");

@@ -6,16 +6,15 @@ import type { Engine } from "../../engine/engine.ts";
 import { UNSURE } from "../../engine/single_read.ts";
 import { HTTP_JSON_BYTES_MAX } from "../../limits.ts";
 import type { ReplyValue } from "../../protocol/value_writer.ts";
-import { READ_MAY_WAIT } from "../../session.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
 import type { Command, CommandRunner } from "../command_runner.ts";
 import type { BodyBudget, BodyHolder } from "./body_budget.ts";
 import { contentLength } from "./content_length.ts";
 import type { Downloads } from "./downloads.ts";
-import { HttpSession } from "./http_session.ts";
 import { strictText, withoutMark } from "./json/body_text.ts";
 import type { ReplyWriters } from "./reply_writers.ts";
+import { RequestSession } from "./request_session.ts";
 import type { BodyFailure, Uploads } from "./uploads.ts";
 
 /** What all requests and WebSocket clients of one worker share. */
@@ -27,12 +26,12 @@ export interface HttpTools {
   readonly uploads: Uploads;
   readonly downloads: Downloads;
   readonly bodies: BodyBudget;
-  readonly lookupSession: HttpSession;
+  readonly lookupSession: RequestSession;
   readonly counters: Float64Array;
   /** Why the server should get no requests now, or null. */
   notReadyReason(): string | null;
   /** Accepts a WebSocket client. A null user must send AUTH. */
-  upgrade(request: Request, userName: string | null, client: RemoteClient): Promise<Response>;
+  upgrade(context: RequestContext): Promise<Response>;
 }
 
 /** Reading the address is costly, so it is only done where it matters. */
@@ -47,7 +46,7 @@ export type BodyText = string | null | { readonly failure: BodyFailure };
 
 export class RequestContext implements BodyHolder {
   heldBytes = 0;
-  #session: HttpSession | null = null;
+  #session: RequestSession | null = null;
 
   /**
    * `url` is as the client sent it, and its path starts at `pathStart`. `userName` is null without
@@ -64,9 +63,9 @@ export class RequestContext implements BodyHolder {
     readonly level: number | null,
   ) {}
 
-  get session(): HttpSession {
+  get session(): RequestSession {
     if (this.#session !== null) return this.#session;
-    const session = createRequestSession(this.tools.engine);
+    const session = new RequestSession(this.tools.engine);
     session.request = this.request;
     if (this.level !== null) session.consistency = new ConsistencyChoice(this.level);
     return this.#session = this.#logIn(session);
@@ -81,7 +80,7 @@ export class RequestContext implements BodyHolder {
     return this.level === null ? runner.look(this.#logIn(lookupSession), this.url, keyAt) : UNSURE;
   }
 
-  #logIn(session: HttpSession): HttpSession {
+  #logIn(session: RequestSession): RequestSession {
     const { users } = this.tools.services, user = this.userName ?? DEFAULT_USER;
     session.isAuthenticated = this.userName !== null;
     if (session.user !== user || session.permissionsVersion !== users.version) {
@@ -136,19 +135,6 @@ export class RequestContext implements BodyHolder {
     if (text === "" && contentLength(this.request) !== 0) return null;
     return bodies.hold(this, text.length) ? withoutMark(text) : { failure: "unavailable" };
   }
-}
-
-export function createRequestSession({ services, clock }: Engine): HttpSession {
-  const session = new HttpSession(
-    services.settings,
-    READ_MAY_WAIT,
-    false,
-    "http",
-    "",
-    clock.nowMs(),
-  );
-  session.isOneRequest = true;
-  return session;
 }
 
 /** Continues with a value, without a promise if it is not one. */

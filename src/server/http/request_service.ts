@@ -32,12 +32,12 @@ import { problem } from "./problem.ts";
 import { ReplyWriters } from "./reply_writers.ts";
 import {
   type Answer,
-  createRequestSession,
   type HttpTools,
   type RemoteClient,
   RequestContext,
 } from "./request_context.ts";
 import { RequestGuard } from "./request_guard.ts";
+import { RequestSession } from "./request_session.ts";
 import { dispatch, isOpenRoute, isRoute, routePath } from "./router.ts";
 import type { SocketClients } from "./sockets/socket_clients.ts";
 import { Uploads } from "./uploads.ts";
@@ -99,9 +99,9 @@ export class RequestService {
         counters,
         () => Math.max(bufferBytesMax(), HTTP_BODY_BUDGET_BYTES_MIN),
       ),
-      lookupSession: createRequestSession(engine),
+      lookupSession: new RequestSession(engine),
       notReadyReason: options.notReadyReason,
-      upgrade: (request, userName, client) => this.#upgrade(request, userName, client),
+      upgrade: (context) => this.#upgrade(context),
     };
     this.#tools.downloads.isSentAtOnce = options.isSentAtOnce;
   }
@@ -168,7 +168,7 @@ export class RequestService {
         this.#pending--;
         return this.#finish(request, context, response);
       };
-      return answer.then(end, (error) => end(this.#failure(error)));
+      return answer.then(end, (error) => end(this.#failure(error, context)));
     }
     const { bodies, services: { cluster } } = this.#tools;
     if (context !== null && context.heldBytes > 0) bodies.release(context);
@@ -176,21 +176,22 @@ export class RequestService {
     return this.#guard.withOrigin(request, response);
   }
 
-  #failure(error: unknown): Response {
+  #failure(error: unknown, context: RequestContext | null): Response {
+    if (error instanceof OutcomeUnknown && context?.session.isInterrupted) {
+      return this.#tools.services.users.find(context.session.user) === undefined
+        ? problem("forbidden", "the user was deleted while the request was blocked")
+        : problem("unavailable", "the server ended the blocked request");
+    }
     if (error instanceof OutcomeUnknown) return problem("outcome-unknown", error.message);
     this.#options.logError(error);
     return problem("internal", "see the server log");
   }
 
-  async #upgrade(
-    request: Request,
-    userName: string | null,
-    client: RemoteClient,
-  ): Promise<Response> {
+  async #upgrade({ request, userName, client, session }: RequestContext): Promise<Response> {
     const { SocketClients } = await import("./sockets/socket_clients.ts");
     this.#sockets ??= new SocketClients(this.#tools, this.#options.log);
     if (userName === null) await this.#guard.throttle(request);
-    return this.#sockets.upgrade(request, userName, client.remoteAddr);
+    return this.#sockets.upgrade(request, userName, client.remoteAddr, session.databaseNumber);
   }
 
   stop(): void {

@@ -9,6 +9,13 @@ import { withJsonText } from "./json/json_request.ts";
 import { putPlainKeys } from "./json/plain_bodies.ts";
 import { deleteKey, getKey, KEY_ROUTE, putKey } from "./key_routes.ts";
 import type * as Docs from "./openapi_parts.ts";
+import {
+  applyQuery,
+  COMMAND_OPTIONS,
+  DELETE_OPTIONS,
+  READ_OPTIONS,
+  WRITE_OPTIONS,
+} from "./query_options.ts";
 import { andThen, type Answer, type RequestContext } from "./request_context.ts";
 import { SOCKET_PATH } from "./request_guard.ts";
 import * as server from "./server_routes.ts";
@@ -45,13 +52,17 @@ const bulk = lazy(() => import("./bulk_routes.ts"));
 const dashboard = lazy(() => import("./dashboard/dashboard_assets.ts"));
 const documents = lazy(async () => (await import("./openapi_document.ts")).createDocuments(ROUTES));
 
-function withBody(name: "mset" | "deleteKeys" | "command"): Route["handle"] {
-  return (c) => withJsonText(c, async (text) => (await bulk())[name](c, text));
+function withBody(
+  name: "mset" | "deleteKeys" | "command",
+  unsupported: readonly string[],
+): Route["handle"] {
+  return (c) =>
+    applyQuery(c, unsupported) ?? withJsonText(c, async (text) => (await bulk())[name](c, text));
 }
 
 /** Plain keys go from the body straight into a batch. Other bodies are parsed and validated. */
 function mget(c: RequestContext): Answer {
-  return withJsonText(c, (text) => {
+  return applyQuery(c, READ_OPTIONS) ?? withJsonText(c, (text) => {
     const { runner, writers } = c.tools, writer = writers.takeJson(VALUES_FRAME);
     const commandOf = () => ["MGET", ...JSON.parse(text).keys];
     const waiting = runner.runPlain(c.session, text, writer, putPlainKeys, commandOf);
@@ -71,6 +82,7 @@ const describePut: Route["describe"] = (d) => ({
   responses: {
     200: d.json(d.schemas.SimpleResult, "stored"),
     400: d.plain("`Bad request`: invalid JSON, or too long"),
+    507: d.failure("out of memory"),
   },
 });
 
@@ -85,17 +97,18 @@ export const ROUTES: readonly Route[] = [
     describe: (d) => ({
       tags: ["put and get"],
       summary: "Get a string; a missing key returns 200 with status ERROR",
-      request: { query: d.z.object({ key: d.z.string() }) },
+      request: { query: d.DATABASE.extend({ key: d.z.string() }) },
       responses: {
         200: d.json(d.schemas.SimpleResult, "the value, or `Key not found.`"),
         400: d.plain("`Key parameter is required`, or `Bad request` for one that is too long"),
+        409: d.failure("the key does not hold a string"),
       },
     }),
   },
   {
     method: "GET",
     path: "/v1/keys",
-    handle: async (c) => (await bulk()).scan(c),
+    handle: async (c) => applyQuery(c) ?? (await bulk()).scan(c),
     describe: (d) => ({
       tags: ["keys"],
       summary: "Scan the keys; repeat with the returned cursor until it is 0",
@@ -110,6 +123,7 @@ export const ROUTES: readonly Route[] = [
       responses: {
         200: d.json(d.schemas.KeysResult, "a page of keys"),
         400: d.failure("an invalid parameter"),
+        507: d.failure("the reply is too large"),
       },
     }),
   },
@@ -124,13 +138,16 @@ export const ROUTES: readonly Route[] = [
       tags: ["bulk"],
       summary: "Get the values of many keys; null for missing ones",
       request: d.body(d.schemas.KeysBody),
-      responses: { 200: d.json(d.schemas.ValuesResult, "the values, in the order of the keys") },
+      responses: {
+        200: d.json(d.schemas.ValuesResult, "the values, in the order of the keys"),
+        507: d.failure("the reply is too large"),
+      },
     }),
   },
   {
     method: "POST",
     path: "/v1/mset",
-    handle: withBody("mset"),
+    handle: withBody("mset", WRITE_OPTIONS),
     describe: (d) => ({
       tags: ["bulk"],
       summary: "Store many keys atomically",
@@ -146,7 +163,7 @@ export const ROUTES: readonly Route[] = [
   {
     method: "POST",
     path: "/v1/delete",
-    handle: withBody("deleteKeys"),
+    handle: withBody("deleteKeys", DELETE_OPTIONS),
     describe: (d) => ({
       tags: ["bulk"],
       summary: "Delete many keys",
@@ -157,7 +174,7 @@ export const ROUTES: readonly Route[] = [
   {
     method: "POST",
     path: "/v1/command",
-    handle: withBody("command"),
+    handle: withBody("command", COMMAND_OPTIONS),
     describe: (d) => ({
       tags: ["commands"],
       summary: "Run any command, or a list of them that share a session",
@@ -167,7 +184,10 @@ export const ROUTES: readonly Route[] = [
           d.z.union([d.schemas.CommandResult, d.z.array(d.schemas.CommandResult)]),
           "the result; for a list, a result or an error for each command",
         ),
-        400: d.failure("the command failed; some error codes map to 401, 409, 503 or 507"),
+        400: d.failure("the request is invalid, or the command failed"),
+        409: d.failure("the key holds another type"),
+        412: d.failure("the key already exists (BUSYKEY)"),
+        507: d.failure("out of memory, or the reply is too large"),
       },
     }),
   },

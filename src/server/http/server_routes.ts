@@ -9,6 +9,7 @@ import {
 } from "../../telemetry/prometheus_text.ts";
 import { commandDenial } from "./equivalent_command.ts";
 import { commandProblem, problem } from "./problem.ts";
+import { applyQuery, COMMAND_OPTIONS } from "./query_options.ts";
 import type { Answer, RequestContext } from "./request_context.ts";
 
 const headers: [string, string][] = [
@@ -52,8 +53,9 @@ export async function stats(c: RequestContext): Promise<Response> {
 }
 
 /** GET /ws */
-export function upgrade({ request, userName, client, tools }: RequestContext): Answer {
+export function upgrade(c: RequestContext): Answer {
+  const { request } = c;
   return request.method === "GET" && headerOf(request, "upgrade")?.toLowerCase() === "websocket"
-    ? tools.upgrade(request, userName, client)
+    ? applyQuery(c, COMMAND_OPTIONS) ?? c.tools.upgrade(c)
     : problem("upgrade-required", "a WebSocket upgrade is required", { upgrade: "websocket" });
 }

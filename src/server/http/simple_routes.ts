@@ -7,6 +7,7 @@ import type { RawWriter } from "../../protocol/raw_writer.ts";
 import { asciiText } from "../../runtime/byte_text.ts";
 import { type Header, quickResponse } from "../../runtime/response_parts.ts";
 import type { Command, PlainPutter } from "../command_runner.ts";
+import { isLonger } from "./argument_size.ts";
 import { quotedSource, quotedText } from "./json/json_body.ts";
 import { JSON_INIT } from "./json/json_reply.ts";
 import { reserveParsing } from "./json/json_request.ts";
@@ -14,6 +15,7 @@ import { putPlainEntry } from "./json/plain_bodies.ts";
 import { parsePut, type PutBody } from "./json/put_body.ts";
 import { formDecode, queryParameter } from "./percent_decoding.ts";
 import { bodyProblem, commandProblem } from "./problem.ts";
+import { applyQuery, READ_OPTIONS, WRITE_OPTIONS } from "./query_options.ts";
 import { andThen, type Answer, type BodyText, type RequestContext } from "./request_context.ts";
 import { FRESH } from "./value_response.ts";
 
@@ -26,7 +28,6 @@ const MIDDLE = '","value":"';
 const END = '"}';
 const NOT_FOUND = '{"status":"ERROR","message":"Key not found."}';
 const GET_PREFIX = "/get?key=";
-const encoder = new TextEncoder();
 
 export const unsupported = () =>
   new Response("Unsupported request", { status: 404, headers: TEXT_HEADERS });
@@ -53,6 +54,8 @@ export function get(c: RequestContext): Answer {
   // Decoding costs as much as the lookup, so a plain key stays a string.
   const key = text.includes("%") || text.includes("+") ? formDecode(text) : text;
   if (key.length > keyBytesMax) return badRequest();
+  const refusal = url.includes("&") ? applyQuery(c, READ_OPTIONS) : null;
+  if (refusal !== null) return refusal;
   const writer = writers.takeRaw();
   return andThen(runner.run(c.session, [["GET", key]], writer), () => {
     const response = valueResponse(c, key, writer);
@@ -101,7 +104,7 @@ function json(c: RequestContext, text: string): Response {
 
 /** POST /put, PUT /put */
 export function put(c: RequestContext): Answer {
-  return andThen(c.readText(), (text) => store(c, text));
+  return applyQuery(c, WRITE_OPTIONS) ?? andThen(c.readText(), (text) => store(c, text));
 }
 
 function store(c: RequestContext, text: BodyText): Answer {
@@ -146,9 +149,4 @@ const plainCommandOf = (text: string) => commandOf(parsePut(text)!);
 
 function putAscii(bytes: Uint8Array, at: number, text: string): void {
   for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
-}
-
-function isLonger(text: string, bytesMax: number): boolean {
-  if (text.length > bytesMax) return true;
-  return text.length * 3 > bytesMax && encoder.encode(text).length > bytesMax;
 }

@@ -13,6 +13,7 @@ import { CHANNELS_FULL, channelTooLong, NO_AUTH } from "../../../protocol/error_
 import { CHANNEL, type NameKind, PATTERN } from "../../../messages/messages.ts";
 import { COUNTER } from "../../../telemetry/metrics.ts";
 import type { JsonFrame, JsonWriter } from "../../../protocol/json_writer.ts";
+import { sizeError } from "../argument_size.ts";
 import { withoutMark } from "../json/body_text.ts";
 import { wordsOf } from "../json/command_body.ts";
 import { parseExact, WrittenNumber } from "../json/exact_json.ts";
@@ -198,14 +199,16 @@ export class SocketClient {
     }
     const prefix = takePrefix(value);
     const words = commandOf(value);
-    if (typeof words === "string") return this.#fail(`ERR command.${words}`, prefix);
+    if (typeof words === "string") return this.#rejectCommand(`ERR command.${words}`, prefix);
     const issue = requestIssue(value, words !== null);
     if (issue !== null) return this.#fail(`ERR ${issue}`, prefix);
     const request = value as z.infer<typeof SocketRequest>;
     if ("command" in request) {
       // Counted as ASCII, because measuring it costs more than the figure is worth.
       this.#tools.counters[COUNTER.bytesIn] += text.length;
-      this.#run(words!, prefix);
+      const tooLong = sizeError([words!], this.#tools.services.settings.valueBytesMax);
+      if (tooLong === null) this.#run(words!, prefix);
+      else this.#rejectCommand(`ERR ${tooLong}`, prefix);
     } else if (!this.session.isAuthenticated) this.#fail(NO_AUTH);
     else if ("subscribe" in request && this.#refusal(request.subscribe) !== null) {
       this.#fail(this.#refusal(request.subscribe)!);
@@ -223,15 +226,21 @@ export class SocketClient {
     }
   }
 
-  /** Why the client may not receive the stats and dashboard feeds now, or null. */
+  /** Why the client may not receive the dashboard feed now, or null. */
   get feedDenial(): string | null {
     return this.session.isAuthenticated ? commandDenial(this.session, "info") : NO_AUTH;
+  }
+
+  /** The same for the stats feed. The permission for INFO is enough too, because it shows the same figures. */
+  get statsDenial(): string | null {
+    if (!this.session.isAuthenticated) return NO_AUTH;
+    return this.feedDenial === null ? null : commandDenial(this.session, "stats");
   }
 
   /** Returns why the client's user may not subscribe to this, or null. */
   #refusal(wanted: ChannelNames | Feed): string | null {
     const permissions = this.session.permissions;
-    if (typeof wanted === "string") return this.feedDenial;
+    if (typeof wanted === "string") return wanted === "stats" ? this.statsDenial : this.feedDenial;
     const denial = (wanted.channels?.length ? commandDenial(this.session, "subscribe") : null) ??
       (wanted.patterns?.length ? commandDenial(this.session, "psubscribe") : null);
     if (denial !== null) return denial;
@@ -330,6 +339,12 @@ export class SocketClient {
       this.#tools.bodies.release(this.#queued, queuedBytes(text));
       this.#answer(text);
     }
+  }
+
+  /** As with any command that cannot be queued, an open transaction fails at EXEC. */
+  #rejectCommand(text: string, prefix: string): void {
+    if (this.session.transaction?.isOpen) this.#tools.engine.transactions.queue.abort(this.session);
+    this.#fail(text, prefix);
   }
 
   /** Answers a message that could not be run. */

@@ -35,7 +35,12 @@ export class SocketClients {
   }
 
   /** Answers an upgrade. A client without credentials may send AUTH. */
-  upgrade(request: Request, userName: string | null, remote: Deno.Addr): Response {
+  upgrade(
+    request: Request,
+    userName: string | null,
+    remote: Deno.Addr,
+    database: number,
+  ): Response {
     const tools = this.#tools, { counters, services: { settings, sessions } } = tools;
     const address = addressOf(remote);
     if (headerOf(request, "sec-websocket-version") !== SOCKET_VERSION) {
@@ -68,6 +73,7 @@ export class SocketClients {
       local,
       nowMs,
     );
+    session.select(database);
     if (userName !== null) session.user = userName;
     session.permissions = tools.services.users.permissionsOf(session.user);
     const client = new SocketClient(tools, upgraded.socket, session, {
@@ -139,11 +145,12 @@ export class SocketClients {
 
   #tick(): void {
     for (const client of this.#clients) {
-      const isFed = this.#subscribers.has(client) || this.#dashboards.has(client);
-      const denial = isFed ? client.feedDenial : null;
+      const stats = this.#subscribers.has(client) ? client.statsDenial : null;
+      const dashboard = this.#dashboards.has(client) ? client.feedDenial : null;
+      const denial = stats ?? dashboard;
       if (denial === null) continue;
-      this.#subscribe(client, "stats", false, 0);
-      this.#subscribe(client, "dashboard", false, 0);
+      if (stats !== null) this.#subscribe(client, "stats", false, 0);
+      if (dashboard !== null) this.#subscribe(client, "dashboard", false, 0);
       client.send(JSON.stringify({ error: denial }));
     }
     if (this.#subscribers.size > 0) void this.#sendStats();
@@ -167,7 +174,7 @@ export class SocketClients {
     const text = `{"stats":${new TextDecoder().decode(value)}}`;
     for (const client of this.#subscribers) {
       const isBehind = client.waitingBytes >= HTTP_SOCKET_STATS_BEHIND_BYTES;
-      if (!isBehind && client.feedDenial === null) client.send(text);
+      if (!isBehind && client.statsDenial === null) client.send(text);
     }
   }
 }

@@ -1,0 +1,21 @@
+// Applies `--max-value-bytes` to arguments that arrive as JSON, as the RESP parser does to bulk strings.
+import type { Argument, Command } from "../command_runner.ts";
+
+const encoder = new TextEncoder();
+
+/** Whether a string, as UTF-8, or an array has more than `bytesMax` bytes. */
+export function isLonger(argument: Argument, bytesMax: number): boolean {
+  if (typeof argument !== "string") {
+    return (argument instanceof Uint8Array ? argument.length : argument.lengthBytes) > bytesMax;
+  }
+  if (argument.length > bytesMax) return true;
+  // UTF-8 takes at most three bytes for each UTF-16 unit.
+  return argument.length * 3 > bytesMax && encoder.encode(argument).length > bytesMax;
+}
+
+/** Returns the error message if an argument of any command is too long, or null. */
+export function sizeError(commands: readonly Command[], bytesMax: number): string | null {
+  return commands.some((command) => command.some((argument) => isLonger(argument, bytesMax)))
+    ? `an argument is too long: at most ${bytesMax} bytes (--max-value-bytes, proto-max-bulk-len)`
+    : null;
+}
