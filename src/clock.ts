@@ -109,7 +109,13 @@ export class Clock {
   }
 }
 
-/** Returns a monotonic time for short timeouts. Threads agree on it to within a few ms. */
+/**
+ * The system time at which this thread's `performance.now()` was 0. `performance.timeOrigin` is off
+ * by however long the thread was descheduled while it started. That can only lower a sample here.
+ */
+const ORIGIN_MS = Math.max(...[1, 2, 3].map(() => Date.now() - performance.now()));
+
+/** Returns a monotonic time for short timeouts. Threads agree on it to within a millisecond. */
 export function monotonicMs(): number {
-  return performance.timeOrigin + performance.now();
+  return ORIGIN_MS + performance.now();
 }

@@ -6,7 +6,7 @@ import { createStoreMemory } from "../../src/store/store.ts";
 import { runEngineWorkers } from "../support/engine/engine_workers.ts";
 import { StoreAccess } from "../support/store/store_access.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";
-import type { LeaseReport, LeaseTask } from "./lease_worker.ts";
+import type { LeaseNote, LeaseReport, LeaseTask } from "./lease_worker.ts";
 import { SEED } from "../support/seed.ts";
 
 const SECONDS = Number(Deno.env.get("MAYFLY_SIM_SECONDS") ?? 2);
@@ -47,11 +47,17 @@ Deno.test("clients of several workers compute each value once, even if some give
   assert.ok(lateMs < LATE_MS_MAX, `${label}: a client waited ${lateMs} ms longer than asked`);
   for (const key of task.calmKeys) {
     const notes = reports.flatMap((report) => report.notes.filter((note) => note.key === key));
+    // A late client's value ends the lease too, and has expired at once if its thread was delayed.
+    const isEndedBetween = (first: LeaseNote, second: LeaseNote) =>
+      notes.some((note) =>
+        note.isStored && note !== first && note.endedAtMs >= first.askedAtMs - APART_MS &&
+        note.aloneUntilMs <= second.endedAtMs + APART_MS
+      );
     // No lease may be requested and granted while another client had the key to itself.
     for (const lease of notes.filter((note) => !note.isStored)) {
       const before = notes.find((note) =>
         lease.askedAtMs > note.endedAtMs + APART_MS &&
-        lease.endedAtMs < note.aloneUntilMs - APART_MS
+        lease.endedAtMs < note.aloneUntilMs - APART_MS && !isEndedBetween(note, lease)
       );
       const meanwhile = before?.isStored ? "there is a value" : "another client does";
       assert.equal(before, undefined, `${label}: ${key} is computed while ${meanwhile}`);
