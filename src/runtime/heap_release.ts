@@ -34,6 +34,14 @@ export class HeapRelease {
   #periodCommands = 0;
   #clientsPeak = 0;
   #baselineBytes: number;
+  /** The lowest baseline so far. */
+  #floorBytes: number;
+  /**
+   * What a collection finds in use may become garbage later, without any growth. A quiet thread
+   * above its floor therefore collects again, each time after twice as long.
+   */
+  #repeatAfterMs = Infinity;
+  #collectedAtMs = 0;
   /**
    * V8 frees buffers in the background, so the allocator is trimmed one tick after a collection.
    */
@@ -43,7 +51,7 @@ export class HeapRelease {
 
   constructor(heap: ThreadHeap = threadHeap) {
     this.#heap = heap;
-    this.#baselineBytes = heap.usedBytes();
+    this.#baselineBytes = this.#floorBytes = heap.usedBytes();
   }
 
   /**
@@ -59,24 +67,31 @@ export class HeapRelease {
       this.#hasCollected = false;
       this.#baselineBytes = this.#heap.usedBytes();
       this.#heap.trimAllocator();
-    } else if (isActive && this.#hasGrown(BUSY_GROWTH_BYTES)) this.#collect(clients);
+    } else if (isActive && this.#hasGrown(BUSY_GROWTH_BYTES)) this.#collect(clients, nowMs);
     else if (nowMs - this.#periodStartMs >= QUIET_MS) {
-      if (Math.abs(commands - this.#periodCommands) < QUIET_COMMANDS_MAX) this.#tidy(clients);
+      if (Math.abs(commands - this.#periodCommands) < QUIET_COMMANDS_MAX) {
+        this.#tidy(clients, nowMs);
+      }
       this.#periodStartMs = nowMs;
       this.#periodCommands = commands;
     }
     return TICK_MS;
   }
 
-  #tidy(clients: number): void {
+  #tidy(clients: number, nowMs: number): void {
     const hasGarbage = this.#clientsPeak - clients >= CLIENTS_LEFT_MIN ||
       this.#hasWorked && this.#hasGrown(QUIET_GROWTH_BYTES);
-    if (hasGarbage) this.#collect(clients);
+    const isRepeatDue = nowMs - this.#collectedAtMs >= this.#repeatAfterMs &&
+      this.#heap.usedBytes() > this.#floorBytes + QUIET_GROWTH_BYTES;
+    if (hasGarbage) this.#collect(clients, nowMs);
+    else if (isRepeatDue) this.#collect(clients, nowMs, 2 * this.#repeatAfterMs);
     else if (this.#hasWorked) this.#heap.trimAllocator();
     this.#hasWorked = false;
   }
 
-  #collect(clients: number): void {
+  #collect(clients: number, nowMs: number, repeatAfterMs = QUIET_MS): void {
+    this.#collectedAtMs = nowMs;
+    this.#repeatAfterMs = repeatAfterMs;
     this.#heap.collect();
     this.#hasCollected = true;
     this.#clientsPeak = clients;
@@ -85,6 +100,7 @@ export class HeapRelease {
   #hasGrown(bytes: number): boolean {
     const usedBytes = this.#heap.usedBytes();
     this.#baselineBytes = Math.min(this.#baselineBytes, usedBytes);
+    this.#floorBytes = Math.min(this.#floorBytes, usedBytes);
     return usedBytes > this.#baselineBytes + bytes;
   }
 }

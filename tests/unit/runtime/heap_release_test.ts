@@ -5,10 +5,17 @@ import { HeapRelease } from "../../../src/runtime/heap_release.ts";
 const MIB = 2 ** 20;
 
 function open() {
-  const state = { bytes: 10 * MIB, collections: 0, trims: 0, commands: 0, nowMs: 0 };
+  const state = {
+    bytes: 10 * MIB,
+    liveBytes: 10 * MIB,
+    collections: 0,
+    trims: 0,
+    commands: 0,
+    nowMs: 0,
+  };
   const release = new HeapRelease({
     usedBytes: () => state.bytes,
-    collect: () => (state.collections++, state.bytes = 10 * MIB),
+    collect: () => (state.collections++, state.bytes = state.liveBytes),
     trimAllocator: () => state.trims++,
   });
   const pass = (seconds: number, commandsPerSecond: number, clients = 1) => {
@@ -43,4 +50,15 @@ Deno.test("HeapRelease leaves a heap alone that has not grown", () => {
   const { state, pass } = open();
   pass(600, 5);
   assert.equal(state.collections, 0);
+});
+
+Deno.test("HeapRelease collects again what was still in use, at growing intervals", () => {
+  const { state, pass } = open();
+  state.bytes = state.liveBytes = 60 * MIB;
+  pass(1, 1);
+  pass(600, 0);
+  assert.ok(state.collections <= 9, `${state.collections} collections`);
+  state.liveBytes = 10 * MIB;
+  pass(600, 0);
+  assert.equal(state.bytes, 10 * MIB);
 });
