@@ -219,6 +219,9 @@ export const FORECAST_ENTRIES_PER_PART = 32;
  * invent any number.
  */
 export const ERROR_CODES_MAX = 128;
+/** The model names that a worker's proxy counts separately. Clients choose them. */
+export const MODEL_LABELS_MAX = 64;
+export const MODEL_LABEL_BYTES_MAX = 128;
 export const ERROR_CODE_BYTES_MAX = 32;
 
 /**

@@ -9,7 +9,7 @@ import { readPasswordFile } from "./cli/password_file.ts";
 import { readConfigText, writeConfigText } from "./cli/config_store.ts";
 import { openDiskCache, superviseDiskThread } from "./cli/disk_cache_startup.ts";
 import { PortClaims } from "./cli/port_claims.ts";
-import { readyLine } from "./cli/ready_line.ts";
+import { proxyLines, readyLine } from "./cli/ready_line.ts";
 import { fitReservation, reservationBytes, storeOptions } from "./cli/startup_reservation.ts";
 import { readUserFile } from "./cli/user_file.ts";
 import { createUsersMemory, SharedUsers } from "./users/shared_users.ts";
@@ -269,6 +269,7 @@ async function serve(): Promise<void> {
   }
   await supervisor.start();
   revokeFfi();
+  for (const line of proxyLines(config)) logger.info(line);
   logger.info(readyLine(config));
   if (config.listensBeyondLoopback && config.requirepass === "" && rules === null) {
     logger.warning(
@@ -318,6 +319,7 @@ async function claimPorts(
     httpPort: await claimPort(claims, "http-port", asked.httpPort, hosts),
     tlsPort: await claimPort(claims, "tls-port", asked.tlsPort, hosts),
     httpsPort: await claimPort(claims, "https-port", asked.httpsPort, hosts),
+    proxyPort: await claimPort(claims, "proxy-port", asked.proxyPort, hosts),
   };
   return { config, skipped: probed.ok.skipped };
 }

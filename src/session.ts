@@ -165,6 +165,8 @@ export interface Session {
   holders?: LeaseHolders;
   /** True for the session that imports data before the server is ready. */
   readonly isLoader?: boolean;
+  /** True while the model proxy uses leases: only a primary runs its commands, by forwarding. */
+  readonly needsPrimary?: boolean;
   /**
    * Set by CLUSTER STRAYKEYS READ: read-only commands on slots with stray keys run on this node.
    */

@@ -48,7 +48,7 @@ import { ReplyChunkPool } from "./server/chunk_pool.ts";
 import { HttpServer } from "./server/http/http_server.ts";
 import { ReplyGate } from "./server/reply_gate.ts";
 import type { NodeLink } from "./cluster/routing/node_link.ts";
-import { createTlsPorts, openPlainPorts } from "./server/worker_ports.ts";
+import { createTlsPorts, openPlainPorts, type WorkerServers } from "./server/worker_ports.ts";
 import { LoopTurns, type Turns } from "./server/loop_turns.ts";
 import { clientsAllowed } from "./process/open_files.ts";
 import { TcpServer } from "./server/tcp/tcp_server.ts";
@@ -157,16 +157,19 @@ async function start(message: StartMessage): Promise<void> {
   };
   warnOfEvictedQueues(parts);
   const sweeper = createSweeper(parts, services);
-  const { tcp, http } = createServers(message, parts, services, log, engine, sweeper);
-  const refused = openPlainPorts(config, workerIndex, tcp, http);
+  const servers = createServers(message, parts, services, log, engine, sweeper);
+  const { tcp, http, proxy } = servers;
+  // Not on first use, because other workers send it the model calls for its keys.
+  await proxy?.load();
+  const refused = openPlainPorts(config, workerIndex, servers);
   if (refused !== null) return refuse(refused);
-  const tls = await createTlsPorts(config, workerIndex, settings, tcp, http, parts.logger);
+  const tls = await createTlsPorts(config, workerIndex, settings, servers, parts.logger);
   const opened = tls?.open() ?? Promise.resolve();
   const endChores = startPeriodicTasks(parts, services, log, nodes, engine, sweeper);
   stop = async () => {
     tls?.close();
     // Keep the bus open, because other workers may still wait for this one's answers.
-    await awaitInRuntime(Promise.all([tcp.stop(), http.stop()]));
+    await awaitInRuntime(Promise.all([tcp.stop(), http.stop(), proxy?.stop()]));
     if (turns instanceof LoopTurns) turns.close();
     log.recorder?.close();
     endChores();
@@ -401,7 +404,7 @@ function createSweeper(parts: Parts, services: Services): ExpirySweeper {
   });
 }
 
-/** Creates the TCP and HTTP servers, without listening yet. */
+/** Creates the TCP, HTTP and proxy servers, without listening yet. */
 function createServers(
   { config, clientPlaces, workerIndex }: StartMessage,
   { settings, metrics, turns, logger, sessions, users, io, bus }: Parts,
@@ -409,7 +412,7 @@ function createServers(
   log: Log,
   engine: Engine,
   sweeper: ExpirySweeper,
-): { tcp: TcpServer; http: HttpServer } {
+): WorkerServers {
   const tcp = new TcpServer({
     config,
     settings,
@@ -427,19 +430,32 @@ function createServers(
     lingeringMax: clientPlaces.lingeringMax,
     log: (level, text, client) => logger[level](text, client === "" ? {} : { client }),
     // Only HTTP connections can exhaust the descriptors, since other clients are limited.
-    onShort: () => http.giveFilesBack(),
+    onShort: () => [http, proxy].forEach((server) => server?.giveFilesBack()),
   });
+  const shared = { engine, turns, fail: reportError };
   const http = new HttpServer({
-    services,
-    engine,
-    counters: metrics.counters,
-    gate: log.createGate(),
-    turns,
-    notReadyReason: () => notReadyReason(settings, log.onDisk, log.cluster),
     log: (level, text) => logger[level](text),
-    fail: reportError,
+    async load(handlerLog) {
+      const { RequestService } = await import("./server/http/request_service.ts");
+      return new RequestService({
+        ...shared,
+        ...handlerLog,
+        services,
+        counters: metrics.counters,
+        gate: log.createGate(),
+        isSentAtOnce: true,
+        notReadyReason: () => notReadyReason(settings, log.onDisk, log.cluster),
+      });
+    },
   });
-  return { tcp, http };
+  const proxy = config.proxyPort === null ? null : new HttpServer({
+    log: (level, text) => logger[level](text),
+    async load(handlerLog) {
+      const { ProxyService } = await import("./server/proxy/proxy_service.ts");
+      return new ProxyService({ ...shared, ...handlerLog, metrics, gate: log.createGate() });
+    },
+  });
+  return { tcp, http, proxy };
 }
 
 /**

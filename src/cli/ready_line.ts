@@ -18,18 +18,29 @@ export function readyLine(config: Config): string {
     ...unixSocket === null ? [] : [unixSocket],
     ...httpPort === null ? [] : [`HTTP on port ${httpPort}`],
     ...httpsPort === null ? [] : [`HTTPS on port ${httpsPort}`],
+    ...config.proxyPort === null ? [] : [`proxy on port ${config.proxyPort}`],
     counted(workerCount, "worker"),
     `maxmemory ${formatMemorySize(maxmemoryBytes)}`,
     ...dashboardPort === null ? [] : [
       `dashboard ${httpPort === null ? "https" : "http"}://${
-        hostAndPort(dashboardHost(hosts), dashboardPort)
+        hostAndPort(linkHost(hosts), dashboardPort)
       }/`,
     ],
   ].join(", ");
 }
 
-/** Chooses the host of the dashboard URL, preferring a loopback address. */
-function dashboardHost(hosts: readonly string[]): string {
+/** Returns a line per upstream with its `base_url`, because a doubled `/v1` is an easy mistake. */
+export function proxyLines({ hosts, proxyPort, proxyRoutes, isProxyTls }: Config): string[] {
+  if (proxyPort === null) return [];
+  const origin = `${isProxyTls ? "https" : "http"}://${hostAndPort(linkHost(hosts), proxyPort)}`;
+  return proxyRoutes.map(({ prefix, url }) => {
+    const version = /\/v\d\w*(?:\/|$)/.test(new URL(url).pathname) ? "" : "/v1";
+    return `proxy: base_url ${origin}${prefix}${version} leads to ${url}${version}`;
+  });
+}
+
+/** Chooses the host of a URL in the log, preferring a loopback address. */
+function linkHost(hosts: readonly string[]): string {
   const host = hosts.find(isLoopback) ?? hosts[0];
   // A browser cannot open a wildcard address.
   return host === "0.0.0.0" ? "127.0.0.1" : host === "::" ? "::1" : host;

@@ -184,6 +184,14 @@ export function parseConfig(
     if (portTrouble(settings) === ALL_PORTS_OFF) return { error: unsupported, isHostError: true };
     notices.push(`${unsupported} and is ignored`);
   }
+  if (settings.proxyRoutes.length === 0 || settings.proxyPort === null) {
+    const unused = [...given].filter((name) => name.startsWith("proxy-"));
+    if (settings.proxyRoutes.length === 0 && unused.length > 0) {
+      warnings.push(`--${unused[0]} has no effect without --proxy`);
+    }
+    settings.proxyPort = null;
+    settings.isProxyTls = false;
+  }
   const trouble = portTrouble(settings) ?? tlsTrouble(settings) ?? clusterTrouble(settings) ??
     diskCacheTrouble(settings);
   if (trouble !== null) return { error: trouble };
@@ -209,12 +217,15 @@ export function parseConfig(
 type Settled = Omit<FlagValues, "memoryLimitBytes">;
 
 /** Returns the error if two ports are equal or all are off, or else null. */
-function portTrouble({ port, httpPort, tlsPort, httpsPort, unixSocket }: Settled): string | null {
+function portTrouble(
+  { port, httpPort, tlsPort, httpsPort, proxyPort, unixSocket }: Settled,
+): string | null {
   const ports: [FlagName, number | null][] = [
     ["port", port],
     ["http-port", httpPort],
     ["tls-port", tlsPort],
     ["https-port", httpsPort],
+    ["proxy-port", proxyPort],
   ];
   for (const [i, [flag, number]] of ports.entries()) {
     const other = ports.slice(0, i).find(([, each]) => each === number);
@@ -246,15 +257,20 @@ function diskCacheTrouble(
 }
 
 function tlsTrouble(
-  { tlsPort, httpsPort, tlsCertFile, tlsKeyFile, tlsCaFile, tlsAuthClients }: Settled,
+  { tlsPort, httpsPort, isProxyTls, tlsCertFile, tlsKeyFile, tlsCaFile, tlsAuthClients }: Settled,
 ): string | null {
-  if (tlsPort === null && httpsPort === null) return null;
-  const flag = tlsPort === null ? "--https-port" : "--tls-port";
+  if (tlsPort === null && httpsPort === null && !isProxyTls) return null;
+  const flag = tlsPort !== null
+    ? "--tls-port"
+    : httpsPort !== null
+    ? "--https-port"
+    : "--proxy-tls";
   if (tlsCertFile === null || tlsKeyFile === null) {
     return `${flag} needs --tls-cert-file and --tls-key-file`;
   }
   if (tlsAuthClients === "no") return null;
   if (tlsCaFile === null) return `--tls-auth-clients ${tlsAuthClients} needs --tls-ca-cert-file`;
+  if (isProxyTls) return "--tls-auth-clients applies only to --tls-port: turn --proxy-tls off";
   return httpsPort === null
     ? null
     : "--tls-auth-clients applies only to --tls-port: turn --https-port off, or verify HTTPS clients in a proxy";
@@ -267,7 +283,7 @@ function readValue(flag: Flag<unknown>, text: string): { ok: unknown } | { error
   if (hidden !== null) return { error: hidden };
   const value = meant === "" ? undefined : flag.parse(meant);
   if (value === undefined) {
-    const received = flag === FLAGS.requirepass ? "" : `: received ${quoted(text)}`;
+    const received = flag.isSecret === true ? "" : `: received ${quoted(text)}`;
     return { error: `must be ${flag.accepts}${received}` };
   }
   const refusal = flag.refusal?.(value) ?? null;

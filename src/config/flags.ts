@@ -27,6 +27,14 @@ import {
 } from "./flag_shapes.ts";
 import { LIVE_SWITCH, liveChoice } from "./value_kinds.ts";
 import { parseCacheRules } from "./cache_rules.ts";
+import {
+  cachePaths,
+  credentialsDoubt,
+  ignoredHeaders,
+  type ProxyRoute,
+  proxyRoutes,
+  proxyTtl,
+} from "./proxy_settings.ts";
 import { parseTtlRules, TTL_RULES_MAX, type TtlRule } from "./ttl_rules.ts";
 import { REDIS_VERSION } from "../version.ts";
 
@@ -49,6 +57,7 @@ export type LogLevel = typeof LOG_LEVELS[number];
 export const FLAG_GROUPS = [
   "Network",
   "HTTP",
+  "Model proxy",
   "Memory",
   "Expiry",
   "Durability",
@@ -79,6 +88,8 @@ export interface Flag<Value> extends Shape<Value> {
   readonly help: string;
   /** Whether it may be given several times. The texts are joined with spaces. */
   readonly isRepeatable?: boolean;
+  /** An invalid value may hold a credential, so the error does not repeat it. */
+  readonly isSecret?: true;
   /** Why it is not allowed on the command line, which every user of the machine can see. */
   readonly commandLineRefusal?: string;
   /** Returns a notice if a valid text is probably a mistake, or else null. */
@@ -231,6 +242,68 @@ export const FLAGS = {
     group: "HTTP",
     fallback: "no",
     help: "hide the dashboard's Keys page and reject writes in its console",
+  },
+  proxy: {
+    ...proxyRoutes,
+    field: "proxyRoutes",
+    group: "Model proxy",
+    fallback: null,
+    absent: [] as readonly ProxyRoute[],
+    byDefault: "off",
+    isRepeatable: true,
+    isSecret: true,
+    help: "cache the answers of this model server; the longest prefix wins; repeatable",
+  },
+  "proxy-port": {
+    ...portOrOff,
+    field: "proxyPort",
+    group: "Model proxy",
+    fallback: "7272",
+    help: "port for the proxy's clients; 0 picks a free one",
+  },
+  "proxy-tls": {
+    ...either(["no", "yes"], "yes"),
+    placeholder: "[yes|no]",
+    alone: "yes",
+    field: "isProxyTls",
+    group: "Model proxy",
+    fallback: "no",
+    help: "serve that port with TLS, using --tls-cert-file and --tls-key-file",
+  },
+  "proxy-ttl": {
+    ...proxyTtl,
+    field: "proxyTtlMs",
+    group: "Model proxy",
+    fallback: "1d",
+    help: "TTL of cached answers, in seconds or with a unit; 0 sets none",
+  },
+  "proxy-cache-sampled": {
+    ...either(["no", "yes"], "yes"),
+    placeholder: "[yes|no]",
+    alone: "yes",
+    field: "proxyCachesSampled",
+    group: "Model proxy",
+    fallback: "no",
+    help: "also cache the answers to requests that do not set temperature to 0",
+  },
+  "proxy-cache-path": {
+    ...cachePaths,
+    field: "proxyCachePaths",
+    group: "Model proxy",
+    fallback: null,
+    absent: [] as readonly string[],
+    isRepeatable: true,
+    help: "also cache POST requests whose path ends like this; * is one segment; repeatable",
+  },
+  "proxy-ignore-header": {
+    ...ignoredHeaders,
+    doubt: credentialsDoubt,
+    field: "proxyIgnoredHeaders",
+    group: "Model proxy",
+    fallback: null,
+    absent: [] as readonly string[],
+    isRepeatable: true,
+    help: "a request header that is forwarded but is not part of the cache key; repeatable",
   },
   maxmemory: {
     ...memorySize(1, MAXMEMORY_BYTES_MAX, "from 1 to 1024gb", true),
@@ -568,6 +641,7 @@ export const FLAGS = {
     isFree: true,
     doubt: (text: string) =>
       /^(["']).*\1$/.test(text) ? "is in quotes, which count as part of the password" : null,
+    isSecret: true,
     field: "requirepass",
     group: "Security",
     fallback: null,

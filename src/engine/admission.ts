@@ -316,7 +316,8 @@ export class Admission {
 
   /** Whether a replica may answer at the client's consistency level. */
   #mayReadFromReplica(command: Command): boolean {
-    const level = this.#context.session.consistency?.upcoming ?? this.#defaultLevel;
+    const { session } = this.#context, level = session.consistency?.upcoming ?? this.#defaultLevel;
+    if (session.needsPrimary === true) return false;
     return level <= CONSISTENCY_QUORUM || command.runsWhileLoading ||
       command.definition.group === "connection";
   }

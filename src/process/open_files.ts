@@ -42,6 +42,7 @@ type FilesOf = Pick<
   | "hosts"
   | "httpPort"
   | "httpsPort"
+  | "proxyPort"
   | "port"
   | "tlsPort"
   | "unixSocket"
@@ -53,7 +54,8 @@ export function findClientCapacity(
   clientsMax: number,
   countFiles = countSpareFiles,
 ): ClientPlaces {
-  const { workerCount } = config, hasHttp = config.httpPort !== null || config.httpsPort !== null;
+  const { workerCount } = config,
+    hasHttp = (config.httpPort ?? config.httpsPort ?? config.proxyPort ?? null) !== null;
   const kept = filesOfThreads(config), httpMax = hasHttp ? HTTP_FILES_KEPT : 0;
   const besides = kept + httpMax + workerCount * LINGERING_SOCKETS_MAX;
   const wanted = besides + clientsMax;
@@ -146,8 +148,9 @@ function filesOfThreads(
 ): number {
   const threads = workerCount + (isPersistent ? 2 : 0) + (diskCacheBytes > 0 ? 1 : 0);
   const cacheFiles = diskCacheBytes > 0 ? workerCount * DISK_READS_MAX + 2 : 0;
-  const { port, httpPort, tlsPort, httpsPort } = ports;
-  const open = [port, httpPort, tlsPort, httpsPort].filter((each) => each !== null).length;
+  const { port, httpPort, tlsPort, httpsPort, proxyPort } = ports;
+  const open =
+    [port, httpPort, tlsPort, httpsPort, proxyPort].filter((each) => each !== null).length;
   const listeners = hosts.length * open * workerCount;
   return DISK_FILES_KEPT + threads * FILES_PER_THREAD +
     workerCount * (DISK_FILES_PER_WORKER + LOOP_FILES_PER_WORKER) +

@@ -15,4 +15,6 @@ export const TOPIC = {
   connection: 7,
   /** CLIENT PAUSE or the cache rules have changed. */
   settings: 8,
+  /** The model proxy's requests for a call that another worker runs, and their replies. */
+  proxy: 9,
 } as const;

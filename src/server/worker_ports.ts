@@ -1,4 +1,4 @@
-// Opens a worker's listeners: TCP, HTTP, the Unix socket and TLS.
+// Opens a worker's listeners: TCP, HTTP, the model proxy, the Unix socket and TLS.
 import type { Config } from "../config/config.ts";
 import type { Settings } from "../config/settings.ts";
 import type { Logger } from "../process/logger.ts";
@@ -8,14 +8,20 @@ import type { TcpServer } from "./tcp/tcp_server.ts";
 import { TlsFiles } from "./tls/tls_files.ts";
 import type * as TlsParts from "./tls/tls_ports.ts";
 
+export interface WorkerServers {
+  readonly tcp: TcpServer;
+  readonly http: HttpServer;
+  /** Null without `--proxy`. */
+  readonly proxy: HttpServer | null;
+}
+
 /** Opens the ports that need no certificate. Returns an error message, or null on success. */
 export function openPlainPorts(
   config: Config,
   workerIndex: number,
-  tcp: TcpServer,
-  http: HttpServer,
+  { tcp, http, proxy }: WorkerServers,
 ): string | null {
-  const { hosts, port, httpPort, unixSocket, unixSocketMode } = config;
+  const { hosts, port, httpPort, proxyPort, unixSocket, unixSocketMode } = config;
   let place = "";
   try {
     for (const host of hosts) {
@@ -23,9 +29,15 @@ export function openPlainPorts(
         place = `${host}, port ${port}`;
         tcp.listen(host, port);
       }
-      if (httpPort === null || !acceptsHttpAndTls(workerIndex)) continue;
-      place = `${host}, HTTP port ${httpPort}`;
-      http.listen(host, httpPort);
+      if (!acceptsHttpAndTls(workerIndex)) continue;
+      if (httpPort !== null) {
+        place = `${host}, HTTP port ${httpPort}`;
+        http.listen(host, httpPort);
+      }
+      if (proxyPort !== null && !config.isProxyTls) {
+        place = `${host}, proxy port ${proxyPort}`;
+        proxy!.listen(host, proxyPort);
+      }
     }
     if (workerIndex === 0 && unixSocket !== null) {
       place = `--unix-socket ${JSON.stringify(unixSocket)}`;
@@ -45,8 +57,7 @@ export async function createTlsPorts(
   config: Config,
   workerIndex: number,
   settings: Settings,
-  tcp: TcpServer,
-  http: HttpServer,
+  { tcp, http, proxy }: WorkerServers,
   logger: Logger,
 ): Promise<TlsParts.TlsPorts | null> {
   const files = TlsFiles.of(config);
@@ -57,8 +68,9 @@ export async function createTlsPorts(
     files,
     keepaliveS: () => settings.tcpKeepaliveS,
     serve: (listener) => tcp.serve(listener),
-    serveHttps: (host, port, texts) => http.listen(host, port, texts),
-    closeHttps: (host) => http.closeSecure(host),
+    serveHttps: (host, port, texts) =>
+      (port === config.proxyPort ? proxy! : http).listen(host, port, texts),
+    closeHttps: (host) => [http, proxy].forEach((server) => server?.closeSecure(host)),
     log: (level, text) => logger[level](text),
   });
 }

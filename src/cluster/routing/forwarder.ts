@@ -109,6 +109,7 @@ export class Forwarder implements ShardGroups {
 
   #mayForward({ session }: CommandContext, command: Command): boolean {
     if (!this.isEnabled || session.isNode === true || session.tracking !== null) return false;
+    if (session.needsPrimary === true) return true;
     if (command.has("blocking") || command.has("no_forward")) return false;
     // The other node does not know the user, so all permissions must have been checked here.
     return session.permissions === null || !command.needsLua && !command.has("undeclared_keys");

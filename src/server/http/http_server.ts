@@ -1,17 +1,18 @@
-// One worker's HTTP listeners on the shared port. The request pipeline is loaded with the first
-// request, so that a server with only TCP clients does not pay for it.
+// One worker's listeners on a shared HTTP port: that of the API, or that of the model proxy. Their
+// handler is loaded with the first request, so that a server with only TCP clients does not pay for
+// it.
 import { CONNECTION_SWEEP_MS, HTTP_STOP_MS_MAX, LOG_LINES_PER_SWEEP_MAX } from "../../limits.ts";
 import { platform } from "../../runtime/platform.ts";
 import type { TlsPem } from "../tls/tls_files.ts";
 import { problem } from "./problem.ts";
-import type { RequestService, RequestServiceOptions } from "./request_service.ts";
+import { AnswerCut, type HandlerLog, type HttpHandler } from "./http_handler.ts";
 import { type Service, SteadyServer } from "./steady_server.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../../runtime/runtime_work.ts";
 
 const STATUS_SWITCHING = 101;
 
-export interface HttpServerOptions
-  extends Omit<RequestServiceOptions, "isSentAtOnce" | "log" | "logError"> {
+export interface HttpServerOptions {
+  load(log: HandlerLog): Promise<HttpHandler>;
   log(level: "info" | "warning", text: string): void;
 }
 
@@ -20,8 +21,8 @@ export class HttpServer {
   readonly #servers: SteadyServer[] = [];
   /** The HTTPS listeners, by host. */
   readonly #secure = new Map<string, SteadyServer>();
-  #service: RequestService | null = null;
-  #loading: Promise<RequestService> | null = null;
+  #service: HttpHandler | null = null;
+  #loading: Promise<HttpHandler> | null = null;
   #sweepTimer: ReturnType<typeof setInterval> | undefined;
   #logLines = 0;
 
@@ -29,7 +30,8 @@ export class HttpServer {
     this.#options = options;
   }
 
-  #load(): Promise<RequestService> {
+  /** Loads the handler, unless that has been done. */
+  load(): Promise<HttpHandler> {
     return this.#loading ??= awaitInRuntime(this.#loadParts()).catch((error) => {
       // The next request tries again.
       this.#loading = null;
@@ -37,11 +39,8 @@ export class HttpServer {
     });
   }
 
-  async #loadParts(): Promise<RequestService> {
-    const { RequestService } = await import("./request_service.ts");
-    return this.#service = new RequestService({
-      ...this.#options,
-      isSentAtOnce: true,
+  async #loadParts(): Promise<HttpHandler> {
+    return this.#service = await this.#options.load({
       log: (text) => this.#log("info", text),
       logError: (error) => this.#logError(error),
     });
@@ -60,13 +59,13 @@ export class HttpServer {
         ...tls === null ? {} : { cert: tls.cert, key: tls.key },
         onListen: () => {},
         onError: (error) => {
-          this.#logError(error);
+          if (!(error instanceof AnswerCut)) this.#logError(error);
           return problem("internal", "see the server log");
         },
       }, (request, client) => {
         noteRuntimeWork();
         const answer = this.#service === null
-          ? this.#load().then((loaded) => loaded.handle(request, client))
+          ? this.load().then((loaded) => loaded.handle(request, client))
           : this.#service.handle(request, client);
         return service.isRetired ? closing(answer) : answer;
       });
@@ -103,11 +102,11 @@ export class HttpServer {
   /** Stops accepting, and waits up to HTTP_STOP_MS_MAX for the requests in flight. */
   async stop(): Promise<void> {
     clearInterval(this.#sweepTimer);
-    this.#service?.stop();
+    const drained = this.#service?.stop();
     let timer: ReturnType<typeof setTimeout> | undefined;
     const late = new Promise<void>((resolve) => timer = setTimeout(resolve, HTTP_STOP_MS_MAX));
     const ended = Promise.all(this.#servers.map((server) => server.stop()));
-    await Promise.race([late, ended]);
+    await Promise.all([drained, Promise.race([late, ended])]);
     clearTimeout(timer);
   }
 

@@ -82,7 +82,6 @@ export function commandProblem(text: string): Response {
   const code = text.slice(0, Math.max(0, text.indexOf(" ")));
   // Only a replica replies this, and its primary can take the request.
   if (code === "READONLY") return problem("elsewhere", text);
-  if (text === UNBLOCKED_BY_ROLE) return problem("unavailable", text);
   if (code === "MOVED") return problem("elsewhere", text, { [OWNER_HEADER]: text.split(" ")[2] });
   // The client can retry, and is then redirected to the new primary.
   if (text === UNBLOCKED_BY_ROLE) return problem("unavailable", text);

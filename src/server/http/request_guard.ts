@@ -2,9 +2,15 @@
 // credentials.
 import type { Config } from "../../config/config.ts";
 import type { Services } from "../../commands/services.ts";
-import { isLoopback } from "../../config/loopback.ts";
 import type { Settings } from "../../config/settings.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
+import {
+  foreignPage,
+  hostOf,
+  isAllowedOrigin,
+  isLocalClient,
+  isLocalName,
+} from "./client_checks.ts";
 import { KEY_ROUTE } from "./key_routes.ts";
 import { problem } from "./problem.ts";
 import type { RemoteClient } from "./request_context.ts";
@@ -20,8 +26,6 @@ export const SOCKET_PATH = "/ws";
 const PREFLIGHT_SECONDS = "600";
 const ALLOWED_HEADERS = "authorization, content-type, if-match, if-none-match, mayfly-consistency";
 const EXPOSED_HEADERS = "etag, mayfly-ttl, mayfly-pttl, mayfly-state, mayfly-lease";
-/** Host names that DNS rebinding cannot produce. */
-const ADDRESS_OR_LOCAL = /^(?:\d+\.\d+\.\d+\.\d+|\[[0-9a-f:.]+\]|(?:[a-z0-9-]+\.)*localhost)$/i;
 /** A syntactically valid host, with an optional port. */
 const HOST = /^(?:\[[^\s[\]]+\]|[^\s:@[\]]+)(?::(\d*))?$/;
 const PORT_MAX = 65_535;
@@ -68,11 +72,8 @@ export class RequestGuard {
     client: RemoteClient,
   ): Response | null {
     this.#followSettings();
-    if (this.#isLocalOnly && this.#config.listensBeyondLoopback) {
-      const address = client.remoteAddr;
-      if (!("hostname" in address && isLoopback(address.hostname))) {
-        return problem("protected-mode", "set a password, or start with --protected-mode no");
-      }
+    if (this.#isLocalOnly && this.#config.listensBeyondLoopback && !isLocalClient(client)) {
+      return problem("protected-mode", "set a password, or start with --protected-mode no");
     }
     if (!url.startsWith(this.#acceptedStart)) {
       const refusal = this.#hostRefusal(hostOf(url));
@@ -83,8 +84,8 @@ export class RequestGuard {
     const { method } = request;
     const isSafe = method === "GET" ? !takesLease(url, path) : SAFE_METHODS.has(method);
     if (path === SOCKET_PATH || !isSafe) {
-      const refusal = this.#foreignPage(request);
-      if (refusal !== null) return refusal;
+      const refusal = foreignPage(request, this.#config.httpOrigins);
+      if (refusal !== null) return problem("origin-refused", refusal);
     }
     const isPreflight = method === "OPTIONS" &&
       headerOf(request, "access-control-request-method") !== null;
@@ -129,7 +130,7 @@ export class RequestGuard {
     const origin = headerOf(request, "origin");
     // Also without an origin, or a cache could serve this response to a page that has one.
     response.headers.append("vary", "origin");
-    if (origin === null || !this.#isAllowed(origin)) return response;
+    if (origin === null || !isAllowedOrigin(origin, this.#config.httpOrigins)) return response;
     response.headers.set("access-control-allow-origin", origin);
     response.headers.set("access-control-expose-headers", EXPOSED_HEADERS);
     return response;
@@ -148,8 +149,7 @@ export class RequestGuard {
   }
 
   #hostRefusal(host: string): Response | null {
-    const name = host.replace(/:\d*$/, "");
-    if (this.#isLocalOnly && !ADDRESS_OR_LOCAL.test(name) && !this.#config.hosts.includes(name)) {
+    if (this.#isLocalOnly && !isLocalName(host, this.#config.hosts)) {
       return problem(
         "host-refused",
         "without a password, the Host header must be an IP address, localhost or a name from --host, " +
@@ -162,27 +162,8 @@ export class RequestGuard {
       : null;
   }
 
-  #foreignPage(request: Request): Response | null {
-    const origin = headerOf(request, "origin");
-    if (origin !== null) {
-      const isOwn = /^https?:\/\//.test(origin) &&
-        hostOf(`${origin}/`).toLowerCase() === hostOf(request.url).toLowerCase();
-      if (isOwn || this.#isAllowed(origin)) return null;
-      return problem("origin-refused", "add the origin to --http-cors");
-    }
-    const site = headerOf(request, "sec-fetch-site");
-    return site === null || site === "same-origin" || site === "none"
-      ? null
-      : problem("origin-refused", `sec-fetch-site is ${site.slice(0, 20)}`);
-  }
-
-  #isAllowed(origin: string): boolean {
-    const { httpOrigins } = this.#config;
-    return httpOrigins.includes("*") || httpOrigins.includes(origin);
-  }
-
   #preflight(request: Request): Response {
-    if (!this.#isAllowed(headerOf(request, "origin") ?? "")) {
+    if (!isAllowedOrigin(headerOf(request, "origin") ?? "", this.#config.httpOrigins)) {
       return problem("origin-refused", "add the origin to --http-cors");
     }
     return new Response(null, {
@@ -200,12 +181,6 @@ export class RequestGuard {
 function takesLease(url: string, path: string): boolean {
   const query = path === KEY_ROUTE ? url.indexOf("?") : -1;
   return query >= 0 && new URLSearchParams(url.slice(query + 1)).has("lease");
-}
-
-/** Returns the host and port as the client sent them. */
-export function hostOf(url: string): string {
-  const start = url.indexOf("://") + 3, end = url.indexOf("/", start);
-  return end < 0 ? url.slice(start) : url.slice(start, end);
 }
 
 /** In a header, characters up to U+00FF are the bytes that the client sent. */

@@ -26,6 +26,7 @@ import { type AnswerGate, CommandRunner, OutcomeUnknown } from "../command_runne
 import type { Turns } from "../loop_turns.ts";
 import { BodyBudget } from "./body_budget.ts";
 import { Downloads } from "./downloads.ts";
+import type { HandlerLog, HttpHandler } from "./http_handler.ts";
 import { withOwnerLocation } from "./owner_redirects.ts";
 import { hasMoreParameters } from "./percent_decoding.ts";
 import { problem } from "./problem.ts";
@@ -42,7 +43,7 @@ import { dispatch, isOpenRoute, isRoute, routePath } from "./router.ts";
 import type { SocketClients } from "./sockets/socket_clients.ts";
 import { Uploads } from "./uploads.ts";
 
-export interface RequestServiceOptions {
+export interface RequestServiceOptions extends HandlerLog {
   readonly services: Services;
   readonly engine: Engine;
   readonly counters: Float64Array;
@@ -58,13 +59,11 @@ export interface RequestServiceOptions {
   notReadyReason(): string | null;
   /** Ends the process after a broken invariant. */
   fail(error: unknown): void;
-  logError(error: unknown): void;
-  log(text: string): void;
 }
 
 const SPAN_METHOD = /^(?:GET|HEAD|PUT|POST|DELETE|OPTIONS)$/;
 
-export class RequestService {
+export class RequestService implements HttpHandler {
   readonly #options: RequestServiceOptions;
   readonly #tools: HttpTools;
   readonly #guard: RequestGuard;

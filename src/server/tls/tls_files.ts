@@ -4,7 +4,7 @@ import { decodeText } from "../../config/typed_text.ts";
 
 type TlsConfig = Pick<
   Config,
-  "tlsCertFile" | "tlsKeyFile" | "tlsCaFile" | "tlsPort" | "httpsPort"
+  "tlsCertFile" | "tlsKeyFile" | "tlsCaFile" | "tlsPort" | "httpsPort" | "isProxyTls"
 >;
 
 /** The files' contents, in PEM. */
@@ -40,7 +40,8 @@ export class TlsFiles {
 
   /** Returns null if no TLS port is configured. */
   static of(config: TlsConfig): TlsFiles | null {
-    return config.tlsPort === null && config.httpsPort === null ? null : new TlsFiles(config);
+    const isUsed = config.tlsPort !== null || config.httpsPort !== null || config.isProxyTls;
+    return isUsed ? new TlsFiles(config) : null;
   }
 
   constructor({ tlsCertFile, tlsKeyFile, tlsCaFile }: TlsConfig) {

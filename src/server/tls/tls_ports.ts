@@ -98,7 +98,9 @@ export class TlsPorts {
           serve(renewed);
         }
       }
-      if (httpsPort !== null) await this.#bind(() => serveHttps(host, httpsPort, texts));
+      for (const port of [httpsPort, config.isProxyTls ? config.proxyPort : null]) {
+        if (port !== null) await this.#bind(() => serveHttps(host, port, texts));
+      }
     }
   }
 

@@ -1,6 +1,12 @@
 // The metrics that workers count themselves. A row here allocates the counter and publishes it under its names.
-import { ERROR_CODE_BYTES_MAX, ERROR_CODES_MAX } from "../../limits.ts";
+import {
+  ERROR_CODE_BYTES_MAX,
+  ERROR_CODES_MAX,
+  MODEL_LABEL_BYTES_MAX,
+  MODEL_LABELS_MAX,
+} from "../../limits.ts";
 import { fixed, type MetricNames, plain } from "./metric_names.ts";
+import { MODEL_COUNTERS } from "./proxy_rows.ts";
 
 /**
  * Count with `counters[COUNTER.name]++`. The workers' values are summed, or their maximum is taken if the name contains
@@ -51,6 +57,8 @@ export const COUNTER_ROWS = {
     prometheus: "mayfly_buffer_bytes", labels: { direction: "out" }, dashboard: "memory.outputBytes" },
   httpBodyBytesNow: { help: "Estimated memory of the bodies of pending HTTP requests and WebSocket messages.",
     section: "Clients", info: "http_body_bytes", prometheus: "mayfly_http_body_bytes" },
+  proxyBytesNow: { help: "Requests and answers that the model proxy holds in memory.",
+    section: "Clients", info: "proxy_buffer_bytes", prometheus: "mayfly_proxy_buffer_bytes" },
 
   protocolErrors: { help: "Protocol errors.", info: "protocol_errors", prometheus: "mayfly_protocol_errors_total" },
   outOfMemory: { help: "Writes rejected with OOM.",
@@ -121,5 +129,9 @@ export const LABELLED_ROWS = {
     counters: {
       count: { help: "Error replies by error code.", info: "count", prometheus: "mayfly_error_replies_total" },
     },
+  },
+  models: {
+    label: "model", valuesMax: MODEL_LABELS_MAX, valueBytesMax: MODEL_LABEL_BYTES_MAX,
+    section: "Proxy", line: (_, i) => `proxy_model${i}`, valueField: "name", counters: MODEL_COUNTERS,
   },
 } as const satisfies Record<string, LabelledRows>;

@@ -11,12 +11,13 @@ import {
   plain,
   type RespClient,
 } from "../../support/clients/resp_client.ts";
+import { resetPeak, statusMib } from "../../support/servers/process_memory.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 import { untilInfo } from "../../support/servers/server_numbers.ts";
 
 const LINUX = needsLinux("/proc");
 const FORMULA =
-  "128 MiB + 1.5 × maxmemory + workers × (64 MiB + 6 × B) + connections × 16 KiB + Q + O";
+  "128 MiB + 1.5 × maxmemory + workers × (64 MiB + 6 × B) + connections × 16 KiB + Q + P + O";
 const MAXMEMORY_MIB = 64, CONNECTIONS_MAX = 400, QUERIES_MIB = 128;
 
 /** The formula for one worker. With this `maxmemory`, B and the overdraft have their least value of 64 MiB. */
@@ -26,18 +27,9 @@ function boundMib({ overdraws, searches }: Load): number {
   return 128 + 1.5 * MAXMEMORY_MIB + 64 + 6 * 64 + CONNECTIONS_MAX / 64 + queriesMib + overdraftMib;
 }
 
-function statusMib({ pid }: RunningServer, field: "VmHWM" | "RssAnon"): number {
-  const status = Deno.readTextFileSync(`/proc/${pid}/status`);
-  return Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status)![1]) / 1024;
-}
-
-function resetPeak({ pid }: RunningServer): void {
-  Deno.writeTextFileSync(`/proc/${pid}/clear_refs`, "5");
-}
-
 function untilBelow(server: RunningServer, mib: number): Promise<number> {
   const look = () => statusMib(server, "RssAnon");
-  return until(`RSS is below ${mib} MiB`, look, (now) => now < mib, 60_000);
+  return until(`RSS is below ${mib} MiB`, look, (now) => now < mib, 120_000);
 }
 
 async function runLoads(

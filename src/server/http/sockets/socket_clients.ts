@@ -12,7 +12,7 @@ import { READ_NO_WAIT } from "../../../session.ts";
 import { HttpSession } from "../http_session.ts";
 import type { HttpTools } from "../request_context.ts";
 import { problem } from "../problem.ts";
-import { hostOf } from "../request_guard.ts";
+import { hostOf } from "../client_checks.ts";
 import { headerOf } from "../../../runtime/request_parts.ts";
 import { CLOSE_GOING_AWAY, CLOSE_NORMAL, type Feed, SocketClient } from "./socket_client.ts";
 

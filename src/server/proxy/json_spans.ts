@@ -1,0 +1,138 @@
+// Locates the members of a JSON object and the elements of an array, without building their values.
+//
+// Keys are made of the bytes as sent, and a parsed tree can take twenty times the memory of its
+// text. Only the syntax of the level that is split is checked; the upstream rejects the rest.
+
+/** The bytes `[start, end)` of one value. */
+export interface Span {
+  readonly start: number;
+  readonly end: number;
+}
+
+export interface Member extends Span {
+  readonly name: string;
+}
+
+const QUOTE = 34, COMMA = 44, COLON = 58, BACKSLASH = 92;
+const OPEN_ARRAY = 91, CLOSE_ARRAY = 93, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
+/** The longest name or scalar that is decoded. */
+const DECODED_BYTES_MAX = 4096;
+/** V8 keeps a longer concatenation as a rope. */
+const PLAIN_BYTES_MAX = 14;
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+export function wholeSpan(bytes: Uint8Array): Span {
+  let end = bytes.length;
+  while (end > 0 && isSpace(bytes[end - 1])) end--;
+  return { start: skipSpace(bytes, 0), end };
+}
+
+export function typeOf(bytes: Uint8Array, { start }: Span): "string" | "array" | "other" {
+  return bytes[start] === QUOTE ? "string" : bytes[start] === OPEN_ARRAY ? "array" : "other";
+}
+
+/** Returns null if the span is not an object, or has more than `countMax` members. */
+export function membersOf(bytes: Uint8Array, span: Span, countMax: number): Member[] | null {
+  return split(bytes, span, OPEN_OBJECT, CLOSE_OBJECT, countMax, (at) => {
+    if (bytes[at] !== QUOTE) return null;
+    const nameEnd = skipString(bytes, at), colon = skipSpace(bytes, nameEnd);
+    const name = shortValue(bytes, { start: at, end: nameEnd });
+    if (typeof name !== "string" || bytes[colon] !== COLON) return null;
+    const start = skipSpace(bytes, colon + 1);
+    return { name, start, end: skipValue(bytes, start) };
+  });
+}
+
+/** Returns null if the span is not an array, or has more than `countMax` elements. */
+export function elementsOf(bytes: Uint8Array, span: Span, countMax: number): Span[] | null {
+  const read = (start: number): Span => ({ start, end: skipValue(bytes, start) });
+  return split(bytes, span, OPEN_ARRAY, CLOSE_ARRAY, countMax, read);
+}
+
+/** Parses a short value. Returns undefined if it is missing, long or invalid. */
+export function shortValue(bytes: Uint8Array, span: Span | undefined): unknown {
+  if (span === undefined || span.end - span.start > DECODED_BYTES_MAX) return undefined;
+  return plainString(bytes, span) ?? parseJson(bytes.subarray(span.start, span.end));
+}
+
+/** Decodes a short ASCII string without escapes, such as a name, faster than the native calls do. */
+function plainString(bytes: Uint8Array, { start, end }: Span): string | null {
+  if (end - start > PLAIN_BYTES_MAX || bytes[start] !== QUOTE) return null;
+  let text = "";
+  for (let at = start + 1; at < end - 1; at++) {
+    if (bytes[at] < 32 || bytes[at] > 126 || bytes[at] === BACKSLASH) return null;
+    text += String.fromCharCode(bytes[at]);
+  }
+  return text;
+}
+
+/** Returns undefined for invalid JSON. */
+export function parseJson(json: Uint8Array | string): unknown {
+  try {
+    return JSON.parse(typeof json === "string" ? json : decoder.decode(json));
+  } catch {
+    return undefined;
+  }
+}
+
+export function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function split<Item extends Span>(
+  bytes: Uint8Array,
+  { start, end }: Span,
+  open: number,
+  close: number,
+  countMax: number,
+  read: (at: number) => Item | null,
+): Item[] | null {
+  if (bytes[start] !== open || bytes[end - 1] !== close) return null;
+  const items: Item[] = [];
+  let at = skipSpace(bytes, start + 1);
+  if (at === end - 1) return items;
+  while (items.length < countMax) {
+    const item = read(at);
+    if (item === null || item.end === item.start || item.end >= end) return null;
+    items.push(item);
+    at = skipSpace(bytes, item.end);
+    if (at === end - 1) return items;
+    if (bytes[at] !== COMMA) return null;
+    at = skipSpace(bytes, at + 1);
+  }
+  return null;
+}
+
+/** Like the other `skip` functions, returns an offset at or past the end if the text is cut. */
+function skipValue(bytes: Uint8Array, at: number): number {
+  for (let depth = 0; at < bytes.length;) {
+    const byte = bytes[at];
+    if (byte === QUOTE) {
+      at = skipString(bytes, at);
+      if (depth === 0) break;
+    } else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) {
+      depth++;
+      at++;
+    } else if (byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) {
+      if (depth === 0) break;
+      at++;
+      if (--depth === 0) break;
+    } else if (depth === 0 && (byte === COMMA || isSpace(byte))) break;
+    else at++;
+  }
+  return at;
+}
+
+function skipString(bytes: Uint8Array, at: number): number {
+  for (at++; at < bytes.length && bytes[at] !== QUOTE; at++) if (bytes[at] === BACKSLASH) at++;
+  return at + 1;
+}
+
+function skipSpace(bytes: Uint8Array, at: number): number {
+  while (at < bytes.length && isSpace(bytes[at])) at++;
+  return at;
+}
+
+function isSpace(byte: number): boolean {
+  return byte === 32 || byte === 10 || byte === 13 || byte === 9;
+}

@@ -1,0 +1,46 @@
+// The proxy's own errors, in the form that the SDKs of both OpenAI and Anthropic parse.
+
+/** The status and `error.type` of each kind. */
+const KINDS = {
+  invalid: [400, "invalid_request_error"],
+  forbidden: [403, "permission_error"],
+  notFound: [404, "not_found_error"],
+  uploadTimeout: [408, "timeout_error"],
+  internal: [500, "api_error"],
+  unsupported: [501, "invalid_request_error"],
+  upstreamFailed: [502, "upstream_error"],
+  overloaded: [503, "overloaded_error"],
+  upstreamTimeout: [504, "timeout_error"],
+  notCached: [504, "not_cached_error"],
+  loop: [508, "loop_error"],
+} as const;
+export type ErrorKind = keyof typeof KINDS;
+
+/** A repeated request would get the same error. Without the header, the SDKs retry any 5xx. */
+const FINAL: readonly ErrorKind[] = ["unsupported", "notCached", "loop"];
+
+/** Thrown anywhere below `ProxyService`, which answers with it. */
+export class ProxyError extends Error {
+  constructor(readonly kind: ErrorKind, message: string) {
+    super(message);
+  }
+
+  get status(): number {
+    return KINDS[this.kind][0];
+  }
+
+  get headers(): [string, string][] {
+    const headers: [string, string][] = [["content-type", "application/json"]];
+    if (FINAL.includes(this.kind)) headers.push(["x-should-retry", "false"]);
+    return headers;
+  }
+
+  get body(): string {
+    const error = { type: KINDS[this.kind][1], message: `mayfly: ${this.message}` };
+    return JSON.stringify({ type: "error", error });
+  }
+
+  toResponse(): Response {
+    return new Response(this.body, { status: this.status, headers: this.headers });
+  }
+}

@@ -1,0 +1,125 @@
+// Which headers are forwarded, hashed and stored, and the cache's own: Cache-Control and Cache-Status.
+
+/** The name is in lower case. */
+export type Header = [name: string, value: string];
+
+const HOP_BY_HOP: readonly string[] = [
+  "connection",
+  "keep-alive",
+  "proxy-authenticate",
+  "proxy-authorization",
+  "proxy-connection",
+  "te",
+  "trailer",
+  "transfer-encoding",
+  "upgrade",
+];
+/** `fetch` sets these itself. */
+const NOT_FORWARDED: ReadonlySet<string> = new Set([
+  ...HOP_BY_HOP,
+  "accept-encoding",
+  "content-length",
+  "expect",
+  "host",
+]);
+const NOT_RETURNED: ReadonlySet<string> = new Set(HOP_BY_HOP);
+/** These differ between equal requests, and cannot change an answer. */
+const NOT_HASHED: ReadonlySet<string> = new Set([
+  "baggage",
+  "cache-control",
+  "sentry-trace",
+  "traceparent",
+  "tracestate",
+  "user-agent",
+  "via",
+  "x-client-request-id",
+  "x-forwarded-for",
+  "x-request-id",
+]);
+const NOT_STORED = /^(?:date|age|retry-after(?:-ms)?)$|rate-?limit/;
+
+function endToEnd(headers: Headers, dropped: ReadonlySet<string>): Header[] {
+  const kept: Header[] = [];
+  let named: string[] = [];
+  for (const header of headers) {
+    if (header[0] === "connection") named = listItems(header[1]);
+    else if (!dropped.has(header[0])) kept.push(header);
+  }
+  return named.length === 0 ? kept : without(kept, ...named);
+}
+
+/** Returns the request headers for the upstream, sorted by name. */
+export function forwardedHeaders(request: Request): Header[] {
+  return endToEnd(request.headers, NOT_FORWARDED);
+}
+
+export function returnedHeaders(response: Response): Header[] {
+  return endToEnd(response.headers, NOT_RETURNED);
+}
+
+export function isHashed(name: string, ignored: readonly string[]): boolean {
+  return !NOT_HASHED.has(name) && !name.startsWith("x-stainless-") && !ignored.includes(name);
+}
+
+/**
+ * Returns the headers of an answer to a cacheable request. A client that returned a changing cookie
+ * would never hit, and followers must not get another client's cookie.
+ */
+export function sharedHeaders(headers: readonly Header[]): Header[] {
+  return without(headers, "set-cookie", "content-length");
+}
+
+export function storedHeaders(shared: readonly Header[]): Header[] {
+  return shared.filter(([name]) => !NOT_STORED.test(name));
+}
+
+export function without(headers: readonly Header[], ...names: string[]): Header[] {
+  return headers.filter(([name]) => !names.includes(name));
+}
+
+export function headerValue(headers: readonly Header[], name: string): string | undefined {
+  return headers.find((header) => header[0] === name)?.[1];
+}
+
+function listItems(value: string): string[] {
+  return value.toLowerCase().split(",").map((item) => item.trim());
+}
+
+export interface CacheDirectives {
+  readonly noStore: boolean;
+  readonly onlyIfCached: boolean;
+  /** Call the model, whatever is cached or running. */
+  readonly refreshes: boolean;
+  /** Infinity if the client names no limit. */
+  readonly maxAgeS: number;
+}
+
+const NO_DIRECTIVES = parseDirectives("");
+
+export function cacheDirectives(headers: readonly Header[]): CacheDirectives {
+  const value = headerValue(headers, "cache-control");
+  return value === undefined ? NO_DIRECTIVES : parseDirectives(value);
+}
+
+function parseDirectives(value: string): CacheDirectives {
+  const items = listItems(value);
+  let maxAgeS = Infinity;
+  for (const item of items) {
+    const seconds = /^max-age="?(\d+)"?$/.exec(item)?.[1];
+    if (seconds !== undefined) maxAgeS = Math.min(maxAgeS, Number(seconds), 2 ** 31);
+  }
+  return {
+    noStore: items.includes("no-store"),
+    onlyIfCached: items.includes("only-if-cached"),
+    refreshes: items.includes("no-cache") || maxAgeS === 0,
+    maxAgeS,
+  };
+}
+
+/** Returns the headers with this cache's member of Cache-Status (RFC 9211), which comes last. */
+export function withCacheStatus(headers: readonly Header[], parameters: string): Header[] {
+  const before = headerValue(headers, "cache-status"), own = `mayfly; ${parameters}`;
+  return before === undefined
+    ? [...headers, ["cache-status", own]]
+    : [...without(headers, "cache-status"), ["cache-status", `${before}, ${own}`]];
+}

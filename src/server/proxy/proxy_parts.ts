@@ -1,0 +1,42 @@
+// What the parts of one worker's proxy share, and the form in which they take and answer requests.
+import type { Turns } from "../loop_turns.ts";
+import type { BodySource, Bytes } from "./body_source.ts";
+import type { BufferBudget, Charge } from "./buffer_budget.ts";
+import type { CacheKeys } from "./cache_key.ts";
+import type { Claims } from "./claims.ts";
+import type { CacheDirectives, Header } from "./proxy_headers.ts";
+import type { ProxyStatistics } from "./proxy_statistics.ts";
+import type { Api } from "./request_kind.ts";
+import type { StoreClient } from "./store_client.ts";
+import type { Upstream, UpstreamRequest } from "./upstream.ts";
+
+export interface ProxyParts {
+  readonly client: StoreClient;
+  readonly upstream: Upstream;
+  readonly keys: CacheKeys;
+  readonly budget: BufferBudget;
+  readonly statistics: ProxyStatistics;
+  readonly turns: Turns;
+  newClaims(): Claims;
+  logError(error: unknown): void;
+}
+
+/** A request whose answer may be cached. */
+export interface CacheableRequest {
+  readonly upstream: UpstreamRequest;
+  readonly body: Bytes;
+  readonly api: Api;
+  readonly model: string;
+  readonly directives: CacheDirectives;
+  /** For the memory that answering it takes. Released when the answer has been sent. */
+  readonly charge: Charge;
+  /** Aborts if the client leaves. Costly, so hits do not call it. */
+  signal(): AbortSignal;
+}
+
+export interface ProxyAnswer {
+  readonly status: number;
+  readonly headers: Header[];
+  /** A list is the complete body, in parts. */
+  readonly body: readonly Bytes[] | BodySource;
+}

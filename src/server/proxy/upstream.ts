@@ -1,0 +1,166 @@
+// Requests to a model server: finds their URL, and sends them with `fetch`.
+import type { ProxyRoute } from "../../config/proxy_settings.ts";
+import { awaitInRuntime } from "../../runtime/runtime_work.ts";
+import type { BodySource, Bytes } from "./body_source.ts";
+import { ProxyError } from "./proxy_error.ts";
+import {
+  cacheDirectives,
+  type Header,
+  headerValue,
+  returnedHeaders,
+  without,
+} from "./proxy_headers.ts";
+import { UPSTREAM_IDLE_MS_MAX, UPSTREAM_SILENCE_MS_MAX } from "./proxy_limits.ts";
+
+export interface UpstreamRequest {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: readonly Header[];
+}
+
+export interface UpstreamAnswer {
+  readonly status: number;
+  /** They describe the body as it is read: decoded, unless Content-Encoding is still there. */
+  readonly headers: Header[];
+  readonly body: BodySource;
+}
+
+/** `fetch` would resolve these segments or drop a fragment, and so leave the upstream's path. */
+const UNSAFE_PATH = /(?:[/\\]|%2f|%5c)(?:\.|%2e){1,2}(?:[/\\;]|%2f|%5c|$)|[#\0- ]/i;
+/** The encodings that `fetch` decodes, though it keeps their headers. */
+const DECODED = /^(?:gzip|br)$/i;
+
+/** Returns the upstream's URL for a raw path, without a query. Throws if there is none. */
+export function upstreamUrl(routes: readonly ProxyRoute[], path: string): string {
+  if (!path.startsWith("/") || UNSAFE_PATH.test(path)) {
+    throw new ProxyError("invalid", "the path has a . or .. segment, a fragment or a space");
+  }
+  // The routes are sorted, longest prefix first.
+  const route = routes.find(({ prefix }) =>
+    path.startsWith(prefix) && (path.length === prefix.length || path[prefix.length] === "/")
+  );
+  if (route !== undefined) return route.url + path.slice(route.prefix.length);
+  const prefixes = routes.map(({ prefix }) => prefix).join(", ");
+  throw new ProxyError("notFound", `the path starts with none of the prefixes ${prefixes}`);
+}
+
+/** Returns why an answer must not be stored, as far as its status and headers tell, or null. */
+export function storingObstacle({ status, headers }: UpstreamAnswer): string | null {
+  if (status !== 200) return "status";
+  if (cacheDirectives(headers).noStore) return "no-store";
+  return (headerValue(headers, "content-encoding") ?? "identity") === "identity"
+    ? null
+    : "encoding";
+}
+
+export class Upstream {
+  /** This server's entry in the Via header. */
+  readonly via: string;
+  readonly #client = Deno.createHttpClient({ poolIdleTimeout: UPSTREAM_IDLE_MS_MAX });
+  readonly #running = new Set<AbortController>();
+  readonly #silenceMsMax: number;
+
+  /** `id` is the same in all workers of the process. */
+  constructor(id: string, silenceMsMax: number = UPSTREAM_SILENCE_MS_MAX) {
+    this.via = `1.1 mayfly-${id}`;
+    this.#silenceMsMax = silenceMsMax;
+  }
+
+  /** The requests whose answers have not been closed. */
+  get runningCount(): number {
+    return this.#running.size;
+  }
+
+  /** Resolves when the headers have arrived. This and the body reject only with a ProxyError. */
+  async send(
+    { method, url, headers }: UpstreamRequest,
+    body: Bytes | BodySource | null,
+    signal: AbortSignal,
+  ): Promise<UpstreamAnswer> {
+    const controller = new AbortController(), abort = () => controller.abort();
+    let heardAtMs = performance.now(), isSilent = false;
+    const watchdog = setInterval(() => {
+      isSilent = performance.now() - heardAtMs >= this.#silenceMsMax;
+      if (isSilent) abort();
+    }, this.#silenceMsMax / 30);
+    const close = () => {
+      clearInterval(watchdog);
+      signal.removeEventListener("abort", abort);
+      this.#running.delete(controller);
+      if (!(body instanceof Uint8Array)) body?.close();
+      abort();
+    };
+    const receive = async <Value>(coming: Promise<Value>): Promise<Value> => {
+      try {
+        return await awaitInRuntime(coming);
+      } catch (error) {
+        close();
+        throw failure(error, url, isSilent);
+      } finally {
+        heardAtMs = performance.now();
+      }
+    };
+    this.#running.add(controller);
+    signal.addEventListener("abort", abort);
+    if (signal.aborted) abort();
+    const response = await receive(fetch(url, {
+      method,
+      headers: [...headers, ["via", this.via]],
+      body: body === null || body instanceof Uint8Array ? body : streamOf(body, receive),
+      redirect: "manual",
+      signal: controller.signal,
+      client: this.#client,
+    }));
+    if (response.status < 200 || response.status > 599) {
+      close();
+      throw new ProxyError("upstreamFailed", `the upstream sent the status ${response.status}`);
+    }
+    const reader = response.body?.getReader();
+    // After the headers, `fetch` sometimes ignores its signal.
+    controller.signal.onabort = () => void reader?.cancel().catch(() => {});
+    const readPiece = async () => {
+      const piece = await reader?.read();
+      // A cancelled body looks like one that has ended.
+      controller.signal.throwIfAborted();
+      return piece?.value ?? null;
+    };
+    const isDecoded = DECODED.test(response.headers.get("content-encoding") ?? "") &&
+      headerValue(headers, "range") === undefined;
+    const returned = returnedHeaders(response);
+    return {
+      status: response.status,
+      headers: isDecoded ? without(returned, "content-encoding", "content-length") : returned,
+      body: { read: () => receive(readPiece()), close },
+    };
+  }
+
+  abortAll(): void {
+    for (const controller of this.#running) controller.abort();
+  }
+}
+
+function streamOf(
+  source: BodySource,
+  receive: (piece: Promise<Bytes | null>) => Promise<Bytes | null>,
+): ReadableStream<Bytes> {
+  return new ReadableStream({
+    async pull(controller) {
+      const piece = await receive(source.read());
+      if (piece === null) controller.close();
+      else controller.enqueue(piece);
+    },
+  }, { highWaterMark: 0 });
+}
+
+function failure(error: unknown, url: string, isSilent: boolean): ProxyError {
+  if (error instanceof ProxyError) return error;
+  const upstream = `the upstream ${new URL(url).origin}`;
+  if (isSilent) {
+    return new ProxyError("upstreamTimeout", `${upstream} has sent nothing for too long`);
+  }
+  const { message = "", cause } = error as Error;
+  // The runtime's text has the URL, whose query may hold a key. Only its last clause is free of it.
+  const reason = (cause instanceof Error ? cause.message : message).split(/\): |: /).at(-1)!;
+  const detail = /^[\w ().,'-]{1,200}$/.test(reason) ? `: ${reason}` : "";
+  return new ProxyError("upstreamFailed", `${upstream} failed${detail}`);
+}

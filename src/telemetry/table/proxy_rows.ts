@@ -1,0 +1,43 @@
+// The model proxy's counters, which are kept per model.
+import type { MetricNames } from "./metric_names.ts";
+
+/** Why a request passes through. docs/proxy.md explains each. */
+export const BYPASS_REASONS = [
+  "sampled",
+  "stateful",
+  "request",
+  "path",
+  "body",
+  "size",
+  "memory",
+  "store",
+  "answer",
+] as const;
+export type BypassReason = typeof BYPASS_REASONS[number];
+
+const REQUESTS = "mayfly_proxy_requests_total";
+
+// deno-fmt-ignore
+export const MODEL_COUNTERS = {
+  hits: { help: "Cacheable requests by model and result: `hit`, `collapsed` into another request's call, `partial` for a partly cached batch, or `miss`.",
+    info: "hits", prometheus: REQUESTS, labels: { result: "hit" } },
+  collapsed: { info: "collapsed", prometheus: REQUESTS, labels: { result: "collapsed" } },
+  partial: { info: "partial", prometheus: REQUESTS, labels: { result: "partial" } },
+  misses: { info: "misses", prometheus: REQUESTS, labels: { result: "miss" } },
+  ...Object.fromEntries(BYPASS_REASONS.map((reason, i) => [`bypassed_${reason}`, {
+    ...i === 0 ? { help: "Requests that passed through, by model and reason." } : {},
+    info: `bypassed_${reason}`, prometheus: "mayfly_proxy_bypassed_requests_total", labels: { reason },
+  }])) as object as Record<`bypassed_${BypassReason}`, MetricNames>,
+  calls: { help: "Model calls for cacheable requests.", info: "model_calls", prometheus: "mayfly_proxy_model_calls_total" },
+  callMs: { help: "Time spent in those calls.", info: "model_ms", prometheus: "mayfly_proxy_model_seconds_total", unit: "ms" },
+  notStored: { help: "Those calls that failed, or whose answer was not stored.",
+    info: "not_stored", prometheus: "mayfly_proxy_answers_not_stored_total" },
+  cachedInputs: { help: "Embedding inputs, by whether they were cached or sent to the model.",
+    info: "inputs_cached", prometheus: "mayfly_proxy_embedding_inputs_total", labels: { source: "cache" } },
+  sentInputs: { info: "inputs_sent", prometheus: "mayfly_proxy_embedding_inputs_total", labels: { source: "model" } },
+  savedTokens: { help: "Tokens that the reused answers reported. For embeddings it is estimated from the inputs' lengths.",
+    info: { tokens_saved: Math.round }, prometheus: "mayfly_proxy_tokens_saved_total" },
+  savedMs: { help: "Estimated model time saved: the time that the reused answers took.",
+    info: { model_ms_saved: Math.round }, prometheus: "mayfly_proxy_model_seconds_saved_total", unit: "ms" },
+} as const satisfies Record<string, MetricNames>;
+export type ModelCounter = keyof typeof MODEL_COUNTERS;

@@ -1,0 +1,89 @@
+// suite: long
+// The model proxy on the nodes of a cluster with two shard groups.
+import assert from "node:assert/strict";
+import { needs } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
+import { MockModel } from "../../support/proxy/mock_model.ts";
+import { embeddingAnswer } from "../../support/proxy/model_answers.ts";
+import {
+  CHAT,
+  chat,
+  EMBEDDINGS,
+  ProxyClient,
+  proxyFlags,
+} from "../../support/proxy/proxy_client.ts";
+import { ask, groupsOf, NodeGroup } from "../../support/servers/node_group.ts";
+
+Deno.test(
+  "any node of a cluster serves hits and stores answers",
+  needs("nats-server"),
+  async (t) => {
+    await using model = await MockModel.start();
+    await using group = await NodeGroup.start();
+    const flags = [...proxyFlags(model.url), "--cluster-forward", "yes"];
+    const [primary, replica] = await group.addPair(...flags);
+    const proxies = await Promise.all([primary, replica].map(ProxyClient.of));
+
+    const checkEachNode = async (round: string) => {
+      for (const [i, first] of proxies.entries()) {
+        const request = chat(`${round} ${i}`);
+        const input = Array.from({ length: 40 }, (_, n) => `${round} ${i} ${n}`);
+        model.reset();
+        const release = model.hold();
+        const all = [first.post(CHAT, request), first.post(EMBEDDINGS, { input })];
+        await until("two calls", () => model.calls.length === 2);
+        for (const each of proxies) {
+          all.push(
+            each.post(CHAT, request),
+            each.post(EMBEDDINGS, { input }),
+          );
+        }
+        await until("a request waits", async () => {
+          const waiters = await Promise.all(
+            proxies.map((each) => each.metric("mayfly_namespace_waiters")),
+          );
+          return waiters.some((count) => count > 0);
+        });
+        release();
+        const answers = await Promise.all(all);
+        assert.deepEqual([answers[0].cache, answers[1].cache], [
+          "fwd=miss; stored",
+          "fwd=miss; stored",
+        ]);
+        for (let at = 0; at < answers.length; at += 2) {
+          assert.equal(answers[at].text, answers[0].text);
+          assert.deepEqual(JSON.parse(answers[at + 1].text).data, embeddingAnswer({ input }).data);
+        }
+        for (const each of proxies) {
+          assert.equal(
+            (await each.post(CHAT, request)).text,
+            answers[0].text,
+          );
+        }
+        assert.equal(model.calls.length, 2);
+      }
+    };
+
+    await t.step("in one group", () => checkEachNode("one"));
+
+    await t.step("in two groups", async () => {
+      const other = await group.add(...flags, "--cluster-group", "2");
+      await until("the groups meet", async () => (await groupsOf(primary)).length === 2);
+      assert.equal(await ask(primary, "CLUSTER", "GIVE", "2", "0-8191"), "+OK");
+      for (const node of group.nodes) {
+        await until(
+          "the slots have moved",
+          async () => (await groupsOf(node)).includes("2: 0-8191"),
+        );
+      }
+      proxies.push(await ProxyClient.of(other));
+      await checkEachNode("two");
+    });
+
+    await t.step("a node that cannot reach a key passes the request through", async () => {
+      const node = await group.add(...proxyFlags(model.url), "--cluster-group", "3");
+      const { status, cache } = await (await ProxyClient.of(node)).post(CHAT, chat("three"));
+      assert.deepEqual([status, cache], [200, "fwd=bypass; detail=store"]);
+    });
+  },
+);

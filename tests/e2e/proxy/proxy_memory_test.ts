@@ -1,0 +1,105 @@
+// suite: long
+// The model proxy's rows of the memory envelope: its term in the manual's formula holds, and is returned.
+import assert from "node:assert/strict";
+import { needsLinux } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
+import { EVENT_HEADERS, sendJson } from "../../support/proxy/mock_model.ts";
+import { answerEvents, wholeAnswer } from "../../support/proxy/model_answers.ts";
+import { CHAT, chat, EMBEDDINGS, received, startProxy } from "../../support/proxy/proxy_client.ts";
+import { resetPeak, statusMib } from "../../support/servers/process_memory.ts";
+
+const MIB = 2 ** 20, MAXMEMORY_MIB = 64, WORKERS = 2;
+/** The formula without B and O, which these loads do not use. */
+const BOUND_MIB = 128 + 1.5 * MAXMEMORY_MIB + WORKERS * 64 + 768;
+const EVENTS = answerEvents("chat/completions", "id", ["a"]);
+const times = <Item>(count: number, item: (index: number) => Item) =>
+  Array.from({ length: count }, (_, index) => item(index));
+
+Deno.test(
+  "the proxy stays within its term of the memory formula",
+  needsLinux("/proc"),
+  async (t) => {
+    await using setup = await startProxy({
+      workers: WORKERS,
+      flags: ["--maxmemory", `${MAXMEMORY_MIB}mb`],
+    });
+    const { model, proxy, server } = setup;
+    const loads: Record<string, () => Promise<void>> = {
+      async "1,000 open streams"() {
+        model.behave = ({ response }) => response.writeHead(200, EVENT_HEADERS).write(EVENTS[0]);
+        const streams: Response[] = [];
+        while (streams.length < 1000) {
+          const prompts = times(50, (i) => `${streams.length + i}`);
+          streams.push(
+            ...await Promise.all(
+              prompts.map((each) => proxy.open(CHAT, chat(each, { stream: true }))),
+            ),
+          );
+        }
+        for (const { response } of model.calls) response.end(EVENTS.slice(1).join(""));
+        for (const stream of streams) assert.equal(await stream.text(), EVENTS.join(""));
+      },
+      async "the largest requests"() {
+        model.recordsCalls = false;
+        // The proxy does not parse nested values, and the invalid one spares the mock that work.
+        const nested = `{"temperature":0,"messages":[?,${"[],".repeat(10 * MIB)}[]]`;
+        model.behave = (call) => sendJson(call, {});
+        const answers = await Promise.all(
+          times(12, (i) => proxy.post(CHAT, `${nested},"seed":${i}}`)),
+        );
+        for (const { status } of answers) assert.equal(status, 200);
+        model.recordsCalls = true;
+      },
+      async "the largest answers, to clients that do not read"() {
+        const answer = JSON.stringify(
+          wholeAnswer("chat/completions", "id", ["x".repeat(30 * MIB)]),
+        );
+        const bytes = new TextEncoder().encode(answer);
+        model.behave = ({ response }) => response.end(bytes);
+        const opened = await Promise.all(times(20, (i) => proxy.open(CHAT, chat(`${i % 16}`))));
+        for (const response of opened) await response.body!.cancel();
+      },
+      async "slow followers of a long stream"() {
+        model.behave = ({ response }) => response.writeHead(200, EVENT_HEADERS).write(EVENTS[0]);
+        const request = chat("long", { stream: true }), comment = `: ${"x".repeat(MIB)}\n\n`;
+        const [first, ...stalled] = await Promise.all(times(100, () => proxy.open(CHAT, request)));
+        const reading = received(first), { response } = model.calls[0];
+        for (let i = 0; i < 100; i++) await new Promise((done) => response.write(comment, done));
+        response.end();
+        assert.equal((await reading).isCut, false);
+        await Promise.allSettled(stalled.map(({ body }) => body!.cancel()));
+      },
+      async "a short batch whose answer has 500 MB"() {
+        const response = await proxy.open(EMBEDDINGS, {
+          input: times(60_000, () => "a"),
+          dimensions: 1000,
+        });
+        assert.ok(Number(response.headers.get("content-length")) > 5e8);
+        await response.body!.cancel();
+      },
+    };
+    const emptyMib = statusMib(server, "RssAnon");
+    for (const [name, load] of Object.entries(loads)) {
+      await t.step(name, async () => {
+        model.reset();
+        resetPeak(server);
+        await load();
+        const peakMib = Math.ceil(statusMib(server, "VmHWM"));
+        console.log(`${name}: ${peakMib} of ${BOUND_MIB} MiB`);
+        assert.ok(peakMib <= BOUND_MIB, `${peakMib} MiB`);
+        await proxy.untilIdle();
+      });
+    }
+    await proxy.command("FLUSHALL");
+    const look = () => statusMib(server, "RssAnon");
+    const endMib = await until(
+      "RSS falls back",
+      look,
+      (now) => now < emptyMib + WORKERS * 96,
+      120_000,
+    );
+    console.log(
+      `anonymous memory: ${emptyMib.toFixed(0)} MiB at first, ${endMib.toFixed(0)} at the end`,
+    );
+  },
+);

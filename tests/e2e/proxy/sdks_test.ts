@@ -1,0 +1,98 @@
+// The official SDKs, LangChain and LiteLLM use the model proxy with their default settings.
+import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
+import Anthropic from "@anthropic-ai/sdk";
+import { ChatOpenAI, OpenAIEmbeddings } from "@langchain/openai";
+import OpenAI from "openai";
+import { needsPlatform, pythonWith } from "../../support/needs.ts";
+import { EVENT_HEADERS } from "../../support/proxy/mock_model.ts";
+import { answerEvents, vectorOf } from "../../support/proxy/model_answers.ts";
+import { proxySteps, startProxy } from "../../support/proxy/proxy_client.ts";
+
+const CHAT = { model: "m", temperature: 0, messages: [{ role: "user" as const, content: "a" }] };
+
+Deno.test("the JavaScript SDKs make one model call for equal requests", async (t) => {
+  await using setup = await startProxy();
+  const { model, proxy } = setup, baseURL = `${proxy.url}/v1`, apiKey = "fake";
+  const openai = new OpenAI({ baseURL, apiKey });
+  const anthropic = new Anthropic({ baseURL: proxy.url, apiKey, authToken: null });
+  model.delayMs = 50;
+  const once = async (
+    request: () => Promise<unknown>,
+    expected: RegExp | object = /wörd.*wörd/,
+  ) => {
+    model.reset();
+    const answers = await Promise.all(Array.from({ length: 20 }, request));
+    for (const each of [...answers, await request()]) assert.deepEqual(each, answers[0]);
+    if (expected instanceof RegExp) assert.match(JSON.stringify(answers[0]), expected);
+    else assert.deepEqual(answers[0], expected);
+    assert.equal(model.calls.length, 1);
+  };
+  await proxySteps(t, setup, {
+    async openai() {
+      await once(() => openai.chat.completions.create(CHAT));
+      await once(() => openai.chat.completions.stream(CHAT).finalContent());
+      await once(() => openai.responses.create({ model: "m", temperature: 0, input: "a" }));
+      await once(async () => {
+        const { data } = await openai.embeddings.create({ model: "e", input: ["a", "b"] });
+        return data.map(({ embedding }) => embedding);
+      }, [vectorOf("a"), vectorOf("b")]);
+    },
+
+    async anthropic() {
+      await once(() => anthropic.messages.create({ ...CHAT, max_tokens: 9 }));
+      await once(() => anthropic.messages.stream({ ...CHAT, max_tokens: 9 }).finalText());
+    },
+
+    async langchain() {
+      const options = { model: "m", apiKey, configuration: { baseURL } };
+      const llm = new ChatOpenAI({ ...options, temperature: 0 });
+      await once(async () => (await llm.invoke("a")).content);
+      await once(async () =>
+        (await Array.fromAsync(await llm.stream("a"))).map((it) => it.content)
+      );
+      await once(() => new OpenAIEmbeddings(options).embedDocuments(["b", "a"]), [
+        vectorOf("b"),
+        vectorOf("a"),
+      ]);
+    },
+
+    async "a cut stream raises an error, and so does a missing recording, without retries"() {
+      const [event] = answerEvents("chat/completions", "id", ["a"]);
+      model.behave = ({ response }) => response.writeHead(200, EVENT_HEADERS).write(event);
+      const stream = await openai.chat.completions.create({ ...CHAT, stream: true });
+      model.calls[0].response.destroy();
+      await assert.rejects(Array.fromAsync(stream));
+      await proxy.command("CONFIG", "RESETSTAT");
+      const headers = { "Cache-Control": "only-if-cached" };
+      await assert.rejects(
+        openai.chat.completions.create(CHAT, { headers }),
+        /504 mayfly: .*not cached/,
+      );
+      await assert.rejects(
+        anthropic.messages.create({ ...CHAT, max_tokens: 9 }, { headers }),
+        /not cached/,
+      );
+      assert.match(String(await proxy.command("INFO", "commandstats")), /cmdstat_get:calls=2,/);
+    },
+  });
+});
+
+const PYTHON = pythonWith("litellm");
+const LITELLM = needsPlatform(PYTHON !== null, "the Python module litellm (see .ci/run)");
+
+Deno.test(
+  "[long] Python's openai and LiteLLM make one model call for equal requests",
+  LITELLM,
+  async () => {
+    await using setup = await startProxy();
+    setup.model.delayMs = 200;
+    const script = fileURLToPath(new URL("sdks.py", import.meta.url));
+    const { code, stdout, stderr } = await new Deno.Command(PYTHON!, {
+      args: ["-B", script, `${setup.proxy.url}/v1`],
+    }).output();
+    const output = new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
+    assert.ok(code === 0 && output.includes("all passed\n"), output);
+    assert.equal(setup.model.calls.length, 5);
+  },
+);

@@ -1,0 +1,12 @@
+// The resident memory of a server, from /proc.
+import type { RunningServer } from "./server.ts";
+
+export function statusMib({ pid }: RunningServer, field: "VmHWM" | "RssAnon"): number {
+  const status = Deno.readTextFileSync(`/proc/${pid}/status`);
+  return Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status)![1]) / 1024;
+}
+
+/** Makes VmHWM start again from the current RSS. */
+export function resetPeak({ pid }: RunningServer): void {
+  Deno.writeTextFileSync(`/proc/${pid}/clear_refs`, "5");
+}
