@@ -25,6 +25,15 @@ export const SAMPLE_FIELDS = [
   "messagesPerS",
   "deliveredPerS",
   "channels",
+  // Model calls, through the proxy and under leases.
+  "modelCallsPerS",
+  "savedCallsPerS",
+  "savedTokensPerS",
+  "bypassedPerS",
+  "coalescedPerS",
+  "staleHitsPerS",
+  "leases",
+  "waiters",
   // The WAL. These are 0 without persistence.
   "logFramesPerS",
   "logRecordsPerS",

@@ -20,6 +20,7 @@ import {
   SAMPLE_TURN_MS,
 } from "../limits.ts";
 import { SYNC_TIME_EXPONENT_MIN } from "../wal/wal_state.ts";
+import { InferenceRates } from "./inference_rates.ts";
 import { MetricSource } from "./metric_source.ts";
 import { valuesByName } from "./metric_table.ts";
 import { TtlCensus } from "./ttl_census.ts";
@@ -70,6 +71,7 @@ export function startSampling(
 /** Converts totals to rates since the previous sample. */
 export class Sampler {
   readonly #before = new Map<string, number>();
+  readonly #inference = new InferenceRates();
   #histogram: Float64Array | null = null;
   #syncTimes: Float64Array = NO_TIMES;
   #atMs = 0;
@@ -102,6 +104,7 @@ export class Sampler {
       syncMs = rate("syncMs", source.wal("syncMsTotal"));
     return {
       ...Object.fromEntries(fields),
+      ...this.#inference.take(source, seconds, rate),
       ...this.#times(metrics.latency(), seconds),
       atMs: toWallMs(nowMs),
       syncUsMean: syncs === 0 ? 0 : syncMs / syncs * 1000,

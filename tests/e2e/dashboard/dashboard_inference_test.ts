@@ -5,6 +5,7 @@ import { rowsOf, untilText } from "../../support/clients/dashboard_page.ts";
 import { needs } from "../../support/needs.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
+import { CHAT, chat, startProxy } from "../../support/proxy/proxy_client.ts";
 import { startServer } from "../../support/servers/server.ts";
 
 async function createAndQueryIndex(client: RespClient, name: string): Promise<void> {
@@ -69,9 +70,10 @@ Deno.test({
     await holder.pipeline(Array.from({ length: 98 }, () => ["GET", "llm:1"]));
     await untilRow(
       "#prefixes",
-      /^llm\|99\.0 %\|99\|[^|]*[1-9][^|]*\|1\|[\d.]+ m?s\|0\|0\|1\|0\|100\|/,
+      /^llm\|99\.0 %\|≈ 99\|≈ [^|]*[1-9][^|]*\|1\|[\d.]+ m?s\|0\|0\|1\|0\|100\|/,
     );
-    await untilText(page.locator("#tile-saved-calls .figure"), /^99$/);
+    await untilText(page.locator("#tile-saved-calls .figure"), /^≈ 99$/);
+    await untilText(page.locator("#tile-saved-calls .detail"), /^[\d.]*[1-9][\d.]*\/s over /);
     assert.ok(await page.getByText("No model calls have been measured").isHidden());
 
     await untilRow(
@@ -82,3 +84,24 @@ Deno.test({
     assert.deepEqual(errors, []);
   },
 });
+
+Deno.test(
+  "the Inference page shows the proxy's savings per model, also those before it was opened",
+  needs("chromium"),
+  async () => {
+    await using setup = await startProxy();
+    const { proxy, server } = setup, request = chat("a", { model: "<b>m" });
+    for (let i = 0; i < 5; i++) await proxy.post(CHAT, request);
+    await proxy.post(CHAT, { ...request, temperature: 1 });
+    await using browser = await TestBrowser.start();
+    const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/inference`);
+    for (let loads = 0; loads < 2; loads++) {
+      await untilText(page.locator("#tile-saved-calls dd"), /^40?\.?\d*[1-9]\d*\/s over /);
+      assert.equal(await page.locator("#tile-model-calls .figure").textContent(), "1");
+      const [row] = await rowsOf(page.locator("#models tbody"));
+      assert.match(row, /^<b>m\|80\.0 %\|4\|0\|0\|1\|0\|[^|]+\|52\|≈ [^|]+\|1 sampled$/);
+      await page.reload();
+    }
+    assert.deepEqual(errors, []);
+  },
+);

@@ -11,19 +11,12 @@ async function runDemo(flags: string): Promise<{ code: number; output: string }>
   return { code, output: new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr) };
 }
 
-Deno.test("the demo prints the dashboard's address, and fewer model calls with the rule", async () => {
-  const { code, output } = await runDemo(
-    "--seconds 2 --clients 40 --prompts 2 --model-ms 200 --ttl-ms 500",
-  );
+Deno.test("the demo prints the dashboard's address, and one model call per prompt through the proxy", async () => {
+  const { code, output } = await runDemo("--seconds 1 --clients 40 --prompts 2 --model-ms 200");
   assert.equal(code, 0, output);
   assert.match(output, /^Dashboard: http:\/\/127\.0\.0\.1:\d+\/#\/inference$/m);
-  const [without, withRule] = ["without a rule", "with the rule"].map((name) => {
-    const row = new RegExp(`^${name} +\\d+ +(\\d+) +[\\d.]+ +([\\d.]+)$`, "m").exec(output);
-    assert.ok(row !== null, output);
-    return { modelCalls: Number(row[1]), p99Ms: Number(row[2]) };
-  });
-  assert.ok(withRule.modelCalls > 0 && withRule.modelCalls < without.modelCalls, output);
-  assert.ok(without.p99Ms >= 95, "the latency includes the model call");
+  assert.match(output, /^direct +(\d+) +\1 +1\.00 /m);
+  assert.match(output, /^through the proxy +\d{2,} +2 /m);
 });
 
 Deno.test("the demo rejects a duration that is not a positive integer", async () => {

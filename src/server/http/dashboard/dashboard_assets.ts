@@ -23,7 +23,7 @@ import dom from "./page/dom.js" with { type: "text" };
 import exactText from "./page/exact_text.js" with { type: "text" };
 import feedClient from "./page/feed_client.js" with { type: "text" };
 import heatMap from "./page/heat_map.js" with { type: "text" };
-import inferenceHistory from "./page/inference_history.js" with { type: "text" };
+import inferenceTables from "./page/inference_tables.js" with { type: "text" };
 import inferencePage from "./page/inference_page.js" with { type: "text" };
 import keyApi from "./page/key_api.js" with { type: "text" };
 import keyBrowser from "./page/key_browser.js" with { type: "text" };
@@ -31,6 +31,7 @@ import keyPanel from "./page/key_panel.js" with { type: "text" };
 import navigation from "./page/navigation.js" with { type: "text" };
 import numberTexts from "./page/number_texts.js" with { type: "text" };
 import passwordDialog from "./page/password_dialog.js" with { type: "text" };
+import queryRates from "./page/query_rates.js" with { type: "text" };
 import sampleColumns from "./page/sample_columns.js" with { type: "text" };
 import serverTables from "./page/server_tables.js" with { type: "text" };
 import tiles from "./page/tiles.js" with { type: "text" };
@@ -64,7 +65,7 @@ const FILES: Readonly<Record<string, readonly [type: string, text: string]>> = {
   "/dashboard/exact_text.js": [SCRIPT, exactText],
   "/dashboard/feed_client.js": [SCRIPT, feedClient],
   "/dashboard/heat_map.js": [SCRIPT, heatMap],
-  "/dashboard/inference_history.js": [SCRIPT, inferenceHistory],
+  "/dashboard/inference_tables.js": [SCRIPT, inferenceTables],
   "/dashboard/inference_page.js": [SCRIPT, inferencePage],
   "/dashboard/key_api.js": [SCRIPT, keyApi],
   "/dashboard/key_browser.js": [SCRIPT, keyBrowser],
@@ -72,6 +73,7 @@ const FILES: Readonly<Record<string, readonly [type: string, text: string]>> = {
   "/dashboard/navigation.js": [SCRIPT, navigation],
   "/dashboard/number_texts.js": [SCRIPT, numberTexts],
   "/dashboard/password_dialog.js": [SCRIPT, passwordDialog],
+  "/dashboard/query_rates.js": [SCRIPT, queryRates],
   "/dashboard/sample_columns.js": [SCRIPT, sampleColumns],
   "/dashboard/server_tables.js": [SCRIPT, serverTables],
   "/dashboard/tiles.js": [SCRIPT, tiles],

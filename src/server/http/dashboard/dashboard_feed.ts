@@ -2,6 +2,7 @@
 // shared memory without commands, so it does not affect the metrics.
 import { slotCount } from "../../../bytes/slots.ts";
 import { type GroupFacts, isLeading } from "../../../process/shared_cluster_state.ts";
+import { modelNumbers } from "../../../telemetry/inference_rates.ts";
 import { MetricSource } from "../../../telemetry/metric_source.ts";
 import { dashboardValues } from "../../../telemetry/metric_table.ts";
 import type { Services } from "../../../commands/services.ts";
@@ -47,6 +48,7 @@ export class DashboardFeed {
       startedAtMs,
       workerCount: config.workerCount,
       hasLog: ring !== null,
+      hasProxy: config.proxyPort !== null,
       hasKeyBrowser: !config.isDashboardReadonly,
       isReadOnly: config.isDashboardReadonly,
       families: FAMILIES,
@@ -99,7 +101,8 @@ export class DashboardFeed {
 
   /** Returns the current totals and state. The page computes rates from the totals. */
   now(nowMs: number, notReadyReason: string | null): string {
-    const { cluster } = this.#services;
+    const { cluster } = this.#services,
+      source = new MetricSource(this.#services, this.#store, nowMs);
     return JSON.stringify({
       atMs: nowMs,
       notReadyReason,
@@ -107,7 +110,8 @@ export class DashboardFeed {
       indexes: null,
       namespaces: [],
       log: null,
-      ...dashboardValues(new MetricSource(this.#services, this.#store, nowMs)),
+      models: modelNumbers(source),
+      ...dashboardValues(source),
     });
   }
 }

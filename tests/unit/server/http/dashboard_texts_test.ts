@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { CommandCatalog } from "../../../../src/server/http/dashboard/page/command_catalog.js";
 import { replyText, splitLine } from "../../../../src/server/http/dashboard/page/command_line.js";
-import { InferenceHistory } from "../../../../src/server/http/dashboard/page/inference_history.js";
+import { QueryRates } from "../../../../src/server/http/dashboard/page/query_rates.js";
 import { timeMarks } from "../../../../src/server/http/dashboard/page/time_marks.js";
 import {
   argumentText,
@@ -94,22 +94,16 @@ Deno.test("CommandCatalog has syntax, completions and read-only commands from th
   }
 });
 
-Deno.test("InferenceHistory derives rates, and none is negative after a reset", () => {
-  const history = new InferenceHistory(10);
+Deno.test("QueryRates derives rates, and none is negative after a reset", () => {
+  const history = new QueryRates();
   const add = (atS: number, count: number) =>
     history.add({
       atMs: atS * 1000,
-      namespaces: [
-        { name: "llm", hits: count * 10, modelCalls: count, leases: 1 },
-        { name: "other", hits: count * 100, modelCalls: 0, leases: 2 },
-      ],
       indexes: [{ name: "i", database: 0, searches: count, searchTimeUs: count * count }],
     });
   add(1, 2);
   add(3, 6);
   assert.deepEqual(history.indexes.map((it) => [it.queriesPerS, it.recentUs]), [[2, 8]]);
   add(4, 1);
-  assert.deepEqual(history.samples.column("modelCallsPerS"), [2, 0]);
-  assert.deepEqual(history.samples.column("savedCallsPerS"), [20, 0]);
-  assert.deepEqual(history.samples.column("leases"), [3, 3]);
+  assert.equal(history.indexes[0].queriesPerS, 0);
 });

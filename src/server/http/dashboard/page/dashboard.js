@@ -101,19 +101,20 @@ function onFacts(facts) {
   const before = state.facts;
   state.facts = facts;
   if (before !== null) {
-    // The server was restarted with another version or another --dashboard-readonly.
-    if (before.version !== facts.version || before.isReadOnly !== facts.isReadOnly) {
+    // The server was restarted with another version or other flags.
+    if (["version", "isReadOnly", "hasProxy"].some((name) => before[name] !== facts[name])) {
       location.reload();
     }
     return;
   }
   const credentials = () => client.credentials, { isReadOnly } = facts;
+  const samples = new SampleColumns(facts.samplesMax, facts.families.length);
   state.pages = {
     overview: {
-      samples: new SampleColumns(facts.samplesMax, facts.families.length),
+      samples,
       charts: chartList(facts).map((spec) => new TimeChart(byId("charts"), spec)),
     },
-    inference: new InferencePage(byId("page-inference"), facts.samplesMax),
+    inference: new InferencePage(byId("page-inference"), samples, facts),
     keys: facts.hasKeyBrowser ? new KeyBrowser(byId("page-keys"), new KeyApi(credentials)) : {},
     console: new ConsolePage(byId("page-console"), { url: SOCKET_URL, credentials, isReadOnly }),
   };
@@ -133,7 +134,7 @@ function drawCharts() {
     const windowS = state.windowS ?? WINDOWS_S.find((each) => each >= spanS) ?? WINDOWS_S.at(-1);
     document.querySelector(`input[name=window][value="${windowS}"]`).checked = true;
     for (const chart of charts) chart.show(samples, windowS);
-    if (navigation.current !== "overview") return;
+    if (navigation.current === "inference") return state.pages.inference.showPeriod(windowS);
     byId("moment").min = String(-windowS);
     showMoment();
   });

@@ -1,47 +1,68 @@
-// The Inference page: what the cache saves per key prefix, and the search indexes.
+// The Inference page: what the cache saves per model and per key prefix, and the search indexes.
 import { COUNT_INCREMENTS } from "./chart_list.js";
 import { TimeChart } from "./charts.js";
 import { DataTable } from "./data_table.js";
-import { InferenceHistory, total } from "./inference_history.js";
-import { bytesText, countText, durationText, partText, timeText } from "./number_texts.js";
+import { INDEXES, MODELS, PREFIXES } from "./inference_tables.js";
+import { countText, durationText } from "./number_texts.js";
+import { QueryRates } from "./query_rates.js";
 import { Tiles } from "./tiles.js";
 
+/** Hits under a prefix are sampled, and a batch's tokens are divided among its inputs. */
+const estimated = (isEstimate, text) => isEstimate ? `≈ ${text}` : text;
+
+/** `models` and `prefixes` sum a field. `rate` describes a history field over the chosen period. */
 const TILES = [
   {
     id: "saved-calls",
     label: "Model calls saved",
-    figure: ({ sum }) => countText(sum("savedCalls")),
-    detail: ({ last }) => `${countText(last("savedCallsPerS"))} per second`,
+    figure: ({ models, prefixes }) =>
+      estimated(
+        prefixes("savedCalls") > 0,
+        countText(models("hits") + models("collapsed") + prefixes("savedCalls")),
+      ),
+    detail: ({ rate }) => rate("savedCallsPerS"),
+  },
+  {
+    id: "model-calls",
+    label: "Model calls made",
+    figure: ({ models, prefixes }) => countText(models("calls") + prefixes("modelCalls")),
+    detail: ({ rate }) => rate("modelCallsPerS"),
   },
   {
     id: "saved-time",
     label: "Model time saved",
-    figure: ({ sum }) => durationText(sum("savedS")),
-    detail: () => "hits × mean call time",
+    figure: ({ models, prefixes }) => {
+      const seconds = models("savedMs") / 1000 + prefixes("savedS");
+      return estimated(seconds > 0, durationText(seconds));
+    },
+    detail: () => "estimated from call times",
   },
   {
-    id: "model-calls",
-    label: "Model calls",
-    figure: ({ sum }) => countText(sum("modelCalls")),
-    detail: ({ last }) => `${countText(last("modelCallsPerS"))} per second`,
+    id: "saved-tokens",
+    label: "Tokens saved",
+    needsProxy: true,
+    figure: ({ models }) =>
+      estimated(models("cachedInputs") > 0, countText(Math.round(models("savedTokens")))),
+    detail: ({ rate }) => rate("savedTokensPerS"),
   },
   {
     id: "coalesced",
-    label: "Coalesced reads",
-    figure: ({ sum }) => countText(sum("coalesced")),
-    detail: ({ last }) => `${countText(last("coalescedPerS"))} per second`,
+    label: "Coalesced",
+    figure: ({ models, prefixes }) => countText(models("collapsed") + prefixes("coalesced")),
+    detail: ({ rate }) => rate("coalescedPerS"),
   },
   {
     id: "stale",
     label: "Stale hits",
-    figure: ({ sum }) => countText(sum("staleHits")),
-    detail: ({ last }) => `${countText(last("staleHitsPerS"))} per second`,
+    needsProxy: false,
+    figure: ({ prefixes }) => countText(prefixes("staleHits")),
+    detail: ({ rate }) => rate("staleHitsPerS"),
   },
   {
     id: "leases",
     label: "Active leases",
-    figure: ({ sum }) => countText(sum("leases")),
-    detail: ({ sum }) => `${countText(sum("waiters"))} waiting`,
+    figure: ({ now }) => countText(total(now.namespaces, "leases")),
+    detail: ({ now }) => `${countText(total(now.namespaces, "waiters"))} waiting`,
   },
 ];
 
@@ -58,114 +79,84 @@ function countChart(id, title, series) {
   };
 }
 
-const CHARTS = [
-  countChart("model-calls", "Model calls per second", [
-    ["saved", "c2", "savedCallsPerS"],
-    ["made", "c3", "modelCallsPerS"],
-  ]),
-  countChart("stampedes", "Misses avoided per second", [
-    ["stale hits", "c4", "staleHitsPerS"],
-    ["coalesced reads", "c1", "coalescedPerS"],
-  ]),
-  countChart("leases", "Leases and waiters", [
-    ["active leases", "c1", "leases"],
-    ["waiters", "c6", "waiters"],
-  ]),
-];
-
-function countColumn(label, field) {
-  return { label, number: true, text: (row) => countText(row[field]) };
+/** Calls made have their own chart, because they would vanish on the scale of those saved. */
+function chartList(hasProxy) {
+  return [
+    countChart("saved-calls", "Model calls saved per second", [["saved", "c2", "savedCallsPerS"]]),
+    countChart("model-calls", "Model calls made per second", [
+      ["made", "c3", "modelCallsPerS"],
+      ...hasProxy ? [["passed through", "c5", "bypassedPerS"]] : [],
+    ]),
+    countChart("stampedes", "Stampede protection", [
+      ["coalesced/s", "c1", "coalescedPerS"],
+      ["stale hits/s", "c4", "staleHitsPerS"],
+      ["leases", "c7", "leases"],
+      ["waiters", "c6", "waiters"],
+    ]),
+  ];
 }
 
-/** A figure that is unknown until the server has seen a model call. */
-function modelColumn(label, text) {
-  return { label, number: true, text: (row) => row.modelCalls === 0 ? "–" : text(row) };
+function total(rows, field) {
+  return rows.reduce((sum, row) => sum + row[field], 0);
 }
-
-const PREFIXES = {
-  id: "namespaces",
-  title: "Key prefixes",
-  empty: "No keys yet. A prefix is the part of a key before its first colon.",
-  columns: [
-    { label: "Prefix", mono: true, whole: true, text: ({ name }) => name === "" ? "(none)" : name },
-    {
-      label: "Hit rate",
-      number: true,
-      text: ({ hits, misses }) => hits + misses === 0 ? "–" : partText(hits / (hits + misses)),
-    },
-    modelColumn("Calls saved", ({ savedCalls }) => countText(savedCalls)),
-    modelColumn("Time saved", ({ savedS }) => durationText(savedS)),
-    modelColumn("Model calls", ({ modelCalls }) => countText(modelCalls)),
-    modelColumn("Mean call", ({ computeS }) => timeText(computeS * 1e6)),
-    countColumn("Leases", "leases"),
-    countColumn("Waiters", "waiters"),
-    countColumn("Coalesced", "coalesced"),
-    countColumn("Stale hits", "staleHits"),
-    { label: "Lookups", number: true, text: ({ hits, misses }) => countText(hits + misses) },
-    countColumn("Keys", "keys"),
-    { label: "Memory", number: true, text: ({ bytes }) => bytesText(bytes) },
-    { label: "Rule", mono: true, whole: true, text: ({ rules }) => rules.join("\n") || "–" },
-  ],
-};
-
-const INDEXES = {
-  id: "indexes",
-  title: "Search indexes",
-  empty: "No indexes. FT.CREATE creates one.",
-  columns: [
-    { label: "Index", mono: true, whole: true, text: ({ name }) => name },
-    { label: "Database", number: true, minor: true, text: ({ database }) => String(database) },
-    countColumn("Documents", "hashes"),
-    { label: "Memory", number: true, text: ({ bytes }) => bytesText(bytes) },
-    {
-      label: "Mean latency",
-      number: true,
-      text: ({ searches, searchTimeUs }) =>
-        searches === 0 ? "–" : timeText(searchTimeUs / searches),
-    },
-    {
-      label: "Latency now",
-      number: true,
-      text: ({ recentUs }) => recentUs === null ? "–" : timeText(recentUs),
-    },
-    countColumn("Queries", "searches"),
-    countColumn("Queries/s", "queriesPerS"),
-    countColumn("Indexing failures", "failures"),
-    { label: "State", text: ({ isFilled }) => isFilled ? "ready" : "indexing" },
-  ],
-};
 
 export class InferencePage {
-  #history;
+  /** The server's history, which the Overview shares. */
+  samples;
+  charts;
+  #queryRates = new QueryRates();
   #tiles;
-  #charts;
+  #models;
   #prefixes;
   #indexes;
   #hint;
+  #now = null;
 
-  constructor(root, samplesMax) {
-    this.#history = new InferenceHistory(samplesMax);
-    this.#tiles = new Tiles(root.querySelector(".tiles"), TILES);
-    this.#charts = CHARTS.map((spec) => new TimeChart(root.querySelector(".charts"), spec));
-    this.#prefixes = new DataTable(root.querySelector("#prefixes"), PREFIXES);
-    this.#indexes = new DataTable(root.querySelector("#indexes"), INDEXES);
-    this.#hint = root.querySelector("#inference-hint");
-  }
-
-  get charts() {
-    return this.#charts;
-  }
-
-  get samples() {
-    return this.#history.samples;
+  constructor(root, samples, { hasProxy }) {
+    const find = (selector) => root.querySelector(selector);
+    this.samples = samples;
+    this.charts = chartList(hasProxy).map((spec) => new TimeChart(find(".charts"), spec));
+    const tiles = TILES.filter(({ needsProxy = hasProxy }) => needsProxy === hasProxy);
+    this.#tiles = new Tiles(find(".tiles"), tiles);
+    find("#models").hidden = !hasProxy;
+    this.#models = new DataTable(find("#models"), MODELS);
+    this.#prefixes = new DataTable(find("#prefixes"), PREFIXES);
+    this.#indexes = new DataTable(find("#indexes"), INDEXES);
+    this.#hint = hasProxy ? null : find("#inference-hint");
   }
 
   show(now) {
-    this.#history.add(now);
-    const sum = (field) => total(now.namespaces, field);
-    this.#tiles.show({ sum, last: (field) => this.samples.last(field) });
-    this.#hint.hidden = sum("modelCalls") > 0;
-    this.#prefixes.show(now.namespaces);
-    this.#indexes.show(this.#history.indexes);
+    this.#now = now;
+    this.#queryRates.add(now);
+    const namespaces = this.#namespaces();
+    if (this.#hint !== null) this.#hint.hidden = total(namespaces, "modelCalls") > 0;
+    this.#models.show(now.models);
+    this.#prefixes.show(namespaces);
+    this.#indexes.show(this.#queryRates.indexes);
+  }
+
+  /** Shows the totals, with their mean rates over the last `windowS` seconds. */
+  showPeriod(windowS) {
+    const now = this.#now, { times } = this.samples;
+    if (now === null) return;
+    const first = times.findIndex((time) => time > times.at(-1) - windowS);
+    const rate = (field) => {
+      const rates = this.samples.column(field).slice(first).filter((each) => each !== null);
+      const mean = rates.reduce((sum, each) => sum + each, 0) / Math.max(1, rates.length);
+      const period = rates.length < windowS ? durationText(rates.length) : `${windowS / 60} min`;
+      return `${countText(mean)}/s over ${period}`;
+    };
+    this.#tiles.show({
+      now,
+      rate,
+      models: (field) => total(now.models, field),
+      prefixes: (field) => total(this.#namespaces(), field),
+    });
+  }
+
+  /** The proxy's keys are counted by model instead. */
+  #namespaces() {
+    const { namespaces, models } = this.#now;
+    return namespaces.filter(({ name }) => name !== "proxy" || models.length === 0);
   }
 }

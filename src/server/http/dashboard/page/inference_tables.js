@@ -1,0 +1,116 @@
+// The tables of the Inference page. `≈` marks an estimate.
+import { bytesText, countText, durationText, partText, timeText } from "./number_texts.js";
+
+function countColumn(label, field) {
+  return { label, number: true, text: (row) => countText(row[field]) };
+}
+
+/** A figure that is unknown until the server has seen a model call. */
+function modelColumn(label, text) {
+  return { label, number: true, text: (row) => row.modelCalls === 0 ? "–" : text(row) };
+}
+
+const BYPASSED = "bypassed_";
+
+/** Returns `[reason, count]` for each reason for which a model's requests have passed through. */
+function bypassed(model) {
+  return Object.entries(model).filter(([name, count]) => name.startsWith(BYPASSED) && count > 0)
+    .map(([name, count]) => [name.slice(BYPASSED.length), count]);
+}
+
+export const MODELS = {
+  id: "models",
+  title: "Models",
+  empty: "No requests yet. Set a client's base_url to the proxy's port.",
+  columns: [
+    { label: "Model", mono: true, whole: true, text: ({ name }) => name === "" ? "(none)" : name },
+    {
+      label: "Saved",
+      number: true,
+      text: ({ hits, collapsed, partial, misses }) => {
+        const saved = hits + collapsed, all = saved + partial + misses;
+        return all === 0 ? "–" : partText(saved / all);
+      },
+    },
+    countColumn("Hits", "hits"),
+    countColumn("Collapsed", "collapsed"),
+    countColumn("Partial", "partial"),
+    countColumn("Model calls", "calls"),
+    countColumn("Not stored", "notStored"),
+    {
+      label: "Mean call",
+      number: true,
+      text: ({ calls, callMs }) => calls === 0 ? "–" : timeText(callMs / calls * 1000),
+    },
+    {
+      label: "Tokens saved",
+      number: true,
+      text: ({ savedTokens, cachedInputs }) =>
+        (cachedInputs > 0 ? "≈ " : "") + countText(Math.round(savedTokens)),
+    },
+    {
+      label: "Time saved",
+      number: true,
+      text: ({ savedMs }) => `≈ ${durationText(savedMs / 1000)}`,
+    },
+    {
+      label: "Passed through",
+      whole: true,
+      text: (model) =>
+        bypassed(model).map(([reason, count]) => `${countText(count)} ${reason}`).join("\n") || "–",
+    },
+  ],
+};
+
+export const PREFIXES = {
+  id: "namespaces",
+  title: "Key prefixes",
+  empty: "No keys yet. A prefix is the part of a key before its first colon.",
+  columns: [
+    { label: "Prefix", mono: true, whole: true, text: ({ name }) => name === "" ? "(none)" : name },
+    {
+      label: "Hit rate",
+      number: true,
+      text: ({ hits, misses }) => hits + misses === 0 ? "–" : partText(hits / (hits + misses)),
+    },
+    modelColumn("Calls saved", ({ savedCalls }) => `≈ ${countText(savedCalls)}`),
+    modelColumn("Time saved", ({ savedS }) => `≈ ${durationText(savedS)}`),
+    modelColumn("Model calls", ({ modelCalls }) => countText(modelCalls)),
+    modelColumn("Mean call", ({ computeS }) => timeText(computeS * 1e6)),
+    countColumn("Leases", "leases"),
+    countColumn("Waiters", "waiters"),
+    countColumn("Coalesced", "coalesced"),
+    countColumn("Stale hits", "staleHits"),
+    { label: "Lookups", number: true, text: ({ hits, misses }) => countText(hits + misses) },
+    countColumn("Keys", "keys"),
+    { label: "Memory", number: true, text: ({ bytes }) => bytesText(bytes) },
+    { label: "Rule", mono: true, whole: true, text: ({ rules }) => rules.join("\n") || "–" },
+  ],
+};
+
+export const INDEXES = {
+  id: "indexes",
+  title: "Search indexes",
+  empty: "No indexes. FT.CREATE creates one.",
+  columns: [
+    { label: "Index", mono: true, whole: true, text: ({ name }) => name },
+    { label: "Database", number: true, minor: true, text: ({ database }) => String(database) },
+    countColumn("Documents", "hashes"),
+    { label: "Memory", number: true, text: ({ bytes }) => bytesText(bytes) },
+    {
+      label: "Mean latency",
+      number: true,
+      text: ({ searches, searchTimeUs }) =>
+        searches === 0 ? "–" : timeText(searchTimeUs / searches),
+    },
+    {
+      label: "Latency now",
+      number: true,
+      text: ({ recentUs }) => recentUs === null ? "–" : timeText(recentUs),
+    },
+    countColumn("Queries", "searches"),
+    countColumn("Queries/s", "queriesPerS"),
+    countColumn("Indexing failures", "failures"),
+    { label: "State", text: ({ isFilled }) => isFilled ? "ready" : "indexing" },
+  ],
+};

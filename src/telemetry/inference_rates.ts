@@ -1,0 +1,57 @@
+// The history fields of the dashboard's Inference page: model calls made and saved, by the model
+// proxy and under leases.
+import { NAMESPACES_REPORTED_MAX } from "../limits.ts";
+import type { MetricSource } from "./metric_source.ts";
+import { type NamespaceNumbers, namespaceNumbers } from "./namespace_numbers.ts";
+import { sumOf } from "./table/metric_group.ts";
+import { BYPASS_REASONS, type ModelCounter } from "./table/proxy_rows.ts";
+
+export type ModelNumbers = Record<ModelCounter, number> & { readonly name: string };
+
+/** Returns the proxy's counters by model, those with the most saved calls first. */
+export function modelNumbers({ services }: MetricSource): ModelNumbers[] {
+  return [...services.metrics.labelled("models")]
+    .map(([name, counters]) => ({ ...counters, name }) as ModelNumbers)
+    .sort((a, b) => b.hits + b.collapsed - a.hits - a.collapsed);
+}
+
+export class InferenceRates {
+  #namespaces = new Map<string, NamespaceNumbers>();
+
+  /** `rate` converts the total of a name to its rate since the last call, `seconds` ago. */
+  take(
+    source: MetricSource,
+    seconds: number,
+    rate: (name: string, total: number) => number,
+  ): Record<string, number> {
+    const models = modelNumbers(source), before = this.#namespaces;
+    // The proxy counts its own use of leases exactly.
+    const namespaces = namespaceNumbers(source.services, source.store)
+      .filter(({ name }) => name !== "proxy" || models.length === 0);
+    this.#namespaces = new Map(namespaces.map((each) => [each.name, each]));
+    const ofModels = (...counters: ModelCounter[]) =>
+      sumOf(counters, (name) => rate(`model ${name}`, sumOf(models, (model) => model[name])));
+    // Namespaces enter and leave the list, so the difference of their sums would jump.
+    const wasFull = before.size >= NAMESPACES_REPORTED_MAX - 1;
+    const ofNamespaces = (
+      field: "modelCalls" | "hits" | "coalesced" | "staleHits",
+      of = namespaces,
+    ) =>
+      sumOf(
+        of,
+        (now) =>
+          Math.max(0, now[field] - (before.get(now.name)?.[field] ?? (wasFull ? now[field] : 0))),
+      ) / seconds;
+    const computed = namespaces.filter(({ modelCalls }) => modelCalls > 0);
+    return {
+      modelCallsPerS: ofModels("calls") + ofNamespaces("modelCalls"),
+      savedCallsPerS: ofModels("hits", "collapsed") + ofNamespaces("hits", computed),
+      savedTokensPerS: ofModels("savedTokens"),
+      bypassedPerS: ofModels(...BYPASS_REASONS.map((reason) => `bypassed_${reason}` as const)),
+      coalescedPerS: ofModels("collapsed") + ofNamespaces("coalesced"),
+      staleHitsPerS: ofNamespaces("staleHits"),
+      leases: sumOf(namespaces, ({ leases }) => leases),
+      waiters: sumOf(namespaces, ({ waiters }) => waiters),
+    };
+  }
+}
