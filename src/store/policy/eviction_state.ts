@@ -9,6 +9,7 @@
 //   12, 13   float64: keys admitted in place of a victim
 //   14, 15   the bucket and tick that the scan of `clock_walk.ts` has reached
 //   16       first shard only: SIEVE's hand across shards, as a tick plus 1; 0 is the oldest key
+//   17       under plain LRU, the access clock of the last victim
 import { SIEVE_WORDS } from "./sieve_hand.ts";
 
 export const HAND = 2;
@@ -16,6 +17,7 @@ export const CLOCK_MEANING = 3;
 export const WALK_BUCKET = 14;
 export const WALK_TICK = 15;
 export const POOL_HAND = 16;
+export const VICTIM_TICK = 17;
 const SHARD_WORDS = SIEVE_WORDS;
 const EVICTED = 0;
 const REJECTED = 5;

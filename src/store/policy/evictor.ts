@@ -30,7 +30,7 @@ import {
   oldestPages,
   startOfPage,
 } from "../memory/arena.ts";
-import { nextBucketWord, slotOfHash, slotOfRef } from "../buckets/bucket_index.ts";
+import { clockOf, nextBucketWord, slotOfHash, slotOfRef } from "../buckets/bucket_index.ts";
 import { notifyRecordChange } from "../change_hook.ts";
 import { removeAt } from "../entries.ts";
 import * as L from "../layout.ts";
@@ -53,10 +53,11 @@ import { contest, isAdmissionDue, isAdmitting, setAdmitting, tendAdmission } fro
 import { lazyFreeStep } from "../memory/value_memory.ts";
 import { valueTypeOf } from "../value_types.ts";
 import { rejuvenateClocks } from "./clock_walk.ts";
-import { CLOCK_MEANING, type EvictionState } from "./eviction_state.ts";
+import { CLOCK_MEANING, type EvictionState, VICTIM_TICK } from "./eviction_state.ts";
+import { hasFewLargeValues, ShardAges } from "./shard_ages.ts";
 import { EvictableMemory } from "./evictable_memory.ts";
 import { candidateCount, needsRecount, recountProtected } from "./protected_keys.ts";
-import { type Choice, chooseStalest, chooseVictim } from "./victim_choice.ts";
+import { type Choice, chooseStalest, chooseVictim, sampleKeysOf } from "./victim_choice.ts";
 import {
   type Candidate,
   hasFewCandidates,
@@ -85,6 +86,7 @@ const TRIES_BEFORE_PAGE = 6;
 const PAGES_RANKED = 16;
 /** Rounds over all shards, in addition to those that grow with the requested size. */
 const ROUNDS_MIN = 8;
+const OLDEST_STEPS_PER_PAGE = 4;
 /** Attempts by a transaction to lock a busy shard before it skips that shard. */
 const LOOKS_BESIDE_MAX = 1000;
 /**
@@ -177,6 +179,7 @@ export class Evictor {
   readonly evictable: EvictableMemory;
   readonly #store: EvictableStore;
   readonly #sink: VictimSink | null;
+  readonly #ages: ShardAges;
   /** The next shard for `reclaim()`. */
   #next = 0;
   /** The extra shards that a transaction has locked for eviction, and whether it may lock any. */
@@ -186,6 +189,7 @@ export class Evictor {
   constructor(store: EvictableStore, sink: VictimSink | null) {
     this.#store = store;
     this.#sink = sink;
+    this.#ages = new ShardAges(store.shards, store.eviction);
     this.evictable = new EvictableMemory(store.shards);
     this.#setExemption(store.disk.isOn);
   }
@@ -258,6 +262,9 @@ export class Evictor {
     if (lazyFreeStep(shard, PARTS_PER_HOLD) > 0) return true;
     if (this.#by.policy === NO_EVICTION) return false;
     if (hasFewCandidates(this.#store.shards, this.#by.policy)) return false;
+    if (this.#ranksShards(shard) && this.#ages.isYoung(shard, this.#store.accessClock.tick)) {
+      return false;
+    }
     const victims = tries === 0 ? this.#atOnce(shard, VICTIMS_PER_WRITE) : VICTIMS_PER_TRY;
     let removed = this.evict(shard, victims, FREED_PER_HOLD_UNITS);
     if (this.isStarved) return false;
@@ -316,8 +323,34 @@ export class Evictor {
     const hasFew = hasFewCandidates(this.#store.shards, this.#by.policy);
     return mutating(() =>
       (hasFew && this.#reclaimAcrossShards(pages, isReserved, isWithin)) ||
+      (this.#ranksShards(this.#store.shards[0]) && this.#reclaimOldest(pages, isReserved)) ||
       this.#reclaimInRounds(pages, isReserved, isWithin)
     );
+  }
+
+  get #isPlainLru(): boolean {
+    const { policy, isAdmitting, isExempt } = this.#by;
+    return policy === ALLKEYS_LRU && !isAdmitting && isExempt === null;
+  }
+
+  /** Whether to evict from the shard with the oldest keys, in a cache of which `shard` is typical. */
+  #ranksShards(shard: Shard): boolean {
+    return hasFewLargeValues(shard) && this.#isPlainLru && this.#store.shards.length > 1 &&
+      !isHolding();
+  }
+
+  /** Frees pages in the shards with the oldest keys. Returns false if a few steps per page are not enough. */
+  #reclaimOldest(pages: number, isReserved: boolean): boolean {
+    const { account, accessClock } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
+    const hasRoom = () => isReserved ? account.reserve(units) : account.hasRoom(units);
+    for (let steps = 0; steps < pages * OLDEST_STEPS_PER_PAGE && !hasRoom(); steps++) {
+      const shard = this.#ages.oldest(accessClock.tick);
+      if (
+        !this.#withLock(shard, false, () => this.evict(shard, VICTIMS_PER_WRITE, L.PAGE_UNITS) > 0)
+      ) break;
+      this.#freePages(shard, hasRoom, false);
+    }
+    return hasRoom();
   }
 
   #reclaimAcrossShards(pages: number, isReserved: boolean, isWithin: boolean): boolean {
@@ -493,7 +526,10 @@ export class Evictor {
     for (let holds = 0; holds < HOLDS_PER_TURN && isShort(); holds++) {
       // Freed pages go to any shard, so the one that is visited first could otherwise lose all its
       // keys.
-      if (isBelowShare(shard, this.#store.shards, this.#by.policy)) return holds > 0;
+      const isSpared = this.#ranksShards(shard)
+        ? this.#ages.isYoung(shard, this.#store.accessClock.tick)
+        : isBelowShare(shard, this.#store.shards, this.#by.policy);
+      if (isSpared) return holds > 0;
       this.#store.lockWrite(shard);
       const count = this.#atOnce(shard, VICTIMS_PER_HOLD);
       let removed = this.evict(shard, count, FREED_PER_HOLD_UNITS);
@@ -536,7 +572,7 @@ export class Evictor {
     const kind = clockKindOf(this.#by.policy, this.#by.isAdmitting);
     this.#by.tick = this.#store.accessClock.tick;
     this.#by.stamp = accessStamp(kind, this.#by.tick, false);
-    if (kind === BY_RECENCY && this.#by.policy === ALLKEYS_LRU && this.#by.isExempt === null) {
+    if (this.#isPlainLru) {
       return this.#evictStalest(shard, state.words, count, usedMin);
     }
     let removed = 0;
@@ -580,21 +616,23 @@ export class Evictor {
    * removing the current one, which saves a fifth of what eviction adds to a SET.
    */
   #evictStalest(shard: Shard, state: Int32Array, count: number, usedMin: number): number {
-    const { words, buckets, i32 } = shard, stamp = this.#by.stamp;
-    let slot = words[L.ENTRIES] > 0 ? chooseStalest(shard, state, stamp) : 0, removed = 0;
+    const { words, buckets, i32 } = shard, stamp = this.#by.stamp, sampleKeys = sampleKeysOf(shard);
+    let slot = words[L.ENTRIES] > 0 ? chooseStalest(shard, state, stamp, sampleKeys) : 0,
+      removed = 0;
     for (let tries = 1; slot !== 0; tries++) {
       let next = 0, nextRef = 0;
       if (tries < count && words[L.ENTRIES] > 1) {
-        next = chooseStalest(shard, state, stamp);
+        next = chooseStalest(shard, state, stamp, sampleKeys);
         nextRef = buckets[next + L.BUCKET_REFS];
         this.loaded = i32[nextRef * 2];
       }
+      state[VICTIM_TICK] = shard.clocks[clockOf(slot)];
       if (this.#remove(shard, slot)) removed++;
       else if (this.isStarved) break;
       if (usedUnits(words) <= usedMin) break;
       // The next victim may have been the removed key, or may have moved into its slot.
       if (next !== 0 && buckets[next + L.BUCKET_REFS] !== nextRef) {
-        next = words[L.ENTRIES] > 0 ? chooseStalest(shard, state, stamp) : 0;
+        next = words[L.ENTRIES] > 0 ? chooseStalest(shard, state, stamp, sampleKeys) : 0;
       }
       slot = next;
     }

@@ -30,11 +30,14 @@ import { expiresAtMsOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { valueTypeOf } from "../value_types.ts";
 import { HAND } from "./eviction_state.ts";
+import { LARGE_VALUE_BYTES } from "./shard_ages.ts";
 import { candidateCount } from "./protected_keys.ts";
 import { chooseBySieve, type ExemptionTest } from "./sieve_hand.ts";
 
 /** Keys sampled per victim. */
 const WINDOW = 16;
+/** With large values, plain LRU samples one key per this many of their bytes, up to a limit. */
+const BYTES_PER_SAMPLED_KEY = 32, SAMPLE_KEYS_MAX = 512;
 /** The minimum number of unprotected keys in a sample: a fifth, as in the paper. */
 const UNPROTECTED_MIN = 3;
 /** Buckets examined per victim. Each costs a few cache misses if its records are read. */
@@ -134,11 +137,29 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
   return best;
 }
 
+/**
+ * Returns the sample size for `chooseStalest()`. Large values are often the blocks of one prompt,
+ * which is lost from its first evicted block on, and a large sample costs little beside their copy.
+ */
+export function sampleKeysOf({ words }: Shard): number {
+  const entries = words[L.ENTRIES], meanBytes = words[L.PAGES_USED] * L.PAGE_BYTES / entries;
+  if (meanBytes <= LARGE_VALUE_BYTES) return WINDOW;
+  return Math.max(
+    WINDOW,
+    Math.min(SAMPLE_KEYS_MAX, entries, meanBytes / BYTES_PER_SAMPLED_KEY) | 0,
+  );
+}
+
 /** Returns the slot of the least recently used key of the next sample, or 0 if it is empty. */
-export function chooseStalest(shard: Shard, state: Int32Array, tick: number): number {
+export function chooseStalest(
+  shard: Shard,
+  state: Int32Array,
+  tick: number,
+  sampleKeys: number,
+): number {
   const { words, buckets, clocks } = shard, count = words[L.BUCKETS];
   let bucket = state[HAND], best = 0, bestAge = -1;
-  for (let chains = 0, seen = 0; chains < CHAINS_MAX && seen < WINDOW; chains++, bucket++) {
+  for (let chains = 0, seen = 0; chains < CHAINS_MAX && seen < sampleKeys; chains++, bucket++) {
     if (bucket >= count) bucket = 0;
     let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
     for (; base !== 0; base = nextBucketWord(shard, base)) {

@@ -1,0 +1,38 @@
+// Compares the shards by the age of their last victim, so that LRU stays exact across them.
+//
+// A write normally evicts from its own shard. With large values a shard has few keys, and the age
+// at which it evicts them then differs from the others' by several percent. The ages are read
+// without locks, so the answer may be slightly out of date.
+import * as L from "../layout.ts";
+import type { Shard } from "../shard.ts";
+import { type EvictionState, VICTIM_TICK } from "./eviction_state.ts";
+
+/** From this mean size on, a more exact order costs little beside storing the values. */
+export const LARGE_VALUE_BYTES = 4096;
+/** With more keys, chance makes the shards differ by less than the tolerance. */
+const KEYS_PER_SHARD_MAX = 8192;
+const TOLERANCE = 1 / 32;
+
+export function hasFewLargeValues({ words }: Shard): boolean {
+  const keys = words[L.ENTRIES];
+  return keys <= KEYS_PER_SHARD_MAX &&
+    words[L.PAGES_USED] * L.PAGE_BYTES > keys * LARGE_VALUE_BYTES;
+}
+
+export class ShardAges {
+  constructor(readonly shards: readonly Shard[], readonly states: readonly EvictionState[]) {}
+
+  /** Returns the shard whose keys are evicted at the greatest age. */
+  oldest(tick: number): Shard {
+    return this.shards.reduce((a, b) => this.#ageOf(b, tick) > this.#ageOf(a, tick) ? b : a);
+  }
+
+  /** Whether another shard has clearly older keys than this one. */
+  isYoung(shard: Shard, tick: number): boolean {
+    return this.#ageOf(shard, tick) < this.#ageOf(this.oldest(tick), tick) * (1 - TOLERANCE);
+  }
+
+  #ageOf({ number, words }: Shard, tick: number): number {
+    return words[L.ENTRIES] === 0 ? -1 : (tick - this.states[number].words[VICTIM_TICK]) & 0xffff;
+  }
+}
