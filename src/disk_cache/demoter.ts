@@ -93,10 +93,7 @@ export class Demoter {
     }
     this.#busyAtMs = nowMs;
     this.#limitKeys();
-    if (this.#compact()) {
-      if (state.status === "ok") this.#promise(nowMs);
-      return 0;
-    }
+    if (this.#compact()) return 0;
 
     const isBlocked = nowMs < this.#retryAtMs || !this.#isWithinLimit(nowMs);
     if (this.#due.length === 0 || isBlocked) {
@@ -109,6 +106,7 @@ export class Demoter {
         return this.#giveUp(Math.max(SAMPLE_PAUSE_MS_MIN, pauseMs));
       }
     }
+    if (state.readyUntilMs === 0 && state.status === "ok") this.#promise(nowMs);
     return this.#moveBatch(nowMs);
   }
 
@@ -172,9 +170,9 @@ export class Demoter {
     this.#setStatus("ok", "");
     const { entries } = store.diskTotals();
     if (entries < COARSE_CLOCK_KEYS) store.accessClock.noteEvicted(moved, Math.max(256, entries));
+    // After a slow batch the promise is over already.
     const endMs = this.#options.nowMs();
-    if (endMs - nowMs > waitMs) return this.#giveUp(0);
-    this.#promise(endMs);
+    this.#promise(endMs - nowMs > waitMs ? nowMs : endMs);
     return 0;
   }
 

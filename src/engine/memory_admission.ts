@@ -18,6 +18,8 @@ const SLICE_MS = 2;
 const LAG_PART = 1 / 16;
 /** A write that waits for the disk thread checks memory at least this often. */
 const DISK_LOOK_MS = 10;
+const DISK_TOO_SLOW = "the disk cache has not written a batch within --disk-cache-wait-ms: " +
+  "values are evicted from memory until it catches up";
 
 export class MemoryAdmission {
   readonly #context: CommandContext;
@@ -80,10 +82,14 @@ export class MemoryAdmission {
     if (disk.hasRoom(account, 2, bytes) || bytes > account.limitBytes) return null;
     if (bytes > disk.demandBytes) disk.demandBytes = bytes;
     disk.wake();
-    const leftMs = disk.readyUntilMs - nowMs;
-    if (leftMs <= 0 || disk.hasRoom(account, 1, bytes)) return null;
-    disk.count("writeWaits");
-    return disk.progressed(Math.min(leftMs, DISK_LOOK_MS));
+    const { readyUntilMs } = disk;
+    if (readyUntilMs === 0 || disk.hasRoom(account, 1, bytes)) return null;
+    if (readyUntilMs > nowMs) {
+      disk.count("writeWaits");
+      return disk.progressed(DISK_LOOK_MS);
+    }
+    if (disk.takeLogTurn("slow", nowMs)) this.#context.services.log("warning", DISK_TOO_SLOW);
+    return null;
   }
 
   /**

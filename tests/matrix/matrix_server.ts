@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../src/bytes/slots.ts";
 import { NODE_PRIMARY, NODE_REPLICA } from "../../src/process/shared_cluster_state.ts";
 import type { Store } from "../../src/store/store.ts";
+import type { ByteDisk } from "../support/faults/byte_disk.ts";
 import { DiskMover } from "../support/engine/disk_mover.ts";
 import { encodeCommands, EngineClient, errorOf } from "../support/engine/engine_client.ts";
 import { EnginePath } from "../support/engine/engine_path.ts";
@@ -48,7 +49,12 @@ export class MatrixServer {
   #fillers = 0;
 
   constructor(flags: readonly string[] = []) {
-    this.#logged = new LoggedPath([...FLAGS, ...flags], 2 ** 22, undefined, this.#clusterState);
+    this.#logged = new LoggedPath<ByteDisk>(
+      [...FLAGS, ...flags],
+      2 ** 22,
+      undefined,
+      this.#clusterState,
+    );
     this.path = this.#logged.path;
     this.http = new HttpPath({ path: this.path });
     this.#admin = new EngineClient(this.path.engine);

@@ -92,7 +92,7 @@ export async function findPeers(
 }
 
 /** The version that `<command> --version` prints, or null when the command is not installed. */
-async function versionOf(command: string): Promise<string | null> {
+export async function versionOf(command: string): Promise<string | null> {
   try {
     const text = await runChild(command, ["--version"], VERSION_SECONDS_MAX);
     return /\d+\.\d+(\.\d+)?/.exec(text)?.[0] ?? text.trim();
@@ -225,7 +225,7 @@ async function running(peer: Peer, port: number, child: Child): Promise<RunningS
 }
 
 // Returns whether the server is ready. A reply such as `-LOADING` counts as not ready.
-async function answers(port: number, protocol: Protocol): Promise<boolean> {
+export async function answers(port: number, protocol: Protocol): Promise<boolean> {
   let socket: Deno.TcpConn;
   try {
     socket = await Deno.connect({ hostname: "127.0.0.1", port });

@@ -25,7 +25,7 @@ import { keysNeedingValues } from "./value_needs.ts";
 const ROUNDS_MAX = 8;
 /** The values of the following reads of a pipeline are read at the same time, up to this size. */
 const READ_AHEAD_BYTES = 262_144;
-const READ_ERROR_LOG_MS = 60_000;
+
 const SWEEP_SLICE_MS = 1;
 const FROZEN_LOOK_MS = 100;
 
@@ -166,7 +166,7 @@ export class DiskTier implements DiskActions {
     }
     if (problem === null) return true;
 
-    if (store.disk.takeLogTurn(nowMs, READ_ERROR_LOG_MS)) {
+    if (store.disk.takeLogTurn("read", nowMs)) {
       services.log(
         "warning",
         `a value in the disk cache cannot be read (${problem}): its key was evicted; ` +

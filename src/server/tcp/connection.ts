@@ -642,6 +642,11 @@ export class Connection extends ClientSession
    */
   #dropOverShare(): void {
     const { counters } = this.#host, bytesMax = this.#host.unread.allBytesMax;
+    const { disk, account } = this.#host.engine.store;
+    if (disk.isOn && this.#output.valueBytes > 0 && !account.hasRoomForClients) {
+      counters[COUNTER.clientsEvicted]++;
+      return this.dropAsSlow("its unread values keep others from being read from the disk cache");
+    }
     if (counters[COUNTER.outputBytesNow] <= bytesMax) return;
     if (this.#output.bytes * counters[COUNTER.connectionsNow] <= bytesMax) return;
     counters[COUNTER.clientsEvicted]++;

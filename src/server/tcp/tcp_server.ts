@@ -122,7 +122,8 @@ export class TcpServer {
     this.#options = options;
     const { settings, config } = options;
     const pool = new ReplyChunkPool(true);
-    const out = new ReplyBuffer(pool), unread = new UnreadLimits(settings, config.workerCount);
+    const out = new ReplyBuffer(pool),
+      unread = new UnreadLimits(settings, config.workerCount, config.diskCacheBytes > 0);
     const shared: Omit<ConnectionHost, "round"> = {
       engine: options.engine,
       batch: new RequestBatch(),

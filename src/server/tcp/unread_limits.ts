@@ -30,7 +30,7 @@ export class UnreadLimits {
   readonly #settings: Settings;
   readonly #workerCount: number;
 
-  constructor(settings: Settings, workerCount: number) {
+  constructor(settings: Settings, workerCount: number, readonly hasDiskCache = false) {
     this.#settings = settings;
     this.#workerCount = workerCount;
     this.renew();
@@ -48,7 +48,11 @@ export class UnreadLimits {
     // Pause commands at half the soft limit, so that a client that keeps reading is not dropped for
     // exceeding it.
     const belowSoftBytes = clientOutputSoftBytes === 0 ? Infinity : clientOutputSoftBytes / 2;
-    this.unreadValueBytesMax = Math.min(UNREAD_VALUES_BYTES_MAX, belowSoftBytes);
+    // A value from the disk cache takes memory of its own until it has been sent.
+    const copiesBytesMax = this.hasDiskCache
+      ? this.#settings.maxmemoryBytes * PART_OF_CLIENT
+      : Infinity;
+    this.unreadValueBytesMax = Math.min(UNREAD_VALUES_BYTES_MAX, belowSoftBytes, copiesBytesMax);
     this.unreadBytesMax = Math.max(
       GRANTED_BYTES,
       Math.min(

@@ -57,12 +57,13 @@ const REGIONS = 16;
 const VALUE_PART_MAX = 1 / 4;
 /** Writes wait below this much free memory. It holds a group of short writes. */
 const RESERVE_PART = 1 / 32, RESERVE_BYTES_MIN = 2 ** 20, RESERVE_PART_MAX = 1 / 8;
+const LOG_INTERVAL_MS = 60_000;
 const LATENCY_BUCKETS = 1024;
 const RECENT_READS = 65_536;
 
 // The numbers, as float64. Each has one writer, except DEMAND, where a lost update is repeated.
 const CAPACITY = 0, VALUE_MIN = 1, DRIVE = 2, HEAD = 3, TAIL = 4, READY_UNTIL = 5, DEMAND = 6;
-const WRITTEN_EVER = 7, ERROR_LOGGED_AT = 8, NUMBERS = 16;
+const WRITTEN_EVER = 7, READ_LOGGED_AT = 8, SLOW_LOGGED_AT = 9, NUMBERS = 16;
 // The signals, as int32.
 const STATUS = 0, VICTIMS = 1, IS_ASLEEP = 2, PROGRESS = 3, TAIL_MOVES = 4, SIGNALS = 16;
 
@@ -173,7 +174,10 @@ export class DiskState {
 
   // ---- writers and the disk thread --------------------------------------------------------------
 
-  /** Until this time, memory can be expected to be freed by moving values to disk. */
+  /**
+   * Until this time, memory can be expected to be freed by moving values to disk. A time in the past
+   * means that the disk is too slow, and 0 that there is another reason.
+   */
   get readyUntilMs(): number {
     return this.#numbers[READY_UNTIL];
   }
@@ -241,11 +245,11 @@ export class DiskState {
     return isAgain;
   }
 
-  /** Returns true at most once per `intervalMs` in the whole server, except in a race. */
-  takeLogTurn(nowMs: number, intervalMs: number): boolean {
-    const lastMs = this.#numbers[ERROR_LOGGED_AT];
-    if (lastMs !== 0 && nowMs - lastMs < intervalMs) return false;
-    this.#numbers[ERROR_LOGGED_AT] = nowMs;
+  /** Returns true at most once a minute for each problem in the whole server, except in a race. */
+  takeLogTurn(problem: "read" | "slow", nowMs: number): boolean {
+    const at = problem === "read" ? READ_LOGGED_AT : SLOW_LOGGED_AT;
+    if (nowMs - this.#numbers[at] < LOG_INTERVAL_MS) return false;
+    this.#numbers[at] = nowMs;
     return true;
   }
 

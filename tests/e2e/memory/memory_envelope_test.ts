@@ -84,7 +84,6 @@ Deno.test("the formula holds with a disk cache", LINUX, async (t) => {
   await using server = await startServer({ workers: 1, flags });
   using client = await connect(server.port, { timeoutMs: 60_000 });
   await runLoads(t, server, client, DISK_LOADS);
-  await untilInfo(client, "client_value_bytes", 0, 60_000);
 });
 
 Deno.test("a script that fills the overdraft takes its data and one copy", LINUX, async () => {

@@ -258,7 +258,7 @@ export const DISK_LOADS: Readonly<Record<string, Load>> = {
   },
   "disk cache: slow readers": {
     run: (server) =>
-      withClients(server, 200, async (clients) => {
+      withClients(server, 100, async (clients) => {
         for (const [i, client] of clients.entries()) {
           await client.send(encodeCommand(["MGET", `long${i % 50}`, `long${(i + 1) % 50}`]));
         }

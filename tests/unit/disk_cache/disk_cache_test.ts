@@ -326,9 +326,12 @@ test("a write waits for the disk thread while that keeps up, and otherwise evict
   while (server.mover.step() === 0);
   assert.equal(await writing, "+OK");
   assert.equal(server.store.totals().evicted, 0);
-  disk.readyUntilMs = 0;
+  const warnings: string[] = [];
+  server.path.engine.services.log = (_, text) => warnings.push(text);
+  disk.readyUntilMs = 1;
   for (let i = 0; i < 50; i++) await server.ask("SET", `k${count++}`, valueOf(0, 100_000));
   assert.ok(disk.counter("disk_behind") > 0);
+  assert.match(warnings.join("\n"), /^the disk cache has not written a batch.*$/);
 });
 
 test("persist=no keys move to disk and back without the WAL", async () => {
