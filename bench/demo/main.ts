@@ -17,9 +17,9 @@ function upTo(max: number): (text: string) => number {
 }
 
 const traffic = new Command("deno task demo")
-  .option("--seconds <n>", "duration of the run through the proxy", upTo(3600), 60)
+  .option("--seconds <n>", "duration of the run through the proxy", upTo(3600), 50)
   .option("--clients <n>", "concurrent clients", upTo(1000), 100)
-  .option("--prompts <n>", "distinct prompts, chosen by Zipf's law", upTo(1_000_000), 500)
+  .option("--prompts <n>", "distinct prompts, chosen by Zipf's law", upTo(1_000_000), 2000)
   .option("--model-ms <n>", "duration of a model call", upTo(5000), 500)
   .option("--ttl-ms <n>", "TTL of an answer", upTo(600_000), 120_000)
   .parse(Deno.args, { from: "user" })

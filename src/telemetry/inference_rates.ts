@@ -26,8 +26,8 @@ export class InferenceRates {
   ): Record<string, number> {
     const models = modelNumbers(source), before = this.#namespaces;
     // The proxy counts its own use of leases exactly.
-    const namespaces = namespaceNumbers(source.services, source.store)
-      .filter(({ name }) => name !== "proxy" || models.length === 0);
+    const all = namespaceNumbers(source.services, source.store);
+    const namespaces = all.filter(({ name }) => name !== "proxy" || models.length === 0);
     this.#namespaces = new Map(namespaces.map((each) => [each.name, each]));
     const ofModels = (...counters: ModelCounter[]) =>
       sumOf(counters, (name) => rate(`model ${name}`, sumOf(models, (model) => model[name])));
@@ -43,15 +43,16 @@ export class InferenceRates {
           Math.max(0, now[field] - (before.get(now.name)?.[field] ?? (wasFull ? now[field] : 0))),
       ) / seconds;
     const computed = namespaces.filter(({ modelCalls }) => modelCalls > 0);
+    const collapsedPerS = ofModels("collapsed");
     return {
       modelCallsPerS: ofModels("calls") + ofNamespaces("modelCalls"),
-      savedCallsPerS: ofModels("hits", "collapsed") + ofNamespaces("hits", computed),
+      savedCallsPerS: ofModels("hits") + collapsedPerS + ofNamespaces("hits", computed),
       savedTokensPerS: ofModels("savedTokens"),
       bypassedPerS: ofModels(...BYPASS_REASONS.map((reason) => `bypassed_${reason}` as const)),
-      coalescedPerS: ofModels("collapsed") + ofNamespaces("coalesced"),
+      coalescedPerS: collapsedPerS + ofNamespaces("coalesced"),
       staleHitsPerS: ofNamespaces("staleHits"),
-      leases: sumOf(namespaces, ({ leases }) => leases),
-      waiters: sumOf(namespaces, ({ waiters }) => waiters),
+      leases: sumOf(all, ({ leases }) => leases),
+      waiters: sumOf(all, ({ waiters }) => waiters),
     };
   }
 }

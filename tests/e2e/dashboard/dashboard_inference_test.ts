@@ -91,15 +91,20 @@ Deno.test(
   async () => {
     await using setup = await startProxy();
     const { proxy, server } = setup, request = chat("a", { model: "<b>m" });
-    for (let i = 0; i < 5; i++) await proxy.post(CHAT, request);
+    const release = setup.model.hold(), first = [1, 2].map(() => proxy.post(CHAT, request));
+    await proxy.untilJoined(1);
+    release();
+    await Promise.all(first);
+    for (let i = 0; i < 3; i++) await proxy.post(CHAT, request);
     await proxy.post(CHAT, { ...request, temperature: 1 });
     await using browser = await TestBrowser.start();
     const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/inference`);
     for (let loads = 0; loads < 2; loads++) {
       await untilText(page.locator("#tile-saved-calls dd"), /^40?\.?\d*[1-9]\d*\/s over /);
+      await untilText(page.locator("#tile-coalesced .detail"), /^[\d.]*[1-9]\d*\/s over /);
       assert.equal(await page.locator("#tile-model-calls .figure").textContent(), "1");
       const [row] = await rowsOf(page.locator("#models tbody"));
-      assert.match(row, /^<b>m\|80\.0 %\|4\|0\|0\|1\|0\|[^|]+\|52\|≈ [^|]+\|1 sampled$/);
+      assert.match(row, /^<b>m\|80\.0 %\|3\|1\|0\|1\|0\|[^|]+\|52\|≈ [^|]+\|1 sampled$/);
       await page.reload();
     }
     assert.deepEqual(errors, []);

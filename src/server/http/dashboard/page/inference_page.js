@@ -31,11 +31,8 @@ const TILES = [
   {
     id: "saved-time",
     label: "Model time saved",
-    figure: ({ models, prefixes }) => {
-      const seconds = models("savedMs") / 1000 + prefixes("savedS");
-      return estimated(seconds > 0, durationText(seconds));
-    },
-    detail: () => "estimated from call times",
+    figure: ({ models, prefixes }) => durationText(models("savedMs") / 1000 + prefixes("savedS")),
+    detail: () => "an estimate",
   },
   {
     id: "saved-tokens",
