@@ -6,7 +6,7 @@ import type { CacheKeys } from "./cache_key.ts";
 import type { Claims } from "./claims.ts";
 import type { CacheDirectives, Header } from "./proxy_headers.ts";
 import type { ProxyStatistics } from "./proxy_statistics.ts";
-import type { Api } from "./request_kind.ts";
+import type { Api, Fields } from "./request_kind.ts";
 import type { StoreClient } from "./store_client.ts";
 import type { Upstream, UpstreamRequest } from "./upstream.ts";
 
@@ -27,6 +27,8 @@ export interface CacheableRequest {
   readonly body: Bytes;
   readonly api: Api;
   readonly model: string;
+  /** Null unless the body is a JSON object. */
+  readonly fields: Fields | null;
   readonly directives: CacheDirectives;
   /** For the memory that answering it takes. Released when the answer has been sent. */
   readonly charge: Charge;

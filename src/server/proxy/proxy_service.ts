@@ -142,8 +142,8 @@ export class ProxyService implements HttpHandler {
     else {
       const { api } = endpoint, fields = fieldsOf(body), signal = () => request.signal;
       model = modelOf(body, fields, endpoint);
-      const cacheable = { upstream: target, body, api, model, directives, charge, signal };
-      answer = await this.#answerFromCache(cacheable, fields);
+      const cacheable = { upstream: target, body, api, model, fields, directives, charge, signal };
+      answer = await this.#answerFromCache(cacheable);
     }
     if (typeof answer !== "string") return this.#transfers.respond(answer, charge);
     if (answer === "miss" || directives.onlyIfCached) {
@@ -203,9 +203,8 @@ export class ProxyService implements HttpHandler {
 
   #answerFromCache(
     request: CacheableRequest,
-    fields: ReturnType<typeof fieldsOf>,
   ): Promise<ProxyAnswer | BypassReason | "miss"> | BypassReason {
-    const { api, body, directives: { noStore, onlyIfCached, maxAgeS } } = request;
+    const { api, body, fields, directives: { noStore, onlyIfCached, maxAgeS } } = request;
     if (noStore) return "request";
     const { proxyCachesSampled } = this.#options.engine.services.config;
     const cachesSampled = proxyCachesSampled || onlyIfCached || maxAgeS !== Infinity;

@@ -23,6 +23,8 @@ export interface UpstreamAnswer {
   /** They describe the body as it is read: decoded, unless Content-Encoding is still there. */
   readonly headers: Header[];
   readonly body: BodySource;
+  /** The body ends with its connection, so a broken one looks complete. */
+  readonly isCloseDelimited: boolean;
 }
 
 /** `fetch` would resolve these segments or drop a fragment, and so leave the upstream's path. */
@@ -131,6 +133,8 @@ export class Upstream {
       status: response.status,
       headers: isDecoded ? without(returned, "content-encoding", "content-length") : returned,
       body: { read: () => receive(readPiece()), close },
+      isCloseDelimited: !response.headers.has("content-length") &&
+        !response.headers.has("transfer-encoding"),
     };
   }
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { brotliCompressSync, gzipSync } from "node:zlib";
 import { until } from "../../support/polling.ts";
 import { EVENT_HEADERS, sendJson } from "../../support/proxy/mock_model.ts";
-import { CHAT_APIS, wholeAnswer } from "../../support/proxy/model_answers.ts";
+import { answerEvents, CHAT_APIS, wholeAnswer } from "../../support/proxy/model_answers.ts";
 import {
   CHAT,
   chat,
@@ -147,7 +147,23 @@ Deno.test("the proxy caches whole answers", async (t) => {
           body,
         ]);
       }
+      model.reset();
+      assert.equal(await statusOf(chat("a", { n: 2 })), "fwd=miss; detail=incomplete");
       assert.equal(await proxy.command("DBSIZE"), 0);
+    },
+
+    async "a body that ends with its connection is judged by its content"() {
+      const answerWith = (type: string, body: string) =>
+        model.behave = ({ response }) =>
+          response.socket!.end(`HTTP/1.0 200 OK\r\ncontent-type: ${type}\r\n\r\n${body}`);
+      const events = answerEvents("chat/completions", "id", ["a"]);
+      for (const count of [1, 2, 3]) {
+        answerWith("text/event-stream", events.slice(0, count).join(""));
+        assert.equal((await proxy.post(CHAT, chat("a"))).isCut, count === 1);
+        assert.equal(await proxy.command("DBSIZE"), count === 3 ? 1 : 0);
+      }
+      answerWith("application/json", "[1,");
+      assert.equal(await statusOf({}, {}, "/v2/models/m/infer"), "fwd=miss; detail=incomplete");
     },
 
     async "headers are stored, except cookies and rate limits, and bodies are decoded"() {

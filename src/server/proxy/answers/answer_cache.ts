@@ -1,6 +1,7 @@
 // Serves the requests whose whole answer is cached: from the store, or from a shared model call.
 import type { BypassReason } from "../../../telemetry/table/proxy_rows.ts";
 import { ageS, decodeAnswer } from "../cache_entry.ts";
+import { shortValue } from "../json_spans.ts";
 import { withCacheStatus } from "../proxy_headers.ts";
 import { PIECE_BYTES_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
@@ -37,7 +38,9 @@ export class AnswerCache {
         return { status: 200, headers, body: [entry.body] };
       }
       if (directives.onlyIfCached) return "miss";
-      const following = this.#router.follow({ key, model, api, upstream }, body);
+      const n = shortValue(body, request.fields?.get("n"));
+      const choices = Math.max(1, typeof n === "number" ? n : 1);
+      const following = this.#router.follow({ key, model, api, choices, upstream }, body);
       const { result, isCollapsed } = await untilJoined(following, request.signal());
       if (typeof result === "string") {
         following.body.close();

@@ -19,6 +19,7 @@ import type { Api } from "../request_kind.ts";
 
 type JsonObject = Record<string, unknown>;
 
+const JSON_TYPE = /^application\/json/i;
 const FAILED_FINISH: readonly unknown[] = ["abort", "error"];
 const FAILED_EVENTS: readonly unknown[] = ["error", "response.failed", "response.incomplete"];
 
@@ -28,14 +29,17 @@ export class AnswerCheck {
   /** The event has arrived after which clients stop reading. */
   hasLastEvent = false;
   readonly #api: Api;
+  readonly #choicesMin: number;
   readonly #decoder = new TextDecoder();
   readonly #parser: EventSourceParser;
   /** Whether each choice has finished, by its index. */
   readonly #choices = new Map<unknown, boolean>();
   readonly #usage: JsonObject = {};
 
-  constructor(api: Api) {
+  /** `choicesMin` is the request's `n`. */
+  constructor(api: Api, choicesMin = 1) {
     this.#api = api;
+    this.#choicesMin = choicesMin;
     this.#parser = createParser({
       onEvent: ({ event, data }) => this.#readEvent(event, data),
       // For example the `error:` field of llama.cpp.
@@ -59,8 +63,15 @@ export class AnswerCheck {
     return !this.hasFailed && this.hasLastEvent && this.#haveChoicesFinished();
   }
 
-  isBodyComplete(body: Uint8Array): boolean {
-    if (this.#api === "custom") return true;
+  /** Whether the stream has so far neither finished nor reported a failure. */
+  get isMidway(): boolean {
+    const hasFinished = this.#api === "completions" && this.#haveChoicesFinished();
+    return !this.hasFailed && !this.hasLastEvent && !hasFinished;
+  }
+
+  /** On a listed path any body is, unless `contentType` is given and says that it must be JSON. */
+  isBodyComplete(body: Uint8Array, contentType = ""): boolean {
+    if (this.#api === "custom") return !JSON_TYPE.test(contentType) || jsonErrorOffset(body) < 0;
     if (jsonErrorOffset(body) >= 0) return false;
     const span = wholeSpan(body), answer = outline(body, span);
     // Text Embeddings Inference answers with a list of scores.
@@ -72,7 +83,8 @@ export class AnswerCheck {
 
   #haveChoicesFinished(): boolean {
     const finished = [...this.#choices.values()];
-    return this.#api !== "completions" || finished.length > 0 && !finished.includes(false);
+    return this.#api !== "completions" ||
+      finished.length >= this.#choicesMin && !finished.includes(false);
   }
 
   #readEvent(name: string | undefined, data: string): void {

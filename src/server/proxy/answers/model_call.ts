@@ -28,6 +28,7 @@ export interface CallRequest {
   readonly key: string;
   readonly model: string;
   readonly api: Api;
+  readonly choices: number;
   readonly upstream: UpstreamRequest;
 }
 
@@ -71,7 +72,7 @@ export class ModelCall {
     this.#request = request;
     this.#onRetired = onRetired;
     this.#claims = parts.newClaims();
-    this.#check = new AnswerCheck(request.api);
+    this.#check = new AnswerCheck(request.api, request.choices);
     this.#buffer = new AnswerBuffer(parts.budget);
     this.#buffer.onReadersChanged = () => this.#watchReaders();
     this.result = this.#result.promise;
@@ -146,9 +147,13 @@ export class ModelCall {
       answer.body.close();
     }
     const check = this.#check, buffer = this.#buffer;
+    // Before the check completes a last event, which may be cut.
+    const wasMidway = hasEvents && !this.isRetired && check.isMidway;
     if (buffer.hasOverflowed) obstacle ??= "size";
     else if (obstacle === null) {
-      const isComplete = hasEvents ? check.isStreamComplete() : check.isBodyComplete(buffer.bytes);
+      const isComplete = hasEvents
+        ? check.isStreamComplete()
+        : check.isBodyComplete(buffer.bytes, answer.isCloseDelimited ? type : "");
       if (!isComplete) obstacle = "incomplete";
     }
     const cost = { tokens: check.tokens, modelMs: Math.round(performance.now() - startedAtMs) };
@@ -158,7 +163,8 @@ export class ModelCall {
     if (obstacle !== null) statistics.add(model, "notStored");
     if (answer.status === 200) statistics.saved(model, cost, this.#readersEver - 1);
     sendHead(obstacle === null ? "; stored" : `; detail=${obstacle}`, buffer.lengthBytes);
-    buffer.finish("ended");
+    const isBroken = answer.isCloseDelimited && wasMidway && obstacle === "incomplete";
+    buffer.finish(isBroken ? "cut" : "ended");
   }
 
   /** Copies the body into the buffer. It is published at once if the clients have the head. */
