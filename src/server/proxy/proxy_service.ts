@@ -50,6 +50,8 @@ export interface ProxyServiceOptions extends HandlerLog {
   fail(error: unknown): void;
 }
 
+/** Requests that pass through for these reasons have been found to keep no state on the server. */
+const FREE_OF_EFFECTS: readonly BypassReason[] = ["sampled", "store", "answer"];
 const DRAIN_POLL_MS = 10;
 const SAMPLED_NOTICE = "the proxy passes requests through that do not set temperature to 0; to " +
   "cache them, start with --proxy-cache-sampled, or send Cache-Control: max-age=SECONDS";
@@ -158,7 +160,8 @@ export class ProxyService implements HttpHandler {
     }
     if (answer === "sampled") this.#explainSampled();
     statistics.bypassed(model, answer);
-    const passed = await upstream.send(target, body, request.signal);
+    const isUnrepeatable = body !== null && !FREE_OF_EFFECTS.includes(answer);
+    const passed = await upstream.send({ ...target, isUnrepeatable }, body, request.signal);
     const status = answer === "request" ? "fwd=request" : `fwd=bypass; detail=${answer}`;
     return this.#transfers.respond(
       { ...passed, headers: withCacheStatus(passed.headers, status) },

@@ -16,6 +16,8 @@ export interface UpstreamRequest {
   readonly method: string;
   readonly url: string;
   readonly headers: readonly Header[];
+  /** It may have side effects, so it must not be sent twice. */
+  readonly isUnrepeatable?: boolean;
 }
 
 export interface UpstreamAnswer {
@@ -59,6 +61,8 @@ export class Upstream {
   /** This server's entry in the Via header. */
   readonly via: string;
   readonly #client = Deno.createHttpClient({ poolIdleTimeout: UPSTREAM_IDLE_MS_MAX });
+  /** `fetch` silently repeats a request if a reused connection closes without an answer. */
+  readonly #unpooledClient = Deno.createHttpClient({ poolMaxIdlePerHost: 0 });
   readonly #running = new Set<AbortController>();
   readonly #silenceMsMax: number;
 
@@ -75,7 +79,7 @@ export class Upstream {
 
   /** Resolves when the headers have arrived. This and the body reject only with a ProxyError. */
   async send(
-    { method, url, headers }: UpstreamRequest,
+    { method, url, headers, isUnrepeatable }: UpstreamRequest,
     body: Bytes | BodySource | null,
     signal: AbortSignal,
   ): Promise<UpstreamAnswer> {
@@ -111,7 +115,7 @@ export class Upstream {
       body: body === null || body instanceof Uint8Array ? body : streamOf(body, receive),
       redirect: "manual",
       signal: controller.signal,
-      client: this.#client,
+      client: isUnrepeatable ? this.#unpooledClient : this.#client,
     }));
     if (response.status < 200 || response.status > 599) {
       close();

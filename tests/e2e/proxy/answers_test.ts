@@ -162,8 +162,21 @@ Deno.test("the proxy caches whole answers", async (t) => {
         assert.equal((await proxy.post(CHAT, chat("a"))).isCut, count === 1);
         assert.equal(await proxy.command("DBSIZE"), count === 3 ? 1 : 0);
       }
-      answerWith("application/json", "[1,");
-      assert.equal(await statusOf({}, {}, "/v2/models/m/infer"), "fwd=miss; detail=incomplete");
+      for (const body of ["[1,", '{"error":"x"}']) {
+        answerWith("application/json", body);
+        assert.equal(await statusOf({}, {}, "/v2/models/m/infer"), "fwd=miss; detail=incomplete");
+      }
+    },
+
+    async "a request with side effects is not repeated when its connection closes"() {
+      for (
+        const [path, body] of [["/v1/batches", {}], [CHAT, chat("a", { store: true })]] as const
+      ) {
+        model.reset();
+        await proxy.post(path, body);
+        model.behave = ({ response }) => response.destroy();
+        assert.deepEqual([(await proxy.post(path, body)).status, model.calls.length], [502, 2]);
+      }
     },
 
     async "headers are stored, except cookies and rate limits, and bodies are decoded"() {

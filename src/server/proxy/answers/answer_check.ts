@@ -69,13 +69,16 @@ export class AnswerCheck {
     return !this.hasFailed && !this.hasLastEvent && !hasFinished;
   }
 
-  /** On a listed path any body is, unless `contentType` is given and says that it must be JSON. */
-  isBodyComplete(body: Uint8Array, contentType = ""): boolean {
-    if (this.#api === "custom") return !JSON_TYPE.test(contentType) || jsonErrorOffset(body) < 0;
+  /** On a listed path, only a body that claims to be JSON is checked. */
+  isBodyComplete(body: Uint8Array, contentType: string): boolean {
+    const api = this.#api;
+    if (api === "custom" && !JSON_TYPE.test(contentType)) return true;
     if (jsonErrorOffset(body) >= 0) return false;
     const span = wholeSpan(body), answer = outline(body, span);
-    // Text Embeddings Inference answers with a list of scores.
-    if (answer === null) return this.#api === "rerank" && typeOf(body, span) === "array";
+    // Text Embeddings Inference answers with lists.
+    if (answer === null) {
+      return api === "custom" || api === "rerank" && typeOf(body, span) === "array";
+    }
     this.#read(answer);
     if (this.#api === "responses" && answer.status !== "completed") return false;
     return !this.hasFailed && this.#haveChoicesFinished();

@@ -153,7 +153,7 @@ export class ModelCall {
     else if (obstacle === null) {
       const isComplete = hasEvents
         ? check.isStreamComplete()
-        : check.isBodyComplete(buffer.bytes, answer.isCloseDelimited ? type : "");
+        : check.isBodyComplete(buffer.bytes, type);
       if (!isComplete) obstacle = "incomplete";
     }
     const cost = { tokens: check.tokens, modelMs: Math.round(performance.now() - startedAtMs) };
