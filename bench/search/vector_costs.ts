@@ -23,6 +23,7 @@ export interface VectorOptions {
 }
 
 const K = 10;
+const FIRST_QUERIES = 300;
 const WIDTHS = [10, 25, 50, 100, 200, 400, 800];
 const EXACT = "HYBRID_POLICY ADHOC_BF";
 /** The field `n` is uniform from 0 to 999. */
@@ -93,6 +94,10 @@ export async function measureVectors(options: VectorOptions): Promise<void> {
       );
       report("Redis VADD", `${((peer.cpuUs - startUs) / rows / 1000).toFixed(3)} ms of CPU`);
     }
+    report(`FT.SEARCH, the first ${FIRST_QUERIES}`, await firstCost(server, searches()));
+    if (peer !== null) {
+      report(`Redis VSIM, the first ${FIRST_QUERIES}`, await firstCost(peer, similars()));
+    }
     const truth = await keysOf(server, searches(EXACT));
     await measure(server, "FT.SEARCH, exact", searches(EXACT).slice(0, 10), truth);
     await server.warmUp([...searches(), ...searches("EF_RUNTIME 10")]);
@@ -139,6 +144,13 @@ export async function measureVectors(options: VectorOptions): Promise<void> {
     await process.stop();
   }
   if (options.restart) await measureRestart(flags, searches()[0]);
+}
+
+/** The cost of the first queries, which includes compiling their code. */
+async function firstCost(server: MeasuredServer, commands: readonly Argument[][]): Promise<string> {
+  const startUs = server.cpuUs;
+  for (let i = 0; i < FIRST_QUERIES; i++) await server.ask(...commands[i % commands.length]);
+  return `${((server.cpuUs - startUs) / FIRST_QUERIES / 1000).toFixed(3)} ms of CPU`;
 }
 
 /** For each vector, a range query whose radius just includes its K nearest. */

@@ -8,9 +8,19 @@ import type { CommandContext } from "../context/context.ts";
 const OPTION_BYTES_MAX = 32;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Copies the arguments, so that they remain valid while the command is parked. */
+/**
+ * Copies the arguments, so that they remain valid while the command is parked. They share a buffer,
+ * because each buffer costs an allocation outside the heap, and are aligned for vectors.
+ */
 export function copyArguments(c: CommandContext): Uint8Array[] {
-  return Array.from({ length: c.argCount }, (_, i) => c.argBytes(i).slice());
+  let length = 0;
+  for (let i = 0; i < c.argCount; i++) length += c.argLength(i) + 7 & ~7;
+  const copies = new Uint8Array(length), args: Uint8Array[] = [];
+  for (let i = 0, at = 0; i < c.argCount; at += c.argLength(i++) + 7 & ~7) {
+    copies.set(c.argBytes(i), at);
+    args.push(copies.subarray(at, at + c.argLength(i)));
+  }
+  return args;
 }
 
 export function textOf(bytes: Uint8Array): string {

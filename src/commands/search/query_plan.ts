@@ -16,8 +16,8 @@ import type { Searches } from "../../search/searches.ts";
 import type { Finish } from "../context/context.ts";
 import type { ResultList } from "./result_list.ts";
 
-/** Other clients wait at most this long for a query. */
-export const QUERY_TURN_MS = 0.4;
+/** Other clients wait at most this long for a query. Most vector searches then need no pause. */
+export const QUERY_TURN_MS = 1;
 
 /** A longer step was interrupted by the OS or the compiler, so TIMEOUT counts only this much. */
 const CHARGED_STEP_MS_MAX = 0.5;

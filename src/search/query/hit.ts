@@ -56,9 +56,9 @@ export interface Hit extends Ranked {
   /** Exact, for each of the query's vectors. NaN if the document is out of range. */
   readonly distances: readonly number[];
   /** For each attribute of the request. */
-  readonly values: readonly (Uint8Array | null)[];
+  values: readonly (Uint8Array | null)[];
   /** All names and values, alternating. */
-  readonly all: readonly Uint8Array[];
+  all: readonly Uint8Array[];
 }
 
 export interface Hits {

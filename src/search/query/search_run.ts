@@ -42,6 +42,7 @@ const BATCH_BYTES_MAX = 524_288;
 const EAGER_NEAREST_MAX = 32;
 /** The memory of a filter with its matcher, and of a match or an entry of a map. */
 const FILTER_BYTES = 512, MATCH_BYTES = 96;
+const NO_VALUES: readonly Uint8Array[] = [];
 
 interface Match extends Ranked {
   readonly id: number;
@@ -233,7 +234,9 @@ export class SearchRun implements Hits {
     let hits = yield* this.#nearest(query, isEager);
     this.total = hits.length;
     const compare = order === null ? byDistance : comparing(order);
-    if (order !== null) {
+    const isByDistance = order === null || !order.isDescending && typeof order.by === "object" &&
+        "vector" in order.by && order.by.vector === 0;
+    if (!isByDistance) {
       const sorted = new TopK<Hit>(hits.length, compare);
       yield* eachInSteps(hits, (hit) => sorted.add(hit));
       hits = yield* sorted.drain();
@@ -311,7 +314,7 @@ export class SearchRun implements Hits {
    * vector. The hit is charged to the budget.
    */
   #load(id: number, hasContent: boolean, distanceMax = Infinity): Hit | null {
-    const { query: { nearest, vectors }, attributes, readsAll, returnsArrays } = this.request;
+    const { nearest } = this.request.query;
     return this.snapshot.load(id, (document, source, key) => {
       const distance = nearest === null
         ? 0
@@ -322,24 +325,32 @@ export class SearchRun implements Hits {
         for (const range of this.#ranges.keys()) this.#measure(range, document, source);
       }
       if (!this.#matcher.test(document)) return null;
-      const distances = vectors.map((each) =>
-        each === nearest ? distance : this.#distanceWithin(each, document) ?? NaN
-      );
-      const sortKey = this.#sortKey(document, source, distance), reserve = this.#reserve;
-      reserve(OBJECT_BYTES + key.length + sortKeyBytes(sortKey));
-      return {
-        id,
-        key,
-        created: document.created,
-        score: this.#score(document),
-        sortKey,
-        distances,
-        values: hasContent
-          ? attributes.map((each) => each && readValue(source, each, returnsArrays, reserve))
-          : [],
-        all: hasContent && readsAll ? readAll(source, returnsArrays, reserve) : [],
-      };
+      const hit = this.#hitOf(document, source, key, distance);
+      if (hasContent) this.#readContent(hit, source);
+      return hit;
     });
+  }
+
+  // The arrays of a hit are not built with `map()`, whose result changes its shape once the caller
+  // is optimized. That would discard the compiled code of all that reads hits.
+  #hitOf(document: Candidate, source: DocumentSource, key: Uint8Array, distance: number): Hit {
+    const { nearest, vectors } = this.request.query, distances = [];
+    for (const each of vectors) {
+      distances.push(each === nearest ? distance : this.#distanceWithin(each, document) ?? NaN);
+    }
+    const sortKey = this.#sortKey(document, source, distance), score = this.#score(document);
+    this.#reserve(OBJECT_BYTES + key.length + sortKeyBytes(sortKey));
+    const { id, created } = document;
+    return { id, key, created, score, sortKey, distances, values: NO_VALUES, all: NO_VALUES };
+  }
+
+  #readContent(hit: Hit, source: DocumentSource): void {
+    const { attributes, readsAll, returnsArrays } = this.request, values = [];
+    for (const each of attributes) {
+      values.push(each && readValue(source, each, returnsArrays, this.#reserve));
+    }
+    if (values.length > 0) hit.values = values;
+    if (readsAll) hit.all = readAll(source, returnsArrays, this.#reserve);
   }
 
   #score(document: Candidate): number {

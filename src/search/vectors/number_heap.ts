@@ -4,8 +4,8 @@
 export class NumberHeap {
   count = 0;
   /** The smallest key and its value are at index 0. */
-  keys: Float64Array = new Float64Array(64);
-  values: Int32Array = new Int32Array(64);
+  keys: Float64Array = new Float64Array(new ArrayBuffer(64 * 12), 0, 64);
+  values: Int32Array = new Int32Array(this.keys.buffer, 64 * 8);
 
   push(key: number, value: number): void {
     if (this.count === this.keys.length) this.#grow();

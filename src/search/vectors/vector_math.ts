@@ -79,6 +79,41 @@ export function distanceOf(a: Float64Array, b: Float64Array, { metric }: VectorF
   return a.some(isNonZero) && b.some(isNonZero) ? squares / 2 : 1;
 }
 
+/**
+ * The distance of a decoded vector from a blob, which must be aligned to 8 bytes. NaN if the blob is
+ * not finite. `scratch` has room for a vector.
+ */
+export function distanceToBlob(
+  a: Float64Array,
+  blob: Uint8Array,
+  field: VectorField,
+  scratch: Float64Array,
+): number {
+  if (field.numbers === "FLOAT32" && field.metric === "COSINE") {
+    const distance = cosineToFloats(a, new Float32Array(blob.buffer, blob.byteOffset, a.length));
+    if (distance === distance && a.some(isNonZero)) return distance;
+  }
+  return decodeVector(blob, field, scratch) ? distanceOf(a, scratch, field) : NaN;
+}
+
+/**
+ * The usual case in two passes instead of four, with the same rounding. NaN if `b` is zero or not
+ * finite.
+ */
+function cosineToFloats(a: Float64Array, b: Float32Array): number {
+  let even = 0, odd = 0, at = 0, squares = 0;
+  for (; at + 1 < b.length; at += 2) {
+    even += b[at] * b[at];
+    odd += b[at + 1] * b[at + 1];
+  }
+  const factor = 1 / Math.sqrt(even + odd + (at < b.length ? b[at] * b[at] : 0));
+  for (let i = 0; i < b.length; i++) {
+    const difference = a[i] - b[i] * factor;
+    squares += difference * difference;
+  }
+  return squares / 2;
+}
+
 function isNonZero(value: number): boolean {
   return value !== 0;
 }

@@ -5,7 +5,7 @@ import type { DocumentView } from "../documents/document_view.ts";
 import type { IndexMemory } from "../memory/index_memory.ts";
 import type { VectorQuery } from "../query/query.ts";
 import { VectorKernel } from "./vector_kernel.ts";
-import { decodeVector, distanceOf, dot, vectorBytesOf } from "./vector_math.ts";
+import { distanceToBlob, dot, vectorBytesOf } from "./vector_math.ts";
 import * as N from "./vector_node.ts";
 import type { VectorStore } from "./vector_store.ts";
 
@@ -75,11 +75,9 @@ export class VectorProbe {
     for (let i = 0; i < document.countOf(fieldNumber); i++) {
       const node = document.words[document.startOf(fieldNumber) + i];
       const blob = source.isJson ? this.store.blobOf(node).slice() : source.peek(field);
-      if (blob?.length !== vectorBytesOf(field) || !decodeVector(blob, field, this.store.scratch)) {
-        continue;
-      }
-      const distance = distanceOf(values, this.store.scratch, field);
-      if (!(least <= distance)) least = distance;
+      if (blob?.length !== vectorBytesOf(field)) continue;
+      const distance = distanceToBlob(values, blob, field, this.store.scratch);
+      if (distance < least || least !== least) least = distance;
     }
     return least;
   }
