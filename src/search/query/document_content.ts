@@ -10,8 +10,8 @@ const ROOT_NAME = encoder.encode("$");
 /** The text of a JSON number, as opposed to a string of digits. */
 export class JsonNumber extends Uint8Array {}
 
-/** Is told the length of each value, and throws if the query cannot hold it. */
-export type Reserve = (bytes: number) => void;
+/** Is told the length of each value, or of more of it, and throws if the query cannot hold that. */
+export type Reserve = (bytes: number, isMore?: boolean) => void;
 
 /** Returns null if the attribute is missing. Unless `isArray`, a JSON string is unquoted. */
 export function readValue(
@@ -28,7 +28,8 @@ export function readValue(
   if (first === undefined || !isArray && first.type === "null") return null;
   if (isArray) {
     // A path may match a value many times, so the array can be much longer than the document.
-    reserve(matches.reduce((sum, { start, end }) => sum + end - start + 1, 1));
+    reserve(1);
+    for (const { start, end } of matches) reserve(end - start + 1, true);
     return arrayOf(matches.map(({ bytes }) => bytes));
   }
   const value = first.isString

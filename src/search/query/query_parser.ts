@@ -34,6 +34,8 @@ import * as values from "./value_filters.ts";
 const NESTING_MAX = 100;
 /** Limited, because each filter is tested against every candidate. */
 const FILTERS_MAX = 10_000;
+/** A query is parsed at once, before its memory is counted. */
+const TAGS_MAX = 200_000;
 const PARAMETER_BYTES_MAX = 8_000_000;
 const PATTERN_CHARS_MAX = 256;
 const WORD = /\$?(?:\\.|[^\s\\(){}[\]|@:;"'~=<>,$%*-]|(?<=[^\s(|:~-])['-])+/sy;
@@ -60,6 +62,7 @@ export function parseQuery(
 class QueryParser extends SyntaxCursor {
   #depth = 0;
   #filterCount = 0;
+  #tagCount = 0;
   #parameterBytes = 0;
   readonly #ranges: VectorQuery[] = [];
   readonly #terms: TermFilters;
@@ -88,11 +91,8 @@ class QueryParser extends SyntaxCursor {
     if (this.next() === "") return { filter: NOTHING, nearest: null, vectors: [] };
     // An attribute follows the words that it applies to, so a first pass finds it.
     if (this.#phonetics !== null) this.#expression();
-    this.at =
-      this.#ranges.length =
-      this.#filterCount =
-      this.#parameterBytes =
-        0;
+    this.at = this.#ranges.length = this.#filterCount = 0;
+    this.#tagCount = this.#parameterBytes = 0;
     const { slop, isInOrder, filters } = this.options;
     let filter = this.#withProximity(this.#expression(), slop, isInOrder);
     if (filters.length > 0) filter = { kind: "and", of: [filter, ...filters] };
@@ -279,6 +279,7 @@ class QueryParser extends SyntaxCursor {
   }
 
   #tag(number: number, field: TagField): Filter {
+    if (++this.#tagCount > TAGS_MAX) this.fail(`The query has more than ${TAGS_MAX} tags`);
     const terms = this.#terms, pattern = this.#wildcard();
     if (pattern !== null) {
       return terms.wildcard([number], field.isCaseSensitive ? pattern : foldCase(pattern));

@@ -10,7 +10,7 @@ import { VectorCandidates } from "../vectors/vector_candidates.ts";
 import { reportedDistance } from "../vectors/vector_math.ts";
 import { VectorProbe } from "../vectors/vector_probe.ts";
 import type { Candidate } from "./candidate.ts";
-import { readAll, readSortText, readValue } from "./document_content.ts";
+import { readAll, readSortText, readValue, type Reserve } from "./document_content.ts";
 import { TopK } from "./top_k.ts";
 import {
   byDistance,
@@ -61,7 +61,8 @@ export class SearchRun implements Hits {
   #parts: readonly matchers.Matcher[] = [];
   #highestScore = 0;
   #hasLoadedNewer = false;
-  readonly #reserve = (bytes: number) => this.snapshot.budget.charge(OBJECT_BYTES + bytes);
+  readonly #reserve: Reserve = (bytes, isMore) =>
+    this.snapshot.budget.charge(isMore ? bytes : OBJECT_BYTES + bytes);
 
   constructor(readonly snapshot: IndexSnapshot, readonly request: SearchRequest) {}
 

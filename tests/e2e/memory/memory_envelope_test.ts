@@ -3,7 +3,13 @@
 import assert from "node:assert/strict";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { DISK_LOADS, type Load, LOADS, withClients } from "../../support/servers/envelope_loads.ts";
+import {
+  DISK_LOADS,
+  type Load,
+  LOADS,
+  SEARCH_LOADS,
+  withClients,
+} from "../../support/servers/envelope_loads.ts";
 import { needsLinux } from "../../support/needs.ts";
 import {
   connect,
@@ -69,6 +75,13 @@ Deno.test("peak RSS stays within the manual's formula, and falls back", LINUX, a
   console.log(
     `anonymous memory: ${emptyMib.toFixed(0)} MiB at first, ${endMib.toFixed(0)} at the end`,
   );
+});
+
+Deno.test("the formula holds for queries", LINUX, async (t) => {
+  const flags = ["--maxmemory", `${MAXMEMORY_MIB}mb`];
+  await using server = await startServer({ workers: 1, flags });
+  using client = await connect(server.port, { timeoutMs: 60_000 });
+  await runLoads(t, server, client, SEARCH_LOADS);
 });
 
 Deno.test("the formula holds with a disk cache", LINUX, async (t) => {

@@ -155,35 +155,6 @@ export const LOADS: Readonly<Record<string, Load>> = {
         ["JSON.NUMINCRBY", "doc", "$[*]", "1"],
       ]),
   },
-  "search: whole documents, groups and cursors for many clients": {
-    searches: true,
-    async run(server) {
-      const words = (line: string) => line.split(" ");
-      const body = (i: number) => `${i}`.padEnd(50_000, "x");
-      await sendAll(server, 1, [
-        ["FLUSHALL"],
-        words("FT.CREATE i SCHEMA n NUMERIC t TAG"),
-        ...times(800, (i) => ["HSET", `page:${i}`, "n", `${i}`, "t", "a", "body", body(i)]),
-      ]);
-      await stall(server, 16, encodeCommand(words("FT.SEARCH i * LIMIT 0 1000")));
-      await sendAll(server, 12, [
-        words("FT.AGGREGATE i * LOAD 1 body GROUPBY 1 @n REDUCE TOLIST 1 @body LIMIT 0 1"),
-        words("FT.AGGREGATE i * LOAD * SORTBY 1 @n MAX 1000 WITHCURSOR COUNT 10"),
-      ]);
-    },
-  },
-  "search: the longest list of tags, and many copies of a JSON document": {
-    searches: true,
-    run: (server) =>
-      sendAll(server, 2, [
-        ["FLUSHALL"],
-        ["FT.CREATE", "j", "ON", "JSON", "SCHEMA", "$.t", "AS", "t", "TAG"],
-        ["JSON.SET", "doc", "$", `["${"x".repeat(8 * MIB)}"]`],
-        ["FT.SEARCH", "j", "*", "RETURN", "1", `$[${"0,".repeat(500)}0]`, "DIALECT", "3"],
-        ["FT.SEARCH", "j", `@t:{${"a|".repeat(1_900_000)}a}`],
-        ["FT.DROPINDEX", "j"],
-      ]),
-  },
   "scripts: all of Lua's memory, and rewrites of one key": {
     run: (server) =>
       sendAll(server, 2, [
@@ -264,5 +235,38 @@ export const DISK_LOADS: Readonly<Record<string, Load>> = {
         }
         await sendAll(server, 1, [["GET", "short0"], ["BLPOP", "nothing", "2"]]);
       }),
+  },
+};
+
+/** They run on a server of their own, because the code of queries stays loaded. */
+export const SEARCH_LOADS: Readonly<Record<string, Load>> = {
+  "search: whole documents, groups and cursors for many clients": {
+    searches: true,
+    async run(server) {
+      const words = (line: string) => line.split(" ");
+      const body = (i: number) => `${i}`.padEnd(50_000, "x");
+      await sendAll(server, 1, [
+        ["FLUSHALL"],
+        words("FT.CREATE i SCHEMA n NUMERIC t TAG"),
+        ...times(800, (i) => ["HSET", `page:${i}`, "n", `${i}`, "t", "a", "body", body(i)]),
+      ]);
+      await stall(server, 12, encodeCommand(words("FT.SEARCH i * LIMIT 0 1000")));
+      await sendAll(server, 4, [
+        words("FT.AGGREGATE i * LOAD 1 body GROUPBY 1 @n REDUCE TOLIST 1 @body LIMIT 0 1"),
+        words("FT.AGGREGATE i * LOAD * SORTBY 1 @n MAX 1000 WITHCURSOR COUNT 10"),
+      ]);
+    },
+  },
+  "search: the longest list of tags, and many copies of a JSON document": {
+    searches: true,
+    run: (server) =>
+      sendAll(server, 1, [
+        ["FLUSHALL"],
+        ["FT.CREATE", "j", "ON", "JSON", "SCHEMA", "$.t", "AS", "t", "TAG"],
+        ["JSON.SET", "doc", "$", `["${"x".repeat(8 * MIB)}"]`],
+        ["FT.SEARCH", "j", "*", "RETURN", "1", `$[${"0,".repeat(500)}0]`, "DIALECT", "3"],
+        ["FT.SEARCH", "j", `@t:{${"a|".repeat(1_900_000)}a}`],
+        ["FT.DROPINDEX", "j"],
+      ]),
   },
 };

@@ -227,6 +227,7 @@ Deno.test("an invalid query is rejected with its cause", () => {
     ["-".repeat(100_000)]: /nested more than 100 levels/,
     [`@t:${"(".repeat(100_000)}`]: /nested more than 100 levels/,
     ["w ".repeat(10_001)]: /more than 10000 terms/,
+    [`@t:{${"a|".repeat(200_000)}a}`]: /more than 200000 tags/,
     ["w".repeat(5_000_000)]: /longer than 4000000 characters/,
   };
   for (const [text, error] of Object.entries(errors)) {
