@@ -27,7 +27,8 @@ import {
 } from "./servers.ts";
 import { ValueClient } from "./value_client.ts";
 
-const DATA_BYTES = 10 * CACHE_MIB * MIB;
+const IS_TOY = Deno.env.get("MAYFLY_BENCH_TOY") === "1";
+const DATA_BYTES = (IS_TOY ? 1 : 10) * CACHE_MIB * MIB;
 const BLOCK_BYTES = 32_768;
 /** memcached drops values that arrive faster than it writes them, so all are loaded at this rate. */
 const LOAD_BYTES_PER_S = 100 * MIB;
@@ -170,7 +171,8 @@ async function measureMayfly(server: Server, load: ReadLoad): Promise<void> {
 
 /** Both directories have a snapshot with the same keys. The first has little else in memory. */
 async function compareRestarts(): Promise<void> {
-  const keys = 200_000, contender = mayfly(`--disk-cache ${DISK_MIB}mb --maxmemory 32mb`);
+  const keys = IS_TOY ? 10_000 : 200_000,
+    contender = mayfly(`--disk-cache ${DISK_MIB}mb --maxmemory 32mb`);
   console.log(`restart with ${keys} keys, median of 5`);
   for (const valueBytes of [4096, 24]) {
     const directory = newDirectory(), timesMs = [], keyCounts = [];

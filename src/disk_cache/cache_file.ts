@@ -3,6 +3,7 @@
 import fs from "node:fs";
 import { join } from "node:path";
 import { bindLibc, errno, libc } from "../runtime/libc.ts";
+import { diskSpaceOf } from "../wal/disk/disk_space.ts";
 import { alignedBytes, type RingFile, SECTOR_BYTES } from "./ring_file.ts";
 
 export const CACHE_FILE_NAME = "disk-cache.mfc";
@@ -41,7 +42,7 @@ export function prepareCacheFile(directory: string, sizeBytes: number): CacheFil
     fs.readSync(fd, found, 0, SECTOR_BYTES, 0);
     const isNew = fs.fstatSync(fd).size !== SECTOR_BYTES + capacityBytes ||
       found.some((byte, i) => byte !== header[i]);
-    if (isNew) create(fd, header, SECTOR_BYTES + capacityBytes);
+    if (isNew) create(fd, directory, header, SECTOR_BYTES + capacityBytes);
     return { path, capacityBytes, isDirect: allowsDirectIo(path), isNew };
   } finally {
     fs.closeSync(fd);
@@ -49,8 +50,13 @@ export function prepareCacheFile(directory: string, sizeBytes: number): CacheFil
 }
 
 /** Reserves the space if it can, so that the disk cache cannot fill the WAL's disk later. */
-function create(fd: number, header: Uint8Array, fileBytes: number): void {
+function create(fd: number, directory: string, header: Uint8Array, fileBytes: number): void {
   fs.ftruncateSync(fd, 0);
+  // A reservation that fails takes all free space first, which other programs would notice.
+  const { freeBytes } = diskSpaceOf(directory);
+  if (freeBytes < fileBytes) {
+    throw new Error(`it needs ${fileBytes} bytes, and ${freeBytes} are free`);
+  }
   const isRefused = bindLibc() === null && libc!.fallocate(fd, 0, 0n, BigInt(fileBytes)) < 0;
   if (isRefused && [ENOSPC, EFBIG].includes(errno())) {
     fs.ftruncateSync(fd, 0);

@@ -4,6 +4,7 @@ import { TestBrowser } from "../../support/clients/browser.ts";
 import { untilText } from "../../support/clients/dashboard_page.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { needs } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
 import { infoNumber, readInfo, untilInfo } from "../../support/servers/server_numbers.ts";
@@ -154,6 +155,39 @@ Deno.test("a directory that cannot be used is one warning, and the server runs f
   assert.ok(await countMisses(client) > 0);
   assert.equal((await readInfo(client)).text("disk_cache_status"), "failed");
   assert.equal(server.output().stderr.match(/disk cache/g)!.length, 1);
+});
+
+Deno.test("a file that is too large for its disk is refused before any space is taken", async () => {
+  using data = new DataDirectory();
+  const flags = ["--disk-cache", "64tb", "--disk-cache-dir", data.path];
+  await using server = await startServer({ workers: 1, flags });
+  assert.match(server.output().stderr, /cannot be used \(it needs \d+ bytes, and \d+ are free\)/);
+});
+
+Deno.test("clients that do not read their large values cannot keep others from the disk", async () => {
+  using data = new DataDirectory();
+  await using server = await startServer({
+    workers: 1,
+    flags: [...FLAGS, "--disk-cache-dir", data.path],
+  });
+  using client = await connect(server.port, PATIENT);
+  const chunk = new Uint8Array(3 * MIB).fill(7);
+  for (let i = 0; i < 24; i++) await client.command("SET", `chunk:${i}`, chunk);
+  using stalled = new DisposableStack();
+  for (let i = 0; i < 16; i += 4) {
+    const requests = [0, 1, 2, 3].map((more) =>
+      `*2\r\n$3\r\nGET\r\n$${`chunk:${i + more}`.length}\r\nchunk:${i + more}\r\n`
+    );
+    await stalled.use(await Deno.connect({ port: server.port })).write(
+      new TextEncoder().encode(requests.join("")),
+    );
+  }
+  await until(
+    "a client is dropped",
+    () => server.output().stderr.includes("its unread values keep others"),
+  );
+  assert.deepEqual(await client.command("GET", "chunk:17"), chunk);
+  assert.equal(await infoNumber(client, "evicted_keys"), 0);
 });
 
 Deno.test("LMCache's chunks of 4 MiB stay out of the WAL, and no GET misses after EXISTS", async () => {
