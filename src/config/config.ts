@@ -178,12 +178,6 @@ export function parseConfig(
     );
   }
   const { memoryLimitBytes, ...settings } = values as FlagValues;
-  if (settings.unixSocket !== null && !(facts.platform ?? platform).hasUnixSockets) {
-    const unsupported = "--unix-socket is not supported on this platform";
-    settings.unixSocket = null;
-    if (portTrouble(settings) === ALL_PORTS_OFF) return { error: unsupported, isHostError: true };
-    notices.push(`${unsupported} and is ignored`);
-  }
   if (settings.proxyRoutes.length === 0 || settings.proxyPort === null) {
     const unused = [...given].filter((name) => name.startsWith("proxy-"));
     if (settings.proxyRoutes.length === 0 && unused.length > 0) {
@@ -191,6 +185,12 @@ export function parseConfig(
     }
     settings.proxyPort = null;
     settings.isProxyTls = false;
+  }
+  if (settings.unixSocket !== null && !(facts.platform ?? platform).hasUnixSockets) {
+    const unsupported = "--unix-socket is not supported on this platform";
+    settings.unixSocket = null;
+    if (portTrouble(settings) === ALL_PORTS_OFF) return { error: unsupported, isHostError: true };
+    notices.push(`${unsupported} and is ignored`);
   }
   const trouble = portTrouble(settings) ?? tlsTrouble(settings) ?? clusterTrouble(settings) ??
     diskCacheTrouble(settings);
