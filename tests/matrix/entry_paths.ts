@@ -203,7 +203,12 @@ async function openSocket({ http }: MatrixServer) {
   };
   const send = (command: string[]) =>
     new Promise<string | null>((resolve) => {
-      socket.onmessage = ({ data }) => resolve(JSON.parse(data).error ?? null);
+      if (socket.readyState === WebSocket.CLOSED) return resolve(reconnect(command));
+      socket.onmessage = ({ data }) => {
+        // Otherwise a close after the reply would reconnect during the next command.
+        socket.onmessage = socket.onclose = null;
+        resolve(JSON.parse(data).error ?? null);
+      };
       // A primary that becomes a replica disconnects its clients.
       socket.onclose = () => resolve(reconnect(command));
       if (socket.readyState === WebSocket.OPEN) socket.send(JSON.stringify({ command }));
@@ -221,7 +226,9 @@ async function openSocket({ http }: MatrixServer) {
   await connect();
   const close = async () => {
     socket.close();
-    await new Promise((resolve) => socket.onclose = resolve);
+    if (socket.readyState !== WebSocket.CLOSED) {
+      await new Promise((resolve) => socket.onclose = resolve);
+    }
     http.service.stop();
     await listener.shutdown();
     await turn();
