@@ -79,7 +79,7 @@ async function tokenDelaysMs(model: MockModel, url: string, clients: number): Pr
   return readers.map(({ delaysMs }) => median(delaysMs));
 }
 
-/** The streams also run during the baseline, but directly, so that the machine is equally busy. */
+/** In the baseline the same streams bypass the proxy, so that the machine is equally busy. */
 export async function measureGets(
   model: MockModel,
   proxy: ProxyClient,

@@ -270,7 +270,7 @@ export class Settings {
   get pauseEndsAtMs(): number {
     return loadFloat(this.#float64, PAUSE_ENDS_AT);
   }
-  /** When it ends for commands other than writes. */
+  /** When CLIENT PAUSE ALL ends. */
   get pauseOfAllEndsAtMs(): number {
     return loadFloat(this.#float64, PAUSE_OF_ALL_ENDS_AT);
   }

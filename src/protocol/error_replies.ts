@@ -45,7 +45,7 @@ const INSTEAD: ReadonlyMap<string, string> = new Map([
   ["psync", NO_SOURCE],
 ]);
 
-/** Quotes the command and its first arguments, each truncated to 128 characters as in Redis. */
+/** Quotes 128 characters of the name, and about 128 of all arguments together, as Redis does. */
 export function unknownCommand(name: string, args: readonly string[]): string {
   let shown = "";
   for (const arg of args) {

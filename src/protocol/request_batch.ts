@@ -66,7 +66,8 @@ export class RequestBatch {
   stagedAt = -1;
   stagedValue: StagedArgument | null = null;
   /**
-   * The index in `argStart` of the argument that `stagedValue` holds, or −1. Its range is empty.
+   * The index of the argument that is stored in `stagedValue`, or −1. That argument has no bytes in
+   * the read buffer.
    */
   stagedArg = -1;
 

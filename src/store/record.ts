@@ -177,7 +177,7 @@ export function hasParts(shard: Shard, ref: number): boolean {
 }
 
 /**
- * Returns whether the value's type must be asked about parts. A small hash or set marks outside
+ * Returns whether the value may have data outside its record. A small hash or set marks outside
  * names and values in its segment, not with FLAG_PARTS, so that its lookup stays on the fast path.
  */
 export function mayHaveParts(shard: Shard, ref: number): boolean {

@@ -143,7 +143,7 @@ export interface EffectLog extends EffectSink {
   admitHeld(boundBytes: number): boolean;
   /**
    * Collects all effects until `publish()` in one record, for a transaction or script. Call it
-   * before each command. That command and the remaining ones add at most `keptBytes`, not counting
+   * before each command. `keptBytes` bounds what this and the later commands log, not counting
    * what they request from `admitHeld()` and `hasRoomFor()`. Returns false if the record is full,
    * so that no further write may run.
    */

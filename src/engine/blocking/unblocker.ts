@@ -228,7 +228,7 @@ export class Unblocker implements ChangeListener, Waits {
     return this.#context.runners.isReplica;
   }
 
-  /** Serves the changed keys. `shards` are locked for writing, and include theirs. */
+  /** Serves the clients that are blocked on changed keys. `shards` must be write-locked. */
   serve(shards: HeldShards): void {
     const c = this.#context, { evictionLog } = this.#room, lateBefore = this.#late.length;
     this.#outer.save(c);

@@ -15,7 +15,7 @@ export class CopyLoader {
   /** The bytes of each command that holds copies, and their sum. */
   readonly #held = new Map<CommandCopies, number>();
   #heldBytes = 0;
-  /** The commands that wait for the budget, oldest first. They hold nothing, so none waits for ever. */
+  /** Commands that wait for memory, oldest first. They hold none, so they cannot deadlock. */
   readonly #waiting = new Map<
     CommandCopies,
     { copies: DiskCopy[]; resolve(done: unknown): void }

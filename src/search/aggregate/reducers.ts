@@ -10,7 +10,7 @@ export interface Accumulator {
   result(): Value;
 }
 
-/** Creates the accumulator of a group, which charges the values that it keeps. */
+/** Creates a group's accumulator. Values that it retains count against the query budget. */
 export type AccumulatorFactory = (budget: QueryBudget) => Accumulator;
 
 interface Reducer {

@@ -21,7 +21,7 @@ import type { VectorProbe } from "./vector_probe.ts";
 const { DOCUMENT, GENERATION_BITS, TAG } = N;
 /** Without EF_RUNTIME: the beam, and how far beyond it a search goes. */
 const WIDTH_MIN = 48, MARGIN_SHARE = 0.12, EXPANSIONS_MAX = 400;
-/** Extra results make up for the error of the codes. */
+/** Extra candidates compensate for quantization error. */
 const WIDTH_SPARE = 8;
 /** In vectors compared: the cost of expanding a node, relative to scanning. */
 const EXPANSION_COST = 24;

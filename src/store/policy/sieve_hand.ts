@@ -29,8 +29,8 @@ const BINS = STAMPS / STAMPS_PER_BIN;
 export const SIEVE_WORDS = BINS_AT + BINS;
 const UNUSED_WEIGHT = 4;
 /**
- * A band holds about 1/16 of a shard's keys. If less than 1/128 of them remain ahead of the hand,
- * it skips them and wraps around to the oldest.
+ * A band holds about 1/16 of a shard's keys. The hand wraps around to the oldest key once less than
+ * 1/128 of the shard's keys remain ahead of it.
  */
 const BAND_SHIFT = 4;
 const LEAST_SHIFT = 7;
