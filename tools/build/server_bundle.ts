@@ -29,7 +29,7 @@ export async function currentBundle(root: string): Promise<string> {
     await bundle(root, temporary);
     if (fingerprintOf(root) !== fingerprint) throw new Error("the source changed meanwhile");
     Deno.renameSync(root + temporary, root + folder);
-    await analyze(root, folder);
+    await warmModuleCache(root, folder);
     removeOldBundles(root + FOLDER);
   } catch (error) {
     // Another process may have finished the same bundle first.
@@ -105,7 +105,7 @@ function fingerprintOf(root: string): string {
  * Fills Deno's cache of parsed modules. A server that did so itself would keep 25 MiB of the
  * parser's memory.
  */
-async function analyze(root: string, folder: string): Promise<void> {
+async function warmModuleCache(root: string, folder: string): Promise<void> {
   const args = ["cache", ...filesIn(root, folder)];
   await new Deno.Command(Deno.execPath(), { args, cwd: root }).output();
 }

@@ -6,7 +6,7 @@ import { platform } from "../../runtime/platform.ts";
 import type { TlsPem } from "../tls/tls_files.ts";
 import { problem } from "./problem.ts";
 import { AnswerCut, type HandlerLog, type HttpHandler } from "./http_handler.ts";
-import { type Service, SteadyServer } from "./steady_server.ts";
+import { type ServerState, SteadyServer } from "./steady_server.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../../runtime/runtime_work.ts";
 
 const STATUS_SWITCHING = 101;
@@ -51,7 +51,7 @@ export class HttpServer {
    * certificate. Throws if it cannot.
    */
   listen(hostname: string, port: number, tls: TlsPem | null = null): void {
-    const serve = (service: Service) =>
+    const serve = (service: ServerState) =>
       Deno.serve({
         hostname,
         port,

@@ -13,7 +13,7 @@ import {
 type Server = Pick<Deno.HttpServer, "finished" | "shutdown">;
 
 /** The state that a server shares with its handler. */
-export interface Service {
+export interface ServerState {
   /** Whether responses must close their connection. */
   isRetired: boolean;
 }
@@ -24,17 +24,17 @@ interface Retired {
 }
 
 export class SteadyServer {
-  readonly #serve: (service: Service) => Server;
+  readonly #serve: (service: ServerState) => Server;
   readonly #log: (text: string) => void;
   /** The listening server, which may be retired. Null during the pause before a restart. */
-  #current: { readonly server: Server; readonly service: Service } | null = null;
+  #current: { readonly server: Server; readonly service: ServerState } | null = null;
   readonly #retired = new Set<Retired>();
   #pauseMs = HTTP_LISTEN_PAUSE_MS_MIN;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isStopping = false;
 
   /** `serve` starts listening or throws. The first failure is thrown to the caller. */
-  constructor(serve: (service: Service) => Server, log: (text: string) => void) {
+  constructor(serve: (service: ServerState) => Server, log: (text: string) => void) {
     this.#serve = serve;
     this.#log = log;
     this.#listen();
@@ -70,7 +70,7 @@ export class SteadyServer {
     }
   }
 
-  #retire(server: Server, service: Service): void {
+  #retire(server: Server, service: ServerState): void {
     service.isRetired = true;
     this.#retired.add({ server, sweeps: 0 });
   }

@@ -43,13 +43,13 @@ export function setAdmitting(shard: Shard, isOn: boolean): void {
   shard.words[L.ADDED_MASK] = isOn ? 0 : ADDED_AT_ONCE - 1;
 }
 
-/** Whether `tendAdmission()` has work. Takes no lock. */
+/** Whether `maintainSketch()` has work. Takes no lock. */
 export function isAdmissionDue(shard: Shard): boolean {
   return isSketchDue(shard.sketch, shard.words[L.ENTRIES], shard.sketchBlocksMax);
 }
 
 /** Does a bounded step of growing or ageing the sketch. Requires the write lock. */
-export function tendAdmission(shard: Shard): void {
+export function maintainSketch(shard: Shard): void {
   tendSketch(shard.sketch, shard.words[L.ENTRIES], shard.sketchBlocksMax);
 }
 

@@ -49,7 +49,7 @@ import type { Shard } from "../shard.ts";
 import { isHeld, isHolding } from "../shard_lock.ts";
 import type { AccessClock } from "./access_clock.ts";
 import type { Account } from "../memory/account.ts";
-import { contest, isAdmissionDue, isAdmitting, setAdmitting, tendAdmission } from "./admission.ts";
+import { contest, isAdmissionDue, isAdmitting, maintainSketch, setAdmitting } from "./admission.ts";
 import { lazyFreeStep } from "../memory/value_memory.ts";
 import { valueTypeOf } from "../value_types.ts";
 import { rejuvenateClocks } from "./clock_walk.ts";
@@ -594,7 +594,7 @@ export class Evictor {
     this.#adoptClocks(shard);
     if (needsRecount(shard)) recountProtected(shard);
     if (this.#by.isAdmitting !== isAdmitting(shard)) setAdmitting(shard, this.#by.isAdmitting);
-    if (this.#by.isAdmitting) tendAdmission(shard);
+    if (this.#by.isAdmitting) maintainSketch(shard);
   }
 
   /**
@@ -606,7 +606,7 @@ export class Evictor {
     this.#store.lockWrite(shard);
     if (isChanged) setAdmitting(shard, this.#by.isAdmitting);
     for (let i = 0; this.#by.isAdmitting && i < TENDED_PER_TURN && isAdmissionDue(shard); i++) {
-      tendAdmission(shard);
+      maintainSketch(shard);
     }
     this.#store.unlockWrite(shard);
   }
