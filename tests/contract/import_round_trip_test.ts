@@ -3,6 +3,7 @@
 // append-only files and the replication stream. Each import must equal what the server itself makes
 // of the same bytes. MAYFLY_FUZZ_RUNS sets the number of sequences, of 50 calls each.
 import assert from "node:assert/strict";
+import { commandsFor } from "../../src/cli/transfer/value_commands.ts";
 import { connect, plain } from "../support/clients/resp_client.ts";
 import { contentsOf, differencesOf } from "../support/data/server_contents.ts";
 import { SEED } from "../support/seed.ts";
@@ -25,6 +26,7 @@ const CASES: readonly (readonly [Reference, preamble: string])[] = [
   ["valkey", "no"],
 ];
 const SCRIPT = "return redis.pcall(unpack(ARGV))";
+const PATIENT = { timeoutMs: 120_000 };
 const BLOCKING = /^(?:b[lrz]|xread)/;
 
 /** Returns a sequence on keys of its own, so that the results of all sequences remain. */
@@ -44,6 +46,26 @@ function commandsOf(generator: CallGenerator, run: number): string[][] {
   ];
 }
 
+/** Copies each collection as if it were too large for RESTORE. */
+async function rebuildInPieces(sourcePort: number, targetPort: number): Promise<void> {
+  using source = await connect(sourcePort, PATIENT), target = await connect(targetPort, PATIENT);
+  for (let database = 0; database < 16; database++) {
+    for (const client of [source, target]) await client.command("SELECT", String(database));
+    const keys = await source.command("KEYS", "*") as Uint8Array[];
+    const dumps = await source.pipeline(
+      keys.flatMap((key) => [["DUMP", key], ["PEXPIRETIME", key]]),
+    );
+    await target.pipeline([
+      ["CLIENT", "REPLAY", "ON"],
+      ...keys.flatMap((key, i) => {
+        const payload = dumps[2 * i] as Uint8Array, time = String(dumps[2 * i + 1]);
+        const commands = [...commandsFor(key, payload) ?? [["RESTORE", key, "0", payload]]];
+        return time === "-1" ? commands : [...commands, ["PEXPIREAT", key, time]];
+      }),
+    ]);
+  }
+}
+
 for (const [reference, preamble] of CASES) {
   Deno.test({
     name:
@@ -56,7 +78,7 @@ for (const [reference, preamble] of CASES) {
       await using source = await startReference({ reference, isLogged: true, config });
       await using replica = await startReference({ reference });
       await using mayfly = await startServer({ workers: 1 });
-      using client = await connect(source.port);
+      using client = await connect(source.port, PATIENT);
       const commands = [...(await documentedCommands(source.port)).values()].filter((
         { name, group },
       ) => DATA_GROUPS.includes(group) && !NOT_GENERATED.test(name) && !isUnsupported(name));
@@ -111,6 +133,8 @@ for (const [reference, preamble] of CASES) {
       await compare("--follow", replica.port, code === 0 ? "" : stdout + stderr);
       await client.command("SAVE");
       await compare("RDB", source.port, await importFile("dump.rdb"));
+      await rebuildInPieces(source.port, mayfly.port);
+      await compare("pieces", source.port, "");
       assert.equal(plain(await client.command("DEBUG", "LOADAOF")), "+OK");
       await compare("AOF", source.port, await importFile("appendonlydir"));
       assert.equal(problems.length, 0, `\n${problems.join("\n")}`);

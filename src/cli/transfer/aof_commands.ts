@@ -5,11 +5,10 @@
 // `aof_import.ts` moves it back at the end.
 import { RdbFileReader } from "../../rdb/file_reader.ts";
 import { FOOTER_BYTES, writeFooter } from "../../rdb/footer.ts";
-import type { HashFields } from "../../rdb/hash.ts";
-import { readPayload } from "../../rdb/payload.ts";
 import { readModuleData } from "../../rdb/search_indexes.ts";
 import { hasPreamble } from "./aof_files.ts";
 import { CorruptLog, LogReader, textOf, type Words } from "./log_reader.ts";
+import { commandsFor, isOversized } from "./value_commands.ts";
 
 /** About 127 years. An expiry time at or above this value is a shifted one. */
 export const EXPIRY_SHIFT_MS = 4e12;
@@ -105,29 +104,18 @@ export class AofCommands {
   }
 
   *#restore(key: Uint8Array, payload: Uint8Array, expiresAtMs: string): Generator<Words> {
-    const hasTtl = expiresAtMs !== "0",
-      hash = TIMED_HASH_TYPES.includes(payload[0]) ? readPayload(payload, Infinity) : null;
-    if (typeof hash !== "object" || hash === null || !("rewind" in hash)) {
-      return yield [
-        "RESTORE",
-        key,
-        hasTtl ? shift(expiresAtMs, 1) : "0",
-        payload,
-        "ABSTTL",
-        "REPLACE",
-      ];
-    }
+    const hasTtl = expiresAtMs !== "0", hasFieldTtls = TIMED_HASH_TYPES.includes(payload[0]);
     // RESTORE would drop the fields that have expired by now.
-    const fields = hash as HashFields;
-    this.hasFieldTtls = true;
-    yield ["DEL", key];
-    for (fields.rewind(); fields.next();) {
-      const pair = [fields.name, fields.value].map(({ bytes, start, end }) =>
-        bytes.slice(start, end)
-      );
-      const expiry = fields.expiresAtMs === 0 ? [] : ["PXAT", shift(String(fields.expiresAtMs), 1)];
-      yield ["HSETEX", key, ...expiry, "FIELDS", "1", ...pair];
+    const commands = hasFieldTtls || isOversized(payload)
+      ? commandsFor(key, payload, (ms) => shift(String(ms), 1))
+      : null;
+    if (commands === null) {
+      const time = hasTtl ? shift(expiresAtMs, 1) : "0";
+      return yield ["RESTORE", key, time, payload, "ABSTTL", "REPLACE"];
     }
+    this.hasFieldTtls ||= hasFieldTtls;
+    yield ["DEL", key];
+    yield* commands;
     if (hasTtl) yield ["PEXPIREAT", key, shift(expiresAtMs, 1)];
   }
 }

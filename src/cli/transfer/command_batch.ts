@@ -35,10 +35,10 @@ export class CommandBatch {
     return this.#bytes.subarray(entry === 0 ? 0 : this.#starts[entry], this.length);
   }
 
-  /** The words of each command, as views that are valid until the batch changes. */
-  commands(): Uint8Array[][] {
+  /** The words of each command from `entry` on, as views that are valid until the batch changes. */
+  commands(entry = 0): Uint8Array[][] {
     const bytes = this.#bytes, commands: Uint8Array[][] = [];
-    for (let at = 0; at < this.length;) {
+    for (let at = entry === 0 ? 0 : this.#starts[entry]; at < this.length;) {
       const isCommand = bytes[at++] === STAR;
       let count = 0;
       for (; bytes[at] >= 48; at++) count = count * 10 + bytes[at] - 48;
@@ -58,6 +58,10 @@ export class CommandBatch {
 
   clear(): void {
     this.count = this.length = 0;
+  }
+
+  removeLast(): void {
+    this.length = this.#starts[--this.count];
   }
 
   /** Starts an entry and its first command. `words` is the argument count, including the name. */

@@ -1,7 +1,7 @@
 // `mayfly import --follow`: replicates a running server or cluster until it is interrupted.
 import { counted } from "../../config/counted.ts";
 import { formatMemorySize } from "../../config/memory_size.ts";
-import { askOnce, ConnectionError, type Endpoint } from "../client/connection.ts";
+import { ConnectionError, type Endpoint } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { FollowedPrimary } from "./followed_primary.ts";
 import { Follower, POLL_MS, sleep } from "./follower.ts";
@@ -28,8 +28,8 @@ export async function follow(
     output.print(`${line}\n`);
   };
   tally.skipped.onNewReason = (reason, key) => print(`skipping ${JSON.stringify(key)}: ${reason}`);
-  const checkEvictions = await prepareTarget(target, tally);
   using resources = new DisposableStack();
+  const checkEvictions = await prepareTarget(resources.use(new Replayer(target, tally.skipped)));
   const followers = (await FollowedPrimary.findAll(source))
     .map((primary) => resources.use(new Follower(primary, target, tally, print)));
   let isRunning = true, isStopping = false;
@@ -81,23 +81,29 @@ export async function follow(
 }
 
 /** Checks the target. Returns a function that throws if it has evicted keys since. */
-async function prepareTarget(target: Endpoint, tally: ImportTally): Promise<() => Promise<void>> {
-  using connection = new Replayer(target, tally.skipped);
+async function prepareTarget(connection: Replayer): Promise<() => Promise<void>> {
   await connection.openEmpty("--follow");
   await connection.ask(["CLIENT", "REPLAY", "OFF"]);
-  const evictedOf = (info: unknown) => Number(/^evicted_keys:(\d+)/m.exec(String(info))?.[1] ?? 0);
-  let before = evictedOf(await connection.ask(["INFO", "stats"]));
-  return async () => {
-    const evicted = evictedOf(await askOnce(target, ["INFO", "stats"]));
+  const read = async () => {
+    await connection.open();
+    const info = await connection.ask(["INFO", "stats"]);
+    return Number(/^evicted_keys:(\d+)/m.exec(String(info))?.[1] ?? 0);
+  };
+  let before = await read();
+  const check = async () => {
+    const evicted = await read().catch(() => (connection.disconnect(), read()));
     // A restart or CONFIG RESETSTAT lowers the counter.
     before = Math.min(before, evicted);
     if (evicted === before) return;
     throw new Error(
-      `${target.name} has evicted ${
+      `${connection.name} has evicted ${
         counted(evicted - before, "key")
       }: raise its maxmemory, run FLUSHALL on it and start again`,
     );
   };
+  // The last check may be asked for while an earlier one is pending.
+  let pending = Promise.resolve();
+  return () => pending = pending.then(check, check);
 }
 
 function checkComplete({ name, appliedOffset, finalOffset }: Follower): void {

@@ -14,6 +14,9 @@ import { type History, IS_TEMPORARY, ReplicationLink } from "./replication_link.
 
 export const POLL_MS = 200;
 const RETRY_MS = 1000;
+const REFUSALS_MAX = 3;
+const NEEDS_PSYNC =
+  "--follow needs PSYNC, which managed services forbid: stop the writers, and run mayfly import without --follow";
 /** After a stop signal, the longest wait for the next bytes that the primary has written. */
 const LAST_BYTES_MS = 3000;
 /** The target has caught up if it has applied what the primary had this long ago. */
@@ -100,7 +103,7 @@ export class Follower implements Disposable {
   // ---- the primary ------------------------------------------------------------------------------
 
   async #receive(): Promise<void> {
-    for (let reported = ""; this.#isReceiving;) {
+    for (let reported = "", refusals = 0; this.#isReceiving;) {
       try {
         using link = this.#link = new ReplicationLink(this.primary.endpoint);
         const old = this.#history, history = await link.synchronize(old, this.#latest!.sourceMs);
@@ -118,9 +121,16 @@ export class Follower implements Disposable {
         reported = "";
         await link.receive(history, () => this.#wake());
       } catch (error) {
-        if (!isTemporary(error)) throw withAdvice(error);
-        if (this.#isReceiving && error.message !== reported) {
-          this.notify(`${reported = error.message}; reconnecting`);
+        const { message } = error as Error;
+        // A proxy may close the connection instead of replying with an error.
+        const isClosedAtOnce = !this.#hasWritten && this.#link?.snapshotBytes === 0 &&
+          message.includes("closed") && ++refusals === REFUSALS_MAX;
+        if (isClosedAtOnce || message.includes("rejected PSYNC")) {
+          throw new Error(`${message}. ${NEEDS_PSYNC}`);
+        }
+        if (!isTemporary(error)) throw error;
+        if (this.#isReceiving && message !== reported) {
+          this.notify(`${reported = message}; reconnecting`);
         }
       }
       this.#isLinked = false;
@@ -325,11 +335,4 @@ function replayAt(sourceMs: number): string[] {
 function isTemporary(error: unknown): error is Error {
   return error instanceof ConnectionError ||
     error instanceof ErrorReply && IS_TEMPORARY.test(error.reason);
-}
-
-function withAdvice(error: unknown): unknown {
-  if (!(error instanceof ErrorReply) || !error.message.includes("PSYNC")) return error;
-  return new Error(
-    `${error.message}. --follow needs PSYNC, which managed services forbid: stop the writers, and run mayfly import without --follow`,
-  );
 }

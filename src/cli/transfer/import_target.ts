@@ -1,9 +1,12 @@
 // The server that an import writes to, and the import's counters.
-import type { CommandBatch } from "./command_batch.ts";
+import { CommandBatch } from "./command_batch.ts";
 import type { Definitions } from "./import_source.ts";
 import { DATABASE_MAX } from "./server_source.ts";
+import { addCommand } from "./import_commands.ts";
+import { textOf, type Words } from "./log_reader.ts";
+import { commandsFor, isCollection, PAYLOAD_BYTES_MAX } from "./value_commands.ts";
 import { SkippedKeys } from "./skipped_keys.ts";
-import { ERROR, STATUS } from "../client/reply_reader.ts";
+import { ERROR, LIST, STATUS } from "../client/reply_reader.ts";
 import { ErrorReply } from "../client/connection.ts";
 import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection.ts";
 
@@ -12,6 +15,8 @@ import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection
  * with fewer of them, all might land on one worker.
  */
 export const CONNECTIONS = 8;
+const BAD_FORMAT = "ERR Bad data format";
+const EXPANDS_TOO_MUCH = "decompresses to more than";
 export const NO_SUCH_DATABASE = `the target has only the databases 0 to ${DATABASE_MAX}`;
 export const UNREADABLE_MODULE_DATA = "the data of these module types is not supported";
 
@@ -68,6 +73,13 @@ export class ImportTarget {
       for (let i = 0; i < batch.count; i++) tally.skipped.add(NO_SUCH_DATABASE, batch.keyTextOf(i));
       return;
     }
+    // A batch ends with the entry that fills it.
+    const [last] = batch.length > PAYLOAD_BYTES_MAX ? batch.commands(batch.count - 1) : [];
+    if (textOf(last?.[0]) === "RESTORE" && isCollection(last[3])) {
+      await this.#storeInPieces(last, database);
+      batch.removeLast();
+    }
+    const expanding: number[] = [];
     await this.link.send(batch, database, 1, (entry) => {
       if (replies.kind === STATUS) tally.stored++;
       else if (replies.kind !== ERROR) tally.kept++;
@@ -75,8 +87,51 @@ export class ImportTarget {
         const reason = replies.text();
         if (this.stopsWhenFull) checkTargetError(this.link.name, reason);
         if (reason.startsWith("BUSYKEY")) tally.kept++;
-        else if (!willRetry(entry, reason)) tally.skipped.add(reason, batch.keyTextOf(entry));
+        else if (reason.includes(EXPANDS_TOO_MUCH) && isCollection(batch.commands(entry)[0][3])) {
+          expanding.push(entry);
+        } else if (!willRetry(entry, reason)) tally.skipped.add(reason, batch.keyTextOf(entry));
       }
+    });
+    for (const entry of expanding) {
+      await this.#storeInPieces(batch.commands(entry)[0], database);
+    }
+  }
+
+  /** Has the effect of the command `restore`, but not atomically. After a failure it starts over. */
+  async #storeInPieces(restore: Uint8Array[], database: number): Promise<void> {
+    const { link } = this, { replies } = link, tally = this.#tally, batch = new CommandBatch();
+    const [, key, expiresAtMs, payload] = restore;
+    let isOwn = textOf(restore.at(-1)) === "REPLACE", failure = "";
+    const send = async (...commands: Words[]) => {
+      const sent = link.write(commands.reduce(addCommand, batch).from(0));
+      sent.catch(() => {});
+      for (let parts = batch.count; parts > 0; parts--) {
+        if (!replies.next()) await link.readPart();
+        if (replies.kind === LIST) parts += Math.max(0, replies.number);
+        // A producer's record may outlive its entry.
+        if (replies.kind === ERROR && !/No such message/.test(replies.text())) {
+          failure ||= replies.text();
+        }
+      }
+      await sent;
+      batch.clear();
+    };
+    await link.withRetries(async () => {
+      batch.clear();
+      await link.select(database);
+      await send([isOwn ? "DEL" : "EXISTS", key]);
+      if (failure === "" && !(isOwn ||= replies.number === 0)) return void tally.kept++;
+      const commands = commandsFor(key, payload);
+      if (commands === null) failure ||= BAD_FORMAT;
+      for (const words of commands ?? []) {
+        if (failure !== "") break;
+        if (addCommand(batch, words).isFull) await send();
+      }
+      await send(textOf(expiresAtMs) === "0" ? ["EXISTS", key] : ["PEXPIREAT", key, expiresAtMs]);
+      if (failure === "") return void tally.stored++;
+      if (isOwn) await send(["DEL", key]);
+      if (this.stopsWhenFull) checkTargetError(link.name, failure);
+      tally.skipped.add(failure, new TextDecoder().decode(key));
     });
   }
 

@@ -12,7 +12,8 @@ const LINE_BYTES_MAX = 4096;
 const MARK_BYTES = 40;
 /** A primary sends something at least every 10 s by default. This is Redis's `repl-timeout`. */
 const SILENCE_MS_MAX = 60_000;
-export const IS_TEMPORARY = /^(?:LOADING|NOMASTERLINK|MASTERDOWN|BUSY|TRYAGAIN|CLUSTERDOWN)/;
+export const IS_TEMPORARY =
+  /^(?:LOADING|NOMASTERLINK|MASTERDOWN|BUSY|TRYAGAIN|CLUSTERDOWN|ERR max number)/;
 const decoder = new TextDecoder();
 
 /** A snapshot and the stream of changes that follows it. */

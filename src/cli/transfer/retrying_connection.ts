@@ -59,6 +59,7 @@ export class RetryingConnection extends Connection {
     const { replies } = this;
     let entry = 0;
     await this.withRetries(async () => {
+      if (entry === batch.count) return;
       await this.select(database);
       this.sentAtMs = Date.now();
       const sent = this.write(batch.from(entry));

@@ -31,6 +31,8 @@ export class RdbTransfer {
   async send(hasKeys: boolean): Promise<void> {
     const mark = crypto.getRandomValues(new Uint8Array(20)).toHex();
     this.#push(encoder.encode(`$EOF:${mark}\r\n`));
+    // Without it, a replica would redirect every read.
+    if (this.services.cluster !== null) await this.#run([["READONLY"]]);
     const [, libraries] = await this.#run([["CLIENT", "NO-TOUCH", "ON"], ["FUNCTION", "DUMP"]]);
     for (const code of readFunctions(libraries as Uint8Array, Infinity) as Uint8Array[]) {
       this.#writer.library(code);

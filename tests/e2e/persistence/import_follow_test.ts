@@ -225,3 +225,33 @@ test("an unsuitable source or target is an error that names the cause", async ()
     assert.deepEqual([code, cause.test(stderr)], [1, true], stderr);
   }
 });
+
+test("collections that exceed the request limit arrive in pieces", async () => {
+  await using source = await startReference({ config, isLogged: true });
+  await using target = await startServer({ workers: 1, flags: ["--maxmemory", "128mb"] });
+  // Compressed, the list is small. The stream is sent as it is.
+  const fill = (command: string) =>
+    ask(source, "EVAL", `for i = 1, 66 do redis.call(${command}, string.rep('x', 2^20)) end`, "0");
+  await fill("'RPUSH', 'list'");
+  await run(source, "PEXPIRE list 900000; BGREWRITEAOF");
+  await untilReply(source, /aof_rewrite_in_progress:0/, "INFO", "persistence");
+  const port = String(target.port);
+  for (const from of [`redis://127.0.0.1:${source.port}`, `${source.directory}/appendonlydir`]) {
+    const { code, stdout, error } = await runHere("import", from, "--port", port);
+    assert.equal(code, 0, stdout + error);
+    assert.equal(await run(target, "LLEN list"), 66);
+    assert.ok(await run(target, "PTTL list") as number > 0);
+    await run(target, "FLUSHALL");
+  }
+  await run(source, "DEL list; CONFIG SET rdbcompression no");
+  await fill("'XADD', 'stream', i, 'a'");
+  await run(
+    source,
+    "XGROUP CREATE stream g 0; XREADGROUP GROUP g c COUNT 3 STREAMS stream >; XDEL stream 2",
+  );
+  await using follower = new ImportFollower(source.port, target.port);
+  await follower.untilPrinted(/^caught up/);
+  for (const command of ["XLEN stream", "XINFO GROUPS stream", "XPENDING stream g"]) {
+    assert.deepEqual(await run(target, command), await run(source, command));
+  }
+});
