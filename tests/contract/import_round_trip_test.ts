@@ -32,9 +32,11 @@ const BLOCKING = /^(?:b[lrz]|xread)/;
 /** Returns a sequence on keys of its own, so that the results of all sequences remain. */
 function commandsOf(generator: CallGenerator, run: number): string[][] {
   const own = (call: string[]) =>
-    // An offset of 2^31 would create a value of 256 MiB.
     call.map((word) =>
-      KEYS.includes(word) ? `${word}:${run}` : word.replace("2147483648", "70000")
+      // No TTL may end during the test, and an offset of 2^31 would create a value of 256 MiB.
+      KEYS.includes(word)
+        ? `${word}:${run}`
+        : word.replace(/^\d{5,6}$/, "$&000").replace("2147483648", "700")
     );
   return [
     ["SELECT", String(generator.pick([0, 0, 0, 1, 15]))],

@@ -85,7 +85,7 @@ export class Follower implements Disposable {
   /** Describes what it does other than applying changes, or returns null. */
   get activity(): string | null {
     const bytes = this.#link?.snapshotBytes ?? 0;
-    if (!this.#isLinked) {
+    if (!this.#isLinked && this.#isReceiving) {
       if (bytes > 0) return `receiving the snapshot: ${formatMemorySize(bytes)}`;
       return this.#history === null ? "waiting for the snapshot" : "reconnecting";
     }

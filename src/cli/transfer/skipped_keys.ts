@@ -2,6 +2,7 @@
 
 /** How many keys are listed per reason. The rest are only counted. */
 const NAMED_MAX = 10;
+const NAME_LENGTH_MAX = 200;
 /** Some reasons name the key, so their number needs a limit too. */
 const REASONS_MAX = 100;
 
@@ -11,6 +12,7 @@ export class SkippedKeys {
   readonly #reasons = new Map<string, { count: number; readonly keys: string[] }>();
 
   add(reason: string, key: string): void {
+    if (key.length > NAME_LENGTH_MAX) key = `${key.slice(0, NAME_LENGTH_MAX)}...`;
     reason = reason.replace(/, with args beginning with.*/s, "");
     if (!this.#reasons.has(reason) && this.#reasons.size >= REASONS_MAX) reason = "other errors";
     if (!this.#reasons.has(reason)) this.onNewReason(reason, key);

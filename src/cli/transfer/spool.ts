@@ -4,16 +4,24 @@
 /** An empty queue frees its disk space if it has used this much. */
 const TRUNCATE_BYTES_MIN = 1 << 24;
 
+function unwritable(error: unknown): Error {
+  return new Error(`cannot write a temporary file (see TMPDIR): ${(error as Error).message}`);
+}
+
 export class Spool implements Disposable {
   readonly #file: Deno.FsFile;
   #readAt = 0;
   #writeAt = 0;
 
   constructor() {
-    const path = Deno.makeTempFileSync({ prefix: "mayfly-import-" });
-    this.#file = Deno.openSync(path, { read: true, write: true });
-    // Nothing is left behind, however the process ends.
-    Deno.removeSync(path);
+    try {
+      const path = Deno.makeTempFileSync({ prefix: "mayfly-import-" });
+      this.#file = Deno.openSync(path, { read: true, write: true });
+      // Nothing is left behind, however the process ends.
+      Deno.removeSync(path);
+    } catch (error) {
+      throw unwritable(error);
+    }
   }
 
   get unreadBytes(): number {
@@ -25,7 +33,7 @@ export class Spool implements Disposable {
       this.#file.seekSync(this.#writeAt, Deno.SeekMode.Start);
       for (let at = 0; at < bytes.length;) at += this.#file.writeSync(bytes.subarray(at));
     } catch (error) {
-      throw new Error(`cannot write a temporary file (see TMPDIR): ${(error as Error).message}`);
+      throw unwritable(error);
     }
     this.#writeAt += bytes.length;
   }

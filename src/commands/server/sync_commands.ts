@@ -12,8 +12,8 @@ const IGNORED = /^(?:capa|rdb-only|ip-address|version|rdb-no-compress|rdb-no-che
 
 /** What clients have declared with REPLCONF. */
 const declared = new WeakMap<Session, "replica" | "functions">();
-/** Each transfer buffers a whole value, so a worker runs only one. */
-let isTransferring = false;
+/** Each transfer buffers a whole value, so a worker runs one at a time. */
+let lastTransfer: Promise<unknown> = Promise.resolve();
 
 /** REPLCONF option value [option value ...] */
 function replconf(c: CommandContext): void {
@@ -45,19 +45,13 @@ function sync(c: CommandContext): void {
   if (role === "replica" || !isPlainTcp || services.openClient === undefined) {
     return c.reply.error(NO_REPLICAS);
   }
-  if (isTransferring) return c.reply.error("ERR another SYNC is in progress; try again later");
-  isTransferring = true;
-  const send = async () => {
-    try {
-      const { RdbTransfer } = await import("./rdb_transfer.ts");
-      await new RdbTransfer(store, services, session).send(role !== "functions");
-    } finally {
-      isTransferring = false;
-      session.isClosing = true;
-    }
+  const transfer = lastTransfer.then(async () => {
+    const { RdbTransfer } = await import("./rdb_transfer.ts");
+    await new RdbTransfer(store, services, session).send(role !== "functions");
     return () => {};
-  };
-  c.park(send());
+  }).finally(() => session.isClosing = true);
+  lastTransfer = transfer.catch(() => {});
+  c.park(transfer);
 }
 
 export const SYNC_COMMANDS: readonly Command[] = [

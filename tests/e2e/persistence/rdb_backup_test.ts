@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { contentsOf, differencesOf } from "../../support/data/server_contents.ts";
 import { needs } from "../../support/needs.ts";
-import { ask, NodeGroup } from "../../support/servers/node_group.ts";
+import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { locate, needsReference, startReference } from "../../support/servers/redis_server.ts";
 import { startServer } from "../../support/servers/server.ts";
 
@@ -52,6 +52,14 @@ Deno.test({
       const differences = differencesOf(expected, await contentsOf(redis.port));
       assert.deepEqual(differences.filter(({ key }) => !key.includes("passing")), []);
       assert.equal(await ask(redis, "FCALL", "one", "0"), 1);
+    }
+
+    // A client that leaves midway must not hold up the next one.
+    await client.command("SETRANGE", "unread", "30000000", "x");
+    {
+      using leaving = await connect(server.port);
+      await leaving.send("*1\r\n$4\r\nSYNC\r\n");
+      await untilReply(server, /cmd=sync/, "CLIENT", "LIST");
     }
 
     const login = ["--user", "backup", "--pass", "secret", "--no-auth-warning"];
