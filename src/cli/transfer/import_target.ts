@@ -127,7 +127,8 @@ export class ImportTarget {
         if (failure !== "") break;
         if (addCommand(batch, words).isFull) await send();
       }
-      await send(textOf(expiresAtMs) === "0" ? ["EXISTS", key] : ["PEXPIREAT", key, expiresAtMs]);
+      if (isOwn && textOf(expiresAtMs) !== "0") addCommand(batch, ["PEXPIREAT", key, expiresAtMs]);
+      if (batch.count > 0) await send();
       if (failure === "") return void tally.stored++;
       if (isOwn) await send(["DEL", key]);
       if (this.stopsWhenFull) checkTargetError(link.name, failure);

@@ -3,6 +3,7 @@
 // A record's age is the timestamp in its entry's ID. Expired records are ignored, and later writes
 // delete them.
 import { sha256Hex } from "../../bytes/digest.ts";
+import { latin1 } from "../../bytes/latin1.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import { toWallMs } from "../../clock.ts";
 import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
@@ -21,6 +22,8 @@ import { readId } from "./stream_arguments.ts";
 
 /** How many expired records each new one deletes. More than one, so that a backlog shrinks. */
 const EXPIRED_PER_ADD_MAX = 8;
+/** Up to this many records are counted singly, which is exact also after XIDMPRECORD of old IDs. */
+const SCANNED_RECORDS_MAX = 100;
 const NAME_TOO_LONG =
   `ERR producer ID and idempotent ID may have at most ${DEDUP_NAME_BYTES_MAX} bytes`;
 const OPTIONS = [
@@ -44,7 +47,20 @@ function isLive({ nowMs }: CommandContext, { id }: DedupRecord, durationS: numbe
   return id.msHigh * 2 ** 32 + id.msLow > toWallMs(nowMs) - durationS * 1000;
 }
 
-export function liveRecords(c: CommandContext): DedupRecord[] {
+/** Returns the number of unexpired records, and of their producers. */
+export function liveCounts(c: CommandContext): { records: number; producers: number } {
+  const { durationS, added } = effectiveState(c);
+  if (added > SCANNED_RECORDS_MAX) {
+    return c.stream.stream.dedup.countLive((record) => isLive(c, record, durationS));
+  }
+  const live = liveRecords(c);
+  return {
+    records: live.length,
+    producers: new Set(live.map((each) => latin1(each.producer))).size,
+  };
+}
+
+function liveRecords(c: CommandContext): DedupRecord[] {
   const { durationS } = effectiveState(c);
   return c.stream.stream.dedup.oldest().filter((record) => isLive(c, record, durationS));
 }

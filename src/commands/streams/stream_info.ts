@@ -13,9 +13,8 @@ import type { CommandContext } from "../context/context.ts";
 import { NO_SUCH_KEY, wrongSubcommand } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { replyEntry, replyId } from "../../keyspace/stream_entry.ts";
-import { latin1 } from "../../bytes/latin1.ts";
 import { replyDeliveries } from "./consumers.ts";
-import { effectiveState, liveRecords } from "./deduplication.ts";
+import { effectiveState, liveCounts } from "./deduplication.ts";
 import { consumerNames } from "./pending_commands.ts";
 import { ReadCounter } from "./read_counter.ts";
 import * as errors from "./stream_errors.ts";
@@ -76,11 +75,11 @@ function replyCommonFields(c: CommandContext): void {
   text("max-deleted-entry-id", stream.readMaxDeletedId(id).text);
   number("entries-added", stream.entriesAdded);
   text("recorded-first-entry-id", (length > 0 && stream.seek(FIRST) ? stream.id : FIRST).text);
-  const { durationS, recordsMax, added, duplicates } = effectiveState(c), records = liveRecords(c);
+  const { durationS, recordsMax, added, duplicates } = effectiveState(c), live = liveCounts(c);
   number("idmp-duration", durationS);
   number("idmp-maxsize", recordsMax);
-  number("pids-tracked", new Set(records.map(({ producer }) => latin1(producer))).size);
-  number("iids-tracked", records.length);
+  number("pids-tracked", live.producers);
+  number("iids-tracked", live.records);
   number("iids-added", added);
   number("iids-duplicates", duplicates);
 }

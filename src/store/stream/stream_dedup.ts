@@ -83,6 +83,28 @@ export class StreamDedup {
     return found;
   }
 
+  /**
+   * Counts the records that `isLive` accepts, and their producers. It assumes that records expire
+   * in the order in which they were added, and takes logarithmic time per producer.
+   */
+  countLive(isLive: (record: DedupRecord) => boolean): { records: number; producers: number } {
+    const { rows } = this, end = rows.countTo(keyOf(RECORDS + 1, 0, 0));
+    let low = rows.countTo(keyOf(RECORDS, 0, 0)), firstLive = Infinity, producers = 0;
+    for (let high = end; low < high;) {
+      const middle = low + high >>> 1;
+      rows.seekRank(middle);
+      const record = this.#readRecord();
+      if (isLive(record)) high = middle, firstLive = record.sequence;
+      else low = middle + 1;
+    }
+    for (let from = keyOf(BY_PRODUCER, 0, 0); rows.seek(from) && rows.key.space === SPACE;) {
+      from = rows.key.cloneRow().setLastOfMs();
+      if (rows.seekLast(from) && sequenceOf(rows.key) >= firstLive) producers++;
+      if (!from.increment()) break;
+    }
+    return { records: end - low, producers };
+  }
+
   /** Returns the producer's oldest record if it has more than `recordsMax`, and otherwise null. */
   excess(producer: Uint8Array, recordsMax: number): DedupRecord | null {
     const { rows } = this, first = producerKey(producer, 0);

@@ -160,3 +160,19 @@ Deno.test("PFCOUNT estimates an unchanged sketch only once", async () => {
     count,
   );
 });
+
+Deno.test("XINFO STREAM counts the messages of idempotent producers without reading them", async () => {
+  const client = new EngineClient(new EnginePath().engine);
+  await run(
+    client,
+    ...times(5, (i) => ["XADD", "x", `${i}-0`, "f", "v"]),
+    ["XADD", "x", "4102444800000-0", "f", "v"],
+    ...times(5, (i) => ["XIDMPRECORD", "x", "expired", `${i}`, `${i}-0`]),
+    ...times(450, (i) => ["XADD", "x", "IDMP", `producer${i % 3}`, `${i}`, "*", "f", "v"]),
+  );
+  const steps = await countCalls(RowTree.prototype, "next", async () => {
+    const info = String(await run(client, ["XINFO", "STREAM", "x"]));
+    assert.match(info, /pids-tracked,3,iids-tracked,300,/);
+  });
+  assert.ok(steps < 20, `${steps} rows`);
+});
