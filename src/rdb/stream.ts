@@ -17,6 +17,7 @@
 // oldest type that can hold the stream is written. Type 19 is used even though it loses the
 // consumers' active times.
 import { latin1 } from "../bytes/latin1.ts";
+import { parseInteger } from "../bytes/number_format.ts";
 import { StreamId } from "../bytes/stream_id.ts";
 import { listpackElements } from "./listpack.ts";
 import { ListpackWriter } from "./listpack_writer.ts";
@@ -397,6 +398,8 @@ function readNode(first: StreamId, all: readonly Uint8Array[], entries: StreamEn
 
 /** Returns NaN if the text is not an integer. */
 function integerOf(bytes: Uint8Array): number {
+  const small = parseInteger(bytes, 0, bytes.length);
+  if (small === small) return small;
   const text = decoder.decode(bytes);
   return INTEGER.test(text) ? Number(text) : NaN;
 }
