@@ -5,11 +5,9 @@
 // loaded as they are consumed, and count toward the query's budget until the next one is requested.
 import type { DocumentSource } from "../documents/document_source.ts";
 import { eachInSteps, isStepOver, type Work } from "../../runtime/pacing.ts";
-import { completeTerms } from "../text/word_forms.ts";
 import { VectorCandidates } from "../vectors/vector_candidates.ts";
-import { reportedDistance } from "../vectors/vector_math.ts";
-import { VectorProbe } from "../vectors/vector_probe.ts";
 import type { Candidate } from "./candidate.ts";
+import { CompiledFilter } from "./compiled_filter.ts";
 import { readAll, readSortText, readValue, type Reserve } from "./document_content.ts";
 import { TopK } from "./top_k.ts";
 import {
@@ -27,21 +25,17 @@ import {
   sortKeyBytes,
 } from "./hit.ts";
 import type { IndexSnapshot } from "./index_snapshot.ts";
-import * as matchers from "./matchers.ts";
-import { ALL, type Filter, partsOf, type VectorQuery } from "./query.ts";
-import { TermMatcher } from "./term_matcher.ts";
+import { wordDistance } from "./matchers.ts";
+import { ALL, type VectorQuery } from "./query.ts";
 
 /** Spare matches, which replace those that are deleted before they are loaded. */
 const SPARE_MATCHES = 4;
-/** A reported distance is rounded to a float32. */
-const RADIUS_SLACK = 2 ** -22;
-
 /** Hits are loaded in batches, within which a document that has changed moves to its new rank. */
 const BATCH_BYTES_MAX = 524_288;
 /** For more neighbours than this, only the content of those that are returned is read. */
 const EAGER_NEAREST_MAX = 32;
-/** The memory of a filter with its matcher, and of a match or an entry of a map. */
-const FILTER_BYTES = 512, MATCH_BYTES = 96;
+/** The memory of a match, or of an entry of a set. */
+const MATCH_BYTES = 96;
 const NO_VALUES: readonly Uint8Array[] = [];
 
 interface Match extends Ranked {
@@ -51,100 +45,29 @@ interface Match extends Ranked {
 export class SearchRun implements Hits {
   total = 0;
   readonly flow: Generator<Hit | null, void> = this.#run();
-  /** For each range filter, the exact distances of the documents within it. */
-  readonly #ranges = new Map<VectorQuery, Map<number, number>>();
-  /** For each range filter, the inner intersections that it is a part of. */
-  readonly #branches = new Map<VectorQuery, matchers.Matcher[]>();
-  readonly #probes = new Map<VectorQuery, VectorProbe>();
-  #matcher!: matchers.Matcher;
-  /** The operands of the outermost intersection. */
-  #parts: readonly matchers.Matcher[] = [];
+  readonly #filter: CompiledFilter;
   #highestScore = 0;
   #hasLoadedNewer = false;
   readonly #reserve: Reserve = (bytes, isMore) =>
     this.snapshot.budget.charge(isMore ? bytes : OBJECT_BYTES + bytes);
 
-  constructor(readonly snapshot: IndexSnapshot, readonly request: SearchRequest) {}
+  constructor(readonly snapshot: IndexSnapshot, readonly request: SearchRequest) {
+    this.#filter = new CompiledFilter(snapshot, request);
+  }
 
   *#run(): Generator<Hit | null, void> {
-    const { snapshot: { index, budget }, request: { query, order, scorer, listed } } = this;
-    budget.charge(filterCount(query.filter) * FILTER_BYTES);
-    for (const each of query.vectors) {
-      budget.charge(each.values.byteLength);
-      this.#probes.set(each, new VectorProbe(index.vectors.get(each.fieldNumber)!, each));
-    }
-    this.#matcher = yield* this.#compile(query.filter, []);
+    const { query, order, scorer, listed } = this.request;
+    yield* this.#filter.prepare();
     if (listed !== undefined) yield* this.#loadListed(listed);
     else if (query.nearest !== null) yield* this.#nearestInOrder(query.nearest);
     else if (order === null && !scorer.isNormalized) yield* this.#stream();
     else yield* this.#first(order ?? { by: "score", isDescending: true });
   }
 
-  /** The result matters only for documents that pass all of `context`. */
-  *#compile(filter: Filter, context: readonly matchers.Matcher[]): Work<matchers.Matcher> {
-    const { snapshot, request: { scorer } } = this, { index, searches } = snapshot;
-    const scanning = (test: matchers.Matcher["test"]) => ({ estimate: Infinity, test });
-    if (isStepOver()) yield null;
-    switch (filter.kind) {
-      case "all":
-        return scanning(() => true);
-      case "and": {
-        // Ranges come last, so that they compare only the vectors that pass the other parts.
-        const others: (matchers.Matcher | null)[] = [], of: matchers.Matcher[] = [];
-        for (const each of filter.of) {
-          others.push(rangesIn(each).length > 0 ? null : yield* this.#compile(each, context));
-        }
-        const narrower = [...context, ...others.filter((each) => each !== null)];
-        for (const each of filter.of) {
-          of.push(others[of.length] ?? (yield* this.#compile(each, narrower)));
-        }
-        const all = matchers.intersection(of, filter.slop, filter.isInOrder);
-        if (filter === this.request.query.filter) this.#parts = of;
-        else for (const range of rangesIn(filter)) this.#branches.get(range)!.push(all);
-        return all;
-      }
-      case "or": {
-        const of: matchers.Matcher[] = [];
-        for (const each of filter.of) of.push(yield* this.#compile(each, context));
-        return matchers.union(of, scorer);
-      }
-      case "not":
-        return matchers.negation(yield* this.#compile(filter.of, context));
-      case "optional":
-        return matchers.optional(yield* this.#compile(filter.of, context));
-      case "weighted":
-        return matchers.weighted(yield* this.#compile(filter.of, context), filter.weight);
-      case "missing":
-        return scanning((document) => document.countOf(filter.field) < 0);
-      case "number":
-      case "geo":
-        return scanning((document) => {
-          const { field } = filter, step = filter.kind === "geo" ? 2 : 1;
-          for (let i = 0; i < document.countOf(field); i += step) {
-            if (filter.test(document.numberAt(field, i), document.numberAt(field, i + step - 1))) {
-              return true;
-            }
-          }
-          return false;
-        });
-      case "keys":
-        return matchers.memberOf(
-          new Set(index.read(() => filter.keys.map((key) => index.documents.idOf(key)))),
-        );
-      case "range":
-        return matchers.memberOf(yield* this.#within(filter.vector, context));
-      default:
-        if (filter.kind === "stem" || filter.kind === "sound") {
-          yield* completeTerms(searches, index);
-        }
-        return yield* new TermMatcher(index, filter).resolve(scorer, snapshot);
-    }
-  }
-
   // ---- without KNN ------------------------------------------------------------------------------
 
   *#stream(): Generator<Hit | null, void> {
-    const { snapshot } = this, matcher = this.#matcher, ids: number[] = [];
+    const { snapshot } = this, matcher = this.#filter.matcher, ids: number[] = [];
     const visit = (document: Candidate) => {
       if (snapshot.isStale(document) || matcher.test(document)) ids.push(document.id);
     };
@@ -170,7 +93,9 @@ export class SearchRun implements Hits {
 
   /** Counts all matches, and loads the first in that order. */
   *#first(order: Order): Generator<Hit | null, void> {
-    const { snapshot, request: { count } } = this, { budget } = snapshot, matcher = this.#matcher;
+    const { snapshot, request: { count } } = this,
+      { budget } = snapshot,
+      matcher = this.#filter.matcher;
     const compare = comparing(order),
       first = new TopK<Match>(count && count + SPARE_MATCHES, compare);
     const { by } = order, { fields } = snapshot.index.definition;
@@ -246,8 +171,8 @@ export class SearchRun implements Hits {
   }
 
   *#nearest(query: VectorQuery, hasContent: boolean): Work<Hit[]> {
-    const { snapshot, request } = this, { count } = query, probe = this.#probes.get(query)!;
-    const filter = request.query.filter === ALL ? null : this.#matcher;
+    const { snapshot, request } = this, { count } = query, probe = this.#filter.probes.get(query)!;
+    const filter = request.query.filter === ALL ? null : this.#filter.matcher;
     if (count === 0) return [];
     for (let wanted = count, mayUseGraph = true;; mayUseGraph = false) {
       const found = yield* new VectorCandidates(snapshot, probe, filter, wanted, Infinity).find(
@@ -274,40 +199,6 @@ export class SearchRun implements Hits {
     }
   }
 
-  *#within(query: VectorQuery, context: readonly matchers.Matcher[]): Work<Map<number, number>> {
-    const { snapshot } = this,
-      distances = new Map<number, number>(),
-      probe = this.#probes.get(query)!;
-    this.#ranges.set(query, distances);
-    this.#branches.set(query, []);
-    // The documents of a cursor are measured when they are loaded.
-    if (this.request.listed !== undefined) return distances;
-    const reach = query.radius + RADIUS_SLACK * (1 + query.radius);
-    const filter = context.length === 0 ? null : matchers.intersection(context);
-    const candidates = new VectorCandidates(snapshot, probe, filter, Infinity, reach);
-    const { queue } = yield* candidates.find(true);
-    snapshot.budget.charge(queue.count * MATCH_BYTES);
-    while (queue.count > 0) {
-      snapshot.load(queue.pop(), (document, source) => this.#measure(query, document, source));
-      if (isStepOver()) yield null;
-    }
-    return distances;
-  }
-
-  /** Updates a document's membership in a range. */
-  #measure(query: VectorQuery, document: Candidate, source: DocumentSource): void {
-    const distance = this.#probes.get(query)!.exactDistance(document, source),
-      within = this.#ranges.get(query)!;
-    if (reportedDistance(distance, query.field) <= query.radius) within.set(document.id, distance);
-    else within.delete(document.id);
-  }
-
-  /** Undefined unless the range is among the reasons why the document matches. */
-  #distanceWithin(query: VectorQuery, document: Candidate): number | undefined {
-    const isReason = this.#branches.get(query)!.every((branch) => branch.test(document));
-    return isReason ? this.#ranges.get(query)!.get(document.id) : undefined;
-  }
-
   // ---- hits -------------------------------------------------------------------------------------
 
   /**
@@ -319,13 +210,10 @@ export class SearchRun implements Hits {
     return this.snapshot.load(id, (document, source, key) => {
       const distance = nearest === null
         ? 0
-        : this.#probes.get(nearest)!.exactDistance(document, source);
+        : this.#filter.probes.get(nearest)!.exactDistance(document, source);
       if (!(distance <= distanceMax)) return null;
       this.#hasLoadedNewer ||= document.isNewer;
-      if (document.isNewer || this.request.listed !== undefined) {
-        for (const range of this.#ranges.keys()) this.#measure(range, document, source);
-      }
-      if (!this.#matcher.test(document)) return null;
+      if (!this.#filter.testLoaded(document, source)) return null;
       const hit = this.#hitOf(document, source, key, distance);
       if (hasContent) this.#readContent(hit, source);
       return hit;
@@ -337,7 +225,9 @@ export class SearchRun implements Hits {
   #hitOf(document: Candidate, source: DocumentSource, key: Uint8Array, distance: number): Hit {
     const { nearest, vectors } = this.request.query, distances = [];
     for (const each of vectors) {
-      distances.push(each === nearest ? distance : this.#distanceWithin(each, document) ?? NaN);
+      distances.push(
+        each === nearest ? distance : this.#filter.distanceWithin(each, document) ?? NaN,
+      );
     }
     const sortKey = this.#sortKey(document, source, distance), score = this.#score(document);
     this.#reserve(OBJECT_BYTES + key.length + sortKeyBytes(sortKey));
@@ -357,11 +247,11 @@ export class SearchRun implements Hits {
   #score(document: Candidate): number {
     const { scorer } = this.request, { score: indexScore = 1 } = this.snapshot.index.definition;
     const documentScore = Number.isFinite(document.score) ? document.score : indexScore;
-    const sum = this.#matcher.score?.(document);
+    const sum = this.#filter.matcher.score?.(document);
     let score = sum === undefined
       ? this.request.wordlessScore ?? documentScore
       : scorer.total(sum, documentScore, document);
-    if (scorer.usesDistance) score /= matchers.wordDistance(this.#parts, document);
+    if (scorer.usesDistance) score /= wordDistance(this.#filter.parts, document);
     this.#highestScore = Math.max(this.#highestScore, score);
     return score;
   }
@@ -373,19 +263,10 @@ export class SearchRun implements Hits {
       const vector = query.vectors[by.vector];
       return vector === query.nearest
         ? nearestDistance
-        : this.#distanceWithin(vector, document) ?? null;
+        : this.#filter.distanceWithin(vector, document) ?? null;
     }
     const field = this.snapshot.index.definition.fields[by.field];
     if (field.type !== "NUMERIC") return readSortText(source!, field);
     return document.countOf(by.field) > 0 ? document.numberAt(by.field, 0) : null;
   }
-}
-
-function rangesIn(filter: Filter): VectorQuery[] {
-  return filter.kind === "range" ? [filter.vector] : partsOf(filter).flatMap(rangesIn);
-}
-
-function filterCount(filter: Filter): number {
-  const own = filter.kind === "keys" ? filter.keys.length : 1;
-  return partsOf(filter).reduce((sum, each) => sum + filterCount(each), own);
 }
