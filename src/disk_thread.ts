@@ -14,6 +14,8 @@ import { failureText } from "./process/thread_failure.ts";
 import { Store } from "./store/store.ts";
 import { Ring } from "./wal/ring.ts";
 
+const LOOK_MS = 10;
+
 interface WorkerScope {
   onmessage: ((event: MessageEvent<DiskThreadStart>) => void) | null;
   postMessage(message: MessageFromDisk): void;
@@ -47,6 +49,9 @@ function run({ config, file, storeMemory, settingsMemory, ringMemory }: DiskThre
     const restMs = demoter.step();
     effects?.close();
     if (restMs === null) store.disk.sleep(IDLE_MS);
-    else if (restMs > 0) Atomics.wait(neverSet, 0, 0, restMs);
+    for (let leftMs = restMs ?? 0; leftMs > 0; leftMs -= LOOK_MS) {
+      Atomics.wait(neverSet, 0, 0, Math.min(leftMs, LOOK_MS));
+      if (demoter.isSampleOutdated) break;
+    }
   }
 }

@@ -28,6 +28,8 @@ const SWEEP_LOOK_MS = 2;
 const RETRY_MS = 1000;
 /** A sample that leads to no write is repeated after this many times its duration. */
 const SAMPLE_PAUSE_FACTOR = 50, SAMPLE_PAUSE_MS_MIN = 5;
+/** Such a pause ends early once this part of the keys has left, because large values may have replaced them. */
+const OUTDATED_PART = 1 / 8;
 /** Memory stays free for a large write for this long. */
 const DEMAND_MS = 5000;
 /** Keys on disk take at most this part of `maxmemory`. Beyond it, the oldest part is evicted. */
@@ -59,6 +61,7 @@ export class Demoter {
   readonly #sampler: CandidateSampler;
   readonly #mover: ValueMover;
   #due: DiskCandidate[] = [];
+  #sampled = { entries: 0, evicted: 0 };
   #busyAtMs = 0;
   #retryAtMs = 0;
   /** The bytes that the write limit allows, as of a time. Negative after a batch that exceeded it. */
@@ -110,6 +113,17 @@ export class Demoter {
     return this.#moveBatch(nowMs);
   }
 
+  /** Whether a rest should end, because memory no longer holds what the last sample found. */
+  get isSampleOutdated(): boolean {
+    const { entries, evicted } = this.#keyCounts(), then = this.#sampled;
+    return Math.max(evicted - then.evicted, then.entries - entries) > then.entries * OUTDATED_PART;
+  }
+
+  #keyCounts(): { entries: number; evicted: number } {
+    const { store } = this.#options;
+    return { entries: store.diskTotals().entries, evicted: store.totals().evicted };
+  }
+
   /** Lets writers wait for the next batch. */
   #promise(fromMs: number): void {
     const { waitMs } = this.#options;
@@ -138,6 +152,7 @@ export class Demoter {
     const tick = (store.accessClock.at(nowMs) + TICKS_AHEAD) & 0xffff;
     const { due, isCrowded } = this.#sampler.sample(accessStamp(kind, tick, false));
     this.#due = due;
+    this.#sampled = this.#keyCounts();
     this.#state.victims = !isCrowded
       ? ONLY_CANDIDATES
       : due.length === 0 && !isBlocked

@@ -6,12 +6,12 @@ import type { Disk } from "../../../src/wal/disk/disk_interface.ts";
 export class DiskMover {
   readonly logged: string[] = [];
   readonly #path: LoggedPath<Disk>;
-  readonly #demoter: Demoter;
+  readonly demoter: Demoter;
 
   constructor(path: LoggedPath<Disk>, options: Partial<DemoterOptions> = {}) {
     const { store, services: { settings }, clock } = path.path.engine;
     this.#path = path;
-    this.#demoter = new Demoter({
+    this.demoter = new Demoter({
       store,
       settings,
       file: path.path.cacheFile!,
@@ -26,7 +26,7 @@ export class DiskMover {
 
   /** Runs one step as the thread does, and writes the WAL. */
   step(): number | null {
-    const restMs = this.#demoter.step();
+    const restMs = this.demoter.step();
     this.#path.write();
     return restMs;
   }

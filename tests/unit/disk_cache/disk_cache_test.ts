@@ -314,6 +314,15 @@ test("stale small keys do not keep large values from memory and disk", async () 
   await server.check();
 });
 
+test("the disk thread's rest among small keys ends when large values replace them", async () => {
+  const server = new Server("--maxmemory 8mb"), { demoter } = server.mover;
+  await server.fill("small", 5000, 2000);
+  assert.ok(demoter.step()! > 0);
+  assert.equal(demoter.isSampleOutdated, false);
+  for (let i = 0; i < 20; i++) await server.ask("SET", `a${i}`, valueOf(0, 100_000));
+  assert.equal(demoter.isSampleOutdated, true);
+});
+
 test("a write waits for the disk thread while that keeps up, and otherwise evicts", async () => {
   const server = new Server("", { waitMs: 60_000 }), { disk, account } = server.store;
   server.mover.step();
