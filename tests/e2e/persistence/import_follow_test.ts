@@ -255,3 +255,23 @@ test("collections that exceed the request limit arrive in pieces", async () => {
     assert.deepEqual(await run(target, command), await run(source, command));
   }
 });
+
+Deno.test("a proxy that closes the connection at replication commands gets the same advice", async () => {
+  await using target = await startServer({ workers: 1 });
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const serve = async (connection: Deno.Conn) => {
+    using _ = connection;
+    for (const bytes = new Uint8Array(1024); await connection.read(bytes) !== null;) {
+      const request = new TextDecoder().decode(bytes);
+      if (request.includes("REPLCONF")) return;
+      const reply = request.includes("SLOTS") ? "-ERR unknown command\r\n" : "$0\r\n\r\n";
+      await connection.write(new TextEncoder().encode(reply));
+      bytes.fill(0);
+    }
+  };
+  (async () => {
+    for await (const connection of listener) serve(connection).catch(() => {});
+  })();
+  await using follower = new ImportFollower(listener.addr.port, target.port);
+  assert.match((await follower.ended()).stderr, /closed.*mayfly import without --follow/);
+});
