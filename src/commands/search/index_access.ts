@@ -12,7 +12,7 @@ const encoder = new TextEncoder();
 
 /** Client libraries recognize a missing index by one of these three phrases. */
 export function noSuchIndex(name: string): string {
-  return `ERR Unknown index name: ${name}: no such index (index not found)`;
+  return `ERR Unknown index name: ${name}: no such index (Index not found: ${name})`;
 }
 
 /** Returns the index with that name or alias. Throws unless the user has `access` to its keys. */
