@@ -41,10 +41,14 @@ export function locate(
   return { offset: SECTOR_BYTES + inRing, count: Math.min(bytes, capacityBytes - inRing) };
 }
 
+const headerFields = new Float64Array(3), headerBytes = new Uint8Array(headerFields.buffer);
+
+/** The next call overwrites the result. */
 export function itemHeader(
   { runId, position, lengthBytes }: Omit<DiskReference, "checksum">,
 ): Uint8Array {
-  return new Uint8Array(Float64Array.of(runId, position, lengthBytes).buffer);
+  headerFields.set([runId, position, lengthBytes]);
+  return headerBytes;
 }
 
 /** Allocates a buffer that starts at a page. Throws a RangeError if address space is limited. */

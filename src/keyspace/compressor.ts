@@ -104,7 +104,7 @@ export class Compressor {
       const store = this.#store, shard = store.shardOf(key.hash);
       store.lockRead(shard);
       const ref = entries.findKey(shard, key);
-      const stored = ref !== 0 && record.isEncoded(shard, ref) && !record.isOnDisk(shard, ref)
+      const stored = ref !== 0 && record.isCompressed(shard, ref)
         ? compressed.storedCopy(shard, ref)
         : null;
       store.unlockRead(shard);
@@ -124,7 +124,7 @@ export class Compressor {
     store.enterWrite(shard);
     const ref = entries.findKey(shard, key);
     // If the value has changed, the command will notice.
-    const isSame = ref !== 0 && record.isEncoded(shard, ref) &&
+    const isSame = ref !== 0 && record.isCompressed(shard, ref) &&
       compressed.storedEquals(shard, ref, stored);
     const isPut = !isSame || entries.reencodeString(shard, ref, plain, false);
     store.leaveWrite(shard);

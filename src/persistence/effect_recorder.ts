@@ -304,7 +304,7 @@ export class EffectRecorder implements EffectLog {
       return;
     }
     // A value is logged right after it is stored, and compressed only later.
-    if (record.isEncoded(shard, ref) && !record.isOnDisk(shard, ref)) {
+    if (record.isCompressed(shard, ref)) {
       throw new Error("a compressed value was to be logged");
     }
     const valueBytes = record.valueBytesOf(shard, ref);

@@ -291,7 +291,7 @@ export class EntryLoader implements RecordTarget {
       store.unlockWrite(shard);
       return null;
     }
-    const isCompressed = record.isEncoded(shard, ref);
+    const isCompressed = record.isCompressed(shard, ref);
     const old = isCompressed ? decompressValue(compressed.storedCopy(shard, ref)) : null;
     if (isCompressed && old === null) {
       store.unlockWrite(shard);

@@ -241,7 +241,7 @@ class SnapshotWriter {
     const writer = this.#writer, keyBytes = record.keyBytesOf(shard, ref);
     const suffix = this.#deadlinesOf(shard, ref);
     const isBlock = record.isBlock(shard, ref), isOnDisk = record.isOnDisk(shard, ref);
-    const isCompressed = record.isEncoded(shard, ref) && !isOnDisk;
+    const isCompressed = record.isCompressed(shard, ref);
     const valueBytes = isCompressed
       ? compressed.plainBytesOf(shard, ref)
       : record.valueBytesOf(shard, ref);

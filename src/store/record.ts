@@ -166,6 +166,10 @@ export function isEncoded(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAG_ENCODED) !== 0;
 }
 
+export function isCompressed(shard: Shard, ref: number): boolean {
+  return (shard.i32[ref * 2] & (L.FLAG_ENCODED | L.FLAG_ON_DISK)) === L.FLAG_ENCODED;
+}
+
 /** Returns whether the value is in the disk cache. See `disk_reference.ts`. */
 export function isOnDisk(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAG_ON_DISK) !== 0;

@@ -25,7 +25,7 @@ export function readDocument(c: CommandContext): Uint8Array | null {
   }
   const length = c.openRead();
   if (length < 0) return null;
-  if (length > REUSED_BYTES_MAX || record.isEncoded(c.shard, c.ref)) return c.valueCopy();
+  if (length > REUSED_BYTES_MAX || record.isCompressed(c.shard, c.ref)) return c.valueCopy();
   if (reused.length < length) reused = new Uint8Array(Math.min(REUSED_BYTES_MAX, length * 2));
   const { value } = c;
   for (let at = 0; at < length;) at += copyPiece(value, at, length - at, reused, at);

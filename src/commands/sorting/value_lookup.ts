@@ -102,7 +102,7 @@ export class ValueLookup {
       }
     } else if (ref === 0 || type !== TYPE_STRING) found.addAbsent();
     else if (record.isOnDisk(shard, ref)) this.#onDisk = diskReferences.referenceOf(shard, ref);
-    else if (record.isEncoded(shard, ref)) stored = compressed.storedCopy(shard, ref);
+    else if (record.isCompressed(shard, ref)) stored = compressed.storedCopy(shard, ref);
     else {
       const value = stringValue(shard, ref);
       found.addPieces(value, value.lengthBytes);

@@ -175,7 +175,7 @@ export class VectorReader {
     if (ref === 0 || record.isExpired(shard, ref, this.#nowMs)) return null;
     if (record.typeOf(shard, ref) !== TYPE_STRING) return null;
     if (record.isOnDisk(shard, ref)) return diskReferences.referenceOf(shard, ref);
-    if (record.isEncoded(shard, ref)) {
+    if (record.isCompressed(shard, ref)) {
       return { bytes: compressed.storedCopy(shard, ref), isCompressed: true };
     }
     // A value of the wrong length is not copied.

@@ -74,7 +74,7 @@ export class DocumentSource {
 
   #text(): Uint8Array {
     const shard = this.#shard, ref = this.#ref;
-    if (record.isEncoded(shard, ref)) {
+    if (record.isCompressed(shard, ref)) {
       const text = decompressValue(compressed.storedCopy(shard, ref));
       if (text === null) throw new JsonError("ERR the stored document is corrupt");
       return text;
