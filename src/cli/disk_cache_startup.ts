@@ -20,7 +20,8 @@ export function openDiskCache(config: Config, logger: Logger): OpenedDiskCache |
   const directory = config.diskCacheDir ?? config.dataDir;
   const valueBytesMin = config.diskCacheValueBytesMin;
   try {
-    const file = prepareCacheFile(directory, config.diskCacheBytes);
+    const freeBytesNow = () => diskSpaceOf(directory).freeBytes;
+    const file = prepareCacheFile(directory, config.diskCacheBytes, freeBytesNow);
     if (file === null) {
       return {
         error: `the disk cache in ${directory} is in use by another server: ` +

@@ -3,7 +3,6 @@
 import fs from "node:fs";
 import { join } from "node:path";
 import { bindLibc, errno, libc } from "../runtime/libc.ts";
-import { diskSpaceOf } from "../wal/disk/disk_space.ts";
 import { alignedBytes, type RingFile, SECTOR_BYTES } from "./ring_file.ts";
 
 export const CACHE_FILE_NAME = "disk-cache.mfc";
@@ -26,7 +25,11 @@ const locks: Deno.FsFile[] = [];
  * Locks the file, and creates it unless it has this size. Reads only its header. Returns null if
  * another server uses it. Throws on a disk error.
  */
-export function prepareCacheFile(directory: string, sizeBytes: number): CacheFile | null {
+export function prepareCacheFile(
+  directory: string,
+  sizeBytes: number,
+  freeBytesNow: () => number,
+): CacheFile | null {
   Deno.mkdirSync(directory, { recursive: true, mode: 0o700 });
   const path = join(directory, CACHE_FILE_NAME);
   // A file of its own, because a lock on Windows excludes this process's other descriptors.
@@ -42,7 +45,7 @@ export function prepareCacheFile(directory: string, sizeBytes: number): CacheFil
     fs.readSync(fd, found, 0, SECTOR_BYTES, 0);
     const isNew = fs.fstatSync(fd).size !== SECTOR_BYTES + capacityBytes ||
       found.some((byte, i) => byte !== header[i]);
-    if (isNew) create(fd, directory, header, SECTOR_BYTES + capacityBytes);
+    if (isNew) create(fd, header, SECTOR_BYTES + capacityBytes, freeBytesNow);
     return { path, capacityBytes, isDirect: allowsDirectIo(path), isNew };
   } finally {
     fs.closeSync(fd);
@@ -50,10 +53,15 @@ export function prepareCacheFile(directory: string, sizeBytes: number): CacheFil
 }
 
 /** Reserves the space if it can, so that the disk cache cannot fill the WAL's disk later. */
-function create(fd: number, directory: string, header: Uint8Array, fileBytes: number): void {
+function create(
+  fd: number,
+  header: Uint8Array,
+  fileBytes: number,
+  freeBytesNow: () => number,
+): void {
   fs.ftruncateSync(fd, 0);
   // A reservation that fails takes all free space first, which other programs would notice.
-  const { freeBytes } = diskSpaceOf(directory);
+  const freeBytes = freeBytesNow();
   if (freeBytes < fileBytes) {
     throw new Error(`it needs ${fileBytes} bytes, and ${freeBytes} are free`);
   }
