@@ -125,7 +125,7 @@ Deno.test({
   },
 });
 
-Deno.test("a group created by 0.1.0 answers READONLY, unless told otherwise", {
+Deno.test("a group created by 0.1.0 answers READONLY by default", {
   ...needs("nats-server"),
 }, async () => {
   await using group = await NodeGroup.start();

@@ -51,7 +51,7 @@ Deno.test("clients of TCP, HTTP and WebSocket have what another one computes", a
   for (const client of clients) client.close();
 });
 
-Deno.test("a lease goes past clients that have left, whatever they came over", async () => {
+Deno.test("a lease skips clients that have disconnected, on every protocol", async () => {
   await using server = await startServer({ workers: 2 });
   using control = await connect(server.port);
   using last = await connect(server.port);

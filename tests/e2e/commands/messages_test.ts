@@ -40,7 +40,7 @@ Deno.test("all subscribers receive the messages of several publishers in the sam
   for (const client of [...listeners, ...publishers]) client.close();
 });
 
-Deno.test("a subscriber that does not read is disconnected, and nobody else notices", async () => {
+Deno.test("a subscriber that does not read is disconnected, without affecting other clients", async () => {
   await using server = await startServer({ workers: 2 });
   using publisher = await connect(server.port);
   const limit = ["CONFIG", "SET", "client-output-buffer-limit", "pubsub 1mb 0 0"];

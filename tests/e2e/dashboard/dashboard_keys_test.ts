@@ -14,7 +14,7 @@ import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
 
 Deno.test({
-  name: "[long] the dashboard saves what was not edited byte for byte, under any key",
+  name: "[long] the dashboard preserves unedited text byte for byte, under any key",
   ...needs("chromium"),
   async fn() {
     await using server = await startServer();
@@ -246,7 +246,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "[long] the dashboard shows nothing of one key while another is chosen that cannot be read",
+  name: "[long] the dashboard clears the previous key when the selected one cannot be read",
   ...needs("chromium"),
   async fn() {
     await using server = await startServer();

@@ -29,7 +29,7 @@ function startLoad(client: RespClient): () => Promise<void> {
 }
 
 Deno.test({
-  name: "the dashboard moves under load, and asks nobody but its server",
+  name: "the dashboard updates under load, and contacts only its own server",
   ...needs("chromium"),
   async fn() {
     await using server = await startServer({ workers: 2 });
@@ -84,7 +84,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "[long] the dashboard says that the server is gone, and goes on by itself when it is back",
+  name: "[long] the dashboard reports a lost server, and reconnects when it is back",
   ...needs("chromium"),
   async fn() {
     const port = freePort(), httpPort = freePort();
@@ -112,7 +112,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "the dashboard asks for the password once, and keeps it for its keys",
+  name: "the dashboard prompts for the password once, and reuses it in the key browser",
   ...needs("chromium"),
   async fn() {
     const password = "gehëim";

@@ -28,7 +28,7 @@ async function clientCount(client: RespClient): Promise<number> {
   return Number(/connected_clients:(\d+)/.exec(info)![1]);
 }
 
-Deno.test("HTTP refuses a host that cannot be, by every route, and goes on", async () => {
+Deno.test("HTTP rejects an invalid host on every route, and keeps serving", async () => {
   await using server = await startServer({ workers: 1 });
   const status = (target: string, host: string, more = "") =>
     statusOf(server.httpPort, `GET ${target} HTTP/1.1\r\nHost: ${host}\r\n${more}\r\n`);
@@ -51,7 +51,7 @@ Deno.test("HTTP refuses a host that cannot be, by every route, and goes on", asy
   assert.equal(server.output().stderr.includes("WARNING"), false, server.output().stderr);
 });
 
-Deno.test("/ws gives back the place of a client that leaves before it has its answer", async () => {
+Deno.test("/ws frees the client slot if the client disconnects before the handshake ends", async () => {
   await using server = await startServer({ workers: 1, flags: ["--max-clients", "1000"] });
   using client = await connect(server.port);
   // The first one waits until the code of /ws is loaded.
@@ -75,7 +75,7 @@ Deno.test("/ws gives back the place of a client that leaves before it has its an
   await until("the end of all of them", async () => await clientCount(client) === 1);
 });
 
-Deno.test("/ws ends a client that does not authenticate, in the midst of a message too", async () => {
+Deno.test("/ws disconnects a client that does not authenticate, even in the middle of a message", async () => {
   await using server = await startServer({ workers: 1, env: { MAYFLY_REQUIREPASS: "geheim" } });
   await using known = await SocketPeer.open(server.httpPort);
   known.send({ command: ["AUTH", "geheim"] });
@@ -99,7 +99,7 @@ Deno.test("/ws ends a client that does not authenticate, in the midst of a messa
 });
 
 Deno.test({
-  name: "HTTP closes connections that bring no request where files run out, and listens again",
+  name: "HTTP closes idle connections when file descriptors run out, and listens again",
   ...needsAll(needsLinux("/proc"), needs("prlimit")),
   async fn() {
     await using server = await startServer({ workers: 2 });

@@ -22,7 +22,7 @@ async function answerOf(
 
 const send = (socket: Deno.TcpConn, text: string) => socket.write(new TextEncoder().encode(text));
 
-Deno.test("every worker serves HTTP on one port, over the data that TCP serves", async () => {
+Deno.test("every worker serves HTTP on one port, with the same data as TCP", async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
   await client.command("SET", "a", "from TCP");
@@ -54,7 +54,7 @@ Deno.test("every worker serves HTTP on one port, over the data that TCP serves",
   }
 });
 
-Deno.test("[long] HTTP takes and gives 64 MiB, and a client that leaves half way holds nothing", async () => {
+Deno.test("[long] HTTP stores and returns 64 MiB, and frees the memory of an interrupted transfer", async () => {
   await using server = await startServer({
     workers: 1,
     flags: ["--maxmemory", "512mb", "--max-value-bytes", "64mb"],
@@ -123,7 +123,7 @@ Deno.test("[long] HTTP cuts an endless body off at its limit and serves others m
   }
 });
 
-Deno.test("[long] HTTP waits for a body that comes byte by byte, and serves others meanwhile", async () => {
+Deno.test("[long] HTTP serves other clients while a body arrives byte by byte", async () => {
   await using server = await startServer({ workers: 1 });
   using socket = await Deno.connect({ hostname: "127.0.0.1", port: server.httpPort });
   await send(socket, "PUT /v1/keys/slow HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 20\r\n\r\n");
@@ -135,7 +135,7 @@ Deno.test("[long] HTTP waits for a body that comes byte by byte, and serves othe
   assert.match(await answerOf(socket, (text) => text.includes("\r\n\r\n")), /^HTTP\/1\.1 201 /);
 });
 
-Deno.test("HTTP wants the password of TCP, and /ws takes it as AUTH", async () => {
+Deno.test("HTTP requires the same password as TCP, and /ws accepts it through AUTH", async () => {
   await using server = await startServer({ env: { MAYFLY_REQUIREPASS: "geheim" } });
   const url = `http://127.0.0.1:${server.httpPort}`;
   const status = async (path: string, headers: Record<string, string> = {}) => {
@@ -164,7 +164,7 @@ Deno.test("HTTP wants the password of TCP, and /ws takes it as AUTH", async () =
   assert.equal(await unknown.closed(), 1009);
 });
 
-Deno.test("/ws answers what it cannot read, streams the numbers, and closes for the right reasons", async () => {
+Deno.test("/ws replies to malformed messages, streams statistics, and uses the right close codes", async () => {
   await using server = await startServer({ workers: 1 });
   await using peer = await SocketPeer.open(server.httpPort);
   const wrong: [string, RegExp][] = [
@@ -246,7 +246,7 @@ function frame(text: string): Uint8Array {
   return Uint8Array.of(0x81, 0x80 | payload.length, 0, 0, 0, 0, ...payload);
 }
 
-Deno.test("[long] /ws lets go of a client that does not answer its close", async () => {
+Deno.test("[long] /ws disconnects a client that does not answer the close frame", async () => {
   await using server = await startServer({ workers: 1 });
   using client = await connect(server.port);
   await client.command("SET", "a", "x".repeat(100_000));
@@ -272,7 +272,7 @@ async function upgrade(socket: Deno.TcpConn): Promise<void> {
   await answerOf(socket, (text) => text.includes("\r\n\r\n"));
 }
 
-Deno.test("/ws drops a client that asks and does not read, and serves the others", async () => {
+Deno.test("/ws drops a client that does not read its replies, and serves the others", async () => {
   const flags = ["--client-output-bytes-max", "1mb"];
   await using server = await startServer({ workers: 1, flags });
   using client = await connect(server.port);
@@ -302,7 +302,7 @@ Deno.test("/ws drops a client that asks and does not read, and serves the others
   );
 });
 
-Deno.test("[long] /ws drops who leaves most unread where all leave too much, and nobody else", async () => {
+Deno.test("[long] /ws drops only the client with the largest backlog when the total limit is exceeded", async () => {
   // All clients together may leave a quarter of it.
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "32mb"] });
   using client = await connect(server.port);
@@ -322,7 +322,7 @@ Deno.test("[long] /ws drops who leaves most unread where all leave too much, and
   await until("the client's end", async () => !/cmd=get /.test(await list()));
 });
 
-Deno.test("/ws counts to --max-clients", async () => {
+Deno.test("/ws clients count towards --max-clients", async () => {
   await using server = await startServer({ workers: 1, flags: ["--max-clients", "1"] });
   await using peer = await SocketPeer.open(server.httpPort);
   peer.send({ command: ["PING"] });
@@ -330,7 +330,7 @@ Deno.test("/ws counts to --max-clients", async () => {
   await assert.rejects(SocketPeer.open(server.httpPort));
 });
 
-Deno.test("mayfly answers what is in flight and says goodbye to /ws when it is stopped", async () => {
+Deno.test("shutdown completes requests in flight and closes /ws connections cleanly", async () => {
   await using server = await startServer({ workers: 2 });
   await using peer = await SocketPeer.open(server.httpPort);
   peer.send({ command: ["PING"] });
@@ -341,7 +341,7 @@ Deno.test("mayfly answers what is in flight and says goodbye to /ws when it is s
   assert.equal(await peer.closed(), 1001);
 });
 
-Deno.test("mayfly refuses a port for HTTP that is taken, and serves none with off", async () => {
+Deno.test("mayfly fails if the HTTP port is in use, and serves no HTTP with off", async () => {
   await using server = await startServer({ workers: 1 });
   const args = ["serve", "--port", "0", "--http-port", String(server.httpPort)];
   const { code, stderr } = await runMayfly(args);
@@ -354,7 +354,7 @@ Deno.test("mayfly refuses a port for HTTP that is taken, and serves none with of
 
 const LARGE = new Uint8Array(1_000_000).map((_, i) => (i * 31 + (i >> 8)) & 255);
 
-Deno.test("what HTTP and /ws have answered under --fsync always is there after kill -9", async () => {
+Deno.test("writes acknowledged over HTTP and /ws survive kill -9 under --fsync always", async () => {
   const folder = await Deno.makeTempDir();
   try {
     const flags = ["--persistence", "on", "--fsync", "always", "--data-dir", folder];

@@ -175,7 +175,7 @@ for (const [command, text] of FAULTS) {
   });
 }
 
-Deno.test("an exception in a handler is logged and counted, and the server goes on", async () => {
+Deno.test("an exception in a handler is logged and counted, and the server keeps running", async () => {
   await using server = await startServer({
     mainPath: `${ROOT}tests/support/faults/faulty_server.ts`,
     expectsExceptions: true,

@@ -184,7 +184,7 @@ Deno.test("MONITOR shows the commands of the clients of all workers, in RESP and
   for (const client of clients) client.close();
 });
 
-Deno.test("[long] a monitor that does not read is dropped, and the others go on", async () => {
+Deno.test("[long] a monitor that does not read is dropped, without affecting the others", async () => {
   await using server = await startServer({ workers: 2 });
   using control = await connect(server.port);
   const watchers: RespClient[] = [];

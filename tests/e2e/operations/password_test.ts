@@ -36,7 +36,7 @@ async function assertAsksForPassword(port: number): Promise<void> {
   assert.equal(plain(await client.command("GET", "a")), NO_AUTH);
 }
 
-Deno.test("server asks for the password of MAYFLY_REQUIREPASS", async () => {
+Deno.test("server requires the password in MAYFLY_REQUIREPASS", async () => {
   await using server = await startServer({ workers: 1, env: { MAYFLY_REQUIREPASS: PASSWORD } });
   await assertAsksForPassword(server.port);
 
@@ -88,7 +88,7 @@ Deno.test("CONFIG SET requirepass changes the password for all workers, with oth
   }, (reply) => reply === null);
 });
 
-Deno.test("server asks for the password of --requirepass-file", async () => {
+Deno.test("server requires the password in --requirepass-file", async () => {
   const path = await Deno.makeTempFile();
   try {
     await Deno.writeTextFile(path, `${PASSWORD}\n`);
@@ -179,7 +179,7 @@ Deno.test({
   },
 });
 
-Deno.test("CONFIG SET protected-mode takes what the reply to refused clients recommends", async () => {
+Deno.test("the CONFIG SET that the protected mode error recommends works", async () => {
   await using server = await startServer({ workers: 1 });
   using client = await connect(server.port);
   const set = async (word: string) =>

@@ -6,7 +6,7 @@ import { runMayfly, startServer } from "../../support/servers/server.ts";
 
 const linesOf = (text: string) => text.trimEnd().split("\n").map((line) => JSON.parse(line));
 
-Deno.test("every line of a JSON log is JSON, also what the runtime prints", async () => {
+Deno.test("every line of a JSON log is JSON, including the runtime's output", async () => {
   await using server = await startServer({ workers: 1, flags: ["--log-format", "json"] });
   for (const command of [["GET", "a"], ["BLPOP", "a", "0.01"], ["GET", "a"]]) {
     const url = `http://127.0.0.1:${server.httpPort}/v1/command`;

@@ -47,7 +47,7 @@ Deno.test("[long] deno task compile embeds the bundle and its flags, and nothing
   }
 });
 
-Deno.test("[long] deno task compile ends with 1 where no executable can be made", async () => {
+Deno.test("[long] deno task compile exits with 1 if it cannot build an executable", async () => {
   const { code, stdout } = await new Deno.Command(Deno.execPath(), {
     args: ["run", "-A", "tools/build/compile.ts", "/nonexistent/folder/mayfly"],
     cwd: ROOT,

@@ -49,7 +49,7 @@ async function entries(client: RespClient): Promise<unknown[]> {
 }
 
 Deno.test({
-  name: "mayfly import brings a Redis file, and a running Redis, and leaves keys that are there",
+  name: "mayfly import loads an RDB file or a running Redis, and keeps existing keys",
   ...needs("redis-server"),
   async fn() {
     await using redis = await startRedis();

@@ -85,7 +85,7 @@ Deno.test("server answers 300,000 GETs of 500 bytes sent before the first reply 
   assert.equal(await infoNumber(other, "client_output_buffer_limit_disconnections"), 0);
 });
 
-Deno.test("server keeps little for a client that stopped reading, drops it, and serves the others", async () => {
+Deno.test("server buffers little for a client that stopped reading, drops it, and serves the others", async () => {
   await using server = await startServer({
     workers: 1,
     flags: ["--client-output-bytes-max", "4mb", "--write-timeout", "1", "--maxmemory", "1gb"],
@@ -108,7 +108,7 @@ Deno.test("server keeps little for a client that stopped reading, drops it, and 
   await untilLogged(server, /client dropped: no reply was read for 1 s/, 3);
 });
 
-Deno.test("server drops a client that is past the soft limit for longer than it may be", async () => {
+Deno.test("server drops a client that stays above the soft limit for too long", async () => {
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
   using other = await connect(server.port);
   assert.equal(plain(await other.command("SET", "k", payload(10_000, 1))), "+OK");
@@ -207,7 +207,7 @@ Deno.test("server drops a client whose write made no progress for --write-timeou
   assert.equal(plain(await idle.command("PING")), "+PONG");
 });
 
-Deno.test("server drops a client that stops in the middle of a large value, and frees what has come", async () => {
+Deno.test("server drops a client that stalls in a large value, and frees the received part", async () => {
   await using server = await startServer({
     workers: 1,
     flags: ["--write-timeout", "1", "--maxmemory", "512mb"],
@@ -369,7 +369,7 @@ Deno.test("server finishes a long reply before it stops", async () => {
   await stopped;
 });
 
-Deno.test("[long] server replies with an error to what EXEC has beyond the limit, and goes on", async () => {
+Deno.test("[long] EXEC replaces replies beyond the limit with errors, and runs the rest", async () => {
   const flags = ["--client-output-bytes-max", "16mb", "--maxmemory", "1gb"];
   await using server = await startServer({ workers: 1, flags });
   using other = await connect(server.port);

@@ -55,7 +55,7 @@ Deno.test("parseDouble() reads decimal, hexadecimal and infinite numbers, and no
   }));
 });
 
-Deno.test("parseBound() takes blanks before it, nothing for 0, and what is too large as infinite", () => {
+Deno.test("parseBound() skips leading blanks, reads an empty text as 0 and an overflow as infinity", () => {
   const cases = [["", 0], [" 1", 1], ["1e400", Infinity], ["-1e400", -Infinity], [
     "1e-400",
     0,

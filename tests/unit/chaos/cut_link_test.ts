@@ -5,7 +5,7 @@ import { connect } from "../../support/clients/resp_client.ts";
 
 const SILENT_MS = 100;
 
-Deno.test("a cut link passes nothing, and delivers everything once it is mended", async () => {
+Deno.test("a cut link passes nothing, and delivers everything once it is restored", async () => {
   const server = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const link = new CutLink(server.addr.port);
   const client = await connect(link.port), socket = await server.accept();

@@ -31,13 +31,13 @@ async function ask(ageMs: number, odd: Readonly<Record<string, number>>): Promis
 
 const isAbout = (ms: number, expectedMs: number) => Math.abs(ms - expectedMs) < INEXACT_MS;
 
-Deno.test("a node's clock runs at another speed, in all threads from the same moment on", async () => {
+Deno.test("a node's clock runs at another speed, starting at the same time in all threads", async () => {
   const beganMs = Date.now(), { steadyMs, wallMs } = await ask(60_000, { speed: 2 });
   assert.ok(isAbout(wallMs, beganMs + 60_000), `${wallMs - beganMs} ms ahead`);
   assert.ok(isAbout(steadyMs, wallMs), `${steadyMs - wallMs} ms apart`);
 });
 
-Deno.test("a node's clock is put back a while after its start, and its monotonic one is not", async () => {
+Deno.test("a node's wall clock steps back after startup, and its monotonic clock does not", async () => {
   const beganMs = Date.now(), back = 100_000;
   const before = await ask(1000, { back }), after = await ask(6000, { back });
   assert.ok(isAbout(before.wallMs, beganMs), `${before.wallMs - beganMs} ms ahead`);

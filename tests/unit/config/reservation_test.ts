@@ -33,7 +33,7 @@ Deno.test("chooseReservation() leaves room to double maxmemory where the system 
   assert.deepEqual([ceiling, notice], [16 * GIB, null]);
 });
 
-Deno.test("chooseReservation() gives up growth before it gives up maxmemory", () => {
+Deno.test("chooseReservation() sacrifices growth before it lowers maxmemory", () => {
   const { maxmemoryBytes, ceiling, notice } = granted(16 * GIB, { isDefault: true });
   assert.deepEqual([maxmemoryBytes, ceiling], [8 * GIB, 8 * GIB]);
   assert.match(notice!, /maxmemory is 8 GiB, and CONFIG SET cannot raise it/);

@@ -171,7 +171,7 @@ Deno.test("slice() sweeps only if no batch has scheduled a slice", () => {
   assert.ok(slices[1] < EXPIRY_SLICE_BUSY_MS_MAX + 0.1);
 });
 
-Deno.test("the rests are shorter when the sweep is far behind, and shorter again when memory is short", () => {
+Deno.test("the sweeper pauses less when it lags, and less again when memory is short", () => {
   const opened = openWaiting(), { access, time, slices, endTurn } = opened;
   const part = (nowMs: number) => {
     time.nowMs = nowMs;
@@ -207,7 +207,7 @@ Deno.test("a preempted slice rests no longer than a normal one", () => {
   );
 });
 
-Deno.test("slice() takes longer and does not rest once no command has come for a while", () => {
+Deno.test("slice() runs longer and without pauses on an idle worker", () => {
   const { sweeper, slices, time } = openWaiting();
   time.elapsedMs += EXPIRY_IDLE_MS;
   assert.equal(sweeper.slice(), 0);

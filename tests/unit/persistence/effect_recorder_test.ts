@@ -29,7 +29,7 @@ class CountingRing extends Ring {
   }
 }
 
-Deno.test("EffectRecorder.settle() wakes the log's writer for groups, and not for a batch of reads", () => {
+Deno.test("EffectRecorder.settle() wakes the WAL writer after writes, but not after a batch of reads", () => {
   const ring = new CountingRing(createRingMemory(1_048_576));
   const recorder = new EffectRecorder(openStore().store, ring);
   recorder.settle();
@@ -44,7 +44,7 @@ Deno.test("EffectRecorder.settle() wakes the log's writer for groups, and not fo
   recorder.close();
 });
 
-Deno.test("admit() makes memory for a group that is longer than the one it was asked for before", () => {
+Deno.test("admit() grows its buffer for a record that is longer than the previous one", () => {
   const { access, recorder } = open(), before = access.store.account.usedBytes;
   // The first one was asked for and turned out to be short.
   assert.ok(recorder.admit(LONG_BYTES, 0));
@@ -60,7 +60,7 @@ Deno.test("admit() makes memory for a group that is longer than the one it was a
   assert.equal(access.store.account.usedBytes, before, "entries are not evicted for it");
 });
 
-Deno.test("hasRoomFor() says whether a put finds room with what was admitted, and takes credit where there is", () => {
+Deno.test("hasRoomFor() reports whether a write fits the reservation, and takes more credit if available", () => {
   const { access, ring, recorder } = open();
   assert.ok(recorder.hasSpaceFor(RING_BYTES / 8), "credit is taken at once");
   assert.ok(!recorder.hasSpaceFor(LONG_BYTES), "memory is not");
@@ -87,7 +87,7 @@ function viewOf(bytes: Uint8Array): DataView {
   return new DataView(longer.buffer);
 }
 
-Deno.test("putString() leaves in the ring what a group of EffectWriter's bytes would, wherever it lies", () => {
+Deno.test("putString() writes the same bytes as EffectWriter, at any position in the ring", () => {
   const random = randomFrom(7), store = openStore({ shardCount: 2 }).store;
   const direct = new Ring(createRingMemory(RING_BYTES, -1000));
   const usual = new Ring(createRingMemory(RING_BYTES, -1000));
@@ -135,7 +135,7 @@ Deno.test("putString() leaves in the ring what a group of EffectWriter's bytes w
   }
 });
 
-Deno.test("putString() behind other effects is part of their group, in their order", () => {
+Deno.test("putString() after other effects joins their record, in order", () => {
   const { access, ring, recorder } = open(),
     key = access.key("k"),
     value = viewOf(new Uint8Array(3));

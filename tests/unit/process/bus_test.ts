@@ -76,7 +76,7 @@ Deno.test("Bus.ask() omits workers that are silent, throw, or have no handler", 
   assert.deepEqual(await buses[0]!.ask("client-kill", null, 60_000), [5]);
 });
 
-Deno.test("Bus.ask() rejects past its bound and serves again when answers have come", async () => {
+Deno.test("Bus.ask() rejects requests beyond its limit, and accepts more once answers arrive", async () => {
   using fixture = open(1);
   const bus = fixture.buses[0]!;
   let release = () => {};
@@ -99,7 +99,7 @@ Deno.test("Bus.ask() sends requests for the main thread only there, and reports 
   await assert.rejects(buses[1]!.ask("snapshot", null), /^Error: no disk$/);
 });
 
-Deno.test("Bus.ask() rejects where main does not answer, and ignores what comes too late", async () => {
+Deno.test("Bus.ask() rejects if the main thread does not answer, and ignores late answers", async () => {
   const bus = new Bus(() => {});
   await assert.rejects(bus.ask("shutdown", null, 1), /no answer within 1 ms/);
   assert.equal(bus.receive({ type: "bus-answer", askId: 1, answer: 1 } as { type: string }), true);

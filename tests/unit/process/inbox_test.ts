@@ -39,7 +39,7 @@ Deno.test("Outbox.reserve() takes space in all inboxes or in none", () => {
   assert.equal(inboxes[0].reserve(56), true);
 });
 
-Deno.test("Outbox.send() gives up after its time where a worker is busy, and leaves nothing behind", async () => {
+Deno.test("Outbox.send() times out if the worker is busy, and leaves no partial message", async () => {
   const { outbox, readers, received } = open(2);
   const long = bytesOf("x".repeat(3000));
   // A byte takes 16 with its head.

@@ -8,7 +8,7 @@ import { OutputQueue } from "../../../src/server/tcp/output_queue.ts";
 
 const ROUNDS = 50;
 
-Deno.test("a turn looks at the other sockets, also while the loop always has something to do", async () => {
+Deno.test("yielding polls the other sockets, even if the event loop is never idle", async () => {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = listener.addr as Deno.NetAddr;
   const [client, server] = await Promise.all([
@@ -46,7 +46,7 @@ Deno.test("a turn looks at the other sockets, also while the loop always has som
   for (const each of [client, server, listener]) each.close();
 });
 
-Deno.test("a turn comes also where no socket can be had for it, or the one there was fails", async () => {
+Deno.test("yielding works if its wake-up socket cannot be created, or fails", async () => {
   const listenDatagram = Deno.listenDatagram, turns = new LoopTurns();
   const sockets: Deno.DatagramConn[] = [];
   const replace = (open: () => Deno.DatagramConn) =>
@@ -79,7 +79,7 @@ Deno.test("a turn comes also where no socket can be had for it, or the one there
   }
 });
 
-Deno.test("replies that a fast reader takes at once are sent in turns, and are let go when the client leaves in one", async () => {
+Deno.test("replies to a fast reader are sent in time slices, and freed if it disconnects between them", async () => {
   const pool = new ReplyChunkPool(), out = new ReplyBuffer(pool);
   let sent = 0, drained = 0;
   let onTurn: (() => void) | null = null;

@@ -41,7 +41,7 @@ function createNode(usualLevel = CONSISTENCY_QUORUM) {
 const asking = (level: number) => ({ consistency: new ConsistencyChoice(level) });
 const USUAL = { consistency: null };
 
-Deno.test("ReplyGate holds a reply until the group's log has what the level asks for", () => {
+Deno.test("ReplyGate holds a reply until the replication log satisfies the consistency level", () => {
   const { ring, clusterState, gate, write } = createNode();
   gate.begin();
   for (const level of [CONSISTENCY_ONE, CONSISTENCY_QUORUM, CONSISTENCY_ALL]) {
@@ -65,7 +65,7 @@ Deno.test("ReplyGate holds a reply until the group's log has what the level asks
   assert.ok(gate.isReached(forAll) && gate.isReached(again));
 });
 
-Deno.test("ReplyGate has the log asked at STRONG, and where the lease is over", () => {
+Deno.test("ReplyGate checks the replication log at STRONG, and after the lease has expired", () => {
   const { ring, clusterState, gate } = createNode();
   const before = ring.tail;
   gate.begin();
@@ -79,7 +79,7 @@ Deno.test("ReplyGate has the log asked at STRONG, and where the lease is over", 
   assert.equal(gate.judge(asking(CONSISTENCY_ONE)), null);
 });
 
-Deno.test("ReplyGate tells nothing of a node that has stopped to lead, but at ONE", () => {
+Deno.test("ReplyGate releases no replies of a demoted primary, except at ONE", () => {
   const { ring, gate, write } = createNode(CONSISTENCY_ONE);
   gate.begin();
   write();
@@ -90,7 +90,7 @@ Deno.test("ReplyGate tells nothing of a node that has stopped to lead, but at ON
   assert.equal(gate.judge(asking(CONSISTENCY_QUORUM)), null, "a replica's own reads");
 });
 
-Deno.test("ReplyGate lets replies go once the replicas have come to their place", async () => {
+Deno.test("ReplyGate releases replies once the replicas have reached their position", async () => {
   const { ring, clusterState, gate, write } = createNode();
   // What waits on shared memory alone keeps no event loop.
   const alive = setInterval(() => {}, 1000);

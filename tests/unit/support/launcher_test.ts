@@ -11,7 +11,7 @@ const mainPath = fileURLToPath(
 );
 
 Deno.test(
-  "startServer() gives a server that answered, and stop() its exit code",
+  "startServer() returns a server that has replied, and stop() returns its exit code",
   needsUnix("signals"),
   async () => {
     const server = await startServer({ mainPath, workers: 3, flags: ["--load", "--extra", "a b"] });
@@ -27,7 +27,7 @@ Deno.test(
   },
 );
 
-Deno.test("startServer() tells why where the server ends at once", async () => {
+Deno.test("startServer() reports why a server exited at startup", async () => {
   await assert.rejects(startServer({ mainPath, flags: ["--refuse"] }), (error: Error) => {
     assert.match(error.message, /exit code 2/);
     assert.match(error.message, /no such flag: --refuse/);
@@ -35,14 +35,14 @@ Deno.test("startServer() tells why where the server ends at once", async () => {
   });
 });
 
-Deno.test("startServer() takes an error reply for an answer", async () => {
+Deno.test("startServer() accepts an error reply as a sign of readiness", async () => {
   const env = { MAYFLY_ANSWER: "-NOAUTH Authentication required." };
   await using server = await startServer({ mainPath, env });
   assert.ok(server.pid > 0);
 });
 
 Deno.test(
-  "RunningServer throws when disposed after an end that nobody asked for",
+  "RunningServer throws on disposal if the server has exited unexpectedly",
   needsUnix("signals"),
   async () => {
     const env = { MAYFLY_EXIT_CODE: "70" };
@@ -54,7 +54,7 @@ Deno.test(
   },
 );
 
-Deno.test("runMayfly() gives code and output, and ends what goes on for too long", async () => {
+Deno.test("runMayfly() returns the exit code and output, and kills a process that runs too long", async () => {
   const ended = await runMayfly(["--refuse"], { mainPath });
   assert.equal(ended.code, 2);
   assert.equal(ended.stdout, '["--refuse"]\n');
@@ -62,7 +62,7 @@ Deno.test("runMayfly() gives code and output, and ends what goes on for too long
   await assert.rejects(runMayfly(["--port", "0"], { mainPath, timeoutMs: 500 }), /within 500 ms/);
 });
 
-Deno.test("runtimeFlags() grants the server no run and not everything", () => {
+Deno.test("runtimeFlags() grants neither subprocesses nor all permissions", () => {
   const flags = runtimeFlags().filter((flag) => flag.startsWith("--allow-"));
   const names = flags.map((flag) => flag.split("=")[0]);
   assert.deepEqual(names, [

@@ -41,7 +41,7 @@ function parse(chunks: Iterable<Uint8Array>): Reply[] {
   return replies;
 }
 
-Deno.test("ReplyParser gives every kind of reply, whole and byte by byte", () => {
+Deno.test("ReplyParser parses every reply type, in one piece and byte by byte", () => {
   const stream = bytes(STREAM);
   assert.deepStrictEqual(parse([stream]), REPLIES);
   assert.deepStrictEqual(parse([...stream].map((byte) => new Uint8Array([byte]))), REPLIES);
@@ -67,7 +67,7 @@ Deno.test("ReplyParser refuses bytes that are not RESP2", () => {
   assert.throws(() => parse([bytes("+" + "a".repeat(70_000))]), /no line end/);
 });
 
-Deno.test("ByteQueue gives back what was pushed under any order of takes", () => {
+Deno.test("ByteQueue returns the pushed bytes under any sequence of takes", () => {
   const actions = fc.array(fc.tuple(fc.nat(9000), fc.nat(9000)), { maxLength: 20 });
   fc.assert(fc.property(actions, (pairs) => {
     const queue = new ByteQueue();
@@ -136,7 +136,7 @@ Deno.test("RespClient sends commands and reads raw bytes and replies in turn", a
   });
 });
 
-Deno.test("RespClient goes on after a wait that timed out, losing nothing", async () => {
+Deno.test("RespClient loses no data after a wait times out", async () => {
   const go = Promise.withResolvers<void>(), isWritten = Promise.withResolvers<void>();
   await withPeer(async (conn) => {
     await write(conn, "+half");

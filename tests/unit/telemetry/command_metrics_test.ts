@@ -6,14 +6,14 @@ import { COMMAND_NAMES, FAMILY_OF } from "../../../src/engine/command_numbers.ts
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/telemetry/metrics.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
 
-Deno.test("COMMAND_NAMES fits the room for commands, and numbers each name once", () => {
+Deno.test("COMMAND_NAMES fits the reserved space, and numbers each name once", () => {
   assert.ok(COMMAND_NAMES.length < COMMANDS_MAX / 2, `${COMMAND_NAMES.length} commands`);
   assert.equal(new Set(COMMAND_NAMES).size, COMMAND_NAMES.length);
   assert.equal(COMMAND_NAMES[COMMANDS.get("config|get").number], "config|get");
   assert.equal(COMMANDS.find("nosuch"), null);
 });
 
-Deno.test("FAMILY_OF tells reads from writes, removals and expiries", () => {
+Deno.test("FAMILY_OF distinguishes reads, writes, deletions and expiry commands", () => {
   const family = (name: string) => FAMILY_OF[COMMANDS.get(name).number];
   const cases = {
     get: "read",
@@ -35,7 +35,7 @@ Deno.test("FAMILY_OF tells reads from writes, removals and expiries", () => {
   for (const [name, expected] of Object.entries(cases)) assert.equal(family(name), expected, name);
 });
 
-Deno.test("totals() and latency() sum the workers, and are null and empty for what never came", () => {
+Deno.test("totals() and latency() sum over workers, and are null and empty for unused commands", () => {
   const memory = createMetricsMemory(2), metrics = new Metrics(memory);
   const first = new WorkerMetrics(memory, 0), second = new WorkerMetrics(memory, 1);
   first.commands.count(3, 10);
@@ -57,7 +57,7 @@ Deno.test("totals() and latency() sum the workers, and are null and empty for wh
   }
 });
 
-Deno.test("reset() forgets every command of its worker and no other's", () => {
+Deno.test("reset() clears the statistics of its own worker only", () => {
   const memory = createMetricsMemory(2), metrics = new Metrics(memory);
   const first = new WorkerMetrics(memory, 0), second = new WorkerMetrics(memory, 1);
   for (const worker of [first, second]) {

@@ -47,7 +47,7 @@ function filled(count: number) {
   return { access, expected };
 }
 
-Deno.test("HORIZON_NAMES are those of the documents", () => {
+Deno.test("HORIZON_NAMES match the documentation", () => {
   assert.deepEqual(HORIZON_NAMES, ["1s", "10s", "1m", "10m", "1h"]);
 });
 
@@ -63,14 +63,14 @@ Deno.test("countForecast() counts every key that expires within each time, and i
   assert.deepEqual(keysOf(later), HORIZONS_S.map(() => 48_000));
 });
 
-Deno.test("forecastInSteps() is exact where keys are few, wherever it begins", () => {
+Deno.test("forecastInSteps() is exact for few keys, wherever it starts", () => {
   const { access, expected } = filled(1_000);
   for (const startPart of [0, 0.3, 0.999]) {
     assert.deepEqual(keysOf(sampleForecast(access.store, NOW_MS, startPart)), expected);
   }
 });
 
-Deno.test("forecastInSteps() comes near from a sample of many keys", () => {
+Deno.test("forecastInSteps() gives a close estimate from a sample of many keys", () => {
   const { access, expected } = filled(200_000);
   const random = randomFrom(5);
   for (let round = 0; round < 10; round++) {
@@ -84,7 +84,7 @@ Deno.test("forecastInSteps() comes near from a sample of many keys", () => {
   }
 });
 
-Deno.test("forecastInSteps() stops often enough, and the store may change meanwhile", () => {
+Deno.test("forecastInSteps() yields often enough, and tolerates changes to the store", () => {
   const { access, expected } = filled(20_000);
   let steps = 0;
   const counts = sampleForecast(access.store, NOW_MS, 0.3, () => {
@@ -104,7 +104,7 @@ Deno.test("forecastInSteps() and countForecast() of a store without a TTL are ze
   assert.deepEqual(keysOf(await countForecast(access.store, NOW_MS)), [0, 0, 0, 0, 0]);
 });
 
-Deno.test("SharedForecast.read() gives what was written, in another view of the memory", () => {
+Deno.test("SharedForecast.read() returns what was written through another view", () => {
   const { access } = filled(300), memory = createForecastMemory();
   const counts = sampleForecast(access.store, NOW_MS, 0);
   new SharedForecast(memory).write(counts);

@@ -23,7 +23,7 @@ function sampleAt(atMs: number): Sample {
   };
 }
 
-Deno.test("History keeps the last samples across its ring's end, oldest first", () => {
+Deno.test("History keeps the latest samples when its ring wraps, oldest first", () => {
   const memory = createHistoryMemory(), history = new History(memory);
   assert.deepEqual(history.since(), []);
   const written = HISTORY_SAMPLES * 2 + 17;
@@ -35,7 +35,7 @@ Deno.test("History keeps the last samples across its ring's end, oldest first", 
   assert.deepEqual(history.since(written - 2).map(({ atMs }) => atMs), [written - 1, written]);
 });
 
-Deno.test("Sampler turns totals into rates of the time between two calls", () => {
+Deno.test("Sampler turns totals into rates over the time between two calls", () => {
   const path = new EnginePath(), { services, store } = path.engine;
   const sampler = new Sampler(services, store);
   const command = (...words: string[]) =>

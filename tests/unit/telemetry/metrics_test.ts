@@ -16,7 +16,7 @@ Deno.test("bucketOf() and bucketMiddleNs() agree within 2 % from 32 ns to a minu
   }
 });
 
-Deno.test("bucketOf() never decreases, and keeps what lies outside in the first and last bucket", () => {
+Deno.test("bucketOf() is monotonic, and clamps outliers to the first and last bucket", () => {
   let before = 0;
   for (let ns = 0; ns < 2 ** 37; ns = Math.ceil(ns * 1.01 + 1)) {
     const bucket = bucketOf(ns);
@@ -32,7 +32,7 @@ Deno.test("bucketOf() never decreases, and keeps what lies outside in the first 
   }
 });
 
-Deno.test("latency() sums the workers' histograms and tells percentiles", () => {
+Deno.test("latency() sums the workers' histograms and reports percentiles", () => {
   const memory = createMetricsMemory(2);
   const first = new WorkerMetrics(memory, 0), second = new WorkerMetrics(memory, 1);
   for (let i = 0; i < 90; i++) first.observe(10_000, 1, 1);
@@ -48,7 +48,7 @@ Deno.test("latency() sums the workers' histograms and tells percentiles", () => 
   assert.ok(Math.abs(latency.averageUs - (90 * 10 + 9 * 1000 + 60_000) / 100) < 1e-9);
 });
 
-Deno.test("observe() counts a sample for its weight and leaves the average as it is", () => {
+Deno.test("observe() weights a sample without changing the average", () => {
   const memory = createMetricsMemory(1), metrics = new WorkerMetrics(memory, 0);
   metrics.observe(16_000, 16, 8);
   const latency = new Metrics(memory).latency();
@@ -56,7 +56,7 @@ Deno.test("observe() counts a sample for its weight and leaves the average as it
   assert.equal(latency.averageUs, 1);
 });
 
-Deno.test("counters of one worker are not another's, and are summed", () => {
+Deno.test("each worker has its own counters, which are summed", () => {
   const memory = createMetricsMemory(3), metrics = new Metrics(memory);
   new WorkerMetrics(memory, 0).counters[COUNTER.hits] += 5;
   new WorkerMetrics(memory, 2).counters[COUNTER.hits] += 7;

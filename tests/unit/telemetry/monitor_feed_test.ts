@@ -50,7 +50,7 @@ function watched(isText: boolean) {
   return { feed, session, sessions, own, sent };
 }
 
-Deno.test("monitorLine() quotes as redis-server does, hides passwords and cuts what is long", () => {
+Deno.test("monitorLine() quotes as redis-server does, hides passwords and truncates long lines", () => {
   const line = (name: string, ...words: (string | Uint8Array)[]) =>
     monitorLine(
       batchOf(...words),
@@ -68,7 +68,7 @@ Deno.test("monitorLine() quotes as redis-server does, hides passwords and cuts w
   assert.match(line("set", "set", "y".repeat(20_000)), /y\.\.\. \(3616 more bytes\)"$/);
 });
 
-Deno.test("MonitorFeed tells its own monitors once the batch is done, in their protocol", async () => {
+Deno.test("MonitorFeed sends lines to its own monitors after the batch, in their protocol", async () => {
   for (const isText of [false, true]) {
     const { feed, session, own, sent } = watched(isText);
     assert.equal(own.monitors, 1);
@@ -95,7 +95,7 @@ Deno.test("MonitorFeed forgets a monitor whose connection is gone", async () => 
   assert.deepEqual(sent, []);
 });
 
-Deno.test("MonitorFeed leaves out and counts lines that have no room before their turn", async () => {
+Deno.test("MonitorFeed drops and counts lines that overflow its buffer", async () => {
   const { feed, session, own, sent } = watched(false);
   const batch = batchOf("echo", "x".repeat(16_000));
   const count = Math.ceil(MONITOR_CHARACTERS_MAX / 16_000) + 50;

@@ -38,7 +38,7 @@ Deno.test("namespaceBytes() ends before the first colon, and is 0 without one or
   assert.equal(namespaceBytes(encoder.encode("ab:cd:e"), 3, 7), 2);
 });
 
-Deno.test("top() sums look-ups over the workers by name, the most frequent first", () => {
+Deno.test("top() sums lookups over the workers by name, the most frequent first", () => {
   const memory = createMetricsMemory(2), metrics = new Metrics(memory);
   const first = new WorkerMetrics(memory, 0), second = new WorkerMetrics(memory, 1);
   for (let i = 0; i < 10; i++) note(first, `bert:${i}`, 1, 0);
@@ -75,7 +75,7 @@ Deno.test("top() keeps the frequent names among many thousands of rare ones", ()
   }
 });
 
-Deno.test("NamespaceEstimate tells exact sizes of a whole walk, and shares of a sample", () => {
+Deno.test("NamespaceEstimate reports exact sizes from a full scan, and proportions from a sample", () => {
   const estimate = new NamespaceEstimate();
   estimate.begin(true);
   for (let i = 0; i < 30; i++) estimate.add(i < 20 ? "a" : "b", 100);
@@ -105,7 +105,7 @@ Deno.test("NamespaceEstimate forgets a namespace that is gone, and stays bounded
   assert.deepEqual(estimate.top(7), [{ name: "now", keys: 7, bytes: 7 }]);
 });
 
-Deno.test("SharedCensus gives back what was written, and leaves out what has no room", () => {
+Deno.test("SharedCensus returns what was written, and omits what does not fit", () => {
   const memory = createCensusMemory(), sharedCensus = new SharedCensus(memory);
   assert.deepEqual(new SharedCensus(memory).read(), []);
   const sizes = [{ name: 'a"\\\n\u00e9', keys: 1, bytes: 2 }];

@@ -39,7 +39,7 @@ function snapshot(hasWal = true): MetricSource {
   return new MetricSource({ ...services, ring: hasWal ? ringAt(nowMs) : null }, store, nowMs);
 }
 
-Deno.test("metricsText() reports calls, look-ups and namespaces as they were", () => {
+Deno.test("metricsText() reports calls, lookups and namespaces", () => {
   const lines = metricsText(snapshot(), "prometheus").split("\n");
   const expected = [
     'mayfly_commands_total{command="get",result="ok"} 4',
@@ -65,7 +65,7 @@ Deno.test("metricsText() reports calls, look-ups and namespaces as they were", (
   for (const line of expected) assert.ok(lines.includes(line), `${line}\n${lines.join("\n")}`);
 });
 
-Deno.test("metricsText() tells how long clients compute values, and what hits have saved", () => {
+Deno.test("metricsText() reports how long clients compute values, and what hits have saved", () => {
   const path = new EnginePath(), { engine } = path;
   let nowMs = 1000;
   engine.store.leases.nowMs = () => nowMs;
@@ -82,12 +82,12 @@ Deno.test("metricsText() tells how long clients compute values, and what hits ha
   ) assert.ok(lines.includes(line), `${line}\n${lines.join("\n")}`);
 });
 
-Deno.test("metricsText() leaves out the log's families where there is no log", () => {
+Deno.test("metricsText() omits the WAL families without persistence", () => {
   const text = metricsText(snapshot(false), "prometheus");
   assert.ok(!text.includes("mayfly_log_") && !text.includes("mayfly_snapshot_"));
 });
 
-Deno.test("metricsText() gives every family one head, and no sample twice, in both formats", () => {
+Deno.test("metricsText() writes one header per family and no duplicate samples, in both formats", () => {
   for (const format of ["prometheus", "openmetrics"] as const) {
     const text = metricsText(snapshot(), format), lines = text.trimEnd().split("\n");
     const types = lines.filter((line) => line.startsWith("# TYPE ")).map((line) =>
@@ -139,7 +139,7 @@ Deno.test("metricsText() follows OpenMetrics: suffixes, units, cumulative bucket
 });
 
 Deno.test({
-  name: "promtool accepts the metrics text and finds nothing to say against its names",
+  name: "promtool accepts the metrics text without warnings about its names",
   ...needs("promtool"),
   fn: async () => {
     const tool = new Deno.Command("promtool", {
@@ -158,7 +158,7 @@ Deno.test({
   },
 });
 
-Deno.test("metricsFormat() takes OpenMetrics where a scraper names it", () => {
+Deno.test("metricsFormat() chooses OpenMetrics if the scraper accepts it", () => {
   const prometheus = "application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5";
   assert.equal(metricsFormat(prometheus), "openmetrics");
   for (const accept of ["text/plain", "*/*", "", null, undefined]) {

@@ -20,7 +20,7 @@ function group(firstNumber: number, count = 1): SlowGroup {
 }
 const ALL = { before: Infinity, newest: Infinity, resets: false };
 
-Deno.test("SlowLog keeps the newest entries, fewer when the bound shrinks", () => {
+Deno.test("SlowLog keeps the newest entries, and fewer when its limit is lowered", () => {
   let entriesMax = 3;
   const log = new SlowLog(() => entriesMax);
   for (let i = 0; i < 5; i++) log.add(group(i));
@@ -37,7 +37,7 @@ Deno.test("SlowLog keeps the newest entries, fewer when the bound shrinks", () =
   assert.equal(log.answer(ALL).count, 0);
 });
 
-Deno.test("SlowLog tells the newest of commands that came together, and stays short when many are forgotten", () => {
+Deno.test("SlowLog reports the newest commands of a group, and stays bounded when many are dropped", () => {
   const log = new SlowLog(() => 5);
   let next = 0;
   for (let i = 0; i < 5000; i++) {
@@ -49,7 +49,7 @@ Deno.test("SlowLog tells the newest of commands that came together, and stays sh
   assert.deepEqual(entries.map(({ number }) => number), [1, 2, 3, 4, 5].map((back) => next - back));
 });
 
-Deno.test("mergeSlowLogs() orders the workers' entries by number and keeps to the whole's bound", () => {
+Deno.test("mergeSlowLogs() orders the workers' entries by number, and applies the overall limit", () => {
   const answers = [
     { count: 3, entries: [entry(7), entry(4), entry(1)] },
     { count: 3, entries: [entry(8), entry(3), entry(2)] },
@@ -61,7 +61,7 @@ Deno.test("mergeSlowLogs() orders the workers' entries by number and keeps to th
   assert.deepEqual(mergeSlowLogs([], 10, 10), { count: 0, entries: [] });
 });
 
-Deno.test("LatencyEvents keeps the worst of each second, the last of them, from the threshold on", () => {
+Deno.test("LatencyEvents keeps the worst spike of each recent second that reaches the threshold", () => {
   let thresholdMs = 0;
   const events = new LatencyEvents(() => thresholdMs);
   events.note("command", 500, 1000);
@@ -86,7 +86,7 @@ Deno.test("LatencyEvents keeps the worst of each second, the last of them, from 
   assert.deepEqual(events.answer({ resets: null }), []);
 });
 
-Deno.test("mergeEvents() takes of each second the worst worker's", () => {
+Deno.test("mergeEvents() keeps each second's maximum over all workers", () => {
   const merged = mergeEvents([
     [{ event: "command", maxMs: 40, moments: [{ atS: 1, ms: 40 }, { atS: 3, ms: 12 }] }],
     [{ event: "command", maxMs: 90, moments: [{ atS: 2, ms: 20 }, { atS: 3, ms: 30 }] }],
@@ -116,7 +116,7 @@ Deno.test("latencyGraph() draws columns between the lowest and the highest, ages
   ]);
 });
 
-Deno.test("latencyGraph() goes on in a further block after 80 columns", () => {
+Deno.test("latencyGraph() starts a new block after 80 columns", () => {
   const moments = Array.from({ length: 100 }, (_, i) => ({ atS: i, ms: i }));
   const lines = latencyGraph({ event: "command", maxMs: 99, moments }, 100).split("\n");
   assert.equal(lines[2].length, 80);
@@ -124,7 +124,7 @@ Deno.test("latencyGraph() goes on in a further block after 80 columns", () => {
   assert.equal(lines[second].length, 20);
 });
 
-Deno.test("ageText() takes the largest unit, and latencyAdvice() says what was slow or that nothing was", () => {
+Deno.test("ageText() uses the largest unit, and latencyAdvice() names the slow events, if any", () => {
   assert.deepEqual([0, 59, 60, 3599, 3600, 86_399, 86_400, 900_000].map(ageText), [
     "0s",
     "59s",

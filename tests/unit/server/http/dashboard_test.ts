@@ -30,7 +30,7 @@ const POLICY_PARTS = [
   "frame-ancestors 'none'",
 ];
 
-Deno.test("the dashboard's files come with types, tags and a policy that allows nothing inline", async () => {
+Deno.test("the dashboard's files have content types, ETags and a CSP that forbids inline code", async () => {
   const http = new HttpPath();
   assert.ok(DASHBOARD_PATHS.includes("/") && DASHBOARD_PATHS.length > 10);
   for (const path of DASHBOARD_PATHS) {
@@ -60,7 +60,7 @@ Deno.test("the dashboard's files come with types, tags and a policy that allows 
   assert.equal((await http.request("/dashboard/nosuch.js")).status, 404);
 });
 
-Deno.test("the dashboard's files name no address but their own, and each that they name is there", async () => {
+Deno.test("the dashboard's files refer only to their own origin, and to files that exist", async () => {
   const http = new HttpPath();
   const text = async (path: string) => await (await http.request(path)).text();
   const page = await text("/");
@@ -83,7 +83,7 @@ Deno.test("the dashboard's files name no address but their own, and each that th
   }
 });
 
-Deno.test("the dashboard's files need no password, and nothing else opens with them", async () => {
+Deno.test("the dashboard's files need no password, and expose nothing else", async () => {
   const http = new HttpPath({ password: "secret" });
   const status = async (path: string, init?: RequestInit) =>
     (await http.request(path, init)).status;
@@ -121,7 +121,7 @@ class Listener {
   }
 }
 
-Deno.test("DashboardSubscribers sends the past first, then what is new, and to who was behind all of it later", async () => {
+Deno.test("DashboardSubscribers sends history before new samples, and lets a slow client catch up", async () => {
   const { services: given, path } = new HttpPath();
   const { settings, config } = given;
   const services = { ...given, parameters: listParameters(settings, config, 1024 ** 3, null) };
@@ -172,13 +172,13 @@ Deno.test("DashboardSubscribers sends the past first, then what is new, and to w
   assert.deepEqual([second.messages.length, subscribers.size], [told, 1]);
 });
 
-Deno.test("DashboardFeed says that there is no browser of keys under --dashboard-readonly", () => {
+Deno.test("DashboardFeed reports that the key browser is off under --dashboard-readonly", () => {
   const { services, path } = new HttpPath({ config: { isDashboardReadonly: true } });
   const facts = JSON.parse(new DashboardFeed(services, path.engine.store).facts());
   assert.equal(facts.hasKeyBrowser, false);
 });
 
-Deno.test("SampleColumns leaves a hole where samples are missing, and forgets the oldest", () => {
+Deno.test("SampleColumns leaves a gap for missing samples, and drops the oldest", () => {
   const columns = new SampleColumns(6, 2);
   const message = (...atS: number[]) => ({
     atMs: atS.map((s) => s * 1000),
@@ -203,7 +203,7 @@ Deno.test("SampleColumns leaves a hole where samples are missing, and forgets th
   ]);
 });
 
-Deno.test("number_texts: numbers as people read them", () => {
+Deno.test("number_texts formats numbers for display", () => {
   const counts = [0, 0.126, 9.99, 12.34, 999, 999.4, 999.9, 1000, 12_345, 1e6, 2.5e9, 4e15];
   assert.deepEqual(
     counts.map(texts.countText),
@@ -224,7 +224,7 @@ Deno.test("number_texts: numbers as people read them", () => {
   );
 });
 
-Deno.test("ExactText keeps the line ends of a text that is edited where only LF is known", () => {
+Deno.test("ExactText preserves line endings through edits in a text area", () => {
   const mixed = "a\r\nb\rc\nd\n\re\r\n";
   assert.equal(new ExactText(mixed).text, mixed);
   /** Edits as a field tells them: each the text that it shows then, `|` at the cursor. */

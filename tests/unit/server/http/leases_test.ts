@@ -8,7 +8,7 @@ async function told(response: Response): Promise<[number, string | null, string]
   return [response.status, response.headers.get("mayfly-state"), text];
 }
 
-Deno.test("GET with a lease lets one client compute, and others wait for what it stores", async () => {
+Deno.test("GET with a lease lets one client compute while the others wait for its value", async () => {
   const http = new HttpPath(), url = "/v1/keys/q?db=3";
   const first = await http.request(`${url}&lease=5000`), token = first.headers.get("mayfly-lease");
   assert.deepEqual(await told(first), [404, "lease", ""]);
@@ -30,7 +30,7 @@ Deno.test("GET with a lease lets one client compute, and others wait for what it
   assert.deepEqual(await told(await http.request(url)), [200, null, "é"]);
 });
 
-Deno.test("GET with a lease gives values of any length, and refuses wrong parameters", async () => {
+Deno.test("GET with a lease returns values of any length, and rejects invalid parameters", async () => {
   const http = new HttpPath(), long = "0123456789".repeat(100_000);
   for (const body of ["", "short", long]) {
     await http.request("/v1/keys/v", { method: "PUT", body });

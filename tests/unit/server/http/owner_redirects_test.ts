@@ -25,7 +25,7 @@ const facts: GroupFacts = {
   loads: 0,
 };
 
-Deno.test("a request for another node's key is sent to its HTTP, with path and query as they came", async () => {
+Deno.test("a request for another node's key is redirected there, with the same path and query", async () => {
   const ask = (reply: string) =>
     withOwnerLocation(commandProblem(reply), "http://localhost:7171/v1/keys/a%20b?db=0", { facts });
   const answer = ask("MOVED 5 10.0.0.2:7001");

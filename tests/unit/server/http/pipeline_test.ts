@@ -21,7 +21,7 @@ const JSON_TYPE = { "content-type": "application/json" };
 const post = (http: HttpPath, path: string, body: string) =>
   http.request(path, { method: "POST", body, headers: JSON_TYPE });
 
-Deno.test("every route needs the password unless its row is open, and is in the document", async () => {
+Deno.test("every route needs the password unless marked open, and is in the OpenAPI document", async () => {
   const http = new HttpPath({ password: "secret" });
   const { paths } = await (await http.request("/openapi.json", { headers: BEARER })).json();
   for (const { method, path, isOpen = false, describe } of ROUTES) {

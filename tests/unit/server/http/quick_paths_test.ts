@@ -30,7 +30,7 @@ async function answerOf(response: Response): Promise<unknown[]> {
   return [response.status, headers, await response.text()];
 }
 
-Deno.test("a key's look-up answers for every value as the command does, by both routes", async () => {
+Deno.test("the lookup fast path matches GET for every value, on both routes", async () => {
   const http = new HttpPath(), { counters } = http.path.engine.metrics;
   // A percent sign takes a request the long way.
   const long = `${"%"}6b`;
@@ -54,7 +54,7 @@ Deno.test("a key's look-up answers for every value as the command does, by both 
   }
 });
 
-Deno.test("a key's look-up leaves to the command what does not stand for itself", async () => {
+Deno.test("the lookup fast path leaves keys that need decoding or escaping to the engine", async () => {
   const http = new HttpPath();
   const names = ['"', "a b", "a+b", "a&b", "a?b", "a\\b", "ä", "\x7f", "a%62", "n".repeat(300)];
   for (const name of names) {
@@ -71,7 +71,7 @@ Deno.test("a key's look-up leaves to the command what does not stand for itself"
   assert.equal((await http.request("/v1/keys/")).status, 404, "the empty key, which is not there");
 });
 
-Deno.test("a key's look-up counts as the command GET, and is timed now and then", async () => {
+Deno.test("the lookup fast path counts as GET, and its latency is sampled", async () => {
   const http = new HttpPath(), { commands } = http.services.metrics;
   const number = COMMAND_NAMES.indexOf("get"), before = commands.calls(number);
   for (let i = 0; i < 20; i++) await (await http.request("/get?key=a")).text();
@@ -79,7 +79,7 @@ Deno.test("a key's look-up counts as the command GET, and is timed now and then"
   assert.equal(commands.latency(number).timed, before + 20, "the first ones are all timed");
 });
 
-Deno.test("a key's look-up waits while clients are paused, and is timed by itself where each command is", async () => {
+Deno.test("the lookup fast path respects CLIENT PAUSE and per-command timing", async () => {
   const http = new HttpPath(), { counters } = http.path.engine.metrics;
   await http.request("/v1/keys/k", { method: "PUT", body: "1" });
   // From before the pause on: a machine that is busy may take all of it between two requests.
@@ -219,7 +219,7 @@ Deno.test("putPlainKeys() reads plain bodies as JSON.parse does, however they ar
   assert.equal(plainKeys(many(count), batch, 50_000), null);
 });
 
-Deno.test("/v1/mget answers plain keys as it does others, and counts and waits as MGET", async () => {
+Deno.test("the fast path of /v1/mget gives the same replies, counts and waits as MGET", async () => {
   const http = new HttpPath(), { commands } = http.services.metrics;
   const keys = VALUES.map((_, i) => `key:${i}`);
   for (const [i, body] of VALUES.entries()) {
@@ -253,7 +253,7 @@ Deno.test("/v1/mget answers plain keys as it does others, and counts and waits a
   assert.ok(performance.now() - askedAtMs > 190, "it was held back");
 });
 
-Deno.test("/put stores plain bodies as it does others, and waits as SET", async () => {
+Deno.test("the fast path of /put stores the same values, and waits as SET does", async () => {
   const http = new HttpPath(), { commands } = http.services.metrics;
   const number = COMMAND_NAMES.indexOf("set"), before = commands.calls(number);
   for (const value of ["", "a", "ä€😀", "x".repeat(100), "y".repeat(16_385), "z".repeat(60_000)]) {
@@ -277,7 +277,7 @@ Deno.test("/put stores plain bodies as it does others, and waits as SET", async 
   assert.equal(await (await http.request("/v1/keys/l")).text(), "other");
 });
 
-Deno.test("headerOf() and wholeText() find the short ways of this runtime, and give what the long ones do", async () => {
+Deno.test("headerOf() and wholeText() find the runtime's fast paths, which match the standard API", async () => {
   const seen: unknown[] = [];
   const port = freePort();
   const server = Deno.serve({ hostname: "127.0.0.1", port, onListen: () => {} }, (request) => {
@@ -315,7 +315,7 @@ Deno.test("headerOf() and wholeText() find the short ways of this runtime, and g
   }
 });
 
-Deno.test("quickResponse() finds the short way of this runtime, and sends what the long one does", async () => {
+Deno.test("quickResponse() finds the runtime's fast path, which sends the same as the standard API", async () => {
   assert.ok(isShort, "where it is gone, what it gained is to be measured");
   const bodies = ["", "abc", "ä€😀", Uint8Array.of(), Uint8Array.of(0, 255), "x".repeat(100_000)];
   const headers = (): Header[] => [["content-type", "a/b"], ["etag", '"c"'], ["x-d", "e"]];

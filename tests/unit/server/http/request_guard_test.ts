@@ -16,7 +16,7 @@ async function typeOf(response: Response): Promise<string> {
   return (await response.json()).type.replace("urn:mayfly:problem:", `${response.status} `);
 }
 
-Deno.test("HTTP wants the password as Bearer or Basic, but for the probes", async () => {
+Deno.test("HTTP requires the password as Bearer or Basic, except for the probes", async () => {
   const http = new HttpPath({ password: "gehëim:x" });
   const get = (authorization?: string, path = "/v1/keys/a") =>
     http.request(path, authorization === undefined ? {} : { headers: { authorization } });
@@ -54,7 +54,7 @@ Deno.test("HTTP wants the password as Bearer or Basic, but for the probes", asyn
   assert.equal((await get(undefined, "/readyz?x=1")).status, 200);
 });
 
-Deno.test("without a password HTTP answers to addresses and localhost only, a name may lead a browser astray", async () => {
+Deno.test("without a password HTTP accepts only IP addresses and localhost as host, against DNS rebinding", async () => {
   const http = new HttpPath();
   const get = (host: string) => http.request(`http://${host}/get?key=a`);
   for (
@@ -86,7 +86,7 @@ Deno.test("without a password HTTP answers to addresses and localhost only, a na
   );
 });
 
-Deno.test("HTTP follows the setting of protected mode, also for a name that it answered to before", async () => {
+Deno.test("HTTP follows a change of protected mode, even for a host that it accepted before", async () => {
   const http = new HttpPath(), { settings } = http.services;
   const status = async () => (await http.request("http://cache.example/get?key=a")).status;
   assert.equal(await status(), 403);
@@ -98,7 +98,7 @@ Deno.test("HTTP follows the setting of protected mode, also for a name that it a
   }
 });
 
-Deno.test("without a password HTTP refuses clients of other machines, unless protected mode is off", async () => {
+Deno.test("without a password HTTP rejects remote clients, unless protected mode is off", async () => {
   const far = (config: object, remoteHost = "10.0.0.9") =>
     new HttpPath({ config, remoteHost }).request("/healthz");
   assert.equal(await typeOf(await far({ listensBeyondLoopback: true })), "403 protected-mode");
@@ -164,7 +164,7 @@ Deno.test("a page of another origin cannot write, whatever it sends", async () =
   }
 });
 
-Deno.test("--http-cors lets pages of its origins in, and no others", async () => {
+Deno.test("--http-cors allows the listed origins, and no others", async () => {
   const own = "https://app.example";
   const http = new HttpPath({ config: { httpOrigins: [own] } });
   const send = (origin: string, method: string, headers: Record<string, string> = {}) =>
@@ -203,7 +203,7 @@ Deno.test("--http-cors lets pages of its origins in, and no others", async () =>
   assert.equal(asked.status, 204, "a preflight brings no password");
 });
 
-Deno.test("percentDecode() is the inverse of encoding every byte, and refuses what is not whole", () => {
+Deno.test("percentDecode() decodes every byte, and rejects incomplete escapes", () => {
   const encode = (bytes: Uint8Array) =>
     Array.from(bytes, (byte) => `%${byte.toString(16).padStart(2, "0")}`).join("");
   fc.assert(fc.property(fc.uint8Array(), (bytes) => {
@@ -237,7 +237,7 @@ Deno.test("queryParameter() finds what URLSearchParams finds first", () => {
   assert.equal(queryParameter("http://h/get", "key"), null);
 });
 
-Deno.test("HTTP answers any request for any route, and goes on answering", async () => {
+Deno.test("HTTP responds to arbitrary requests on every route, and keeps serving", async () => {
   const http = new HttpPath();
   const hex = "0123456789abcdefABCDEFxyz%/?&=#.;:@+ \"'<>\\{}[]";
   const path = fc.oneof(

@@ -19,7 +19,7 @@ async function problemOf(response: Response): Promise<[number, string]> {
   return [status, type.replace(/^urn:mayfly:problem:/, "")];
 }
 
-Deno.test("/put and /get answer byte for byte as the system they follow", async () => {
+Deno.test("/put and /get reply byte for byte like the API that they imitate", async () => {
   const http = new HttpPath();
   const stored = '{"status":"OK","message":"Key inserted/updated successfully."}';
   const put = (body: string, method = "POST") => http.request("/put", { method, body });
@@ -93,7 +93,7 @@ Deno.test("/put takes a ttl in seconds, and with --text-dialect hld 256 bytes at
   assert.equal((await http.request(`/get?key=${"x".repeat(257)}`)).status, 400);
 });
 
-Deno.test("/v1/keys/{key} stores, gives, tells and deletes bytes of any kind", async () => {
+Deno.test("/v1/keys/{key} stores, returns, describes and deletes arbitrary bytes", async () => {
   const http = new HttpPath(), path = "/v1/keys/a%2Fb/c%00%ff?";
   const value = bytes(0, 255, 10, 13, 128);
   const put = await http.request(path, { method: "PUT", body: value });
@@ -127,7 +127,7 @@ Deno.test("/v1/keys/{key} stores, gives, tells and deletes bytes of any kind", a
   assert.deepEqual(await problemOf(longPut), [400, "bad-request"]);
 });
 
-Deno.test("/v1/keys/{key} gives large values whole, and their tags", async () => {
+Deno.test("/v1/keys/{key} returns large values in full, with their ETags", async () => {
   const http = new HttpPath();
   for (const size of [8_001, 70_000, 262_144, 262_145, 458_752, 3_000_001]) {
     const value = new Uint8Array(size).map((_, i) => (i * 31 + (i >> 8)) & 255);
@@ -162,7 +162,7 @@ Deno.test("/v1/keys/{key} gives large values whole, and their tags", async () =>
   assert.match(info.result, /\r\npinned_blocks:0\r\n/);
 });
 
-Deno.test("PUT of a key takes an end of life in seconds or milliseconds, and keeps it if asked", async () => {
+Deno.test("PUT of a key accepts an expiry in seconds or milliseconds, or keeps the old one", async () => {
   const http = new HttpPath();
   const put = (query: string) => http.request(`/v1/keys/a?${query}`, { method: "PUT", body: "1" });
   assert.equal((await put("ttl=100")).status, 201);
@@ -190,7 +190,7 @@ Deno.test("PUT of a key takes an end of life in seconds or milliseconds, and kee
   assert.deepEqual(await problemOf(await put("ttl=9999999999999999")), [400, "command-error"]);
 });
 
-Deno.test("PUT and DELETE of a key hold their conditions, and change nothing where they fail", async () => {
+Deno.test("PUT and DELETE of a key check their preconditions, and change nothing if those fail", async () => {
   const http = new HttpPath();
   const change = (method: string, query: string, headers: HeadersInit, body = "new") =>
     http.request(`/v1/keys/a${query}`, { method, headers, ...method === "PUT" ? { body } : {} });
@@ -260,7 +260,7 @@ async function changeIfMatched(largeBytes: number): Promise<void> {
   assert.match(info.result, /\r\npinned_blocks:0\r\n/);
 }
 
-Deno.test("GET, HEAD and DELETE of a key hold the conditions of If-Match and If-None-Match", async () => {
+Deno.test("GET, HEAD and DELETE of a key honour If-Match and If-None-Match", async () => {
   const http = new HttpPath(), refused: [number, string] = [412, "condition-failed"];
   const ask = (path: string, method: string, headers: Record<string, string>) =>
     http.request(path, { method, headers });
@@ -304,7 +304,7 @@ Deno.test("GET, HEAD and DELETE of a key hold the conditions of If-Match and If-
   assert.match(info.result, /\r\npinned_blocks:0\r\n/);
 });
 
-Deno.test("PUT of a part of a value is refused, and the value stays", async () => {
+Deno.test("a partial PUT is rejected, and the value is unchanged", async () => {
   const http = new HttpPath();
   await http.request("/v1/keys/k", { method: "PUT", body: "0123456789" });
   const headers = { "content-range": "bytes 0-1/10" };
@@ -313,7 +313,7 @@ Deno.test("PUT of a part of a value is refused, and the value stays", async () =
   assert.equal(await (await http.request("/v1/keys/k")).text(), "0123456789");
 });
 
-Deno.test("no answer that tells of values may be given again by a cache without asking", async () => {
+Deno.test("HTTP caches must revalidate every response that depends on stored values", async () => {
   const http = new HttpPath();
   const { headers } = await http.request("/v1/keys/k", { method: "PUT", body: "1" });
   const known = { headers: { "if-none-match": headers.get("etag")! } };
@@ -336,7 +336,7 @@ Deno.test("no answer that tells of values may be given again by a cache without 
   }
 });
 
-Deno.test("of many PUTs with one tag exactly one succeeds", async () => {
+Deno.test("exactly one of many PUTs with the same ETag succeeds", async () => {
   const http = new HttpPath();
   await http.request("/v1/keys/n", { method: "PUT", body: "0" });
   const tag = (await http.request("/v1/keys/n")).headers.get("etag")!;
@@ -348,7 +348,7 @@ Deno.test("of many PUTs with one tag exactly one succeeds", async () => {
   assert.deepEqual(statuses.filter((status) => status === 412).length, 19);
 });
 
-Deno.test("/v1/mget, mset and delete take texts and base64", async () => {
+Deno.test("/v1/mget, mset and delete accept text and base64", async () => {
   const http = new HttpPath();
   const entries = [
     { key: "a", value: "ä" },
@@ -405,7 +405,7 @@ Deno.test("/v1/mget, mset and delete take texts and base64", async () => {
   }
 });
 
-Deno.test("?db= means another database, in every request to keys", async () => {
+Deno.test("?db= selects the database on every key route", async () => {
   const http = new HttpPath();
   const put = await http.request("/v1/keys/k?db=3&ttl=100", { method: "PUT", body: "three" });
   assert.equal(put.status, 201);
@@ -432,7 +432,7 @@ Deno.test("?db= means another database, in every request to keys", async () => {
   }
 });
 
-Deno.test("/v1/keys walks over all keys in pages", async () => {
+Deno.test("/v1/keys lists all keys in pages", async () => {
   const http = new HttpPath();
   const entries = Array.from({ length: 500 }, (_, i) => ({ key: `k:${i}`, value: "" }));
   await http.post("/v1/mset", { entries });
@@ -457,7 +457,7 @@ Deno.test("/v1/keys walks over all keys in pages", async () => {
   }
 });
 
-Deno.test("/v1/command runs one command or many, whose errors have statuses or stand beside results", async () => {
+Deno.test("/v1/command maps one command's error to a status, and lists errors among the results of many", async () => {
   const http = new HttpPath();
   const run = (body: unknown) => http.post("/v1/command", body);
   assert.deepEqual(await (await run(["SET", "n", 41])).json(), { result: "OK" });
@@ -493,7 +493,7 @@ Deno.test("/v1/command runs one command or many, whose errors have statuses or s
   assert.deepEqual(replies.at(-1), { result: 3001 });
 });
 
-Deno.test("JSON may begin with a byte-order mark, in bodies short and long; a value keeps its own", async () => {
+Deno.test("a byte order mark is ignored in short and long JSON bodies, and kept in a value", async () => {
   const http = new HttpPath(), value = `\ufeff${"x".repeat(100_000)}`;
   for (const text of ["\ufeff1", value]) {
     const bodies: [path: string, body: unknown][] = [
@@ -516,7 +516,7 @@ Deno.test("JSON may begin with a byte-order mark, in bodies short and long; a va
   }
 });
 
-Deno.test("numbers in JSON are stored as they are written, or refused", async () => {
+Deno.test("numbers in JSON are stored as written, or rejected", async () => {
   const http = new HttpPath();
   const post = (path: string, body: string) =>
     http.request(path, {
@@ -570,7 +570,7 @@ Deno.test("numbers in JSON are stored as they are written, or refused", async ()
   }
 });
 
-Deno.test("routes of JSON refuse other types, bodies that are none, and too long ones", async () => {
+Deno.test("JSON routes reject other content types, malformed bodies and oversized ones", async () => {
   const http = new HttpPath();
   const send = (body: BodyInit, type = "application/json", path = "/v1/mget") =>
     http.request(path, { method: "POST", body, headers: { "content-type": type } });
@@ -598,7 +598,7 @@ Deno.test("routes of JSON refuse other types, bodies that are none, and too long
   assert.deepEqual(await problemOf(nested), [400, "bad-request"]);
 });
 
-Deno.test("routes tell their methods, and the server itself", async () => {
+Deno.test("routes report their allowed methods, and the server describes itself", async () => {
   const http = new HttpPath();
   for (
     const path of ["/v1/mget", "/v1/command", "/stats", "/healthz", "/openapi.json", "/v1/keys/a"]
@@ -630,7 +630,7 @@ Deno.test("routes tell their methods, and the server itself", async () => {
   );
 });
 
-Deno.test("/openapi.json names every route with its schemas, and /docs shows them without anything from elsewhere", async () => {
+Deno.test("/openapi.json lists every route with its schemas, and /docs loads no external resources", async () => {
   const http = new HttpPath();
   const document = await (await http.request("/openapi.json")).json();
   assert.equal(document.openapi, "3.1.0");
@@ -671,7 +671,7 @@ Deno.test("/openapi.json names every route with its schemas, and /docs shows the
   for (const path of Object.keys(document.paths)) assert.ok(html.includes(` ${path}</h3>`), path);
 });
 
-Deno.test("replies that are too large are refused, and the worker goes on answering", async () => {
+Deno.test("oversized replies are rejected, and the worker keeps serving", async () => {
   const http = new HttpPath();
   http.services.settings.clientOutputBytesMax = 1024 * 1024;
   const value = "x".repeat(10_000);
@@ -692,7 +692,7 @@ Deno.test("replies that are too large are refused, and the worker goes on answer
   assert.equal((await http.post("/v1/mget", { keys: keys.slice(0, 3) })).status, 200);
 });
 
-Deno.test("a long answer is sent piece by piece, and its memory is counted until it was taken", async () => {
+Deno.test("a long response is streamed, and its memory is counted until it has been read", async () => {
   const http = new HttpPath(), { counters } = http.path.engine.metrics;
   const value = `ä"${"x".repeat(9_990)}`, count = 300;
   await http.post("/v1/mset", { entries: [{ key: "k", value }] });
@@ -709,7 +709,7 @@ Deno.test("a long answer is sent piece by piece, and its memory is counted until
   assert.equal(counters[COUNTER.outputBytesNow], 0);
 });
 
-Deno.test("KEYS gives all keys or says that they are too many, also where each is short", async () => {
+Deno.test("KEYS returns all keys or an error that there are too many, even if each is short", async () => {
   const http = new HttpPath();
   const entries = Array.from({ length: 900 }, (_, i) => ({ key: i.toString(36), value: "" }));
   assert.equal((await http.post("/v1/mset", { entries })).status, 200);
@@ -720,7 +720,7 @@ Deno.test("KEYS gives all keys or says that they are too many, also where each i
   assert.match(error, /^TOOLARGE .* which is 6000 bytes: use SCAN$/);
 });
 
-Deno.test("bodies are counted as bytes in and out, by whichever way they go", async () => {
+Deno.test("request and response bodies are counted in the byte totals on every path", async () => {
   const http = new HttpPath(), { counters } = http.path.engine.metrics;
   const bytesOf = async (path: string, init: RequestInit = {}) => {
     const before = [counters[COUNTER.bytesIn], counters[COUNTER.bytesOut]];
@@ -764,7 +764,7 @@ Deno.test("bodies are counted as bytes in and out, by whichever way they go", as
   }
 });
 
-Deno.test("a long list of commands lets others have their turn", async () => {
+Deno.test("a long list of commands yields to other clients", async () => {
   const http = new HttpPath();
   const order: string[] = [];
   const list = http.post("/v1/command", Array.from({ length: 60_000 }, () => ["INCR", "n"]))
@@ -784,7 +784,7 @@ Deno.test("a long list of commands lets others have their turn", async () => {
   assert.deepEqual([replies.length, replies.at(-1)], [60_000, { result: 60_000 }]);
 });
 
-Deno.test("/v1 gives hashes as objects, and refuses them where a string is meant", async () => {
+Deno.test("/v1 returns hashes as objects, and rejects them where a string is expected", async () => {
   const http = new HttpPath();
   const command = async (...words: (string | number)[]) =>
     await (await http.post("/v1/command", words)).json();

@@ -40,7 +40,7 @@ class TestSource implements ValueSource {
   }
 }
 
-Deno.test("Uploads ends a body that stops coming, short or long, and takes its bytes off the count", async () => {
+Deno.test("Uploads aborts a stalled body, short or long, and releases its bytes", async () => {
   const cells = counters(), uploads = uploadsOf(2 ** 20, cells);
   for (const headers of [{}, { "content-length": "100" }, { "content-length": "100000" }]) {
     const coming = uploads.read(stalledRequest(headers as Record<string, string>), 2 ** 20);
@@ -57,7 +57,7 @@ Deno.test("Uploads ends a body that stops coming, short or long, and takes its b
   }
 });
 
-Deno.test("Uploads refuses bodies above the limit, by their header or as they come", async () => {
+Deno.test("Uploads rejects oversized bodies, by their header or while they arrive", async () => {
   const turns = new CountedTurns(), uploads = uploadsOf(2 ** 30, counters(), turns);
   const sized = new Request("http://h/", {
     method: "PUT",
@@ -78,7 +78,7 @@ Deno.test("Uploads refuses bodies above the limit, by their header or as they co
   assert.ok(bytes instanceof Uint8Array && bytes.length === 100_000 && bytes.every((b) => b === 7));
 });
 
-Deno.test("Downloads lets a source go once: read to its end, left, or not read for too long", async () => {
+Deno.test("Downloads releases a source once, whether it is finished, cancelled or stalled", async () => {
   const cells = counters(), turns = new CountedTurns(), downloads = new Downloads(cells, turns);
   const open = () => {
     const source = new TestSource(5000);
@@ -168,7 +168,7 @@ const REQUESTS: readonly [method: string, path: string, body?: string][] = [
   ["GET", "/stats"],
 ];
 
-Deno.test("no route answers before the log has what it tells of, nor anything if the log failed", async () => {
+Deno.test("no route replies before its writes are in the WAL, or after a WAL failure", async () => {
   const gate = new TestGate(), http = new HttpPath({ server: { gate } });
   const json = { "content-type": "application/json" };
   for (const [method, path, body] of REQUESTS) {
@@ -204,7 +204,7 @@ Deno.test("no route answers before the log has what it tells of, nor anything if
   }
 });
 
-Deno.test("what a parked command's list did before it waits for its own part of the log", async () => {
+Deno.test("a list of commands with a blocked one waits for the WAL position of its earlier writes", async () => {
   const gate = new TestGate(), http = new HttpPath({ server: { gate } });
   http.services.settings.pause(Date.now() + 60_000, true);
   let answer: Response | null = null;

@@ -40,7 +40,7 @@ async function serve(input: Uint8Array, turns = new CountedTurns(), stopsInTurn 
   return { replies, reads, turns: turns.count, buffers: buffers.size };
 }
 
-Deno.test("a client that always has more to send lets others have their turn after each full buffer", async () => {
+Deno.test("a client that always has more to send yields after each full buffer", async () => {
   const count = 20_000, one = encodeCommand(["SET", "key", "x".repeat(100)]);
   const input = new Uint8Array(count * one.length);
   for (let i = 0; i < count; i++) input.set(one, i * one.length);
@@ -50,7 +50,7 @@ Deno.test("a client that always has more to send lets others have their turn aft
   assert.ok(turns >= reads - 3, `${turns} turns, ${reads} reads`);
 });
 
-Deno.test("a client with a large value lets others have their turn after each piece of it", async () => {
+Deno.test("a client that sends a large value yields after each piece", async () => {
   const { replies, reads, turns } = await serve(
     encodeCommand(["SET", "key", new Uint8Array(2 ** 24)]),
   );
@@ -58,7 +58,7 @@ Deno.test("a client with a large value lets others have their turn after each pi
   assert.ok(reads > 16 && turns >= reads - 8, `${turns} turns, ${reads} reads`);
 });
 
-Deno.test("a client that sends one request at a time gives no turns away", async () => {
+Deno.test("a client that sends one request at a time never yields", async () => {
   assert.deepEqual(await serve(encodeCommand(["PING"])), {
     replies: "+PONG\r\n",
     reads: 2,
@@ -67,7 +67,7 @@ Deno.test("a client that sends one request at a time gives no turns away", async
   });
 });
 
-Deno.test("long replies of a pipeline are sent as they are made, out of the same few buffers", async () => {
+Deno.test("long replies of a pipeline are sent as they are produced, and reuse a few buffers", async () => {
   const value = "x".repeat(100_000), count = 100;
   const input = joinBytes([
     encodeCommand(["SET", "key", value]),

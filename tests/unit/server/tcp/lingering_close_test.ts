@@ -26,7 +26,7 @@ async function connected() {
   return { client, socket, closed: closed.promise, isClosed: () => isClosed };
 }
 
-Deno.test("the client is told of the end at once, and may take its time to end", async () => {
+Deno.test("a lingering close shuts down the sending side at once, and waits for the client", async () => {
   const { client, socket, closed, isClosed } = await connected();
   const turns = new CountedTurns();
   new LingeringClose(turns, LONG_MS).end(socket);
@@ -38,7 +38,7 @@ Deno.test("the client is told of the end at once, and may take its time to end",
   assert.ok(turns.count > 0, "others had no turn while it was read out");
 });
 
-Deno.test("a client that neither ends nor falls silent is closed all the same", async () => {
+Deno.test("a client that keeps sending is closed after the timeout", async () => {
   const { client, socket, closed } = await connected();
   new LingeringClose(new CountedTurns(), 100).end(socket);
   const sending = (async () => {
@@ -49,14 +49,14 @@ Deno.test("a client that neither ends nor falls silent is closed all the same", 
   client.close();
 });
 
-Deno.test("a client that has gone is closed without a wait", async () => {
+Deno.test("a client that has disconnected is closed immediately", async () => {
   const { client, socket, closed } = await connected();
   client.close();
   new LingeringClose(new CountedTurns(), LONG_MS).end(socket);
   await closed;
 });
 
-Deno.test("only so many linger; those beyond are closed at once, and one that goes makes room", async () => {
+Deno.test("sockets beyond the lingering limit are closed at once, until one of the others ends", async () => {
   const lingering = new LingeringClose(new CountedTurns(), LONG_MS);
   const ends: (() => void)[] = [];
   let closed = 0;

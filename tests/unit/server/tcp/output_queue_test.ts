@@ -42,7 +42,7 @@ function start() {
   };
 }
 
-Deno.test("OutputQueue waits for the log as long as any reply does, also with others behind that do not", async () => {
+Deno.test("OutputQueue waits for the WAL while any reply does, even if later replies need not", async () => {
   const { reply, sync, sent, waits } = start();
   reply("a", 10);
   reply("b", 20);
@@ -62,7 +62,7 @@ Deno.test("OutputQueue waits for the log as long as any reply does, also with ot
   assert.equal(sent(), "abcd");
 });
 
-Deno.test("OutputQueue sends a message from where it is, in order with what waits, also in parts", async () => {
+Deno.test("OutputQueue sends a message without copying it, in queue order, also after partial writes", async () => {
   const pool = new ReplyChunkPool(), decoder = new TextDecoder();
   const message = new TextEncoder().encode("message "), written: ArrayBufferLike[] = [];
   let sent = "", drained = 0;

@@ -45,7 +45,7 @@ async function settled(): Promise<void> {
   for (let turns = 0; turns < 10; turns++) await Promise.resolve();
 }
 
-Deno.test("ReadAhead gives all that came in its order, whenever it was read", async () => {
+Deno.test("ReadAhead returns all input in order, whenever it was read", async () => {
   const random = randomFrom(20);
   const source = new TestSource(), ahead = new ReadAhead(source, () => true);
   let sent = 0, got = 0, reads = 0;
@@ -78,7 +78,7 @@ Deno.test("ReadAhead gives all that came in its order, whenever it was read", as
   assert.ok(ahead.bytes >= sent - got);
 });
 
-Deno.test("ReadAhead stops at its bound, goes on when told, and tells of the end last", async () => {
+Deno.test("ReadAhead stops at its limit, resumes on request, and reports the end of input last", async () => {
   let isAllowed = true;
   const source = new TestSource(), ahead = new ReadAhead(source, () => isAllowed);
   assert.ok(ahead.isIdle);
@@ -100,7 +100,7 @@ Deno.test("ReadAhead stops at its bound, goes on when told, and tells of the end
   assert.equal(await ahead.read(into), 0, "and again");
 });
 
-Deno.test("ReadAhead gives what came before an error, and then the error", async () => {
+Deno.test("ReadAhead returns the input before an error, and then the error", async () => {
   const source = new TestSource(), ahead = new ReadAhead(source, () => true);
   ahead.start();
   await source.give(new Uint8Array(3));

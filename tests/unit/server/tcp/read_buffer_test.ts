@@ -31,7 +31,7 @@ Deno.test("ReadBuffer grows while reads fill it, up to its full size", () => {
   assert.equal(buffer.space.length, buffer.capacity);
 });
 
-Deno.test("ReadBuffer grows further where reads fill it with long requests", () => {
+Deno.test("ReadBuffer grows further if reads fill it with long requests", () => {
   const buffer = new ReadBuffer(new LargeBuffers());
   for (let i = 0; i < 20; i++) {
     fill(buffer);
@@ -42,7 +42,7 @@ Deno.test("ReadBuffer grows further where reads fill it with long requests", () 
   assert.equal(buffer.filled, 100);
 });
 
-Deno.test("ReadBuffer frees the memory of a very long request as soon as it is used up", () => {
+Deno.test("ReadBuffer frees the memory of a very long request as soon as it is consumed", () => {
   const large = new LargeBuffers(), buffer = new ReadBuffer(large);
   buffer.prepare(5_000_000, false);
   const first = buffer.bytes.buffer;
@@ -60,7 +60,7 @@ Deno.test("ReadBuffer frees the memory of a very long request as soon as it is u
   assert.equal(large.bytes, 0);
 });
 
-Deno.test("LargeBuffers keeps one buffer for the next long request, until none has come for a while", () => {
+Deno.test("LargeBuffers keeps one spare buffer, and frees it after a while without long requests", () => {
   const large = new LargeBuffers(), one = new ReadBuffer(large), other = new ReadBuffer(large);
   for (const buffer of [one, other]) buffer.prepare(2_000_000, false);
   const kept = one.bytes.buffer, freed = other.bytes.buffer;
@@ -77,7 +77,7 @@ Deno.test("LargeBuffers keeps one buffer for the next long request, until none h
   assert.equal(kept.byteLength, 0);
 });
 
-Deno.test("ReadBuffer keeps what is there when a request needs more room", () => {
+Deno.test("ReadBuffer keeps its contents when it grows", () => {
   const buffer = new ReadBuffer(new LargeBuffers());
   buffer.space.set([1, 2, 3]);
   buffer.add(3);
@@ -88,7 +88,7 @@ Deno.test("ReadBuffer keeps what is there when a request needs more room", () =>
   assert.ok(buffer.bytes.length >= buffer.capacity + 8, "words may be loaded past the end");
 });
 
-Deno.test("ReadBuffer gives a large buffer back once it is empty, a middling one after small reads", () => {
+Deno.test("ReadBuffer frees a large buffer once it is empty, and a medium one after small reads", () => {
   const buffer = new ReadBuffer(new LargeBuffers());
   buffer.prepare(5_000_000, false);
   buffer.prepare(0, false);
@@ -122,7 +122,7 @@ Deno.test("ReadBuffer keeps a full buffer from one pipeline to the next, until r
   assert.equal(large.bytes, 0);
 });
 
-Deno.test("ReadBuffers above their common bound give theirs back as soon as they are empty", () => {
+Deno.test("ReadBuffers above their total limit free their buffers as soon as they are empty", () => {
   const large = new LargeBuffers();
   const count = Math.ceil(READ_BUFFERS_LARGE_BYTES / READ_BUFFER_BYTES_LARGE_MAX) + 1;
   const buffers = Array.from({ length: count }, () => new ReadBuffer(large));

@@ -69,7 +69,7 @@ Deno.test("replies go out when all clients that were ready together have been se
   await end();
 });
 
-Deno.test("the runtime settles what came with one look at the sockets together, so a round ends after all of it", async () => {
+Deno.test("the runtime resolves the reads of one poll together, so a round ends after all of them", async () => {
   const hostname = "127.0.0.1", clients = 8;
   const listener = Deno.listen({ hostname, port: 0 }), { port } = listener.addr;
   const events: string[] = [], round = new SendRound();
@@ -94,7 +94,7 @@ Deno.test("the runtime settles what came with one look at the sockets together, 
   listener.close();
 });
 
-Deno.test("a round ends early once many bytes are there, and those who come after are a round of their own", async () => {
+Deno.test("a round ends early once many bytes are pending, and later senders start a new one", async () => {
   const round = new SendRound(), sent: number[] = [];
   const add = (id: number, bytes: number) => round.add({ send: () => void sent.push(id) }, bytes);
   add(1, SEND_ROUND_BYTES_MAX - 1);
@@ -110,7 +110,7 @@ Deno.test("a round ends early once many bytes are there, and those who come afte
   assert.deepEqual(sent, [1, 2, 3, 4]);
 });
 
-Deno.test("where thousands are ready, the event loop has its turn between them, and all are told in order", async () => {
+Deno.test("thousands of senders are called in order, over several iterations of the event loop", async () => {
   const round = new SendRound(), sent: number[] = [], all = [...Array(3000).keys()];
   for (const id of all) round.add({ send: () => void sent.push(id) }, 0);
   await settle();
@@ -126,7 +126,7 @@ Deno.test("where thousands are ready, the event loop has its turn between them, 
   assert.equal(sent.at(-1), 3001);
 });
 
-Deno.test("a client that goes before its round ends is sent nothing, and its buffers are returned", async () => {
+Deno.test("a client that disconnects before its round ends is sent nothing, and its buffers are released", async () => {
   const pool = new ReplyChunkPool(), out = new ReplyBuffer(pool), round = new SendRound();
   let sent = 0, given = 0;
   pool.release = () => void given++;

@@ -25,7 +25,7 @@ function inPieces(text: string, chars: number): unknown {
   }
 }
 
-Deno.test("listPieces() cuts a list into lists with the same elements, and nothing else into any", () => {
+Deno.test("listPieces() splits a JSON array without changing its elements, and rejects other input", () => {
   const random = randomFrom(7), { below } = random;
   const parts = [
     "[",
@@ -60,7 +60,7 @@ Deno.test("listPieces() cuts a list into lists with the same elements, and nothi
   assert.ok(lists > 1000, `${lists} lists`);
 });
 
-Deno.test("commandsOf() takes what the schema takes", async () => {
+Deno.test("commandsOf() accepts the same input as the schema", async () => {
   const bodies = [
     ["GET", "a"],
     [["GET", "a"], ["SET", "b", 1.5, { base64: "/wA=" }]],
@@ -84,7 +84,7 @@ Deno.test("commandsOf() takes what the schema takes", async () => {
   assert.match(`${failure}`, /^1\.2: must be a valid Unicode string, a number/);
 });
 
-Deno.test("commandsOf() lets others have their turn while it looks at a long list", async () => {
+Deno.test("commandsOf() yields to other clients while it checks a long list", async () => {
   const count = 100_000,
     text = JSON.stringify(
       Array.from({ length: count }, (_, i) => ["SET", `key:${i}`, i]),

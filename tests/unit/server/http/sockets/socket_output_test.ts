@@ -32,7 +32,7 @@ function held(): { socket: HeldSocket; output: SocketOutput } {
   return { socket, output: new SocketOutput(socket as unknown as WebSocket) };
 }
 
-Deno.test("SocketOutput hands the runtime little at a time, in order, and tells of all", async () => {
+Deno.test("SocketOutput passes small amounts to the runtime, in order, and reports all of them", async () => {
   const { socket, output } = held();
   const texts = [HALF, HALF, ...Array.from({ length: 10 }, (_, i) => `${i}${HALF}`)];
   for (const text of texts) output.send(text);
@@ -52,7 +52,7 @@ Deno.test("SocketOutput hands the runtime little at a time, in order, and tells 
   assert.deepEqual(socket.closes, [1000]);
 });
 
-Deno.test("SocketOutput drops what waits when it is closed at once, and gives the client up in time", () => {
+Deno.test("SocketOutput discards queued messages on an immediate close, and times the client out", () => {
   const { socket, output } = held();
   for (let i = 0; i < 10; i++) output.send(HALF);
   output.close(1008, "", true);
@@ -65,7 +65,7 @@ Deno.test("SocketOutput drops what waits when it is closed at once, and gives th
   assert.equal(output.isLost(nowMs + HTTP_SOCKET_CLOSE_MS_MAX, HTTP_SOCKET_CLOSE_MS_MAX), true);
 });
 
-Deno.test("SocketOutput gives up a client that takes nothing of what is left for it, and no other", () => {
+Deno.test("SocketOutput times out only a client that reads none of its remaining messages", () => {
   const { socket, output } = held();
   const lateMs = performance.now() + HTTP_SOCKET_CLOSE_MS_MAX;
   assert.equal(output.isLost(lateMs, HTTP_SOCKET_CLOSE_MS_MAX), false, "it was not closed");
