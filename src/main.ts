@@ -57,7 +57,7 @@ import { maxmemoryCeiling, type Reservation, reservationError } from "./config/r
 import { createMessagesMemory } from "./messages/messages_memory.ts";
 import { createMetricsMemory } from "./telemetry/metrics.ts";
 import { ClientFiles, findClientCapacity, hasFilesForThread } from "./process/open_files.ts";
-import type { ClientPlaces, StartMessage } from "./process/worker_messages.ts";
+import type { ClientCapacity, StartMessage } from "./process/worker_messages.ts";
 import { createSettingsMemory, Settings } from "./config/settings.ts";
 import { createIndexMemory } from "./search/memory/index_memory.ts";
 import { createStoreMemory, type StoreMemory, type StoreOptions } from "./store/store_memory.ts";
@@ -188,7 +188,7 @@ async function serve(): Promise<void> {
       cacheFile: diskCache.file,
       clusterMemory,
       nodeInboxes,
-      clientPlaces: clients.places,
+      clientCapacity: clients.capacity,
       maxmemoryBytesCeiling: maxmemoryCeiling(reservation),
       startedAtMs,
       runId: createRunId(),
@@ -329,21 +329,21 @@ function limitClients(
   config: Config,
   settings: Settings,
   logger: Logger,
-): { places: ClientPlaces; look: () => void } {
-  const places = findClientCapacity(config, config.clientsMax);
+): { capacity: ClientCapacity; look: () => void } {
+  const capacity = findClientCapacity(config, config.clientsMax);
   const warnOfFiles = (filesMax: number, wanted: number) =>
     logger.warning(
       `--max-clients is ${settings.clientsMax} instead of ${wanted}: this process can open only ` +
-        `${filesMax} more files, of which ${places.httpMax} are reserved for HTTP, and others for the WAL and ` +
+        `${filesMax} more files, of which ${capacity.httpMax} are reserved for HTTP, and others for the WAL and ` +
         `snapshots; raise the open file limit (ulimit -n)`,
     );
-  if (places.filesMax !== null) {
-    settings.clientsMax = places.clientsMax;
-    warnOfFiles(places.filesMax, config.clientsMax);
+  if (capacity.filesMax !== null) {
+    settings.clientsMax = capacity.clientsMax;
+    warnOfFiles(capacity.filesMax, config.clientsMax);
   }
-  const clientFiles = new ClientFiles(settings, places);
+  const clientFiles = new ClientFiles(settings, capacity);
   return {
-    places,
+    capacity,
     look: () => {
       const wanted = settings.clientsMax, filesMax = clientFiles.look();
       if (filesMax !== null) warnOfFiles(filesMax, wanted);

@@ -342,7 +342,7 @@ function createServices(
       config,
       message.maxmemoryBytesCeiling,
       onDisk,
-      (count) => clientsAllowed(message.clientPlaces, count, settings.connectedClients),
+      (count) => clientsAllowed(message.clientCapacity, count, settings.connectedClients),
     ),
     metrics: allMetrics,
     ...createObservers(settings, sessions, allMetrics, metrics, bus),
@@ -406,7 +406,7 @@ function createSweeper(parts: Parts, services: Services): ExpirySweeper {
 
 /** Creates the TCP, HTTP and proxy servers, without listening yet. */
 function createServers(
-  { config, clientPlaces, workerIndex }: StartMessage,
+  { config, clientCapacity, workerIndex }: StartMessage,
   { settings, metrics, turns, logger, sessions, users, io, bus }: Parts,
   services: Services,
   log: Log,
@@ -427,10 +427,10 @@ function createServers(
     turns,
     loop: io.loop,
     balancer: new ClientBalancer(settings, bus, workerIndex),
-    lingeringMax: clientPlaces.lingeringMax,
+    lingeringMax: clientCapacity.lingeringMax,
     log: (level, text, client) => logger[level](text, client === "" ? {} : { client }),
     // Only HTTP connections can exhaust the descriptors, since other clients are limited.
-    onShort: () => [http, proxy].forEach((server) => server?.giveFilesBack()),
+    onShort: () => [http, proxy].forEach((server) => server?.closeIdleConnections()),
   });
   const shared = { engine, turns, fail: reportError };
   const http = new HttpServer({

@@ -189,10 +189,10 @@ export function parseConfig(
   if (settings.unixSocket !== null && !(facts.platform ?? platform).hasUnixSockets) {
     const unsupported = "--unix-socket is not supported on this platform";
     settings.unixSocket = null;
-    if (portTrouble(settings) === ALL_PORTS_OFF) return { error: unsupported, isHostError: true };
+    if (portError(settings) === ALL_PORTS_OFF) return { error: unsupported, isHostError: true };
     notices.push(`${unsupported} and is ignored`);
   }
-  const trouble = portTrouble(settings) ?? tlsTrouble(settings) ?? clusterTrouble(settings) ??
+  const trouble = portError(settings) ?? tlsError(settings) ?? clusterError(settings) ??
     diskCacheTrouble(settings);
   if (trouble !== null) return { error: trouble };
   const sizes = sizesFor(settings, memoryLimitBytes, facts, notices);
@@ -217,7 +217,7 @@ export function parseConfig(
 type Settled = Omit<FlagValues, "memoryLimitBytes">;
 
 /** Returns the error if two ports are equal or all are off, or else null. */
-function portTrouble(
+function portError(
   { port, httpPort, tlsPort, httpsPort, proxyPort, unixSocket }: Settled,
 ): string | null {
   const ports: [FlagName, number | null][] = [
@@ -236,7 +236,7 @@ function portTrouble(
   return isReachable ? null : ALL_PORTS_OFF;
 }
 
-function clusterTrouble({ clusterTlsCertFile, clusterTlsKeyFile }: Settled): string | null {
+function clusterError({ clusterTlsCertFile, clusterTlsKeyFile }: Settled): string | null {
   return (clusterTlsCertFile === null) === (clusterTlsKeyFile === null)
     ? null
     : "--cluster-tls-cert-file and --cluster-tls-key-file must be given together";
@@ -256,7 +256,7 @@ function diskCacheTrouble(
   return conflict === null ? null : `--disk-cache cannot be combined with ${flag}: ${conflict}`;
 }
 
-function tlsTrouble(
+function tlsError(
   { tlsPort, httpsPort, isProxyTls, tlsCertFile, tlsKeyFile, tlsCaFile, tlsAuthClients }: Settled,
 ): string | null {
   if (tlsPort === null && httpsPort === null && !isProxyTls) return null;

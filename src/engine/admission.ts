@@ -62,7 +62,7 @@ export class Admission {
 
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
-  readonly #room: MemoryReservation;
+  readonly #reservation: MemoryReservation;
   readonly #router: Router | null;
   readonly #keyBytesMax: number;
   readonly #hasDiskCache: boolean;
@@ -84,7 +84,7 @@ export class Admission {
     const { config } = context.services;
     this.#context = context;
     this.#effects = effects;
-    this.#room = room;
+    this.#reservation = room;
     this.memory = new MemoryAdmission(context, room, metrics);
     this.pause = new ClientPause(context);
     this.#router = router;
@@ -366,7 +366,7 @@ export class Admission {
     const ownBytes = effectBytes(batch, first, argCount);
     const bytes = ownBytes +
       (command.copiesValue
-        ? this.#room.copiedBytes(command)
+        ? this.#reservation.copiedBytes(command)
         : command.needsLua
         ? SCRIPT_LOG_BYTES
         : 0);
@@ -380,7 +380,7 @@ export class Admission {
     this.unblockingLogBytes = bytes;
     // A command that is too long for any WAL record rejects itself when it runs.
     if (!effects.admitHeld(bytes) && !effects.isTooLong(bytes)) return waitForLogSpace(effects);
-    this.#room.evictionLog!.keptBytes = bytes;
+    this.#reservation.evictionLog!.keptBytes = bytes;
     return null;
   }
 

@@ -60,7 +60,7 @@ export class ChangeRunner {
   readonly #admission: Admission;
   /** The number of each command of the batch. */
   readonly #numbers: Int16Array;
-  readonly #room: MemoryReservation;
+  readonly #reservation: MemoryReservation;
   readonly #metrics: WorkerMetrics;
   readonly #shards: HeldShards;
   /** Set under the lock if no amount of eviction can make the running write fit. */
@@ -80,7 +80,7 @@ export class ChangeRunner {
     this.#effects = effects;
     this.#admission = admission;
     this.#numbers = numbers;
-    this.#room = room;
+    this.#reservation = room;
     this.#metrics = metrics;
     this.#shards = shards;
     this.rules = new WriteRules(context, effects, room);
@@ -99,7 +99,7 @@ export class ChangeRunner {
       !command.appends
     ) {
       if (this.#isToWait()) return next - 1;
-      if (!this.#room.stageArguments(command)) return next;
+      if (!this.#reservation.stageArguments(command)) return next;
     }
     c.retry.clear();
     store.lockWrite(shard);
@@ -174,7 +174,7 @@ export class ChangeRunner {
   runAll(command: Command): void {
     const c = this.#context;
     if (this.#isToWait()) return;
-    if (command.valueArgument !== 0 && !this.#room.stageArguments(command)) return;
+    if (command.valueArgument !== 0 && !this.#reservation.stageArguments(command)) return;
     if (command.prepare !== undefined && !command.prepare(c)) return;
     this.#shards.setKeys(c, command);
     if (c.targetIndex !== 0) this.#shards.add(c.targetHash);
@@ -235,7 +235,7 @@ export class ChangeRunner {
   #runAgain(command: Command): void {
     const c = this.#context;
     for (let helps = 0, evictions = 0; c.retry.isRequested;) {
-      if (c.isLocked) this.#isHopeless = this.#room.cannotFit(command);
+      if (c.isLocked) this.#isHopeless = this.#reservation.cannotFit(command);
       if (this.#isHopeless) return;
       if (c.retry.needsMemory) {
         if (!this.#evict(command, evictions++)) return;
@@ -260,7 +260,7 @@ export class ChangeRunner {
    * could be evicted.
    */
   #evict(command: Command, tries: number): boolean {
-    const c = this.#context, room = this.#room;
+    const c = this.#context, room = this.#reservation;
     if (!c.isLocked || (c.isInTransaction && (tries > 0 || c.retry.bytes > 0))) {
       return tries < RECLAIM_TRIES_MAX && room.reclaim(command, tries);
     }
@@ -275,12 +275,12 @@ export class ChangeRunner {
 
   /** Provides what a retry needs other than memory. Returns false if that fails. */
   #provide(command: Command): boolean {
-    return this.#room.sparing(command, () => this.#make(command));
+    return this.#reservation.sparing(command, () => this.#make(command));
   }
 
   #make(command: Command): boolean {
     const { retry, staging } = this.#context;
-    if (retry.needsLogSpace) return this.#room.admitMore();
+    if (retry.needsLogSpace) return this.#reservation.admitMore();
     if (retry.needsDisk) return this.disk!.evictRequested();
     // With one key the staged block may be an argument. With several it is a result, which is
     // computed again.
@@ -311,8 +311,8 @@ export class ChangeRunner {
     const { retry } = this.#context, hasFailed = retry.isRequested;
     retry.clear();
     this.#isHopeless = false;
-    this.#room.endChange();
-    if (hasFailed) this.#room.refuse();
+    this.#reservation.endChange();
+    if (hasFailed) this.#reservation.refuse();
     return !hasFailed;
   }
 
@@ -321,7 +321,7 @@ export class ChangeRunner {
    * any shard may be evicted.
    */
   #isToWait(): boolean {
-    if (this.#room.admitsRemovals(this.#room.logBytes)) return false;
+    if (this.#reservation.admitsRemovals(this.#reservation.logBytes)) return false;
     this.#context.wait = waitForLogSpace(this.#effects!);
     return true;
   }

@@ -74,7 +74,7 @@ export class Engine implements Runners {
   readonly transactions: TransactionRunner;
   readonly scripts: ScriptRunner;
   readonly longReads: LongReader;
-  readonly #room: MemoryReservation;
+  readonly #reservation: MemoryReservation;
   readonly #admission: Admission;
   readonly #failures: CommandFailures;
   /** Null on a standalone server. */
@@ -108,9 +108,9 @@ export class Engine implements Runners {
     this.#numberOf = this.#ahead.numberOf;
     this.#accounts = new BatchAccounts(services, metrics);
     this.#context = new CommandContext(store, services, effects, this);
-    this.#room = new MemoryReservation(this.#context, effects, metrics);
+    this.#reservation = new MemoryReservation(this.#context, effects, metrics);
     this.#router = router;
-    this.#admission = new Admission(this.#context, effects, this.#room, router, metrics);
+    this.#admission = new Admission(this.#context, effects, this.#reservation, router, metrics);
     this.single = new SingleReader(store, services, this, metrics, this.#accounts, this.#admission);
     this.#failures = new CommandFailures(this.#context, metrics);
     const shards = new HeldShards(store);
@@ -127,7 +127,7 @@ export class Engine implements Runners {
       effects,
       this.#admission,
       this.#numberOf,
-      this.#room,
+      this.#reservation,
       metrics,
       shards,
     );
@@ -146,7 +146,7 @@ export class Engine implements Runners {
       this.#accounts,
       metrics,
       silent,
-      this.#room,
+      this.#reservation,
       held,
       this.#admission,
       this.#context,
@@ -156,7 +156,7 @@ export class Engine implements Runners {
       effects,
       this.#admission,
       this.#accounts,
-      this.#room,
+      this.#reservation,
       held,
       metrics,
       silent,
@@ -173,7 +173,7 @@ export class Engine implements Runners {
       this.longReads.disk =
         services.diskReader === undefined
           ? null
-          : new DiskTier(this.#context, effects, this.#room, services.diskReader, (run) => {
+          : new DiskTier(this.#context, effects, this.#reservation, services.diskReader, (run) => {
             this.#prepareAlone();
             run();
             this.#settle();
@@ -188,7 +188,7 @@ export class Engine implements Runners {
     this.waits = this.#changes.keys = new Unblocker(
       this.#context,
       effects,
-      this.#room,
+      this.#reservation,
       held,
       this.#admission,
       blocked,
@@ -341,7 +341,7 @@ export class Engine implements Runners {
     c.loudReply = reply;
     c.batch = batch;
     c.nowMs = nowMs;
-    c.accessClock = this.#room.begin(nowMs);
+    c.accessClock = this.#reservation.begin(nowMs);
     c.readClock = session.isNoTouch ? NOT_NOTED : c.accessClock;
     c.hits = 0;
     c.misses = 0;
@@ -352,7 +352,7 @@ export class Engine implements Runners {
     const c = this.#context;
     c.nowMs = this.clock.nowMs();
     this.#changes.rules.rules = this.services.settings.cacheRules;
-    c.accessClock = c.readClock = this.#room.begin(c.nowMs);
+    c.accessClock = c.readClock = this.#reservation.begin(c.nowMs);
   }
 
   /** Commands `[from, next)` have run. */
@@ -514,7 +514,7 @@ export class Engine implements Runners {
     const command = TABLE[this.#numberOf[index]] as Command | undefined;
     this.#failures.report(error, command?.name ?? "(unknown)");
     this.#effects?.publish();
-    this.#room.endAtomic();
+    this.#reservation.endAtomic();
     this.store.releaseWriteLocks();
     this.waits.postpone();
     c.session = session;
@@ -615,7 +615,7 @@ export class Engine implements Runners {
     // While the disk thread keeps up, it frees the memory.
     const canEvict = () =>
       !this.#isPaused && this.store.disk.readyUntilMs <= this.clock.nowMs() &&
-      this.#room.admitsRemovals(0);
+      this.#reservation.admitsRemovals(0);
     return this.#context.staging.receive(shard, batch.openBulkBytes, canEvict);
   }
 
@@ -659,9 +659,9 @@ export class Engine implements Runners {
 
   /** Background eviction on one shard, between batches. Returns whether there is more to do. */
   makeRoomAhead(shard: Shard): boolean {
-    this.#room.begin(this.clock.nowMs());
+    this.#reservation.begin(this.clock.nowMs());
     if (this.#effects?.rejectionReason() != null || this.#isPaused) return false;
-    const isMore = this.#room.evictor.runAhead(shard);
+    const isMore = this.#reservation.evictor.runAhead(shard);
     this.#settle();
     return isMore;
   }
@@ -677,9 +677,9 @@ export class Engine implements Runners {
    * migration.
    */
   makeRoom(bytes: number): void {
-    this.#room.begin(this.clock.nowMs());
-    if (this.#effects?.rejectionReason() != null || !this.#room.admitsRemovals(0)) return;
-    this.#room.evictor.makeSureOf(bytes);
+    this.#reservation.begin(this.clock.nowMs());
+    if (this.#effects?.rejectionReason() != null || !this.#reservation.admitsRemovals(0)) return;
+    this.#reservation.evictor.ensureFreeForValue(bytes);
     this.#settle();
   }
 

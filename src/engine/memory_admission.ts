@@ -24,7 +24,7 @@ const DISK_TOO_SLOW = "the disk cache has not written a batch within --disk-cach
 export class MemoryAdmission {
   readonly #context: CommandContext;
   readonly #account: Store["account"];
-  readonly #room: MemoryReservation;
+  readonly #reservation: MemoryReservation;
   readonly #metrics: WorkerMetrics;
   /**
    * The state of memory at the start of the script or transaction. It applies until the first
@@ -37,7 +37,7 @@ export class MemoryAdmission {
   constructor(context: CommandContext, room: MemoryReservation, metrics: WorkerMetrics) {
     this.#context = context;
     this.#account = context.store.account;
-    this.#room = room;
+    this.#reservation = room;
     this.#metrics = metrics;
   }
 
@@ -46,7 +46,7 @@ export class MemoryAdmission {
    * frees memory itself.
    */
   checkCommand(): string | null {
-    if (!this.#account.isOverdrawn || this.#room.evictor.isOn) return null;
+    if (!this.#account.isOverdrawn || this.#reservation.evictor.isOn) return null;
     this.#context.staging.reclaim(this.#context.nowMs, 0);
     return this.#account.isOverdrawn ? this.#reject() : null;
   }
@@ -64,7 +64,7 @@ export class MemoryAdmission {
     const { services: { settings }, nowMs } = this.#context;
     // Nothing is evicted during CLIENT PAUSE, which admits only scripts that do not write.
     if (!account.isOverdrawn || settings.pauseEndsAtMs > nowMs) return true;
-    if (!this.#room.admitsRemovals(0)) return false;
+    if (!this.#reservation.admitsRemovals(0)) return false;
     const hasEvicted = this.#catchUp();
     this.#isFull = account.isOverdrawn && !hasEvicted;
     this.#hasHeadroom = account.hasHeadroom(0);
@@ -98,7 +98,7 @@ export class MemoryAdmission {
    */
   #catchUp(): boolean {
     const { staging, nowMs } = this.#context, endsAtMs = performance.now() + SLICE_MS;
-    while (staging.reclaim(nowMs, 0) && this.#room.evictor.isOn) {
+    while (staging.reclaim(nowMs, 0) && this.#reservation.evictor.isOn) {
       if (!this.#account.isOverdrawn || performance.now() >= endsAtMs) return true;
     }
     return false;
@@ -108,7 +108,7 @@ export class MemoryAdmission {
   checkTransaction(bytes: number): string | null {
     if (bytes > 0 && this.#storageError !== null) return this.#storageError;
     const fits = bytes === 0 ||
-      !this.#isFull && (this.#room.evictor.isOn || this.#account.hasHeadroom(bytes));
+      !this.#isFull && (this.#reservation.evictor.isOn || this.#account.hasHeadroom(bytes));
     return fits && this.#hasHeadroom ? null : this.#reject();
   }
 

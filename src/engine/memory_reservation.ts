@@ -187,12 +187,12 @@ export class MemoryReservation {
    */
   beginAtomic(): void {
     this.#context.store.account.overdraft = ATOMIC_OVERDRAFT;
-    this.evictor.beginBeside();
+    this.evictor.beginTransaction();
   }
 
   endAtomic(): void {
     this.#context.store.account.overdraft = NO_OVERDRAFT;
-    this.evictor.endBeside();
+    this.evictor.endTransaction();
   }
 
   /**

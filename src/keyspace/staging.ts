@@ -273,7 +273,7 @@ export class Staging {
     // Receiving it would take memory from the keys.
     if (lengthBytes > LONG_VALUE_BYTES_MAX && !this.canFit(lengthBytes)) return null;
     return this.#store.stageReceived(shard, lengthBytes, (pages) => {
-      if (canEvict()) this.evictor?.makeSure(pages);
+      if (canEvict()) this.evictor?.ensureFree(pages);
     });
   }
 

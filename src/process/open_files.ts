@@ -6,7 +6,7 @@
 import type { Config } from "../config/config.ts";
 import { DISK_READS_MAX, LINGERING_SOCKETS_MAX } from "../limits.ts";
 import { NULL_DEVICE } from "../runtime/platform.ts";
-import type { ClientPlaces } from "./worker_messages.ts";
+import type { ClientCapacity } from "./worker_messages.ts";
 
 /** Descriptors reserved for HTTP connections, in addition to `--max-clients`. */
 const HTTP_FILES_KEPT = 256;
@@ -53,7 +53,7 @@ export function findClientCapacity(
   config: FilesOf,
   clientsMax: number,
   countFiles = countSpareFiles,
-): ClientPlaces {
+): ClientCapacity {
   const { workerCount } = config,
     hasHttp = (config.httpPort ?? config.httpsPort ?? config.proxyPort ?? null) !== null;
   const kept = filesOfThreads(config), httpMax = hasHttp ? HTTP_FILES_KEPT : 0;
@@ -91,34 +91,34 @@ export function findClientCapacity(
  * It probes beyond what startup did, so other threads may briefly find no free descriptor.
  */
 export function clientsAllowed(
-  places: ClientPlaces,
+  capacity: ClientCapacity,
   clientsMax: number,
   connected: number,
   countFiles = countSpareFiles,
 ): number {
-  if (clientsMax <= places.clientsMax) return clientsMax;
-  if (places.filesMax !== null) return places.clientsMax;
-  const kept = reservedFiles(places);
+  if (clientsMax <= capacity.clientsMax) return clientsMax;
+  if (capacity.filesMax !== null) return capacity.clientsMax;
+  const kept = reservedFiles(capacity);
   const found = countFiles(clientsMax - connected + kept);
-  return Math.min(clientsMax, Math.max(places.clientsMax, found - kept + connected));
+  return Math.min(clientsMax, Math.max(capacity.clientsMax, found - kept + connected));
 }
 
-function reservedFiles({ httpMax, lingeringMax }: ClientPlaces): number {
+function reservedFiles({ httpMax, lingeringMax }: ClientCapacity): number {
   return DISK_FILES_KEPT + httpMax + lingeringMax;
 }
 
 /** Probes for more descriptors as clients connect, and lowers `clientsMax` if there are too few. */
 export class ClientFiles {
   readonly #settings: ClientLimit;
-  readonly #places: ClientPlaces;
+  readonly #capacity: ClientCapacity;
   readonly #countFiles: (wanted: number) => number;
   #clientsTried: number;
 
-  constructor(settings: ClientLimit, places: ClientPlaces, countFiles = countSpareFiles) {
+  constructor(settings: ClientLimit, capacity: ClientCapacity, countFiles = countSpareFiles) {
     this.#settings = settings;
-    this.#places = places;
+    this.#capacity = capacity;
     this.#countFiles = countFiles;
-    this.#clientsTried = places.clientsTried;
+    this.#clientsTried = capacity.clientsTried;
   }
 
   /**
@@ -128,7 +128,7 @@ export class ClientFiles {
     const { clientsMax, connectedClients: connected } = this.#settings;
     if (clientsMax <= this.#clientsTried) return null;
     if (connected + CLIENTS_AHEAD / 2 < this.#clientsTried) return null;
-    const kept = reservedFiles(this.#places);
+    const kept = reservedFiles(this.#capacity);
     const more = Math.min(CLIENTS_AHEAD, clientsMax - connected);
     const found = this.#countFiles(more + kept);
     if (found >= more + kept) {

@@ -6,7 +6,7 @@ import { type Config } from "../config/config.ts";
 import { type LogRecord } from "./logger.ts";
 
 /** The connection limits that follow from the open file limit. */
-export interface ClientPlaces {
+export interface ClientCapacity {
   /** The configured limit, or less. */
   readonly clientsMax: number;
   /** The number of clients for which descriptors were probed at startup. */
@@ -42,7 +42,7 @@ export interface StartMessage {
   readonly nodeInboxes: readonly SharedArrayBuffer[];
   /** The most that CONFIG SET maxmemory may ask for. */
   readonly maxmemoryBytesCeiling: number;
-  readonly clientPlaces: ClientPlaces;
+  readonly clientCapacity: ClientCapacity;
   /** When the process started, wall clock, for INFO's uptime. */
   readonly startedAtMs: number;
   /** 40 hexadecimal digits, new at every start: INFO's run_id. */

@@ -96,7 +96,7 @@ export async function runPacedLoad(
       let count = 0, atMs = performance.now() + Math.random() * 1000 / rate;;
       count++, atMs += 1000 / rate
     ) {
-      await until(atMs);
+      await sleepUntil(atMs);
       if (isOver || !connections.has(connection)) return;
       await connection.send(requestOf(options, count), atMs);
     }
@@ -123,7 +123,7 @@ export async function runPacedLoad(
   return all.end(seconds, reached);
 }
 
-function until(atMs: number): Promise<void> {
+function sleepUntil(atMs: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, Math.max(0, atMs - performance.now())));
 }
 

@@ -5,11 +5,11 @@ import { CLIENT_MODE_COMMANDS } from "./client_modes.ts";
 import { TRACKING_COMMANDS } from "./client_tracking.ts";
 import { type ClientFilter, readClientFilter, VALKEY_FILTER_SYNTAX } from "./client_filter.ts";
 import { clientLine, isClientName } from "./client_line.ts";
-import type { ClientKillAnswer, ClientListAnswer, ClientRequest } from "./client_questions.ts";
+import type { ClientKillAnswer, ClientListAnswer, ClientRequest } from "./client_requests.ts";
 import type { CommandContext } from "../context/context.ts";
 import { isNameTooLong } from "./client_name.ts";
 
-export { registerClientAnswers } from "./client_questions.ts";
+export { registerClientAnswers } from "./client_requests.ts";
 
 /** CLIENT ID */
 function id(c: CommandContext): void {

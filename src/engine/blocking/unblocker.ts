@@ -77,7 +77,7 @@ export class Unblocker implements ChangeListener, Waits {
 
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
-  readonly #room: MemoryReservation;
+  readonly #reservation: MemoryReservation;
   readonly #held: HeldCommands;
   readonly #admission: Admission;
   readonly #outer = new NestedCall();
@@ -112,7 +112,7 @@ export class Unblocker implements ChangeListener, Waits {
   ) {
     this.#context = context;
     this.#effects = effects;
-    this.#room = room;
+    this.#reservation = room;
     this.#held = held;
     this.#admission = admission;
     this.clients = clients;
@@ -230,7 +230,7 @@ export class Unblocker implements ChangeListener, Waits {
 
   /** Serves the clients that are blocked on changed keys. `shards` must be write-locked. */
   serve(shards: HeldShards): void {
-    const c = this.#context, { evictionLog } = this.#room, lateBefore = this.#late.length;
+    const c = this.#context, { evictionLog } = this.#reservation, lateBefore = this.#late.length;
     this.#outer.save(c);
     const staged = c.staging.take(), keptBytes = evictionLog?.keptBytes ?? 0;
     c.session = this.#session;

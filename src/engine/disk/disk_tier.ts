@@ -33,7 +33,7 @@ const FROZEN_LOOK_MS = 100;
 export class DiskTier implements DiskActions {
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
-  readonly #room: MemoryReservation;
+  readonly #reservation: MemoryReservation;
   readonly #betweenBatches: (run: () => void) => void;
   readonly #loader: CopyLoader;
   readonly #promotion: Promotion;
@@ -52,7 +52,7 @@ export class DiskTier implements DiskActions {
   ) {
     this.#context = context;
     this.#effects = effects;
-    this.#room = room;
+    this.#reservation = room;
     this.#betweenBatches = betweenBatches;
     this.#loader = new CopyLoader(context, reader);
     this.#promotion = new Promotion(context, effects, room, betweenBatches);
@@ -157,7 +157,7 @@ export class DiskTier implements DiskActions {
   /** Returns false if a transaction has no WAL space for the removal. */
   #evict(found: KeyOnDisk, cause: DiskEvictionCause): boolean {
     const { store, session, diskValues, services, nowMs, isInTransaction } = this.#context;
-    const { evictor, evictionLog } = this.#room;
+    const { evictor, evictionLog } = this.#reservation;
     const problem = diskValues.copies.get(session)?.get(found.reference.position)?.problem ?? null;
     while (!evictOnDisk(store, evictor, found, problem === null ? cause : "read_failed")) {
       if (!evictor.isStarved) return true;
@@ -195,7 +195,7 @@ export class DiskTier implements DiskActions {
       const cause = tail > disk.tailFor(disk.head + disk.valueBytesMax)
         ? "memory_full"
         : "disk_full";
-      const steps = sweepShard(store, this.#room.evictor, shard, tail, cause);
+      const steps = sweepShard(store, this.#reservation.evictor, shard, tail, cause);
       for (let isDone = false; !isDone;) {
         let pause: Promise<unknown> | undefined;
         this.#betweenBatches(() => {

@@ -63,7 +63,7 @@ export class WriteRules {
 
   readonly #context: CommandContext;
   readonly #effects: EffectSink | null;
-  readonly #room: MemoryReservation;
+  readonly #reservation: MemoryReservation;
   readonly #state: RuleState;
   /** In ascending order of their argument index. */
   #keys: WrittenKey[] = [];
@@ -73,7 +73,7 @@ export class WriteRules {
   constructor(context: CommandContext, effects: EffectSink | null, room: MemoryReservation) {
     this.#context = context;
     this.#effects = effects;
-    this.#room = room;
+    this.#reservation = room;
     this.#state = context.store.ruleState;
   }
 
@@ -199,7 +199,7 @@ export class WriteRules {
 
   /** Returns whether the WAL has space for `bytes` in addition to the command's own effects. */
   #hasLogSpace(bytes: number): boolean {
-    return this.#context.hasLogSpace(bytes + this.#room.logBytes);
+    return this.#context.hasLogSpace(bytes + this.#reservation.logBytes);
   }
 
   /**

@@ -21,12 +21,12 @@ type Change = readonly [string, Uint8Array];
 export class FunctionLibraries {
   readonly #catalog: FunctionCatalog;
   readonly #effects: EffectLog | null;
-  readonly #room: MemoryReservation;
+  readonly #reservation: MemoryReservation;
 
   constructor(catalog: FunctionCatalog, effects: EffectLog | null, room: MemoryReservation) {
     this.#catalog = catalog;
     this.#effects = effects;
-    this.#room = room;
+    this.#reservation = room;
   }
 
   /** Adds libraries, all or none. */

@@ -61,7 +61,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   readonly #effects: EffectLog | null;
   readonly #admission: Admission;
   readonly #accounts: BatchAccounts;
-  readonly #room: MemoryReservation;
+  readonly #reservation: MemoryReservation;
   readonly #held: HeldCommands;
   readonly #metrics: WorkerMetrics;
   readonly #silent: DroppingWriter;
@@ -110,7 +110,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#effects = effects;
     this.#admission = admission;
     this.#accounts = accounts;
-    this.#room = room;
+    this.#reservation = room;
     this.#held = held;
     this.#metrics = metrics;
     this.#silent = silent;
@@ -360,7 +360,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     c.isInTransaction = c.isLocked = true;
     if (!this.#isNested) {
       this.#effects?.beginAtomic(0);
-      this.#room.beginAtomic();
+      this.#reservation.beginAtomic();
     }
     c.isText = false;
     c.first = 0;
@@ -385,7 +385,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (this.#isNested) return;
     this.#held.serveKeys(this.#shards);
     this.#effects?.publish();
-    this.#room.endAtomic();
+    this.#reservation.endAtomic();
     this.#shards.release();
     if (this.#hasWritten) this.#metrics.counters[COUNTER.writeGroups]++;
     // Free memory now, so that the client's next attempt can succeed.
@@ -522,7 +522,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   /** Stages large values in blocks. Returns false if there is no memory. */
   #prepareWrite(command: Command): boolean {
     this.#hasWritten = true;
-    if (command.valueArgument === 0 || command.appends || this.#room.tryToStage(command)) {
+    if (command.valueArgument === 0 || command.appends || this.#reservation.tryToStage(command)) {
       return true;
     }
     this.#isStarved = true;

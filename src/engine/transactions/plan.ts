@@ -24,7 +24,7 @@ const LONG_BYTES_MIN = 2 ** 17;
 /** One per worker, for the running transaction. */
 export class TransactionPlan {
   readonly #store: Store;
-  readonly #room: MemoryReservation;
+  readonly #reservation: MemoryReservation;
   readonly #silent: DroppingWriter;
   readonly #admission: Admission;
   /** Holds the loaded command. */
@@ -37,7 +37,7 @@ export class TransactionPlan {
   constructor(store: Store, room: MemoryReservation, silent: DroppingWriter, admission: Admission) {
     this.#admission = admission;
     this.#store = store;
-    this.#room = room;
+    this.#reservation = room;
     this.#silent = silent;
     this.shards = new HeldShards(store);
   }
@@ -118,7 +118,7 @@ export class TransactionPlan {
       if (isElement || (command.valueArgument !== 0 && !command.appends)) {
         hashKeys(c, command, databases.database);
         const isStaged = isElement
-          ? this.#room.sparing(
+          ? this.#reservation.sparing(
             command,
             () => stageLargeArguments(c, c.staging, command.definition.group === "hash" ? 2 : 1),
           )
@@ -130,7 +130,9 @@ export class TransactionPlan {
     }
     // Evicting with the shards held would stall other clients.
     const bytes = transaction.effectBytes;
-    if (bytes > LONG_BYTES_MIN) this.#room.evictor.makeSure(this.#store.shards.length, bytes);
+    if (bytes > LONG_BYTES_MIN) {
+      this.#reservation.evictor.ensureFree(this.#store.shards.length, bytes);
+    }
     return true;
   }
 
@@ -149,9 +151,11 @@ export class TransactionPlan {
   /** Retries, because other threads may take the evicted memory first. */
   #stageOne(c: CommandContext, command: Command): boolean {
     // A value that was received into a block has one attempt, because a failure frees it.
-    const triesMax = this.#room.evictor.isOn && c.batch.stagedArg < 0 ? EVICTION_TRIES_MAX : 1;
+    const triesMax = this.#reservation.evictor.isOn && c.batch.stagedArg < 0
+      ? EVICTION_TRIES_MAX
+      : 1;
     for (let tries = 0; tries < triesMax; tries++) {
-      if (this.#room.tryToStage(command)) return true;
+      if (this.#reservation.tryToStage(command)) return true;
     }
     return false;
   }

@@ -111,7 +111,7 @@ export class HttpServer {
   }
 
   /** Closes idle connections when file descriptors have run out. */
-  giveFilesBack(): void {
+  closeIdleConnections(): void {
     for (const server of this.#servers) server.renew();
   }
 

@@ -44,7 +44,7 @@ export class ReplyWriters {
     return this.#values.pop() ?? new ValueWriter(new ReplyBuffer(this.#pool));
   }
 
-  giveValues(writer: ValueWriter): void {
+  releaseValues(writer: ValueWriter): void {
     if (this.#values.length < HTTP_WRITERS_KEPT_MAX) this.#values.push(writer);
     else this.#pool.release(writer.out.takeChunk());
   }

@@ -97,7 +97,7 @@ export class RequestContext implements BodyHolder {
     const waiting = runner.run(this.session, commands, writer);
     if (waiting !== null) await waiting;
     const values = writer.take();
-    writers.giveValues(writer);
+    writers.releaseValues(writer);
     return values;
   }
 

@@ -87,7 +87,7 @@ export class Connection extends ClientSession
   #openAt = 0;
   #isClosed = false;
   /** The client has shut down its sending side. */
-  #isReadOut = false;
+  #hasReadToEnd = false;
   #receivedTotal = 0;
   #sentTotal = 0;
   #reads = 0;
@@ -136,7 +136,7 @@ export class Connection extends ClientSession
         break; // reset by the client, or closed by us
       }
       if (count === 0) {
-        this.#isReadOut = true;
+        this.#hasReadToEnd = true;
         break;
       }
       if (!this.#isHandled && !this.#receiveRequests(count)) continue;
@@ -211,7 +211,7 @@ export class Connection extends ClientSession
     this.#host.gate?.begin();
     while (this.#remainingKeys !== null) {
       if (this.#hasMuchUnread()) return this.#untilRead();
-      const reading = this.#replyOn(this.#remainingKeys);
+      const reading = this.#continueReply(this.#remainingKeys);
       if (reading !== null) return awaitInRuntime(reading.done);
     }
     let from = 0;
@@ -231,7 +231,9 @@ export class Connection extends ClientSession
       const isStagedUsed = batch.stagedArg >= 0;
       if (batch.commandCount > 0) {
         this.#boundReplies();
-        if (end < input.filled && !isLookedAtSoon(batch, input.filled)) this.readDeadlineMs = -1;
+        if (end < input.filled && !isShortPartialRequest(batch, input.filled)) {
+          this.readDeadlineMs = -1;
+        }
         const result = engine.run(this, batch, 0, resp, text), { next, outcome } = result;
         // Keep the staged value until its own command has run.
         if (isStagedUsed && batch.commandArg[next] > batch.stagedArg) this.#dropStaged();
@@ -505,7 +507,7 @@ export class Connection extends ClientSession
   }
 
   /** Continues a partly sent reply. Returns its wait if values must be read from disk first. */
-  #replyOn(left: RemainingKeys): Wait | null {
+  #continueReply(left: RemainingKeys): Wait | null {
     const { engine, text, resp, out } = this.#host;
     this.#boundReplies();
     const wait = engine.resume(this, left, left.isText ? text : resp);
@@ -766,7 +768,7 @@ export class Connection extends ClientSession
 
   /** All replies were handed to the kernel, which may still have to send them. */
   #end(): void {
-    this.#close(!this.#isReadOut);
+    this.#close(!this.#hasReadToEnd);
   }
 
   #close(lingers = false): void {
@@ -798,6 +800,6 @@ export class Connection extends ClientSession
  * soon as its rest arrives. Other input may hold the write that a coalesced read is about to wait
  * for.
  */
-function isLookedAtSoon(batch: RequestBatch, filled: number): boolean {
+function isShortPartialRequest(batch: RequestBatch, filled: number): boolean {
   return batch.neededBytes > 0 && filled + batch.neededBytes <= PARKED_INPUT_BYTES_MAX;
 }

@@ -35,11 +35,11 @@ import {
  * compiled code and the C library add 20 to 40 MB, and the process should not grow by more than
  * 1.25 times the limit.
  */
-const BESIDE_PART = 1 / 16;
+const OVERHEAD_PART = 1 / 16;
 /** Memory held for clients can reduce the keys' share to half of the limit. */
-const BEYOND_SHIFT = 1;
+const KEPT_SHIFT = 1;
 /** Eviction for values that are being received can reduce it to a quarter. */
-const BEYOND_SENT_SHIFT = 2;
+const KEPT_WHILE_RECEIVING_SHIFT = 2;
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const USED = ACCOUNT_USED, LIMIT = ACCOUNT_LIMIT, LENT = ACCOUNT_LENT;
@@ -142,7 +142,7 @@ export class Account {
       Atomics.store(this.#words, word, Math.floor(to / ACCOUNT_UNIT_BYTES));
     set(ACCOUNT_WAL_MAX, logBytesMax);
     set(ACCOUNT_UNWRITTEN_MAX, unwrittenBytesMax);
-    set(ACCOUNT_UNKEYED_MAX, Math.max(0, bytes * BESIDE_PART - this.#ringBytes));
+    set(ACCOUNT_UNKEYED_MAX, Math.max(0, bytes * OVERHEAD_PART - this.#ringBytes));
     const keptBytes = Math.min(this.usedBytes, this.limitBytes);
     if (keptBytes > Atomics.load(this.#words, ACCOUNT_PLANNED) * ACCOUNT_UNIT_BYTES) {
       set(ACCOUNT_PLANNED, keptBytes);
@@ -325,7 +325,8 @@ export class Account {
    */
   get hasRoomForClients(): boolean {
     const limit = Atomics.load(this.#words, ACCOUNT_LIMIT);
-    return this.#beside() - Atomics.load(this.#words, ACCOUNT_UNKEYED_MAX) < limit >>> BEYOND_SHIFT;
+    return this.#overheadUnits() - Atomics.load(this.#words, ACCOUNT_UNKEYED_MAX) <
+      limit >>> KEPT_SHIFT;
   }
 
   /**
@@ -335,19 +336,19 @@ export class Account {
    */
   takenByClients(units: number): number {
     const more = units + Atomics.load(this.#words, ACCOUNT_WAL);
-    return this.#limit() - this.#limit(more, BEYOND_SENT_SHIFT);
+    return this.#limit() - this.#limit(more, KEPT_WHILE_RECEIVING_SHIFT);
   }
 
   /** The units that keys may use if clients held `more` than they do. */
-  #limit(more = 0, keptShift = BEYOND_SHIFT): number {
-    const limit = Atomics.load(this.#words, ACCOUNT_LIMIT), beside = this.#beside() + more;
-    const beyond = beside - Atomics.load(this.#words, ACCOUNT_UNKEYED_MAX);
+  #limit(more = 0, keptShift = KEPT_SHIFT): number {
+    const limit = Atomics.load(this.#words, ACCOUNT_LIMIT), overhead = this.#overheadUnits() + more;
+    const beyond = overhead - Atomics.load(this.#words, ACCOUNT_UNKEYED_MAX);
     if (beyond <= 0) return limit;
-    const half = limit >>> BEYOND_SHIFT;
-    return Math.max(limit - beyond, Math.min(limit >>> keptShift, limit + half - beside));
+    const half = limit >>> KEPT_SHIFT;
+    return Math.max(limit - beyond, Math.min(limit >>> keptShift, limit + half - overhead));
   }
 
-  #beside(): number {
+  #overheadUnits(): number {
     return Atomics.load(this.#words, ACCOUNT_CLIENTS) + Atomics.load(this.#words, ACCOUNT_IDLE);
   }
 }

@@ -2,8 +2,8 @@
 //
 // There are three entry points. `makeRoom()` serves a write that failed to allocate: the caller
 // holds that shard's write lock, and retries with growing effort. `reclaim()` frees whole pages
-// across all shards: the caller holds no lock, or is a transaction between `beginBeside()` and
-// `endBeside()`. `runAhead()` keeps some memory free in the background, and takes its own locks.
+// across all shards: the caller holds no lock, or is a transaction between `beginTransaction()` and
+// `endTransaction()`. `runAhead()` keeps some memory free in the background, and takes its own locks.
 // Call `begin()` first to set the policy and the time.
 //
 // Victims come from `victim_choice.ts`, or from `victim_pool.ts` if there are few keys. Removals
@@ -88,7 +88,7 @@ const PAGES_RANKED = 16;
 const ROUNDS_MIN = 8;
 const OLDEST_STEPS_PER_PAGE = 4;
 /** Attempts by a transaction to lock a busy shard before it skips that shard. */
-const LOOKS_BESIDE_MAX = 1000;
+const LOCK_TRIES_MAX = 1000;
 /**
  * Background eviction starts when free slots fall below 1/128 of a shard's slabs, and stops at
  * 1/64.
@@ -96,7 +96,7 @@ const LOOKS_BESIDE_MAX = 1000;
 const AHEAD_LOW_SHIFT = 7;
 const AHEAD_HIGH_SHIFT = 6;
 /** Slices of the sketch aged per lock acquisition: about 50 µs. */
-const TENDED_PER_TURN = 8;
+const SLICES_PER_HOLD = 8;
 /** Lock acquisitions per shard in one background step. */
 const HOLDS_PER_TURN = 8;
 /**
@@ -183,8 +183,8 @@ export class Evictor {
   /** The next shard for `reclaim()`. */
   #next = 0;
   /** The extra shards that a transaction has locked for eviction, and whether it may lock any. */
-  readonly #beside: Shard[] = [];
-  #holdsBeside = false;
+  readonly #extraShards: Shard[] = [];
+  #mayHoldExtra = false;
 
   constructor(store: EvictableStore, sink: VictimSink | null) {
     this.#store = store;
@@ -237,7 +237,7 @@ export class Evictor {
    */
   #finishLazyFreeing(): boolean {
     const { shards } = this.#store, isWithin = isHolding();
-    if (isWithin ? !this.#holdsBeside : shards.some((shard) => shard.isWriteLocked)) return false;
+    if (isWithin ? !this.#mayHoldExtra : shards.some((shard) => shard.isWriteLocked)) return false;
     const pending = shards.filter(hasLazyFreeWork);
     for (const shard of pending) {
       mutating(() => this.#freePages(shard, () => !hasLazyFreeWork(shard), isWithin));
@@ -273,27 +273,27 @@ export class Evictor {
     return removed > 0;
   }
 
-  /** Starts a transaction. Until `endBeside()`, `reclaim()` may lock extra shards and keep them. */
-  beginBeside(): void {
-    this.#holdsBeside = true;
+  /** Starts a transaction. Until `endTransaction()`, `reclaim()` may lock extra shards and keep them. */
+  beginTransaction(): void {
+    this.#mayHoldExtra = true;
   }
 
   /** Unlocks the extra shards. Their removals must have been published. */
-  endBeside(): void {
-    this.#holdsBeside = false;
-    while (this.#beside.length > 0) this.#store.release(this.#beside.pop()!);
+  endTransaction(): void {
+    this.#mayHoldExtra = false;
+    while (this.#extraShards.length > 0) this.#store.release(this.#extraShards.pop()!);
   }
 
   /** Evicts unless `pagesMin` pages plus `bytes` are free. No lock may be held. */
-  makeSure(pagesMin: number, bytes = 0): void {
+  ensureFree(pagesMin: number, bytes = 0): void {
     const pages = pagesMin + Math.ceil(bytes / L.PAGE_BYTES);
     if (this.#store.account.hasRoom(pages * L.PAGE_ACCOUNT_UNITS)) return;
     if (this.canFree(bytes)) this.reclaim((pages - 1) * L.PAGE_BYTES);
   }
 
-  /** Like `makeSure()` for a value of `bytes`, with spare pages for the overhead of its parts. */
-  makeSureOf(bytes: number): void {
-    this.makeSure(RECLAIM_SPARE_PAGES, bytes);
+  /** Like `ensureFree()` for a value of `bytes`, with spare pages for the overhead of its parts. */
+  ensureFreeForValue(bytes: number): void {
+    this.ensureFree(RECLAIM_SPARE_PAGES, bytes);
   }
 
   /**
@@ -304,7 +304,7 @@ export class Evictor {
    */
   reclaim(bytes: number, isReserved = false): boolean {
     const isWithin = isHolding();
-    if (this.#by.policy === NO_EVICTION || (isWithin && !this.#holdsBeside)) return false;
+    if (this.#by.policy === NO_EVICTION || (isWithin && !this.#mayHoldExtra)) return false;
     const pages = Math.ceil(bytes / L.PAGE_BYTES + 1);
     // Evict nothing for a value that can never fit.
     if (pages * L.PAGE_BYTES > this.#store.account.limitBytes) return false;
@@ -430,7 +430,7 @@ export class Evictor {
    * lock.
    */
   #withLock(shard: Shard, isWithin: boolean, change: () => boolean): boolean {
-    if (isWithin) return this.#holdBeside(shard) && change();
+    if (isWithin) return this.#tryHold(shard) && change();
     this.#store.lockWrite(shard);
     const result = change();
     this.#sink?.publish();
@@ -451,7 +451,7 @@ export class Evictor {
         const shard = shards[this.#next++ & this.#store.shardMask];
         candidates += candidateCount(shard, this.#by.policy);
         if (!isWithin) this.#store.lockWrite(shard);
-        else if (!this.#holdBeside(shard)) continue;
+        else if (!this.#tryHold(shard)) continue;
         const used = usedUnits(shard.words);
         const share = Math.max(1, candidateCount(shard, this.#by.policy) >>> SHARE_PER_HOLD_SHIFT);
         if (left > 0) removed += this.evict(shard, Math.min(share, VICTIMS_PER_HOLD), left);
@@ -484,11 +484,11 @@ export class Evictor {
    * Returns whether the running transaction holds the shard or can lock it by spinning briefly. It
    * must not block, because the holder may be waiting for one of the transaction's shards.
    */
-  #holdBeside(shard: Shard): boolean {
+  #tryHold(shard: Shard): boolean {
     if (isHeld(shard.words)) return true;
-    for (let looks = 0; looks < LOOKS_BESIDE_MAX; looks++) {
+    for (let looks = 0; looks < LOCK_TRIES_MAX; looks++) {
       if (!this.#store.tryHold(shard)) continue;
-      this.#beside.push(shard);
+      this.#extraShards.push(shard);
       return true;
     }
     return false;
@@ -605,7 +605,7 @@ export class Evictor {
     if (!isChanged && !(this.#by.isAdmitting && isAdmissionDue(shard))) return;
     this.#store.lockWrite(shard);
     if (isChanged) setAdmitting(shard, this.#by.isAdmitting);
-    for (let i = 0; this.#by.isAdmitting && i < TENDED_PER_TURN && isAdmissionDue(shard); i++) {
+    for (let i = 0; this.#by.isAdmitting && i < SLICES_PER_HOLD && isAdmissionDue(shard); i++) {
       maintainSketch(shard);
     }
     this.#store.unlockWrite(shard);

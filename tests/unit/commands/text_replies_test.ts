@@ -4,7 +4,7 @@ import { clientLine, isClientName } from "../../../src/commands/connection/clien
 import {
   answerClientKill,
   answerClientList,
-} from "../../../src/commands/connection/client_questions.ts";
+} from "../../../src/commands/connection/client_requests.ts";
 import { infoText, SECTION_TITLES, wantedTitles } from "../../../src/commands/server/info.ts";
 import { humanBytes } from "../../../src/telemetry/table/metric_names.ts";
 import { latencyStats } from "../../../src/telemetry/stats.ts";

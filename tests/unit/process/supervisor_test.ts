@@ -56,7 +56,7 @@ function open(
       usersMemory: new SharedArrayBuffer(0),
       ringMemory: null,
       clusterMemory: null,
-      clientPlaces: {
+      clientCapacity: {
         clientsMax: 10,
         clientsTried: 10,
         httpMax: 0,

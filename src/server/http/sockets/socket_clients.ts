@@ -169,7 +169,7 @@ export class SocketClients {
       return; // the WAL failed meanwhile; the next reading tells
     }
     const [value] = writer.take();
-    writers.giveValues(writer);
+    writers.releaseValues(writer);
     if (!(value instanceof Uint8Array)) return; // still loading
     const text = `{"stats":${new TextDecoder().decode(value)}}`;
     for (const client of this.#subscribers) {

@@ -1,7 +1,7 @@
 // suite: test
 // HTTP requests and WebSocket clients follow the rules of TCP clients: value size, idle timeout, permissions, CLIENT KILL.
 import assert from "node:assert/strict";
-import { registerClientAnswers } from "../../../../src/commands/connection/client_questions.ts";
+import { registerClientAnswers } from "../../../../src/commands/connection/client_requests.ts";
 import { registerUserAnswers } from "../../../../src/commands/connection/user_answers.ts";
 import { UNBLOCKED_BY_ROLE } from "../../../../src/protocol/error_replies.ts";
 import { commandProblem } from "../../../../src/server/http/problem.ts";
