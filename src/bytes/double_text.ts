@@ -81,7 +81,7 @@ export function readNumber(
   return found && { value: found.value, end: start + found.length };
 }
 
-/** Digits, letters, signs and the point. */
+/** Whether the byte can be part of a number: a digit, a letter, a sign or the decimal point. */
 function isPart(byte: number): boolean {
   return byte >= ZERO && byte <= ZERO + 9 || (byte | 32) >= 97 && (byte | 32) <= 122 ||
     byte === PLUS ||

@@ -307,7 +307,8 @@ export class Admission {
   }
 
   /**
-   * A flush needs a few bytes and ends the shortage, so it may use the end of a nearly full log.
+   * Whether the command is a flush, which is allowed when the replication log is nearly full: it
+   * logs only a few bytes, and lets the log shrink.
    */
   #isRescue(command: Command, path: EntryPath): boolean {
     return (command === FLUSHALL || command === FLUSHDB) && path === FROM_CLIENT &&

@@ -377,8 +377,7 @@ export class Tracking implements ChangeListener {
   }
 
   /**
-   * Notifies the key's readers and BCAST clients. The arguments and the result are as for
-   * `#invalidate()`.
+   * Like `#invalidate()`, but also notifies the BCAST clients whose prefix matches the key.
    */
   #notify(key: Uint8Array, number: number, skipsWriter = false): boolean {
     const hadRead = this.#invalidate(key, number, skipsWriter);

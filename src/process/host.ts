@@ -7,14 +7,14 @@ import { environmentSpellings, FLAG_NAMES } from "../config/flags.ts";
 
 export const processId: number = Deno.pid;
 
-/** `Linux x86_64`, for INFO's `os`; with its release where the permission is granted. */
+/** Returns INFO's `os`, such as `Linux x86_64`, with the kernel version if it may be read. */
 export function systemName(): string {
   const name = Deno.build.os === "linux" ? "Linux" : Deno.build.os;
   let release = "";
   try {
     release = ` ${Deno.osRelease()}`;
   } catch {
-    // The release needs --allow-sys=osRelease.
+    // Without --allow-sys=osRelease, omit the kernel version.
   }
   return `${name}${release} ${Deno.build.arch}`;
 }

@@ -11,7 +11,7 @@ import { unsigned } from "./lua_functions.ts";
  * The import that the patch calls. It is otherwise unused, because the `os` library is not opened.
  */
 export const LONG_CALL = "_emscripten_system";
-/** The address, unused by C, of the int32 that counts the calls until the next host call. */
+/** The address of that counter, an int32. Lua's C code does not use this address. */
 export const CALLS_LEFT_AT = 16;
 /**
  * The host receives either a `lua_State *` tagged with IS_COROUTINE, or a `MatchState *`, which

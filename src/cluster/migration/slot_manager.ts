@@ -121,7 +121,8 @@ export class SlotManager {
     const shared = {
       slotTable: owners.table,
       isPrimary,
-      // A removal stops when the term ends, so the record that follows it must not be logged.
+      // Log nothing after a demotion. It interrupts the deletion of slots, and the next record
+      // would claim that the deletion had finished.
       log: (record: SlotRecord) => isPrimary() ? log(record) : Promise.resolve(false),
       remove: async (slots: readonly SlotRange[]) => {
         const mask = slotMask(slots);

@@ -14,7 +14,7 @@ import type { InternalClient, Services } from "../services.ts";
 const CHAINS_PER_STEP = 32;
 const UNSENT_BYTES_MAX = 1 << 20;
 const DRAIN_POLL_MS = 2;
-/** How often a key is read whose expiry time keeps changing. */
+/** The most attempts to read a key whose expiry time changes during the read. */
 const READS_MAX = 3;
 const ERROR = 45, BULK = 36;
 const encoder = new TextEncoder();

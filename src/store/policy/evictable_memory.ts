@@ -30,7 +30,10 @@ interface Shortfall {
   readonly usedBytes: number;
   readonly validUntilMs: number;
   readonly evictableBytes: number;
-  /** The keys that had to stay for that write, and their share of `evictableBytes`. */
+  /**
+   * Identifies the keys that the write needed to keep. `keptBytes` is their share of
+   * `evictableBytes`.
+   */
   readonly kept: string;
   readonly keptBytes: number;
 }

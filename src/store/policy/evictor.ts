@@ -3,8 +3,8 @@
 // There are three entry points. `makeRoom()` serves a write that failed to allocate: the caller
 // holds that shard's write lock, and retries with growing effort. `reclaim()` frees whole pages
 // across all shards: the caller holds no lock, or is a transaction between `beginTransaction()` and
-// `endTransaction()`. `runAhead()` keeps some memory free in the background, and takes its own locks.
-// Call `begin()` first to set the policy and the time.
+// `endTransaction()`. `runAhead()` keeps some memory free in the background, and takes its own
+// locks. Call `begin()` first to set the policy and the time.
 //
 // Victims come from `victim_choice.ts`, or from `victim_pool.ts` if there are few keys. Removals
 // are logged through a `VictimSink`, and eviction stops while the WAL has no space for them.
@@ -273,7 +273,10 @@ export class Evictor {
     return removed > 0;
   }
 
-  /** Starts a transaction. Until `endTransaction()`, `reclaim()` may lock extra shards and keep them. */
+  /**
+   * Starts a transaction. Until `endTransaction()`, `reclaim()` may lock extra shards and keep
+   * them.
+   */
   beginTransaction(): void {
     this.#mayHoldExtra = true;
   }
@@ -333,13 +336,18 @@ export class Evictor {
     return policy === ALLKEYS_LRU && !isAdmitting && isExempt === null;
   }
 
-  /** Whether to evict from the shard with the oldest keys, in a cache of which `shard` is typical. */
+  /**
+   * Whether to evict from the shard with the oldest keys, in a cache of which `shard` is typical.
+   */
   #ranksShards(shard: Shard): boolean {
     return hasFewLargeValues(shard) && this.#isPlainLru && this.#store.shards.length > 1 &&
       !isHolding();
   }
 
-  /** Frees pages in the shards with the oldest keys. Returns false if a few steps per page are not enough. */
+  /**
+   * Frees pages in the shards with the oldest keys. Returns false if a few steps per page are not
+   * enough.
+   */
   #reclaimOldest(pages: number, isReserved: boolean): boolean {
     const { account, accessClock } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
     const hasRoom = () => isReserved ? account.reserve(units) : account.hasRoom(units);
@@ -356,8 +364,8 @@ export class Evictor {
   #reclaimAcrossShards(pages: number, isReserved: boolean, isWithin: boolean): boolean {
     const { account } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
     const hasRoom = () => isReserved ? account.reserve(units) : account.hasRoom(units);
-    // Between keys that must stay, evictions may never free a whole page. The write tries the free
-    // slots first.
+    // If some keys cannot be evicted, they may keep every page in use. Limit the evictions then, so
+    // that the write can try the freed slots.
     const victimsMax = this.#isRestricted ? pages * VICTIMS_PER_WRITE : Infinity;
     let isFreed = false;
     for (let round = 0; round < ROUNDS_MIN + pages; round++) {
@@ -650,7 +658,10 @@ export class Evictor {
     return this.#discard(shard, slot, null);
   }
 
-  /** Evicts the key found last in a write-locked shard, whatever the policy. Returns false if the WAL has no space. */
+  /**
+   * Evicts the key found last in a write-locked shard, whatever the policy. Returns false if the
+   * WAL has no space.
+   */
   evictFound(shard: Shard, cause: DiskEvictionCause): boolean {
     const isEvicted = this.#discard(shard, shard.slot, cause);
     if (!isHolding()) this.#sink?.publish();

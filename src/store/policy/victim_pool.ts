@@ -36,8 +36,8 @@ const TICK_MASK = 0xffff;
 /** An access clock this far ahead was set by another thread after the ranking began. */
 const TICKS_AHEAD_MAX = 4096;
 /**
- * Greater than any difference of ages: separates the laps of SIEVE's hand, and protected keys from
- * the others.
+ * A step in rank that outweighs any difference in age. It ranks protected keys below unprotected
+ * ones, and keys in a later lap of SIEVE's hand below those in the current one.
  */
 const TIER = 2 ** 17;
 /** Under admission, at most this share of the keys is protected. */

@@ -1,4 +1,6 @@
 // One WebSocket client. Each message is a JSON request, and requests are answered in order.
+//
+// The file is long because requests, replies and pushed messages share one order and one budget.
 import type { z } from "@hono/zod-openapi";
 import {
   HTTP_JSON_BYTES_MAX,
@@ -231,7 +233,10 @@ export class SocketClient {
     return this.session.isAuthenticated ? commandDenial(this.session, "info") : NO_AUTH;
   }
 
-  /** The same for the stats feed. The permission for INFO is enough too, because it shows the same figures. */
+  /**
+   * The same for the stats feed. The permission for INFO is enough too, because it shows the same
+   * figures.
+   */
   get statsDenial(): string | null {
     if (!this.session.isAuthenticated) return NO_AUTH;
     return this.feedDenial === null ? null : commandDenial(this.session, "stats");
