@@ -110,10 +110,10 @@ export class BatchSender {
     const isDue = () => this.#queued.length > 0 || this.#batch !== null || batcher.hasFullBatch;
     if (ring.isEmpty || isDue() || this.#awaitedTail !== null) return;
     // No reply waits, so only the loss window of consistency level ONE limits the delay.
-    await clusterState.repliesWaited(1, this.#sentAtMs + BATCH_DELAY_MS - performance.now());
+    await clusterState.awaitWaitingReplies(1, this.#sentAtMs + BATCH_DELAY_MS - performance.now());
     if (isDue()) return;
     // The clients that were just answered are about to write again.
-    await clusterState.repliesWaited(
+    await clusterState.awaitWaitingReplies(
       this.#repliesExpected,
       this.#gatherUntilMs - performance.now(),
     );

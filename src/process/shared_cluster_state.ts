@@ -198,7 +198,7 @@ export class SharedClusterState {
   }
 
   /** Resolves once `waitingReplies` reaches `count`, or after the timeout. */
-  async repliesWaited(count: number, timeoutMs: number): Promise<void> {
+  async awaitWaitingReplies(count: number, timeoutMs: number): Promise<void> {
     if (timeoutMs <= 0) return;
     Atomics.store(this.#words, REPLIES_WANTED, count);
     for (let seen = this.waitingReplies; seen < count; seen = this.waitingReplies) {

@@ -44,11 +44,11 @@ Deno.test("a primary's batches", OPTIONS, async (test) => {
 
   await test.step("a reply that waits for several batches ends the delay of each", async () => {
     // Makes the delay endless.
-    const repliesWaited = clusterState.repliesWaited.bind(clusterState);
-    clusterState.repliesWaited = (count, timeoutMs) =>
+    const awaitWaitingReplies = clusterState.awaitWaitingReplies.bind(clusterState);
+    clusterState.awaitWaitingReplies = (count, timeoutMs) =>
       count === 1 && clusterState.waitingReplies === 0
         ? new Promise(() => {})
-        : repliesWaited(count, timeoutMs);
+        : awaitWaitingReplies(count, timeoutMs);
     for (let i = 0; i < 130; i++) primary.run(`set ${i} ${"x".repeat(1000)}`);
     clusterState.noteWaitingReply();
     await primary.committed();
