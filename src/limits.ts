@@ -664,7 +664,8 @@ export const SLOT_RETRY_MS = 250;
 /** The timeout of a request to another group's primary, after which it is repeated. */
 export const SLOT_ANSWER_MS = 5000;
 /**
- * The number of such attempts. A large part of a copy takes time, and no commands wait meanwhile.
+ * The most attempts per request. It is generous, because a large piece of a copy takes long to
+ * apply, and no client waits for it.
  */
 export const SLOT_TRIES_MAX = 60;
 /** The longest that commands wait for a slot's handover. The migration then restarts. */

@@ -146,7 +146,7 @@ const ROWS: readonly Row[] = [
  * limit.
  */
 const REPLICA_LIMITS = [268_435_456n, 67_108_864n, 60n];
-/** Their index among the stored values, after those of ROWS. */
+/** The index of the first replica limit among the stored values. They follow the values of ROWS. */
 export const REPLICA_LIMITS_AT: number = ROWS.length;
 
 /** The initial stored values. */

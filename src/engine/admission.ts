@@ -54,7 +54,7 @@ const QUOTED_ARGUMENTS_MAX = 32;
 
 /** One per worker. "The command" is the one that is loaded in the context. */
 export class Admission {
-  /** The WAL space that the last command admitted for a blocked client needed. */
+  /** The WAL space needed by the blocked client's command that was checked last. */
   unblockingLogBytes = 0;
   /** Scripts and transactions check it again before their first write. */
   readonly memory: MemoryAdmission;

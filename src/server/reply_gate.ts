@@ -192,7 +192,10 @@ export class ReplyGate implements ReplyHold {
   }
 }
 
-/** `level` may combine the levels of several commands. */
+/**
+ * Whether the consistency level has all bits of `part`. `level` may be the union of the levels of
+ * several commands.
+ */
 function asksFor(level: number, part: number): boolean {
   return (level & part) === part;
 }

@@ -3,7 +3,10 @@
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { type Secrets, slowArguments } from "./slow_arguments.ts";
 
-/** Commands that are longer on average are truncated at once instead of copied. */
+/**
+ * If the commands' mean length exceeds this, their arguments are truncated immediately instead of
+ * being copied whole.
+ */
 const BYTES_KEPT_MAX = 1024;
 
 /** Returns the arguments by index in `commands`, which must be ascending. */

@@ -12,7 +12,10 @@ const NAME_BYTES = 1;
 const WORDS = 2;
 const HITS = 0;
 const MISSES = 1;
-/** Includes the counts of the slot's earlier names. The slot with the lowest is replaced. */
+/**
+ * The slot's lookups, including those inherited from earlier names. A new name replaces the slot
+ * with the fewest.
+ */
 const SEEN = 2;
 /** The number of values computed under a lease, and their total time. */
 const COMPUTED = 3;

@@ -82,8 +82,8 @@ function acknowledgedRuns(
 }
 
 /**
- * Checks for WAL space for the plan and `otherBytes`. The engine has reserved enough for a single
- * run.
+ * Returns whether the WAL has space for the plan's removals plus `otherBytes`. A plan with one
+ * range of entries always fits the space that the engine has reserved.
  */
 export function hasLogSpaceFor(
   c: CommandContext,

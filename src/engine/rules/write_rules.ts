@@ -263,7 +263,7 @@ export class WriteRules {
       setTransient(shard, ref, true);
     }
     const current = record.deadlinesOf(shard, ref), before = isMoved ? source.before : key.before;
-    // A handler may also move a record without an event.
+    // Compare the deadlines too, because a handler may replace a record without raising an event.
     if (key.change === change.UNTOUCHED && current.ageEndsAtMs === before.ageEndsAtMs) return;
     const next = change.deadlinesAfter(key.change, key.rule, before, current, c.nowMs);
     const hasDeadlines = next.ageEndsAtMs !== 0 || next.softEndsAtMs !== 0;

@@ -112,8 +112,8 @@ function whenReadable(fd: number, callback: () => void): PipeHandle {
 /** The epoll instance that has `fd` registered: adding it again fails with EEXIST. */
 function findEpollOf(libc: Libc, fd: number): number {
   for (let candidate = 0; candidate < EPOLL_FD_MAX; candidate++) {
-    // Another thread's instance accepts it. With no events requested, a timer never reports any
-    // there.
+    // Adding succeeds on another thread's instance, and is undone. It is harmless, because no
+    // events are requested.
     if (epollControl(libc, candidate, EPOLL_CTL_ADD, fd, 0) === 0) {
       epollControl(libc, candidate, EPOLL_CTL_DEL, fd, 0);
     } else if (errno() === EEXIST) return candidate;

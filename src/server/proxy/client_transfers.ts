@@ -10,7 +10,10 @@ import { ProxyError } from "./proxy_error.ts";
 import type { ProxyAnswer } from "./proxy_parts.ts";
 
 interface Transfer {
-  /** The sweeps for which the client has been awaited. -1 while the server is the slower side. */
+  /**
+   * The number of sweeps that the transfer has waited for the client, or -1 while it waits for the
+   * server.
+   */
   idleSweeps: number;
   end(): void;
 }
@@ -30,7 +33,9 @@ export class ClientTransfers {
     return this.#open.size;
   }
 
-  /** Reads a short body at once. That avoids `request.body`, which doubles the cost of a request. */
+  /**
+   * Reads a short body at once. That avoids `request.body`, which doubles the cost of a request.
+   */
   async receiveWhole(request: Request): Promise<Bytes> {
     const body = await this.#awaitClient(request.bytes());
     this.#counters[COUNTER.bytesIn] += body.length;

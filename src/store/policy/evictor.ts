@@ -337,7 +337,8 @@ export class Evictor {
   }
 
   /**
-   * Whether to evict from the shard with the oldest keys, in a cache of which `shard` is typical.
+   * Whether eviction should choose the shard with the oldest keys. It does under plain LRU if
+   * values are large, which is judged from `shard` alone.
    */
   #ranksShards(shard: Shard): boolean {
     return hasFewLargeValues(shard) && this.#isPlainLru && this.#store.shards.length > 1 &&

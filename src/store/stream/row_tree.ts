@@ -295,8 +295,8 @@ export class RowTree implements TieBreaker {
   // ---- removing ---------------------------------------------------------------------------------
 
   /**
-   * Removes the rows from `from` to `to` inclusive, and invalidates the cursor. Returns how many of
-   * them were first pieces.
+   * Removes the rows from `from` to `to` inclusive, and invalidates the cursor. Returns how many
+   * were removed, counting the rows of a value in several pieces as one.
    */
   remove(from: RowKey, to: RowKey): number {
     let removed = 0;
