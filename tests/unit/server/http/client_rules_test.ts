@@ -5,8 +5,8 @@ import { registerClientAnswers } from "../../../../src/commands/connection/clien
 import { registerUserAnswers } from "../../../../src/commands/connection/user_answers.ts";
 import { UNBLOCKED_BY_ROLE } from "../../../../src/protocol/error_replies.ts";
 import { commandProblem } from "../../../../src/server/http/problem.ts";
-import { HttpPath } from "../../../support/http_path.ts";
-import { until } from "../../../support/server_numbers.ts";
+import { HttpPath } from "../../../support/engine/http_path.ts";
+import { until } from "../../../support/polling.ts";
 
 const as = (user: string) => ({ authorization: `Basic ${btoa(`${user}:pw`)}` });
 

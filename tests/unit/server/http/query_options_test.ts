@@ -1,7 +1,7 @@
 // suite: test
 // Query parameters: the database on every data route, options of other routes, and flags.
 import assert from "node:assert/strict";
-import { HttpPath } from "../../../support/http_path.ts";
+import { HttpPath } from "../../../support/engine/http_path.ts";
 
 const KEYS = { keys: ["k"] }, ENTRY = { key: "k", value: "new" }, ENTRIES = { entries: [ENTRY] };
 const POSTS = [
