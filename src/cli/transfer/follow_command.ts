@@ -3,6 +3,7 @@ import { counted } from "../../config/counted.ts";
 import { formatMemorySize } from "../../config/memory_size.ts";
 import { ConnectionError, type Endpoint } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
+import { evictedKeys } from "./eviction_check.ts";
 import { FollowedPrimary } from "./followed_primary.ts";
 import { Follower, POLL_MS, sleep } from "./follower.ts";
 import { ImportTally } from "./import_target.ts";
@@ -50,7 +51,11 @@ export async function follow(
       const isBehind = followers.some((each) => each.activity !== null || each.lagMs > BEHIND_MS);
       if (!isStopping && isCaughtUp && !hasCaughtUp) {
         hasCaughtUp = true;
-        print("caught up: to switch, stop the writes to the source and press Ctrl-C");
+        print(
+          tally.skipped.count === 0
+            ? "caught up: to switch, stop the writes to the source and press Ctrl-C"
+            : `caught up, but incomplete: ${tally.skipped.count} skipped, see above`,
+        );
       } else if (!isStopping && isBehind && hasCaughtUp) {
         hasCaughtUp = false;
         print(`no longer caught up: ${status}`);
@@ -84,11 +89,7 @@ export async function follow(
 async function prepareTarget(connection: Replayer): Promise<() => Promise<void>> {
   await connection.openEmpty("--follow");
   await connection.ask(["CLIENT", "REPLAY", "OFF"]);
-  const read = async () => {
-    await connection.open();
-    const info = await connection.ask(["INFO", "stats"]);
-    return Number(/^evicted_keys:(\d+)/m.exec(String(info))?.[1] ?? 0);
-  };
+  const read = () => evictedKeys(connection);
   let before = await read();
   const check = async () => {
     const evicted = await read().catch(() => (connection.disconnect(), read()));

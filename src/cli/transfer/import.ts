@@ -12,6 +12,7 @@ import {
 import type { Endpoint } from "../client/connection.ts";
 import { ClusterMap } from "./cluster_map.ts";
 import { ClusterTarget } from "./cluster_target.ts";
+import { watchEvictions } from "./eviction_check.ts";
 import { follow } from "./follow_command.ts";
 import { openFile } from "./file_source.ts";
 import type { ImportSource } from "./import_source.ts";
@@ -51,9 +52,11 @@ export function importCommand(output: ToolOutput): Command {
     .action(async (from: string, options: ImportOptions) => {
       if (options.follow) return await follow(wholeServer(from), endpointOf(options), output);
       const isFiltered = options.match !== undefined || options.db !== undefined;
-      if (await importIfAppendOnly(from, endpointOf(options), isFiltered, output)) return;
       const tally = new ImportTally(), link = endpointOf(options);
+      let checkEvictions = await watchEvictions([link]);
+      if (await importIfAppendOnly(from, link, isFiltered, output)) return await checkEvictions();
       const map = await ClusterMap.read(link);
+      checkEvictions = await watchEvictions(map?.primaries ?? [link]);
       const targets = Array.from(
         { length: CONNECTIONS },
         () => map === null ? new ImportTarget(link, tally) : new ClusterTarget(link, map, tally),
@@ -71,6 +74,7 @@ export function importCommand(output: ToolOutput): Command {
         source?.close();
         for (const target of targets) target.close();
       }
+      await checkEvictions();
       const { count } = tally.skipped;
       if (count === 0) return;
       throw new ToolFailure(

@@ -141,3 +141,14 @@ Deno.test({
     }
   },
 });
+
+Deno.test("an import fails if the target evicts keys meanwhile", async () => {
+  await using source = await startServer({ workers: 1 });
+  await using target = await startServer({ workers: 1, flags: ["--maxmemory", "4mb"] });
+  using client = await connect(source.port);
+  await client.pipeline(Array.from({ length: 2000 }, (_, i) => ["SET", `${i}`, "x".repeat(4000)]));
+  const from = `redis://127.0.0.1:${source.port}`;
+  const { code, stderr } = await runMayfly(["import", from, "--port", `${target.port}`]);
+  assert.equal(code, 1);
+  assert.match(stderr, /has evicted \d+ keys during the import: raise its maxmemory/);
+});
