@@ -254,7 +254,7 @@ Deno.test("options for scores, sort keys, fusion and BFLOAT16 take effect, and u
 
   await ask("FT.ALIASADD other i");
   assert.deepEqual(await ask("FT.ALIASLIST i"), ["other"]);
-  for (const option of ["FILTER", "TEMPORARY", "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD"]) {
+  for (const option of ["TEMPORARY", "LANGUAGE_FIELD", "PAYLOAD_FIELD"]) {
     assert.equal(
       await ask(`FT.CREATE j ${option} 1 SCHEMA x TEXT`),
       `-ERR FT.CREATE does not support ${option}`,
