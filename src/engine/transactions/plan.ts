@@ -128,9 +128,10 @@ export class TransactionPlan {
       }
       databases.pass(c, queued.command);
     }
-    // Evicting with the shards held would stall other clients.
+    // Evicting with the shards held would stall other clients. Values that were read from disk
+    // count as used memory, so evicting ahead would then remove the transaction's own keys.
     const bytes = transaction.effectBytes;
-    if (bytes > LONG_BYTES_MIN) {
+    if (bytes > LONG_BYTES_MIN && !c.diskValues.copies.has(c.session)) {
       this.#reservation.evictor.ensureFree(this.#store.shards.length, bytes);
     }
     return true;

@@ -244,3 +244,18 @@ Deno.test({
     assert.deepEqual(errors, []);
   },
 });
+
+Deno.test("a transaction that changes more than maxmemory from disk loses no key", async () => {
+  using data = new DataDirectory();
+  await using server = await startServer({
+    workers: 1,
+    flags: [...data.flags("interval"), ...FLAGS],
+  });
+  using client = await connect(server.port, PATIENT);
+  const keys = KEYS.slice(0, 500);
+  for (const key of keys) await client.command("SET", key, valueOf(key, 64_000));
+  const appends = keys.slice(0, 400).map((key) => ["APPEND", key, "x"]);
+  const replies = await client.pipeline([["MULTI"], ...appends, ["EXEC"]]);
+  assert.deepEqual(new Set(plain(replies.at(-1)!) as number[]), new Set([64_001]));
+  assert.equal(await infoNumber(client, "disk_cache_evicted_memory_full"), 0);
+});
