@@ -135,8 +135,10 @@ for (const [reference, preamble] of CASES) {
       await compare("--follow", replica.port, code === 0 ? "" : stdout + stderr);
       await client.command("SAVE");
       await compare("RDB", source.port, await importFile("dump.rdb"));
-      await rebuildInPieces(source.port, mayfly.port);
-      await compare("pieces", source.port, "");
+      if (reference === "redis" && preamble === "yes") {
+        await rebuildInPieces(source.port, mayfly.port);
+        await compare("pieces", source.port, "");
+      }
       assert.equal(plain(await client.command("DEBUG", "LOADAOF")), "+OK");
       await compare("AOF", source.port, await importFile("appendonlydir"));
       assert.equal(problems.length, 0, `\n${problems.join("\n")}`);

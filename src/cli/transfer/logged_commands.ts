@@ -20,6 +20,11 @@ const dropIndex = (words: Words): Replay => ({
   ignored: NO_INDEX,
 });
 
+/** Valkey accepts and logs any word in the place of FIELDS. */
+function withKeyword(words: Words): Replay {
+  return { words: words.length > 2 ? words.with(2, "FIELDS") : words };
+}
+
 /** Every primary of a cluster logs the changes to libraries, so they may arrive several times. */
 function library(words: Words): Replay {
   const action = textOf(words[1]);
@@ -47,6 +52,8 @@ const FORMS = new Map<string, (words: Words) => Replay | null>([
   ["PFDEBUG", drop],
   ["RESTORE-ASKING", renamed("RESTORE")],
   ["FUNCTION", library],
+  ["HGETDEL", withKeyword],
+  ["HPERSIST", withKeyword],
   // RediSearch prefixes the commands that it runs on a single shard.
   ...Object.entries(SEARCH_FORMS).flatMap(([name, form]) =>
     [[name, form], [`_${name}`, form]] as const
