@@ -49,6 +49,8 @@ export class Pipeline {
   #documentColumns!: DocumentColumns;
   #columns!: Columns;
   #arrangement: Arrangement | null = null;
+  /** The stage of a SORTBY without a limit since the last GROUPBY. A later LIMIT applies to it. */
+  #unlimitedSort: { readonly index: number; readonly sortBy: readonly SortColumn[] } | null = null;
 
   constructor(readonly reader: ArgumentReader) {}
 
@@ -112,7 +114,7 @@ export class Pipeline {
         return this.#sortBy();
       case "LIMIT": {
         const limit = readLimit(reader);
-        return () => void (this.#arranging().limit = limit);
+        return () => this.#limit(limit);
       }
       case "APPLY": {
         const text = this.#word(), name = reader.accept("AS") ? this.#word() : text;
@@ -167,6 +169,7 @@ export class Pipeline {
         readReducer(name, words, (each) => before.find(each))
       );
       this.#add(group(keys.map(({ index }) => index), create));
+      this.#unlimitedSort = null;
       names.forEach((name, i) => after.add(name, keys[i].isNumeric));
       for (const { name, words, as } of reducers) {
         const keepsType = /^FIRST_VALUE$/i.test(name) &&
@@ -197,8 +200,24 @@ export class Pipeline {
         ...this.#columns.find(name),
         isDescending,
       }));
+      const before = this.#arrangement;
+      if (before?.sortBy.length && (before.limit !== null || before.sortedMax > 0)) {
+        this.#endArrangement();
+      }
       Object.assign(this.#arranging(), { sortBy: columns, sortedMax });
     };
+  }
+
+  #limit(limit: NonNullable<Arrangement["limit"]>): void {
+    const sort = this.#arrangement === null ? this.#unlimitedSort : null;
+    if (sort === null) this.#arranging().limit = limit;
+    else {this.#stages[sort.index] = arrange(
+        sort.sortBy,
+        limit.offset,
+        limit.count,
+        this.#countsAll,
+      );}
+    this.#unlimitedSort = null;
   }
 
   #arranging(): Arrangement {
@@ -210,6 +229,8 @@ export class Pipeline {
     const { sortBy, sortedMax, limit } = this.#arrangement;
     const countMax = sortedMax || (sortBy.length > 0 ? DEFAULT_SORTED_ROWS : Infinity);
     const { offset, count } = limit ?? { offset: 0, count: countMax };
+    const isUnlimited = limit === null && sortedMax === 0;
+    this.#unlimitedSort = isUnlimited ? { index: this.#stages.length, sortBy } : null;
     this.#stages.push(arrange(sortBy, offset, count, this.#countsAll));
     this.#arrangement = null;
   }

@@ -148,3 +148,14 @@ Deno.test("a user neither lists another's indexes nor hides their aliases", asyn
   assert.equal(await create("own"), "+OK");
   assert.match(String(await engine.run("FT.INFO answers")), /^index_name,b,/);
 });
+
+Deno.test("a LIMIT reaches back to a SORTBY without one, and a limited sort is not replaced", async () => {
+  const engine = new SearchEngine();
+  await engine.run("FT.CREATE i SCHEMA n NUMERIC");
+  await engine.repeat(30, (i) => `HSET k${i} n ${i}`);
+  const numbers = async (steps: string) =>
+    (await engine.run(`FT.AGGREGATE i * ${steps}`) as string[][]).slice(1).map((row) => row[1]);
+  assert.deepEqual(await numbers("SORTBY 1 @n APPLY @n AS m LIMIT 20 2"), ["20", "21"]);
+  assert.deepEqual(await numbers("SORTBY 2 @n DESC LIMIT 0 2 SORTBY 1 @n"), ["28", "29"]);
+  assert.deepEqual(await numbers("SORTBY 1 @n GROUPBY 0 REDUCE COUNT 0 LIMIT 0 20"), ["10"]);
+});
