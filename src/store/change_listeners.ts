@@ -98,7 +98,7 @@ export interface ChangeListener {
   added?(database: number, view: DataView, start: number, end: number): void;
   /** Called like `added()` when a key's value is replaced by one of another type. */
   retyped?(database: number, view: DataView, start: number, end: number): void;
-  /** Whether it reads `ChangeListeners.subkeys`. */
+  /** Whether this listener reads `ChangeListeners.subkeys`. */
   wantsSubkeys?(): boolean;
   /** Called when a database (−1 for all) is flushed or swapped. All shards are locked. */
   replaced(database: number): void;

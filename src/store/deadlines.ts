@@ -25,7 +25,9 @@ export function setTransient(shard: Shard, ref: number, isTransient: boolean): v
   else shard.i32[ref * 2] &= ~L.FLAG_TRANSIENT;
 }
 
-/** Adds the time fields that `flags` name. Keeps the expiry time; the caller sets the others. */
+/**
+ * Adds the time fields that `flags` name. Keeps the expiry time; the caller sets the other times.
+ */
 function addFields(shard: Shard, ref: number, flags: number): number {
   const { i32, u8 } = shard, before = i32[ref * 2], header = before | flags;
   const keyStart = keyStartOf(shard, ref), keyBytes = (keyBytesOf(shard, ref) + 3) & ~3;
@@ -37,7 +39,7 @@ function addFields(shard: Shard, ref: number, flags: number): number {
   // The write has already happened, so these few bytes may overdraw `maxmemory`.
   const created = units <= slotUnits(shard, ref) ? ref : allocateSlot(shard, units, true);
   if (created === 0) return 0;
-  // Back to front, because the record may stay in its slot.
+  // Copy back to front, because the record may stay in its slot.
   u8.copyWithin(created * 8 + valueOffset, valueStart, valueStart + valueBytes);
   u8.copyWithin(created * 8 + keyOffset, keyStart, keyStart + keyBytes);
   if ((header & L.FLAG_EXPIRY) !== 0) {

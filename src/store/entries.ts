@@ -412,9 +412,9 @@ export function appendString(
 }
 
 /**
- * Hides the key from lookups, or shows it again, by flipping a bit of its hash in the index that
- * selects no bucket. Returns the key under which it is found now. It must be shown or removed
- * before the shard is unlocked.
+ * Hides the key from lookups, or shows it again, by flipping one bit of its hash in the index. That
+ * bit plays no part in selecting the bucket. Returns the key with the flipped hash, under which
+ * lookups now find it. A hidden key must be shown or removed before the shard is unlocked.
  */
 export function toggleHidden(shard: Shard, key: KeyRange): KeyRange {
   const hash = key.hash ^ (shard.addressShift > 0 ? 1 : 1 << 30);
@@ -448,7 +448,7 @@ function addExpiryField(shard: Shard, ref: number): number {
     restBytes = deadlineBytesOf(shard, ref) + inlineBytes;
   const units = recordUnits(keyBytes, restBytes, true);
   const isSameClass = classOfUnits(units) === classOfUnits(recordUnits(keyBytes, restBytes, false));
-  // Ignore `maxmemory`: when the key expires, it frees more than this takes.
+  // Ignore `maxmemory`: when the key expires, it frees more memory than the expiry field takes.
   const created = isSameClass ? ref : allocateSlot(shard, units, true);
   if (created === 0) return 0;
   const from = keyStartOf(shard, ref), contentBytes = valueStartOf(shard, ref) - from + inlineBytes;
@@ -604,8 +604,9 @@ export function reencodeString(
 }
 
 /**
- * Replaces the value of the string found last with a reference, and returns the new record. It may
- * overdraw `maxmemory`, because it frees more. Returns 0 if the address space is exhausted.
+ * Replaces the value of the string found last with a reference, and returns the new record. The new
+ * record may overdraw `maxmemory`, because the move frees more memory than it takes. Returns 0 if
+ * the address space is exhausted.
  */
 export function moveToDisk(shard: Shard, ref: number, reference: DiskReference): number {
   const created = allocateLike(shard, ref, 0, DISK_REFERENCE_BYTES, DISK_REFERENCE_BYTES, true);

@@ -9,7 +9,7 @@ import type { Shard } from "./shard.ts";
 
 /** Adds or removes an interest in all keys. Needs no lock. */
 export function countListener({ words }: Shard, count: 1 | -1): void {
-  // Update this before the total, which writers check first.
+  // Update the listener count before the total, which writers check first.
   Atomics.add(words, L.LISTENERS, count);
   Atomics.add(words, L.INTERESTS, count);
 }

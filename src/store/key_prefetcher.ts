@@ -1,9 +1,9 @@
 // Prefetching of the buckets, records and hash fields of many keys, so that cache misses overlap.
 //
 // One loop computes the addresses, and a second loop of a few instructions loads them. A processor
-// has only a few hundred instructions in flight, and a cache miss stalls those after it. With a
-// single loop, GET and SET in pipelines of 16 took a fifth longer, and HGET and HSET a third.
-// Prefetching takes no lock, so its results are only hints.
+// has only a few hundred instructions in flight, and a cache miss stalls the instructions after it.
+// With a single loop, GET and SET in pipelines of 16 took a fifth longer, and HGET and HSET a
+// third. Prefetching takes no lock, so its results are only hints.
 import { bucketWord, nextBucketWord, positionInBucket } from "./buckets/bucket_index.ts";
 import { predictField } from "./hash/hinted_field.ts";
 import * as L from "./layout.ts";

@@ -78,7 +78,10 @@ export const EXPIRED_ACTIVELY = DATABASE_GROUPS + GROUP_COUNT;
 export const EXPIRED_FIELDS = EXPIRED_ACTIVELY + 1;
 export const EXPIRED_FIELDS_ACTIVELY = EXPIRED_ACTIVELY + 2;
 export const WATCHED_KEYS = EXPIRED_ACTIVELY + 3;
-/** Values handed to lazy freeing: all of them, and those before its list was last empty. */
+/**
+ * The number of values ever queued for lazy freeing, and how many of them had been queued when the
+ * list was last empty.
+ */
 export const LAZY_VALUES = EXPIRED_ACTIVELY + 4;
 export const LAZY_VALUES_FREED = EXPIRED_ACTIVELY + 5;
 /** Values in the disk cache: their number, their size, and the memory of their keys in 8-byte units. */
@@ -87,7 +90,8 @@ export const DISK_VALUE_KIB = EXPIRED_ACTIVELY + 7;
 export const DISK_KEY_UNITS = EXPIRED_ACTIVELY + 8;
 /**
  * The keys that cache rules protect from eviction, and those of them that have a TTL. The counts
- * are valid for the rules with this ID; 0 means that there are none. See `protected_keys.ts`.
+ * are valid for the rules with this ID; 0 means that there are no such rules. See
+ * `protected_keys.ts`.
  */
 export const PROTECTION_ID = EXPIRED_ACTIVELY + 16;
 export const PROTECTED_KEYS = PROTECTION_ID + 1;
@@ -271,22 +275,30 @@ export const ACCOUNT_USED = 0;
 export const ACCOUNT_LIMIT = 1;
 /** Memory that RENAME and MOVE need until they free the original. It raises the limit meanwhile. */
 export const ACCOUNT_LENT = 2;
-/** The limit for which memory was reserved, and how much that reservation can hold. */
+/**
+ * The memory limit that the address space was reserved for, and the capacity of that reservation.
+ */
 export const ACCOUNT_PLANNED = 3;
 export const ACCOUNT_CAPACITY = 4;
 /**
- * Memory not counted as used, in a separate cache line: what only the WAL holds, the limit for
- * that, and what only clients hold.
+ * Memory not counted as used, in a separate cache line: the memory that only the WAL holds, its
+ * limit, and the memory that only clients hold.
  */
 export const ACCOUNT_WAL = 16;
 export const ACCOUNT_WAL_MAX = 17;
 export const ACCOUNT_CLIENTS = 18;
 /** Index memory that is resident but unused. */
 export const ACCOUNT_IDLE = 19;
-/** How much memory without a key is allowed before it counts as used, and the WAL ring's share. */
+/**
+ * The memory without a key that is allowed before it counts as used, and the size of the WAL ring,
+ * which takes part of that allowance.
+ */
 export const ACCOUNT_UNKEYED_MAX = 20;
 export const ACCOUNT_RING = 21;
-/** Blocks that the WAL has yet to write, whether or not a key still has them, and their limit. */
+/**
+ * Blocks that the WAL has yet to write, whether or not a key still has them, and the limit on their
+ * size.
+ */
 export const ACCOUNT_UNWRITTEN = 22;
 export const ACCOUNT_UNWRITTEN_MAX = 23;
 export const ACCOUNT_UNIT_BYTES = 4096;

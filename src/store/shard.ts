@@ -116,7 +116,10 @@ export class Shard {
   lastBucket = 0;
   /** Set by `sweepExpired()`: how overdue the oldest deleted key was, in ms. */
   lateMs = 0;
-  /** As far as this thread knows. Null if no rule protects keys. */
+  /**
+   * The keys that the cache rules protect, by this thread's version of the rules. Null if no rule
+   * protects keys.
+   */
   protection: Protection | null = null;
   /** Whether this thread has write-locked the shard through the `Store`. */
   isWriteLocked = false;

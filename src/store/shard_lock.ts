@@ -133,9 +133,11 @@ export function withReentrantLock<T>(words: Int32Array, use: () => T): T {
   }
 }
 
-/** Ends `keep()` or `hold()`. After `hold()`, the caller must still call `unlockWrite()`. */
+/**
+ * Ends `makeReentrant()` or `hold()`. After `hold()`, the caller must still call `unlockWrite()`.
+ */
 export function release(words: Int32Array): void {
-  // Usually it is the last one.
+  // Usually the shard is the last one in the list.
   const last = heldShards.pop();
   if (last !== words && last !== undefined) heldShards[heldShards.indexOf(words)] = last;
 }
@@ -145,7 +147,7 @@ export function isHolding(): boolean {
   return heldShards.length > 0;
 }
 
-/** Returns whether this thread holds the shard through `hold()` or `keep()`. */
+/** Returns whether this thread holds the shard through `hold()` or `makeReentrant()`. */
 export function isHeld(words: Int32Array): boolean {
   return heldShards.includes(words);
 }
@@ -165,9 +167,9 @@ export function leaveWrite(words: Int32Array): void {
 let onWait = () => {}, isHolderBusy = () => true;
 
 /**
- * Sets this thread's heartbeat, which is called at least once a second while it waits for a lock.
- * The wait is a deadlock, and throws, once `isBusy()` has been false for a minute. By default a
- * thread waits for ever.
+ * Sets this thread's heartbeat, which is called at least once a second while the thread waits for a
+ * lock. The wait counts as a deadlock, and throws, once `isBusy()` has been false for a minute. By
+ * default a thread waits for ever.
  */
 export function setWaitHeartbeat(heartbeat: () => void, isBusy: () => boolean = () => true): void {
   onWait = heartbeat;

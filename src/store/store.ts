@@ -185,7 +185,7 @@ const MOVES_PER_RECLAIM = 4096;
  * SLOTS_SEEN_PER_MOVE slots costs as much as one move.
  */
 const BACKGROUND_MOVES = 64;
-/** The same for records of several KiB. */
+/** Like BACKGROUND_MOVES, for records of several KiB. */
 const LONG_MOVES = 8;
 const SLOTS_SEEN_PER_MOVE = 8;
 /** Parts that background lazy freeing frees per lock acquisition. */
@@ -348,7 +348,7 @@ export class Store {
     lock.release(shard.words);
   }
 
-  /** Returns whether this thread holds the shard through `hold()` or `keep()`. */
+  /** Returns whether this thread holds the shard through `hold()` or `beginReentrant()`. */
   isHeld(shard: Shard): boolean {
     return lock.isHeld(shard.words);
   }
@@ -589,7 +589,10 @@ export class Store {
     return { hash: this.hash(view, 0, end, database), database, view, start: 0, end };
   }
 
-  /** Sets the rules by which this thread's `shard.protection` says which keys must stay. */
+  /**
+   * Sets this thread's cache rules, from which `shard.protection` decides which keys are exempt
+   * from eviction.
+   */
   useRules(rules: CacheRules): void {
     if (rules === this.#rules) return;
     this.#rules = rules;
@@ -642,7 +645,7 @@ export class Store {
 
   /**
    * Counts a received block against `maxmemory`, calling `makeRoom()` until it fits. Returns false
-   * if `makeRoom()` does.
+   * if `makeRoom()` fails.
    */
   charge(block: StagedBlock, makeRoom: () => boolean): boolean {
     return mutating(() => chargeBlock(block, makeRoom));
@@ -682,7 +685,8 @@ export class Store {
 
   /**
    * Frees the shard's deleted values now instead of lazily, and compacts its pages while memory is
-   * overdrawn. The caller may hold the shard, but not have it locked.
+   * overdrawn. The caller may hold the shard through `hold()`, but must not have a non-reentrant
+   * lock on it.
    */
   freeDeleted(shard: Shard): void {
     for (let isMore = true; isMore;) {
@@ -755,7 +759,9 @@ export class Store {
     return removed;
   }
 
-  /** Returns whether the shard may have expired keys or fields. False is certain. */
+  /**
+   * Returns whether the shard may have expired keys or fields. If it returns false, there are none.
+   */
   isDue(shard: Shard, nowMs: number): boolean {
     const earliestMs = earliestExpiryMs(shard);
     return earliestMs !== 0 && earliestMs <= nowMs;
@@ -814,7 +820,7 @@ export class Store {
   }
 
   /**
-   * Like `walk()`, but skips parts of the index that have no key of `database`. Keys of other
+   * Like `scanShard()`, but skips parts of the index that have no key of `database`. Keys of other
    * databases may still be visited.
    */
   scanDatabase(
@@ -828,8 +834,8 @@ export class Store {
   }
 
   /**
-   * Scans all shards with `walk()`, or with `scanDatabase()` if a database is given. Yields the
-   * shard after each step, with no lock held.
+   * Scans all shards with `scanShard()`, or with `scanDatabase()` if a database is given. Yields
+   * the shard after each step, with no lock held.
    */
   *scanInSteps(
     chains: number,
@@ -919,7 +925,10 @@ export class Store {
     return statistics.totals(this.shards, this.account, this.eviction);
   }
 
-  /** Returns the number of all keys and of those on disk, the size of their values and the memory of their keys. */
+  /**
+   * Returns the total number of keys and, for the keys on disk, their number, the size of their
+   * values and the memory that the keys take.
+   */
   diskTotals(): { entries: number; values: number; valueBytes: number; keyBytes: number } {
     const sum = (word: number) => this.shards.reduce((total, { words }) => total + words[word], 0);
     return {

@@ -31,18 +31,24 @@ export interface StorePlan {
   readonly reachBytes: number;
 }
 
-/** Enough shards to keep lock contention low for a few workers. With more, each adds 4. */
+/**
+ * Enough shards to keep lock contention low for a few workers. With more workers, there are 4
+ * shards per worker.
+ */
 const BASE_SHARDS = 16;
 const SHARDS_PER_WORKER = 4;
 /** Up to BASE_SHARDS, each worker after the first adds this many shards. */
 const SHARDS_PER_FURTHER_WORKER = 8;
 /**
- * Each shard has a half-empty page for each of the 23 size classes from 1 to 8 KiB. With 16 shards
- * a cache of 64 MiB took 1.31 times the size of such values, with 2 it takes 1.10 times. So a shard
- * gets at least this much of the limit.
+ * Each shard has a half-empty page for each of the 23 size classes from 1 to 8 KiB. With 16 shards,
+ * a cache of 64 MiB took 1.31 times the size of such values. With 2 shards it takes 1.10 times. So
+ * a shard gets at least this much of the limit.
  */
 const LIMIT_PER_SHARD = 2 ** 25;
-/** The minimum share of the limit with several workers, which would contend for too few shards. */
+/**
+ * A shard's minimum share of the limit if there are several workers, which would contend if there
+ * were too few shards.
+ */
 const LIMIT_PER_SHARD_SHARED = 2 ** 23;
 const BANK_BYTES_MAX = 2 ** 30;
 const BANK_BYTES_MIN = 2 ** 22;
@@ -55,8 +61,8 @@ const RESERVE_FACTOR = 3;
 /** The index of a shard covers twice the shard's share of the home banks. */
 const INDEX_SHARE_FACTOR = 2;
 /**
- * With the smallest records, of 16 bytes, the buckets take 55 % of the limit. A bucket is half of
- * its reach.
+ * With the smallest records, of 16 bytes, the buckets take 55 % of the limit. Buckets take half of
+ * `reachBytes`: 64 bytes for every 128.
  */
 const REACH_PER_LIMIT = 1.15;
 /**

@@ -36,7 +36,7 @@ export interface StoreTotals {
   expiredFields: number;
   expiredFieldsActively: number;
   watchedKeys: number;
-  /** Deleted values that are being freed lazily, and those that have been. */
+  /** Deleted values that are being freed lazily, and those that have already been freed. */
   lazyFreePending: number;
   lazyFreed: number;
   evicted: number;

@@ -176,7 +176,10 @@ export function chargeIndex(shard: Shard): void {
 // bit of the mask downwards. A visited bucket is thus not revisited after a split, and none is
 // missed.
 
-/** Returns the next cursor, or 0 at the end. It counts buckets of the last complete doubling. */
+/**
+ * Returns the next cursor, or 0 at the end. A cursor ranges over the buckets that the table had
+ * after its last complete doubling.
+ */
 export function nextCursor(shard: Shard, cursor: number): number {
   return cursorAfter(cursor, shard.words[L.HIGH_MASK] >>> 1);
 }

@@ -13,7 +13,10 @@ import type { Shard } from "../shard.ts";
 const { DATABASE_GROUPS, GROUP_COUNT } = L;
 const GROUP_MASK = GROUP_COUNT - 1;
 
-/** Sets the database's bit for a new key's group. Usually it is set, and this costs one load. */
+/**
+ * Sets the database's bit for a new key's group. Usually the bit is already set, and the call costs
+ * one load.
+ */
 export function setDatabaseBit(shard: Shard, address: number, database: number): void {
   const words = shard.words, word = DATABASE_GROUPS + (address & GROUP_MASK), bit = 1 << database;
   if ((words[word] & bit) === 0) words[word] |= bit;
@@ -45,7 +48,8 @@ export function groupOf(cursor: number): number {
 }
 
 /**
- * Returns the first cursor from `cursor` on whose buckets may have a key of the database, or −1.
+ * Returns the first cursor, at or after `cursor`, whose buckets may hold a key of the database, or
+ * −1.
  */
 export function skipToDatabase(shard: Shard, cursor: number, database: number): number {
   if (!hasWholeGroups(shard)) return cursor;

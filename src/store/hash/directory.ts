@@ -39,7 +39,10 @@ export const ORDER_END = 10;
 const LEAVES = 11;
 const LEAF_SHIFT = 6;
 const LEAF_REFS = 1 << LEAF_SHIFT;
-/** As many leaves as fit in a record: 8 million fields at 32 per segment. Then segments grow. */
+/**
+ * The most leaves that fit in a record: 8 million fields at 32 per segment. Beyond that, segments
+ * grow instead of splitting.
+ */
 const LEAVES_MAX = 4000;
 export const SEGMENTS_MAX = LEAVES_MAX * LEAF_REFS;
 /** A lock-free reader gives up after this many parts, because a torn chain may be a cycle. */
@@ -241,7 +244,9 @@ function lower(shard: Shard, word: number, expiresAtMs: number): void {
   if (earliestMs === 0 || earliestMs > expiresAtMs) writeTime(shard.i32, word, expiresAtMs);
 }
 
-/** Returns whether the directory refers to `part`. It is read at `at`, in case it has moved. */
+/**
+ * Returns whether the directory refers to `part`. The part is read at `at`, in case it has moved.
+ */
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
   const header = headerOf(shard, ref), number = partNumber(shard, at);
   const segments = shard.i32[header + SEGMENTS];

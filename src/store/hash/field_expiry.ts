@@ -15,7 +15,10 @@ import * as S from "./segment.ts";
 const SEGMENTS_PER_SWEEP = 64;
 
 const place = new S.FieldLocation();
-/** What the last `reapSegment()` freed: words of entries and slots, and 8-byte units outside. */
+/**
+ * The memory that the last `reapSegment()` freed: words of entries and slots, and 8-byte units of
+ * outside names and values.
+ */
 let reapedWords = 0;
 let reapedUnits = 0;
 

@@ -1,8 +1,8 @@
 // The insertion order of a large hash that Redis would still keep in a listpack.
 //
-// Such a hash has one leaf. After its reference, the directory has a list with the hash of each name
-// that was added. Lookups never read it, and deletions leave it unchanged: a field's rank is the
-// last position of its hash. Stale positions are dropped when the list is full.
+// Such a hash has one leaf. After the leaf's reference, the directory has a list with the hash of
+// each name that was added. Lookups never read it, and deletions leave it unchanged: a field's rank
+// is the last position of its hash. Stale positions are dropped when the list is full.
 import { storedNameHash } from "../memory/outside_name.ts";
 import { nextPart, partBase, partWords } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
@@ -13,7 +13,7 @@ import * as S from "./segment.ts";
 export const ORDERED_FIELDS_MAX = 512;
 const ORDERED_WORDS_MAX = ORDERED_FIELDS_MAX * (S.entryWordsFor(64, 64, true) + 1);
 const LIST = D.directoryBytes(1) >>> 2;
-/** A larger record may have more space, which stays unused. */
+/** The maximum length of the order list. Any further space in a larger record stays unused. */
 const POSITIONS_MAX = 768;
 const TABLE_MASK = 2047;
 /** The numbers that `listFields()` writes for each field: its part, slot index and name's hash. */

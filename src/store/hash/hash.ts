@@ -39,7 +39,7 @@ import * as S from "./segment.ts";
  */
 const SMALL_FIELDS_MAX = 128;
 const SMALL_WORDS_MAX = 2048;
-/** Below both of these, a large hash is converted back to a small one. */
+/** Below both of these limits, a large hash is converted back to a small one. */
 const TO_SMALL_FIELDS = 48;
 const TO_SMALL_WORDS = 768;
 /** The most segments that one change splits or merges. The largest values need three. */
@@ -50,8 +50,8 @@ const SHRINK_WORDS_MIN = 64;
 /** `reserve()` reserves this many times the data's size, to allow for segment splits. */
 const RESERVE_FACTOR = 3;
 /**
- * Extra pages to reserve if available, because growing parts pass through many size classes.
- * Without pages, extra free slots are required instead.
+ * Extra pages to reserve if available, because growing parts pass through many size classes. If no
+ * pages are available, extra free slots are required instead.
  */
 const RESERVE_EXTRA_PAGES = 16;
 const RESERVE_EXTRA_SLOTS = 8;
@@ -252,7 +252,7 @@ export class Hash extends HashReader {
     if (O.isOrderFull(shard, this.header, bytes)) {
       const wanted = O.orderedDirectoryBytes(fields);
       if (wanted > bytes && !this.#resizeDirectory(wanted)) return this.#dropOrder();
-      // This may list the new field already, which does no harm.
+      // Compaction may already list the new field. Listing it twice does no harm.
       O.compactOrder(shard, this.header, this.k0, this.k1);
     }
     O.appendToOrder(shard, this.header, this.name.hash);

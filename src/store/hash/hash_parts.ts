@@ -62,7 +62,7 @@ export function partBytes(shard: Shard, ref: number): number {
     : unitsOutside(shard, header, valueBytesOf(shard, ref) >>> 2) * 8;
 }
 
-/** Returns whether the hash refers to `part`. It is read at `at`, in case it has moved. */
+/** Returns whether the hash refers to `part`. The part is read at `at`, in case it has moved. */
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
   if (isValuePart(shard, at)) return valueWord(shard, ref, part, at) !== 0;
   return hasParts(shard, ref) && D.ownsPart(shard, ref, part, at);
@@ -74,7 +74,10 @@ export function relinkPart(shard: Shard, ref: number, from: number, to: number):
   else D.relinkPart(shard, ref, from, to);
 }
 
-/** Returns the word that refers to `part`, the first of an outside value, or 0 if there is none. */
+/**
+ * Returns the word that refers to `part`, the first part of an outside value, or 0 if there is
+ * none.
+ */
 function valueWord(shard: Shard, ref: number, part: number, at: number): number {
   const header = D.headerOf(shard, ref);
   if (!hasParts(shard, ref)) return wordOfPart(shard, header, valueBytesOf(shard, ref) >>> 2, part);

@@ -58,7 +58,10 @@ export class HashReader {
   #isFirst = true;
   /** The segment at which iteration stops, exclusive. */
   #walkEnd = Infinity;
-  /** While a large hash is iterated in order: its fields, and the range that is left of them. */
+  /**
+   * While a large hash is iterated in insertion order: the list of its fields, and the range of
+   * that list that is still to be visited.
+   */
   #listed = new Int32Array(0);
   #listedAt = 0;
   #listedEnd = -1;
@@ -200,8 +203,8 @@ export class HashReader {
 
   /**
    * The fast path of `find()`, three times as fast: checks whether the next field in order has this
-   * name and a short entry. If so, sets only the value's position in `place`. If it returns false,
-   * the caller must use `find()`.
+   * name and a short entry. If so, sets only the value's position in `location`. If it returns
+   * false, the caller must use `find()`.
    */
   findPredicted(view: DataView, start: number, end: number): boolean {
     if (this.isInParts) return false;
@@ -225,7 +228,7 @@ export class HashReader {
     return this.isInParts ? 0 : plain.plainCount(this.shard.i32, this.base, this.capacity);
   }
 
-  /** Sets only the name and value in `place`, for field `index`, which is below `plainCount`. */
+  /** Sets only the name and value in `location`, for field `index`, which is below `plainCount`. */
   loadSlot(index: number): void {
     const { shard: { i32 }, location, base, capacity } = this;
     const slot = i32[base + S.HEADER_WORDS + index];
@@ -252,7 +255,7 @@ export class HashReader {
   }
 
   /**
-   * Like `locate()`, but does not update `place`. In a large hash it sets `number` even if the
+   * Like `locate()`, but does not update `location`. In a large hash it sets `number` even if the
    * field is missing.
    */
   protected seek(): boolean {

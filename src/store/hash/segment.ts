@@ -188,8 +188,8 @@ export function findSlot(
 
 /**
  * Returns the first slot from `at` on with this tag, or `end`. The mask is copied because a
- * module's constant is loaded and checked at each use. With that, and with lengths compared here,
- * the loop took three times as long.
+ * module's constant is loaded and checked at each use. When the loop used that constant and also
+ * compared lengths, it took three times as long.
  */
 function nextTagged(i32: Int32Array, at: number, end: number, tag: number): number {
   const mask = TAG_MASK;
@@ -422,7 +422,7 @@ export function removeField(
   } else i32[base + 1] += place.entryWords;
 }
 
-/** Returns how much the segment's header must grow before it can take such an entry. */
+/** Returns the words that the segment's header must grow by to take an entry with `hasExpiry`. */
 export function extraHeaderWords(i32: Int32Array, base: number, hasExpiry: boolean): number {
   return hasExpiry && !hasExpiryWords(i32, base) ? EXPIRY_WORDS : 0;
 }

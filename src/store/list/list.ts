@@ -34,7 +34,7 @@ const copied = new ListSegment();
 const NO_BYTES = new Uint8Array(0);
 
 export class List extends ListLayout {
-  /** The element that the next write stores. See `give()`. */
+  /** The element that the next write stores. See `setElement()`. */
   #element: Uint8Array = NO_BYTES;
   #elementView: DataView = new DataView(NO_BYTES.buffer);
   #elementStart = 0;
@@ -142,7 +142,7 @@ export class List extends ListLayout {
     return true;
   }
 
-  /** Pushes the element from `give()` at the head or tail. Returns false if out of memory. */
+  /** Pushes the element from `setElement()` at the head or tail. Returns false if out of memory. */
   push(isFirst: boolean): boolean {
     const segment = this.segment;
     if (this.isLarge) {
@@ -156,7 +156,7 @@ export class List extends ListLayout {
   }
 
   /**
-   * Inserts the element from `give()` before or after the current one. `number` comes from
+   * Inserts the element from `setElement()` before or after the current one. `number` comes from
    * `adjacentNumber()`. Returns false if out of memory.
    */
   insertAdjacent(isAfter: boolean, number: number): boolean {
@@ -178,8 +178,8 @@ export class List extends ListLayout {
   }
 
   /**
-   * Stores the element from `give()` under this number, replacing any element that has it. Returns
-   * false if out of memory.
+   * Stores the element from `setElement()` under this number, replacing any element that has it.
+   * Returns false if out of memory.
    */
   put(number: number): boolean {
     if (this.seekNumber(number)) {
@@ -191,7 +191,7 @@ export class List extends ListLayout {
     return this.#store(number);
   }
 
-  /** Inserts the element from `give()` at the current position, with this number. */
+  /** Inserts the element from `setElement()` at the current position, with this number. */
   #store(number: number): boolean {
     const { shard } = this, segment = this.segment, lengthBytes = this.#elementLength;
     const isOutside = lengthBytes > INLINE_BYTES_MAX;
@@ -223,7 +223,10 @@ export class List extends ListLayout {
     return this.#elementBlock?.lengthBytes ?? this.#elementEnd - this.#elementStart;
   }
 
-  /** Stores the element from `give()` outside. Returns its reference, or 0 if out of memory. */
+  /**
+   * Stores the element from `setElement()` outside its segment. Returns its reference, or 0 if out
+   * of memory.
+   */
   #makeOutside(lengthBytes: number): number {
     const { shard } = this, block = this.#elementBlock;
     if (block !== null && isBlockLength(lengthBytes)) return block.firstPage + 1;
@@ -247,7 +250,9 @@ export class List extends ListLayout {
     if (units !== 0) this.shard.i32[P.headerOf(this.shard, this.ref) + P.OUTSIDE_UNITS] += units;
   }
 
-  /** Replaces the current element with the one from `give()`. Returns false if out of memory. */
+  /**
+   * Replaces the current element with the one from `setElement()`. Returns false if out of memory.
+   */
   replace(): boolean {
     const { shard } = this, segment = this.segment, lengthBytes = this.#elementLength;
     const isOutside = lengthBytes > INLINE_BYTES_MAX, { number } = this;

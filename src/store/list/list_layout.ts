@@ -13,14 +13,16 @@ import { entryBytes, HEADER_BYTES, ListSegment, writeElement } from "./segment.t
 
 /** Above this size, a small list becomes a large one. */
 export const SMALL_BYTES_MAX = 8_000;
-/** Below both of these, a large list is converted back to a small one. */
+/** Below both of these limits, a large list is converted back to a small one. */
 const TO_SMALL_BYTES = 1_024;
 const TO_SMALL_ELEMENTS = 256;
 /** The largest leaf. Eight of them fill a page. */
 const LEAF_BYTES_MAX = L.PAGE_BYTES / 8 - PART_HEADER_BYTES;
 /** The initial size of a new leaf at either end. */
 const LEAF_BYTES_MIN = 1_024;
-/** Adjacent leaves merge if they total at most this, once one of them is below half of it. */
+/**
+ * Adjacent leaves merge if they total at most this size and one of them is below half this size.
+ */
 const MERGED_BYTES_MAX = LEAF_BYTES_MAX / 2;
 /** A record shrinks when it is this many times as large as its contents. */
 const SHRINK_FACTOR = 4;
@@ -246,8 +248,8 @@ export class ListLayout extends ListReader {
   }
 
   /**
-   * Allows a removal from the middle of the segment, by storing a number with each element. If they
-   * do not fit, splits the leaf before the current element instead.
+   * Allows a removal from the middle of the segment, by storing a number with each element. If the
+   * numbers do not fit, splits the leaf before the current element instead.
    */
   protected makeNumbered(): boolean {
     const segment = this.segment, need = segment.bytesWith(0, 0, true);
@@ -315,8 +317,8 @@ export class ListLayout extends ListReader {
 }
 
 /**
- * Returns how many slots to leave before the first: half the free space, at `prependBytes` bytes
- * each.
+ * Returns how many vacant slots to leave before the first element: enough to fill half the free
+ * space with elements of `prependBytes`.
  */
 function slotsBefore(freeBytes: number, prependBytes: number, isNumbered: boolean): number {
   return prependBytes < 0

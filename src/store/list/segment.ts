@@ -252,7 +252,7 @@ export class ListSegment {
     this.#move(slot, bytes);
     u8.copyWithin(this.#entry(last + 1), this.#entry(last), this.#entry(slot) + step);
     this.#shift(slot + 1, last + 1, bytes);
-    // The elements moved by one slot, so adjust the base number for them to keep theirs.
+    // The elements moved by one slot, so adjust the base number to keep their numbers unchanged.
     const at = this.base + NUMBER, change = this.isBackwards ? 1 : -1;
     this.view.setFloat64(at, this.view.getFloat64(at, true) + change, true);
   }

@@ -31,7 +31,7 @@ import {
 } from "../layout.ts";
 
 /**
- * The fraction of the limit that memory other than keys may take without counting as used. Buffers,
+ * The fraction of the limit that non-key memory may take without counting as used. Buffers,
  * compiled code and the C library add 20 to 40 MB, and the process should not grow by more than
  * 1.25 times the limit.
  */
@@ -45,8 +45,8 @@ const KEPT_WHILE_RECEIVING_SHIFT = 2;
 const USED = ACCOUNT_USED, LIMIT = ACCOUNT_LIMIT, LENT = ACCOUNT_LENT;
 
 /**
- * The overdraft may be as large as the limit, and at least this large, if the reserved memory holds
- * it.
+ * The overdraft may be as large as the limit, and is at least this size, provided that the reserved
+ * memory can hold it.
  */
 const OVERDRAFT_UNITS_MIN = 2 ** 26 / ACCOUNT_UNIT_BYTES;
 
@@ -57,7 +57,7 @@ export const ATOMIC_OVERDRAFT = 7;
 export const DRAINING_OVERDRAFT = 8;
 /**
  * A script or transaction may start only if it stays below this many eighths of the overdraft. The
- * rest is a safety margin for it.
+ * rest of the overdraft is its safety margin.
  */
 const HEADROOM_FROM = 4;
 
@@ -131,7 +131,7 @@ export class Account {
     return Atomics.load(this.#words, ACCOUNT_LIMIT) * ACCOUNT_UNIT_BYTES;
   }
 
-  /** If it is below the used memory, nothing can be stored until enough is deleted. */
+  /** If the new limit is below the used memory, nothing can be stored until enough is deleted. */
   set limitBytes(bytes: number) {
     const logBytesMax = Math.max(
       LOG_HELD_BYTES_MIN,
@@ -152,7 +152,10 @@ export class Account {
 
   // ---- overdraft --------------------------------------------------------------------------------
 
-  /** Sets the limit for which memory was reserved, and the bytes of keys that it can hold. */
+  /**
+   * Sets the limit that the address space was reserved for, and how many bytes of keys that
+   * reservation can hold.
+   */
   setCapacity(plannedBytes: number, capacityBytes: number): void {
     Atomics.store(this.#words, ACCOUNT_PLANNED, plannedBytes / ACCOUNT_UNIT_BYTES);
     Atomics.store(this.#words, ACCOUNT_CAPACITY, capacityBytes / ACCOUNT_UNIT_BYTES);
@@ -160,15 +163,15 @@ export class Account {
 
   /**
    * Whether the limit is exceeded by more than 1/32. Index growth and the first TTL on a full cache
-   * exceed it slightly, and must not stop writes that need no new memory. Plain loads, because
-   * every write asks.
+   * exceed it slightly, and must not stop writes that need no new memory. Uses plain loads, because
+   * every write calls it.
    */
   get isOverdrawn(): boolean {
     const words = this.#words, limit = words[LIMIT];
     return words[USED] > limit + (limit >>> 5) + words[LENT];
   }
 
-  /** The most that this thread may bring the used memory to, if clients hold none. */
+  /** The ceiling on used memory for this thread's allocations, if clients hold no memory. */
   get ceilingBytes(): number {
     if (this.overdraft === NO_OVERDRAFT) return this.limitBytes;
     return this.#overdrawnLimit(this.overdraft) * ACCOUNT_UNIT_BYTES;
@@ -178,7 +181,7 @@ export class Account {
     return Math.max(0, this.usedBytes - this.limitBytes);
   }
 
-  /** The most that a script or transaction can bring the used memory to. */
+  /** The ceiling on used memory for a script or transaction. */
   get atomicLimitBytes(): number {
     return this.#overdrawnLimit(ATOMIC_OVERDRAFT) * ACCOUNT_UNIT_BYTES;
   }
@@ -214,7 +217,7 @@ export class Account {
 
   /**
    * Lowers the base of the overdraft as keys that exceed the limit are removed. Call it regularly
-   * once they are loaded.
+   * once loading has finished.
    */
   lowerOverdraftBase(): void {
     const words = this.#words, used = Atomics.load(words, ACCOUNT_USED);
@@ -222,8 +225,9 @@ export class Account {
   }
 
   /**
-   * Counted from the memory that was in use when the limit was lowered, or the data was loaded, if
-   * that is more than the limit. Such a cache can then still be drained.
+   * Returns the limit plus `eighths` of the overdraft. If more memory than the limit was in use
+   * when the limit was lowered or the data was loaded, the overdraft starts from that amount
+   * instead. Such a cache can then still be drained.
    */
   #overdrawnLimit(eighths: number): number {
     const words = this.#words, limit = Atomics.load(words, ACCOUNT_LIMIT);
@@ -250,7 +254,10 @@ export class Account {
     this.#addBounded(ACCOUNT_WAL, ACCOUNT_WAL_MAX, units);
   }
 
-  /** The same for units that the WAL has not yet written, whether or not a key needs them. */
+  /**
+   * Like `addForLog()`, for units that the WAL has not yet written, whether or not a key needs
+   * them.
+   */
   addUnwritten(units: number): void {
     this.#addBounded(ACCOUNT_UNWRITTEN, ACCOUNT_UNWRITTEN_MAX, units);
   }
@@ -263,7 +270,7 @@ export class Account {
 
   /**
    * Whether writers must wait for the WAL. An admitted write may exceed the bound, so that a value
-   * of any size can be stored. Plain loads, because every write asks.
+   * of any size can be stored. Uses plain loads, because every write calls it.
    */
   get isLogBehind(): boolean {
     const words = this.#words;
@@ -330,9 +337,9 @@ export class Account {
   }
 
   /**
-   * Returns the units to evict before a value of `units` is received. Storing it would evict them
-   * anyway, so the keys may shrink to a quarter of the limit. Memory held for the WAL is included,
-   * although it never causes a rejection, because it is freed soon.
+   * Returns the units to evict before a value of `units` is received. Storing the value would evict
+   * that much anyway, so the keys may shrink to a quarter of the limit. Memory held for the WAL is
+   * included, although it never causes a rejection, because it is freed soon.
    */
   takenByClients(units: number): number {
     const more = units + Atomics.load(this.#words, ACCOUNT_WAL);

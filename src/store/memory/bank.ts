@@ -47,7 +47,8 @@ export function createBankMemory(
 ): BankMemory {
   const pageCount = bankBytes / L.PAGE_BYTES, words = takenWords(pageCount);
   const taken = new SharedArrayBuffer(L.ALIGN_BYTES + words * bankCount * 4);
-  // The last page is never used. References start at 6, so its last ones would exceed the mask.
+  // The last page is never used. References start at 6, so references to the end of that page would
+  // exceed the mask.
   const last = pageCount - 1, bits = new Int32Array(taken, L.ALIGN_BYTES);
   for (let bank = 0; bank < bankCount; bank++) {
     bits[bank * words + BITS + (last >>> 5)] = 1 << (last & 31);
@@ -76,7 +77,8 @@ export class Banks {
   readonly homeCount: number;
   readonly count: number;
   /**
-   * By bank, repeated up to a power of two so that a masked torn page number always finds a view.
+   * One view per bank, repeated up to a power of two so that a masked torn page number always finds
+   * a view.
    */
   readonly i32: readonly Int32Array<SharedArrayBuffer>[];
   readonly f64: readonly Float64Array<SharedArrayBuffer>[];

@@ -25,7 +25,10 @@ const PAGES_PER_HOLD = 256;
 export class Block implements PiecewiseBytes {
   #page: number;
   #pageStart = 0;
-  /** After a short vectored read or write, access resumes a little way back. */
+  /**
+   * The page of the last rewind. It is kept because access resumes a little way back after a short
+   * vectored read or write.
+   */
   #markPage: number;
   #markStart = 0;
 
@@ -175,8 +178,8 @@ export function stageBlock(
 
 /**
  * Counts a received block as used memory, so that a command can store it. Calls `makeRoom()`,
- * without a lock, until the block fits the limit. Returns false if `makeRoom()` does, and the block
- * then still belongs to its client. Takes the shard's lock.
+ * without a lock, until the block fits the limit. Returns false if `makeRoom()` fails, and the
+ * block then still belongs to its client. Takes the shard's lock.
  */
 export function chargeBlock({ shard, firstPage }: StagedBlock, makeRoom: () => boolean): boolean {
   const { words, pages, account } = shard, meta = firstPage * L.PAGE_WORDS;

@@ -17,7 +17,7 @@ import {
 } from "./part.ts";
 import type { Shard } from "../shard.ts";
 
-/** These parts have one more header word: the previous part, or 0 in the first. */
+/** The parts of a long value have one more header word: the previous part, or 0 in the first. */
 const PREVIOUS_BYTES = 4;
 const HEADER_BYTES = PART_HEADER_BYTES + PREVIOUS_BYTES;
 const PART_SLOT_BYTES = L.PAGE_BYTES / 8;
@@ -68,7 +68,7 @@ export class LongValue implements PiecewiseBytes, PieceLocator {
 /**
  * Allocates a value of `lengthBytes` (above 0) for the caller to fill. Returns its first part, or 0
  * if out of memory. `ownerHash` is the key's hash. `number` lets the key's type find this value
- * among its others when a part moves.
+ * among the key's other values when a part moves.
  */
 export function allocateLong(
   shard: Shard,

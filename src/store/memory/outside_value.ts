@@ -2,8 +2,9 @@
 // blocks of whole pages.
 //
 // The segment holds two words: the length in bytes, then the chain's first part or the block's
-// first page + 1. A part that moves finds its segment by its number, whose meaning depends on the
-// owner's type. The caller holds the write lock unless stated otherwise.
+// first page + 1. When a part moves, its part number leads to the segment that refers to it. The
+// meaning of that number depends on the owner's type. The caller holds the write lock unless stated
+// otherwise.
 import type { PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { dropBlock } from "./page.ts";
 import { Block, linkBlock, pinBlock, type PinnedBlock, stageBlock } from "./block.ts";

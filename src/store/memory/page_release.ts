@@ -30,8 +30,8 @@ const SPARE_BYTES_MIN = 4 * 2 ** 20, SPARE_FRACTION = 1 / 8;
 /** Pages claimed at once, and index bytes released per lock acquisition. */
 const STEP_PAGES = 32, STEP_BYTES = 2 * 2 ** 20;
 /**
- * A huge page wastes up to 2 MiB, so the start of a bank, which is all that a small cache uses, has
- * none.
+ * Pages at the start of a bank that never use huge pages. A huge page wastes up to 2 MiB, and a
+ * small cache uses only these pages.
  */
 const SMALL_PAGES = 256;
 
@@ -101,7 +101,7 @@ export class PageRelease {
   /** Releases from the top down, since the lowest free pages are reused first. */
   *#releaseBank(bank: number): Generator<void> {
     const banks = this.#banks, first = bank << banks.pageShift;
-    // Otherwise the kernel would fill the holes again to make huge pages.
+    // Turn huge pages off first, or the kernel would refill the released holes to make huge pages.
     this.#useHugePages(bank, banks.pageMask + 1);
     let end = banks.touchedOf(bank);
     for (; end > 0 && this.#sparePages(bank) > 0; end -= STEP_PAGES) {

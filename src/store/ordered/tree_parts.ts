@@ -85,7 +85,7 @@ function dropSubtree(
   freeSlot(shard, part);
 }
 
-/** Returns whether the tree refers to `part`. It is read at `at`, in case it has moved. */
+/** Returns whether the tree refers to `part`. The part is read at `at`, in case it has moved. */
 export function ownsPart(shard: Shard, header: number, part: number, at: number): boolean {
   let ancestor = part;
   for (let parent = parentOf(shard, at); parent !== 0; parent = parentOf(shard, parent)) {

@@ -41,8 +41,8 @@ const COUNT_START = 5;
 const COUNT_MAX = 255;
 /**
  * When counters decay by turnover, they lose one per 2^shift idle periods, a quarter of a turnover.
- * Four times faster costs 5 points of hit ratio against exact counts on a Zipf workload. Four times
- * slower costs 2 when popularity shifts.
+ * Decaying four times faster costs 5 points of hit ratio against exact counts on a Zipf workload.
+ * Decaying four times slower costs 2 points when popularity shifts.
  */
 const TURNOVER_DECAY_SHIFT = 2;
 const MINUTE_MS = 60_000;
@@ -117,8 +117,8 @@ function noteOtherwise(shard: Shard, slot: number, at: number, cell: number, sta
 function noteCounted(shard: Shard, slot: number, at: number, cell: number, stamp: number): void {
   if (kindOf(stamp) === BY_SEGMENT) {
     const made = (stamp & CELL_MASK) | 1;
-    // A tick is a small fraction of the cache's turnover, so only the first access in each counts.
-    // Hot keys, whose counters are saturated anyway, then cost nothing extra.
+    // A tick is a small fraction of the cache's turnover, so only the first access in each tick
+    // counts. Hot keys, whose counters are saturated anyway, then cost nothing extra.
     if (cell === made) return;
     shard.clocks[at] = made;
   } else noteUse(shard, at, cell, stamp & ~COUNTED);

@@ -95,7 +95,7 @@ export class AccessClock {
 
   #tick(): void {
     const words = this.#words, tick = (Atomics.load(words, TICK) + 1) & (TICKS - 1);
-    // Store the time before publishing the tick, so that no reader sees that of the last lap.
+    // Store the time before publishing the tick, so that no reader sees the previous lap's time.
     words[TABLE + tick] = words[SECOND];
     Atomics.add(words, TICK, 1);
   }

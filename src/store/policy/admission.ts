@@ -54,9 +54,9 @@ export function maintainSketch(shard: Shard): void {
 }
 
 /**
- * Returns the slot to evict: that of the key leaving the window, unless it is used more often than
- * the policy's `victim`. An expired victim is always chosen, and a key that the policy may not
- * evict never is.
+ * Returns the slot to evict. This is the slot of the key leaving the window, unless that key is
+ * used more often than the policy's `victim`. An expired victim is always chosen. A key that the
+ * policy may not evict is never chosen.
  */
 export function contest(
   shard: Shard,

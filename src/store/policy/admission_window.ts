@@ -37,7 +37,10 @@ export function isWindowFull({ sketch }: WindowView, entries: number): boolean {
   return ((sketch[WINDOW_TAIL] - sketch[WINDOW_HEAD]) | 0) > windowLeast(entries);
 }
 
-/** Returns the minimum window size for `entries` keys. As many may leave it in one pass. */
+/**
+ * Returns the minimum window size for `entries` keys. The same number of keys may leave the window
+ * in one pass.
+ */
 export function windowLeast(entries: number): number {
   return Math.max(1, entries >>> LEAST_SHIFT);
 }

@@ -20,19 +20,25 @@ import {
 import { staleness } from "./access.ts";
 import type { ExemptionTest } from "./sieve_hand.ts";
 
-/** A sample ends at the first number of candidates, or at the second once it has this many keys. */
+/**
+ * A sample ends at SAMPLE_CANDIDATES_MAX candidates, or at SAMPLE_CANDIDATES_MIN once SAMPLE_KEYS
+ * keys have been examined.
+ */
 const SAMPLE_CANDIDATES_MAX = 2048, SAMPLE_CANDIDATES_MIN = 64, SAMPLE_KEYS = 65_536;
 const OTHERS_SAMPLED_MAX = 256;
 const DUE_PART = 1 / 4;
 /** About 300 keys, or 20 µs. */
 const CHAINS_PER_HOLD = 64;
-/** While candidates and free memory make up this part of `maxmemory`, no other key is evicted. */
+/**
+ * While candidates and free memory make up at least this fraction of `maxmemory`, only candidates
+ * are evicted.
+ */
 const CANDIDATES_PART_MIN = 1 / 4;
 
 export interface DiskCandidate {
   readonly shard: Shard;
   readonly hash: number;
-  /** The access clock and the plain length when it was sampled. */
+  /** The access clock and the plain length when the key was sampled. */
   readonly clock: number;
   readonly lengthBytes: number;
   readonly staleness: number;
@@ -62,7 +68,9 @@ export function findCandidate(disk: DiskState, candidate: DiskCandidate): number
   return ref;
 }
 
-/** Extends the evictor's test for keys that must stay by those that it should take last. */
+/**
+ * Extends the evictor's exemption test, so that it also skips the keys that should be evicted last.
+ */
 export function exemptionWithDisk(disk: DiskState, covers: ExemptionTest | null): ExemptionTest {
   return (shard, ref) => {
     const { victims } = disk;

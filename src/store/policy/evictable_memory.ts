@@ -2,7 +2,7 @@
 //
 // If all keys or none may be evicted, their counts give the answer. Otherwise the evictable keys
 // are added up until they suffice, which costs less than evicting them. Only a sum that falls short
-// has scanned the whole store. It is remembered, so that further hopeless writes take constant
+// has scanned the whole store. That sum is cached, so that further hopeless writes take constant
 // time. The scan takes no lock: a torn record can only make the estimate wrong.
 import { isVolatile } from "../../config/eviction_policies.ts";
 import { nextBucketUntil } from "../buckets/expiry_index.ts";
@@ -13,16 +13,17 @@ import type { Shard } from "../shard.ts";
 import { candidateCount, needsRecount, visitBucket } from "./protected_keys.ts";
 
 /**
- * A sum is used for this many times the duration of its scan, which bounds the scans to 1 % of a
- * thread.
+ * A cached sum stays valid for this many times the duration of its scan, which limits the scans to
+ * 1 % of a thread's time.
  */
 const LIFETIME_PER_SCAN = 100;
 /**
- * It is dropped earlier if the number of evictable keys, or the used memory, grows by this factor.
+ * A cached sum is dropped earlier if the number of evictable keys, or the used memory, grows by
+ * this factor.
  */
 const KEYS_GROWTH_MAX = 1 + 1 / 16, USED_GROWTH_MAX = 1 + 1 / 64;
 
-/** A scan that found too little. */
+/** The result of a scan that found too little evictable memory. */
 interface Shortfall {
   /** Identifies the policy and the rules. */
   readonly basis: string;
@@ -62,7 +63,7 @@ export class EvictableMemory {
       keys += shard.words[L.ENTRIES];
     }
     if (candidates === keys && !shards.some(needsRecount)) return true;
-    // A short value takes the slot of any key of its size.
+    // A short value can reuse the slot of any evicted key of its size.
     if (bytes <= L.PLAIN_VALUE_BYTES_MAX) return candidates > 0;
     const missingBytes = bytes - Math.max(0, account.ceilingBytes - account.usedBytes);
     if (missingBytes <= 0 || candidates === 0) return missingBytes <= 0;

@@ -82,7 +82,7 @@ const MOVES_PER_WRITE = 256;
 const MOVES_PER_HOLD = 1024;
 /** After this many tries of one write, the emptiest page is evicted regardless of the policy. */
 const TRIES_BEFORE_PAGE = 6;
-/** Pages compared by `emptiestPage()`, from the emptiest and from the oldest. */
+/** `emptiestPage()` compares this many of the emptiest pages, and as many of the oldest pages. */
 const PAGES_RANKED = 16;
 /** Rounds over all shards, in addition to those that grow with the requested size. */
 const ROUNDS_MIN = 8;
@@ -422,8 +422,8 @@ export class Evictor {
   }
 
   /**
-   * Turns what removed keys have left in a shard into free pages, until `hasRoom()`. Returns
-   * whether it did any work.
+   * Turns the memory of a shard's removed keys into free pages, by lazy freeing and compaction,
+   * until `hasRoom()`. Returns whether it did any work.
    */
   #freePages(shard: Shard, hasRoom: () => boolean, isWithin: boolean): boolean {
     let compactions = 0, steps = 0;
@@ -533,8 +533,8 @@ export class Evictor {
     const low = (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> AHEAD_LOW_SHIFT;
     if (account.hasRoom(0) && words[L.FREE_SLOT_UNITS] >= low) return false;
     for (let holds = 0; holds < HOLDS_PER_TURN && isShort(); holds++) {
-      // Freed pages go to any shard, so the one that is visited first could otherwise lose all its
-      // keys.
+      // Freed pages go to any shard, so the shard that is visited first could otherwise lose all
+      // its keys.
       const isSpared = this.#ranksShards(shard)
         ? this.#ages.isYoung(shard, this.#store.accessClock.tick)
         : isBelowShare(shard, this.#store.shards, this.#by.policy);
@@ -702,7 +702,7 @@ export class Evictor {
   /** Moves records in order to free a page. Returns 1 if a page is being evacuated, else 0. */
   #compact(shard: Shard, movesMax: number): number {
     const isBegun = hasLazyFreeWork(shard) || shard.words[L.EVACUATING] !== 0;
-    // Keys that must stay keep pages nearly full, however many others are evicted.
+    // Exempt keys can keep pages nearly full, however many other keys are evicted.
     const isAnyPage = this.#isRestricted && shard.words[L.FREE_SLOT_UNITS] >= 2 * L.PAGE_UNITS;
     if (!isBegun && !beginEvacuation(shard, isAnyPage ? 1 : undefined)) return 0;
     this.#store.moveRecords(shard, movesMax);
@@ -776,7 +776,7 @@ function hasTicks(kind: number): boolean {
 }
 
 /**
- * Returns the slab page with the fewest records or parts of large values, or −1 if there is none.
+ * Returns the slab page with the fewest slots that belong to large values, or −1 if there is none.
  * Large values are evicted whole, and the newest ones may be alone on a nearly empty page. Ties go
  * to the emptier page.
  */

@@ -7,9 +7,12 @@ import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 import { type EvictionState, VICTIM_TICK } from "./eviction_state.ts";
 
-/** From this mean size on, a more exact order costs little beside storing the values. */
+/**
+ * From this mean value size on, a more exact eviction order costs little compared with storing the
+ * values.
+ */
 export const LARGE_VALUE_BYTES = 4096;
-/** With more keys, chance makes the shards differ by less than the tolerance. */
+/** With more keys per shard, random differences between the shards' ages stay below TOLERANCE. */
 const KEYS_PER_SHARD_MAX = 8192;
 const TOLERANCE = 1 / 32;
 

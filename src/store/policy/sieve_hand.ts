@@ -20,7 +20,8 @@ const BAND_FIRST = 6;
 const BAND_WIDTH = 7;
 const BAND_CHOSEN = 8;
 /**
- * The sweep's histogram by stamp. Unvisited keys count four times, since visited ones will stay.
+ * The sweep's histogram by stamp. Unvisited keys count four times, since visited keys will not be
+ * evicted.
  */
 const BINS_AT = 32;
 const STAMPS_PER_BIN = 64;

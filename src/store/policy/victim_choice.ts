@@ -36,13 +36,18 @@ import { chooseBySieve, type ExemptionTest } from "./sieve_hand.ts";
 
 /** Keys sampled per victim. */
 const WINDOW = 16;
-/** With large values, plain LRU samples one key per this many of their bytes, up to a limit. */
+/**
+ * With large values, plain LRU samples one key per this many bytes of mean value size, up to a
+ * limit.
+ */
 const BYTES_PER_SAMPLED_KEY = 32, SAMPLE_KEYS_MAX = 512;
 /** The minimum number of unprotected keys in a sample: a fifth, as in the paper. */
 const UNPROTECTED_MIN = 3;
 /** Buckets examined per victim. Each costs a few cache misses if its records are read. */
 const CHAINS_MAX = 256;
-/** The same until the first key that may be evicted, if most keys have their value on disk. */
+/**
+ * Buckets examined until the first evictable key is found, if most keys have their value on disk.
+ */
 const CHAINS_WITH_DISK_MAX = 1024;
 /** Buckets skipped because they have no expiring key. Eight expiry bounds share a cache line. */
 const CHAINS_PASSED_MAX = 65_536;
@@ -70,7 +75,7 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
   if (isExempt !== null && candidateCount(shard, policy) === 0) return 0;
   if (policy === VOLATILE_TTL) {
     const soonest = chooseSoonest(shard);
-    // If elements of collections expire before any key, the expiry index finds only those.
+    // If elements of collections expire before any key, the expiry index finds only those elements.
     if (soonest !== 0 && !isExempt?.(shard, buckets[soonest + L.BUCKET_REFS])) return soonest;
   }
   const isSegmented = clockKindOf(policy, by.isAdmitting) === BY_SEGMENT;
@@ -78,10 +83,10 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
   const count = words[L.BUCKETS];
   if (policy === ALLKEYS_SIEVE) {
     const slot = chooseBySieve(shard, state, by.tick, isExempt);
-    // The hand may have passed only protected keys.
+    // SIEVE's hand may have passed only exempt keys. In that case, fall back to sampling.
     if (slot !== 0 || isExempt === null) return slot;
   }
-  // An evictable key exists, however many protected ones precede it.
+  // The shard has an evictable key, so keep searching past any number of protected keys.
   const chainsUntilFirst = shard.protection !== null
     ? count
     : isExempt === null
@@ -139,7 +144,8 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
 
 /**
  * Returns the sample size for `chooseStalest()`. Large values are often the blocks of one prompt,
- * which is lost from its first evicted block on, and a large sample costs little beside their copy.
+ * and evicting one block makes the prompt's later blocks useless. A large sample also costs little
+ * compared with copying such values.
  */
 export function sampleKeysOf({ words }: Shard): number {
   const entries = words[L.ENTRIES], meanBytes = words[L.PAGES_USED] * L.PAGE_BYTES / entries;

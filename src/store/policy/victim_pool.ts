@@ -67,8 +67,8 @@ export function hasFewCandidates(shards: readonly Shard[], policy: number): bool
 }
 
 /**
- * Whether a shard has clearly fewer evictable keys than the mean. Keys spread evenly, so its oldest
- * ones are gone already.
+ * Whether a shard has clearly fewer evictable keys than the mean. Keys spread evenly, so that
+ * shard's oldest keys have already been evicted.
  */
 export function isBelowShare(shard: Shard, shards: readonly Shard[], policy: number): boolean {
   const total = shards.reduce((sum, each) => sum + candidateCount(each, policy), 0);

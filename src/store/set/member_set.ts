@@ -22,7 +22,10 @@ const INTEGER_TEXT_WORDS = 7;
 /** The size of a hash entry and its slot for a short integer as text. */
 const WORDS_PER_INTEGER = 5;
 const SMALL_WORDS = 2048;
-/** An integer array moves to a smaller record when it uses less than a quarter of its own. */
+/**
+ * An integer array moves to a smaller record when it uses less than a quarter of its current
+ * record.
+ */
 const SHRINK_SHIFT = 2;
 const SHRINK_WORDS_MIN = 32;
 
@@ -349,7 +352,7 @@ export class MemberSet {
 
   /**
    * Reserves memory so that adding `members` members cannot fail midway. Returns false if out of
-   * memory. The other arguments, and `endReservation()`, are as for `Hash.makeRoom()`.
+   * memory. The other arguments, and `endReservation()`, are as for `Hash.reserve()`.
    */
   reserve(
     members: number,

@@ -17,7 +17,7 @@ import { SortedSetReader } from "./sorted_set_reader.ts";
 
 /** Above this size, or `MEMBERS_MAX` members, a small set becomes a large one. */
 export const SMALL_WORDS_MAX = 2048;
-/** Below both of these, a large set is converted back to a small one. */
+/** Below both of these limits, a large set is converted back to a small one. */
 const TO_SMALL_MEMBERS = 48;
 const TO_SMALL_WORDS = 768;
 /** A segment is allocated with an eighth of extra space, and shrinks when a third is unused. */

@@ -15,7 +15,10 @@ import { ScoreTable } from "./score_table.ts";
 import * as S from "./segment.ts";
 import * as P from "./sorted_set_parts.ts";
 
-/** A scan step must search all members with the same score, so it returns at least 1/64 of them. */
+/**
+ * A scan step must search all members with the same score, so it returns at least 1/64 as many
+ * members as share that score.
+ */
 const TIES_SHIFT = 6;
 
 export class SortedSetReader implements TieBreaker {
@@ -270,8 +273,8 @@ export class SortedSetReader implements TieBreaker {
   }
 
   /**
-   * Calls `visit()` at each member with this score whose hash is in `hashes`. That has one element
-   * per member, so a hash appears twice if two members collide.
+   * Calls `visit()` at each member with this score whose hash is in `hashes`. `hashes` has one
+   * element per member, so a hash appears twice if two members collide.
    */
   #visitScore(score: number, hashes: readonly number[], visit: () => void): void {
     const { i32 } = this.shard, from = this.countTo(score, false);

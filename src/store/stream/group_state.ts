@@ -22,7 +22,9 @@ export interface Group extends Named {
 }
 
 export interface Consumer extends Named {
-  /** The times of its last attempt to read or claim, and of its last successful one. */
+  /**
+   * The times of the consumer's last attempt to read or claim, and of its last successful attempt.
+   */
   readonly seenAtMs: number;
   readonly activeAtMs: number;
 }
@@ -33,7 +35,7 @@ export interface Pending {
   /** The consumer's number. */
   readonly consumer: number;
   readonly deliveries: number;
-  /** With NO_CONSUMER, the time at which it was released. */
+  /** If the consumer is NO_CONSUMER, the time at which the entry was released. */
   readonly deliveredAtMs: number;
 }
 

@@ -13,7 +13,7 @@ import { RowKey } from "./row_key.ts";
 import type { RowTree } from "./row_tree.ts";
 
 const WORD = 2 ** 32;
-/** In the high word of the time. */
+/** A flag in the high word of the delivery time, set unless the entry was released. */
 const OWNED = 2 ** 24;
 const FIRST = new StreamId();
 const LAST = new StreamId().setMax();

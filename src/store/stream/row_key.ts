@@ -7,7 +7,10 @@ const WORD = 2 ** 32;
 export class RowKey extends StreamId {
   /** The kind of row, such as entries or groups. Below 2^32. */
   space = 0;
-  /** Content too long for one row is split into pieces, numbered from 0. Most has only one. */
+  /**
+   * Content too long for one row is split into pieces, numbered from 0. Most content has only one
+   * piece.
+   */
   piece = 0;
 
   /** Sets this key to the first piece of `id` in a space. */

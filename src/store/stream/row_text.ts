@@ -60,7 +60,7 @@ export function groupName(number: number): string {
 
 export function consumerRow(group: number, consumer: Consumer): StreamRow {
   const { number, seenAtMs, activeAtMs, name } = consumer;
-  // The active time goes in the row's name, where the first release ignores it.
+  // The active time goes in the row's name, where mayfly's first release ignores it.
   const active = activeAtMs === NEVER_ACTIVE ? -1 : toWallMs(activeAtMs);
   return row(`${consumerName(group, number)} ${active}`, `${toWallMs(seenAtMs)} `, name);
 }
@@ -101,7 +101,7 @@ function row(name: string, text: string, rest: Uint8Array = NO_BYTES): StreamRow
   return { name, bytes, end: bytes.length };
 }
 
-/** A parser for a row's space-separated fields. A missing or malformed field clears `isSound`. */
+/** A parser for a row's space-separated fields. A missing or malformed field clears `isValid`. */
 export class RowParser {
   isValid = true;
   #bytes = NO_BYTES;

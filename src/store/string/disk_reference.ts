@@ -7,8 +7,8 @@
 //   8    float64   the position in the disk cache
 //   16   float64   the random ID of the server run that wrote it
 //
-// The record has FLAG_ENCODED too, so code that is unaware of the disk fails to decompress it and
-// never sends these bytes. The WAL and snapshots store the same 24 bytes.
+// The record has FLAG_ENCODED too, so code that is unaware of the disk fails to decompress the
+// reference and never sends these bytes. The WAL and snapshots store the same 24 bytes.
 
 import { VALUE_BYTES_BOUND } from "../../config/flags.ts";
 import * as L from "../layout.ts";
@@ -62,7 +62,9 @@ export function isSameReference(a: DiskReference, b: DiskReference): boolean {
     a.checksum === b.checksum;
 }
 
-/** Marks a plain string that holds the bytes of a reference as one. Requires the write lock. */
+/**
+ * Marks a plain string whose bytes are a disk reference as being on disk. Requires the write lock.
+ */
 export function markOnDisk(shard: Shard, ref: number): void {
   shard.i32[ref * 2] |= L.FLAG_ENCODED | L.FLAG_ON_DISK;
   countOnDisk(shard, ref, 1);

@@ -55,7 +55,10 @@ export interface DiskOptions {
 const REGIONS = 16;
 /** A longer value would empty much of the disk cache. */
 const VALUE_PART_MAX = 1 / 4;
-/** Writes wait below this much free memory. It holds a group of short writes. */
+/**
+ * The reserve: writes wait while less memory than this is free. It is enough for a group of short
+ * writes.
+ */
 const RESERVE_PART = 1 / 32, RESERVE_BYTES_MIN = 2 ** 20, RESERVE_PART_MAX = 1 / 8;
 const LOG_INTERVAL_MS = 60_000;
 const LATENCY_BUCKETS = 1024;
@@ -90,14 +93,19 @@ export class DiskState {
   readonly driveBytes: number;
   /** By shard: no reference is below this position. */
   readonly swept: Float64Array;
-  /** By shard: the end of the last value that a loaded reference names. Guarded by its lock. */
+  /**
+   * For each shard, the end position of the last value that a loaded reference points to. Guarded
+   * by that shard's lock.
+   */
   readonly loadedEnds: Float64Array;
   /** The histogram of read latency. */
   readonly latency: BigInt64Array;
   readonly #numbers: Float64Array;
   readonly #counters: BigInt64Array;
   readonly #signals: Int32Array;
-  /** Pairs of a position's low bits and the KiB that had been read when it was. */
+  /**
+   * Pairs of a position's low bits and the total KiB read at the time that position was last read.
+   */
   readonly #recentReads: Int32Array;
 
   constructor(memory: SharedArrayBuffer, shardCount: number) {
@@ -175,8 +183,9 @@ export class DiskState {
   // ---- writers and the disk thread --------------------------------------------------------------
 
   /**
-   * Until this time, memory can be expected to be freed by moving values to disk. A time in the past
-   * means that the disk is too slow, and 0 that there is another reason.
+   * Until this time, the disk thread is expected to free memory by moving values to disk. A time in
+   * the past means that the disk is too slow. 0 means that, for another reason, no memory is
+   * expected.
    */
   get readyUntilMs(): number {
     return this.#numbers[READY_UNTIL];
@@ -199,7 +208,10 @@ export class DiskState {
     return Math.min(bytes, limitBytes * RESERVE_PART_MAX);
   }
 
-  /** Whether `bytes` and this many reserves are free. The disk thread keeps two free. */
+  /**
+   * Whether `bytes` plus `reserves` times the reserve are free. The disk thread keeps two reserves
+   * free.
+   */
   hasRoom(account: Account, reserves: number, bytes: number): boolean {
     const wantedBytes = this.reserveBytes(account) * reserves + bytes;
     return account.hasRoom(Math.ceil(wantedBytes / ACCOUNT_UNIT_BYTES));
@@ -262,7 +274,7 @@ export class DiskState {
     return Number(Atomics.load(this.#counters, COUNTERS.indexOf(name)));
   }
 
-  /** Since the start, whatever `resetCounters()` does. */
+  /** The bytes written since startup. `resetCounters()` does not reset this count. */
   get writtenBytesEver(): number {
     return this.#numbers[WRITTEN_EVER];
   }

@@ -40,7 +40,7 @@ const TOKEN = 4;
 const KEY_BYTES = 5;
 const TAKEN_AT = 6;
 const ENDS_AT = 8;
-/** EXPLICIT, AFTER_MISS, or for a stale key the client that was sent a miss. */
+/** The holder: EXPLICIT, AFTER_MISS or, for a stale key, the client that was sent a miss. */
 const HOLDER = 10;
 const KEY = 11;
 const LEASE_WORDS = 32;
@@ -141,7 +141,7 @@ export class LeaseTable implements ChangeListener {
     return lease === 0 ? 0 : this.#time(lease, ENDS_AT);
   }
 
-  /** The key's lease, or 0 if it has none or that has expired. */
+  /** The key's lease, or 0 if it has none or the lease has expired. */
   findRunning(shard: Shard, key: LeasedKey): number {
     const lease = this.#find(shard, key);
     return lease !== 0 && this.#time(lease, ENDS_AT) > this.nowMs() ? lease : 0;
@@ -153,7 +153,8 @@ export class LeaseTable implements ChangeListener {
    *
    * Many misses are never followed by a write. Once the table is half full, each new lease
    * therefore replaces an old one that no client waits for. Leases of stale keys cannot be dropped,
-   * so they leave a quarter to the others, and the last quarter is for GETLEASE.
+   * so they leave a quarter of the table to other implicit leases. The last quarter is for
+   * GETLEASE.
    */
   takeImplicit(
     shard: Shard,
@@ -172,8 +173,8 @@ export class LeaseTable implements ChangeListener {
   }
 
   /**
-   * Drops the next implicit lease that has expired or has no use. The hand visits them roughly from
-   * the oldest.
+   * Drops the next implicit lease that has expired, or that followed a miss and has no waiting
+   * client. The hand visits leases roughly from oldest to newest.
    */
   #dropImplicit(shard: Shard): boolean {
     const words = this.#words, part = this.#partOf(shard), nowMs = this.nowMs();

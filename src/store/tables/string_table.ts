@@ -25,8 +25,8 @@ const HEAD_BYTES = 16;
 export const STRING_TABLE_BYTES = 67_108_864;
 const WAIT_MS = 100;
 /**
- * Evictable texts. Each takes heap in every thread's index, so bytes alone are no limit. At this
- * count half are evicted.
+ * The maximum number of evictable texts. Each takes heap in every thread's index, so a byte limit
+ * is not enough. At this count, half of them are evicted.
  */
 export const EVICTABLE_TEXTS_MAX = 8_192;
 
@@ -86,8 +86,8 @@ export class StringTable {
   }
 
   /**
-   * The names that were added, replaced or removed since `cursor`, which is advanced. With
-   * `isComplete` they are all names instead, and anything may have changed.
+   * Returns the names that were added, replaced or removed since `cursor`, and advances the cursor.
+   * If `isComplete` is true, the result has all names instead, and anything may have changed.
    */
   changedNames(cursor: StringTableCursor): { names: Set<string>; isComplete: boolean } {
     return this.#locked(() => {
