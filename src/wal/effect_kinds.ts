@@ -96,7 +96,7 @@ export const AGE_END = 2048;
 
 /** The layout of each element in an effect's list, or in the value of a collection. */
 export interface ElementLayout {
-  /** The names for the elements and for one of them, in JSON lines and their error messages. */
+  /** The plural and singular names of the elements, in JSON lines and their error messages. */
   readonly plural: string;
   readonly singular: string;
   /** The items that follow the name, in this order. */

@@ -143,9 +143,9 @@ export interface EffectLog extends EffectSink {
   admitHeld(boundBytes: number): boolean;
   /**
    * Collects all effects until `publish()` in one record, for a transaction or script. Call it
-   * before each command. `keptBytes` bounds what this and the later commands log, not counting
-   * what they request from `admitHeld()` and `hasRoomFor()`. Returns false if the record is full,
-   * so that no further write may run.
+   * before each command. `keptBytes` bounds the bytes that this command and the later ones will
+   * log, not counting the bytes that they request through `admitHeld()` and `hasSpaceFor()`.
+   * Returns false if the record is full, so that no further write may run.
    */
   beginAtomic(keptBytes: number): boolean;
   /** Whether an eviction can be logged in addition to `keptBytes` for the running command. */

@@ -237,7 +237,7 @@ export class Ring extends WalState {
     return first + units * UNIT_BYTES <= this.bytes.length ? first + UNIT_BYTES : -1;
   }
 
-  /** Publishes a record whose effects and padding the caller has written at `placeOf()`. */
+  /** Publishes a record whose effects and padding the caller has written at `offsetOf()`. */
   publish(start: number, lengthBytes: number): void {
     const first = (start & this.#mask) << 1;
     this.data[first + 1] = recordSecondWord(lengthBytes);
@@ -292,8 +292,8 @@ export class Ring extends WalState {
   }
 
   /**
-   * Appends an empty record. Once that is synced, a sync has completed after this call. If the ring
-   * is full, the records in it serve the same purpose.
+   * Appends an empty record as a marker. Once the marker is synced, a sync has completed since this
+   * call. If the ring is full, the records already in it serve as the marker.
    */
   mark(): void {
     if (this.takeCredit(1)) this.append(NO_BYTES, NO_VIEW, 0, false);
@@ -332,7 +332,7 @@ export class Ring extends WalState {
     return this.words[STATE] === LOG_FAILED;
   }
 
-  /** Also a non-atomic load. `reason` has the cause. */
+  /** A non-atomic load, like `isFailed`. `reason` has the cause of the rejection. */
   get rejectsWrites(): boolean {
     return this.words[STATE] !== LOG_WORKING;
   }

@@ -97,7 +97,7 @@ const LOG_NUMBER = {
   hasSpare: 25,
   /** 1 once a new segment is open after a failure, so that only a snapshot is missing. */
   isReopened: 26,
-  /** The size of the current segment. `sizeBytes` is that of all the others. */
+  /** The size of the current segment. `sizeBytes` is the size of all other segments. */
   segmentBytes: 27,
   /** The records written since startup, and the bytes written but not yet synced. */
   groups: 28,

@@ -32,8 +32,8 @@ const INITIAL_SNAPSHOT_RATIO = 1 / 2;
  */
 const FAILURES_MAX = 3;
 /**
- * After the disk was found full, its size is capped at the bytes then in use for this long, even if
- * the file system reports more.
+ * After the disk was found full, its size is taken to be the bytes then in use, even if the file
+ * system reports more. This cap lasts this long.
  */
 const FULL_CAP_MS = 3_600_000;
 
@@ -60,7 +60,7 @@ export class SpaceManager {
   /** The size of the WAL's reserve, and the bytes written, when the reserves were last in order. */
   #reservedForLogBytes = 0;
   #writtenBytes = -1;
-  /** The total size of our files when the disk was last found full, and the time of that. */
+  /** The total size of our files when the disk was last found full, and when that was. */
   #fullBytes = Infinity;
   #fullAtMs = 0;
 
@@ -112,7 +112,8 @@ export class SpaceManager {
   /** Called when a snapshot has finished or failed. The next `check()` refills the reserves. */
   end(isSuccess: boolean): void {
     const { ring, usedBytes } = this.#options, bytes = ring.number("snapshotBytes");
-    // Keys came and went during the snapshot. Dividing by the smaller size errs on the high side.
+    // Keys were added and removed during the snapshot. Dividing by the smaller of the two memory
+    // sizes errs on the high side.
     if (isSuccess) {
       this.#snapshotRatio = bytes / Math.max(1, Math.min(this.#usedBytes, usedBytes()));
     }

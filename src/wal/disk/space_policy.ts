@@ -12,7 +12,8 @@ import {
 } from "../../limits.ts";
 
 /**
- * What a snapshot must free, as a fraction of its own size: normally, and on a nearly full disk.
+ * The space that a snapshot must free, as a fraction of its own size: normally, and on a nearly
+ * full disk.
  */
 const GAIN_RATIO = 1 / 4;
 const GAIN_RATIO_MIN = 1 / 16;

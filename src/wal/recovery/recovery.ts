@@ -71,7 +71,7 @@ interface Helpers {
   begin(sequence: number): void;
 }
 
-/** A smaller snapshot is loaded before the helpers could even open it. */
+/** A smaller snapshot would finish loading before the helpers could even open it. */
 const SHARED_BYTES_MIN = 4 * 1024 * 1024;
 
 /**
@@ -175,7 +175,7 @@ class Recovery {
       const isAfterFailure = (segment.header.flags & AFTER_FAILURE) !== 0;
       if (isAfterFailure && segment.header.firstSequence > sequence) {
         // After a failure, writes are rejected until a snapshot is durable. There is no such
-        // snapshot, so nothing from here on was acknowledged.
+        // snapshot, so nothing in this or a later segment was acknowledged.
         dropped.push(...found.slice(found.indexOf(name)));
         break;
       }

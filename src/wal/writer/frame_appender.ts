@@ -76,8 +76,8 @@ export class FrameAppender {
         if (cursor === end) break;
       }
       if (records === 0) {
-        // An ordinary record may have been published since the loop above, so check again that this
-        // one has parts.
+        // An ordinary record may have been published since the loop above, so check again that the
+        // record at the head has parts.
         if (ring.isEmpty || ring.recordAt(head) < 0 || !ring.hasParts(head)) break;
         if (!this.writeParts(head)) break;
       } else {

@@ -60,7 +60,7 @@ export class LogWriter extends FrameAppender {
 
   /**
    * Catches up after taking the writer role, since workers may have written to the segment
-   * meanwhile. If one of them failed, abandons the segment and returns false.
+   * meanwhile. If a worker's write failed, abandons the segment and returns false.
    */
   takeOver(): boolean {
     const ring = this.ring;

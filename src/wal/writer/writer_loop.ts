@@ -153,7 +153,7 @@ export class WriterLoop {
     if (sync >= 0) {
       hadRequests = true;
       // A change that the caller has seen in memory may come after a record that is not yet
-      // published. The next iteration then answers.
+      // published. In that case, the next iteration completes the request.
       if (writer.drainAll()) {
         if (writer.hasUnsynced) writer.sync();
         ring.complete(REQUEST_SYNC, sync);
