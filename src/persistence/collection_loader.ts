@@ -63,7 +63,7 @@ export abstract class CollectionLoader<V extends OpenValue> {
   }
 
   /**
-   * Applies a put or merge effect. A merge adds to the key's value if that has the same type.
+   * Applies a put or merge effect. A merge adds to the key's value if that value has the same type.
    * Otherwise a new value is created.
    */
   create(reader: EffectReader, key: KeyRange, stamp: number): string | null {

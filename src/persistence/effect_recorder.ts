@@ -54,8 +54,9 @@ const COMPACTION_BYTES_MIN = 4 * 2 ** 20, COMPACTION_GROWTH = 1.5;
 /** Near its limit the record is compacted sooner, but only after it has grown by this factor. */
 const COMPACTION_GROWTH_MIN = 1 + 1 / 16;
 /**
- * The memory for a growing record is extended to this multiple of its need. In small steps it would
- * alternate with the pages of new keys, and huge pages would make it resident before it is used.
+ * The memory for a growing record is extended to this multiple of the size needed. If it grew in
+ * small steps, its pages would alternate with the pages of new keys, and huge pages would make it
+ * resident before it is used.
  */
 const CARRIER_GROWTH = 1.5;
 const CREDIT_UNITS_KEPT_MAX = unitsOf(RECORDER_CREDIT_BYTES);
@@ -74,11 +75,11 @@ export class EffectRecorder implements EffectLog {
   #creditUnits = 0;
   /** `published` when the WAL writer was last woken. */
   #settledGroups = 0;
-  /** The disk space reserved for the running command, in addition to its credit. */
+  /** The disk space reserved for the running command, in addition to its ring credit. */
   #reservedBytes = 0;
   /**
-   * Whether the disk had space for the current credit and reservation, so that it need not be
-   * checked again.
+   * Whether the disk had space for the current credit and reservation, so that the check need not
+   * be repeated.
    */
   #hasSpace = false;
   /** Holds a record that does not fit the ring. */
@@ -86,8 +87,8 @@ export class EffectRecorder implements EffectLog {
   /** Whether a transaction or script is adding to the open record. */
   #isAtomic = false;
   /**
-   * What the transaction's remaining commands will add to the record, and what the running one has
-   * requested.
+   * The bytes that the transaction's remaining commands will add to the record, and the bytes that
+   * the running command has requested.
    */
   #keptBytes = 0;
   #askedBytes = 0;
@@ -113,7 +114,7 @@ export class EffectRecorder implements EffectLog {
    * without holding a lock.
    */
   admit(boundBytes: number, nowMs: number, referredBytes = 0): boolean {
-    // Whatever the write evicts or replaces may stay in memory until the WAL has written it.
+    // Values that the write evicts or replaces may stay in memory until the WAL has written them.
     if (this.#store.account.isLogBehind) return false;
     const beyond = referredBytes + Math.max(0, boundBytes - this.#partsBytes);
     if (beyond !== this.#reservedBytes) this.#reserve(beyond);
@@ -126,13 +127,13 @@ export class EffectRecorder implements EffectLog {
     const ring = this.#ring, writerBytes = this.#writer.length;
     this.#hasSpace = ring.hasSpace;
     if (this.#hasSpace) return true;
-    // Credit that is kept for later commands may be what exceeds the space.
+    // The shortage may come from credit that is kept for later commands, so return that credit.
     this.#keepCredit(unitsOf(Math.min(boundBytes, this.#partsBytes) + writerBytes));
     if (ring.hasSpace) return true;
     ring.reportMissingSpace(boundBytes + referredBytes);
     this.#carrier.discard();
     this.#reserve(0);
-    // Other threads must not wait for credit that this one holds.
+    // Other threads must not wait for credit that this thread holds.
     this.#keepCredit(writerBytes === 0 ? 0 : unitsOf(writerBytes));
     return false;
   }
@@ -157,7 +158,7 @@ export class EffectRecorder implements EffectLog {
     const wanted = Math.min(boundBytes, this.#partsBytes);
     // The caller checks `isTooLong()` and rejects the command.
     if (this.isTooLong(boundBytes) && !this.#reserveCarrier(boundBytes)) return true;
-    // In addition to the unpublished effects.
+    // The credit must also cover the unpublished effects.
     const units = unitsOf(wanted + this.#writer.length);
     if (this.#takeUnits(units)) return true;
     this.#carrier.discard();
@@ -180,7 +181,7 @@ export class EffectRecorder implements EffectLog {
   admitAdditional(keptBytes: number, boundBytes: number, nowMs: number): boolean {
     if (this.#isLate(nowMs)) return false;
     const together = this.#writer.length + boundBytes;
-    // A record that has spilled has memory only for itself.
+    // A spilled record has memory reserved only for its own effects, not for additional ones.
     if (together > this.#partsBytes) return false;
     const kept = keptBytes > this.#partsBytes ? CARRIED_BYTES : keptBytes;
     return this.#takeUnits(unitsOf(kept) + unitsOf(together));
@@ -196,9 +197,10 @@ export class EffectRecorder implements EffectLog {
   }
 
   /**
-   * Makes sure that the open record, with what its commands will add and `boundBytes` more, can be
-   * published. Its shards are held, so nothing can be awaited: without credit in the ring it spills
-   * into a block of the store. If this fails, the earlier reservation remains.
+   * Ensures that the open record can be published, including the effects that its commands will
+   * still add and `boundBytes` more. The record's shards are held, so this thread cannot wait:
+   * without ring credit, the record spills into a block of the store. If the spill fails, the
+   * earlier reservation remains.
    */
   #admitsGroup(boundBytes: number): boolean {
     const together = this.#openBytes + boundBytes, carrier = this.#carrier;
@@ -212,7 +214,7 @@ export class EffectRecorder implements EffectLog {
     return this.#takeUnits(unitsOf(CARRIED_BYTES));
   }
 
-  /** An upper bound on the open record, as far as it is known. */
+  /** An upper bound on the open record's size, as far as that size is known. */
   get #openBytes(): number {
     return this.#writer.length + EFFECT_OVERHEAD_BYTES + this.#keptBytes + this.#askedBytes +
       PARTS_HEAD_BYTES + (this.#writer.parts.length + 2) * PART_BYTES;
@@ -226,8 +228,9 @@ export class EffectRecorder implements EffectLog {
   }
 
   /**
-   * Call it between the commands of a script or transaction. Returns false if the record is full:
-   * it takes as much memory as the keys may.
+   * Compacts the open record if it has grown enough. Call it between the commands of a script or
+   * transaction. Returns false if the record is full, that is, as large as the memory limit for
+   * keys.
    */
   #compactIfDue(): boolean {
     const writer = this.#writer, bytes = writer.totalBytes;
@@ -280,7 +283,7 @@ export class EffectRecorder implements EffectLog {
     while (!this.#admit(boundBytes, nowMs)) this.#ring.waitForCredit(CREDIT_POLL_MS);
   }
 
-  /** A plain load, because every write asks. */
+  /** Uses a plain load, because every write calls it. */
   rejectionReason(): string | null {
     return this.#ring.rejectsWrites ? this.#ring.reason : null;
   }
@@ -556,8 +559,8 @@ export class EffectRecorder implements EffectLog {
   }
 
   /**
-   * With `interval`, writes wait while the sync is far behind, because a crash would lose more than
-   * is promised.
+   * Under the fsync policy `interval`, writes wait while syncing is far behind, because a crash
+   * would lose more data than the policy promises.
    */
   #isLate(nowMs: number): boolean {
     const ring = this.#ring;

@@ -285,7 +285,7 @@ export class EntryLoader implements RecordTarget {
     const key = this.keyOf(reader), shard = store.shardOf(key.hash);
     store.lockWrite(shard);
     let ref = entries.findKey(shard, key);
-    // A later put holds the result of a change to a value that a snapshot found on disk.
+    // If the snapshot saw the value on disk, skip the change: a later put holds its result.
     if (ref === 0 || record.typeOf(shard, ref) !== TYPE_STRING || record.isOnDisk(shard, ref)) {
       this.ignored++;
       store.unlockWrite(shard);

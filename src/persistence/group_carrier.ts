@@ -1,4 +1,5 @@
-// Store memory for a WAL record that does not fit the ring, which then only refers to it.
+// Store memory for a WAL record that does not fit the ring, which then holds only a reference to
+// that memory.
 //
 // The memory is reserved before the changes are made, because publishing must not fail. Its pages
 // are not touched until then.
@@ -10,7 +11,10 @@ import type { RingPart } from "../wal/ring.ts";
 export class GroupCarrier {
   readonly #store: Store;
   #block: StagedBlock | null = null;
-  /** Replaced blocks of shards that this thread could not lock at the time. */
+  /**
+   * Replaced blocks that await freeing, because this thread could not lock their shards at the
+   * time.
+   */
   readonly #outgrown: StagedBlock[] = [];
 
   constructor(store: Store) {
@@ -40,8 +44,8 @@ export class GroupCarrier {
   }
 
   /**
-   * Stores `table` and then `record`, whose contents are lost. Returns where the record is. The WAL
-   * writer frees the memory.
+   * Copies `table` and then `record` into the reserved memory, and destroys the contents of
+   * `record`. Returns the location of the copied record. The WAL writer frees the memory.
    */
   carry(table: Uint8Array, record: Uint8Array): RingPart {
     if (!this.reserve(table.length + record.length)) {

@@ -13,7 +13,7 @@ export class HashEffects {
   readonly #hash: Hash;
   #writer!: EffectWriter;
   #fields = 0;
-  /** Where values in blocks go: `#refer` during a put, `#pinned` during a merge. */
+  /** The destination of values in blocks: `#refer` during a put, `#pinned` during a merge. */
   #refer: BlockSink | undefined = undefined;
   #referredBytes = 0;
   #pinned: PinnedElement[] | null = null;

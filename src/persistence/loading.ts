@@ -14,7 +14,7 @@ import { EntryLoader } from "./entry_loader.ts";
 
 /** The interval between progress reports. */
 const PROGRESS_MS = 200;
-/** More than the reserved address space, which is thus the only limit during loading. */
+/** Exceeds the reserved address space, so that only the address space limits loading. */
 const LOAD_LIMIT_BYTES = 2 ** 42;
 
 export interface LoadProgress {

@@ -20,7 +20,10 @@ export class RecordCompaction {
   readonly #store: Store;
   readonly #buffer: RecordBuffer;
   readonly #logKey: KeyLogger;
-  /** By effect, and for the end of the last one: its offset, and the index of its first part. */
+  /**
+   * For each effect, its offset and the index of its first part. One extra entry marks the end of
+   * the last effect.
+   */
   readonly #starts: Uint32Array;
   readonly #firstParts: Uint32Array;
   readonly #isDropped: Uint8Array;
@@ -67,7 +70,7 @@ export class RecordCompaction {
   /** The key as it is stored in the record, without its hash. Null if the effect has none. */
   #keyOf(index: number): KeyRange | null {
     const { bytes, view } = this.#buffer, at = this.#starts[index], kind = bytes[at + 1];
-    // These two have a name where the others have a key.
+    // These two kinds of effect have a name where the other kinds have a key.
     if (kind === LIBRARY || kind === SEARCH_INDEX) return null;
     if ((EFFECT_KINDS[kind]!.parts & KEY) === 0) return null;
     const start = at + (bytes[at + 3] === R.BIN_8 ? 5 : 6);
@@ -153,7 +156,7 @@ function forEachEffect(
   visit: (start: number, firstPart: number) => void,
 ): void {
   let at = 0, part = 0;
-  /** Skips a MessagePack header and the `bin` after it, some of which may be in parts. */
+  /** Skips a MessagePack header and the `bin` after it, whose bytes may be partly in blocks. */
   const skipBin = (headerBytes: number, binBytes: number) => {
     at += headerBytes + binBytes;
     while (part < parts.length && parts[part].at < at) at -= parts[part++].lengthBytes;

@@ -23,7 +23,7 @@ export function encodePartTable(parts: readonly RingPart[]): Uint8Array {
   return new Uint8Array(words.buffer);
 }
 
-/** The first form. */
+/** Encodes a record in the first form: its parts and its own bytes are in the ring. */
 export function encodeInRing(parts: readonly RingPart[], own: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(PARTS_HEAD_BYTES + parts.length * PART_BYTES + own.length);
   new DataView(bytes.buffer).setUint32(0, parts.length, true);
@@ -32,7 +32,7 @@ export function encodeInRing(parts: readonly RingPart[], own: Uint8Array): Uint8
   return bytes;
 }
 
-/** The second form. */
+/** Encodes a record in the second form: the ring holds only a reference to the carrier. */
 export function encodeCarried(partCount: number, carrier: RingPart): Uint8Array {
   const bytes = new Uint8Array(CARRIED_BYTES);
   new Uint32Array(bytes.buffer).set([partCount, 1]);
@@ -54,7 +54,10 @@ function decodePartTable(table: Uint8Array): RingPart[] {
   });
 }
 
-/** Gives the WAL writer the pieces of such a record in place, and releases them afterwards. */
+/**
+ * Gives the WAL writer the pieces of a record that refers to store memory, without copying them,
+ * and releases them afterwards.
+ */
 export class StoreParts implements PartSource {
   readonly #store: Store;
 

@@ -48,8 +48,8 @@ export class SnapshotManager {
    * Writes a snapshot and deletes the files that it replaces. Returns an error message or null, and
    * throws on a disk error.
    *
-   * `failures` is the WAL's failure count from before any request was made to it. A failed WAL also
-   * completes requests, but its segment is then not the expected one.
+   * `failures` is the WAL's failure count, read before any request was sent to the WAL. It is
+   * needed because a failed WAL also completes requests, but without starting the expected segment.
    */
   snapshot(failures: number): string | null {
     const { disk, log, store, serverId, nowMs, table, pause, onDurable } = this.#options;

@@ -217,8 +217,9 @@ class SnapshotWriter {
   }
 
   /**
-   * Encodes the key's deadlines, if it has any that need an effect. That effect must follow every
-   * effect that may create the key, in the same frame, because frames are loaded in any order.
+   * Encodes the key's deadlines, if it has any that need an effect. The deadlines effect must
+   * follow each effect that may create the key, in the same frame, because frames are loaded in any
+   * order.
    */
   #deadlinesOf(shard: Shard, ref: number): Uint8Array {
     if (!record.needsDeadlines(shard, ref)) return NO_BYTES;
@@ -307,8 +308,8 @@ class SnapshotWriter {
 
   /**
    * Writes a large collection in steps, each of which holds the lock briefly. As with keys, an
-   * element that exists throughout is seen, and the WAL corrects all others. The steps can be
-   * applied in any order, because several threads load a snapshot.
+   * element that exists throughout is seen, and the WAL corrects all other elements. The steps can
+   * be applied in any order, because several threads load a snapshot.
    */
   #scanElements(shard: Shard, key: KeyRange, type: number): void {
     const { store, pause, nowMs } = this.#options, encoder = this.#encoders[type]!;

@@ -58,7 +58,7 @@ export class WalCompactor {
   readonly #options: WalCompactorOptions;
   readonly #space: SpaceManager;
   readonly #snapshots: SnapshotManager;
-  /** In terms of `nowMs()`. */
+  /** A time on the `nowMs()` clock. */
   #retryAfterMs = -Infinity;
   #prefillAfterMs = -Infinity;
   #startedAtMs = 0;
@@ -93,7 +93,7 @@ export class WalCompactor {
     ring.setNumber("snapshotOk", 1);
     this.#removeIncomplete();
     this.#measure();
-    // This sets the WAL's limit immediately, from the sizes just measured.
+    // Creating the space manager sets the WAL's limit immediately, from the sizes just measured.
     const usedBytes = () => store.uncompressedBytes();
     this.#space = new SpaceManager({ disk, ring, space: space, usedBytes, nowMs });
   }
@@ -234,8 +234,8 @@ export class WalCompactor {
         this.#prefillAfterMs = nowMs() + PREFILL_PAUSE_MS;
         return;
       }
-      // Under a quota, the prefilled file could use up all remaining space unnoticed, so reserve
-      // some first.
+      // Under a quota, the prefilled file could use up all remaining space unnoticed, so create the
+      // WAL's reserve first.
       this.#space.prepare();
       makeSpare(disk, SEGMENT_BYTES_MAX);
       ring.request(REQUEST_SPARE);
