@@ -41,8 +41,8 @@ const TABLE = COMMANDS.all, EXEC = COMMANDS.get("exec");
 const FLUSHALL = COMMANDS.get("flushall"), FLUSHDB = COMMANDS.get("flushdb");
 
 /**
- * The ring space reserved for a script. A longer WAL record spills into a block, and this space
- * then holds its references to up to 3,000 large values.
+ * The ring space reserved for a script. A longer WAL record spills into a block, and the reserved
+ * space then holds the record's references to up to 3,000 large values.
  */
 const SCRIPT_LOG_BYTES = 65_536;
 const SCRIPT_UNKNOWN = "ERR Unknown Redis command called from script";
@@ -56,7 +56,7 @@ const QUOTED_ARGUMENTS_MAX = 32;
 export class Admission {
   /** The WAL space needed by the blocked client's command that was checked last. */
   unblockingLogBytes = 0;
-  /** Scripts and transactions check it again before their first write. */
+  /** Scripts and transactions check memory again before their first write. */
   readonly memory: MemoryAdmission;
   readonly pause: ClientPause;
 
@@ -215,10 +215,7 @@ export class Admission {
     return false;
   }
 
-  /**
-   * Whether the command needs no check of its own after `admitNext()` has accepted the one before
-   * it.
-   */
+  /** Whether commands may run in groups, in which each needs only the check of `admitNext()`. */
   get allowsGroups(): boolean {
     return !this.#isPaused && (!this.#context.isText || this.#textBytesMax === 0);
   }
@@ -379,7 +376,7 @@ export class Admission {
       return command.isWrite && effects.isTooLong(ownBytes) ? errors.OUT_OF_MEMORY : null;
     }
     this.unblockingLogBytes = bytes;
-    // A command that is too long for any WAL record rejects itself when it runs.
+    // A command that is too long for any WAL record is rejected later, when it runs.
     if (!effects.admitHeld(bytes) && !effects.isTooLong(bytes)) return waitForLogSpace(effects);
     this.#reservation.evictionLog!.keptBytes = bytes;
     return null;

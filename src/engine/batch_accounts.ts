@@ -31,7 +31,10 @@ const LOOKUPS_EVERY = 32;
 const LOOKUPS_PHASE = 4;
 /** With a slow log threshold below this, each command is timed alone. */
 const FINE_SLOW_LOG_US = 1000;
-/** The most short scripts that are timed together. A clock read takes a tenth of such a script. */
+/**
+ * The maximum number of short scripts that are timed together. A clock read takes a tenth of a
+ * short script's time.
+ */
 const SHORT_SCRIPTS_MAX = 16;
 const SHORT_SCRIPTS_MS = 1;
 const TABLE = COMMANDS.all;
@@ -57,7 +60,7 @@ export class BatchAccounts {
   #nowMs = 0;
   #wasSlow = false;
   #isMonitored = false;
-  /** The batch's commands that were timed alone. */
+  /** The total time of the batch's commands that were timed alone. */
   #aloneMs = 0;
   #aloneCount = 0;
   /** The part of `#aloneMs` that belongs to commands that always run alone, such as INFO. */
@@ -77,7 +80,8 @@ export class BatchAccounts {
   #from = 0;
   #running = 0;
   /**
-   * The index of the first uncounted command, and how many grouped commands before it are timed.
+   * The index of the first uncounted command, and the number of grouped commands before it whose
+   * time is already recorded.
    */
   #countedTo = 0;
   #countedRest = 0;
@@ -141,7 +145,7 @@ export class BatchAccounts {
     if (this.#unloggedFrom === command) return this.#unloggedSinceMs;
     this.#shortCount = 0;
     const nowMs = performance.now();
-    // The command may read the slow log, which must have the earlier ones.
+    // The command may read the slow log, which must have the earlier commands.
     if (this.logsAll) this.#logUpTo(c.session, c.batch, numberOf, from, command, nowMs);
     return this.#unloggedSinceMs = nowMs;
   }
@@ -160,7 +164,8 @@ export class BatchAccounts {
     this.#count(c.session, this.#numberOf, from, next, restCount, restMs * 1e6 / restCount);
     for (const reply of [c.loudReply, silent]) {
       this.#attributeErrors(reply, this.#batch, this.#numberOf);
-      // The running command may hold positions in these lists, so they keep their length.
+      // The running command may hold positions in these lists, so overwrite the entries instead of
+      // removing them.
       reply.out.errors.texts.fill(COUNTED_ERROR);
       reply.out.errors.firsts.fill(-1);
     }
@@ -196,8 +201,8 @@ export class BatchAccounts {
   }
 
   /**
-   * Call after a command that ran alone, possibly after short scripts. They share the time equally,
-   * unless it is long and this command is not `isShort`.
+   * Call after a command that ran alone, possibly after short scripts. The command and those
+   * scripts share the elapsed time equally, unless that time is long and `isShort` is false.
    */
   noteAlone(
     c: CommandContext,
@@ -231,8 +236,8 @@ export class BatchAccounts {
   }
 
   /**
-   * Call after that command has run. It is alone in the context's batch, and `reply` had
-   * `errorsBefore` errors.
+   * Call after a command of a transaction or script has run. The command is alone in the context's
+   * batch, and `reply` had `errorsBefore` errors before it.
    */
   endNested(
     c: CommandContext,
@@ -429,7 +434,7 @@ export class BatchAccounts {
     }
   }
 
-  /** Counts the commands `[first, end)`, which all have this number. */
+  /** Counts the commands `[first, end)`, which all have the command number `number`. */
   #countRun(number: number, first: number, end: number, restNs: number): void {
     const commands = this.metrics.commands;
     commands.count(number, end - first);
@@ -530,7 +535,7 @@ export class BatchAccounts {
     counters[COUNTER.slowCommandMs] += ms * count;
     counters[COUNTER.slowCommandMsMax] = Math.max(counters[COUNTER.slowCommandMsMax], ms);
     const firstNumber = this.metrics.takeSlowLogNumbers(count);
-    // Entries that the rest of the batch would displace are not kept.
+    // Skip the entries that the rest of the batch would push out of the slow log.
     const skipped = Math.max(0, count - slowLog.entriesMax());
     if (skipped === count) return;
     slowLog.add({

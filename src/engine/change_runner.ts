@@ -1,8 +1,8 @@
 // Runs write commands with their shards locked, and retries them.
 //
-// A handler that cannot finish requests a retry for memory, WAL space or a staged value. What can
-// be provided under the lock is provided at once. For the rest the lock is released first, except
-// in EXEC and scripts.
+// A handler that cannot finish requests a retry for memory, WAL space or a staged value. A request
+// is met under the lock if possible. Otherwise the lock is released first, except in EXEC and
+// scripts.
 import type { Command } from "../commands/command.ts";
 import { CHANGE } from "../commands/command_definition.ts";
 import type { CommandContext } from "../commands/context/context.ts";
@@ -37,17 +37,23 @@ const NONE = NO_OVERDRAFT, DRAINING = DRAINING_OVERDRAFT;
 
 /** Serves the clients that are blocked on keys which have changed. */
 export interface KeyService {
-  /** Whether there are such keys. `serve()` must be called before their shards are unlocked. */
+  /**
+   * Whether a key with blocked clients has changed. `serve()` must be called before its shard is
+   * unlocked.
+   */
   readonly isDue: boolean;
-  /** `shards` are locked for writing, and include those of the keys. */
+  /** `shards` must be write-locked, and include the shards of the changed keys. */
   serve(shards: HeldShards): void;
-  /** Serves them later instead. No lock may be held. */
+  /** Serves the blocked clients later instead. No lock may be held. */
   postpone(): void;
 }
 
 /** One per worker. */
 export class ChangeRunner {
-  /** Set by the engine, because it runs commands through this runner. */
+  /**
+   * Set by the engine after construction, because the key service runs commands through this
+   * runner.
+   */
   keys!: KeyService;
 
   /** Set by the engine if the disk cache is on. */
@@ -207,8 +213,8 @@ export class ChangeRunner {
   }
 
   /**
-   * Lets a write that is allowed at full memory overdraw it. RENAME and MOVE only borrow the memory
-   * for their copy.
+   * Lets a write that is allowed at full memory exceed `maxmemory`. RENAME and MOVE only borrow the
+   * memory for their copy.
    */
   #allowOverdraft(command: Command): void {
     if (command.deniesOom) return;
@@ -216,7 +222,10 @@ export class ChangeRunner {
     if (command.copiesValue) this.#store.account.beginLoan();
   }
 
-  /** Frees a moved original or a failed copy now. Lazy freeing would evict other keys meanwhile. */
+  /**
+   * Frees the source of a move, or a failed copy, immediately. With lazy freeing, other keys would
+   * be evicted meanwhile.
+   */
   #releaseMemory(command: Command): void {
     const c = this.#context,
       store = this.#store,
@@ -229,8 +238,8 @@ export class ChangeRunner {
   }
 
   /**
-   * Retries a write as long as what it requests can be provided. Under a shard's lock only memory
-   * can, and for anything else the caller calls this again without the lock.
+   * Retries a write as long as its retry requests can be met. Only memory can be provided under a
+   * shard's lock. For any other request, the caller unlocks and calls this method again.
    */
   #runAgain(command: Command): void {
     const c = this.#context;
@@ -282,8 +291,8 @@ export class ChangeRunner {
     const { retry, staging } = this.#context;
     if (retry.needsLogSpace) return this.#reservation.admitMore();
     if (retry.needsDisk) return this.disk!.evictRequested();
-    // With one key the staged block may be an argument. With several it is a result, which is
-    // computed again.
+    // With one key, the staged block may hold an argument. With several keys it holds a result,
+    // which is computed again.
     if (command.kind !== CHANGE) staging.discard();
     return retry.prepare();
   }

@@ -23,7 +23,7 @@ export class CommandFailures {
 
   /**
    * Logs and counts the exception, and releases the read locks that the handler took. Ends the
-   * process in a mutation.
+   * process if a store mutation was interrupted.
    */
   report(error: unknown, name: string): void {
     const { store, services } = this.#context;
@@ -54,7 +54,10 @@ export class CommandFailures {
     c.targetIndex = 0;
   }
 
-  /** Writes the reply of a command that has waited. An exception meanwhile becomes its reply. */
+  /**
+   * Writes the reply of a command that has waited. If that throws, the command gets an error reply
+   * instead.
+   */
   guard(finish: Finish, reply: ReplyWriter, name: string, session: Session): void {
     reply.mark();
     const start = reply.out.markedAt;

@@ -3,7 +3,7 @@ import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { type ArgumentList, findArguments } from "../protocol/key_spec.ts";
 
-/** Returns the positions of its keys, valid until the key finder is called again. */
+/** Returns the positions of the command's keys, valid until the key finder is called again. */
 export function keysOf({ batch, first, argCount }: CommandContext, command: Command): ArgumentList {
   return findArguments(command.keys, batch, first, argCount);
 }
@@ -14,7 +14,7 @@ export function lastKeyOf(c: CommandContext, command: Command): number {
   return positions[count - 1];
 }
 
-/** Hashes its keys as keys of `database`, into the batch's `argHash`. */
+/** Hashes the command's keys as keys of `database`, into the batch's `argHash`. */
 export function hashKeys(c: CommandContext, command: Command, database: number): void {
   const { store, first, batch: { view, argStart, argEnd, argHash } } = c;
   const { count, positions } = keysOf(c, command);

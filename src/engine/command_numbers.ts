@@ -10,9 +10,7 @@ export const QUEUED = -2;
 
 export const COMMAND_NAMES: readonly string[] = COMMANDS.all.map(({ name }) => name);
 
-/**
- * The number of arguments from which a command is timed on its own, and so runs outside a group.
- */
+/** The argument count from which a command is timed individually, and so runs outside a group. */
 export const ALONE_FROM: Int32Array = Int32Array.from(COMMANDS.all, (command) => {
   if (command.has("slow_with_count")) return 1 - command.arity;
   if (!command.isSlow) return ARGUMENTS_TIMED_ALONE;

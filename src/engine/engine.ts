@@ -612,7 +612,7 @@ export class Engine implements Runners {
     const shard = this.store.shardOf(
       this.store.hash(batch.view, keyStart, keyEnd, session.database),
     );
-    // While the disk thread keeps up, it frees the memory.
+    // Do not evict while the disk thread keeps up, because that thread frees the memory.
     const canEvict = () =>
       !this.#isPaused && this.store.disk.readyUntilMs <= this.clock.nowMs() &&
       this.#reservation.admitsRemovals(0);
@@ -692,8 +692,10 @@ export class Engine implements Runners {
   }
 
   /**
-   * Runs a read of one group of strings, which can start again after a wait for the disk. A longer one waits between its
-   * groups, or for all values beforehand if its client cannot pause. Returns false if the command has yet to run.
+   * Runs a multi-key string read with the disk cache on. A read that fits one group of keys
+   * restarts after waiting for the disk. A longer read waits between its groups, or for all values
+   * beforehand if its client's replies cannot be paused. Returns false if the command has yet to
+   * run.
    */
   #runWithDisk(command: Command, last: number): boolean {
     const c = this.#context, disk = this.disk!;

@@ -16,12 +16,12 @@ interface Key extends EffectKey {
 }
 
 export class EvictionLog implements VictimSink {
-  /** The space that the running command has reserved, which evictions must leave. */
+  /** The space that the running command has reserved, which evictions must not use. */
   keptBytes = 0;
   nowMs = 0;
 
   readonly #effects: EffectLog;
-  /** Reused. It refers to the key in its shard. */
+  /** Reused. Refers to the key's bytes in its shard. */
   readonly #key: Key = {
     hash: 0,
     database: 0,

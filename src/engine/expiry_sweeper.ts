@@ -1,6 +1,6 @@
 // Active expiry: deletes expired keys in time slices between a worker's commands.
 //
-// Each shard is swept by one worker. The snapshot thread would not do: it exists only with a WAL,
+// Each shard is swept by one worker. The snapshot thread is unsuitable: it exists only with a WAL,
 // is busy during snapshots, and would contend with all workers for locks.
 //
 // The effort follows the load. Nothing is scanned before the earliest time in the expiry index. An
@@ -137,7 +137,7 @@ export class ExpirySweeper {
   #run(isIdle: boolean): boolean {
     const { counters, store, nowMs, elapsedMs, onSlice } = this.#parts;
     const atMs = nowMs(), beganMs = elapsedMs();
-    // The milliseconds of rest per millisecond of work.
+    // The milliseconds of pause per millisecond of work.
     const rest = isIdle ? 0 : 1 / this.#timeShare(atMs) - 1;
     const sliceMs = isIdle ? EXPIRY_SLICE_MS_MAX : this.#busyMs(beganMs, rest);
     const isLeft = this.#sweep(atMs, beganMs + sliceMs);
@@ -148,7 +148,8 @@ export class ExpirySweeper {
     onSlice(tookMs);
     if (isLeft) counters[COUNTER.expirySlicesCut]++;
     this.isWaiting = isLeft;
-    // A slice that overran was probably preempted, so the excess does not lengthen the rest.
+    // A slice that overran was probably preempted, so the excess does not lengthen the following
+    // pause.
     const restMs = Math.min(tookMs, sliceMs + EXPIRY_SLICE_MS_MIN) * rest;
     this.#nextAtMs = endedMs + restMs;
     this.#latestAtMs = this.#nextAtMs + restMs;

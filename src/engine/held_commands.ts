@@ -54,7 +54,7 @@ export class HeldCommands {
     c.retry.clear();
     const { disk } = this;
     if (disk !== null && !command.needsLua) {
-      // It cannot wait for a value that was not loaded beforehand.
+      // The command cannot wait here, so keys whose values were not loaded beforehand are evicted.
       disk.requestValues(command, true);
       if (!disk.evictRequested()) return c.reply.error(OUT_OF_MEMORY), false;
     }

@@ -9,7 +9,10 @@ import { keysOf } from "./command_keys.ts";
 /** Reused. Fill it with `setKeys()`, or `clear()` and `add()`, and then lock it or read it. */
 export class HeldShards {
   readonly #store: Store;
-  /** The round in which each shard was last added. A shard is in the set if that is `#round`. */
+  /**
+   * The round in which each shard was last added. A shard is in the set if its entry equals
+   * `#round`.
+   */
   readonly #roundOf: Uint32Array;
   /** Each shard's sequence number at `beginRead()`. */
   readonly #begun: Int32Array;

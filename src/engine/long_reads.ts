@@ -108,7 +108,7 @@ export class LongReader implements LongReads {
         LONG_READ_TURN_MS,
       );
     }
-    // Nothing has run if the client disconnected while it was queued.
+    // The command has not run if its client disconnected while it was queued.
     if (reader.ms > 0) this.#accounts.noteLate(session, this.#batch, reader.command, reader.ms);
     if (session.isClosing) out.discard();
     const errors = out.errors.texts.splice(0), segments = out.takeSegments();

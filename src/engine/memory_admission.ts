@@ -1,9 +1,9 @@
 // Decides, before the first write, whether a command, transaction or script may run with the memory
 // that is left.
 //
-// Admitted work is never stopped at `maxmemory`: it overdraws it, and eviction or rejection catches
-// up here, before the next work is admitted. As in Redis, only commands flagged `denyoom` are
-// rejected while memory is overdrawn.
+// Admitted work is never stopped at `maxmemory`: it may exceed the limit (an overdraft), and
+// eviction or rejection catches up here, before the next work is admitted. As in Redis, only
+// commands flagged `denyoom` are rejected while memory is overdrawn.
 import type { CommandContext } from "../commands/context/context.ts";
 import { OUT_OF_MEMORY } from "../protocol/error_replies.ts";
 import type { Store } from "../store/store.ts";
@@ -74,7 +74,7 @@ export class MemoryAdmission {
 
   /**
    * Returns a promise if a write of `bytes` should wait for the disk thread to free memory, instead
-   * of evicting. That is only while the disk keeps up.
+   * of evicting. Writes wait only while the disk keeps up.
    */
   waitForDisk(bytes: number): Promise<void> | null {
     const { store: { disk }, nowMs, diskValues, session } = this.#context, account = this.#account;

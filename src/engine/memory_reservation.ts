@@ -22,10 +22,14 @@ import { keyHashesOf, keysOf } from "./command_keys.ts";
 import { CHANGE_ALL } from "../commands/command_definition.ts";
 
 /**
- * Enough for over a thousand evictions. An idle worker keeps its reservation, so it is no larger.
+ * Enough WAL space for over a thousand evictions. Kept this small because an idle worker holds on
+ * to its reservation.
  */
 const REMOVALS_RESERVED_BYTES = RECORDER_CREDIT_BYTES / 2;
-/** Memory to free beyond a write's own size: at first, and at most as a fraction of the limit. */
+/**
+ * The memory to free beyond a write's own size: the initial amount, and the maximum as a fraction
+ * of the limit.
+ */
 const SPARE_BYTES = 2 ** 15;
 const SPARE_PART = 1 / 4;
 /** Each failed attempt raises the estimate of a write's size by this fraction. */
@@ -182,8 +186,8 @@ export class MemoryReservation {
   }
 
   /**
-   * Starts a script or transaction, which may overdraw `maxmemory` and evicts only if that is not
-   * enough.
+   * Starts a script or transaction, which may overdraw `maxmemory` and evicts only if the overdraft
+   * is not enough.
    */
   beginAtomic(): void {
     this.#context.store.account.overdraft = ATOMIC_OVERDRAFT;
@@ -205,7 +209,7 @@ export class MemoryReservation {
     let bytes = retry.bytes;
     if (command.copiesValue && c.peek(1) !== 0) bytes = store.bytesOf(c.shard, c.ref);
     this.#neededBytes = Math.max(bytes, this.logBytes - fixedBytes(c.argCount));
-    // With one key, that key itself is evicted as a last resort. A source cannot be.
+    // A single-key write evicts its own key as a last resort. A source key cannot be evicted.
     this.#hasSources = command.kind === CHANGE_ALL && command.valueArgument >= 0;
     if (store.account.overdraft !== NO_OVERDRAFT) return false;
     if (this.#hasSources) {
@@ -234,8 +238,8 @@ export class MemoryReservation {
 
   #reclaim(spareBytes: number, tries = 0): boolean {
     const c = this.#context, { logBytes } = this;
-    // Evictions must leave the WAL space that the command has reserved. A transaction has set that
-    // already.
+    // Evictions must not use the WAL space that the command has reserved. A transaction has already
+    // set `keptBytes`.
     if (this.evictionLog !== null && !c.isInTransaction) this.evictionLog.keptBytes = logBytes;
     const bytes = c.retry.needsMemory
       ? this.#neededBytes * (1 + tries * ESTIMATE_STEP) + fixedBytes(1)

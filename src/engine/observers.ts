@@ -9,7 +9,7 @@ import { MonitorFeed } from "../telemetry/monitor_feed.ts";
 import type { Services } from "../commands/services.ts";
 import { registerSlowLogAnswers, SlowLog } from "../telemetry/slow_log.ts";
 
-/** Also registers their answers on the bus. */
+/** Also registers the handlers for their requests on the bus. */
 export function createObservers(
   settings: Settings,
   sessions: Sessions,

@@ -258,7 +258,10 @@ export class ReadRunner {
     this.#accounts.noteLookup(c.batch, c.first + positions[0], c.hits - hits, c.misses - misses);
   }
 
-  /** Like `runGroup()`, for all keys and including `begin()`, so that no part of the reply stays on false. */
+  /**
+   * Like `runGroup()`, but for all keys and including `begin()`, so that no part of the reply
+   * remains if it returns false.
+   */
   runWhole(command: Command, last: number): boolean {
     this.#isWhole = true;
     try {
@@ -297,7 +300,7 @@ export class ReadRunner {
         }
         const isValid = shards.validateRead();
         if (isValid && !c.needsLock) return;
-        // It is requested again under the lock, with all the others.
+        // The compressed value is requested again under the lock, together with all other values.
         if (c.decompressedValues.isRequested) c.decompressedValues.clearRequested();
         if (c.diskValues.isRequested) c.diskValues.takeRequests();
         this.#metrics.counters[COUNTER.readRetries]++;

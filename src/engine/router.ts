@@ -17,7 +17,7 @@ export type Access = "none" | "read" | "write";
 
 /** The blocked clients of one worker. */
 export interface BlockedClientList {
-  /** Unblocks each client for whose keys `errorOf` returns an error, with that error. */
+  /** Unblocks each client with the error that `errorOf` returns for its keys, if any. */
   refuse(errorOf: (keys: readonly Uint8Array[]) => string | null): void;
 }
 

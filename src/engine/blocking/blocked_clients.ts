@@ -133,7 +133,7 @@ export class BlockedClients {
   }
 
   /**
-   * Unblocks each client for whose keys `errorOf` returns an error, with that error. Coalesced
+   * Unblocks each client with the error that `errorOf` returns for its keys, if any. Coalesced
    * reads are left alone.
    */
   refuse(errorOf: (keys: readonly Uint8Array[]) => string | null): void {

@@ -50,7 +50,10 @@ const UNSERVED_MAX = 32;
 /** The polling interval for clients that time alone can unblock. Redis uses the same. */
 const POLL_MS = 100;
 
-/** How long to try for a lock out of order. Its holder may be waiting for one of this worker's. */
+/**
+ * How long to try for a lock out of order. Its holder may be waiting for a lock that this worker
+ * holds.
+ */
 const LOCK_TRY_MS = 0.2;
 
 /** The first byte of a RESP3 map. */
@@ -90,7 +93,7 @@ export class Unblocker implements ChangeListener, Waits {
   readonly #batch = new RequestBatch();
   #replies: ReplyWriter | null = null;
   readonly #due: AwaitedKey[] = [];
-  /** Postponed keys, and the task for which the last of them waits. */
+  /** Postponed keys, and the promise of the resource that the last postponed key waits for. */
   #late: AwaitedKey[] = [];
   #lateTask: Promise<unknown> | null = null;
   #isServingLate = false;
@@ -168,8 +171,8 @@ export class Unblocker implements ChangeListener, Waits {
     const { store } = this.#context;
     if (!store.waits.isAwaited(store.shardOf(key.hash), key)) return;
     this.isDue = true;
-    // Each consumer that is served changes its stream again. One more pass over the key covers them
-    // all.
+    // Each consumer that is served changes its stream again. One more pass over the key covers all
+    // these changes.
     const last = this.#due.at(-1);
     const isRepeated = last?.hash === key.hash && last.database === key.database &&
       last.bytes.length === key.bytes.length &&
@@ -306,8 +309,8 @@ export class Unblocker implements ChangeListener, Waits {
   }
 
   /**
-   * Coalesced reads share the queue of GETLEASE, which waits for a string, but any value ends their
-   * wait.
+   * Coalesced reads share the queue of GETLEASE, which waits for a string. A value of any type ends
+   * a coalesced read's wait.
    */
   #wakeReadsOfOtherTypes(shard: Shard, key: AwaitedKey, type: number): void {
     if (type === 0 || type === TYPE_STRING) return;

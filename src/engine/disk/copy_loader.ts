@@ -1,18 +1,22 @@
-// Reads the copies that commands have requested, within a budget of memory, and frees them.
+// Reads the disk values that commands have requested into copies, within a memory budget, and frees
+// the copies.
 
 import type { CommandContext } from "../../commands/context/context.ts";
 import type { DiskCopy } from "../../disk_cache/disk_copy.ts";
 import type { ValueReader } from "../../disk_cache/value_reader.ts";
 import type { CommandCopies } from "../../keyspace/disk_values.ts";
 
-/** The copies of all waiting commands take at most this part of `maxmemory`, or those of one command. */
+/**
+ * The fraction of `maxmemory` that the copies of all waiting commands may take. A single command
+ * may exceed it.
+ */
 const BUDGET_PART = 1 / 8;
 /** How often a command checks whether other clients have read their long replies. */
 const LOOK_MS = 5;
 
 /** One per worker. */
 export class CopyLoader {
-  /** The bytes of each command that holds copies, and their sum. */
+  /** The bytes of copies that each command holds, and their sum. */
   readonly #held = new Map<CommandCopies, number>();
   #heldBytes = 0;
   /** Commands that wait for memory, oldest first. They hold none, so they cannot deadlock. */
@@ -60,7 +64,7 @@ export class CopyLoader {
         this.#waiting.delete(command);
         resolve(this.#start(command, copies));
       } else if (this.context.store.account.hasRoomForClients) break;
-      // Slow clients hold the memory, which must not delay short values.
+      // Slow clients hold the memory that long values need. Short values must not wait for it.
       else isSkipped = true;
     }
     if (!isSkipped) return;
@@ -80,7 +84,7 @@ export class CopyLoader {
 
   async #read(copy: DiskCopy): Promise<void> {
     const target = copy.allocate();
-    // Its client may leave meanwhile.
+    // The client may disconnect during the read, so keep the copy alive.
     copy.hold();
     copy.problem = await this.reader.read(copy.reference, target);
     if (copy.problem === null) copy.value = target;

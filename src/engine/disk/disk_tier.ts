@@ -1,8 +1,8 @@
 // The engine's side of the disk cache: commands wait for their values, and then run again.
 //
-// A command that holds locks for a transaction cannot wait. Its declared keys are loaded beforehand,
-// and any other key whose value it needs is evicted, so that it sees a miss. So is a key whose value
-// cannot be read.
+// A command that holds locks for a transaction cannot wait. Its declared keys are loaded
+// beforehand, and any other key whose value it needs is evicted, so that it sees a miss. A key
+// whose value cannot be read is evicted too.
 
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
@@ -23,7 +23,10 @@ import { keysNeedingValues } from "./value_needs.ts";
 
 /** After this many waits of one command, keys that were moved to disk yet again are evicted. */
 const ROUNDS_MAX = 8;
-/** The values of the following reads of a pipeline are read at the same time, up to this size. */
+/**
+ * The read-ahead limit: values for a pipeline's later reads are fetched at the same time, up to
+ * this size.
+ */
 const READ_AHEAD_BYTES = 262_144;
 
 const SWEEP_SLICE_MS = 1;
@@ -37,12 +40,15 @@ export class DiskTier implements DiskActions {
   readonly #betweenBatches: (run: () => void) => void;
   readonly #loader: CopyLoader;
   readonly #promotion: Promotion;
-  /** The first argument of the batch's first command, which owns the session's copies. */
+  /**
+   * The batch index of the first argument of the first command to run. That command owns the
+   * session's copies.
+   */
   #resumedAt = 0;
   /** The wait that `wait()` returned last. */
   #lastWait: Wait | null = null;
 
-  /** `betweenBatches` runs a function while no command does. */
+  /** `betweenBatches` runs a function while no command is running. */
   constructor(
     context: CommandContext,
     effects: EffectLog | null,
@@ -65,12 +71,15 @@ export class DiskTier implements DiskActions {
 
   // ---- the life of copies -----------------------------------------------------------------------
 
-  /** Commands start to run, at the batch's argument `first`. */
+  /** Call before commands run, starting at the batch's argument `first`. */
   begin(first: number): void {
     this.#resumedAt = first;
   }
 
-  /** They have stopped. The session keeps its copies only if their command will soon run again. */
+  /**
+   * Call after commands have stopped running. The session keeps its copies only if their command
+   * will soon run again.
+   */
   end(session: Session, wait: Wait | null, hasProgressed: boolean): void {
     const { diskValues } = this.#context;
     diskValues.requests.length = diskValues.upcoming.length = 0;
@@ -104,7 +113,7 @@ export class DiskTier implements DiskActions {
         const copy = diskValues.copyOf(c.session, shard, ref);
         if (copy === null || copy.problem !== null) diskValues.request(shard, ref);
       } else if (ref !== 0 && !c.isInTransaction) {
-        // The value must not move to disk while the command waits for the others.
+        // The value must not move to disk while the command waits for its other values.
         store.noteAccess(shard, shard.slot, c.readClock);
       }
       if (!isLocked) store.unlockRead(shard);
@@ -132,7 +141,10 @@ export class DiskTier implements DiskActions {
     return this.#lastWait = Wait.toRetry(WORK, this.#loader.load(copies, added));
   }
 
-  /** Like `wait()`, and also for the command's other keys, which its handler may not have reached. */
+  /**
+   * Like `wait()`, but also requests the values of the command's other keys, which its handler may
+   * not have reached.
+   */
   waitForAll(command: Command): Wait {
     if (!command.hasOneKey) this.requestValues(command, false);
     return this.wait();

@@ -10,7 +10,10 @@ import { entries, LONG_VALUE_BYTES_MAX, record, type StagedBlock } from "../../s
 import type { EffectLog } from "../../wal/effects.ts";
 import type { MemoryReservation } from "../memory_reservation.ts";
 
-/** A value returns to memory if it is read twice within reads of this part of `maxmemory`. */
+/**
+ * A value returns to memory if it is read again before the disk reads in between add up to this
+ * fraction of `maxmemory`.
+ */
 const REREAD_PART = 1 / 4;
 
 type Outcome = "done" | "no memory" | "no WAL space";
@@ -19,7 +22,7 @@ type Outcome = "done" | "no memory" | "no WAL space";
 export class Promotion {
   readonly #queued: DiskCopy[] = [];
 
-  /** `betweenBatches` runs a function while no command does. */
+  /** `betweenBatches` runs a function while no command is running. */
   constructor(
     readonly context: CommandContext,
     readonly effects: EffectLog | null,
@@ -27,7 +30,10 @@ export class Promotion {
     readonly betweenBatches: (run: () => void) => void,
   ) {}
 
-  /** For the running write. Evicts if necessary. Returns false if out of memory. */
+  /**
+   * Brings a value back into memory for the running write. Evicts if necessary. Returns false if
+   * out of memory.
+   */
   promote(copy: DiskCopy): boolean {
     const c = this.context, { store, staging, nowMs } = c, { lengthBytes } = copy.reference;
     const { evictionLog, logBytes } = this.room;

@@ -8,7 +8,7 @@ const STRING_GROUPS = ["string", "bitmap", "hyperloglog"];
 const WITHOUT_VALUE = ["strlen", "setnx", "msetnx", "lease"];
 const SET_OPTIONS = ["GET", "IFEQ", "IFNE", "IFDEQ", "IFDNE"];
 
-/** Returns the argument indexes of those keys of the loaded command. */
+/** Returns the argument indexes of the loaded command's keys whose values it may need. */
 export function keysNeedingValues(c: CommandContext, command: Command): number[] {
   if (!readsStrings(c, command)) return [];
   const { count, positions, specs } = keysOf(c, command), indexes: number[] = [];

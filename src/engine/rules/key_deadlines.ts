@@ -7,7 +7,7 @@ export const UNTOUCHED = 0;
 export const TTL_CHANGED = 1;
 export const MODIFIED = 2;
 export const REPLACED = 3;
-/** It now holds the value of another key, by RENAME, MOVE or COPY. */
+/** The key now holds the value of another key, by RENAME, MOVE or COPY. */
 export const TRANSFERRED = 4;
 
 export const NO_DEADLINES: Deadlines = { expiresAtMs: 0, softEndsAtMs: 0, ageEndsAtMs: 0 };

@@ -3,7 +3,7 @@
 // The first reader of a missing or stale key gets a miss and an implicit lease. Later readers wait
 // for the missing key, or get the stale value. The worst outcome for any client is a delayed miss.
 // Waiting reads are in the same queue as those of GETLEASE. If a lease ends without a value, the
-// worker that notices it gives the next one to the oldest.
+// worker that notices it grants the next lease to the oldest waiting read.
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { COMMANDS } from "../../commands/table.ts";
@@ -197,7 +197,10 @@ export class ReadRules {
     return ref !== 0;
   }
 
-  /** Returns whether a write follows in the batch. It might be the one that would end the wait. */
+  /**
+   * Returns whether a write follows in the batch. That write might store the value that this read
+   * would wait for.
+   */
   #hasWriteAfter(index: number): boolean {
     for (let i = index + 1; i < this.#context.batch.commandCount; i++) {
       const number = this.#numbers[i];

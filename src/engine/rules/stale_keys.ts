@@ -9,7 +9,7 @@ import type { CacheRule } from "../../config/cache_rules.ts";
 import type { LeaseHolders, Session } from "../../session.ts";
 import { entries, type KeyRange, record } from "../../store/store.ts";
 
-/** Holders from this number on stand for a user, and those below it for a connection. */
+/** Holder IDs from this number on identify a user, and lower IDs identify a connection. */
 const USERS_FROM = 2 ** 30;
 
 /** Connections of different nodes may have the same ID. */
@@ -55,8 +55,8 @@ export class HiddenKey {
   readonly #hidden: KeyRange;
 
   /**
-   * `deletes`: whether the command removes data from the key, which must then not stay visible to
-   * others.
+   * `deletes` is true if the command removes data from the key. The stale value must then not stay
+   * visible to other clients.
    */
   constructor(c: CommandContext, readonly index: number, readonly deletes: boolean) {
     const key = c.key(index);

@@ -45,7 +45,7 @@ const JSON_SET_EVENTS: readonly string[] = ["json.set", "json.mset"];
 interface WrittenKey {
   readonly index: number;
   readonly rule: CacheRule | null;
-  /** Whether it has a rule, or state from an earlier one. */
+  /** Whether the key has a cache rule, or state left by an earlier rule. */
   readonly isRuled: boolean;
   readonly isTransient: boolean;
   /** Whether the client has got a miss for the stale key, and now refreshes it. */

@@ -54,8 +54,8 @@ export class FunctionCatalog {
       const code = this.#table.find(name);
       if (code === null) continue;
       const library = this.load(code);
-      // A stored library has loaded before, so this means out of memory. Its functions are not
-      // found.
+      // A stored library has loaded successfully before, so this failure means out of memory. Calls
+      // will not find the library's functions.
       if (typeof library === "string") {
         this.#failed.push(name);
         continue;

@@ -15,7 +15,10 @@ import type { StringTable } from "../../store/store.ts";
 const SHA1_CHARACTERS = 40;
 /** Lowercases four hexadecimal digits at once. */
 const LOWER_CASE_BITS = 0x20202020;
-/** A script in use is marked once per this many new scripts, since that takes the table's lock. */
+/**
+ * A script is marked as used only once per this many new scripts, because marking takes the table's
+ * lock.
+ */
 const CHANGES_PER_TOUCH = 16;
 
 export interface CachedScript {
@@ -47,7 +50,10 @@ export class ScriptCache {
     this.#rangeOf = rangeOf;
   }
 
-  /** Drops scripts of another interpreter or no longer in the table. Call it before a lookup. */
+  /**
+   * Drops the scripts that another interpreter compiled, or that are no longer in the table. Call
+   * it before a lookup.
+   */
   begin(interpreter: Interpreter): void {
     const { generation } = this.#table;
     if (this.#interpreter === interpreter && this.#generation === generation) return;

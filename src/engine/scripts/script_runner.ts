@@ -424,8 +424,8 @@ export class ScriptRunner implements Scripts, ScriptHost {
     }
     if (rejection !== null) return this.#accounts.rejectNested(command, rejection);
     if (command.isSlow || ++this.#callCount % CALLS_PER_TIME_CHECK === 0) {
-      // The interpreter only counts Lua instructions, and one call may take as long as a million of
-      // them.
+      // The interpreter only counts Lua instructions, and one call may take as long as a million
+      // instructions.
       const reason = this.stopReason();
       if (reason !== null) return reason;
     }
@@ -474,8 +474,8 @@ export class ScriptRunner implements Scripts, ScriptHost {
     services.reportAlive();
     if (this.#beganAtMs === 0) {
       this.#beganAtMs = nowMs;
-      // The hook counts instructions across scripts, so it may fire in a short one. Timing starts
-      // here.
+      // The hook counts instructions across scripts, so it may fire in a short script. Timing
+      // starts here.
       if (!this.#isLoading) return null;
     }
     if (this.#isLoading) {
@@ -509,7 +509,10 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#context.services.log(level === 3 ? "warning" : level === 2 ? "info" : "debug", text);
   }
 
-  /** Verifies the analysis of a script that was taken to use only its declared keys. */
+  /**
+   * Checks that the command's keys are held, in case the analysis wrongly found that the script
+   * uses only its declared keys.
+   */
   #holdsKeys(command: Command): boolean {
     if (command.keys.length === 0) return command.has("no_keyspace");
     const c = this.#context, { count, positions } = keysOf(c, command);

@@ -66,7 +66,8 @@ export class TransactionPlan {
     for (const queued of transaction.commands) {
       if (!queued.command.has("asks_workers")) continue;
       this.load(c, transaction, queued);
-      // It takes effect now, so it must be permitted now. EXEC reports a rejection.
+      // The command takes effect now, so it must be admitted now. If it is rejected, EXEC reports
+      // that later.
       if (this.#admission.admit(queued.command, IN_EXEC) !== null) continue;
       queued.command.run(c);
       const { wait } = c;
@@ -171,7 +172,7 @@ export class TransactionPlan {
     const { settings } = c.services;
     for (;;) {
       // After a SWAPDB the keys hash to other shards than their staged blocks. Holding all shards
-      // prevents another one.
+      // prevents another SWAPDB.
       const version = settings.databaseVersion, isMoved = version !== this.#stagedVersion;
       this.shards.clear();
       if (isMoved || !this.#addShards(c, transaction)) this.shards.addAll();

@@ -92,7 +92,7 @@ export class TransactionRunner implements Transactions {
   run(c: CommandContext): void {
     const { session } = c, transaction = session.transaction!;
     this.#outer.save(c);
-    // Evictions must leave the WAL space that `prepare()` has reserved.
+    // Evictions must not use the WAL space that `prepare()` has reserved.
     if (this.room.evictionLog !== null) this.room.evictionLog.keptBytes = transaction.effectBytes;
     const refusal = this.#refusal(transaction);
     if (refusal !== null) c.reply.error(refusal);

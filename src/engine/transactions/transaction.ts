@@ -46,7 +46,7 @@ export class Transaction {
   hasAsks = false;
   /** A bound on the WAL size of all effects, except for values that are not arguments. */
   effectBytes = 0;
-  /** Whether any command may log such a value. */
+  /** Whether any command may log a value that is not an argument. */
   mayGrow = false;
   /** The additional disk space of large arguments. */
   referredBytes = 0;

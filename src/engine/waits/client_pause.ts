@@ -1,8 +1,8 @@
 // CLIENT PAUSE in one worker: which commands wait, and their release in order of arrival.
 //
 // Each paused command takes a ticket from a counter that all workers share. After the pause, the
-// worker with the oldest ticket releases its consecutive ones, lets them run, and passes the turn
-// on.
+// worker with the oldest ticket releases its consecutive tickets, lets them run, and passes the
+// turn on.
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { PAUSE, Wait } from "../../commands/context/wait.ts";

@@ -47,7 +47,10 @@ export class WaitingSessions {
     this.#all.get(session)?.wait.cancel();
   }
 
-  /** Handles the end of a client's input. It has disconnected, or half-closed and still reads. */
+  /**
+   * Handles the end of a client's input. The client has disconnected, or has half-closed its socket
+   * and still reads.
+   */
   endInput(session: Session): void {
     session.hasInputEnded = true;
     const waiting = this.#all.get(session);
@@ -83,8 +86,8 @@ export class WaitingSessions {
 }
 
 /**
- * Whether the command takes an element that only its reply delivers, and must not run for a client
- * that has left.
+ * Whether the command removes an element that only its reply delivers. Such a command must not run
+ * for a disconnected client.
  */
 export function isBlockingPop(command: Command): boolean {
   return command.isWrite && command.has("blocking");
