@@ -185,7 +185,7 @@ export const MONITOR_IN_MULTI = "ERR MONITOR isn't allowed for DENY BLOCKING cli
 export const WATCHES_FULL = "OOM not enough memory for more watched keys";
 export const WATCHED_TOO_MANY = "ERR too many watched keys";
 
-/** EXEC is rejected because one of its queued commands would be. */
+/** EXEC is rejected because one of its queued commands would be rejected. */
 export function execAborted(reason: string): string {
   return `EXECABORT Transaction discarded because of: ${reason}`;
 }

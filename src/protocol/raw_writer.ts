@@ -17,7 +17,7 @@ export class RawWriter implements ReplyWriter {
   #markNumber = NaN;
 
   constructor(readonly out: ReplyBuffer) {
-    // Copy the value unless one is queued already. A body has only one, so copies cannot
+    // Copy the value unless one is queued already. A body has only one value, so copies cannot
     // accumulate.
     out.copiedBytesMax = 1;
   }

@@ -10,7 +10,10 @@ import {
   WORD_PADDING_BYTES,
 } from "../limits.ts";
 
-/** Before a value that is sent in place, up to this many bytes are copied out to keep the chunk. */
+/**
+ * Before a value that is sent in place, up to this many pending bytes are copied out of the chunk,
+ * so that the chunk can be reused.
+ */
 const COPIED_PREFIX_BYTES_MAX = 1024;
 
 /** A reusable buffer with its view. */
@@ -240,8 +243,8 @@ export class ReplyBuffer {
   takeChunk(): Chunk {
     let taken = this.chunk;
     if (this.position <= REPLY_CHUNK_BYTES && this.capacity > REPLY_CHUNK_BYTES) {
-      // A client that does not read holds on to its chunk, so do not give it a large one for
-      // little.
+      // A client that does not read holds on to its chunk, so do not give it a large chunk for a
+      // few bytes.
       taken = this.pool.take(0);
       taken.bytes.set(this.bytes.subarray(0, this.position));
       this.pool.release(this.chunk);
@@ -261,7 +264,10 @@ export class ReplyBuffer {
     return taken;
   }
 
-  /** Starts a new chunk: a large one after long replies, because the next are usually long too. */
+  /**
+   * Starts a new chunk: a large one after long replies, because the next replies are usually long
+   * too.
+   */
   #begin(): void {
     this.#use(this.pool.take(this.position > REPLY_CHUNK_BYTES ? LARGE_CHUNK_BYTES : 0));
   }

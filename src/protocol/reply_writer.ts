@@ -67,7 +67,7 @@ export interface ReplyWriter {
   array(count: number): void;
   /** The header of a push message in RESP3, or of an array in RESP2. */
   push(count: number): void;
-  /** Resumes a paused array that has `count` elements left. 0 leaves the array again. */
+  /** Resumes a paused array that has `count` elements left. A count of 0 exits the array. */
   continueArray?(count: number): void;
   /** A map header. `count` pairs of elements follow. */
   map(count: number): void;

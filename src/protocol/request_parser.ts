@@ -37,7 +37,8 @@ export function parseRequests(
   to: number,
   limits: ParseLimits,
 ): number {
-  // Parse one request at a time before AUTH, because the limits for the next depend on its result.
+  // Parse one request at a time before AUTH, because the limits for the next request depend on this
+  // one's result.
   const commandsMax = limits.authenticated ? BATCH_COMMANDS_MAX : 1;
   let position = from;
   while (
