@@ -27,7 +27,7 @@ export interface CacheRule {
 }
 
 export const CACHE_RULES_MAX = 256;
-/** Enough for that many rules with the longest prefixes. */
+/** Enough for CACHE_RULES_MAX rules with the longest prefixes. */
 export const CACHE_RULES_BYTES_MAX = 262_144;
 
 const SWITCH = either(["yes", "no"], "yes");
@@ -120,7 +120,8 @@ export function parseCacheRules(text: string): CacheRules | string {
     if (typeof rule === "string") return `${quoted(pattern)}: ${rule}`;
     rules.push(rule);
   }
-  // Reported last, because the cause is usually the malformed option that follows it.
+  // A prefix without options is reported last, because the cause is usually a malformed option
+  // after it.
   const bare = groups.find((words) => words.length === 1);
   if (bare === undefined) return new CacheRules(rules);
   return `${quoted(bare[0])} has no option: the options are ${OPTION_NAMES}`;

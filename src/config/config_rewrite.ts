@@ -33,8 +33,8 @@ export function rewriteConfigFile(
     const value = left.get(read.name);
     if (value === undefined) continue;
     if ((FLAGS[read.name] as Flag<unknown>).isRepeatable === true) {
-      // A line stays if its value is still there. The others are removed, and new values are
-      // appended.
+      // A line stays if the setting still has that line's value. Other lines are removed, and new
+      // values are appended.
       const all = value.split("\n"), at = all.indexOf(read.value);
       if (at >= 0) left.set(read.name, all.toSpliced(at, 1).join("\n"));
       else parts.splice(i, 2, "", "");
@@ -84,8 +84,8 @@ export function rewriteParameters(
 ): string {
   const list = (of: Settings, log: LogSettings | null) =>
     withRedisParameters(listParameters(of, config, config.maxmemoryBytes, log), of);
-  // The settings of a restarted server before it applies these lines. It has read the rewritten
-  // flags by then.
+  // The settings that a restarted server would have after reading the rewritten flags, but before
+  // applying these lines.
   const { clientOutputBytesMax } = settings;
   const restarted = list(
     new Settings(createSettingsMemory({ ...config, clientOutputBytesMax })),

@@ -44,7 +44,7 @@ export const EVENT_CLASSES: LiveValue = {
     return bits;
   },
   write: (value) => {
-    // A list of the classes of earlier versions also stands for all.
+    // `A` also stands for the full list of earlier Redis versions, which lacks the class `a`.
     const bits = Number(value),
       isAll = ((bits | bitOf("a")) & ALL) === ALL,
       rest = isAll ? bits & ~ALL : bits;

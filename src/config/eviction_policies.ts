@@ -34,7 +34,7 @@ export const ADMISSIONS = ["none", "tinylfu"] as const;
  */
 export const LFU_LOG_FACTOR_START = 1;
 export const LFU_DECAY_BY_TURNOVER = -1;
-/** How that decay time is written in settings. */
+/** How the adaptive decay time is written in settings. */
 export const LFU_DECAY_AUTO = "auto";
 
 /**

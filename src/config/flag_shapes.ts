@@ -22,7 +22,7 @@ export interface Shape<Value> {
 
 const HOSTS_MAX = 16;
 const ORIGINS_MAX = 64;
-/** Linux allows 107. */
+/** Linux allows 107 bytes. */
 const UNIX_PATH_BYTES_MAX = 100;
 
 /** Parses as CONFIG SET does, but also accepts leading zeros. */

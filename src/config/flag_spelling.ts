@@ -4,7 +4,7 @@
 /** The syntax of one flag. */
 export interface FlagForm {
   readonly name: string;
-  /** Whether a value follows. With `may` it does unless the next argument is a flag. */
+  /** Whether a value follows. With `may`, one follows unless the next argument is a flag. */
   readonly takesValue: "no" | "may" | "must";
   /** The value that `--no-NAME` stands for, if there is one. */
   readonly offWord?: string;

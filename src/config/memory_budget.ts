@@ -15,8 +15,8 @@ const PROCESS_BYTES = 104 * MIB;
 /** A worker with its share of clients. */
 const WORKER_BYTES = 32 * MIB;
 /**
- * Values in transit and allocator slack. The estimate is the smaller of maxmemory times the first
- * factor, and the fixed size plus maxmemory times the last factor.
+ * Values in transit and allocator slack. The estimate is the smaller of
+ * `maxmemory * TRAFFIC_PART_SMALL` and `TRAFFIC_BYTES + maxmemory * TRAFFIC_PART`.
  */
 const TRAFFIC_PART_SMALL = 1.15;
 const TRAFFIC_BYTES = 92 * MIB;
@@ -46,7 +46,7 @@ export function processBytes(maxmemoryBytes: number, workerCount: number): numbe
 
 /**
  * Returns the largest maxmemory with which the process fits `grantedBytes`, but at most half of
- * that. The result is negative if nothing fits.
+ * `grantedBytes`. The result is negative if nothing fits.
  */
 export function defaultMaxmemory(grantedBytes: number, workerCount: number): number {
   const left = grantedBytes * (1 - KERNEL_PART) - PROCESS_BYTES - workerCount * WORKER_BYTES;

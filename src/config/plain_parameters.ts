@@ -36,7 +36,8 @@ export const WITHOUT_FLAG = {
     start: 5000,
   },
   /**
-   * The keys tracked for client-side caching, above which some are invalidated. 0 means no limit.
+   * The maximum number of keys tracked for client-side caching. Above it, some are invalidated. 0
+   * means no limit.
    */
   trackedKeysMax: {
     names: ["tracking-table-max-keys"],
@@ -54,7 +55,7 @@ export const WITHOUT_FLAG = {
     live: liveMemory(0, INT_MAX),
     start: 64,
   },
-  // The thresholds by which it reports a set as an intset or a listpack.
+  // The thresholds by which OBJECT ENCODING reports a set as an intset or a listpack.
   setNumbersMax: {
     names: ["set-max-intset-entries"],
     live: liveNumber(0, LONG_MAX),
@@ -92,7 +93,7 @@ export const WITHOUT_FLAG = {
   dedupRecordsMax: { names: ["stream-idmp-maxsize"], live: liveNumber(1, 10_000), start: 100 },
   /** Not a setting: 1 once the eviction of a queue has been logged. */
   hasEvictedQueue: { names: [], live: liveNumber(0, 1), start: 0 },
-  /** Likewise, once the proxy has logged how to cache sampled answers. */
+  /** Not a setting: 1 once the proxy has logged how to cache sampled answers. */
   hasPassedSampled: { names: [], live: liveNumber(0, 1), start: 0 },
   // The soft limit of `client-output-buffer-limit` for normal clients. 0 disables it.
   clientOutputSoftBytes: { names: [], live: liveNumber(0, LONG_MAX), start: 0 },

@@ -11,7 +11,7 @@ export interface ProxyRoute {
 const TTL_MS_MAX = parseTimeMs("36500d");
 const PREFIX = /^(?:\/(?!\.\.?(?:\/|$))[\w.~-]+)*$/;
 const CACHE_PATH = /^(?:\/(?:\*|[\w.~:@%+-]+))+$/;
-/** Without these in the key, one tenant would get another's answers. */
+/** Unless these headers are part of the cache key, one tenant would get another's answers. */
 const CREDENTIALS = /^(?:authorization|cookie|(?:x-(?:goog-)?)?api-key)$/;
 
 export const proxyRoutes: Shape<readonly ProxyRoute[]> = {

@@ -56,7 +56,8 @@ const OTHER_PARAMETERS: readonly string[] = [
 const MODULE_PARAMETER = /^(?:search|ts|bf|cf)-[a-z]/;
 
 /**
- * Replaces a value that mayfly lacks with the closest that it has. None of them concerns security.
+ * Replaces a Redis value that mayfly does not support with the closest supported value. No
+ * replacement affects security.
  */
 export function nearestValue(name: FlagName, text: string): string {
   if (name === "max-value-bytes" && (parseMemorySize(text) ?? 0) > VALUE_BYTES_BOUND) {

@@ -10,7 +10,9 @@ export interface Reservation {
   readonly maxmemoryBytes: number;
   /** If true, CONFIG SET cannot raise maxmemory above its value at startup. */
   readonly isCompact: boolean;
-  /** The size of the data files, for whose data there is space even if it exceeds maxmemory. */
+  /**
+   * The size of the data files. Space for that much data is reserved even if it exceeds maxmemory.
+   */
   readonly loadBytes: number;
 }
 
@@ -46,8 +48,8 @@ export function chooseReservation(
   const { maxmemoryBytes, committedFromBytes, bytesOf, isGranted } = request;
   const all = candidates(request);
   const share = (committedFromBytes ?? Infinity) * COMMITTED_PART;
-  // A given maxmemory is never lowered, and the size of the data files is no reason to lower a
-  // default.
+  // An explicit maxmemory is never lowered. The size of the data files is no reason to lower a
+  // default maxmemory.
   const isModest = (each: Reservation) =>
     (!request.isDefault && each.isCompact) || each === all.at(-1) ||
     bytesOf({ ...each, loadBytes: 0 }) <= share;
@@ -83,8 +85,8 @@ function candidates({ maxmemoryBytes, isDefault, loadBytes }: ReservationRequest
   while (isDefault && sizes.at(-1)! > CACHE_BYTES_MIN) {
     sizes.push(Math.max(CACHE_BYTES_MIN, Math.floor(sizes.at(-1)! * SHRINK_FACTOR)));
   }
-  // Fall back to reserving nothing extra for the data files. They are often several times larger
-  // than the data in them, so it may still fit.
+  // Fall back to reserving nothing extra for the data files. The files are often several times
+  // larger than their data, so the data may still fit.
   const loads = loadBytes === 0 ? [0] : [loadBytes, 0];
   return [
     { maxmemoryBytes, isCompact: false, loadBytes },

@@ -198,7 +198,10 @@ export class Settings {
       : Math.max(clientOutputBytesMax, Math.floor(this.maxmemoryBytes / 2));
   }
 
-  /** The memory for all search queries and cursors. Much of it is heap, which limits the default. */
+  /**
+   * The memory budget of all search queries and cursors. The default is capped because much of this
+   * memory is JavaScript heap.
+   */
   get queryBudgetBytes(): number {
     return this.searchQueryBytes || Math.min(2 ** 31, Math.max(2 ** 27, this.maxmemoryBytes / 2));
   }
@@ -276,8 +279,8 @@ export class Settings {
   }
 
   /**
-   * Pauses writes, or all commands. As in Redis, no pause is shortened, and ALL lasts as long as
-   * the longest.
+   * Pauses writes, or all commands. As in Redis, no pause is shortened, and ALL lasts until the
+   * longest pause ends.
    */
   pause(endsAtMs: number, onlyWrites: boolean): void {
     this.#raise(PAUSE_ENDS_AT, endsAtMs);
@@ -370,7 +373,9 @@ export class Settings {
     return false;
   }
 
-  /** Releases that space. The main thread calls it for each line that it receives. */
+  /**
+   * Releases the space of one log line. The main thread calls it for each line that it receives.
+   */
   releaseLogLine(): void {
     Atomics.sub(this.#int32, LOG_LINES_PENDING, 1);
   }
