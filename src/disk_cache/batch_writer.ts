@@ -18,7 +18,10 @@ import {
 } from "./ring_file.ts";
 
 export const BATCH_BYTES_MAX = 4 * 2 ** 20;
-/** A batch of at most this size stays in the buffer until its end. A larger one is a single block. */
+/**
+ * A batch of at most this size stays in the buffer until it is committed. A larger batch consists
+ * of a single block.
+ */
 export const BUFFER_BYTES = BATCH_BYTES_MAX + LONG_VALUE_BYTES_MAX + 65_536;
 
 export class BatchWriter {

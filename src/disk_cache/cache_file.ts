@@ -32,7 +32,7 @@ export function prepareCacheFile(
 ): CacheFile | null {
   Deno.mkdirSync(directory, { recursive: true, mode: 0o700 });
   const path = join(directory, CACHE_FILE_NAME);
-  // A file of its own, because a lock on Windows excludes this process's other descriptors.
+  // Lock a separate file, because on Windows a lock also excludes this process's other descriptors.
   const lock = Deno.openSync(`${path}.lock`, { write: true, create: true });
   if (!lock.tryLockSync(true)) return null;
   locks.push(lock);

@@ -1,8 +1,8 @@
 // Keeps memory free by moving the stalest strings to the disk cache, ahead of need.
 //
 // It runs in the disk thread, one batch per step. While it makes progress it says so in the shared
-// state, and writes that find memory short then wait for it instead of evicting. If the disk is
-// slow, has failed or has reached its write limit, the workers evict as they do without it.
+// state, and writes that find memory short then wait instead of evicting. If the disk is slow, has
+// failed or has reached its write limit, the workers evict as they do without a disk cache.
 
 import { BY_FREQUENCY, clockKindOf } from "../config/eviction_policies.ts";
 import { ProcessState, type Settings } from "../config/settings.ts";
@@ -26,15 +26,21 @@ import { ValueMover } from "./value_move.ts";
 export const IDLE_MS = 100;
 const SWEEP_LOOK_MS = 2;
 const RETRY_MS = 1000;
-/** A sample that leads to no write is repeated after this many times its duration. */
+/** After a sample that finds nothing to write, pause for this multiple of the sample's duration. */
 const SAMPLE_PAUSE_FACTOR = 50, SAMPLE_PAUSE_MS_MIN = 5;
 /** Such a pause ends early once this part of the keys has left, because large values may have replaced them. */
 const OUTDATED_PART = 1 / 8;
 /** Memory stays free for a large write for this long. */
 const DEMAND_MS = 5000;
-/** Keys on disk take at most this part of `maxmemory`. Beyond it, the oldest part is evicted. */
+/**
+ * The fraction of `maxmemory` that keys with values on disk may take. Above it, the oldest
+ * KEYS_EVICTED_PART of the ring's contents is evicted.
+ */
 const KEYS_PART_MAX = 1 / 2, KEYS_EVICTED_PART = 1 / 16;
-/** Accesses during a sample must not seem to be from the clock's last lap. */
+/**
+ * Added to the current tick, so that a key accessed during a sample does not look a whole clock
+ * wraparound old.
+ */
 const TICKS_AHEAD = 2048;
 /** With fewer keys, insertions alone advance the access clock too slowly to order them. */
 const COARSE_CLOCK_KEYS = 8192;
@@ -64,7 +70,10 @@ export class Demoter {
   #sampled = { entries: 0, evicted: 0 };
   #busyAtMs = 0;
   #retryAtMs = 0;
-  /** The bytes that the write limit allows, as of a time. Negative after a batch that exceeded it. */
+  /**
+   * The bytes that the write limit still allows, as of `#allowedAtMs`. Negative after a batch that
+   * exceeded the limit.
+   */
   #allowedBytes: number;
   #allowedAtMs: number;
   #hasLoggedLimit = false;
@@ -185,7 +194,7 @@ export class Demoter {
     this.#setStatus("ok", "");
     const { entries } = store.diskTotals();
     if (entries < COARSE_CLOCK_KEYS) store.accessClock.noteEvicted(moved, Math.max(256, entries));
-    // After a slow batch the promise is over already.
+    // After a slow batch, date the promise from the batch's start, so that it has already expired.
     const endMs = this.#options.nowMs();
     this.#promise(endMs - nowMs > waitMs ? nowMs : endMs);
     return 0;
@@ -198,7 +207,9 @@ export class Demoter {
     return head + bytes <= state.writableEnd;
   }
 
-  /** Has the workers evict the oldest keys on disk if those take too much memory. */
+  /**
+   * Has the workers evict the oldest keys with values on disk, if such keys take too much memory.
+   */
   #limitKeys(): void {
     const { store } = this.#options, state = this.#state, { head, tail } = state;
     const isSwept = state.writableEnd >= tail + state.capacityBytes;

@@ -1,4 +1,4 @@
-// A command's own copy of a value on disk. Its memory counts as that of clients.
+// A command's own copy of a value on disk. It counts as client memory.
 //
 // A long copy is a block of the store, from which a reply is sent in place. A short one is a pooled
 // buffer, because the garbage collector would let them pile up.
@@ -80,7 +80,7 @@ export class DiskCopy implements KeyOnDisk {
     const units = memory.length / UNIT_BYTES;
     this.#store.account.addForClients(-units);
     if (this.isLong) return;
-    // Starting over lets the pool follow a change of sizes.
+    // Empty a full pool, so that it adapts when the sizes of values change.
     if (pooledBytes + memory.length > POOLED_BYTES_MAX) pool.length = pooledBytes = 0;
     pooledBytes += memory.length;
     (pool[units] ??= []).push(memory);

@@ -1,4 +1,5 @@
-// Evicts keys whose value is on disk. Each removal is logged, or a restart would bring it back.
+// Evicts keys whose value is on disk. Each removal is logged, or a restart would bring the key
+// back.
 
 import {
   type DiskEvictionCause,

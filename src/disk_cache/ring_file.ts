@@ -58,7 +58,10 @@ export function alignedBytes(count: number): Uint8Array<ArrayBuffer> {
   return new Uint8Array(buffer as ArrayBuffer, 0, count);
 }
 
-/** The same, or an ordinary buffer. The server then does not use direct I/O. */
+/**
+ * Like `alignedBytes()`, but falls back to an ordinary buffer, in which case the server does not
+ * use direct I/O.
+ */
 export function ioBytes(count: number): Uint8Array<ArrayBuffer> {
   try {
     return alignedBytes(count);

@@ -20,7 +20,10 @@ import {
 } from "./ring_file.ts";
 
 const CHUNK_BYTES = 262_144;
-/** All reads fail if none ends during this many checks. Checks are counted, because the thread may be busy. */
+/**
+ * All reads fail if none completes during this many checks. Checks are counted instead of time,
+ * because the thread may be busy.
+ */
 const STALLED_CHECKS = 8;
 const CHECK_MS = 250;
 
@@ -42,7 +45,7 @@ interface Outcome {
 /** One per worker. */
 export class ValueReader {
   readonly #buffers: Uint8Array[];
-  /** The jobs that have not ended, and those of them that have chunks left to start. */
+  /** The jobs that have not ended, and the subset that has chunks left to start. */
   readonly #jobs = new Set<Job>();
   #queue: Job[] = [];
   #timer: ReturnType<typeof setInterval> | undefined;
