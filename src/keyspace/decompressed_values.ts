@@ -79,7 +79,7 @@ export class DecompressedValues {
     this.#values.clear();
   }
 
-  /** Like `forget()`, but keeps the decompressed values, which are validated before each use. */
+  /** Like `clear()`, but keeps the decompressed values, which are validated before each use. */
   clearRequested(): void {
     this.isRequested = false;
     for (const [place, { plain, plainBytes, isCorrupt }] of this.#values) {

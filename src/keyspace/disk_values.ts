@@ -18,7 +18,7 @@ export class CommandCopies extends Map<number, DiskCopy> {
 
 /** What handlers need from the engine. Neither may be called under a lock, except a transaction's. */
 export interface DiskActions {
-  /** Evicts the requested keys. Returns false if that cannot be logged. */
+  /** Evicts the requested keys. Returns false if the evictions cannot be logged. */
   evictRequested(): boolean;
   /** Stores the copy as its key's value. Returns false if out of memory. */
   promote(copy: DiskCopy): boolean;
@@ -28,7 +28,10 @@ export class DiskValues {
   /** Null while the disk cache is off. */
   actions: DiskActions | null = null;
   readonly copies = new Map<Session, CommandCopies>();
-  /** What the running command lacks, and what the reads after it in a pipeline will. */
+  /**
+   * The values that the running command needs, and those that later reads of its pipeline will
+   * need.
+   */
   requests: KeyOnDisk[] = [];
   upcoming: KeyOnDisk[] = [];
 
@@ -57,7 +60,9 @@ export class DiskValues {
     }
   }
 
-  /** Returns the requests and forgets them. Call it also if their reads may have been torn. */
+  /**
+   * Returns and clears the requests. Also call it if the reads that made them may have been torn.
+   */
   takeRequests(): KeyOnDisk[] {
     return this.requests.splice(0);
   }

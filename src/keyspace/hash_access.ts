@@ -413,7 +413,7 @@ export class HashAccess extends HashReader {
     for (let i = from; i < end; i += step) c.store.listeners.subkeys.push(c.argBytes(i));
   }
 
-  /** Raises an event for such fields. */
+  /** Raises an event for the fields in every `step`th argument of `[from, end)`. */
   notifyFields(
     event: ChangeEvent,
     keyIndex: number,

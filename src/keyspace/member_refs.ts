@@ -252,7 +252,7 @@ export class MemberRefs {
     return this.#order === null ? index : this.#order[index];
   }
 
-  /** For a member that is stored outside its segment, the result is always its shard. */
+  /** For a member that is stored outside its segment, the result is always the member's shard. */
   #memoryOf(number: number): WordMemory {
     return this.#memories[this.#refs[number * REF_WORDS + MEMORY]];
   }

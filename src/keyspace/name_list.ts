@@ -36,7 +36,10 @@ export class NameList {
 
   readonly #store: Store;
   readonly #chunks: Chunk[] = [];
-  /** A hash table of the names added since `forget()`. Each entry is a hash and a position + 1. */
+  /**
+   * A hash table of the names added since `resetDuplicates()`. Each entry is a hash and a position
+   * + 1.
+   */
   #table = new Int32Array(INITIAL_TABLE_SIZE * 2);
   #tableCount = 0;
   /** The position of the iterator. */

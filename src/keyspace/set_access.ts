@@ -114,7 +114,7 @@ export class SetAccess {
     return found;
   }
 
-  /** A key is listed at most twice, since more repetitions change no result. */
+  /** Lists a repeated key at most twice, because further repetitions cannot change the result. */
   #manySources(from: number, to: number): (MemberSet | null)[] | null {
     const c = this.c, found: (MemberSet | null)[] = [];
     const cursors = new SourceCursors(c, () => {

@@ -3,7 +3,7 @@
 import { SOURCE_KEYS_MAX } from "../limits.ts";
 import type { KeyAccess } from "./key_access.ts";
 
-/** Up to this many keys, each simply has its own cursor, which is kept for later commands. */
+/** Up to this many keys, each key gets its own cursor, which is kept for later commands. */
 export const KEPT_CURSORS = 64;
 
 export class SourceCursors<Cursor> {
@@ -16,7 +16,7 @@ export class SourceCursors<Cursor> {
 
   /**
    * Returns a cursor for the key that was just found, or undefined after an error reply. A repeated
-   * key has two: one may be iterated while the other is searched.
+   * key has two cursors: one may be iterated while the other is searched.
    */
   open(): Cursor | undefined {
     const { shard, ref, reply } = this.c, address = shard.number * 2 ** 32 + ref;

@@ -94,8 +94,8 @@ export class Staging {
   }
 
   /**
-   * Whether blocks of this total size can fit. Ask before staging several, or keys would be evicted for the first ones in
-   * vain.
+   * Whether blocks of this total size can fit. Call it before staging several blocks, or keys could
+   * be evicted for the first blocks in vain.
    */
   canFit(bytes: number): boolean {
     return bytes === 0 || this.evictor === null || this.evictor.canFree(bytes);
@@ -270,7 +270,7 @@ export class Staging {
    * and only if `canEvict()`. Returns null if the value must be buffered elsewhere.
    */
   receive(shard: Shard, lengthBytes: number, canEvict: () => boolean): StagedBlock | null {
-    // Receiving it would take memory from the keys.
+    // The value can never fit, and receiving it would only take memory from the keys.
     if (lengthBytes > LONG_VALUE_BYTES_MAX && !this.canFit(lengthBytes)) return null;
     return this.#store.stageReceived(shard, lengthBytes, (pages) => {
       if (canEvict()) this.evictor?.ensureFree(pages);
@@ -321,7 +321,7 @@ export class Staging {
    * reserved for this thread until the account's `endReserve()`.
    *
    * Keys are evicted only if that can make `neededBytes` fit; see `Evictor.canFree()`. Otherwise
-   * this deletes expired keys and compacts. If that fails, it is not repeated for a while.
+   * this deletes expired keys and compacts. After a failure, that work is not repeated for a while.
    */
   reclaim(
     nowMs: number,

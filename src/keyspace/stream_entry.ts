@@ -32,7 +32,7 @@ export class StreamEntryWriter {
     const bytesMax = stringBytes + (strings + 1) * HEADER_BYTES_MAX;
     if (this.bytes.length < bytesMax) {
       this.#allocate(bytesMax * 2 < BYTES_KEPT_MAX ? bytesMax * 2 : bytesMax);
-      // Commands run synchronously, so this one is over by then.
+      // Commands run synchronously, so the current command has ended when the microtask runs.
       if (bytesMax > BYTES_KEPT_MAX) queueMicrotask(() => this.#allocate(INITIAL_BYTES));
     }
     this.end = 0;
@@ -133,6 +133,7 @@ export function replyFields(reply: ReplyWriter, stream: Stream): void {
     reader.next();
     reply.bulk(reader.bytes, reader.start, reader.end);
   }
-  // A long entry is a copy, which is not to outlive the reply.
+  // A long entry was read into a copy. Drop the references, so that the copy does not outlive the
+  // reply.
   reader.bytes = stream.bytes = stream.shard.u8;
 }

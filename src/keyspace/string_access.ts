@@ -26,7 +26,7 @@ const { overwriteString } = entries;
 
 /** A partial change to a value below this size is logged as the whole value. */
 const RANGE_VALUE_BYTES_MIN = 512;
-/** A chained value may need a new page for its last part, and one for its record. */
+/** A chained value may need a new page for its last part, and another page for its record. */
 const SIZE_CLASS_MARGIN_BYTES = 131_072;
 
 export class StringAccess {
@@ -124,8 +124,8 @@ export class StringAccess {
   ): void {
     const { c } = this;
     const { argStart, argEnd, argHash, view } = c.batch, keyAt = c.first + keyIndex;
-    // `putString()` may publish the record immediately, but a transaction or cache rule still has
-    // effects to add to it.
+    // `putString()` may publish the WAL record immediately, but a transaction or cache rule still
+    // has effects to add to it.
     if (c.isInTransaction || c.onChange !== null) {
       const { number } = c.store.shardOf(argHash[keyAt]);
       c.effects!.put(number, c.key(keyIndex));
