@@ -67,7 +67,7 @@ export type RedisFlag = typeof REDIS_FLAGS[number];
 export type EngineFlag =
   /** Its run time grows with the input, so it is timed on its own. */
   | "slow"
-  /** The same, but only with its optional argument, a count. */
+  /** Like `slow`, but only if its optional count argument is given. */
   | "slow_with_count"
   /** It queries other threads and replies later. EXEC sends the query before it locks. */
   | "asks_workers"
@@ -75,7 +75,7 @@ export type EngineFlag =
   | "lua"
   /** It may write, depending on the script that it runs. */
   | "may_write"
-  /** It only reads, but other clients can observe that, so it needs write permission. */
+  /** It only reads, but other clients can observe the read, so it needs write permission. */
   | "acts_as_write"
   /** It writes, but a missing key still raises a `keymiss` event. */
   | "reports_misses"
@@ -206,7 +206,7 @@ export interface CommandDefinition {
   readonly prefetch?: typeof ONE_FIELD | typeof ALL_FIELDS;
   /**
    * For a read that `coalesce` and `soft-ttl` apply to: the type that it reads, and the commands
-   * that store one.
+   * that store that type.
    */
   readonly cachedRead?: { readonly type: number; readonly writers: readonly string[] };
   /** For a write: whether the call compares its key's value with one that the client has read. */

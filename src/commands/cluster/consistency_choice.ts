@@ -70,7 +70,8 @@ export class ConsistencyChoice implements SessionConsistency {
   }
 
   take(): number {
-    // A blocking command has run long before its reply is sent.
+    // Keep the previous level if no command has run since: a blocking command runs long before its
+    // reply is sent.
     this.#taken = this.#held ?? this.#taken;
     this.#held = null;
     return this.#taken;

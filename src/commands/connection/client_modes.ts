@@ -33,8 +33,8 @@ function pause(c: CommandContext): void {
   }
   if (timeoutMs < 0) return c.reply.error("ERR timeout is negative");
   const { settings, bus } = c.services;
-  // Only a transaction cannot weaken PAUSE ALL. Outside one, Redis would have delayed this command
-  // until the pause ended.
+  // PAUSE WRITE weakens a running PAUSE ALL, except in a transaction. Outside a transaction, Redis
+  // would have delayed this command until the pause ended.
   const staysAll = c.isInTransaction && settings.pauseOfAllEndsAtMs > c.nowMs;
   settings.pause(c.nowMs + timeoutMs, onlyWrites && !staysAll);
   c.runners.announceSettings();

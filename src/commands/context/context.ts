@@ -185,7 +185,7 @@ export class CommandContext extends KeyAccess {
   command!: AclCommand;
   /** For replies that are sent even after CLIENT REPLY OFF. */
   loudReply!: ReplyWriter;
-  /** For the kinds `*_EACH`: a sum over the keys. It is restored when a group is read again. */
+  /** For the kinds `*_EACH`: a sum over the keys. It is rolled back when a group is read again. */
   count = 0;
   /**
    * Set by a read under the lock: work on its pinned values, to be done after the lock is released.

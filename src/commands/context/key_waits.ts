@@ -30,8 +30,9 @@ export const NO_TIMEOUT: Uint8Array = new TextEncoder().encode("0");
 const ONE: Uint8Array = new TextEncoder().encode("1");
 
 /**
- * Returns how many of `count` keys to put into a wait request. A truncated list still exceeds the
- * worker's memory limit, so the request is rejected without building the whole list.
+ * Returns how many of `count` keys to put into a wait request. A list that is too long is truncated
+ * to a length that still exceeds the worker's memory limit, so the request is rejected without
+ * building the whole list.
  */
 export function keysToList({ services }: CommandContext, count: number): number {
   const bytesMax = services.settings.clientStateBytesMax(services.config.workerCount);

@@ -1,5 +1,5 @@
 // The reply limit, for handlers whose arguments can repeat a value any number of times. The engine
-// checks a reply only when it is complete, which is too late for those.
+// checks a reply only when it is complete, which is too late for such handlers.
 import { atomicReplyTooLarge } from "../../protocol/error_replies.ts";
 import type { CommandContext } from "./context.ts";
 

@@ -67,7 +67,7 @@ export function readFieldExpiry(
     if (atMs <= FIELD_EXPIRES_AT_MS_MAX) {
       return form.isRelative && given > 0n ? c.jitteredExpiry(atMs) : atMs;
     }
-    // Valkey accepts and logs later times.
+    // Valkey accepts and logs later expiry times, so clamp them when replaying its log.
     if (c.session.replayAtMs) return FIELD_EXPIRES_AT_MS_MAX;
     c.reply.error(invalidExpire(name));
   }

@@ -150,7 +150,7 @@ function fitsReply({ hash, services }: CommandContext, from: number, end: number
   let bytesLeft = services.settings.atomicReplyBytesMax;
   if ((end - from) * LONG_VALUE_BYTES_MAX <= bytesLeft) return true;
   for (let i = from; i < end && bytesLeft >= 0; i++) {
-    // Longer values are sent from the store.
+    // Longer values are sent in place from the store, so they do not count.
     if (hash.findField(i) && hash.valueBytes <= LONG_VALUE_BYTES_MAX) bytesLeft -= hash.valueBytes;
   }
   return bytesLeft >= 0;

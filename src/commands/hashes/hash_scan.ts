@@ -23,7 +23,10 @@ const EMPTY = new Uint8Array(0);
 const PAIRS_MAX = 2n ** 62n - 1n;
 /** To pick a third of the fields or more, a full scan is cheaper than sampling until all differ. */
 const FULL_SCAN_RATIO = 3;
-/** Limit on random draws per requested field. Under a third are taken, so two usually suffice. */
+/**
+ * Limit on random draws per requested field. Under a third of the fields are picked, so two draws
+ * usually suffice.
+ */
 const DRAWS_MAX = 200;
 
 /** HSCAN key cursor [MATCH pattern] [COUNT count] [NOVALUES] */
@@ -37,7 +40,8 @@ function hscan(c: CommandContext): void {
   if (options === null) return;
   const { countMin, hasValues } = options;
   let next = Math.min(cursor, Number.MAX_SAFE_INTEGER), fields = 0, scanned = 0;
-  // Many clients treat an empty reply as the end, so continue until a match or LOOKS_MAX.
+  // Many clients treat an empty reply as the end, so continue until a match or
+  // SCANNED_ELEMENTS_MAX.
   do {
     next = hash.scan(next, countMin);
     if (c.needsLock) return;

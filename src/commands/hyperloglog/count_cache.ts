@@ -1,5 +1,5 @@
-// This worker's recent results of PFCOUNT. Redis stores the count in the value, but a read must
-// not write here, and computing it takes many times as long as comparing the sketch.
+// This worker's recent results of PFCOUNT. Redis stores the count in the value, but in mayfly a
+// read must not write, and computing the count takes many times as long as comparing the sketch.
 
 /** At most 1 MiB of sketches. */
 const CELLS = 64;

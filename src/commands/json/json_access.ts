@@ -36,7 +36,8 @@ export function readDocument(c: CommandContext): Uint8Array | null {
 export function withDocument(c: CommandContext, use: (root: JsonNode) => void): void {
   const text = readDocument(c);
   if (text === null) return;
-  // A function literal that is assigned to a property would be allocated in V8's old heap.
+  // Use a variable, because V8 allocates a function literal in the old generation if it is assigned
+  // directly to a property.
   const run = () => void orError(c, () => use(JsonNode.root(text)));
   c.afterUnlock = run;
 }

@@ -119,7 +119,7 @@ export function merge(c: CommandContext): Update {
       const all = path.select(root), matches = outermost(all);
       if (matches.length === 0) return deletes || addMember(draft, path, merged(null)) ? OK : NIL;
       const { valueBytesMax, maxmemoryBytes } = c.services.settings;
-      // Any other patch replaces a match, and with it the matches inside.
+      // A patch that is not an object replaces the whole match, including any matches nested in it.
       const inner = patch.root.isObject && all.length > matches.length ? all : [];
       const starts = new Set(inner.map(({ start }) => start));
       for (const { depth } of inner) patch.at(depth);

@@ -1,4 +1,4 @@
-// The replies that have a JSON value as RESP types: JSON.RESP, and the FORMAT option in RESP3.
+// The replies that express a JSON value as RESP types: JSON.RESP, and the FORMAT option in RESP3.
 import { JsonError, type JsonNode } from "../../json/json_node.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -8,7 +8,10 @@ export const NEEDS_RESP3 = "ERR FORMAT argument is not supported on RESP2";
 /** EXPAND1 leaves arrays and objects as JSON text. */
 export type Expansion = "EXPAND" | "EXPAND1";
 
-/** Reads the value of FORMAT. Returns null for `plain`, the command's name for its usual reply. */
+/**
+ * Reads the value of FORMAT. Returns null if it equals `plain`, the format name of the command's
+ * usual reply.
+ */
 export function readFormat(c: CommandContext, index: number, plain: string): Expansion | null {
   if (c.argIs(index, plain)) return null;
   if (c.argIs(index, "EXPAND")) return "EXPAND";

@@ -39,7 +39,8 @@ function replyDeleted(c: CommandContext): void {
 function existsOne(c: CommandContext, index: number): void {
   if (!exists(c, index)) return;
   c.count++;
-  // Clients such as LMCache expect the value to be there afterwards, so the key is evicted first.
+  // Clients such as LMCache expect to read the value after EXISTS. If the disk cache is about to
+  // overwrite the value, the key is therefore evicted first.
   if (c.isOnDisk && !c.isInTransaction) c.diskValues.requestIfDue(c.shard, c.ref);
 }
 

@@ -15,7 +15,10 @@ export const COUNT_DEFAULT = 10;
 export const COUNT_MAX = 100_000;
 /** SCAN examines at least this many keys and hash chains before it returns an empty page. */
 const EMPTY_PAGE_WORK_MIN = 100_000;
-/** The minimum for a short page. Empty chains count too, but a small index needs only one call. */
+/**
+ * The minimum work before SCAN returns a short page. Empty chains count as work too, but a small
+ * index still needs only one call.
+ */
 const SHORT_PAGE_WORK_MIN = 1_000;
 /** SCAN ends a page once its keys take this many bytes, whatever COUNT is. */
 const SCAN_BYTES_MAX = 2 ** 24;
@@ -60,7 +63,7 @@ function* scanSome(walk: KeyScan, count: number): Work<Finish> {
   const { found } = walk;
   for (; !walk.isOver && found.usedBytes <= SCAN_BYTES_MAX; yield null) {
     const work = walk.examined + walk.chains;
-    // Many clients take an empty reply for the end, so one is sent only after much was examined.
+    // Many clients treat an empty page as the end, so return one only after examining many keys.
     if (found.count === 0 ? work >= Math.max(count, EMPTY_PAGE_WORK_MIN) : walk.examined >= count) {
       break;
     }

@@ -27,7 +27,8 @@ const options = { leaseMs: LEASE_MS, waitMs: 0, isTied: false, token: 0 };
 function getlease(c: CommandContext): void {
   if (!readOptions(c)) return;
   if (options.token === 0) return answer(c);
-  // This call runs on behalf of a blocked client, which the namespace metrics would otherwise miss.
+  // This call runs on behalf of a blocked client. The namespace metrics would otherwise miss its
+  // lookup.
   const { hits, misses } = c;
   answer(c);
   c.leases.noteAnswer(c.argBytes(1), c.hits - hits, c.misses - misses);

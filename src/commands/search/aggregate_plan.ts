@@ -1,8 +1,8 @@
 // FT.AGGREGATE, and the pages of its cursors.
 //
 // A cursor lists the documents of its rows, in order. Each page reads them again, and repeats the
-// query's test and its APPLY and FILTER steps. Only rows that are no document of this node are
-// stored themselves: those of GROUPBY, and those of other shard groups.
+// query's test and its APPLY and FILTER steps. The cursor stores whole rows only if they are not
+// documents of this node: rows from GROUPBY, and rows from other shard groups.
 import { latin1 } from "../../bytes/latin1.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import { ALL_FIELDS, DocumentColumns, SCORE } from "../../search/aggregate/columns.ts";
@@ -55,7 +55,10 @@ class Aggregation implements QueryPlan {
   readonly #pipeline: Pipeline;
   readonly #columns: DocumentColumns;
   readonly #cursor: CursorOptions | null = null;
-  /** The column with each row's line, if the cursor lists documents. Otherwise −1. */
+  /**
+   * The hidden column with each row's line in the cursor's list of documents, or −1 if the cursor
+   * stores whole rows.
+   */
   readonly #lineColumn: number = -1;
   readonly #hasCount: boolean;
 
@@ -94,7 +97,7 @@ class Aggregation implements QueryPlan {
     if (cursor === null) return;
     this.#cursor = { ...cursor, language: options.language };
     if (isDistributed || pipeline.seen.has("GROUPBY")) return;
-    // Scores change with every write, so the line keeps the one by which the row was sorted.
+    // Scores change with every write, so the line keeps the score by which the row was sorted.
     this.#lineColumn = columns.defineHidden(({ id, created, score }) =>
       columns.usesScore ? `${id} ${created} ${score}` : `${id} ${created}`
     );
@@ -129,7 +132,9 @@ class Aggregation implements QueryPlan {
     return results.finish(count, id);
   }
 
-  /** The rows of a cursor's documents that still match. It reads no line ahead. */
+  /**
+   * Yields the rows of the cursor's documents that still match. It does not read ahead in `lines`.
+   */
   *rowsOf(
     { searches, index, budget }: QueryContext,
     lines: IteratorObject<string>,

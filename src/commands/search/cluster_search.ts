@@ -30,7 +30,7 @@ import {
   type ShardResult,
 } from "./shard_protocol.ts";
 
-/** A group's result exists parsed, and as hits. */
+/** A shard group's result is in memory several times, including as parsed JSON and as hits. */
 const RESULT_COPIES = 3;
 const MINUS = 45, LINE_FEED = 10;
 const encoder = new TextEncoder();

@@ -60,14 +60,15 @@ export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
       name = textOf(args[1]);
     const find = finder(c);
     checkPermissions(c, definition, READS);
-    // An index hides an alias of the same name, which redirects that alias's clients.
+    // A new index hides an alias of the same name, and so redirects the clients that use the alias.
     const mayChange = mayAccess(c, CHANGES);
     const check = () => {
       const old = find(name);
       if (old?.name === name) fail("Index already exists");
       if (old !== null && !mayChange(old.definition)) fail(`ERR Alias already exists: ${name}`);
     };
-    // In a cluster, only the coordinating node knows the user, and it only parses the command.
+    // Check now as well, because in a cluster only the coordinating node knows the user, and that
+    // node only parses the command.
     if (find(name)?.name !== name) check();
     const definitions = () => (check(), new Map([[name, definition]]));
     return { definitions, skipsScan };

@@ -12,7 +12,7 @@ import type { QueryPlan } from "./query_plan.ts";
 import { Decimal, mapOf, type Tree, writeTree } from "./search_replies.ts";
 
 const MEBIBYTE = 2 ** 20;
-/** A posting, and the document's entry for it. */
+/** The size of a posting, plus the matching term entry in the document's record. */
 const POSTING_BYTES = (1 + TERM_WORDS) * 4;
 
 /** What a tag of FT.TAGVALS takes in addition to its text. */
@@ -20,7 +20,7 @@ const TAG_BYTES = 64;
 const WORD_BYTES = 4, KEY_BRANCH_BYTES = 16;
 
 interface Statistics {
-  /** They are added up over the shard groups. */
+  /** Counts that are added up over the shard groups. */
   readonly counts: Readonly<Record<string, number>>;
   readonly lastFailure: readonly string[];
 }

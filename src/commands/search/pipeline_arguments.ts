@@ -37,9 +37,12 @@ interface Arrangement {
 export class Pipeline {
   /** The options that have been read. */
   readonly seen = new Set<string>();
-  /** After a run: the number of its rows, with those that SORTBY and LIMIT have counted. */
+  /**
+   * After a run: the number of result rows, including the rows that SORTBY and LIMIT have only
+   * counted.
+   */
   total = 0;
-  /** They are compiled once the query is known, because its parameters may come last. */
+  /** The steps are compiled once the whole query is known, because its parameters may come last. */
   readonly #steps: (() => void)[] = [];
   readonly #stages: Stage[] = [];
   /** The stages of APPLY and FILTER. */
@@ -179,7 +182,7 @@ export class Pipeline {
       const repeated = [...names, ...reducers.map(({ as }) => as)]
         .find((name, i) => after.find(name).index !== i);
       if (repeated !== undefined) fail(`ERR Property \`${repeated}\` specified more than once`);
-      // All groups exist anyway.
+      // GROUPBY builds all groups anyway, so counting them costs nothing.
       this.#countsAll = true;
       this.#columns = after;
     };

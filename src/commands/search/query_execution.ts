@@ -39,7 +39,10 @@ export const PLANNERS: Readonly<Record<string, Planner>> = {
 const INFO_PLANNERS: ReadonlySet<Planner> = new Set([planInfo, planAliasList]);
 /** What an argument takes in addition to its bytes. */
 const ARGUMENT_BYTES = 128;
-/** A hit for another node exists as text, in the whole reply, and in that reply's bytes. */
+/**
+ * A hit for another node is in memory three times: as JSON text, in the joined reply, and in the
+ * encoded reply.
+ */
 const SHARD_REPLY_COPIES = 3;
 
 /** The client of a query. Unlike a command's context, it stays valid while the query waits. */
@@ -104,7 +107,8 @@ function* shardQuery(
   const snapshot = () => new IndexSnapshot(searches, index, budget, owned), parts: string[] = [];
   const summary = plan.summarize === undefined ? null : yield* plan.summarize(index, snapshot);
   for (const request of plan.requests) {
-    // The coordinator needs all of the nearest, to choose the nearest of all groups.
+    // The coordinator needs all of this group's nearest neighbours, to choose the nearest across
+    // all groups.
     const count = request.query.nearest === null ? request.count : Infinity;
     const run = new SearchRun(snapshot(), { ...request, count, offset: 0 }), hits: string[] = [];
     yield* forEach(run.flow, (hit) => {
@@ -154,7 +158,7 @@ export function* answer(client: QueryClient, task: QueryTask): WaitingWork<Finis
       budget.free();
       budget.charge(task.heldBytes);
       for (const turn = budget.isLarge ? null : budget.waitForTurn(); !budget.isLarge;) yield turn;
-      // Replies that nobody reads would otherwise add up.
+      // Wait for clients to read their replies, or unread replies would accumulate.
       while (session.outputWait) yield session.outputWait;
       budget.release(task.heldBytes);
     }

@@ -1,5 +1,5 @@
 // The hits or rows of a query's reply. They are encoded while the query runs, so that a long reply
-// holds only its bytes, and takes no time to send off at the end.
+// holds only its bytes, and needs no encoding time at the end.
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { QueryBudget } from "../../search/query/query_budget.ts";
 import type { CommandContext, Finish } from "../context/context.ts";

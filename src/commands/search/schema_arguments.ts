@@ -15,9 +15,9 @@ import { numberOf } from "../../search/text/tokenizer.ts";
 import { LANGUAGES } from "../../search/text/word_forms.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
 
-/** A field's number is one byte of a term's key. */
+/** A field's number must fit one byte of a term's key. */
 const FIELDS_MAX = 250;
-/** Each has an area in the index's slot. */
+/** Each vector field has an area in the index's slot. */
 const VECTOR_FIELDS_MAX = 16;
 const DIMENSIONS_MAX = 32_768;
 const PREFIXES_MAX = 100;

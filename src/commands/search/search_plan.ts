@@ -96,7 +96,7 @@ function conditionOf(
   return numberFilter(definition, fieldNumber(definition, name, "NUMERIC"), from, to);
 }
 
-/** Of two entries with the same name in the reply, the first counts. */
+/** If two entries have the same name in the reply, the first wins. */
 function readReturned(list: readonly Uint8Array[]): Returned[] {
   const returned = new Map<string, Returned>();
   for (let at = 0; at < list.length; at++) {
@@ -133,7 +133,7 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
       ? distanceName
       : returned.find(({ name }) => name === distanceName)?.as ?? null
   );
-  // As in RediSearch, the whole document follows the field by which it is sorted.
+  // As in RediSearch, the reply has the sort field first, followed by the whole document.
   const sortField = returned === null ? fieldByAlias(definition, options.sortBy ?? "") : undefined;
   const sorted = sortField === undefined
     ? []

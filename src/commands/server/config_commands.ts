@@ -32,7 +32,7 @@ const SECRET_PARAMETERS = [
   "TLS-KEY-FILE-PASS",
   "TLS-CLIENT-KEY-FILE-PASS",
 ];
-/** Several times the number of parameters. */
+/** The limit is several times the number of parameters. */
 const ARGUMENTS_MAX = 4096;
 const TOO_MANY_ARGUMENTS = `ERR CONFIG takes at most ${ARGUMENTS_MAX} arguments`;
 /**

@@ -111,7 +111,9 @@ export class RdbTransfer {
   }
 }
 
-/** Cursors count with their bits reversed, so the lowest bit that differs decides. */
+/**
+ * Cursors are incremented with their bits reversed, so the lowest differing bit decides the order.
+ */
 function isScannedBefore(address: number, cursor: number): boolean {
   const different = address ^ cursor;
   return (different & -different & cursor) !== 0;

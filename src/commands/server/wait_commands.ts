@@ -52,7 +52,7 @@ function waitaof(c: CommandContext): void {
   const wait = c.wait = Wait.forReply(SYNC);
   wait.onTimeout = replySynced(false);
   wait.limit(timeoutMs);
-  // The batch publishes its last record when it ends.
+  // Use a microtask, because the batch publishes its last WAL record only when it ends.
   queueMicrotask(() => endWhenSynced(wait, ring, local === 1));
 }
 

@@ -25,7 +25,10 @@ import { failReadTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
  * To pick a third of the members or more, a full scan is cheaper than sampling until all differ.
  */
 const FULL_SCAN_RATIO = 3;
-/** Limit on random draws per requested member. Under a third are taken, so two usually suffice. */
+/**
+ * Limit on random draws per requested member. Under a third of the members are picked, so two draws
+ * usually suffice.
+ */
 const DRAWS_MAX = 200;
 
 /** Picks `count` distinct members of the open set uniformly at random, or all if it has fewer. */
@@ -130,7 +133,8 @@ function sscan(c: CommandContext): void {
     if (matchesPattern(options, memory.u8, start, end)) matches.push(memory, start, end - start);
   };
   let next = Math.min(cursor, Number.MAX_SAFE_INTEGER), scanned = 0;
-  // Many clients treat an empty reply as the end, so continue until a match or LOOKS_MAX.
+  // Many clients treat an empty reply as the end, so continue until a match or
+  // SCANNED_ELEMENTS_MAX.
   do {
     next = set.scan(next, options.countMin, collect);
     scanned += options.countMin;

@@ -210,7 +210,8 @@ function zscan(c: CommandContext): void {
     }
   };
   let next = cursor, scanned = 0;
-  // Many clients treat an empty reply as the end, so continue until a match or LOOKS_MAX.
+  // Many clients treat an empty reply as the end, so continue until a match or
+  // SCANNED_ELEMENTS_MAX.
   do {
     next = sortedSet.scan(next, scan.countMin, collect);
     scanned += scan.countMin;

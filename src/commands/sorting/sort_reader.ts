@@ -159,7 +159,7 @@ export class SortReader {
       if (elements.lengthBytes <= SORTED_BYTES_MAX) elements.append(set.bytes, set.start, set.end);
     });
     if (elements.lengthBytes > SORTED_BYTES_MAX) return sortTooLarge(SORTED_BYTES_MAX);
-    // A set has no order, so it is sorted anyway for STORE and scripts, whose result must not vary.
+    // A set has no order, so STORE and scripts always sort it: their result must be deterministic.
     const isOrdered = !isSorted && (storeIndex > 0 || this.#isHeld);
     return this.#cursor === 0 ? this.#end(elements.count, 0, isOrdered) : null;
   }

@@ -23,7 +23,9 @@ import { runNow, type WaitingWork } from "../../runtime/pacing.ts";
 /** The options that take values, for the key finder. */
 const SORT_OPTIONS = { BY: 1, LIMIT: 2, GET: 1, STORE: 1 };
 const SORTABLE = [TYPE_LIST, TYPE_SET, TYPE_SORTED_SET];
-/** How often a key that is sorted in place is read again after a concurrent change. */
+/**
+ * The maximum number of times that a key sorted in place is read again after a concurrent change.
+ */
 const READ_AGAIN_MAX = 3;
 
 /**

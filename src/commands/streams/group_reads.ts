@@ -71,7 +71,7 @@ function findGroup(c: CommandContext, keyIndex: number, groupIndex: number): Gro
 /** Parses the IDs and plans the read of each stream. Returns null after replying with an error. */
 function planReads(c: CommandContext, given: ReadArguments): StreamRead[] | null {
   const { firstKey, streams, groupIndex, countMax, claimIdleMs } = given, all: StreamRead[] = [];
-  // A key may be repeated, and then continues after what it was given before.
+  // If a key is repeated, its second read continues after the entries that the first read delivers.
   const lastIds = new Map<string, StreamId>(), claimedKeys = new Set<string>();
   let added = 0;
   for (let keyIndex = firstKey; keyIndex < firstKey + streams; keyIndex++) {

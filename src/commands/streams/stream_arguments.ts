@@ -121,7 +121,8 @@ const AUTO_ID: AddArguments = {
 export function readAddOrTrimArguments(c: CommandContext, isAdding: boolean): AddArguments | null {
   const { reply, argCount } = c;
   if (isAdding && isCharacter(c, 2, "*")) return AUTO_ID;
-  // Redis logs the ID that it has generated, and `=` for `~`, and keeps the other options.
+  // When Redis logs this command, it substitutes the generated ID, replaces `~` with `=`, and keeps
+  // the other options.
   const isLogged = Boolean(c.session.replayAtMs);
   const id = new StreamId(), minId = new StreamId();
   const fail = (error: string) => {

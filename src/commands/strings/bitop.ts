@@ -53,7 +53,7 @@ function bitop(c: CommandContext): void {
     sources.push(currentSource(c));
   }
   const totalBytes = sources.reduce((sum, { value }) => sum + value.lengthBytes, 0);
-  // Distinct keys cannot exceed the used memory.
+  // Distinct keys cannot total more than the used memory, so any excess comes from repeated keys.
   if (
     totalBytes > REPEATED_BYTES_MAX && totalBytes - c.store.account.usedBytes > REPEATED_BYTES_MAX
   ) {

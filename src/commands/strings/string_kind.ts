@@ -39,7 +39,8 @@ function logBytes({ valueBytes }: CommandContext): number {
 
 function dump(c: CommandContext): Uint8Array | undefined {
   if (c.isOnDisk) {
-    // It does not count as a read, or an export would push out the values that it has yet to read.
+    // DUMP does not count as a read. Otherwise an export would promote values, and push out those
+    // that it has yet to read.
     const value = c.diskCopy()?.value;
     return value == null ? undefined : stringPayload(joinPieces(value, 0, value.lengthBytes));
   }

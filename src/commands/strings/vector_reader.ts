@@ -38,7 +38,7 @@ export class VectorReader {
   /** One state per vector. */
   readonly states: Uint8Array<ArrayBuffer>;
   hits = 0;
-  /** The vectors on disk that `step()` has found, and left missing. */
+  /** The vectors on disk that `step()` has found, and marked as missing for now. */
   readonly onDisk: { readonly index: number; readonly reference: DiskReference }[] = [];
 
   readonly #store: Store;
