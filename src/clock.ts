@@ -111,7 +111,8 @@ export class Clock {
 
 /**
  * The system time at which this thread's `performance.now()` was 0. `performance.timeOrigin` is off
- * by however long the thread was descheduled while it started. That can only lower a sample here.
+ * by however long the thread was descheduled while it started. Descheduling can only lower the
+ * samples below, so the largest is taken.
  */
 const ORIGIN_MS = Math.max(...[1, 2, 3].map(() => Date.now() - performance.now()));
 

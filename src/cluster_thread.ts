@@ -68,7 +68,8 @@ const serverLog = (level: "info" | "warning" | "error", text: string) =>
 captureConsole((text) => serverLog("warning", text));
 const errors = new NatsErrorLog((text) => serverLog("warning", text));
 reportFailures((error) => fail(error, false), (error) => {
-  // The NATS client removes its listeners from a socket that can still fail. It reconnects anyway.
+  // The NATS client removes its listeners from a socket that can still fail. Such an error is not
+  // fatal, because the client reconnects anyway.
   const isOfSocket = error instanceof Error &&
     ("syscall" in error || error.message.startsWith("received fatal alert"));
   if (isOfSocket) errors.report("use the connection", error);
@@ -184,7 +185,8 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
         "info",
         `the shard group's runtime changes override these users: ${names.join(", ")}`,
       );
-      // These clients were admitted under the configured users.
+      // The connected clients were authenticated against the configured users, which have now been
+      // overridden.
       notifyUsersChanged(true);
     },
     evictFor: (bytes) => {
@@ -327,7 +329,10 @@ function openScratchDirectory(path: string): DirectoryDisk {
   return disk;
 }
 
-/** Returns a function that has the snapshot thread write a file, one at a time, and names it. */
+/**
+ * Returns a function that has the snapshot thread write a file, and resolves to the file's name.
+ * Files are written one at a time.
+ */
 function createWalker(
   start: LogThreadStart,
   directory: string,

@@ -27,7 +27,7 @@ export const READ_TRIES_MAX = 64;
  * Reads of a batch that are validated together. All are repeated if one of their shards changed.
  */
 export const READS_PER_GROUP = 32;
-/** Lock-free attempts for a group of keys, each of which takes longer. */
+/** Lock-free attempts for a group of keys, where each attempt takes longer than for one key. */
 export const READ_GROUP_TRIES_MAX = 4;
 /** Attempts at an append whose result is built outside the lock. The last is built under it. */
 export const CHANGE_TRIES_MAX = 4;
@@ -45,7 +45,10 @@ export const EVICTION_POLL_MS = 50;
 /** The interval while no command runs and memory use is constant. */
 export const EVICTION_QUIET_MS = 1000;
 export const EVICTION_TURN_MS = 2;
-/** The time slice of background eviction, and that of compaction while memory is not short. */
+/**
+ * The time slice of background eviction, and the time slice of compaction while memory is not
+ * short.
+ */
 export const EVICTION_TURN_BUSY_MS = 1;
 export const EVICTION_TURN_SPARE_MS = 0.1;
 /** The pause after eviction has failed to free memory, because each attempt takes milliseconds. */
@@ -73,19 +76,21 @@ export const COMPARE_BYTES_MAX = 262_144;
 /** A connection's first read buffer. It is small, so that 10,000 idle connections are cheap. */
 export const READ_BUFFER_BYTES_START = 1016;
 /**
- * A read buffer that reads keep filling grows to this size, and further only for a long request.
+ * A read buffer grows to this size while reads keep filling it. Only a long request grows it
+ * further.
  */
 export const READ_BUFFER_BYTES_FULL_MAX = 65_528;
 /**
- * The same for long requests, so that one read holds several: 16 embeddings of 16 KB, or five
- * tensors of 64 KB.
+ * The size to which a read buffer grows for long requests, so that one read holds several: 16
+ * embeddings of 16 KB, or five tensors of 64 KB.
  */
 export const READ_BUFFER_BYTES_LONG_MAX = 327_672;
 export const LONG_REQUEST_BYTES_MIN = 8_192;
 /** An empty read buffer up to this size is kept until reads have become small. */
 export const READ_BUFFER_BYTES_KEPT_MAX = 16_376;
 /**
- * Larger buffers are kept up to this size and this total per worker, and otherwise freed at once.
+ * Larger read buffers are kept up to this size each and this total per worker. Others are freed at
+ * once.
  */
 export const READ_BUFFER_BYTES_LARGE_MAX = 1_048_576;
 export const READ_BUFFERS_LARGE_BYTES = 16 * 1024 * 1024;
@@ -94,11 +99,12 @@ export const READ_BUFFER_BYTES_SPARE_MAX = 4_194_304;
 /** Consecutive reads that use less than a quarter of the buffer before it shrinks. */
 export const READ_BUFFER_SMALL_READS = 64;
 /**
- * A worker buffers values of up to half its share of `maxmemory`, uncounted, but at least this
- * size. A longer value is received directly into the store, or rejected.
+ * A worker buffers values of up to half its share of `maxmemory`, or of this size if that is more.
+ * The buffer does not count towards `maxmemory`. A longer value is received directly into the
+ * store, or rejected.
  */
 export const GATHERED_VALUE_BYTES_MIN = 67_108_864;
-/** The size of a request apart from such a value. */
+/** The maximum size of a request, not counting one such buffered value. */
 export const REQUEST_OVERHEAD_BYTES_MAX = 1_048_576;
 /**
  * A bulk string of this length is received directly into the store if its command allows that,
@@ -114,14 +120,17 @@ export const INLINE_BYTES_MAX = 65_536;
 export const REPLY_CHUNK_BYTES = 65_536;
 export const REPLY_CHUNKS_KEPT_MAX = 64;
 /**
- * The same for longer replies. These buffers are freed after a second without use. Replies above
- * REPLIES_GATHERED_BYTES are sent before the next command runs, so that they take one write and the
- * next replies reuse buffers that are still in the CPU cache.
+ * The size of a pooled buffer for long replies. These buffers are freed after a second without use.
+ * Replies above REPLIES_GATHERED_BYTES are sent before the next command runs, so that they take one
+ * write and the next replies reuse buffers that are still in the CPU cache.
  */
 export const LARGE_CHUNK_BYTES = 328_704;
 export const REPLIES_GATHERED_BYTES = 262_144;
 export const LARGE_CHUNKS_KEPT_MAX = 64;
-/** A worker's fast-copy buffers for long replies and for long requests. */
+/**
+ * How many buffers for long replies and for long requests a worker keeps in WebAssembly memory,
+ * where copies are fastest.
+ */
 export const LARGE_CHUNKS_NEAR = 8;
 export const READ_BUFFERS_NEAR = 16;
 /**
@@ -129,15 +138,21 @@ export const READ_BUFFERS_NEAR = 16;
  * a separate write.
  */
 export const COPIED_RANGE_BYTES_MAX = 131_072;
-/** They are not copied once the client has this much unsent. */
+/** Such ranges are not copied once the client has this many unsent bytes. */
 export const COPIED_REPLY_BYTES_MAX = 1_572_864;
 /**
  * A client's commands wait above this many unread bytes, which are enough to keep its socket busy.
  */
 export const UNREAD_BYTES_MAX = 4_194_304;
-/** The same for values that are sent from the store. They need no copy, but stay pinned. */
+/**
+ * The limit on unread values that are sent in place from the store. They need no copy, but stay
+ * pinned.
+ */
 export const UNREAD_VALUES_BYTES_MAX = 67_108_864;
-/** The queue memory counted for such a value: its pin, its header and a separate write. */
+/**
+ * The queue memory counted for a value that is sent in place: its pin, its header and a separate
+ * write.
+ */
 export const SENT_VALUE_BYTES = 512;
 /**
  * A message from this size is queued for its subscribers by reference, and a shorter one is copied.
@@ -146,12 +161,13 @@ export const SHARED_MESSAGE_BYTES_MIN = 4096;
 /** The size of the buffers for input that is read while a client's commands wait. */
 export const READ_AHEAD_PIECE_BYTES = 65_536;
 /**
- * The first such buffer of a blocked client, which rarely sends anything. Thousands may be blocked.
+ * The size of the first read-ahead buffer of a blocked client, which rarely sends anything.
+ * Thousands may be blocked.
  */
 export const WAITING_PIECE_BYTES = 256;
 /**
  * A waiting client's socket is read until this much is buffered, even under memory pressure, to
- * notice its end.
+ * notice a disconnect.
  */
 export const WATCHED_INPUT_BYTES = 65_536;
 /**
@@ -186,10 +202,11 @@ export const EXPIRY_SWEEP_ENTRIES = 64;
 export const EXPIRY_SLICE_MS_MAX = 2;
 export const EXPIRY_IDLE_MS = 20;
 /**
- * The slice while commands arrive: two or three lock acquisitions, preferably in a loop iteration
- * without commands, so that a new command waits no longer than this. A timer fires after 2 ms at
- * best, which needs slices of 0.4 to 0.8 ms and made one GET in ten wait a millisecond. An overdue
- * slice is longer, up to the second limit.
+ * The time slice of active expiry while commands arrive: two or three lock acquisitions. It
+ * preferably runs in a loop iteration without commands, so a new command waits no longer than this.
+ * A timer is not used because it fires after 2 ms at best. That needs slices of 0.4 to 0.8 ms,
+ * which made one GET in ten wait a millisecond. An overdue slice is longer, up to
+ * EXPIRY_SLICE_BUSY_MS_MAX.
  */
 export const EXPIRY_SLICE_MS_MIN = 0.05;
 export const EXPIRY_SLICE_BUSY_MS_MAX = 0.4;
@@ -199,8 +216,8 @@ export const EXPIRY_REST_MS = 2;
 export const EXPIRY_PART_BASE = 0.13;
 export const EXPIRY_PART_PER_EFFORT = 0.04;
 /**
- * The share doubles for each such delay of expiry, and above this fraction of `maxmemory`, up to
- * the maximum.
+ * Expiry's share of time doubles for each EXPIRY_LAG_STEP_MS of lag, and when memory use exceeds
+ * EXPIRY_MEMORY_SHORT of `maxmemory`. It is capped at EXPIRY_PART_MAX.
  */
 export const EXPIRY_LAG_STEP_MS = 1000;
 export const EXPIRY_MEMORY_SHORT = 0.9;
@@ -216,7 +233,7 @@ export const FORECAST_ENTRIES_PER_PART = 32;
 
 /**
  * The error codes that a worker counts separately, and their length, as in Redis. Scripts can
- * invent any number.
+ * invent any number of codes.
  */
 export const ERROR_CODES_MAX = 128;
 /** The model names that a worker's proxy counts separately. Clients choose them. */
@@ -233,24 +250,32 @@ export const HALF_CLOSED_WAIT_MS = 1000;
 
 /** The largest JSON body or WebSocket message. Parsing 16 MiB blocks the worker for 0.1 s. */
 export const HTTP_JSON_BYTES_MAX = 16_777_216;
-/** A long list in such a body yields after this many parsed characters or validated elements. */
+/**
+ * Parsing a long list in a JSON body yields after this many characters, and validation after this
+ * many elements.
+ */
 export const HTTP_JSON_PIECE_CHARS = 65_536;
 export const HTTP_JSON_PIECE_ENTRIES = 1024;
 /** The interval at which each worker checks for a new certificate. */
 export const TLS_POLL_MS = 5000;
 /** The listener with the old certificate stays open until it accepts a client, or for this long. */
 export const TLS_LISTENERS_OVERLAP_MS = 50;
-/** Unread input of a client with a certificate. Reading continues once its commands have run. */
+/**
+ * The limit on unread input of a client with a certificate. Reading continues once its commands
+ * have run.
+ */
 export const TLS_UNREAD_BYTES_MAX = 1_048_576;
 /** Checked before a JSON text is parsed. An array is limited to ARGUMENTS_MAX elements. */
 export const HTTP_JSON_CONTAINERS_MAX = 2_097_152;
 export const HTTP_JSON_MEMBERS_MAX = 1024;
 export const HTTP_JSON_DEPTH_MAX = 64;
-/** Each parameter that a route reads scans the query. */
+/** Limited because the query string is scanned once for each parameter that a route reads. */
 export const HTTP_QUERY_PARAMETERS_MAX = 64;
-/** The least that a worker may hold in the bodies of pending requests. */
+/** The minimum of a worker's memory budget for the bodies of pending requests. */
 export const HTTP_BODY_BUDGET_BYTES_MIN = 67_108_864;
-/** A request that needs no more than this is never refused because of the bodies of others. */
+/**
+ * A request that needs no more than this is never refused because of the bodies of other requests.
+ */
 export const HTTP_BODY_BYTES_FREE = 4096;
 /** Commands of one request that run before the worker yields: a few ms. */
 export const HTTP_COMMANDS_PER_TURN = 8192;
@@ -258,7 +283,7 @@ export const HTTP_COMMANDS_PER_TURN = 8192;
 export const HTTP_BODY_BYTES_START = 16_384;
 /** How long an upload or download may make no progress. */
 export const HTTP_STALL_MS_MAX = 30_000;
-/** The same for a download while unread responses exceed the worker's share of memory. */
+/** The stall limit of a download while unread responses exceed the worker's share of memory. */
 export const HTTP_STALL_MS_FULL = 2_000;
 /**
  * Longer responses are streamed, because the runtime holds each piece until the client reads it.
@@ -276,16 +301,19 @@ export const HTTP_SOCKET_PENDING_MAX = 10_000;
 export const HTTP_SOCKET_BYTES_UNAUTHENTICATED = 16_384;
 /** A WebSocket client that answers no ping for this long is disconnected. */
 export const HTTP_SOCKET_IDLE_SECONDS = 30;
-/** The time that it has to read its remaining messages and answer a close. */
+/** The time that a WebSocket client has to read its remaining messages and answer a close. */
 export const HTTP_SOCKET_CLOSE_MS_MAX = 10_000;
 /** If the upgrade response has not been sent by then, the client has disconnected. */
 export const HTTP_SOCKET_OPEN_MS_MAX = 2_000;
-/** The time that a client has to authenticate, and then to answer the close if it has not. */
+/**
+ * The time that a client has to authenticate, and the time that an unauthenticated client then has
+ * to answer the close frame.
+ */
 export const HTTP_SOCKET_AUTH_MS_MAX = 5_000;
 export const HTTP_SOCKET_CLOSE_MS_UNAUTHENTICATED = 1_000;
 /**
- * More is passed to the runtime only below this, since it keeps unsent data until the client
- * disconnects. A single message may be longer.
+ * Messages are passed to the runtime only while it holds fewer unsent bytes than this, because it
+ * keeps unsent data until the client disconnects. A single message may be longer.
  */
 export const HTTP_SOCKET_HANDED_BYTES_MAX = 1_048_576;
 /** The interval for polling a slow client's progress, which the runtime does not report. */
@@ -328,7 +356,7 @@ export const HLD_TEXT_BYTES_MAX = 256;
 export const RECORDER_CREDIT_BYTES = 262_144;
 /**
  * A WAL record's length has 32 bits. The last command of a script or transaction may add up to 1
- * GiB to this.
+ * GiB to this limit.
  */
 export const WAL_RECORD_BYTES_MAX = 3 * 2 ** 30;
 /**
@@ -341,7 +369,7 @@ export const RING_BYTES_PER_WORKER = 1_048_576;
 export const INBOX_BYTES = 1_048_576;
 /** Published messages that a worker queues for other workers. Above this, publishers wait. */
 export const MESSAGES_WAITING_BYTES_MAX = 16_777_216;
-/** The largest buffer for them that a worker keeps. */
+/** The largest buffer for such queued messages that a worker keeps. */
 export const SENDING_BYTES_KEPT_MAX = 262_144;
 /** The tracking table for client-side caching. A key takes about 40 bytes plus its name. */
 export const TRACKED_BYTES_MAX = 268_435_456;
@@ -353,7 +381,8 @@ export const TRACKED_CLIENTS_MAX = 3_000;
 export const TRACKED_READS_PER_CHECK = 64;
 export const TRACKED_KEYS_PER_ROUND = 128;
 /**
- * All subscribed channel names, and as much again for patterns. Above this, SUBSCRIBE is rejected.
+ * The memory limit for all subscribed channel names, and separately for all patterns. Above it,
+ * SUBSCRIBE is rejected.
  */
 export const CHANNEL_NAMES_BYTES_MAX = 67_108_864;
 /**
@@ -393,15 +422,15 @@ export const LOG_HELD_PART = 1 / 16;
 export const LOG_HELD_BYTES_MIN = 4_194_304;
 export const LOG_HELD_BYTES_MAX = 67_108_864;
 /**
- * The same for all large values not yet written, including those still stored. Evicted values have
- * then usually been written, so their memory is free immediately.
+ * The corresponding limit for all large values not yet in the WAL, including those still stored.
+ * Within it, evicted values have usually been written already, so their memory is free immediately.
  */
 export const LOG_UNWRITTEN_PART = 1 / 8;
 /**
  * The interval at which an active WAL writer polls for records, unless a client waits for a sync.
  */
 export const LOG_POLL_MS = 4;
-/** Empty polls before it sleeps until woken. */
+/** Empty polls before the WAL writer sleeps until woken. */
 export const LOG_IDLE_ROUNDS = 25;
 /** Under `interval`, writers wait while unsynced records are older than this. */
 export const UNSYNCED_MS_MAX = 1000;
@@ -410,7 +439,8 @@ export const HEAL_TRY_MS = 500;
 /** Bucket chains that a snapshot copies per lock acquisition: about 50 µs. */
 export const SNAPSHOT_CHAINS_PER_HOLD = 32;
 /**
- * The same for the fields of a large hash, and their approximate bytes unless one field is larger.
+ * The fields of a large hash that a snapshot copies per lock acquisition, and their approximate
+ * bytes unless one field is larger.
  */
 export const SNAPSHOT_FIELDS_PER_HOLD = 64;
 export const SNAPSHOT_BYTES_PER_HOLD = 262_144;
@@ -422,7 +452,8 @@ export const SNAPSHOT_EXPIRED_MS = 60_000;
 /** The payload of a snapshot frame, except for a single longer value. */
 export const SNAPSHOT_FRAME_BYTES = 262_144;
 /**
- * A snapshot is taken when the WAL has this size and is this many percent larger than the last one.
+ * A snapshot is taken when the WAL has this size and is this many percent larger than the last
+ * snapshot.
  */
 export const COMPACT_BYTES_MIN = 104_857_600;
 export const COMPACT_PERCENT = 100;
@@ -448,7 +479,10 @@ export const SAMPLE_REST_MS = 2;
  * A worker's periodic tasks share a timer with this period. Its lateness is the event loop's lag.
  */
 export const TICK_MS = 100;
-/** The namespaces whose lookups a worker counts, those that are reported, and the longest name. */
+/**
+ * The number of namespaces whose lookups a worker counts, the number that are reported, and the
+ * longest name.
+ */
 export const NAMESPACE_SLOTS = 128;
 export const NAMESPACES_REPORTED_MAX = 50;
 export const NAMESPACE_BYTES_MAX = 64;
@@ -470,7 +504,9 @@ export const SHARED_CENSUS_BYTES = 32_760;
 
 /** Any command with at least this many arguments is timed individually. */
 export const ARGUMENTS_TIMED_ALONE = 65;
-/** The same for commands whose time depends only on their number of arguments. */
+/**
+ * The corresponding threshold for commands whose time depends only on their number of arguments.
+ */
 export const KEYS_TIMED_ALONE = 9;
 /**
  * Once individually timed commands of a batch have taken this long, the worker yields to other
@@ -551,8 +587,8 @@ export const WATCHED_KEYS_MAX = 65_536;
 /** The heap that a watched key takes in addition to its name. */
 export const WATCH_BYTES = 640;
 /**
- * A worker's clients may hold this much in watched keys, and as much in subscriptions and in the
- * keys that they are blocked on, or the worker's share of a quarter of `maxmemory` if that is more.
+ * The memory limit of a worker's clients for each of watched keys, subscriptions and keys that they
+ * are blocked on. The worker's share of a quarter of `maxmemory` applies if it is more.
  */
 export const CLIENT_STATE_BYTES_MIN = 134_217_728;
 /** A client's name, or its library's name or version. The slow log and ACL LOG keep copies. */
@@ -560,12 +596,15 @@ export const CLIENT_NAME_BYTES_MAX = 4096;
 /** The distinct keys with a value that SUNION, ZINTER and the other set operations read. */
 export const SOURCE_KEYS_MAX = 262_144;
 /**
- * The members and bytes that ZUNION and BITOP read again because keys are repeated. Each limit
- * takes a few seconds.
+ * The members and bytes that ZUNION and BITOP read again because keys are repeated. Reaching either
+ * limit takes a few seconds.
  */
 export const REPEATED_MEMBERS_MAX = 20_000_000;
 export const REPEATED_BYTES_MAX = 2 ** 32;
-/** The most that SORT copies: of the elements, and separately of the values of BY and of GET. */
+/**
+ * The most bytes that SORT copies. The limit applies separately to the elements, the BY values and
+ * the GET values.
+ */
 export const SORTED_BYTES_MAX = 2 ** 30 - 1;
 /**
  * BY and GET can repeat a value any number of times. They may copy `maxmemory`, or this much if
@@ -584,7 +623,10 @@ export const ACL_SELECTORS_MAX = 1000;
  * object. Redis writes hundreds.
  */
 export const PACKED_ELEMENTS_MAX = 524_288;
-/** The payload of FUNCTION RESTORE. Its size is that of the table of libraries. */
+/**
+ * The libraries and bytes in a payload of FUNCTION RESTORE. The byte limit is the size of the
+ * library table.
+ */
 export const RESTORED_LIBRARIES_MAX = 65_536;
 export const RESTORED_LIBRARIES_BYTES_MAX = 67_108_864;
 /** The first line of a script or library, which is split into words. */
@@ -599,7 +641,8 @@ export const SCRIPTS_COMPILED_BYTES_MAX = 16_777_216;
  */
 export const GROWTH_LOG_BYTES = 1_048_576;
 /**
- * The shortest and longest delay for a wrong password, and how many a worker answers per second.
+ * The shortest and longest delay after a wrong password, and how many wrong passwords a worker
+ * answers per second.
  */
 export const PASSWORD_WAIT_MS_MIN = 50;
 export const PASSWORD_WAIT_MS_MAX = 2_000;
@@ -619,7 +662,7 @@ export const COMPRESS_BYTES_MAX = 65_536;
 export const COMPRESS_GAIN_MIN = 1 / 8;
 /** Values queued for compression after a batch. Further values stay uncompressed. */
 export const COMPRESS_QUEUE_MAX = 16_384;
-/** The bytes of their keys. */
+/** The total key bytes of the values queued for compression. */
 export const COMPRESS_QUEUE_BYTES_MAX = 4_194_304;
 /** Decompressed bytes that one command, or one group of its keys, may hold at a time. */
 export const PLAIN_BYTES_PER_COMMAND = 134_217_728;
@@ -628,8 +671,9 @@ export const PLAIN_ROUNDS_MAX = 8;
 /** As in Redis. A record has four bits for its database number. */
 export const DATABASE_COUNT = 16;
 /**
- * Each worker's Lua interpreter may use half its share of `maxmemory`, uncounted, within these
- * bounds. Lua holds two or three copies of a value. Addresses above 2 GiB would be negative.
+ * Each worker's Lua interpreter may use half the worker's share of `maxmemory`, within these
+ * bounds. This memory does not count towards `maxmemory`. Lua holds two or three copies of a value.
+ * Addresses above 2 GiB would be negative.
  */
 export const SCRIPT_MEMORY_BYTES_MIN = 67_108_864;
 export const SCRIPT_MEMORY_BYTES_MAX = 1_073_741_824;
@@ -646,14 +690,17 @@ export const LEASE_CLEANING_MS = 60_000;
 
 // ---- cluster ------------------------------------------------------------------------------------
 
-// The order of the first three limits prevents two primaries from answering at
-// once: a lease ends well before any replica may claim, even if one clock runs 10 % faster.
+// The order of the first three limits prevents two primaries from answering at once: a lease ends
+// well before any replica may claim the primary role, even if one clock runs 10 % faster.
 
 /**
  * A primary serves reads from memory for this long after first sending its last accepted record.
  */
 export const LEASE_MS = 2000;
-/** No replica claims within this time of receiving a record, unless the primary has resigned. */
+/**
+ * No replica claims the primary role within this time of receiving a record, unless the primary has
+ * resigned.
+ */
 export const CLAIM_MS = 2500;
 /** A primary without changes renews its lease this often. */
 export const RENEW_MS = 500;
@@ -684,18 +731,29 @@ export const COPY_BACKLOG_BYTES_MAX = 268_435_456;
 /** A backup whose client has read nothing for this long is discarded. */
 export const BACKUP_IDLE_MS_MAX = 60_000;
 /**
- * A node with seed data claims before the others, but first hears from any that hold newer data.
+ * A node with seed data claims the primary role before the others, but waits this long to hear from
+ * nodes with newer data.
  */
 export const SEED_CLAIM_MS = 1000;
 /**
- * How long a primary collects writes for which no reply waits. It adds to the loss window of ONE.
+ * How long a primary collects writes for which no reply waits. It adds to the loss window of
+ * consistency level ONE.
  */
 export const BATCH_DELAY_MS = 40;
-/** The longest wait for the clients that the last commit has answered. */
+/**
+ * The longest that a primary waits for the next writes of the clients that its last commit has
+ * answered.
+ */
 export const REGROUP_MS_MAX = 4;
-/** The log is compacted at this size, or at that of the last snapshot if it is larger. */
+/**
+ * The replication log is compacted at this size, or at the size of the last snapshot if that is
+ * larger.
+ */
 export const CLUSTER_COMPACT_BYTES_MIN = 16_777_216;
-/** The same for many small records, which take long to replay. */
+/**
+ * The replication log is also compacted at this number of records, because many small records take
+ * long to replay.
+ */
 export const CLUSTER_COMPACT_RECORDS_MIN = 50_000;
 /** How long a trim waits for replicas that have not read the records yet. */
 export const TRIM_DELAY_MS_MAX = 5000;
@@ -708,7 +766,10 @@ export const CLAIM_RANK_MS = 1000;
  * to 9 s.
  */
 export const STUCK_MS = 15_000;
-/** After this long without a valid record, a node checks that the log still has what it applied. */
+/**
+ * After this long without a valid record, a node checks that the log still has the records that the
+ * node has applied.
+ */
 export const SILENT_MS = 2000;
 /** The interval between attempts to reach the replication log. */
 export const LOG_RETRY_MS = 200;
@@ -750,7 +811,7 @@ export const DOWN_MS = 10_000;
 export const NODE_TICK_MS = 50;
 /** The interval between attempts to load a group's state. */
 export const RELOAD_MS = 500;
-/** Replaying a short record takes as long as this many bytes of a long one. */
+/** Replaying a short record takes as long as replaying this many bytes of a long record. */
 export const RECORD_REPLAY_BYTES = 2048;
 /** The pause after a snapshot of the group could not be stored. */
 export const SNAPSHOT_RETRY_MS = 30_000;
@@ -777,7 +838,10 @@ export const JSON_PATH_STEPS_MAX = 10_000_000;
 export const JSON_PATH_MATCHES_MAX = 1_000_000;
 /** Compiling a regular expression cannot be interrupted. */
 export const JSON_PATTERN_LENGTH_MAX = 1000;
-/** Its instructions, with counted repetitions written out. Each takes about 200 bytes. */
+/**
+ * The instructions of a compiled regular expression, with counted repetitions written out. Each
+ * takes about 200 bytes.
+ */
 export const JSON_PATTERN_SIZE_MAX = 20_000;
 /** A worker's compiled patterns, with the automata that they build while matching. */
 export const JSON_PATTERN_CACHE_BYTES = 16_777_216;
@@ -785,11 +849,14 @@ export const JSON_PATTERN_CACHE_BYTES = 16_777_216;
 export const JSON_PATHS_LENGTH_MAX = 1_048_576;
 /** The steps of all paths of one command. */
 export const JSON_COMMAND_STEPS_MAX = 100_000_000;
-/** Each has a slot in shared memory, and every write is compared with the prefixes of all. */
+/**
+ * Each index has a slot in shared memory, and every write is compared with the prefixes of all
+ * indexes.
+ */
 export const SEARCH_INDEXES_MAX = 128;
 /**
- * The characters of one document that an index takes. They are split into words while the shard is
- * locked.
+ * The characters of one document that an index accepts. They are split into words while the shard
+ * is locked.
  */
 export const SEARCH_TEXT_LENGTH_MAX = 16_000_000;
 /** For each index, as in RediSearch. */

@@ -15,7 +15,8 @@ export const READ_PLAIN = 2;
 export type ReadMode = typeof READ_MAY_WAIT | typeof READ_NO_WAIT | typeof READ_PLAIN;
 
 /**
- * The IDs of a client in the lease of a stale key: one for its connection, and one for its user.
+ * The IDs of a client as the holder of a stale key's lease: one for its connection, and one for its
+ * user.
  */
 export type LeaseHolders = readonly [connection: number, user: number];
 
@@ -69,7 +70,8 @@ export interface SessionTracking {
   /** Whether it is also notified of keys that it has not read. */
   readonly isBroadcast: boolean;
   /**
-   * The client that receives its invalidations (0 for itself), and whether that has disconnected.
+   * The client that receives its invalidations (0 for itself), and whether that client has
+   * disconnected.
    */
   readonly redirectId: number;
   readonly isBroken: boolean;
@@ -165,7 +167,10 @@ export interface Session {
   holders?: LeaseHolders;
   /** True for the session that imports data before the server is ready. */
   readonly isLoader?: boolean;
-  /** True while the model proxy uses leases: only a primary runs its commands, by forwarding. */
+  /**
+   * True while the model proxy uses leases. The session's commands then run only on a primary, and
+   * are forwarded if necessary.
+   */
   readonly needsPrimary?: boolean;
   /**
    * Set by CLUSTER STRAYKEYS READ: read-only commands on slots with stray keys run on this node.

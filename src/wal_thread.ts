@@ -64,7 +64,7 @@ function run(
   const firstSequence = ok.nextSequence, parts = new StoreParts(store);
   const writer = new LogWriter({ disk, ring, parts, serverId, firstSequence });
   // Workers may write the WAL in place once a segment is open. Hold the writer's role, so that they
-  // do not before the initial evictions are written.
+  // do not write before the initial evictions are written.
   ring.waitForRole(ROLE_WAL_THREAD);
   try {
     cleanUp(disk, ok);

@@ -116,7 +116,7 @@ function receive(message: Exclude<MessageToWorker, StartMessage>): void {
 
 async function start(message: StartMessage): Promise<void> {
   const { config, workerIndex } = message;
-  // Also for `--io runtime`, which still releases memory.
+  // Needed even with `--io runtime`, which uses the C library to release memory.
   bindLibc();
   const io = openBackend(config.ioBackend);
   if (config.ioBackend !== "auto" && config.ioBackend !== io.name) {
@@ -159,7 +159,8 @@ async function start(message: StartMessage): Promise<void> {
   const sweeper = createSweeper(parts, services);
   const servers = createServers(message, parts, services, log, engine, sweeper);
   const { tcp, http, proxy } = servers;
-  // Not on first use, because other workers send it the model calls for its keys.
+  // Load the proxy now rather than on first use, because other workers send this worker the model
+  // calls for its keys.
   await proxy?.load();
   const refused = openPlainPorts(config, workerIndex, servers);
   if (refused !== null) return refuse(refused);
@@ -192,7 +193,7 @@ function warnOfEvictedQueues({ store, settings, logger }: Parts): void {
     store.onQueueEvicted = null;
     if (settings.hasEvictedQueue !== 0) return;
     settings.hasEvictedQueue = 1;
-    // Not while the shard is locked.
+    // Log later, when the shard is no longer locked.
     queueMicrotask(() =>
       logger.warning(
         "evicted a list, stream or sorted set that has no TTL, because memory is full; if such keys are " +
@@ -300,7 +301,8 @@ async function linkNodes(
   cluster: SharedClusterState | null,
 ): Promise<NodeLink | null> {
   if (cluster === null) return null;
-  // Any change rewrites the users in the canonical form that the cluster thread compares.
+  // This empty deletion rewrites the users, as any change does, in the canonical form that the
+  // cluster thread compares.
   users.delete([]);
   cluster.areUsersCanonical = true;
   const parts = await import("./cluster/routing/node_link.ts");
@@ -472,7 +474,7 @@ function startPeriodicTasks(
 ): () => void {
   const { config, workerIndex, searches, latencyEvents } = services;
   const ticker = new Ticker();
-  // First, so that it does not measure the other tasks of its own tick.
+  // Registered first, so that its measurement excludes the other tasks of the same tick.
   ticker.repeat(
     loopLagTask(metrics.counters, (ms) => latencyEvents.note("event-loop", ms, clock.nowMs())),
   );
