@@ -41,8 +41,8 @@ export class ReplyChunkPool implements QueuePool {
   }
 
   /**
-   * Whether all pooled reply chunks are in use, so that `take()` would allocate one that is not
-   * kept.
+   * Whether all pooled reply chunks are in use, so that `take()` would allocate a chunk that the
+   * pool does not keep.
    */
   get isExhausted(): boolean {
     return this.#short.length === 0 && this.#nearShort <= 0;
@@ -53,7 +53,7 @@ export class ReplyChunkPool implements QueuePool {
     return this.#small.pop() ?? createChunk(QUEUED_CHUNK_BYTES_MIN);
   }
 
-  /** Chunks of another size, and more than are worth keeping, are left to the collector. */
+  /** Leaves a chunk to the garbage collector if it has another size or the pool has enough. */
   release(chunk: Chunk): void {
     if (chunk.bytes.length === QUEUED_CHUNK_BYTES_MIN + WORD_PADDING_BYTES) {
       if (this.#small.length < QUEUED_CHUNKS_KEPT_MAX) this.#small.push(chunk);

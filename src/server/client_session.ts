@@ -57,7 +57,7 @@ export abstract class ClientSession implements Session {
     this.lastCommandAtMs = createdAtMs;
   }
 
-  /** Whether it receives messages without sending commands, and so is never idle. */
+  /** Whether the client receives messages without sending commands, and so is never idle. */
   get isListening(): boolean {
     return this.subscriptions !== null || this.isMonitor;
   }

@@ -28,8 +28,8 @@ export type Argument = string | Uint8Array | StagedBlock;
 export type Command = readonly Argument[];
 
 /**
- * Makes a request body the only command of an empty batch. Returns false if the body must be parsed
- * instead.
+ * Builds one command from a request body, in an empty batch. Returns false if the body must be
+ * parsed instead.
  */
 export type PlainPutter = (batch: RequestBatch, text: string) => boolean;
 
@@ -103,8 +103,8 @@ export class CommandRunner {
 
   /**
    * Runs the commands in order. Returns null if they are done, and otherwise a promise. The writer
-   * then holds one reply for each, except those that are silenced or follow the session's end.
-   * Rejects with `OutcomeUnknown` and an empty writer.
+   * then holds one reply per command, except for commands that are silenced or follow the session's
+   * end. Rejects with `OutcomeUnknown` and an empty writer.
    */
   run(
     session: RunnerSession,
@@ -115,8 +115,8 @@ export class CommandRunner {
   }
 
   /**
-   * Like `run()`, but a rejection leaves the replies. Unless `isParked`, the caller may take them
-   * at once.
+   * Like `run()`, but a rejection leaves the replies in the writer. Unless `isParked` is set, the
+   * caller may take the replies at once.
    */
   start(
     session: RunnerSession,
@@ -135,7 +135,8 @@ export class CommandRunner {
 
   /**
    * Like `run()`, for the one command that `put` builds from a body. Returns undefined, having run
-   * nothing, if it builds none. `commandOf` returns the same command, for a retry after a wait.
+   * nothing, if `put` builds no command. `commandOf` returns the same command, for a retry after a
+   * wait.
    */
   runPlain(
     session: RunnerSession,
@@ -269,7 +270,7 @@ export class CommandRunner {
     signal?.addEventListener("abort", leave);
     if (wait.kind.needsRuntime) void awaitInRuntime(wait.done);
     try {
-      // The earlier commands wait for their own part of the WAL.
+      // Wait for the WAL to sync the earlier commands' changes first.
       const before = this.#synced(session);
       if (before !== null) await before;
       await wait.done;

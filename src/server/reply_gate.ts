@@ -1,8 +1,8 @@
 // Holds a worker's replies back until the changes that they depend on are durable.
 //
 // Invariant under `always`: a reply is sent only when everything that was in the ring at the end of
-// its batch is synced. That covers its own writes, and those of others that it may have read. One
-// wait serves all connections.
+// its batch is synced. That covers the batch's own writes, and other clients' writes that the batch
+// may have read. One wait serves all connections.
 import {
   CONSISTENCY_ALL,
   CONSISTENCY_ONE,

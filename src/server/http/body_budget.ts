@@ -12,7 +12,7 @@ export class BodyBudget {
   constructor(readonly counters: Float64Array, readonly bytesMax: () => number) {}
 
   /**
-   * Charges bytes to a holder. Returns false, charging nothing, if others have exhausted the
+   * Charges bytes to a holder. Returns false, charging nothing, if other holders have exhausted the
    * budget. A holder's first few bytes are always granted, because the number of holders is
    * limited.
    */

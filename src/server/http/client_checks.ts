@@ -16,7 +16,7 @@ export function isLocalName(host: string, ownNames: readonly string[]): boolean 
   return ADDRESS_OR_LOCAL.test(name) || ownNames.includes(name);
 }
 
-/** Explains the refusal if a page of an origin that is not allowed sent the request, else null. */
+/** Returns the reason for refusing a request from a page whose origin is not allowed, or null. */
 export function foreignPage(request: Request, allowed: readonly string[]): string | null {
   const origin = headerOf(request, "origin");
   if (origin !== null) {

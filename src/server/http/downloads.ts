@@ -31,8 +31,8 @@ export class Downloads {
   }
 
   /**
-   * Streams pieces that occupy `heldBytes` of their own. Calls `release` exactly once, when the
-   * stream has ended or was abandoned.
+   * Streams the pieces, and counts `heldBytes` as output memory meanwhile. Calls `release` exactly
+   * once, when the stream has ended or was abandoned.
    */
   stream(
     pieces: Pieces,
@@ -89,8 +89,8 @@ export class Downloads {
 
 /**
  * Yields copies of a source's pieces, because a stream cannot take shared memory. With
- * `isSentAtOnce`, each is freed explicitly, since the garbage collector would let most of the value
- * accumulate.
+ * `isSentAtOnce`, each copy is freed explicitly, since the garbage collector would let most of the
+ * value accumulate.
  */
 export async function* sourcePieces(source: ValueSource, isSentAtOnce = false): Pieces {
   let previous: Uint8Array<ArrayBuffer> | null = null;

@@ -1,4 +1,4 @@
-// One worker's listeners on a shared HTTP port: that of the API, or that of the model proxy. Their
+// One worker's listeners on the shared HTTP port of either the API or the model proxy. Their
 // handler is loaded with the first request, so that a server with only TCP clients does not pay for
 // it.
 import { CONNECTION_SWEEP_MS, HTTP_STOP_MS_MAX, LOG_LINES_PER_SWEEP_MAX } from "../../limits.ts";
@@ -30,7 +30,7 @@ export class HttpServer {
     this.#options = options;
   }
 
-  /** Loads the handler, unless that has been done. */
+  /** Loads the handler, unless it is already loaded. */
   load(): Promise<HttpHandler> {
     return this.#loading ??= awaitInRuntime(this.#loadParts()).catch((error) => {
       // The next request tries again.
@@ -90,7 +90,7 @@ export class HttpServer {
     void old.stop();
   }
 
-  /** Asks its clients to reconnect, and stops it after a grace period. */
+  /** Asks the old server's clients to reconnect, and stops that server after a grace period. */
   #replaced(old: SteadyServer): void {
     old.retire();
     setTimeout(() => {

@@ -11,7 +11,7 @@ export class HttpSession extends ClientSession {
   /** Called on CLIENT KILL, and when a reply is too large. */
   onKill: (() => void) | null = null;
   unreadBytes: () => number = () => 0;
-  /** For an HTTP request, this means that its replies were too large. */
+  /** For an HTTP request, being killed means that its replies were too large. */
   isKilled = false;
   override readonly speaksJson: boolean = true;
   #id = 0;

@@ -2,7 +2,7 @@
 import { headerOf } from "../../runtime/request_parts.ts";
 import { hasOption } from "./query_options.ts";
 
-/** `ifMatch` holds the ETags of which the current value must have one. */
+/** The current value's ETag must be one of those in `ifMatch`. */
 export interface PutOptions {
   readonly args: readonly string[];
   readonly ifMatch: string | null;

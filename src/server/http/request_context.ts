@@ -72,8 +72,8 @@ export class RequestContext implements BodyHolder {
   }
 
   /**
-   * Reads the key that the URL has from `keyAt` on, without a batch. The result is that of
-   * `SingleReader.look()`. It never waits, so all requests share one session for it.
+   * Looks up the key that starts at `keyAt` in the URL, without a batch. Returns the same results
+   * as `SingleReader.look()`. A lookup never waits, so all requests share one session for lookups.
    */
   lookUp(keyAt: number): number {
     const { runner, lookupSession } = this.tools;
@@ -137,7 +137,7 @@ export class RequestContext implements BodyHolder {
   }
 }
 
-/** Continues with a value, without a promise if it is not one. */
+/** Passes a value to the next step, synchronously unless the value is a promise. */
 export function andThen<Value>(
   value: Value | Promise<Value>,
   next: (value: Value) => Answer,

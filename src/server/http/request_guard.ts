@@ -52,7 +52,9 @@ export class RequestGuard {
   #isLocalOnly = false;
   #isProtected = false;
   #usersVersion = -1;
-  /** The start of the last URL whose host was accepted. Nearly all requests have the same. */
+  /**
+   * The start of the last URL whose host was accepted. Nearly all requests have the same prefix.
+   */
   #acceptedStart = NO_URL;
 
   constructor(config: GuardConfig, services: GuardServices) {
@@ -119,7 +121,10 @@ export class RequestGuard {
     return users.isPassword(name, pair.subarray(colon + 1)) ? name : null;
   }
 
-  /** For a request without a user: the delay for a wrong password, or null if it had none. */
+  /**
+   * Delays an unauthenticated request that had a wrong password. Returns null if it had no
+   * password.
+   */
   throttle(request: Request): Promise<void> | null {
     return headerOf(request, "authorization") !== null ? this.#services.wrongPassword() : null;
   }
@@ -128,7 +133,8 @@ export class RequestGuard {
   withOrigin(request: Request, response: Response): Response {
     if (this.#config.httpOrigins.length === 0 || response.status === 101) return response;
     const origin = headerOf(request, "origin");
-    // Also without an origin, or a cache could serve this response to a page that has one.
+    // Set Vary even if the request has no Origin header, or a cache could serve this response to a
+    // request that has one.
     response.headers.append("vary", "origin");
     if (origin === null || !isAllowedOrigin(origin, this.#config.httpOrigins)) return response;
     response.headers.set("access-control-allow-origin", origin);

@@ -68,8 +68,8 @@ export class RequestService implements HttpHandler {
   readonly #tools: HttpTools;
   readonly #guard: RequestGuard;
   /**
-   * The consistency level of requests that choose none. Null for those at which a replica answers
-   * too.
+   * The consistency level of requests that specify none. Null if a replica can serve the default
+   * level too.
    */
   readonly #defaultLevel: number | null;
   #sockets: SocketClients | null = null;

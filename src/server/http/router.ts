@@ -1,4 +1,4 @@
-// Dispatches a request to its row of the route table, and answers those that have none.
+// Dispatches a request to its row of the route table, and answers requests that match no row.
 import { Hono } from "hono";
 import { problem } from "./problem.ts";
 import { andThen, type Answer, type RequestContext } from "./request_context.ts";
@@ -8,7 +8,7 @@ import { ROUTES } from "./routes.ts";
 import { unsupported } from "./simple_routes.ts";
 
 const HOT_ROUTES = ROUTES.filter(({ isHot }) => isHot);
-/** A parameter is the rest of the path after `prefix`. Its handler reads it undecoded. */
+/** A path parameter is the rest of the path after `prefix`. The handler reads it undecoded. */
 const MATCHED_IN_PLACE = [
   ...new Set(ROUTES.filter((it) => it.isHot || it.path.endsWith("}")).map((it) => it.path)),
 ]

@@ -23,7 +23,7 @@ import * as simple from "./simple_routes.ts";
 
 export interface Route {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
-  /** A parameter in braces may end it, and matches the rest of the path. */
+  /** The path may end with a parameter in braces, which matches the rest of the request's path. */
   readonly path: string;
   /** Needs no credentials. */
   readonly isOpen?: boolean;

@@ -34,7 +34,9 @@ export const unsupported = () =>
 const badRequest = (text = "Bad request") =>
   new Response(text, { status: 400, headers: TEXT_HEADERS });
 
-/** Applies the limit of `--text-dialect hld` to a limit for keys or values. */
+/**
+ * Caps a size limit for keys or values at the limit of `--text-dialect hld`, if that dialect is on.
+ */
 function limited({ tools }: RequestContext, bytesMax: number): number {
   const isHld = tools.services.config.textDialect === "hld";
   return isHld ? Math.min(HLD_TEXT_BYTES_MAX, bytesMax) : bytesMax;
@@ -97,7 +99,7 @@ function valueResponse(c: RequestContext, key: string | Uint8Array, writer: RawW
 }
 
 function json(c: RequestContext, text: string): Response {
-  // Counted as ASCII, because measuring it costs more than the figure is worth.
+  // Counted as ASCII, because measuring the UTF-8 length costs more than the figure is worth.
   c.countSent(text.length);
   return quickResponse(text, [JSON_TYPE, FRESH]);
 }

@@ -18,7 +18,7 @@ export type BodyFailure = Extract<
 interface UploadsOptions {
   readonly counters: Float64Array;
   readonly turns: Turns;
-  /** The limit for this worker's incomplete bodies. One of the largest size always fits. */
+  /** The limit for this worker's incomplete bodies. One body of the largest size always fits. */
   bufferBytesMax(): number;
   /** The longest value that is buffered instead of received into the store. */
   valueBytesMax(): number;
@@ -106,8 +106,8 @@ export class Uploads {
   }
 
   /**
-   * Passes each piece of the body to `take`, until it refuses one. Returns null on success. `take`
-   * must copy what it needs, because the piece is freed when it returns.
+   * Passes each piece of the body to `take`, until `take` refuses a piece. Returns null on success.
+   * `take` must copy what it needs, because the piece is freed when it returns.
    */
   async receive(
     request: Request,
@@ -136,7 +136,7 @@ export class Uploads {
     }
   }
 
-  /** Call at regular intervals. Ends uploads that received nothing in `sweepsMax` of them. */
+  /** Call at regular intervals. Ends uploads that received nothing for `sweepsMax` calls. */
   sweep(sweepsMax: number): void {
     for (let upload = this.#ring.next; upload !== this.#ring;) {
       const next = upload.next;

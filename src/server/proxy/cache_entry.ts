@@ -6,7 +6,7 @@
 import { isObject, parseJson } from "./json_spans.ts";
 import type { Header } from "./proxy_headers.ts";
 
-/** What an answer took to compute, and what each hit therefore saves. */
+/** The cost of computing an answer, which each cache hit saves. */
 export interface Cost {
   readonly tokens: number;
   readonly modelMs: number;
@@ -34,7 +34,7 @@ export interface Entry<Of extends Description> {
 
 const MAGIC = [77, 70, 80, 49];
 const HEADER_BYTES = 8;
-/** In lower case, and none that frames the body. */
+/** Header names in lower case, except the headers that frame the body. */
 const HEADER_NAME = /^(?!content-length$|transfer-encoding$)[a-z\d_!#$%&'*+.^`|~-]+$/;
 const HEADER_VALUE = /^[\t -~\x80-\xff]*$/;
 const encoder = new TextEncoder();

@@ -25,7 +25,7 @@ export class Claims {
   readonly #held = new Map<string, Condition>();
   #renewal: ReturnType<typeof setInterval> | undefined;
 
-  /** A `ttlMs` of 0 stores entries without a TTL of their own. */
+  /** With a `ttlMs` of 0, entries are stored without an explicit TTL. */
   constructor(client: StoreClient, ttlMs: number) {
     this.#client = client;
     this.#ttlMs = ttlMs;

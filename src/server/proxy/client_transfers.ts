@@ -66,7 +66,7 @@ export class ClientTransfers {
     if (lengthBytes <= BLOCK_BYTES) {
       const buffer = charge.allocate(lengthBytes);
       fill(buffer);
-      // Both copy the body.
+      // Both ways of creating the response copy the body.
       const response = status === 200
         ? quickResponse(buffer, headers)
         : new Response(buffer, { status, headers });

@@ -16,7 +16,10 @@ const KINDS = {
 } as const;
 export type ErrorKind = keyof typeof KINDS;
 
-/** A repeated request would get the same error. Without the header, the SDKs retry any 5xx. */
+/**
+ * Errors that a repeated request would get again. Without `x-should-retry: false`, the SDKs retry
+ * any 5xx.
+ */
 const FINAL: readonly ErrorKind[] = ["unsupported", "notCached", "loop"];
 
 /** Thrown anywhere below `ProxyService`, which answers with it. */

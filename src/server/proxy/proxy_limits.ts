@@ -1,10 +1,13 @@
-// The limits of the model proxy. docs/proxy.md lists those that users can meet.
+// The limits of the model proxy. docs/proxy.md lists the limits that users can run into.
 
 /** A longer request or decoded answer passes through uncached. */
 export const CACHED_BYTES_MAX = 32 * 2 ** 20;
 /** The requests and answers that all workers buffer together. Beyond it, requests pass through. */
 export const BUFFERED_BYTES_MAX = 256 * 2 ** 20;
-/** A response is handed to the runtime in pieces of this size, because it keeps what is unread. */
+/**
+ * A response is handed to the runtime in pieces of this size, because the runtime buffers unread
+ * bytes.
+ */
 export const PIECE_BYTES_MAX = 256 * 1024;
 /** A larger batch passes through. OpenAI accepts 2,048 inputs. */
 export const INPUTS_MAX = 65_536;
@@ -17,9 +20,15 @@ export const MODEL_NAME_BYTES_MAX = 128;
 export const UPSTREAM_SILENCE_MS_MAX = 15 * 60_000;
 /** vLLM and llama.cpp close a connection that has been idle for 5 s. */
 export const UPSTREAM_IDLE_MS_MAX = 2000;
-/** How long a call continues without clients, so that one that has timed out can retry and join. */
+/**
+ * How long a call continues without clients, so that a client that has timed out can retry and
+ * join.
+ */
 export const UNATTENDED_MS_MAX = 10_000;
-/** The same for a batch of embeddings, which does not know whether other batches wait for it. */
+/**
+ * Like UNATTENDED_MS_MAX for a batch of embeddings, which does not know whether other batches wait
+ * for it.
+ */
 export const UNATTENDED_BATCH_MS_MAX = 60_000;
 /** How long running answers may take once the server stops. */
 export const DRAIN_MS_MAX = 3000;

@@ -30,7 +30,9 @@ export interface CacheableRequest {
   /** Null unless the body is a JSON object. */
   readonly fields: Fields | null;
   readonly directives: CacheDirectives;
-  /** For the memory that answering it takes. Released when the answer has been sent. */
+  /**
+   * Accounts for the memory needed to answer the request. Released when the answer has been sent.
+   */
   readonly charge: Charge;
   /** Aborts if the client leaves. Costly, so hits do not call it. */
   signal(): AbortSignal;

@@ -1,8 +1,8 @@
 // The model proxy of one worker. It is loaded only with `--proxy`.
 //
 // A request passes the guard, is mapped to its upstream, and is classified. A cacheable one goes to
-// `AnswerCache` or `EmbeddingBatch`. Any other passes through, and so does one that they cannot
-// serve. The rule throughout: translate nothing, hash everything, replay bytes.
+// `AnswerCache` or `EmbeddingBatch`. Other requests pass through, and so do requests that those two
+// classes cannot serve. The rule throughout: translate nothing, hash everything, replay bytes.
 import type { Engine } from "../../engine/engine.ts";
 import { HTTP_BODY_BYTES_START, HTTP_REQUESTS_MAX } from "../../limits.ts";
 import { headerOf } from "../../runtime/request_parts.ts";
@@ -50,7 +50,10 @@ export interface ProxyServiceOptions extends HandlerLog {
   fail(error: unknown): void;
 }
 
-/** Requests that pass through for these reasons have been found to keep no state on the server. */
+/**
+ * Requests that pass through for these reasons are known to keep no state on the upstream, so they
+ * may be sent twice.
+ */
 const FREE_OF_EFFECTS: readonly BypassReason[] = ["sampled", "store", "answer"];
 const DRAIN_POLL_MS = 10;
 const SAMPLED_NOTICE = "the proxy passes requests through that do not set temperature to 0; to " +

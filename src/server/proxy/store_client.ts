@@ -23,7 +23,10 @@ type Scalar = string | number | bigint | Uint8Array<ArrayBuffer> | null;
 /** Undefined stands for an error, or for a command that the store did not answer in time. */
 export type Reply = Scalar | Scalar[] | undefined;
 
-/** A session runs forwarded commands one at a time, so a cluster gets a list over several. */
+/**
+ * A session runs forwarded commands one at a time, so in a cluster a list of commands is spread
+ * over this many sessions.
+ */
 const CLUSTER_SESSIONS = 16;
 
 class ProxySession extends HttpSession {
@@ -84,7 +87,10 @@ class ChargedWriter extends ValueWriter {
     return replies;
   }
 
-  /** A pinned value is released only here, because that takes the lock that its command held. */
+  /**
+   * A pinned value is released only here, because releasing it takes the lock that its command
+   * held.
+   */
   #scalar(value: ReplyValue): Scalar {
     if (!(value instanceof SourceValue)) return value as Scalar;
     const bytes = this.#copy(value.source, 0, value.source.lengthBytes);

@@ -22,10 +22,13 @@ export interface UpstreamRequest {
 
 export interface UpstreamAnswer {
   readonly status: number;
-  /** They describe the body as it is read: decoded, unless Content-Encoding is still there. */
+  /**
+   * The headers describe the body as it is read, which is decoded unless Content-Encoding is still
+   * present.
+   */
   readonly headers: Header[];
   readonly body: BodySource;
-  /** The body ends with its connection, so a broken one looks complete. */
+  /** The end of the connection marks the end of the body, so a truncated body looks complete. */
   readonly isCloseDelimited: boolean;
 }
 
@@ -167,7 +170,8 @@ function failure(error: unknown, url: string, isSilent: boolean): ProxyError {
     return new ProxyError("upstreamTimeout", `${upstream} has sent nothing for too long`);
   }
   const { message = "", cause } = error as Error;
-  // The runtime's text has the URL, whose query may hold a key. Only its last clause is free of it.
+  // The runtime's error message includes the URL, whose query may hold a key. Only the message's
+  // last clause omits the URL.
   const reason = (cause instanceof Error ? cause.message : message).split(/\): |: /).at(-1)!;
   const detail = /^[\w ().,'-]{1,200}$/.test(reason) ? `: ${reason}` : "";
   return new ProxyError("upstreamFailed", `${upstream} failed${detail}`);

@@ -29,7 +29,8 @@ export class ClientBalancer {
   }
 
   /**
-   * Has `serve` take the connections that other workers pass to this one. They are counted already.
+   * Registers `serve` for the connections that other workers pass to this one. Those connections
+   * are already counted.
    */
   listen(serve: (client: AcceptedClient) => void): void {
     this.#bus.reader.listen(TOPIC.connection, (bytes, start, end) => {
@@ -38,7 +39,7 @@ export class ClientBalancer {
     this.#settings.joinBalancing(this.#workerIndex);
   }
 
-  /** Passes the client to another worker and returns true, or counts it for this one. */
+  /** Passes the client to another worker and returns true, or counts the client for this worker. */
   passOn(client: AcceptedClient): boolean {
     const target = this.#target(), { outbox } = this.#bus;
     if (target !== this.#workerIndex) {

@@ -414,7 +414,10 @@ export class Connection extends ClientSession
 
   // ---- writing ----------------------------------------------------------------------------------
 
-  /** Sets the reply sizes at which large values are no longer copied and further commands wait. */
+  /**
+   * Sets two reply size limits: above one, large values are no longer copied, and above the other,
+   * further commands wait.
+   */
   #boundReplies(): void {
     const { out, unread } = this.#host, { bytes } = this.#output;
     out.fullBytes = Math.max(0, Math.min(unread.unreadBytesMax - bytes, REPLIES_GATHERED_BYTES));
@@ -437,8 +440,8 @@ export class Connection extends ClientSession
     if (this.#isClosed) return { bytes: 0, sentBytes: 0, isWriting: false };
     this.#countOutput();
     const { bytes, valueBytes, isWriting } = this.#output;
-    // Count Pub/Sub and MONITOR messages, but not values that are sent from the store. Those have
-    // their own limit.
+    // Count Pub/Sub and MONITOR messages, but not values that are sent from the store. Such values
+    // have a separate limit.
     const messageBytes = this.subscriptions !== null || this.isMonitor ? valueBytes : 0;
     return { bytes: bytes + messageBytes, sentBytes: this.#sentTotal, isWriting };
   }
@@ -522,8 +525,8 @@ export class Connection extends ClientSession
   #flush(): void {
     const { out } = this.#host;
     if (this.tracking !== null && this.#remainingKeys === null) {
-      // In the same write as the replies, so that a client-side cache never serves what the client
-      // has overwritten.
+      // Send invalidations in the same write as the replies, so that a client-side cache never
+      // serves a value that the client has overwritten.
       const invalidations = this.#host.engine.services.messages.tracking.takeOwn(this);
       if (invalidations !== null) out.write(invalidations, 0, invalidations.length);
     }
@@ -626,8 +629,8 @@ export class Connection extends ClientSession
     const bytesMax = isNormal ? settings.clientOutputSoftBytes : settings.subscriberOutputSoftBytes;
     const secondsMax = isNormal ? settings.clientOutputSoftS : settings.subscriberOutputSoftS;
     const { unsentBytes: bytes, stalledSinceMs } = this.#output;
-    // A client that has stopped reading counts as over the limit even below it: its replies stopped
-    // growing only because its commands were delayed.
+    // A client that has stopped reading counts as over the limit even if it is below the limit,
+    // because its replies stopped growing only because its commands were delayed.
     const isOver = bytes >= bytesMax || (this.#onRead !== null && stalledSinceMs > 0);
     if (bytesMax === 0 || !isOver) {
       this.#overSoftSinceMs = 0;

@@ -1,6 +1,6 @@
 // Loads the keys of requests that arrived together on different connections, so that their cache
-// misses overlap as those of a pipeline do. It only warms the CPU cache: whatever it misreads costs
-// a useless load and nothing else.
+// misses overlap as those of a pipeline do. It only warms the CPU cache: a misparsed request costs
+// only a useless load.
 import type { KeyPrefetcher, Store } from "../../store/store.ts";
 import type { ReadBuffer } from "./read_buffer.ts";
 
@@ -24,7 +24,7 @@ export class KeyPrefetch {
   readonly #slots = new Int32Array(REQUESTS_MAX);
   readonly #order = Int32Array.from(this.#hashes.keys());
   #count = 0;
-  /** The number in the line that `#afterHeader()` passed last. */
+  /** The number in the header line that `#afterHeader()` parsed last. */
   #number = 0;
 
   constructor(store: Store) {
@@ -57,8 +57,8 @@ export class KeyPrefetch {
   }
 
   /**
-   * Where the argument after the command name starts, with its length in `#number`; −1 if there is
-   * no short one.
+   * Returns the offset of the argument after the command name, and puts its length in `#number`.
+   * Returns −1 if that argument is missing or long.
    */
   #firstArgument(bytes: Uint8Array, filled: number): number {
     let at = this.#afterHeader(bytes, 0, filled, ASTERISK);

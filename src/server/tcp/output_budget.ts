@@ -1,6 +1,6 @@
 // The limit on the unsent replies of all clients of a worker.
 //
-// Each client's own commands wait while it has much unread, but any number of clients may each ask
+// A client's commands wait while it has many unread replies, but any number of clients may each ask
 // for one long reply. Above this limit no client's commands run, until replies have been read or
 // the clients that hold them have been disconnected. The largest backlog does not count, so that
 // one client can always read the longest reply at its own pace.
@@ -12,7 +12,7 @@ import type { UnreadLimits } from "./unread_limits.ts";
 export interface Backlog {
   /** Buffers and shared messages. */
   readonly bytes: number;
-  /** The total that it has been sent. */
+  /** The total bytes sent to the client. */
   readonly sentBytes: number;
   /** False if its replies wait for the WAL and not for the client. */
   readonly isWriting: boolean;
@@ -40,7 +40,7 @@ export class OutputBudget {
   readonly #clients: Iterable<BudgetClient>;
   readonly #limits: UnreadLimits;
   readonly #counters: Float64Array;
-  /** Long messages that are queued by reference, with the number of their queues. */
+  /** Long messages that are queued by reference, each with the number of queues that hold it. */
   readonly #shared = new Map<Uint8Array, number>();
   #sharedBytes = 0;
   /** When each client was first seen with its current total of sent bytes. */
@@ -65,7 +65,7 @@ export class OutputBudget {
     return this.#shortage?.end.promise ?? null;
   }
 
-  /** Returns a message that many clients are sent, in a form whose memory counts once. */
+  /** Wraps a message that is sent to many clients, so that its memory is counted once. */
   share(message: Uint8Array): ValueSource {
     this.#countShared(message, 1);
     return {
@@ -121,7 +121,8 @@ export class OutputBudget {
     const nowMs = performance.now(), isOverdue = nowMs - this.#shortage!.startMs >= WAIT_MS_MAX;
     for (const backlog of this.#measure()) {
       const isStalled = this.#stalledMs(backlog.client, backlog, nowMs) >= STALL_MS_MAX;
-      // Down to half of the limit, so that the next commands do not wait again at once.
+      // Disconnect clients until the total is down to half of the limit, so that the next commands
+      // do not wait again at once.
       if (!backlog.isWriting || !(isStalled || isOverdue) || !this.#exceeds(1 / 2)) continue;
       this.#counters[COUNTER.clientsEvicted]++;
       backlog.client.dropAsSlow(

@@ -101,8 +101,8 @@ export class OutputQueue implements Sender {
   #queue: Queued[] | null = null;
   #queueHead = 0;
   /**
-   * The position that the last held reply waits for. After a policy change, later ones may not
-   * wait.
+   * The WAL position that the last held reply waits for. After a policy change, later replies might
+   * not wait.
    */
   #heldTo: number | null = null;
   #isClosed = false;
@@ -123,7 +123,7 @@ export class OutputQueue implements Sender {
     return !this.isWriting && this.#queue === null;
   }
 
-  /** The memory of the queue, and the rest of the values that it refers to. */
+  /** The memory of the queue, plus the unsent bytes of the values that it refers to. */
   get unsentBytes(): number {
     return this.bytes + this.valueBytes - (this.#source === null ? 0 : this.#at);
   }
@@ -315,8 +315,8 @@ export class OutputQueue implements Sender {
   }
 
   /**
-   * Returns the buffers for one vectored write: the current item's rest, and the sendable ones
-   * after it.
+   * Returns the buffers for one vectored write: the rest of the current item, and the sendable
+   * items after it.
    */
   #vector(): Uint8Array[] {
     const vector: Uint8Array[] = [], queue = this.#queue ?? [];

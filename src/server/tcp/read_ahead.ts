@@ -63,7 +63,7 @@ export class ReadAhead {
     this.#readMore(firstBytes);
   }
 
-  /** Continues reading if only the bound had stopped it. */
+  /** Continues reading if only the size limit had stopped it. */
   resume(): void {
     this.#readMore();
   }

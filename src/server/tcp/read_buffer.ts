@@ -117,7 +117,7 @@ export class ReadBuffer {
       : READ_BUFFER_BYTES_LONG_MAX;
     if (neededBytes > capacity) {
       // At least double, because only the next argument's end is known and each growth copies
-      // everything. A long request gets space for a second one, since an exactly filled buffer
+      // everything. A long request gets space for a second request, since an exactly filled buffer
       // would never grow. The largest size is that of the fast-copy buffers.
       const isLongest = neededBytes * 2 > READ_BUFFER_BYTES_FULL_MAX;
       const roomBytes = isShort ? neededBytes : isLongest ? fullMax : neededBytes * 2;
@@ -125,8 +125,8 @@ export class ReadBuffer {
     } else if (wasFull && capacity < fullMax) {
       this.#resize(Math.min(capacity * 2 + WORD_PADDING_BYTES, fullMax));
     } else if (this.filled === 0 && (!wasFull || capacity > READ_BUFFER_BYTES_LARGE_MAX)) {
-      // A client that keeps filling its buffer keeps it, since allocation costs more than a
-      // pipeline. It may go idle at any time, so the total is bounded.
+      // A client that keeps filling its buffer keeps the buffer, since allocation costs more than a
+      // pipeline. The client may go idle at any time, so the total size of such buffers is limited.
       const isKept = capacity <= READ_BUFFER_BYTES_KEPT_MAX ||
         (capacity <= READ_BUFFER_BYTES_LARGE_MAX && this.#large.bytes <= READ_BUFFERS_LARGE_BYTES);
       if (!isKept) this.#allocate(READ_BUFFER_BYTES_KEPT_MAX);
@@ -164,8 +164,9 @@ export class ReadBuffer {
     this.#smallReads = 0;
     if (capacity > READ_BUFFER_BYTES_KEPT_MAX) this.#large.bytes += capacity;
     if (oldCapacity > READ_BUFFER_BYTES_KEPT_MAX) this.#large.bytes -= oldCapacity;
-    // Free large buffers now, or hundreds of MB would wait for the collector. Smaller ones are left
-    // to it, because V8 checks every buffer access once any buffer has been detached.
+    // Free large buffers now, or hundreds of MB would wait for the collector. Smaller buffers are
+    // left to the collector, because V8 checks every buffer access once any buffer has been
+    // detached.
     if (oldCapacity > READ_BUFFER_BYTES_LARGE_MAX) this.#large.give(old.buffer, oldCapacity);
     else if (oldCapacity > 0 && isFastCopy(old)) this.#large.giveNear(old);
   }

@@ -53,7 +53,10 @@ export class SendRound {
     if (this.#bytes >= SEND_ROUND_BYTES_MAX) this.#send();
   }
 
-  /** Calls the senders in order. After an early end, the microtask handles those added since. */
+  /**
+   * Calls the senders in order. If the round ends early, the microtask handles the senders added
+   * afterwards.
+   */
   #send(): void {
     const senders = this.#senders, end = Math.min(senders.length, this.#next + SENDS_PER_TURN_MAX);
     this.#bytes = 0;

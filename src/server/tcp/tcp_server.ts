@@ -163,7 +163,10 @@ export class TcpServer {
     this.serve(listenShared(hostname, port), true);
   }
 
-  /** Listens on a Unix socket, whose path must be free. Only one worker can. Throws on failure. */
+  /**
+   * Listens on a Unix socket, whose path must be free. Only one worker can listen on it. Throws on
+   * failure.
+   */
   listenUnix(path: string, mode: number | null): void {
     const listener = Deno.listen({ transport: "unix", path });
     this.#unixPath = path;

@@ -13,7 +13,7 @@ const BUDGET_BYTES_MIN = 32 * 2 ** 20;
 export class UnreadLimits {
   /**
    * The limit on one client's queued replies and requests together. `allBytesMax` limits the
-   * worker's total of each.
+   * worker's total replies and its total requests separately.
    */
   clientBytesMax = 0;
   allBytesMax = 0;
@@ -21,7 +21,7 @@ export class UnreadLimits {
    * A client's commands wait above this size. They wait earlier if the worker's total is exceeded.
    */
   unreadBytesMax = 0;
-  /** The same for large values that are sent from the store. */
+  /** Like `unreadBytesMax`, for large values that are sent from the store. */
   unreadValueBytesMax = 0;
   /** See `OutputBudget`. */
   budgetBytes = 0;
@@ -48,7 +48,7 @@ export class UnreadLimits {
     // Pause commands at half the soft limit, so that a client that keeps reading is not dropped for
     // exceeding it.
     const belowSoftBytes = clientOutputSoftBytes === 0 ? Infinity : clientOutputSoftBytes / 2;
-    // A value from the disk cache takes memory of its own until it has been sent.
+    // A value read from the disk cache takes additional memory until it has been sent.
     const copiesBytesMax = this.hasDiskCache
       ? this.#settings.maxmemoryBytes * PART_OF_CLIENT
       : Infinity;

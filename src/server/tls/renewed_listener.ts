@@ -39,7 +39,7 @@ export class RenewedListener implements Acceptor {
     const old = this.#current;
     this.#current = listener;
     void this.#acceptLoop(listener);
-    // A fallback: with frequent connections, `#acceptLoop()` has closed it by then.
+    // A fallback: with frequent connections, `#acceptLoop()` has closed the old listener by then.
     if (old !== null) setTimeout(() => this.#closeReplaced(old), TLS_LISTENERS_OVERLAP_MS);
   }
 

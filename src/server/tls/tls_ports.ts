@@ -48,7 +48,8 @@ export class TlsPorts {
   }
 
   /**
-   * Reloads changed files. If they do not match, they may be half written, so the old ones stay.
+   * Reloads changed files. If the certificate and key do not match, the files may be half written,
+   * so the old certificate stays in use.
    */
   async #reloadIfChanged(): Promise<void> {
     const { files, log } = this.#options;

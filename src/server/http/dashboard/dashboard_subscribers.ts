@@ -9,7 +9,7 @@ import { type DashboardFeed, sampleColumns } from "./dashboard_feed.ts";
 import type { Session } from "../../../session.ts";
 import { commandDenial } from "../equivalent_command.ts";
 
-/** What a user without the permission for CONFIG GET or SLOWLOG GET is sent instead. */
+/** Sent in place of the data to a user without the permission for CONFIG GET or SLOWLOG GET. */
 const NO_PARAMETERS = "[]";
 const NO_SLOW_LOG = '{"count":0,"slowerThanUs":-1,"entries":[],"isDenied":true}';
 

@@ -8,7 +8,7 @@ import { parsedBytes } from "./json_size.ts";
 
 const JSON_TYPE = /^application\/(?:[a-z0-9.+-]+\+)?json(?:;|$)/i;
 
-/** Passes the body's text to `next`, or answers with the reason why there is none. */
+/** Passes the body's text to `next`, or responds with an error if the text cannot be read. */
 export function withJsonText(c: RequestContext, next: (text: string) => Answer): Answer {
   const type = headerOf(c.request, "content-type");
   // A page of another origin can send other types without a preflight.

@@ -56,7 +56,9 @@ export class SocketClient {
   readonly #listener: SocketListener;
   /** Messages that arrived while a command waits. */
   readonly #pending: string[] = [];
-  /** The memory of the queued messages and of the one that waits, in the worker's budget. */
+  /**
+   * The memory of the queued messages and of the waiting message, charged to the worker's budget.
+   */
   readonly #queued = { heldBytes: 0 };
   readonly #running = { heldBytes: 0 };
   #isWaiting = false;
@@ -67,7 +69,7 @@ export class SocketClient {
   #unsentBytes = 0;
   #last: Promise<void> = Promise.resolve();
   readonly #createdAtMs = performance.now();
-  /** Since when it has been unauthenticated, or 0. */
+  /** The time since which the client has been unauthenticated, or 0. */
   #unknownSinceMs = this.#createdAtMs;
 
   constructor(
@@ -206,7 +208,7 @@ export class SocketClient {
     if (issue !== null) return this.#fail(`ERR ${issue}`, prefix);
     const request = value as z.infer<typeof SocketRequest>;
     if ("command" in request) {
-      // Counted as ASCII, because measuring it costs more than the figure is worth.
+      // Counted as ASCII, because measuring the UTF-8 length costs more than the figure is worth.
       this.#tools.counters[COUNTER.bytesIn] += text.length;
       const tooLong = sizeError([words!], this.#tools.services.settings.valueBytesMax);
       if (tooLong === null) this.#run(words!, prefix);
@@ -242,7 +244,7 @@ export class SocketClient {
     return this.feedDenial === null ? null : commandDenial(this.session, "stats");
   }
 
-  /** Returns why the client's user may not subscribe to this, or null. */
+  /** Returns why the client's user may not subscribe to `wanted`, or null. */
   #refusal(wanted: ChannelNames | Feed): string | null {
     const permissions = this.session.permissions;
     if (typeof wanted === "string") return wanted === "stats" ? this.statsDenial : this.feedDenial;
@@ -322,7 +324,8 @@ export class SocketClient {
   #sendAfter(waiting: Promise<void> | null, text: () => string, bytes: number): void {
     this.#unsent++;
     this.#unsentBytes += bytes;
-    // A rejection is handled in its turn, and must not be reported as unhandled before.
+    // A rejection is handled after the earlier replies, and must not be reported as unhandled
+    // before then.
     waiting?.catch(() => {});
     this.#last = this.#last.then(() => waiting).then(() => {
       this.#unsent--;
@@ -402,8 +405,8 @@ function commandOf(message: unknown): (string | Uint8Array)[] | string | null {
 }
 
 /**
- * Returns the start of the reply, with the message's ID. An ID that no double holds is removed from
- * the message.
+ * Returns the start of the reply, with the message's ID. An ID that a double cannot represent is
+ * removed from the message.
  */
 function takePrefix(message: unknown): string {
   if (typeof message !== "object" || message === null || !("id" in message)) return "{";

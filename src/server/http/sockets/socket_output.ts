@@ -1,8 +1,8 @@
 // The output queue of one WebSocket client, and the closing of its connection.
 //
-// The runtime keeps everything that it was given until the client reads it or disappears, and waits
-// forever for the answer to a close. So it gets little at a time, and the resource of a client that
-// does not answer is closed directly.
+// The runtime buffers all output until the client reads it or disappears, and waits forever for the
+// answer to a close. So output is passed to the runtime in small amounts, and the resource of a
+// client that does not answer is closed directly.
 import { HTTP_SOCKET_HANDED_BYTES_MAX, HTTP_SOCKET_POLL_MS } from "../../../limits.ts";
 import { forceClose } from "../../../runtime/web_socket.ts";
 import { noteRuntimeWork } from "../../../runtime/runtime_work.ts";
@@ -15,7 +15,10 @@ export class SocketOutput {
   #waitingBytes = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #end: { readonly code: number; readonly reason: string } | null = null;
-  /** When the close was requested, or the client last read something after that. 0 before. */
+  /**
+   * When the close was requested, or when the client last read something after that. 0 until a
+   * close is requested.
+   */
   #endingAtMs = 0;
 
   constructor(socket: WebSocket) {

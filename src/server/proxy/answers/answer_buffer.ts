@@ -21,7 +21,10 @@ export class AnswerBuffer {
   readonly #charge: Charge;
   readonly #cursors = new Set<Cursor>();
   #bytes = new Uint8Array(0);
-  /** Offsets in the answer: of `#bytes[0]`, of the end of what may be read, and of its end. */
+  /**
+   * Offsets in the answer: of `#bytes[0]`, of the end of the readable part, and of the end of all
+   * appended bytes.
+   */
   #start = 0;
   #published = 0;
   #end = 0;
@@ -46,7 +49,7 @@ export class AnswerBuffer {
     return this.#bytes.subarray(0, this.#end);
   }
 
-  /** Whether the answer can be kept whole with so many more bytes. */
+  /** Whether the whole answer still fits the buffer after `bytes` more bytes. */
   hasRoomFor(bytes: number): boolean {
     const end = this.#end + bytes;
     return end <= CACHED_BYTES_MAX && (end <= PIECE_BYTES_MAX || !this.#budget.isSpent);
@@ -75,8 +78,8 @@ export class AnswerBuffer {
   }
 
   /**
-   * After an overflow: waits until the fastest reader has nearly caught up, and then cuts those
-   * that are too far behind it.
+   * After an overflow: waits until the fastest reader has nearly caught up, and then disconnects
+   * the readers that are too far behind.
    */
   async drain(): Promise<void> {
     const isBehind = ({ offset }: Cursor) => this.#end - offset > PIECE_BYTES_MAX;

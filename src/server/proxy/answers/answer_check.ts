@@ -26,7 +26,7 @@ const FAILED_EVENTS: readonly unknown[] = ["error", "response.failed", "response
 export class AnswerCheck {
   /** The answer reports a failure, or is malformed. */
   hasFailed = false;
-  /** The event has arrived after which clients stop reading. */
+  /** Whether the final event, after which clients stop reading, has arrived. */
   hasLastEvent = false;
   readonly #api: Api;
   readonly #choicesMin: number;
@@ -58,7 +58,8 @@ export class AnswerCheck {
 
   /** Call after the last `feed()`. */
   isStreamComplete(): boolean {
-    // A last event without its empty line counts, and fails if it is cut.
+    // A last event without its closing blank line still counts, but fails the check if it is
+    // truncated.
     this.#parser.feed("\n\n");
     return !this.hasFailed && this.hasLastEvent && this.#haveChoicesFinished();
   }
@@ -69,7 +70,7 @@ export class AnswerCheck {
     return !this.hasFailed && !this.hasLastEvent && !hasFinished;
   }
 
-  /** On a listed path, only a body that claims to be JSON is checked. */
+  /** On a path of `--proxy-cache-path`, only a body with a JSON content type is checked. */
   isBodyComplete(body: Uint8Array, contentType: string): boolean {
     const api = this.#api;
     if (api === "custom" && !JSON_TYPE.test(contentType)) return true;

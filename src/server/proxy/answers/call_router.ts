@@ -2,7 +2,8 @@
 //
 // A key's hash selects that worker, so equal requests meet in one `RunningCalls` without any
 // agreement between threads. A client on another worker asks for one piece of the answer at a time,
-// through the inboxes. It therefore buffers nothing, and a slow one behaves like a local one.
+// through the inboxes. Its worker therefore buffers nothing, and a slow remote client behaves like
+// a slow local one.
 //
 //   message   kind (u8) · ID (u32) · length of the JSON (u32) · JSON · bytes
 import type { Bus } from "../../../process/bus.ts";
@@ -57,7 +58,7 @@ export class CallRouter {
     });
   }
 
-  /** The clients of other workers that follow a call of this one. */
+  /** The number of other workers' clients that follow a call on this worker. */
   get servedCount(): number {
     return this.#served.size;
   }
@@ -81,7 +82,7 @@ export class CallRouter {
       if (isClosed) return;
       isClosed = true;
       this.#awaited.delete(id);
-      // It must not overtake a long FOLLOW.
+      // CLOSE must not overtake a long FOLLOW.
       void sent.then(() => this.#send(worker, id, { kind: CLOSE }));
     };
     const joined = ask({ kind: FOLLOW, json: request, bytes: body });

@@ -35,13 +35,16 @@ export interface CallRequest {
 export interface CallHead {
   readonly status: number;
   readonly headers: Header[];
-  /** What is known about storing by now, as parameters of Cache-Status. */
+  /** Cache-Status parameters that say what is known so far about storing the answer. */
   readonly storing: string;
   /** Null if the body is still arriving. */
   readonly lengthBytes: number | null;
 }
 
-/** `stored`: the key has got a usable value meanwhile. `failed`: the store cannot serve it. */
+/**
+ * `stored`: a usable value was stored under the key meanwhile. `failed`: the store cannot serve the
+ * key.
+ */
 export type CallResult = CallHead | "stored" | "failed";
 
 const EVENT_STREAM = /^text\/event-stream/i;
@@ -66,7 +69,7 @@ export class ModelCall {
   #readersEver = 0;
   #unattended: ReturnType<typeof setTimeout> | undefined;
 
-  /** `onRetired` is called when the call stops taking readers. Add the first one at once. */
+  /** `onRetired` is called when the call stops taking readers. Add the first reader at once. */
   constructor(parts: ProxyParts, request: CallRequest, body: Bytes, onRetired: () => void) {
     this.#parts = parts;
     this.#request = request;
@@ -147,7 +150,7 @@ export class ModelCall {
       answer.body.close();
     }
     const check = this.#check, buffer = this.#buffer;
-    // Before the check completes a last event, which may be cut.
+    // Read this before `isStreamComplete()` flushes the last event, which may be truncated.
     const wasMidway = hasEvents && !this.isRetired && check.isMidway;
     if (buffer.hasOverflowed) obstacle ??= "size";
     else if (obstacle === null) {
@@ -167,7 +170,10 @@ export class ModelCall {
     buffer.finish(isBroken ? "cut" : "ended");
   }
 
-  /** Copies the body into the buffer. It is published at once if the clients have the head. */
+  /**
+   * Copies the body into the buffer. Its bytes are published at once if the clients already have
+   * the response headers.
+   */
   async #receive(body: BodySource, hasEvents: boolean, onOverflow: () => void): Promise<void> {
     const check = this.#check, buffer = this.#buffer;
     let hold: ReturnType<typeof setTimeout> | undefined;
@@ -182,7 +188,8 @@ export class ModelCall {
         if (check.hasFailed) await this.#retire();
         buffer.append(piece);
         free(piece);
-        // The SDKs stop reading at the last event, so it waits until the entry is stored.
+        // The SDKs stop reading at the last event, so that event is held back until the entry is
+        // stored.
         if (check.hasLastEvent && !this.isRetired) {
           hold ??= setTimeout(() => {
             hold = undefined;
@@ -209,7 +216,10 @@ export class ModelCall {
     this.#result.resolve(head);
   }
 
-  /** Clients that have the head are cut. The others get the error as their answer. */
+  /**
+   * Aborts the responses whose headers have been sent. The other clients get the error as their
+   * answer.
+   */
   #fail(error: ProxyError): void {
     this.#parts.statistics.add(this.#request.model, "notStored");
     if (this.#hasHead) return this.#buffer.finish("cut");

@@ -2,7 +2,8 @@
 //
 // The batch looks its inputs up, claims the missing ones, and sends those in one request. Only then
 // does it wait for the inputs that other batches have claimed, so no two batches wait for each
-// other. If one of those fails, it sends all that it still lacks, and does not wait again.
+// other. If one of those batches fails, this batch sends all inputs that it still lacks, and does
+// not wait again.
 import { runPaced } from "../../../runtime/pacing.ts";
 import type { BypassReason } from "../../../telemetry/table/proxy_rows.ts";
 import { tokenCount } from "../answers/answer_check.ts";
@@ -50,7 +51,7 @@ export class EmbeddingBatch {
   readonly #keys: string[] = [];
   readonly #inputs = new Map<string, Span>();
   readonly #found = new Map<string, Embedding>();
-  /** Of the upstream's last answer. */
+  /** The envelope of the upstream's last answer. */
   #envelope: Envelope | null = null;
   #headers: Header[] = [["content-type", "application/json"]];
   #storing = "";
@@ -235,7 +236,7 @@ export class EmbeddingBatch {
     return [...this.#inputs.keys()].filter((key) => !this.#found.has(key));
   }
 
-  /** For a value that has come with a claim. */
+  /** Decodes a stored value that an attempt to claim its key has returned. */
   readonly #decode = (value: Bytes): Embedding | null => {
     this.#request.charge.add(value.length);
     return decodeEmbedding(value, this.#request.directives.maxAgeS);

@@ -87,7 +87,7 @@ export function unbilledEnvelope(model: string): Envelope {
   return { object: "list", data: [], model, usage: { prompt_tokens: 0, total_tokens: 0 } };
 }
 
-/** Returns `later`, with the usage of both. */
+/** Returns `later`, with the token usage of both envelopes added up. */
 export function withUsageOf(earlier: Envelope | null, later: Envelope): Envelope {
   if (!isObject(earlier?.usage) || !isObject(later.usage)) return later;
   const usage = { ...later.usage };
