@@ -16,7 +16,7 @@ import { LANGUAGES } from "./text/word_forms.ts";
 
 const NEXT = 0, ID = 1, PAGES = 2, PAGE_ROWS = 3, EXPIRES_AT_MS = 4, IDLE_MS = 6;
 const POSITION = 8, LENGTH = 9, LANGUAGE = 10, LINES = 11;
-/** About this much is copied under one hold of the lock. */
+/** About this many bytes are copied each time the lock is held. */
 const BLOCK_BYTES = 32_768;
 const LINE_FEED = 10;
 const NOT_FOUND = "Cursor not found";
@@ -177,7 +177,7 @@ export class CursorStore {
       throw new SearchError("ERR Too many cursors allocated for index");
     }
     const pages = Math.ceil((LINES * 4 + lineBytes) / PAGE_BYTES);
-    // The indexes keep most of their address space, whatever the budget is.
+    // Leave most of the address space to the indexes, whatever the budget is.
     const limitBytes = Math.floor(Math.min(bytesMax, memory.buffer.byteLength / 8));
     const fits = (memory.cursorPages + pages) * PAGE_BYTES <= limitBytes;
     const cursor = fits ? memory.takePages(pages, slot) * PAGE_WORDS : 0;

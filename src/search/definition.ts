@@ -111,7 +111,7 @@ export function isStemmed(definition: IndexDefinition, field: IndexField): boole
   return field.type === "TEXT" && !isLegacy(definition) && !field.flags.includes("NOSTEM");
 }
 
-/** Whether RediSearch keeps a copy of the field in lower case, which some replies then have. */
+/** Whether RediSearch keeps a lower-case copy of the field, which some replies then contain. */
 export function sortsFolded(definition: IndexDefinition, field: IndexField): boolean {
   const isFoldable = field.type === "TEXT" || field.type === "TAG" && !field.isCaseSensitive;
   return isFoldable && !isLegacy(definition) && !definition.isJson &&

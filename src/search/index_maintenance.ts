@@ -28,7 +28,8 @@ export async function maintain(host: IndexHost, index: SearchIndex): Promise<voi
 }
 
 /**
- * Runs until nothing is left to do. Scanning the keys comes first, because queries wait for that.
+ * Runs until nothing is left to do. Scanning the keys comes first, because queries wait for the
+ * scan.
  */
 export function* pendingWork(host: IndexHost, first: SearchIndex): Work {
   for (let isIdle = false; !isIdle;) {

@@ -12,7 +12,8 @@ export class ReplicaIndexer {
     this.#searches = new Searches({
       store,
       memory,
-      // Here nothing expires before the log says so. Queries check the expiry times themselves.
+      // On this path no key expires until the log says so. Queries check the expiry times
+      // themselves.
       nowMs: () => 0,
       pause: () => Promise.resolve(),
     });

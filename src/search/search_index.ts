@@ -88,7 +88,7 @@ export class SearchIndex {
     return Atomics.load(this.memory.words, this.slot + offset);
   }
 
-  /** False once it has been dropped. */
+  /** False once the index has been dropped. */
   get exists(): boolean {
     return this.word(SLOT.epoch) === this.#epoch;
   }
@@ -208,7 +208,10 @@ export class SearchIndex {
     });
   }
 
-  /** Returns null if the filter leaves the document out, and the reason if it does not fit. */
+  /**
+   * Returns null if the filter excludes the document, or the reason if the document does not fit
+   * the schema.
+   */
   #parse(key: Uint8Array, source: DocumentSource): ParsedDocument | string | null {
     try {
       if (this.#filter?.accepts(key, source) === false) return null;

@@ -77,7 +77,10 @@ export class Columns {
 export class DocumentColumns extends Columns {
   /** The attributes that the search must read from each document. */
   readonly attributes: Attribute[] = [];
-  /** Those of them that a step refers to. The others are only returned. */
+  /**
+   * The elements of `attributes` that a step refers to. The others are only returned, and are null
+   * here.
+   */
   readonly usedAttributes: (Attribute | null)[] = [];
   usesScore = false;
   /** How to read each column from a hit. Undefined for computed columns. */
@@ -104,14 +107,14 @@ export class DocumentColumns extends Columns {
     this.#sources[this.add(name, isNumeric)] = source;
   }
 
-  /** Adds a column after all others, which no step can name and no reply has. */
+  /** Adds a last column that no step can refer to and no reply includes. */
   defineHidden(source: Source): number {
     const index = this.names.length;
     this.#sources[index] = source;
     return index;
   }
 
-  /** `isImplied` says that no LOAD names it. */
+  /** `isImplied` is set if no LOAD clause names the attribute. */
   load(name: string, as = name, isImplied = false): void {
     if (name === as && this.has(name)) return;
     if (name === KEY) return this.define(as, ({ key }) => latin1(key));

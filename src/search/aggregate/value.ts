@@ -8,11 +8,11 @@ export type Value = null | number | string | JsonValue | readonly Value[];
 
 /** A value from a JSON document that a plain string cannot stand for. */
 export class JsonValue {
-  /** Steps compute with `text`. Replies have `shown`, which in dialect 3 is all matches. */
+  /** Steps compute with `text`. Replies contain `shown`, which in dialect 3 holds all matches. */
   constructor(readonly text: string, readonly isNumber: boolean, readonly shown = text) {}
 }
 
-/** What a value takes in addition to its characters. */
+/** The memory of a value in addition to its characters. */
 const VALUE_BYTES = 48;
 /** Longer strings are converted by native code, which costs more to call. */
 const LOOPED_LENGTH_MAX = 64;

@@ -34,7 +34,9 @@ export interface ParsedTerm {
 
 export type ParsedField = ParsedValues & {
   readonly digest: Digest | null;
-  /** Whether the field's indexed values and terms remain, and `values` follow them. */
+  /**
+   * Whether the field's already indexed values and terms are kept, with `values` appended to them.
+   */
   readonly keepsOld: boolean;
 };
 
@@ -83,8 +85,8 @@ export class DocumentParser {
   }
 
   /**
-   * Throws if the document does not fit the schema. `oldDigest` looks up a field of the
-   * document as it is indexed, so that only what has changed is parsed.
+   * Throws if the document does not fit the schema. `oldDigest` returns the digest of a field's
+   * indexed version, so that only changed values are parsed.
    */
   parse(
     source: DocumentSource,

@@ -54,7 +54,10 @@ export class DocumentSource {
     return this.#hash.liveCount() > 0;
   }
 
-  /** A hash's field, or a path's first match with a string unquoted. Valid until the next call. */
+  /**
+   * Returns a hash's field, or a path's first match, unquoted if it is a string. Valid until the
+   * next call.
+   */
   firstValue(attribute: Attribute): Uint8Array | null {
     if (!this.isJson) return this.peek(attribute);
     const [first] = this.select(attribute);

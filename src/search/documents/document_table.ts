@@ -22,7 +22,7 @@ export class DocumentTable {
   readonly #old: D.DocumentView;
   readonly #other: D.DocumentView;
 
-  /** `vectors` has a store at the number of each vector field. */
+  /** `vectors` maps the number of each vector field to its store. */
   constructor(
     readonly heap: IndexHeap,
     readonly dictionary: TermDictionary,
@@ -107,7 +107,9 @@ export class DocumentTable {
     this.ids.remove(id);
   }
 
-  /** The addresses of the old record's entries for the terms of the fields that keep their values. */
+  /**
+   * Returns the addresses of the old record's term entries for the fields whose values are kept.
+   */
   #keptEntries(old: D.DocumentView, fields: ParsedDocument["fields"]): number[] {
     const { words } = old, kept: number[] = [];
     for (let i = 0, entry = old.termsAt; i < old.termCount; i++, entry += D.TERM_WORDS) {

@@ -71,7 +71,7 @@ export class DocumentView {
     return this.floats[this.record + LENGTH];
   }
 
-  /** NaN unless the document has a score of its own. */
+  /** NaN unless the document has an explicit score. */
   get score(): number {
     return this.floats[this.record + SCORE];
   }

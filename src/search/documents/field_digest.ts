@@ -1,5 +1,5 @@
-// The digest of a long field, by which a write recognizes values that are indexed already: all of
-// them, or those before the ones that it has appended.
+// The digest of a long field, by which a write recognizes values that are indexed already: either
+// all of the field's values, or those that precede newly appended values.
 
 /** Shorter fields are cheap to index again, and a digest would cost them too much memory. */
 export const DIGESTED_BYTES_MIN = 256;
@@ -15,8 +15,8 @@ export interface ByteRange {
 }
 
 /**
- * Returns the digest of the values. It has the counts of characters and words of `old` if the
- * values start with those of `old`, whose number is then `keptCount`.
+ * Returns the digest of the values. If they start with the values that `old` covers, `keptCount` is
+ * the number of those values, and the digest inherits the character and word counts of `old`.
  */
 export function digestOf(
   values: readonly ByteRange[],

@@ -15,7 +15,7 @@ export class IndexOverflow extends Error {}
 
 export interface MemoryAccount {
   /**
-   * Charges units even beyond the limit, because the key is already stored. Others are then
+   * Charges units even beyond the limit, because the key is already stored. Other keys are then
    * evicted.
    */
   force(units: number): void;

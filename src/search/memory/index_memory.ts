@@ -13,7 +13,10 @@ const BYTES_MAX = 2 ** 32 - PAGE_BYTES;
 /** Each index has a partly used page for each size class. Only the used part counts as memory. */
 const BYTES_MIN = 2 ** 28;
 
-/** A huge page can waste up to 2 MiB, so the first part, which small indexes stay in, has none. */
+/**
+ * A huge page can waste up to 2 MiB, so the first part of the memory, which holds small indexes
+ * entirely, uses no huge pages.
+ */
 const SMALL_PAGES_BYTES = 2 ** 24;
 
 // Words of the header.

@@ -10,7 +10,10 @@ const ROOT_NAME = encoder.encode("$");
 /** The text of a JSON number, as opposed to a string of digits. */
 export class JsonNumber extends Uint8Array {}
 
-/** Is told the length of each value, or of more of it, and throws if the query cannot hold that. */
+/**
+ * Receives the length of each value, or of a further part of it. Throws if the query cannot hold
+ * that many bytes.
+ */
 export type Reserve = (bytes: number, isMore?: boolean) => void;
 
 /** Returns null if the attribute is missing. Unless `isArray`, a JSON string is unquoted. */

@@ -30,13 +30,13 @@ export interface SearchRequest {
 
 export interface ListedDocument {
   readonly id: number;
-  /** Distinguishes it from a later document with the same id. */
+  /** Distinguishes the document from a later document with the same id. */
   readonly created: number;
   /** Replaces the current score. */
   readonly score: number | undefined;
 }
 
-/** What a hit or one of its values takes in addition to its bytes. */
+/** The memory of a hit, or of one of its values, in addition to its bytes. */
 export const OBJECT_BYTES = 256;
 
 /** Null if the document lacks the field. */

@@ -1,6 +1,6 @@
 // An index as one query sees it. The query releases the lock between steps, so writes continue
-// meanwhile. Documents that are created after its start are invisible to it, which also keeps
-// reused ids from confusing it.
+// meanwhile. Documents that are created after the query starts are invisible to it, so reused ids
+// cannot confuse the query either.
 import type { DocumentSource } from "../documents/document_source.ts";
 import { CLUSTER_SLOT, HASH } from "../documents/document_view.ts";
 import { SLOT } from "../memory/index_memory.ts";

@@ -4,7 +4,7 @@ import { TERM_WORDS } from "../documents/document_view.ts";
 import type { Candidate } from "./candidate.ts";
 import type { Scorer } from "./scorers.ts";
 
-/** A union of more parts looks up which of them a document may match. */
+/** A union with more parts than this first looks up which parts a document may match. */
 const TESTED_PARTS_MAX = 8;
 
 export interface Matcher {
@@ -64,7 +64,9 @@ export function union(of: readonly Matcher[], { takesBest }: Scorer): Matcher {
   };
 }
 
-/** Returns a function that finds the parts which a document may match from its terms, in order. */
+/**
+ * Returns a function that uses a document's terms to find the parts that it may match, in order.
+ */
 function partLookup(of: readonly Matcher[]): (document: Candidate) => readonly Matcher[] {
   const byTerm = new Map<number, number[]>(), others: number[] = [];
   of.forEach(({ requiredTerms }, part) => {
@@ -105,7 +107,10 @@ export function weighted(of: Matcher, weight: number): Matcher {
   };
 }
 
-/** Matches a set of document ids. The caller must add any that are written during the query. */
+/**
+ * Matches a set of document ids. The caller must add the ids of documents that are written during
+ * the query.
+ */
 export function memberOf(ids: ReadonlySet<number> | ReadonlyMap<number, unknown>): Matcher {
   return {
     estimate: ids.size,

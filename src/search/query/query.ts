@@ -39,7 +39,7 @@ export interface VectorQuery {
   readonly field: VectorField;
   readonly fieldNumber: number;
   readonly values: Float64Array;
-  /** KNN has a count, and a range query a radius. The other one is Infinity. */
+  /** KNN has a count, and a range query a radius. The unused limit is Infinity. */
   count: number;
   radius: number;
   /** The distance's name in replies. Null if they do not include it. */

@@ -4,8 +4,9 @@
 //   1/2   one large query at a time
 //   1/4   cursors (`cursor_store.ts`)
 //
-// A query that outgrows the pool becomes the large one. If there is one already, it frees all that
-// it holds, waits in line and starts again. The large query never waits, so there is no deadlock.
+// A query that outgrows the pool becomes the large query. If another query has that role, the new
+// one frees all its memory, waits in line and starts again. The large query never waits, so there
+// is no deadlock.
 import { SearchError } from "../definition.ts";
 import { BUDGET } from "../memory/index_memory.ts";
 
@@ -15,7 +16,10 @@ const UNIT_BYTES = 16_384;
 const SMALL_BYTES_MAX = 2 ** 20;
 const POLL_MS = 2;
 
-/** Thrown by `charge()` if the query can only continue as the large one, and that turn is taken. */
+/**
+ * Thrown by `charge()` if the query can only continue as the large query, and another query has
+ * that role.
+ */
 export class BudgetBusy extends SearchError {
   constructor() {
     super("TRYAGAIN other queries are using the memory for queries (search-query-memory)");
@@ -54,7 +58,7 @@ export class QueryBudget {
     this.#usedBytes = this.#grantedBytes = 0;
   }
 
-  /** Resolves when this is the large query. After `free()` it passes its turn on. */
+  /** Resolves when this query becomes the large query. `free()` passes that role on. */
   waitForTurn(): Promise<void> {
     const { words } = this, ticket = Atomics.add(words, BUDGET.nextTicket, 1);
     this.#isInLine = true;

@@ -287,7 +287,8 @@ class QueryParser extends SyntaxCursor {
     const parameter = this.match(/\*?\$\w+\*?(?=\s*[|}])/y);
     if (parameter !== null) {
       const source = parameter.replace(TAG_PARAMETER, (_, name) => this.#escapedParameter(name));
-      // An empty value is data, so it is no error if the field has no empty tags.
+      // An empty parameter value is data, so it is not an error even if the field does not index
+      // empty tags.
       const isMissing = source === "" && !field.flags.includes("INDEXEMPTY");
       return isMissing ? values.NO_MATCH : terms.tag(number, field, source);
     }
@@ -313,7 +314,8 @@ class QueryParser extends SyntaxCursor {
     }
     if (pattern !== null) return terms.wildcard(fields, foldCase(pattern));
     const quoted = this.match(QUOTED);
-    // An empty string in no particular field is like a stop word, unless some field has one.
+    // An empty string without a field name is treated as a stop word, unless some field has
+    // INDEXEMPTY.
     if (quoted?.length === 2 && fields === this.#allTexts && !terms.hasEmpty(fields)) {
       return NOTHING;
     }

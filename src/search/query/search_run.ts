@@ -32,7 +32,7 @@ import { ALL, type VectorQuery } from "./query.ts";
 const SPARE_MATCHES = 4;
 /** Hits are loaded in batches, within which a document that has changed moves to its new rank. */
 const BATCH_BYTES_MAX = 524_288;
-/** For more neighbours than this, only the content of those that are returned is read. */
+/** With more neighbours than this, content is read only for the neighbours that are returned. */
 const EAGER_NEAREST_MAX = 32;
 /** The memory of a match, or of an entry of a set. */
 const MATCH_BYTES = 96;
@@ -91,7 +91,7 @@ export class SearchRun implements Hits {
     }
   }
 
-  /** Counts all matches, and loads the first in that order. */
+  /** Counts all matches, and loads the first ones according to `order`. */
   *#first(order: Order): Generator<Hit | null, void> {
     const { snapshot, request: { count } } = this,
       { budget } = snapshot,
@@ -132,7 +132,7 @@ export class SearchRun implements Hits {
     for (let at = 0; at < matches.length && loaded < count; at++) {
       const hit = this.#load(matches[at].id, loaded >= offset);
       if (hit === null) this.total--;
-      // Hits before the offset have no content, so they must stay there.
+      // Hits before the offset have no content, so they must not be re-sorted to a later rank.
       else if (loaded++ < offset) yield* this.#emit([hit]);
       else if (batch.push(hit), (batchBytes += hitBytes(hit)) > BATCH_BYTES_MAX) {
         yield* this.#emit(this.#hasLoadedNewer ? batch.sort(compare) : batch);
@@ -190,7 +190,8 @@ export class SearchRun implements Hits {
         seen.add(id);
         if (isStepOver()) yield null;
       }
-      // Otherwise candidates have changed meanwhile, or several vectors belong to one document.
+      // The result is incomplete if candidates have changed meanwhile, or several vectors belong to
+      // one document.
       const isComplete = found.isApproximate ? best.count === count : worst() <= limit;
       const hits = yield* best.drain();
       if (isComplete) return hits;
@@ -221,7 +222,7 @@ export class SearchRun implements Hits {
   }
 
   // The arrays of a hit are not built with `map()`, whose result changes its shape once the caller
-  // is optimized. That would discard the compiled code of all that reads hits.
+  // is optimized. That would discard the compiled code of every function that reads hits.
   #hitOf(document: Candidate, source: DocumentSource, key: Uint8Array, distance: number): Hit {
     const { nearest, vectors } = this.request.query, distances = [];
     for (const each of vectors) {

@@ -19,7 +19,7 @@ import type { Scorer } from "./scorers.ts";
 const EXPANSIONS_MAX = 20_000;
 /** Up to this many terms are looked up in a document one by one. */
 const LOOKUPS_MAX = 8;
-/** What a term takes in addition to its text. */
+/** The memory of a term in addition to its text. */
 const TERM_BYTES = 256;
 const NO_ENTRIES: readonly number[] = [];
 

@@ -59,7 +59,10 @@ function segment(word: string): string[] {
   return words;
 }
 
-/** Lower case, with one form of sigma. Otherwise a prefix would end in another letter than its word. */
+/**
+ * Converts to lower case, with one form of sigma. Otherwise a prefix could end in a final sigma
+ * where the whole word has an ordinary one.
+ */
 export function foldCase(text: string): string {
   return text.toLowerCase().replaceAll("ς", "σ");
 }

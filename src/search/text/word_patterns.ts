@@ -29,7 +29,7 @@ export function wildcardOf(pattern: string): { prefix: string; test(word: string
  */
 export function isNear(a: string, b: string, distanceMax: number): boolean {
   if (Math.abs(a.length - b.length) > distanceMax) return false;
-  // A row starts at the position of `b` that is `distanceMax` before that of `a`.
+  // Row `i` of the band starts at position `i - distanceMax` of `b`.
   const width = 2 * distanceMax + 1, row: number[] = [];
   for (let at = 0; at < width; at++) row.push(at < distanceMax ? Infinity : at - distanceMax);
   for (let i = 1; i <= a.length; i++) {

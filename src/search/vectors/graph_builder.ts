@@ -12,7 +12,8 @@ const { DOCUMENT, LINKS, TAG } = N;
 const DEFAULT_WIDTH = 80, WIDTH_MAX = 1000;
 const LEVEL_MAX = 8;
 /**
- * Twice as wide as a query's: a vector that is linked into the wrong cluster stays hard to find.
+ * Twice as wide as a query's beam, because a vector that is linked into the wrong cluster stays
+ * hard to find.
  */
 const DESCENT_BEAM = beamOf(16);
 /**
@@ -64,7 +65,7 @@ export class GraphBuilder {
     const plan = index.read(() => {
       const count = store.pendingCount;
       if (count === 0 || vectorsMin === 0 || store.count < vectorsMin) return null;
-      // A random order gives a better graph than that of sorted input.
+      // A random insertion order gives a better graph than sorted input does.
       const node = words[list.itemsOf(words, store.pending) + Math.floor(Math.random() * count)];
       return { tag: words[node + TAG], low: words[node], levels: this.#findNeighbours(node) };
     });
@@ -136,12 +137,12 @@ export class GraphBuilder {
     if (store.entry === 0 || levels.length - 1 > links.topLevelOf(store.entry)) store.entry = node;
   }
 
-  /** Adds a link. A full list loses its worst one, which may be the new link itself. */
+  /** Adds a link. A full list loses its worst link, which may be the new link itself. */
   #connect(from: number, to: number, level: number, cost: number): void {
     const { store } = this, words = this.#words, floats = this.#floats, kernel = this.#kernel;
     const own = this.#links.listOf(from, level), capacity = this.#links.capacityOf(level);
     const count = this.#gather(own, level), members = this.#members, { nodes, costs } = kernel;
-    // Only links that are not redundant can make the new one redundant, or become so through it.
+    // Only non-redundant links can make the new link redundant, or become redundant because of it.
     let compared = 0;
     for (let i = 0; i < count; i++) {
       if (members[i] === to) return;
@@ -189,8 +190,8 @@ export class GraphBuilder {
   }
 
   /**
-   * Drops a list's links to deleted nodes, and puts the others into `#members`. Returns their
-   * number.
+   * Drops a list's links to deleted nodes, and puts the remaining nodes into `#members`. Returns
+   * their number.
    */
   #gather(own: number, level: number): number {
     const words = this.#words, capacity = this.#links.capacityOf(level);

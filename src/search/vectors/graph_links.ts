@@ -3,8 +3,8 @@
 //   links   top level · number of incoming links on level 0 | a list for each level
 //   list    count | tags | their costs (float32)
 //
-// A tag is complemented if its link is redundant: a closer neighbour leads there too. Those are
-// replaced first.
+// A tag is complemented if its link is redundant: a closer neighbour leads there too. Redundant
+// links are replaced first.
 import type { VectorField } from "../definition.ts";
 import { LINKS } from "./vector_node.ts";
 

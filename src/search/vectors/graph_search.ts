@@ -1,9 +1,9 @@
 // A best-first search of the graph. It refers to nodes by tag, so it can be paused while the index
 // is unlocked.
 //
-// A fixed beam wastes time where the nearest vectors stand out, and misses them where they do not.
-// So beyond its beam the search also expands the nodes that are almost as close as the k-th best
-// (Al-Jazzazi et al., 2025).
+// A fixed beam wastes time if the nearest vectors are much closer than the rest, and misses them if
+// they are not. So beyond its beam the search also expands the nodes that are almost as close as
+// the k-th best (Al-Jazzazi et al., 2025).
 import { itemsOf } from "../memory/shared_list.ts";
 import { GraphLinks } from "./graph_links.ts";
 import { NumberHeap } from "./number_heap.ts";
@@ -18,14 +18,14 @@ export interface Beam {
   /** The number of results that are kept. */
   readonly width: number;
   /**
-   * Beyond the beam, nodes within this share of the distance of the `k`-th result are expanded, up
-   * to a count.
+   * Beyond the beam, up to `expansionsMax` more nodes are expanded if their distance is within
+   * `share` of the `k`-th result's distance.
    */
   readonly margin: Margin | null;
   /**
-   * Nodes below this cost are always expanded, and kept in `within`. They take no room in the beam
-   * and extend the margin and its count, so the search looks as far beyond a range as beyond the
-   * same number of nearest nodes.
+   * Nodes below this cost are always expanded, and kept in `within`. They do not count toward the
+   * beam's width, and they extend the margin and its expansion limit. A range search thus looks as
+   * far past its radius as a KNN search for equally many nodes would.
    */
   readonly costMax: number;
   /** Filters the results. The search still traverses nodes that it rejects. */

@@ -1,6 +1,6 @@
-// Finds the documents that may be near a query vector, from the codes alone: by scanning, or
-// through the graph. The caller then compares their exact vectors, in the order of their lower
-// bounds.
+// Finds the documents that may be near a query vector, from the quantized vectors alone: by
+// scanning, or through the graph. The caller then compares their exact vectors, in the order of
+// their lower bounds.
 import * as list from "../memory/shared_list.ts";
 import { isStepOver, type Work } from "../../runtime/pacing.ts";
 import type { IndexSnapshot } from "../query/index_snapshot.ts";
@@ -19,16 +19,17 @@ import * as N from "./vector_node.ts";
 import type { VectorProbe } from "./vector_probe.ts";
 
 const { DOCUMENT, GENERATION_BITS, TAG } = N;
-/** Without EF_RUNTIME: the beam, and how far beyond it a search goes. */
+/** The defaults without EF_RUNTIME: the beam width, and how far a search goes beyond the beam. */
 const WIDTH_MIN = 48, MARGIN_SHARE = 0.12, EXPANSIONS_MAX = 400;
 /** Extra candidates compensate for quantization error. */
 const WIDTH_SPARE = 8;
-/** In vectors compared: the cost of expanding a node, relative to scanning. */
+/** The cost of expanding a graph node, as a number of vectors compared in a scan. */
 const EXPANSION_COST = 24;
 const EXPANSIONS_PER_CHECK = 16;
 const DEFAULT_EPSILON = 0.01;
 /**
- * Rounding errors mostly cancel out. The graph relies on that, up to this many standard deviations.
+ * Quantization errors mostly cancel out. The graph search relies on that, up to this many standard
+ * deviations.
  */
 const DEVIATIONS = 5;
 const SAMPLES = 200;
@@ -54,8 +55,8 @@ export class VectorCandidates {
   readonly #upperBounds = new NumberHeap();
 
   /**
-   * It looks for the `count` nearest, which may be Infinity, within `radius`. A null filter passes
-   * everything.
+   * Searches for the `count` nearest vectors, which may be Infinity, within `radius`. A null filter
+   * passes everything.
    */
   constructor(
     readonly snapshot: IndexSnapshot,
@@ -170,8 +171,8 @@ export class VectorCandidates {
       if (isTooWide()) return false;
       const { results } = search, ranked: [number, number][] = [];
       while (results.count > 0) ranked.push([-results.keys[0], store.nodeOf(results.pop())]);
-      // The nearest come first, so that the limit excludes most others before their documents are
-      // read.
+      // The nearest nodes come first, so that the limit excludes most other nodes before their
+      // documents are read.
       for (const [cost, node] of ranked.reverse()) {
         if (node !== 0) this.#offer(node, cost, errorShare);
       }
@@ -226,7 +227,7 @@ export class VectorCandidates {
     if (distance - error > this.limit && distance < Infinity) return;
     const id = this.snapshot.index.memory.words[node + DOCUMENT], uppers = this.#upperBounds;
     if (!this.#accepts(id)) return;
-    // If the arithmetic has overflowed, only the exact vector can tell.
+    // If the arithmetic has overflowed, only the exact vector gives the distance.
     const isBounded = Number.isFinite(distance) && Number.isFinite(error);
     this.snapshot.budget.charge(ENTRY_BYTES);
     this.queue.push(isBounded ? distance - error : -Infinity, id);

@@ -25,7 +25,7 @@ export class VectorKernel {
   /** The caller puts node addresses here, and finds their costs in `costs`. */
   readonly nodes: Int32Array;
   readonly costs: Float64Array;
-  /** Space for a query's node, and the query that wrote it last. */
+  /** Space for a query's node, and the query that last wrote its node there. */
   readonly queryNode: number;
   queryOwner: object | null = null;
   readonly #exports: Exports;

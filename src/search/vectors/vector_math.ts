@@ -75,7 +75,8 @@ export function distanceOf(a: Float64Array, b: Float64Array, { metric }: VectorF
   let squares = 0;
   for (let i = 0; i < a.length; i++) squares += (a[i] - b[i]) * (a[i] - b[i]);
   if (metric === "L2") return squares;
-  // For unit vectors this is 1 − cos, without its cancellation.
+  // For unit vectors this equals 1 − cos, but avoids the floating-point cancellation of that
+  // subtraction.
   return a.some(isNonZero) && b.some(isNonZero) ? squares / 2 : 1;
 }
 

@@ -1,5 +1,5 @@
-// A query vector, prepared for one field: it bounds distances from the codes, and computes exact
-// ones.
+// A query vector, prepared for one field: it computes distance bounds from quantized vectors, and
+// exact distances.
 import type { DocumentSource } from "../documents/document_source.ts";
 import type { DocumentView } from "../documents/document_view.ts";
 import type { IndexMemory } from "../memory/index_memory.ts";
@@ -54,7 +54,7 @@ export class VectorProbe {
   }
 
   /**
-   * The most by which the distance from a node's codes can be wrong, by Cauchy–Schwarz. It may be
+   * Returns the Cauchy–Schwarz bound on the quantization error of the distance to a node. It may be
    * NaN.
    */
   errorOf(node: number): number {

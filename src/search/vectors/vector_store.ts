@@ -16,8 +16,8 @@ const NODES = 0,
   GENERATION = 13,
   AREA_WORDS = 20;
 /**
- * Codes are relative to the median of this many first vectors, because embeddings share a large
- * common part.
+ * Codes are relative to the median of the first CENTRE_SAMPLES vectors, because embeddings share a
+ * large common component.
  */
 const CENTRE_SAMPLES = 64;
 const IDS_MAX = 2 ** (31 - N.GENERATION_BITS);
@@ -27,7 +27,7 @@ export class VectorStore {
   /** Lists of node addresses: not linked yet, and deleted but still linked. */
   readonly pending: number;
   readonly deleted: number;
-  /** Whether it gets a graph once it is large. */
+  /** Whether the field gets an HNSW graph once it has many vectors. */
   readonly isApproximate: boolean;
   /** A buffer for one decoded vector. */
   readonly scratch: Float64Array;
