@@ -53,7 +53,9 @@ export class BatchSender {
   /** The next value of `#oldestMs`, valid once the ring has been sent up to `tail`. */
   #nextOldest: { readonly ms: number; readonly tail: number } | null = null;
   #sentAtMs = -Infinity;
-  /** The number of replies that waited for the batch in flight, and when the last one committed. */
+  /**
+   * The number of replies that waited for the batch in flight, and when the last batch committed.
+   */
   #repliesInFlight = 0;
   #committedAtMs = -Infinity;
   /** How many waiting replies the next batch should cover, and until when it waits for them. */

@@ -1,8 +1,8 @@
 // Replicates what a primary's clients change outside the keyspace: ACL users and loaded scripts.
 //
-// Workers change their own node's users and scripts. The primary compares those with what it has
-// logged, and appends the difference. Snapshots do not contain the catalog; all of it is logged
-// again after each snapshot's position instead.
+// Workers change their own node's users and scripts. The primary compares its users and scripts
+// with the versions that it has logged, and appends the difference. Snapshots do not contain the
+// catalog; all of it is logged again after each snapshot's position instead.
 //
 //   record   index of the piece, number of pieces, piece of the update's JSON in Base64
 import type { Store } from "../store/store.ts";

@@ -2,8 +2,9 @@
 //
 // Writers wait before the log reaches a known limit, or several times the size of the data, since a
 // server does not tell its clients how much it can store. They wait only while a snapshot can help.
-// One that does not fit, or keeps failing, stops the writes that add data. Deletions stop when they
-// have used their share too, and the rest of the log is for leases and FLUSHALL.
+// If a snapshot does not fit or keeps failing, writes that add data are rejected. Deletions are
+// rejected once they have used their share of the log too. The rest is reserved for leases and
+// FLUSHALL.
 import {
   CLUSTER_COMPACT_BYTES_MIN,
   CLUSTER_COMPACT_RECORDS_MIN,
@@ -161,7 +162,7 @@ export class LogCompactor {
     this.#setShortage(this.shortage ?? "the shard group's data has no snapshot yet");
   }
 
-  /** Turns a wait for space into errors once no snapshot is likely to end it. */
+  /** Rejects the writers that wait for space once no snapshot is likely to free any. */
   #limitWaiting(nowMs: number): void {
     if (this.#options.ring.takeMissingSpace() === 0) return;
     if (nowMs - this.#missedAtMs > WAIT_OVER_MS) this.#waitingSinceMs = nowMs;
@@ -271,7 +272,7 @@ export class LogCompactor {
     }
   }
 
-  /** A replica that has not read up to the trim would have to reload. */
+  /** A replica that has not read up to the trim point would have to reload. */
   async #waitForReplicas(sequence: number): Promise<void> {
     const { heartbeats } = this.#options, endMs = performance.now() + TRIM_DELAY_MS_MAX;
     const isBehind = () =>
@@ -282,7 +283,9 @@ export class LogCompactor {
     while (isBehind() && performance.now() < endMs) await sleep(POLL_MS);
   }
 
-  /** Trims only a log that has this record: a recreated one reuses its sequence. */
+  /**
+   * Trims only if the log still has this record, because a recreated log reuses sequence numbers.
+   */
   async #trim(position: CommittedRecord): Promise<void> {
     const { log } = this.#options, logInfo = await log.inspect(position.sequence);
     if (logInfo === null) throw new Error("the replication log does not answer");

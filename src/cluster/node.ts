@@ -60,7 +60,7 @@ export class Node implements StateActions {
   #startedAtMs = Infinity;
   #hasEnded = false;
   #loadCount = 0;
-  /** The position of the last load, until the node has caught up from there. */
+  /** The log position of the last snapshot load, until the node has caught up from there. */
   #loadedAt: number | null = null;
   #loadError: string | null = null;
   /** The `catalogVersion` that has been logged; null if there may be other changes. */
@@ -211,7 +211,7 @@ export class Node implements StateActions {
     }
     this.#committedAtMs = nowMs();
     clusterState.expiryBoundMs = fromWallMs(batch.oldestMs);
-    // Reported once the member has finished with this batch.
+    // Deferred, so that progress is reported once the member has finished with this batch.
     if (this.#heartbeats.isPolled) queueMicrotask(() => this.#heartbeats.report());
   }
 
@@ -277,8 +277,8 @@ export class Node implements StateActions {
     clusterState.expiryBoundMs = 0;
     onPrimary(false);
     this.slots.stepDown();
-    // Transient keys are in no log. If they stayed, they could reappear after another primary has
-    // overwritten them.
+    // Transient keys are never logged. If they stayed, they could reappear after another primary
+    // has overwritten them.
     const hasUncommitted = this.#sender.stepDown() || store.ruleState.hasTransientKeys;
     if (!hasUncommitted) this.follow();
     return hasUncommitted;
@@ -335,7 +335,7 @@ export class Node implements StateActions {
       store.account.limitBytes = REPLICA_LIMIT_BYTES;
       const state = await loadInitialState(this.#options, renewal).catch((error) => {
         if (error instanceof SnapshotCorrupt) this.#heartbeats.needsSnapshotAfter = error.sequence;
-        // A later snapshot may have replaced the renewal's.
+        // A later snapshot may have replaced the one that the renewal names.
         renewal = null;
         this.#loadError = `cannot load the shard group's data: ${error.message}`;
         return null;
@@ -378,7 +378,10 @@ export class Node implements StateActions {
     return this.#catalog.takeChanges();
   }
 
-  /** A command that started before the node stepped down may have changed the store after it. */
+  /**
+   * A command that started before the node stepped down may have changed the store after the
+   * step-down.
+   */
   #checkClean(): void {
     if (this.#isClean && !this.#options.ring.isEmpty) {
       this.#isClean = false;

@@ -78,7 +78,10 @@ export function replyOf(message: Uint8Array): Uint8Array {
   return message.subarray(REPLY_AT);
 }
 
-/** Sets the return address. The cluster thread adds the node, the worker the rest. */
+/**
+ * Sets the return address. The cluster thread sets the node ID, and the worker sets the other
+ * fields.
+ */
 export function setNode(bytes: Uint8Array, node: string): void {
   encoder.encodeInto(node, bytes.subarray(0, NODE_BYTES));
 }

@@ -12,7 +12,7 @@ import type {
 } from "./migration_messages.ts";
 import { noteRecord, type SlotRecord, type SlotTable } from "./slot_table.ts";
 
-/** Receives the keys of one attempt. */
+/** Receives the keys of one migration attempt. */
 export interface Importer {
   /** Stores and logs a piece of the copy. */
   put(bytes: Uint8Array): Promise<void>;
@@ -110,7 +110,7 @@ export class IncomingMigration {
     return result;
   }
 
-  /** Discards the source's import after its queued requests, unless they start another. */
+  /** Discards the source's import after its queued requests, unless they start a new import. */
   #abandon(from: number): void {
     const current = this.#imports.get(from);
     void this.#enqueue(from, async () => {
@@ -148,8 +148,8 @@ export class IncomingMigration {
     if (!isWanted()) return "declined";
     if (!await this.#discard(from)) return null;
     const isEmpty = await areEmpty(slots);
-    // Another source is importing some of these slots. Abandon both: only one of them owns the
-    // slots, and that one will retry.
+    // Another source is importing some of these slots. Abandon both imports. Only one source owns
+    // the slots, and it will retry.
     const others = new Set(slotsOf(slots).map((slot) => this.#sources[slot]!));
     others.delete(0);
     for (const other of others) this.#abandon(other);

@@ -29,8 +29,8 @@ export type MigrationRequest =
   /** The source has abandoned the attempt. */
   | ({ readonly type: "cancel" } & AttemptId)
   /**
-   * The copy is complete, and the source no longer serves the slots. It has expired keys up to
-   * `clockMs`.
+   * The copy is complete, and the source no longer serves the slots. The source has expired its
+   * keys up to the time `clockMs`.
    */
   | (
     & { readonly type: "take"; readonly pieces: number; readonly clockMs: number }

@@ -2,7 +2,7 @@
 // over.
 //
 // All durable state is in the replication log, so a new primary can continue. It restarts the copy
-// of offered slots, and asks the destination whether it took the given ones.
+// of offered slots, and asks the destination whether it took the slots that are marked as given.
 import {
   SLOT_RETRY_MS,
   SLOT_TRIES_MAX,
@@ -49,8 +49,8 @@ export interface OutgoingOptions {
   bytesPerSlot(): number;
   copy(slots: readonly SlotRange[]): SlotCopy;
   /**
-   * Pauses commands for these slots. Resolves once running ones have ended and the copy has their
-   * changes, or to false on a timeout.
+   * Pauses commands for these slots. Resolves once the running commands have ended and the copy has
+   * their changes, or to false on a timeout.
    */
   hold(slots: readonly SlotRange[]): Promise<boolean>;
   /** Resumes commands. The `taken` slots now belong to the destination. */
@@ -158,7 +158,7 @@ export class OutgoingMigration {
       if (!await putAll()) return false;
       isHeld = true;
       if (!await hold(slots) || !await putAll()) return false;
-      // The record changes nothing if the slots were withdrawn before it.
+      // The record changes nothing if the slots were withdrawn before it committed.
       isGiven = await log({ step: "give", slots, peer, move }) && this.#areAll(SLOT_GIVEN, offered);
       copying.end();
       return isGiven && await this.#settle({ slots, peer, move }, attempt.id, pieces);

@@ -1,7 +1,8 @@
 // Applies a copy of another shard group's keys to the store and to the replication log.
 //
-// Each slice is applied with all shards locked and the ring drained. So the log has it in the order
-// of the store, and every eviction of an imported key is known before the key changes again.
+// Each slice is applied with all shards locked and the ring drained. So the log has the changes in
+// the same order as the store, and every eviction of an imported key is known before the key
+// changes again.
 import { latin1 } from "../../bytes/latin1.ts";
 import { slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
 import { isVolatile, NO_EVICTION } from "../../config/eviction_policies.ts";
@@ -30,14 +31,14 @@ const DATABASE_AT = 2;
 
 export interface ImportOptions {
   readonly slots: readonly SlotRange[];
-  /** The group has no slots yet, so it takes the source's definitions and users as they are. */
+  /** The group has no slots yet, so it adopts the source's definitions and users unchanged. */
   readonly isNewGroup: boolean;
   readonly store: ReplicaStore;
   readonly loader: EntryLoader;
   readonly batcher: Batcher;
   readonly settings: Settings;
   isPrimary(): boolean;
-  /** Whether JetStream has space for more. */
+  /** Whether JetStream has space for more data. */
   hasSpace(): boolean;
   /** Starts sending what the batcher has queued. */
   send(): void;

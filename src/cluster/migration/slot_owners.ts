@@ -66,7 +66,10 @@ export class SlotOwners {
     this.#publish();
   }
 
-  /** Returns the slots that this group must give up, because its log has lost their move. */
+  /**
+   * Returns the slots that this group must give up, because they have moved and its log has lost
+   * the record of the move.
+   */
   setOtherTable(group: number, entries: readonly SlotTableEntry[]): readonly SlotRange[] {
     const announced = JSON.stringify(entries);
     if (announced !== this.#announced.get(group)) {
@@ -104,7 +107,7 @@ export class SlotOwners {
     if (state === SLOT_ABSENT) return this.#otherOwner(slot, 1) ?? this.#movedTo[slot]!;
     if (state !== SLOT_GIVEN) return this.#otherOwner(slot, move + 1) ?? this.#group;
     if (this.#isTaken[slot] !== 0) return this.#movedTo[slot]!;
-    // A replica learns that the slot was taken from the destination's table.
+    // A replica learns from the destination's slot table that the slot was taken.
     return this.#otherOwner(slot, move) ?? this.#group;
   }
 

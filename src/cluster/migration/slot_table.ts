@@ -6,7 +6,8 @@
 //   source        offer ──> give ──────────────> leave     (keep, if the destination refused)
 //   destination                   take or refuse
 //
-// Moves of a slot are numbered. A group that has taken or refused a number never takes a lower one.
+// Moves of a slot are numbered. A group that has taken or refused a number never takes the slot
+// under a lower number.
 import { rangesOf, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
 
 export const SLOT_ABSENT = 0;
@@ -39,9 +40,7 @@ export interface SlotRecord extends SlotMove, SlotNote {
   readonly step: SlotStep;
 }
 
-/**
- * Slots with the same state, move number and peer. A note is an entry of its own, without slots.
- */
+/** Slots with the same state, move number and peer. A note is a separate entry, without slots. */
 export interface SlotTableEntry extends SlotMove, SlotNote {
   readonly state: number;
 }

@@ -47,7 +47,7 @@ export class ClusterBus implements PubSub {
     });
     this.#onMessage(subjectOf(cluster, this.#group, "ask"), async (message) => {
       const request = decodeMigrationRequest(message.data);
-      // The first release sends its copies here, in another format.
+      // Nodes of the first release send their key copies to this subject, in another format.
       if (request.type === "take") await this.#answer(message, request);
       else message.respond(encodeJson("declined" satisfies MigrationResponse));
     });

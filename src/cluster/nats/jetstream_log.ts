@@ -94,7 +94,7 @@ export class JetStreamLog implements ReplicationLog {
     const info = { first, last, record: await read(sequence || first) };
     if (sequence > 0 && sequence < first) return { ...info, firstRecord: await read(first) };
     if (messages === 0 || messages > last - first) return info;
-    // A reader notices a gap by the record after it, unless the gap is at the end.
+    // A reader detects a gap when it sees the next record, so it cannot detect a gap at the end.
     const present = (await streams.getMessage(stream, { last_by_subj: subject }))?.seq ?? last;
     return present < last ? { ...info, missingFrom: present + 1 } : info;
   }

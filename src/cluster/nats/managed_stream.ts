@@ -19,7 +19,10 @@ const UNAVAILABLE = 503;
 export class StreamRejected extends Error {}
 
 export class ManagedStream {
-  /** Whether the first release created the stream. This is kept if it has to be created again. */
+  /**
+   * Whether the first release created the stream. The flag is kept if the stream has to be
+   * recreated.
+   */
   isLegacy = false;
   readonly #jetStream: JetStream;
   readonly #names: StreamNames;
@@ -50,7 +53,7 @@ export class ManagedStream {
     await this.#jetStream.manager.streams.update(this.#names.stream, { max_bytes: wanted });
   }
 
-  /** Returns whether the stream had fewer replicas than it should, and now has them. */
+  /** Raises the stream's replica count if it is too low. Returns whether it did. */
   async raiseReplicas({ config }: StreamInfo): Promise<boolean> {
     const { manager, connection } = this.#jetStream;
     if (config.num_replicas >= REPLICAS || !connection.info?.cluster) return false;

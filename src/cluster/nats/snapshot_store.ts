@@ -112,7 +112,7 @@ export class SnapshotStore {
         if (!await this.#isComplete(manifest)) throw new Error("another node deleted the upload");
         return manifest;
       } catch (error) {
-        // After a timeout the manifest may exist, and then needs its chunks.
+        // After a timeout the manifest may exist, in which case its chunks must be kept.
         if (!isPublishing || isFull(error)) await this.#deleteUpload(id);
         if (isFull(error)) throw new StorageFull(`no space for a snapshot: ${messageOf(error)}`);
         if (isPublishing || attempt === UPLOAD_ATTEMPTS) throw error;
@@ -193,7 +193,8 @@ export class SnapshotStore {
     const unused = Object.keys(counts).filter((subject) => !kept.has(subject));
     if (unused.length === 0 || !await confirm()) return;
     if (keepsRenewals) {
-      // A deposed primary may still be uploading. This makes its manifest fail.
+      // A deposed primary may still be uploading. Publishing the latest manifest again makes its
+      // attempt to publish a manifest fail.
       await this.#publishLatest(latest, version).catch((error) => {
         if (!isFull(error)) throw error;
       });

@@ -103,7 +103,7 @@ export class StreamConsumer implements LogReader {
     this.#lastMessageAtMs = performance.now();
     const { headers: status, reply } = message;
     if (status !== undefined && status.code !== 0) {
-      // Flow control requests need a reply. A heartbeat may name one that was missed.
+      // Flow control requests need a reply. A heartbeat may name a request that was missed.
       const stalled = status.get("Nats-Consumer-Stalled");
       if (stalled !== "") this.#jetStream.connection.publish(stalled);
       else if (reply) message.respond();

@@ -169,7 +169,9 @@ export function decodeBatch(bytes: Uint8Array): Batch | null {
   };
 }
 
-/** Whether the batch is to be applied. That includes lease renewals, for their times. */
+/**
+ * Whether the batch is to be applied. That includes lease renewals, because they carry clock times.
+ */
 export function hasEffects({ kind }: BatchHeader): boolean {
   return kind === FRAME_RECORDS || kind === BATCH_PART || kind === BATCH_SLOTS ||
     kind === BATCH_CATALOG;

@@ -10,7 +10,10 @@ export interface PendingBatch {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly kind: number;
   readonly groups: number;
-  /** The ring is committed up to here with this batch. Null if it completes no ring record. */
+  /**
+   * Committing this batch commits the ring up to this cursor. Null if the batch completes no ring
+   * record.
+   */
   readonly cursor: number | null;
 }
 
@@ -57,8 +60,8 @@ export class Batcher {
   }
 
   /**
-   * Queues effects that the cluster thread applies itself. To keep the log in the order of the
-   * store, lock all shards, then call `drain()`, then this.
+   * Queues effects that the cluster thread applies itself. To keep the log in the same order as the
+   * store, lock all shards and call `drain()` first.
    */
   insert(effects: Uint8Array): void {
     this.#push({ bytes: wrap([effects]), kind: FRAME_RECORDS, groups: 1, cursor: null });

@@ -32,7 +32,8 @@ export function claimAtMs(view: ElectionView, members: Membership, nowMs: number
   const peers = members.alive(nowMs).filter(({ role, isAhead }) =>
     role !== "loading" && (!hasRival || isAhead === true)
   );
-  // The log has lost records and the peer holds more of them, so the peer renews the log.
+  // The log has lost records and the peer holds more of them than this node, so the peer renews the
+  // log.
   const holdsMore = (peer: Peer) =>
     (peer.isAhead === true || peer.last.sequence > logEnd) && compareProgress(peer.last, last) > 0;
   if (peers.some(holdsMore)) return Infinity;

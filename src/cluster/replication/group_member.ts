@@ -58,7 +58,7 @@ interface OwnClaim extends Claim {
   readonly firstSentAtMs: number;
 }
 
-/** More consecutive batches of an unknown primary mean that this node has diverged. */
+/** More consecutive batches from an unknown primary than this mean that this node has diverged. */
 const FOREIGN_BATCHES_MAX = 4;
 
 /** What the node is doing with the log, apart from appending. */
@@ -155,7 +155,9 @@ export class GroupMember {
     return nowMs - this.#fullAtMs < LEASE_MS;
   }
 
-  /** What keeps this node from becoming primary even if there is none, or null. */
+  /**
+   * Returns what keeps this node from becoming primary even if the group has no primary, or null.
+   */
   obstacle(nowMs: number): Obstacle | null {
     const { node, members } = this.#options;
     if (this.#isPrimary || this.#isLoading || this.#isForced) return null;
@@ -385,7 +387,8 @@ export class GroupMember {
       if (this.#options.members.primary(this.last.epoch, nowMs) !== null) this.#recordAtMs = nowMs;
     }
     if (sequence === UNKNOWN || sequence === FULL) {
-      // The same append is retried. Without a lease another node may have taken over: check first.
+      // The same append is retried. If the lease has expired, another node may have taken over, so
+      // check the log first.
       this.#retryAtMs = nowMs + LOG_RETRY_MS;
       this.#mustCheck ||= !isTrusted;
     } else if (isTrusted && sequence === this.#expected + 1) {
@@ -411,8 +414,9 @@ export class GroupMember {
   }
 
   /**
-   * Handles a batch whose epoch or predecessor is not committed here. If a check passes, it may be
-   * a record that everyone skips. If such batches continue, the other nodes are committing them.
+   * Handles a batch whose epoch or predecessor is not committed here. If a check of the log passes,
+   * the batch may be a record that all nodes skip. If such batches continue, the other nodes are
+   * committing them.
    */
   #onForeignBatch(sequence: number): void {
     if (sequence > this.#foreignSequence) this.#foreignBatches++;
@@ -429,7 +433,7 @@ export class GroupMember {
 
   /** Stops before a missing record. The store stays as it is, in case no node has more. */
   #onGap(sequence: number, nowMs: number): void {
-    // A trim between the check and the read looks the same.
+    // A trim between the check and the read also looks like a gap.
     if (this.#suspectedGap !== sequence) {
       this.#suspectedGap = sequence;
       return this.#check();
@@ -553,7 +557,7 @@ export class GroupMember {
       // Either a lagging NATS server had answered, or the lost records were appended again.
       if (isSameRecord(this.#history.last, ahead.history.last)) return this.#rejoin();
       if (ahead.history.contains(this.#history.last)) return;
-      // A node that knows nothing of the store's history has started a new one.
+      // A node that knows nothing of the store's history has started a new history.
       ahead.hasRival = claim?.after.sequence === 0 && !isRenewal;
     }
     // The log has continued without the lost records, possibly through an earlier claim of this
@@ -658,7 +662,8 @@ export class GroupMember {
     this.#isElected = false;
     this.#ahead = null;
     this.#own = null;
-    // Its own batches are no longer in the store, so it must apply them like any others.
+    // This node's own batches are no longer in the store, so it must apply them like any other
+    // node's.
     this.#claim = null;
     this.#isRenewed = this.#isForced = this.#hasFollowed = false;
     this.#foreignBatches = this.#gap = this.#suspectedGap = 0;

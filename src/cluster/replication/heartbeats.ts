@@ -127,7 +127,7 @@ export class Heartbeats {
     this.#send(false);
   }
 
-  /** Publishes the cursor of each replica, and the one that all have applied. */
+  /** Publishes the cursor of each replica, and the cursor that all replicas have reached. */
   #updateReplicaProgress(nowMs: number): void {
     const { role, last: { epoch } } = this.#status(), { clusterState } = this.#options;
     if (role !== "primary") return;

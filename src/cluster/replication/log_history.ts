@@ -34,7 +34,7 @@ export class LogHistory {
   #last: CommittedRecord;
   readonly #records: CommittedRecord[];
 
-  /** Continues after the last of `records`, which come from another history. */
+  /** Continues after the last of `records`, which were taken from another `LogHistory`. */
   constructor(records: readonly CommittedRecord[] = [NO_RECORD]) {
     this.#records = [...records];
     this.#last = records.at(-1)!;

@@ -29,15 +29,15 @@ export interface StateActions {
   /** Another node is primary, and the store holds nothing uncommitted. */
   follow(): void;
   /**
-   * Reloads the store: `loaded()`. After a renewal the state starts from its snapshot, or from a
-   * later one.
+   * Reloads the store: `loaded()`. After a renewal the state starts from the renewal's snapshot, or
+   * from a later snapshot.
    */
   load(renewal: Renewal | null): void;
   /** Saves a snapshot that every node can load: `saved()`. */
   save(): void;
 }
 
-/** At `record` the state is that of `snapshot`. */
+/** The state at `record` is stored in `snapshot`. */
 export interface Renewal {
   readonly snapshot: string;
   readonly record: CommittedRecord;

@@ -1,7 +1,7 @@
 // Decides whether a node may rebuild a damaged or lost replication log from its own data.
 //
 // A rebuild discards whatever other nodes hold beyond this node's data, so it is automatic only if
-// none of them can hold more.
+// no other node can hold newer data.
 import { DEAD_MS } from "../../limits.ts";
 import type { LogHistory } from "./log_history.ts";
 import { healthOf, type Membership, type Peer } from "./membership.ts";
@@ -21,11 +21,14 @@ export type Obstacle =
 export class LostRecords {
   /** The ID of the snapshot that a renewal claim can name; "" until it is saved. */
   savedAs = "";
-  /** The log holds a history that does not descend from the store's, and must not replace it. */
+  /**
+   * The log holds a history that does not descend from the store's history, and must not replace
+   * it.
+   */
   hasRival = false;
   hasRivalWrites = false;
 
-  /** `history` is the store's. */
+  /** `history` is the history that the store reflects. */
   constructor(readonly history: LogHistory) {}
 }
 

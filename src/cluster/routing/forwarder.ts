@@ -20,7 +20,7 @@ import type { NodeRequests } from "./node_requests.ts";
 import { MergedReply, type MergeRule } from "./split_commands.ts";
 
 /**
- * Errors after which the command has not run and may be retried, as the slot or primary changes.
+ * Errors that occur while a slot or primary changes. The command has not run, and may be retried.
  */
 const RETRYABLE_ERROR = /^-(?:MOVED|CLUSTERDOWN|TRYAGAIN|READONLY|LOADING) /;
 const MINUS = 45;
@@ -139,7 +139,10 @@ export class Forwarder implements ShardGroups {
     }
   }
 
-  /** Sends each group the part of a command with its keys. Retries keys whose slots were moving. */
+  /**
+   * Sends each group the part of a command that has the group's keys. Retries keys whose slots were
+   * moving.
+   */
   async #askEach(
     [name, ...rest]: readonly Uint8Array[],
     step: number,

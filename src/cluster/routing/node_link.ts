@@ -37,7 +37,7 @@ export class NodeLink {
   readonly #messages: Messages;
   readonly #slots: SharedClusterState["slots"];
   readonly #channels: MovedChannels;
-  /** Null except on one worker, which notifies the clients of all. */
+  /** Null except on one worker, which notifies the clients of all workers. */
   readonly #invalidator: MovedSlotInvalidator | null;
   readonly #sentinel: SentinelEvents | null;
   readonly #announceClock: (nowMs: number) => void;
