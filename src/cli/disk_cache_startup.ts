@@ -14,7 +14,9 @@ export interface OpenedDiskCache {
   readonly options?: StoreOptions["disk"];
 }
 
-/** Only another server's use of the file is an error. Without a usable disk the server runs from memory. */
+/**
+ * Fails only if another server uses the file. Without a usable disk the server runs from memory.
+ */
 export function openDiskCache(config: Config, logger: Logger): OpenedDiskCache | { error: string } {
   if (config.diskCacheBytes === 0) return {};
   const directory = config.diskCacheDir ?? config.dataDir;

@@ -172,7 +172,8 @@ async function measure(
     },
     onReplies(sentAtMs: number, nowMs: number) {
       const count = this.replyCount, tookMs = nowMs - sentAtMs;
-      // The histogram divides a time among its requests, but each one waited for the whole batch.
+      // The histogram divides the time by the request count, but each request waited for the whole
+      // batch.
       times.observe(tookMs * 1e6 * count, count, 1);
       maxMs = Math.max(maxMs, tookMs);
       done += count;

@@ -87,7 +87,7 @@ export async function runPacedLoad(
     sockets.push(socket);
     connections.add(connection);
     void connection.ended.then(() => {
-      // Its unanswered requests are lost.
+      // The client's unanswered requests are lost.
       if (!isOver) recordInBoth((each) => each.errors += Math.max(1, connection.pendingCount));
       connections.delete(connection);
     });

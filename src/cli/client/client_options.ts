@@ -24,7 +24,8 @@ export function addClientOptions(command: Command): Command {
   return command
     .option("--host <address>", "address of the server", "127.0.0.1")
     .addOption(
-      // The server's own variable, so that a health check next to it finds the right port.
+      // This is the server's port variable, so that a health check in the same environment finds
+      // the right port.
       new Option(
         "--port <number>",
         `TCP port of the server (default: MAYFLY_PORT, else ${PORT_DEFAULT})`,

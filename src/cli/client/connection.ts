@@ -161,7 +161,7 @@ export class Connection implements Disposable {
   }
 }
 
-/** Sends one command on a connection of its own. */
+/** Sends one command on a new connection. */
 export async function askOnce(endpoint: Endpoint, command: readonly string[]): Promise<Reply> {
   using connection = new Connection(endpoint);
   await connection.open();

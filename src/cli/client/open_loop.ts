@@ -3,7 +3,7 @@
 import type { LoadConnection } from "./closed_loop.ts";
 import { writeAll } from "./socket.ts";
 
-/** How long the replies may take that are pending at the end. */
+/** How long to wait for the replies that are still pending at the end. */
 export const LAST_REPLIES_MS_MAX = 5000;
 const POLL_MS = 5;
 

@@ -1,5 +1,5 @@
-// Adds and removes shard groups. The primaries migrate the slots; this only starts and watches
-// them.
+// Adds and removes shard groups. The primaries migrate the slots; the tool only starts and watches
+// the migrations.
 import { parseRanges, rangesText, slotCount, slotsOf } from "../../bytes/slots.ts";
 import { planMoves, type PlannedMove } from "../../cluster/migration/rebalance_plan.ts";
 import { counted } from "../../config/counted.ts";

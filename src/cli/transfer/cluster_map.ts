@@ -26,7 +26,7 @@ export class ClusterMap {
       rows = await askOnce(seed, ["CLUSTER", "SLOTS"]);
     } catch (error) {
       if (!(error instanceof ErrorReply)) throw error;
-      // A user may lack the permission for CLUSTER on either kind of server.
+      // A user may lack the permission for CLUSTER on a standalone server as well as in a cluster.
       const info = await askOnce(seed, ["INFO", "cluster"]).catch(() => "");
       if (String(info).includes("cluster_enabled:1")) throw error;
       return null;

@@ -11,7 +11,7 @@ import { Replayer } from "./replayer.ts";
 
 /** Without a terminal, the progress is printed this often. */
 const REPORT_MS = 10_000;
-/** A target that has caught up is reported as behind from this lag on. */
+/** After catching up, a target is reported as behind once its lag reaches this. */
 const BEHIND_MS = 5000;
 /** A terminal and a task runner may both deliver one Ctrl-C. A later signal ends the tool at once. */
 const SAME_SIGNAL_MS = 1000;
@@ -43,7 +43,7 @@ export async function follow(
     for (let hasCaughtUp = false, reportedAtMs = performance.now(); isRunning;) {
       const isCaughtUp = followers.every((follower) => follower.isCaughtUp);
       await checkEvictions().catch((error) => {
-        // The followers wait for a target that restarts.
+        // The followers wait for a restarting target, so a connection error is not fatal.
         if (!(error instanceof ConnectionError)) throw error;
       });
       if (!isRunning) return;

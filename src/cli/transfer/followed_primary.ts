@@ -10,7 +10,7 @@ export interface Position {
   readonly id: string;
   readonly offset: number;
   readonly sourceMs: number;
-  /** When it was asked for, by `performance.now()`. */
+  /** When the position was requested, by `performance.now()`. */
   readonly askedAtMs: number;
 }
 
@@ -52,7 +52,7 @@ export class FollowedPrimary implements Disposable {
     return this.#map === null || this.#map.owners[slotOf(key)] === this.#original;
   }
 
-  /** After a failover in a cluster, it changes `endpoint`. Only one call may be pending. */
+  /** Updates `endpoint` after a failover in a cluster. Only one call may be pending. */
   async position(): Promise<Position> {
     try {
       return await this.#ask();

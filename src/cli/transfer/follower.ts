@@ -1,8 +1,8 @@
 // Replicates one primary into the target. Three loops run concurrently: one receives the primary's
 // data into temporary files, one applies it, and one asks the primary how far it has written.
 //
-// A lost link resumes at the last byte received. If the connection to the target is lost, nobody
-// knows which commands it has applied, so the follower starts again from a new snapshot.
+// A lost link resumes at the last byte received. If the connection to the target is lost, it is
+// unknown which commands the target has applied, so the follower starts again from a new snapshot.
 import { formatMemorySize } from "../../config/memory_size.ts";
 import { ConnectionError, type Endpoint, ErrorReply } from "../client/connection.ts";
 import { FileSource } from "./file_source.ts";
@@ -19,7 +19,7 @@ const NEEDS_PSYNC =
   "--follow needs PSYNC, which managed services forbid: stop the writers, and run mayfly import without --follow";
 /** After a stop signal, the longest wait for the next bytes that the primary has written. */
 const LAST_BYTES_MS = 3000;
-/** The target has caught up if it has applied what the primary had this long ago. */
+/** The target has caught up if it has applied all writes that the primary had this long ago. */
 const CAUGHT_UP_MS = 1000;
 
 export const sleep = (ms: number): Promise<void> => new Promise((done) => setTimeout(done, ms));
@@ -41,7 +41,7 @@ export class Follower implements Disposable {
   #isReceiving = true;
   #isClosed = false;
   #hasWritten = false;
-  /** End the waits of the loops that apply and that poll. */
+  /** These functions wake the apply loop and the poll loop. */
   #wake: () => void = () => {};
   #endPause: () => void = () => {};
 
@@ -82,7 +82,7 @@ export class Follower implements Disposable {
     return Math.max(0, (this.#latest?.offset ?? 0) - (this.appliedOffset ?? 0));
   }
 
-  /** Describes what it does other than applying changes, or returns null. */
+  /** Describes what the follower is doing other than applying changes, or returns null. */
   get activity(): string | null {
     const bytes = this.#link?.snapshotBytes ?? 0;
     if (!this.#isLinked && this.#isReceiving) {
@@ -108,7 +108,7 @@ export class Follower implements Disposable {
         using link = this.#link = new ReplicationLink(this.primary.endpoint);
         const old = this.#history, history = await link.synchronize(old, this.#latest!.sourceMs);
         if (history !== old) this.#replaceHistory(history);
-        // The history was given up while the primary agreed to continue it.
+        // The history was discarded while the primary was agreeing to continue it.
         else if (history !== this.#history) continue;
         if (old !== null) {
           this.notify(
@@ -319,7 +319,7 @@ export class Follower implements Disposable {
     }
   }
 
-  /** Waits for news. It ends regularly, so that a lost connection to the target is noticed. */
+  /** Waits to be woken, for at most POLL_MS, so that a lost connection to the target is noticed. */
   async #idle(): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     const timer = setTimeout(this.#wake = resolve, POLL_MS);

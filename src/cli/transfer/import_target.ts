@@ -52,7 +52,7 @@ export class ImportTarget {
   readonly link: RetryingConnection;
   readonly #tally: ImportTally;
 
-  /** If `stopsWhenFull`, a target that is out of memory or disk space is an exception. */
+  /** With `stopsWhenFull`, an exception is thrown if the target is out of memory or disk space. */
   constructor(options: RetryingEndpoint, tally: ImportTally, readonly stopsWhenFull = false) {
     this.link = new RetryingConnection(options);
     this.#tally = tally;

@@ -38,8 +38,8 @@ export class LogReader {
   #transaction: Uint8Array[][] | null = null;
 
   /**
-   * `read` returns null if no more is available now. `offset` is the position of the first byte. It
-   * then follows the end of what `next()` has returned.
+   * `read` returns null if no more data is available now. `offset` starts as the position of the
+   * first byte, and then tracks the end of the commands that `next()` has returned.
    */
   constructor(read: (into: Uint8Array) => number | null, public offset: number) {
     this.#read = read;

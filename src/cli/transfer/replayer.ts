@@ -101,7 +101,7 @@ export class Replayer extends Connection {
   #send(batch: CommandBatch): Promise<void> {
     if (batch.count === 0) return Promise.resolve();
     const sent = this.write(batch.from(0));
-    // If writing fails, so does reading, which is awaited first.
+    // If the write fails, the read fails too, and the read is awaited first.
     sent.catch(() => {});
     return sent;
   }

@@ -55,7 +55,7 @@ export class ReplicationLink implements Disposable {
     await connection.open();
     // Valkey sends its own RDB types only to a replica of a version that knows them.
     for (const option of [["capa", "eof", "capa", "psync2"], ["version", "9.1.0"]]) {
-      // If it is refused, PSYNC's reply says more.
+      // If REPLCONF is rejected, the reply to PSYNC gives a better error.
       await connection.ask(["REPLCONF", ...option]).catch((error) => {
         if (!(error instanceof ErrorReply)) throw error;
       });
@@ -85,7 +85,7 @@ export class ReplicationLink implements Disposable {
   /** Appends to the history's stream until the connection ends. */
   async receive(history: History, onData: () => void): Promise<never> {
     this.#isStreaming = true;
-    // A primary that has sent a mark starts the stream at the first acknowledgment.
+    // A primary that has sent an EOF mark starts the stream at the first acknowledgment.
     this.acknowledge(0);
     for (;;) {
       const bytes = await this.#read(READ_BYTES);
@@ -103,7 +103,7 @@ export class ReplicationLink implements Disposable {
     if (performance.now() - this.#heardAtMs > SILENCE_MS_MAX) return this[Symbol.dispose]();
     if (!this.#isStreaming || this.#isAcknowledging || this.#socket === null) return;
     this.#isAcknowledging = true;
-    // A failure is noticed by reading.
+    // A failed write is detected by the next read.
     writeAll(this.#socket, encodeRequest(["REPLCONF", "ACK", String(offset)]))
       .then(() => this.#isAcknowledging = false, () => {});
   }

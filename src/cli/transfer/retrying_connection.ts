@@ -63,7 +63,7 @@ export class RetryingConnection extends Connection {
       await this.select(database);
       this.sentAtMs = Date.now();
       const sent = this.write(batch.from(entry));
-      // If writing fails, so does reading, which is awaited first.
+      // If the write fails, the read fails too, and the read is awaited first.
       sent.catch(() => {});
       for (; entry < batch.count; entry++) {
         for (let command = 0; command < commandsPerEntry; command++) {

@@ -23,7 +23,7 @@ export function walDump(path: string, { progress }: ToolOutput): void {
   const { disk, snapshots, segments } = directory;
   const from = snapshots.length === 0 ? 0 : sequenceOfName(snapshots.at(-1)!, "snapshot")!;
   const allBytes = bytesOf(disk, [...snapshots, ...segments]);
-  // If the output goes to the terminal, it shows progress by itself.
+  // If the output goes to the terminal, the output itself shows the progress.
   const show = byteProgress(Deno.stdout.isTerminal() ? null : progress, "dumping", allBytes);
   const lines = new EffectLines(from, Deno.stdout);
   const result = recover(disk, lines, show);
