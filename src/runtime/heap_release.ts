@@ -37,8 +37,8 @@ export class HeapRelease {
   /** The lowest baseline so far. */
   #floorBytes: number;
   /**
-   * What a collection finds in use may become garbage later, without any growth. A quiet thread
-   * above its floor therefore collects again, each time after twice as long.
+   * Objects that survive a collection may become garbage later, without any heap growth. A quiet
+   * thread above `#floorBytes` therefore collects again, doubling the interval each time.
    */
   #repeatAfterMs = Infinity;
   #collectedAtMs = 0;

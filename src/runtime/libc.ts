@@ -83,7 +83,7 @@ export function bindLibc(): string | null {
   if (libc !== null) return null;
   if (!platform.hasLinuxSystemCalls) return `${platform.name} is not supported`;
   if (isPublicOnly) return "MAYFLY_PUBLIC_RUNTIME is set";
-  // Asked first, because `dlopen()` would prompt on a terminal.
+  // Check the permission first, because `dlopen()` would prompt on a terminal.
   const paths = LIBC_PATHS.filter((path) =>
     Deno.permissions.querySync({ name: "ffi", path }).state === "granted"
   );

@@ -28,7 +28,7 @@ export class MemoryAdvice {
     this.#advise(bytes, isWanted ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
   }
 
-  /** Returns what the C library's allocator holds unused. */
+  /** Returns the C allocator's unused memory to the system. */
   trimAllocator(): void {
     this.#libc.malloc_trim(0);
   }

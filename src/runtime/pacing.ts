@@ -4,16 +4,18 @@
 //
 // Two idioms are avoided in code that runs for each query, because they fill V8's old heap: a
 // `function*` inside another function gets a new prototype each time, and a function literal that
-// is assigned to a property is allocated there, where it keeps all that it refers to alive until
-// the next full collection.
+// is assigned to a property is allocated in the old heap, where it keeps everything that it refers
+// to alive until the next full collection.
 
 /** Yields null wherever it may be paused. It holds no lock at that point. */
 export type Work<Result = void> = Generator<null, Result>;
 
-/** Work that may also yield a promise. It must yield it again if it is resumed too early. */
+/**
+ * Work that may also yield a promise. If it is resumed too early, it must yield that promise again.
+ */
 export type WaitingWork<Result = void> = Generator<Promise<unknown> | null, Result>;
 
-/** Also the longest that a writer waits for an index's lock. */
+/** The length of a step, which is also the longest that a writer waits for an index's lock. */
 const STEP_MS = 0.25;
 let stepEndsAtMs = 0;
 
@@ -64,7 +66,7 @@ export function runSlice<Result>(
 
 export interface Pace {
   readonly sliceMs: number;
-  /** Resolves when others have been served. */
+  /** Resolves when other clients have been served. */
   pause(): Promise<unknown>;
   /** Checked before each slice. */
   isCancelled?(): boolean;

@@ -31,7 +31,8 @@ export function wholeText(request: Request, lengthBytes: number): string | null 
   const inner = (request as unknown as Opaque)[INNER];
   const text = inner?.consumeTextBody?.() ?? null;
   if (text === null || !text.includes(REPLACEMENT)) return text;
-  // U+FFFD is either genuine or replaces invalid bytes, which are usually fewer than its three.
+  // U+FFFD is either genuine or replaces an invalid sequence, which is usually shorter than the
+  // three bytes of U+FFFD.
   return encoder.encode(text).length === lengthBytes ? text : "";
 }
 

@@ -65,7 +65,8 @@ function isAsPublic(Body: InnerBodyClass): boolean {
     return ["x", Uint8Array.of(255)].every((body) => {
       const made = shortResponse(Body, body, headers());
       const known = new Response(body, { headers: headers() });
-      // Accessing the headers makes a response drop their prepared form, so both become comparable.
+      // Accessing the headers makes a response drop their prepared form, so the two responses
+      // become comparable.
       void made.headers;
       void known.headers;
       return isAlike(made, known);

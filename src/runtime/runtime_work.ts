@@ -6,8 +6,8 @@
 import { signalEventFd } from "./libc.ts";
 
 /**
- * A word in shared memory that a thread waits on, and the next word, which holds its loop's eventfd
- * while it blocks.
+ * A word in shared memory that a thread waits on. The next word holds the eventfd of the thread's
+ * loop while that loop blocks.
  */
 interface WakeWord {
   readonly words: Int32Array;

@@ -19,13 +19,16 @@ import { platform } from "./platform.ts";
 const IS_WEAK = platform.isWeaklyOrdered;
 
 /**
- * A word in the middle of a buffer of this thread's own, so that storing to it moves no cache line
- * between cores.
+ * A word in the middle of a thread-local buffer, so that storing to it moves no cache line between
+ * cores.
  */
 const SCRATCH_WORD = 32;
 const scratch = new Int32Array(new SharedArrayBuffer(2 * SCRATCH_WORD * 4));
 
-/** Loads a word that announces other data: later loads see at least what was stored before it. */
+/**
+ * Loads a word that publishes other data. Later loads see all stores that preceded the store to
+ * this word.
+ */
 export function loadAcquire(words: Int32Array, index: number): number {
   return IS_WEAK ? Atomics.load(words, index) : words[index];
 }
@@ -44,7 +47,7 @@ export function afterMark(words: Int32Array, index: number): void {
  */
 export function loadAfterReads(words: Int32Array, index: number): number {
   if (IS_WEAK) Atomics.store(scratch, SCRATCH_WORD, 0);
-  // Also on x86-64: the compiler merges and moves plain loads.
+  // An atomic load is needed on x86-64 too, because the compiler merges and moves plain loads.
   return Atomics.load(words, index);
 }
 

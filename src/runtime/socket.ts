@@ -10,7 +10,7 @@ import { noteRuntimeWork } from "./runtime_work.ts";
 export interface InputHandler {
   /**
    * `count` bytes have arrived. Called for all sockets that are ready together, before `handle()`
-   * is for any.
+   * is called for any of them.
    */
   announce(count: number): void;
   /** Uses the bytes. Returns the buffer for the next read, or null to settle the promise. */

@@ -96,7 +96,7 @@ function openContexts(): Contexts | null {
       decompressing: new Context(zlib().createZstdDecompress()),
     };
     const frame = new Uint8Array(PROBE.length), plain = new Uint8Array(PROBE.length + 1);
-    // Twice, with an overflow in between, to check that a reset works.
+    // Test twice, with an overflow in between, to check that a reset works.
     for (let tries = 0; tries < 2; tries++) {
       const count = made.compressing.call(PROBE, frame);
       if (count <= 0 || made.compressing.call(PROBE, plain.subarray(0, 8)) >= 0) return null;

@@ -1,4 +1,4 @@
-// Waits for space in the sockets whose send io_uring has given up.
+// Waits for space in the sockets on which an io_uring send has failed with EAGAIN.
 //
 // Every poll of io_uring also ends on POLLRDHUP. Once a client has shut down its sending side, a
 // send to its full socket therefore fails with EAGAIN, and repeating it would spin. An epoll

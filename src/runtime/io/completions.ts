@@ -26,12 +26,12 @@ export class Completions {
 
   /**
    * Runs the callbacks. With many reads it calls `submit()` in between, which sends the replies so
-   * far and so frees their buffers for the next ones. Reads that finish meanwhile are left for the
+   * far and frees their buffers for the next replies. Reads that finish meanwhile are left for the
    * next run.
    */
   run(submit: () => void): void {
     const reads = this.#reads, count = reads.length;
-    // First, so that the replies to the new requests find their output queues idle.
+    // Writes run first, so that the replies to the new requests find their output queues idle.
     this.#runWrites();
     for (let from = 0; from < count; from += READS_PER_SUBMISSION_MAX) {
       if (from > 0) {

@@ -108,8 +108,8 @@ export class EpollPoller implements Poller {
       for (let i = 0; i < reads.length; i++) this.#read(reads[i]);
       reads.length = 0;
     }
-    // A round that has sent replies is usually followed by one that waits, so every other check can
-    // be saved.
+    // A round that has sent replies is usually followed by a round that waits, so every second
+    // check for events can be skipped.
     const hasFinished = this.#finishedCount > 0;
     this.#hasSkippedWait = hasFinished && mayWait && !this.#hasSkippedWait;
     if (!this.#hasSkippedWait) this.#handleEvents(mayWait && !hasFinished);
@@ -161,7 +161,8 @@ export class EpollPoller implements Poller {
     );
     const isBlocked = isRetryable(result);
     if (isBlocked !== entry.awaitsOutput || result === -EINTR) {
-      // Only while it is needed: a Unix socket reports space each time its peer reads.
+      // Request EPOLLOUT only while the write is blocked, because a Unix socket reports space each
+      // time its peer reads.
       const events = INPUT_EVENTS | (isBlocked ? EPOLLOUT : 0);
       const isChanged = epollControl(libc, this.#fd, EPOLL_CTL_MOD, fd, events) === 0;
       if (isBlocked && !isChanged) result = -errno();

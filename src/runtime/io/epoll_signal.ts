@@ -42,7 +42,7 @@ export class EpollSignal {
     if (this.#isSubmitted && libc.io_getevents(SYS.getEvents, context, 0, 1, this.#event, 0) < 1) {
       return;
     }
-    // The kernel is short of memory. An early signal has the loop poll the sockets and arm again.
+    // The kernel is short of memory. An early signal makes the loop poll the sockets and arm again.
     if (!this.#submit()) signalEventFd(this.#request[IOCB.resultFd]);
   }
 

@@ -23,12 +23,17 @@ import { TimerDeadlines } from "./timer_deadlines.ts";
 const RUNTIME = 0, ENTERING = 1, DRAINING = 2, BLOCKING = 3;
 
 /**
- * Rounds per signal: one to receive requests, one to send replies, and one for what that leads to.
+ * Rounds per signal: one to receive requests, one to send replies, and one for any follow-up
+ * operations.
  */
 const ROUNDS_PER_SIGNAL = 3;
-/** After so long without a completion the runtime takes over, which makes timers cheaper. */
+/**
+ * After this long without a completion the runtime's loop takes over, which makes timers cheaper.
+ */
 const IDLE_MS = 10_000;
-/** How long the runtime stays in charge after it had work, since more usually follows. */
+/**
+ * How long the runtime's loop stays in charge after it had work, since more work usually follows.
+ */
 const RUNTIME_LINGER_MS = 2;
 /** Turns of the runtime in which an event on one of its sockets reaches JavaScript. */
 const DRAIN_TURNS = 3;
@@ -44,7 +49,7 @@ export class EventLoop implements SocketLoop {
   #drainTurnsLeft = 0;
   #lastCompletionAtMs = -Infinity;
   #runtimeUntilMs = 0;
-  /** The callers of `wait()`: before all sockets were checked, and after. */
+  /** The promises of `wait()` callers, before and after all sockets have been checked for them. */
   #turn: PromiseWithResolvers<void> | null = null;
   #dueTurn: PromiseWithResolvers<void> | null = null;
   #turnEndedAtMs = -Infinity;
@@ -82,7 +87,8 @@ export class EventLoop implements SocketLoop {
   schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // Not a microtask, inside which a round could not run the continuations of its operations.
+    // Not a microtask, because inside one a round could not run the continuations of its
+    // operations.
     setImmediate(this.#serve);
   }
 
@@ -164,8 +170,8 @@ export class EventLoop implements SocketLoop {
   /** Lets the runtime wait. */
   #release(): void {
     this.#state = RUNTIME;
-    // By its next turn the runtime has found the eventfd empty. It then sees a signal only by
-    // checking all of its sockets, so a stream of signals cannot starve them.
+    // By its next turn the runtime has found the eventfd empty. The runtime then sees a signal only
+    // by polling all of its sockets, so a stream of signals cannot starve those sockets.
     if (!this.#isReleasing) setImmediate(this.#enableSignal);
     this.#isReleasing = true;
   }

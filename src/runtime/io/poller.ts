@@ -13,7 +13,7 @@ export interface PolledSocket {
    */
   readonly reading: Buffers | null;
   readonly writing: Buffers | null;
-  /** A read may find data without waiting. The back end maintains it. */
+  /** Whether a read may find data without waiting. The back end maintains this flag. */
   mayHaveInput: boolean;
   /** `result` is a byte count, or a negated error number. */
   finishRead(result: number): void;
@@ -24,7 +24,7 @@ export interface Poller {
   readonly name: "uring" | "epoll";
   /** Operations were started that the kernel has not seen yet. */
   readonly hasQueued: boolean;
-  /** The descriptor given to `watch()` has become readable. The loop clears it. */
+  /** The descriptor given to `watch()` has become readable. The loop clears this flag. */
   isWatchedReady: boolean;
 
   add(socket: PolledSocket): void;

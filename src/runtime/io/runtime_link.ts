@@ -27,11 +27,11 @@ export class RuntimeLink {
   onSignal: () => void = () => {};
   onTimer: () => void = () => {};
   readonly core: LoopCore;
-  /** When it is signalled, the runtime calls `onSignal`. */
+  /** When this eventfd is signalled, the runtime calls `onSignal`. */
   readonly eventFd: number;
   /**
    * The runtime's epoll instance. It is readable when one of its sockets, the eventfd or the timer
-   * is.
+   * is readable.
    */
   readonly epollFd: number;
 

@@ -10,8 +10,8 @@
 const DELAY_MS_MAX = 600_000;
 const PAGE_MS = 1024;
 /**
- * The runtime rounds deadlines up, so a timer can fire at each of this many milliseconds after its
- * deadline.
+ * The runtime rounds deadlines up, so a timer may fire in any of the first ATTEMPTS milliseconds
+ * from its deadline.
  */
 const ATTEMPTS = 3;
 

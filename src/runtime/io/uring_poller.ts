@@ -145,7 +145,7 @@ export class UringPoller implements Poller {
 
   enableSignal(): void {
     this.#queues.signals = true;
-    // What completed before was not signalled.
+    // Operations that completed while signals were off did not signal the eventfd.
     if (this.#queues.hasCompletions || this.hasQueued) signalEventFd(this.#eventFd);
   }
 

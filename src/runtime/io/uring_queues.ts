@@ -18,8 +18,9 @@ const SYS_SETUP = 425, SYS_ENTER = 426, SYS_REGISTER = 427;
 
 const SETUP_SUBMIT_ALL = 1 << 7, SETUP_TASKRUN_FLAG = 1 << 9, SETUP_SINGLE_ISSUER = 1 << 12;
 /**
- * The kernel completes operations when this thread enters it anyway. DEFER_TASKRUN is not used:
- * with it, some kernels signal the eventfd only after an RCU grace period, about 12 ms.
+ * The kernel completes operations the next time this thread enters the kernel, without interrupting
+ * it. DEFER_TASKRUN is not used: with it, some kernels signal the eventfd only after an RCU grace
+ * period, about 12 ms.
  */
 const SETUP_COOP_TASKRUN = 1 << 8;
 /**
@@ -29,8 +30,8 @@ const SETUP_COOP_TASKRUN = 1 << 8;
 const SETUP_NO_MMAP = 1 << 14;
 const ENTER_GETEVENTS = 1, ENTER_REGISTERED_RING = 16;
 /**
- * Without it, Linux counts a thread that waits for its sockets as waiting for a disk. Needs Linux
- * 6.15.
+ * Without this flag, Linux counts a thread that waits for its sockets as waiting for a disk. Needs
+ * Linux 6.15.
  */
 const FEATURE_NO_IOWAIT = 1 << 17, ENTER_NO_IOWAIT = 1 << 7;
 const POLLIN = 1;
@@ -135,7 +136,7 @@ export class UringQueues {
     this.#cqFlagsAt = params[PARAMS.cqFlags] >> 2;
     this.#cqesAt = params[PARAMS.cqes] >> 2;
     for (let i = 0; i < entryCount; i++) this.#rings[(params[PARAMS.sqArray] >> 2) + i] = i;
-    // A seccomp filter may allow the other calls and forbid this one.
+    // Try `io_uring_enter()` now, because a seccomp filter may forbid it but allow the other calls.
     this.enter(false);
   }
 
@@ -173,7 +174,7 @@ export class UringQueues {
     if (this.#pollFd === null || !waits) return this.#enter(waits);
     this.#enter(false);
     if (this.queuedCount > 0 || this.hasCompletions) return;
-    // If it fails, the caller finds no completion and comes again.
+    // If the poll fails, the caller finds no completion and calls again.
     this.#libc.poll(this.#pollFd, 1, -1);
   }
 
@@ -215,7 +216,8 @@ export class UringQueues {
   }
 
   /**
-   * The kernel keeps the completions that found the queue full, and adds them when it is entered.
+   * The kernel keeps the completions that found the queue full, and adds them at the next
+   * `io_uring_enter()`.
    */
   #takeOverflow(): boolean {
     if ((this.#rings[this.#sqFlagsAt] & SQ_CQ_OVERFLOW) === 0) return false;
