@@ -21,8 +21,8 @@ const WAITERS = 17;
 const SPACE_EPOCH = 18;
 const HEAD = 32;
 /**
- * 1 while the reader sleeps: the writer that sets it to 0 wakes it. The next word belongs to
- * `sleepUntilWoken()`.
+ * 1 while the reader sleeps: the writer that sets the word to 0 wakes the reader. The next word
+ * belongs to `sleepUntilWoken()`.
  */
 const SLEEPING = 48;
 

@@ -1,7 +1,7 @@
 // Finds out whether the system would grant a reservation, by making it and releasing it at once.
 //
 // The limits themselves cannot be read without access to /proc, and shared memory cannot be
-// released on demand, so a failed attempt with the real thing could leave the runtime without
+// released on demand, so a failed attempt with real shared memory could leave the runtime without
 // memory.
 import { platform } from "../runtime/platform.ts";
 

@@ -28,7 +28,8 @@ const LINGERING_PART = 1 / 16;
 const START_FILES = 1024;
 const START_CLIENTS = 512;
 /**
- * Clients probed for at a time, once the connected ones are within half of this of the last probe.
+ * Descriptors are probed for this many more clients at a time. The next probe runs when half of
+ * that margin is left.
  */
 const CLIENTS_AHEAD = 512;
 

@@ -59,7 +59,7 @@ export class Outbox {
     this.#longLeft = targets.length;
     const end = this.#lastStart(bytes.length), step = this.#frameBytesMax;
     for (let at = 0; at < end; at += step) {
-      // No timeout after the first part, because the readers are holding it.
+      // No timeout after the first part, because the readers are already buffering the message.
       if (!await this.#wait(targets, step, at === 0 ? untilMs : Infinity)) {
         this.#endLong(targets.length);
         return false;

@@ -101,7 +101,7 @@ export const STARTING_FACTS: GroupFacts = {
 /** The part of the WAL's ring that workers use here. */
 export interface RingEnd {
   readonly tail: number;
-  /** Appends an empty record, so that a reply which follows waits for a new commit. */
+  /** Appends an empty record, so that the next reply waits for a new commit. */
   mark(): void;
   /** Wakes the cluster thread. */
   wake(): void;
@@ -207,7 +207,7 @@ export class SharedClusterState {
     }
   }
 
-  /** By the monotonic clock of the cluster's thread. */
+  /** The end of the lease, by the cluster thread's monotonic clock. */
   get leaseEndsAtMs(): number {
     return loadFloat(this.#numbers, LEASE_ENDS_AT);
   }
@@ -216,7 +216,8 @@ export class SharedClusterState {
   }
 
   /**
-   * Keys that expire later stay in memory, because a change in flight may still find them alive.
+   * Keys that expire after this time stay in memory, because a change in flight may still treat
+   * them as live.
    */
   get expiryBoundMs(): number {
     return loadFloat(this.#numbers, EXPIRY_BOUND);
@@ -321,7 +322,7 @@ export class SharedClusterState {
 
 /**
  * A worker's view of the primary's lease. Each thread's clock has its own origin, so this measures
- * the offset to the cluster thread's. Measurement error can only shorten the lease.
+ * the offset to the cluster thread's clock. Measurement error can only shorten the lease.
  */
 export class SharedLease {
   readonly #clusterState: SharedClusterState;

@@ -22,7 +22,9 @@ const WORKER_COUNT = 5;
 /** One cache line for each worker: odd while it runs commands. */
 const WORKERS_AT = 16;
 const WORKER_WORDS = 16;
-/** The float64 in that line which holds the clock that the worker has announced. */
+/**
+ * The index of the float64, within a worker's cache line, that holds the worker's announced time.
+ */
 const CLOCK_CELL = 1;
 const OWNERS_AT_BYTES = (WORKERS_AT + WORKERS_MAX * WORKER_WORDS) * 4;
 const STRAYS_AT_BYTES = OWNERS_AT_BYTES + SLOTS * 2;
@@ -86,7 +88,7 @@ export class SlotRoutes {
     Atomics.store(this.#words, IS_STRAY_DROP_REQUESTED, 1);
   }
 
-  /** Whether that was requested since the last call. */
+  /** Whether deleting the stray keys was requested since the last call. */
   takeStrayKeyDrop(): boolean {
     return Atomics.exchange(this.#words, IS_STRAY_DROP_REQUESTED, 0) !== 0;
   }

@@ -17,7 +17,8 @@ export interface StartupFacts {
   readonly fsyncIntervalMs: number;
   readonly evictionPolicy: EvictionPolicy;
   /**
-   * Whether workers other than the first accept plain RESP connections, and those of HTTP and TLS.
+   * Whether workers other than the first accept plain RESP connections, and HTTP and TLS
+   * connections.
    */
   readonly sharesTcp: boolean;
   readonly sharesHttpAndTls: boolean;

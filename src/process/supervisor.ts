@@ -60,19 +60,23 @@ export interface SupervisorOptions {
 export const EXIT_ENVIRONMENT = 1;
 export const EXIT_BROKEN_INVARIANT = 70;
 /**
- * Checks, one a second, without a new heartbeat before a worker of an idle process counts as dead.
+ * A worker counts as dead after this many checks, one a second, without a new heartbeat while the
+ * process is idle.
  */
 export const SILENT_CHECKS_MAX = 30;
 /**
- * The same while the process starts. A worker has no heartbeat while it loads modules or data,
- * which takes minutes under emulation or on overloaded cores, so the count also restarts whenever
- * another worker begins to listen.
+ * Like SILENT_CHECKS_MAX, while the process starts. A worker has no heartbeat while it loads
+ * modules or data, which takes minutes under emulation or on overloaded cores, so the count also
+ * restarts whenever another worker begins to listen.
  */
 export const START_CHECKS_MAX = 600;
-/** The same while a worker runs commands. It may be waiting for space in the WAL. */
+/**
+ * Like SILENT_CHECKS_MAX, while a worker runs commands. The worker may be waiting for space in the
+ * WAL.
+ */
 export const RUNNING_CHECKS_MAX = 600;
 const CHECK_INTERVAL_MS = 1000;
-/** How long workers may take to answer what is in flight. */
+/** How long workers may take to answer the requests in flight. */
 const STOP_MS_MAX = 5000;
 
 export class Supervisor {
@@ -239,8 +243,8 @@ export class Supervisor {
     const { settings, logger, waitsForDisk, isBusy, onCheck } = this.#options;
     const last = new Int32Array(this.#workerCount);
     /**
-     * Checks since the last heartbeat, and the consecutive ones of them at which the process was
-     * idle.
+     * Per worker: the number of checks since its last heartbeat, and how many consecutive checks
+     * among them found the process idle.
      */
     const silentChecks = new Int32Array(this.#workerCount);
     const idleChecks = new Int32Array(this.#workerCount);

@@ -37,7 +37,10 @@ export type MessageToSnapshotThread =
   | { readonly type: "request"; readonly id: number; readonly request: ClusterRequest };
 
 export type MessageFromLog =
-  /** `isEmpty`: nothing was ever written, so the snapshot thread is not needed before "used". */
+  /**
+   * `isEmpty`: nothing was ever written, so the snapshot thread is not needed until the "used"
+   * message.
+   */
   | { readonly type: "loaded"; readonly serverId: Uint8Array; readonly isEmpty?: boolean }
   | { readonly type: "used" }
   /** The snapshot thread has loaded its code and holds its spare file descriptors. */

@@ -110,8 +110,8 @@ export class LogThreads {
   }
 
   /**
-   * Null while clients hold all file descriptors: the runtime aborts if it cannot create a thread's
-   * event loop.
+   * Returns null while clients hold all file descriptors, because the runtime aborts if it cannot
+   * create a thread's event loop.
    */
   #startSnapshotThread(): LogThread | null {
     if (this.#snapshotThread === null && this.#options.canSpawn()) {
@@ -123,8 +123,8 @@ export class LogThreads {
   }
 
   /**
-   * Whether a failure is that of a snapshot thread whose start ran out of descriptors. It is then
-   * started again later.
+   * Returns whether the failed thread is a snapshot thread that ran out of descriptors while
+   * starting. If so, it is started again later.
    */
   #retrySnapshotThread(name: string): boolean {
     if (name !== "keeper" || !this.#isSnapshotThreadStarting || this.#options.canSpawn()) {
