@@ -59,7 +59,8 @@ export class RdbReader {
   }
 
   /**
-   * A reader of the same payload from an earlier offset. What is compressed there has been counted.
+   * Returns a reader of the same payload from an earlier offset. It has no decompression limit,
+   * because those strings have already been counted.
    */
   from(at: number): RdbReader {
     return new RdbReader(this.view, at, this.end, Infinity);
