@@ -132,7 +132,10 @@ function bytesOf(view: DataView, start: number, end: number): Uint8Array {
 }
 
 export class KeyEvents implements ChangeListener {
-  /** What the store has reported of the keys whose commands have not raised their event yet. */
+  /**
+   * Keys that the store has reported as added or retyped, and whose commands have not raised their
+   * event yet.
+   */
   readonly #linked = new Map<string, "added" | "retyped">();
 
   /** `subkeys` holds the fields that the current event concerns. */

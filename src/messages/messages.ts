@@ -33,8 +33,8 @@ const INTEREST_LOCK = 32;
 const HAS_INTEREST = 33;
 
 /**
- * The heap that a subscription takes in addition to its name, and the first one of a worker to a
- * name or a prefix.
+ * The heap size of a subscription, not counting its name, and the extra size of a worker's first
+ * subscription to a name or a prefix.
  */
 const SUBSCRIPTION_BYTES = 96;
 const NAME_BYTES = 512;
@@ -175,7 +175,7 @@ export class Messages {
   }
 
   /**
-   * `isOnly`: no other client of this worker shares the name's memory. Returns false if there is no
+   * `isOnly`: no other client of this worker shares the name's memory. Returns false if out of
    * memory.
    */
   #count(kind: NameKind | typeof PREFIX, name: Uint8Array, by: 1 | -1, isOnly: boolean): boolean {

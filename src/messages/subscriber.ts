@@ -20,8 +20,8 @@ export class Subscriber implements SessionSubscriptions {
   #first: Uint8Array<ArrayBuffer> | null = null;
   #others: Uint8Array<ArrayBuffer>[] | null = null;
   /**
-   * Their total length. Infinity once a message has been left out, after which the client must be
-   * disconnected.
+   * The total length of the queued messages. Infinity once a message has been left out, after which
+   * the client must be disconnected.
    */
   queuedBytes = 0;
 

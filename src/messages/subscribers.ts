@@ -27,7 +27,7 @@ interface OtherMessages {
 
 const NONE: readonly Subscription[] = [];
 const NOTHING = new Uint8Array(0);
-/** A socket may accept this much at once, which then does not count as unread. */
+/** A socket may accept this many bytes at once, and those bytes do not count as unread. */
 const SOCKET_BYTES_MAX = 16_777_216;
 const NO_VIEW = new DataView(NOTHING.buffer);
 
@@ -50,7 +50,7 @@ export class Subscribers {
   /** The current messages in each format, encoded on first use. */
   readonly #encoded: (Uint8Array<ArrayBuffer> | null)[] = Array(FORMAT_COUNT).fill(null);
   /**
-   * For the messages that are being delivered: the limit for one subscriber, and what may still be
+   * For the current delivery: the byte limit for one subscriber, and the bytes that may still be
    * encoded.
    */
   #queuedBytesMax = 0;
@@ -185,7 +185,7 @@ export class Subscribers {
     for (const subscriber of subscribers) {
       const { format, queuedBytes } = subscriber;
       if (queuedBytes === Infinity) continue;
-      // Each matching pattern multiplies the message.
+      // The message is sent once for each matching pattern.
       const part = queuedBytes > this.#queuedBytesMax
         ? null
         : encoded[format] ??= this.#encode(format, word, pattern, channel, run);
@@ -212,8 +212,8 @@ export class Subscribers {
       this.#bytesLeft -= part.length;
       return part;
     } catch {
-      // As JSON a message may exceed the longest string. No command is running that could fail
-      // instead.
+      // Encoded as JSON, a message may exceed the maximum string length. No command is running to
+      // which the error could be reported.
       this.#bytesLeft -= DELIVERY_BYTES_MAX / 2;
       return null;
     }

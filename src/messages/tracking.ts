@@ -143,7 +143,7 @@ export class Tracking implements ChangeListener {
     const receiver = known?.redirectId === 0 ? this.#receivers.get(known.number) : undefined;
     const prefixes = isBroadcast ? this.#prefixesOf(known, options) : null;
     if (receiver !== undefined) {
-      // Keep its number, so that the keys it has read stay tracked.
+      // Keep the client's tracking number, so that the keys it has read stay tracked.
       if (!this.#countPrefixes(prefixes?.slice(receiver.prefixes?.length) ?? [])) return false;
       receiver.isNoLoop = isNoLoop;
       receiver.prefixes = prefixes;
