@@ -129,8 +129,8 @@ function tonumber(lua: LuaMachine, l: LuaState, original: LuaFunction): number {
 }
 
 /**
- * `unpack(table, first, last)`. The original's count of results can overflow, and it then writes
- * past its stack.
+ * `unpack(table, first, last)`. In Lua's original, the result count can overflow, which makes it
+ * write past the Lua stack.
  */
 function unpack(lua: LuaMachine, l: LuaState, original: LuaFunction): number {
   const { api } = lua;

@@ -24,7 +24,7 @@ import { PLAIN_NAMES, SANDBOX } from "./sandbox.ts";
 
 /**
  * Instructions between two readings of the clock: about 10 µs, or seconds if each copies a long
- * string. The host is asked for the time limit after so many readings, or so much time.
+ * string. The host is asked about the time limit after READINGS_PER_CHECK readings or CHECK_MS.
  */
 const STEPS_PER_CHECK = 1000;
 const READINGS_PER_CHECK = 100;

@@ -22,7 +22,7 @@ export class LuaToReply {
   #depth = 0;
   #bytesMax = 0;
   #values = 0;
-  /** Why the last reply was abandoned, if it was not for its size. */
+  /** Why the last reply was abandoned, unless the reason was its size. */
   stopReason: string | null = null;
 
   /** `checkTime` returns an error if the script has to end. */

@@ -166,8 +166,8 @@ class KeyReader {
   }
 
   /**
-   * Whether a statement starts at `i`. Lua needs no separator, so that is a name after an
-   * expression.
+   * Whether a statement starts at `i`. Lua needs no separator, so a name that follows an expression
+   * starts a statement.
    */
   #isStatementStart(i: number): boolean {
     const { kind, text } = this.#tokens[i], before = this.#tokens[i - 1];
