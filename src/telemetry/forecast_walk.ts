@@ -9,7 +9,7 @@ import type { Shard, Store } from "../store/store.ts";
 import { ForecastCounts, HORIZONS_S } from "./expiry_forecast.ts";
 import { runPaced, type Work } from "../runtime/pacing.ts";
 
-/** These horizons are sampled separately, because their keys are few enough to find them all. */
+/** These horizons are sampled separately, because they have so few keys that all can be found. */
 const NEAR_HORIZONS = 2;
 
 /** Counts all keys that expire within the last horizon, in time slices. */

@@ -13,10 +13,11 @@ export const STATS_EDGES_MS = [1, 5, 10, 50, 100] as const;
 const EDGE_EXPONENTS: readonly number[] = Array.from({ length: 22 }, (_, i) => 10 + i);
 export const DURATION_EDGES_S: readonly number[] = EDGE_EXPONENTS.map((power) => 2 ** power / 1e9);
 
-/** Returns the bucket of a time. Below 32 ns, each value has its own. */
+/** Returns the bucket of a time. Below 32 ns, each value has its own bucket. */
 export function bucketOf(ns: number): number {
   if (ns < STEPS) return ns < 0 ? 0 : ns | 0;
-  // Above 2^31 in units of 32 ns, so that the arithmetic stays in 31-bit integers.
+  // Times from 2^31 ns on are handled in units of 32 ns, so that the arithmetic stays in 31-bit
+  // integers.
   const isLong = ns >= 2 ** 31;
   const value = isLong ? Math.min(ns / STEPS, 2 ** 31 - 1) | 0 : ns | 0;
   const shift = 31 - Math.clz32(value) - STEP_BITS;

@@ -72,7 +72,7 @@ export interface Sample extends Readonly<Record<SampleField, number>> {
 const FAMILY_AT = SAMPLE_FIELDS.length;
 const HEAT_AT = FAMILY_AT + FAMILIES.length;
 const CELLS = HEAT_AT + HEAT_BUCKETS;
-/** One more than readers see, for the sample that is being written. */
+/** One slot more than readers see, for the sample that is being written. */
 const PLACES = HISTORY_SAMPLES + 1;
 const WRITTEN_BYTES = 8;
 

@@ -18,7 +18,7 @@ export function modelNumbers({ services }: MetricSource): ModelNumbers[] {
 export class InferenceRates {
   #namespaces = new Map<string, NamespaceNumbers>();
 
-  /** `rate` converts the total of a name to its rate since the last call, `seconds` ago. */
+  /** `rate` converts a named total to its rate since the last call, which was `seconds` ago. */
   take(
     source: MetricSource,
     seconds: number,
@@ -31,7 +31,8 @@ export class InferenceRates {
     this.#namespaces = new Map(namespaces.map((each) => [each.name, each]));
     const ofModels = (...counters: ModelCounter[]) =>
       sumOf(counters, (name) => rate(`model ${name}`, sumOf(models, (model) => model[name])));
-    // Namespaces enter and leave the list, so the difference of their sums would jump.
+    // Namespaces enter and leave the list, so a rate computed from the sum over the list would
+    // jump.
     const wasFull = before.size >= NAMESPACES_REPORTED_MAX - 1;
     const ofNamespaces = (
       field: "modelCalls" | "hits" | "coalesced" | "staleHits",

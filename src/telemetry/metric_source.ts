@@ -12,7 +12,9 @@ import type { SearchIndexNumbers, ServerFacts } from "./server_facts.ts";
 const SAMPLE_AGE_MS_MAX = 3000;
 
 export interface DatabaseNumbers {
-  /** As clients know it, and as the store does. SWAPDB makes them differ. */
+  /**
+   * The database's number as clients see it, and its number in the store. SWAPDB makes them differ.
+   */
   readonly number: number;
   readonly stored: number;
   readonly entries: number;

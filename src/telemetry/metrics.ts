@@ -107,7 +107,8 @@ function mapLabelled<Value>(
 }
 
 /**
- * Returns the first word of an error, or `ERR` if it is too long or the only one, as Redis does.
+ * Returns the first word of an error, or `ERR` if that word is too long or is the only word, as
+ * Redis does.
  */
 function errorCode(text: string): string {
   const end = text.indexOf(" ");

@@ -15,7 +15,9 @@ export interface NamespaceNumbers {
   /** The mean time to compute a value under a lease, and that time multiplied by the hits. */
   readonly computeS: number;
   readonly savedS: number;
-  /** Values stored under a lease, and the hits of a namespace that has any. */
+  /**
+   * The number of values stored under a lease, and the namespace's hits if it has any such values.
+   */
   readonly modelCalls: number;
   readonly savedCalls: number;
   /** Running leases, and the clients that wait for them. */
@@ -72,7 +74,7 @@ function countLeases(store: Store): Map<string, number> {
   let last = new Uint8Array(0), name = "";
   store.leases.forEachRunning((bytes, start, end) => {
     const length = namespaceBytes(bytes, start, end);
-    // Most leases share their namespace with the one before.
+    // Most leases share their namespace with the previous lease.
     if (length !== last.length || last.some((byte, i) => byte !== bytes[start + i])) {
       last = bytes.slice(start, start + length);
       name = decoder.decode(last);

@@ -59,7 +59,8 @@ export class TtlCensus {
     this.#hashes.set(hashes);
     keys.forEach((count, database) => {
       if (count > 0) this.#meanExpiryMs[database] = sumMs[database] / count;
-      // A database with few TTLs among many may be missing from one sample.
+      // A database that has only a small share of the keys with TTLs may be missing from one
+      // sample.
       else if (store.entryCounts(database).expiring === 0) this.#meanExpiryMs[database] = 0;
     });
   }

@@ -18,7 +18,10 @@ function runtimeBytes(s: MetricSource): number {
   return Math.max(0, s.rssBytes - known - buffers(s));
 }
 
-/** Counts in the libraries' source, so that INFO does not load the Lua interpreter. */
+/**
+ * Counts the functions by searching the libraries' source, so that INFO does not load the Lua
+ * interpreter.
+ */
 function functionCount({ store: { functions } }: MetricSource): number {
   const decoder = new TextDecoder("latin1");
   return sumOf(functions.names, (name) => {

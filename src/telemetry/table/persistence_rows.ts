@@ -21,7 +21,10 @@ const status = (isOk: number) => isOk ? "ok" : "err";
 const isLoading = (s: MetricSource) => s.services.settings.state === ProcessState.STARTING;
 const hasSnapshot = (s: MetricSource) => s.wal("snapshots") > 0;
 
-/** The time since a moment that is 0 while nothing is under way. */
+/**
+ * Returns the time since the WAL timestamp `name`, or null if that is 0 because nothing is under
+ * way.
+ */
 function msSince(s: MetricSource, name: LogNumber): number | null {
   const sinceMs = s.wal(name);
   return sinceMs === 0 ? null : Math.max(0, s.nowMs - sinceMs);
