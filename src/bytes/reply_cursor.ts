@@ -33,7 +33,10 @@ export class ReplyCursor {
     return start;
   }
 
-  /** Skips the rest of the line. Returns where it starts. It ends two bytes before `at`. */
+  /**
+   * Skips the rest of the line, and returns its start offset. The line then ends two bytes before
+   * `at`.
+   */
   skipLine(): number {
     let end = this.at;
     while (end < this.bytes.length && this.bytes[end] !== CR) end++;
