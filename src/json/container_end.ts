@@ -4,8 +4,8 @@ import { CONTAINER_END_CODE } from "./container_end_code.ts";
 
 const BLOCK_BYTES = 64;
 /**
- * The text is copied in windows that double, so little is copied beyond the end. Both are multiples
- * of a block.
+ * The text is copied in windows that double, so little is copied beyond the end. Both window sizes
+ * are multiples of a block.
  */
 const WINDOW_BYTES_MIN = 1024, WINDOW_BYTES_MAX = 16_384;
 

@@ -15,7 +15,7 @@ export function mergePatch(target: JsonNode | null, patch: JsonNode): Uint8Array
   return output.bytes;
 }
 
-/** Returns the value with the patch applied to the values inside it that have one of the offsets. */
+/** Returns the value with the patch applied to each nested value whose offset is in `starts`. */
 export function mergeInside(
   node: JsonNode,
   starts: ReadonlySet<number>,

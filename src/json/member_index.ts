@@ -8,7 +8,8 @@ const SEED = Math.random() * 2 ** 32 | 0;
 
 export class MemberIndex {
   /**
-   * The offset of the last member with a name, negated once it has been found. 0 is a free slot.
+   * For each name, the offset of the last member with that name, negated once `find()` has returned
+   * it. 0 is a free slot.
    */
   readonly #slots: Int32Array;
 

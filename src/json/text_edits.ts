@@ -13,7 +13,7 @@ interface Edit {
   readonly end: number;
   /** A string is ASCII. */
   readonly bytes: Uint8Array | string;
-  /** It removes the last member or element, so the comma before it has to go too. */
+  /** The edit removes the last member or element, so the comma before it has to go too. */
   readonly removesLast?: boolean;
 }
 
@@ -91,7 +91,7 @@ export class TextEdits {
   }
 }
 
-/** The nodes that are not inside another one of the list, each once. */
+/** Returns the nodes that are not inside another node of the list, without duplicates. */
 export function outermost(nodes: readonly JsonNode[]): JsonNode[] {
   const kept: JsonNode[] = [];
   for (const node of nodes.toSorted((a, b) => a.start - b.start)) {
