@@ -96,7 +96,7 @@ export class User {
     const selector = new Selector();
     for (const each of rule.slice(1, -1).split(" ")) {
       // When the rules are written back as text, whitespace would end the rule, and a parenthesis
-      // the selector.
+      // would end the selector.
       if (SPACE.test(each) || each.endsWith(")")) return "Syntax error";
       const problem = each === "" ? null : selector.apply(each, names);
       if (problem !== null) return problem;

@@ -13,7 +13,10 @@ import type { AclCommand, AclCommands } from "./acl_command.ts";
 import type { Selector } from "./selector.ts";
 import type { User } from "./user.ts";
 
-/** Why a command is denied. Among several selectors, the one that got furthest is reported. */
+/**
+ * Why a command is denied. Among several selectors, the denial from the selector that passed the
+ * most checks is reported.
+ */
 export const DENIED_COMMAND = 1;
 export const DENIED_KEY = 2;
 export const DENIED_CHANNEL = 3;
