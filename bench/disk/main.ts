@@ -111,7 +111,7 @@ async function runFio(valueBytes: number, jobs: number): Promise<void> {
   report(`fio, ${jobs} at once`, { perS: read.iops, p50Ms, p99Ms, missPart: 0 }, valueBytes);
 }
 
-/** In a process of its own, so that the other load's client does not delay it. */
+/** Runs the read load in a separate process, so that the other load's client does not delay it. */
 async function readInProcess(load: ReadLoad): Promise<ReadResult> {
   const program = import.meta.dirname + "/random_reads.ts";
   return JSON.parse(
@@ -169,7 +169,10 @@ async function measureMayfly(server: Server, load: ReadLoad): Promise<void> {
   );
 }
 
-/** Both directories have a snapshot with the same keys. The first has little else in memory. */
+/**
+ * Compares restarts from two directories whose snapshots have the same keys. The first keeps little
+ * besides the keys in memory.
+ */
 async function compareRestarts(): Promise<void> {
   const keys = IS_TOY ? 10_000 : 200_000,
     contender = mayfly(`--disk-cache ${DISK_MIB}mb --maxmemory 32mb`);

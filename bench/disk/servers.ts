@@ -10,7 +10,7 @@ import { answers, freePort } from "../peers/servers/peers.ts";
 
 export const MIB = 2 ** 20;
 export const CACHE_MIB = 128, DISK_MIB = 2048;
-/** What a server reads within this time may still come from the page cache. */
+/** Data that a server reads within this time may still come from the page cache. */
 const PAGE_CACHE_MS = 200;
 const POSIX_FADV_DONTNEED = 4;
 const libc = Deno.dlopen(LIBC_PATHS.find((path) => fs.existsSync(path))!, {
@@ -87,7 +87,7 @@ function dropPageCache(directory: string): void {
   }
 }
 
-/** Resolves once the server answers. Disposing of it kills it. */
+/** Resolves once the server answers. Disposing of the result kills the server. */
 export async function start(contender: Contender, directory: string): Promise<Server> {
   const port = freePort(), { program, protocol } = contender;
   const child = startChild(program, contender.args(port, directory));

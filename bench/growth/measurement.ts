@@ -16,8 +16,8 @@ const ROUNDS_MIN = 4;
 /** A row that looks too steep gets more rounds, since compilation and GC can only add time. */
 const ROUNDS_MAX = 12;
 /**
- * Short scripts are pipelined up to this length, so that the client's own cost does not hide
- * theirs.
+ * Short scripts are pipelined up to this length, so that the client's own cost does not hide the
+ * scripts' cost.
  */
 const PIPELINE_BYTES = 512;
 /** Smaller amounts are within the granularity of heap statistics and arena pages. */

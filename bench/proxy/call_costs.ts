@@ -1,4 +1,5 @@
-// What the proxy does to model calls: their number, their delay, and the delay of other clients.
+// The proxy's effect on the number of model calls, on their latency, and on the latency of other
+// clients.
 import { setTimeout as sleep } from "node:timers/promises";
 import { EVENT_HEADERS, type MockModel } from "../../tests/support/proxy/mock_model.ts";
 import { answerEvents } from "../../tests/support/proxy/model_answers.ts";

@@ -1,4 +1,4 @@
-// `deno task bench:proxy`: model calls, CPU per hit beside nginx, and added delays.
+// `deno task bench:proxy`: model calls, CPU per hit compared with nginx, and added delays.
 //
 // The model, the clients and the servers share the machine, so compare figures only within a run.
 import { Command } from "commander";

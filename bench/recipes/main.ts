@@ -1,5 +1,5 @@
-// `deno task bench:recipes`: what the recipes of docs/inference.md save, beside the usual ways, in
-// Python with redis-py.
+// `deno task bench:recipes`: the savings of the recipes in docs/inference.md compared with the
+// usual approaches, in Python with redis-py.
 import { fileURLToPath } from "node:url";
 import { pythonWith } from "../../tests/support/needs.ts";
 import { startServer } from "../../tests/support/servers/server.ts";

@@ -7,7 +7,10 @@ const OPERATIONS_MAX = 50_000_000;
 const SECONDS_SLACK = 60;
 
 export interface Pace {
-  /** redis-benchmark takes a request count. This one calibrates the counts of the timed runs. */
+  /**
+   * redis-benchmark takes a request count. A run with this count calibrates the counts of the timed
+   * runs.
+   */
   readonly firstOperations: number;
   readonly warmSeconds: number;
   readonly seconds: number;
