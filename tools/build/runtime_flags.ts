@@ -36,6 +36,7 @@ export function serverPermissions(): PermissionSet {
 export function runtimeFlags(): string[] {
   const permissions = Object.entries(serverPermissions())
     .map(([name, values]) => `--allow-${name}${values === true ? "" : `=${values.join(",")}`}`);
-  // Without the second, a request's signal also aborts after a successful response, with a warning.
+  // Without `--unstable-no-legacy-abort`, a request's signal also aborts after a successful
+  // response, with a warning.
   return [V8_ARGUMENT, "--unstable-net", "--unstable-no-legacy-abort", ...permissions];
 }

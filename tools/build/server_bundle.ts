@@ -102,8 +102,8 @@ function fingerprintOf(root: string): string {
 }
 
 /**
- * Fills Deno's cache of parsed modules. A server that did so itself would keep 25 MiB of the
- * parser's memory.
+ * Fills Deno's cache of parsed modules. A server that filled the cache itself would keep 25 MiB of
+ * the parser's memory.
  */
 async function warmModuleCache(root: string, folder: string): Promise<void> {
   const args = ["cache", ...filesIn(root, folder)];

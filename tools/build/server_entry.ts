@@ -1,7 +1,7 @@
 // Chooses the server's entry module: the current bundle, or the source if no bundle can be built.
 // As a program, it prints the V8 flags and that module for the tasks `serve` and `mayfly`. Those
-// fall back to the source themselves if it fails: without a module, `deno run serve` would start
-// the task again, without end.
+// tasks fall back to the source themselves if this program fails: without a module,
+// `deno run serve` would start the task again, without end.
 
 import { existsSync } from "node:fs";
 import { ROOT, V8_ARGUMENT } from "./runtime_flags.ts";
@@ -15,7 +15,7 @@ const ENTRY_PROGRAMS = ["tools/build/server_entry.ts", "tools/server_entry.ts"];
 
 /**
  * Returns the entry relative to `root`, which ends with a separator. Calls `warn` with the reason
- * if it is the source.
+ * if the entry is the source and not a bundle.
  */
 export async function serverEntry(root: string, warn: (reason: string) => void): Promise<string> {
   try {

@@ -115,7 +115,9 @@ export class ClusterProcesses {
   readonly directory = Deno.makeTempDirSync({ prefix: "mayfly-cluster-" });
   readonly #nats: string;
   readonly #base: number;
-  /** The sync setting, which older servers lack. They work as long as none is killed. */
+  /**
+   * The sync setting, which older NATS servers lack. Such servers work as long as none is killed.
+   */
   readonly #sync: string;
   #stopped: Promise<void> | null = null;
 

@@ -132,7 +132,7 @@ function backendSteps(files: readonly TestFile[], { paths, title }: Selection): 
     .filter((path) => paths.length === 0 || paths.some((part) => path.includes(part)))
     .flatMap((path) => {
       const [step] = testSteps(path, title);
-      // The run with the public runtime covers that back end.
+      // Skip the `runtime` back end for files that already run with the public runtime.
       return OTHER_BACKENDS
         .filter((io) => io !== "runtime" || !PUBLIC_RUNTIME_TESTS.includes(path))
         .map((io) => ({ ...step, name: `${path} (--io ${io})`, env: { MAYFLY_IO: io } }));

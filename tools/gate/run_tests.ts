@@ -40,7 +40,8 @@ async function runSteps(
   folder: string,
 ): Promise<void> {
   const seed = String(parseSeed(Deno.env.get(SEED_VARIABLE)));
-  // Tests start what `deno task serve` runs. The quick ones start hardly any server.
+  // Tests start the same entry module as `deno task serve`. The quick tests start hardly any
+  // server, so they use the source.
   const entry = options.mode === "quick"
     ? SOURCE_ENTRY
     : await serverEntry(ROOT, (reason) => print(`testing the source, not a bundle: ${reason}`));

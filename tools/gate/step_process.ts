@@ -29,7 +29,8 @@ export async function runStep(
     stdin: "null",
     stdout: "piped",
     stderr: "piped",
-    // Its own process group, so that any servers that a test leaves behind are killed with it.
+    // The step gets its own process group, so that any servers that a test leaves behind are killed
+    // with it.
     detached: !IS_WINDOWS,
   }).spawn();
   running.add(child.pid);
