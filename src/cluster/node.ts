@@ -335,7 +335,7 @@ export class Node implements StateActions {
       store.account.limitBytes = REPLICA_LIMIT_BYTES;
       const state = await loadInitialState(this.#options, renewal).catch((error) => {
         if (error instanceof SnapshotCorrupt) this.#heartbeats.needsSnapshotAfter = error.sequence;
-        // A later snapshot may have replaced the one that the renewal names.
+        // The renewal's snapshot may have been superseded by a later one.
         renewal = null;
         this.#loadError = `cannot load the shard group's data: ${error.message}`;
         return null;

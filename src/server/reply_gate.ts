@@ -98,7 +98,10 @@ export class ReplyGate implements ReplyHold {
     if (this.#lease !== null) this.#wasPaused = this.#lease.isPaused;
   }
 
-  /** Returns the ring position that the replies since `begin()` wait for, null, or LOST. */
+  /**
+   * Returns the WAL position that must be durable before the replies since `begin()` are sent. Null
+   * if there is none, or LOST if their writes may have been lost.
+   */
   judge({ consistency }: Requester): number | null {
     const ring = this.#ring, lease = this.#lease;
     if (lease !== null) {

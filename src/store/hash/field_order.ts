@@ -22,7 +22,7 @@ export const FIELD_NUMBERS = 3;
 const place = new S.FieldLocation();
 /** An open-addressing table from a name's hash to its last position, plus one. */
 const table = new Int32Array(TABLE_MASK + 1);
-/** The fields by position. Names whose hashes collide go after the last position. */
+/** Fields in insertion order. Those whose name hashes collide are appended at the end. */
 const ranked = new Int32Array((POSITIONS_MAX + ORDERED_FIELDS_MAX) * FIELD_NUMBERS);
 
 /** Returns whether a hash of this size keeps its order. */

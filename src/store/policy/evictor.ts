@@ -113,7 +113,7 @@ const PARTS_PER_HOLD = 512;
 
 /** A large value evicts at most 1/2^shift of a shard's keys before moving to the next shard. */
 const SHARE_PER_HOLD_SHIFT = 4;
-/** Pages that are compacted after one eviction from the pool. */
+/** The most pages that are compacted after each eviction from the pool. */
 const COMPACTIONS_PER_VICTIM = 16;
 
 /**

@@ -40,7 +40,7 @@ const FULL_CAP_MS = 3_600_000;
 interface SpaceManagerOptions {
   readonly disk: ReservingDisk;
   readonly ring: Ring;
-  /** The space that the file system reports. This is too much if the user has a quota. */
+  /** Disk space as the file system reports it, which ignores user quotas. */
   readonly space: () => DiskSpace;
   /**
    * The memory that all keys would use without compression: an upper bound on the snapshot size.
