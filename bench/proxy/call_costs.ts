@@ -103,7 +103,7 @@ export async function measureGets(
       const address = ["-h", "127.0.0.1", "-p", `${proxy.server.port}`];
       const csv = await runChild("redis-benchmark", [
         ...address,
-        ..."-t get -c 10 -n 50000 --csv".split(" "),
+        ..."-t get -c 10 -n 10000 --csv".split(" "),
       ], 120);
       p99sMs[side].push(Number(JSON.parse(`[${csv.trim().split("\n").at(-1)}]`)[6]));
       for (const { response } of model.calls) response.end();

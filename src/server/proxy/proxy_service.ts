@@ -37,6 +37,7 @@ import {
 } from "./proxy_limits.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "./proxy_parts.ts";
 import { ProxyStatistics } from "./proxy_statistics.ts";
+import { ReadPacer } from "./read_pacer.ts";
 import { bypassReason, type Endpoint, endpointFinder, fieldsOf, modelOf } from "./request_kind.ts";
 import { StoreClient } from "./store_client.ts";
 import { Upstream, type UpstreamRequest, upstreamUrl } from "./upstream.ts";
@@ -77,7 +78,7 @@ export class ProxyService implements HttpHandler {
     this.#options = options;
     this.#parts = {
       client,
-      upstream: new Upstream(runId.slice(0, 12)),
+      upstream: new Upstream(runId.slice(0, 12), new ReadPacer(turns)),
       keys: new CacheKeys(config.proxyIgnoredHeaders),
       budget: new BufferBudget(metrics.counters, BUFFERED_BYTES_MAX / config.workerCount),
       statistics: new ProxyStatistics(metrics),

@@ -11,6 +11,7 @@ import {
   without,
 } from "./proxy_headers.ts";
 import { UPSTREAM_IDLE_MS_MAX, UPSTREAM_SILENCE_MS_MAX } from "./proxy_limits.ts";
+import type { ReadPacer } from "./read_pacer.ts";
 
 export interface UpstreamRequest {
   readonly method: string;
@@ -67,11 +68,13 @@ export class Upstream {
   /** `fetch` silently repeats a request if a reused connection closes without an answer. */
   readonly #unpooledClient = Deno.createHttpClient({ poolMaxIdlePerHost: 0 });
   readonly #running = new Set<AbortController>();
+  readonly #pacer: ReadPacer;
   readonly #silenceMsMax: number;
 
   /** `id` is the same in all workers of the process. */
-  constructor(id: string, silenceMsMax: number = UPSTREAM_SILENCE_MS_MAX) {
+  constructor(id: string, pacer: ReadPacer, silenceMsMax: number = UPSTREAM_SILENCE_MS_MAX) {
     this.via = `1.1 mayfly-${id}`;
+    this.#pacer = pacer;
     this.#silenceMsMax = silenceMsMax;
   }
 
@@ -129,6 +132,7 @@ export class Upstream {
     controller.signal.onabort = () => void reader?.cancel().catch(() => {});
     const readPiece = async () => {
       const piece = await reader?.read();
+      await this.#pacer.admit();
       // A cancelled body looks like one that has ended.
       controller.signal.throwIfAborted();
       return piece?.value ?? null;

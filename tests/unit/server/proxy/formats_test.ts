@@ -18,6 +18,7 @@ import {
   wholeSpan,
 } from "../../../../src/server/proxy/json_spans.ts";
 import { ProxyError } from "../../../../src/server/proxy/proxy_error.ts";
+import { ReadPacer } from "../../../../src/server/proxy/read_pacer.ts";
 import { Upstream } from "../../../../src/server/proxy/upstream.ts";
 import { MockModel } from "../../../support/proxy/mock_model.ts";
 import { answerEvents, CHAT_APIS, embeddingAnswer } from "../../../support/proxy/model_answers.ts";
@@ -135,7 +136,8 @@ Deno.test("a stream with [DONE] is incomplete if a choice is aborted or unfinish
 
 Deno.test("an upstream that stays silent fails with 504, before or after its headers", async () => {
   await using model = await MockModel.start();
-  const upstream = new Upstream("id", 200), { signal } = new AbortController();
+  const upstream = new Upstream("id", new ReadPacer({ wait: () => Promise.resolve() }), 200),
+    { signal } = new AbortController();
   for (const hasHead of [false, true]) {
     model.behave = ({ response }) => hasHead && response.flushHeaders();
     const reading = upstream.send({ method: "GET", url: model.url, headers: [] }, null, signal)
