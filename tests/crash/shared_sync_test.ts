@@ -1,5 +1,6 @@
 // Group commit under `always`: concurrent writes share syncs, over both TCP and HTTP.
 import assert from "node:assert/strict";
+import { needsUnix } from "../support/needs.ts";
 import { DataDirectory } from "../support/servers/data_directory.ts";
 import { connect, encodeCommand, type RespClient } from "../support/clients/resp_client.ts";
 import { infoNumber } from "../support/servers/server_numbers.ts";
@@ -13,8 +14,8 @@ const ROUNDS = 20;
  */
 const SHARE_MIN = 8;
 
-/** On a busy machine, requests that are sent together may not arrive together. */
-const TRIES_MAX = 3;
+/** On a busy machine, a sync may start while the worker is descheduled in the middle of a round. */
+const TRIES_MAX = 10;
 
 /** Returns the lowest number of syncs over several tries, stopping once it is low enough. */
 async function fewestSyncsOf(...args: Parameters<typeof syncsOf>): Promise<number> {
@@ -31,6 +32,7 @@ async function fewestSyncsOf(...args: Parameters<typeof syncsOf>): Promise<numbe
  */
 async function syncsOf(
   client: RespClient,
+  pid: number,
   port: number,
   request: (id: number) => Uint8Array,
 ): Promise<number> {
@@ -42,20 +44,24 @@ async function syncsOf(
   }
   const before = await infoNumber(client, "log_syncs"), reply = new Uint8Array(1024);
   for (let round = 0; round < ROUNDS; round++) {
+    // All requests are ready at the same moment, however slowly this process sends them.
+    Deno.kill(pid, "SIGSTOP");
     await Promise.all(sockets.map((socket, id) => socket.write(request(id))));
+    Deno.kill(pid, "SIGCONT");
     for (const socket of sockets) assert.ok(await socket.read(reply) !== null);
   }
   for (const socket of sockets) socket.close();
   return await infoNumber(client, "log_syncs") - before;
 }
 
-Deno.test("concurrent writes share their syncs", async () => {
+Deno.test("concurrent writes share their syncs", needsUnix("SIGSTOP"), async () => {
   using data = new DataDirectory();
   await using server = await startServer({ workers: 1, flags: data.flags("always") });
   using client = await connect(server.port);
   const writes = CLIENTS * ROUNDS;
   const overTcp = await fewestSyncsOf(
     client,
+    server.pid,
     server.port,
     (id) => encodeCommand(["SET", `key${id}`, "value"]),
   );
@@ -63,7 +69,7 @@ Deno.test("concurrent writes share their syncs", async () => {
     overTcp > 0 && overTcp * SHARE_MIN <= writes,
     `${overTcp} syncs for ${writes} writes over TCP`,
   );
-  const overHttp = await fewestSyncsOf(client, server.httpPort, (id) => {
+  const overHttp = await fewestSyncsOf(client, server.pid, server.httpPort, (id) => {
     const body = JSON.stringify({ key: `key${id}`, value: "value" });
     return new TextEncoder().encode(
       "POST /put HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n" +
