@@ -192,7 +192,6 @@ Deno.test("server says what to do instead of Redis's replication", async () => {
   using client = await connect(server.port);
   const replicaOf = String(plain(await client.command("REPLICAOF", "10.0.0.1", "6379")));
   assert.match(replicaOf, /^-ERR unknown command 'REPLICAOF'.* '6379' \(use mayfly import .*\)$/);
-  assert.match(String(plain(await client.command("SYNC"))), /mayfly export/);
 });
 
 Deno.test("server names an unknown command and its arguments, each cut at 128 characters", async () => {

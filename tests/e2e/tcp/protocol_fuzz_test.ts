@@ -11,9 +11,9 @@ import { startServer } from "../../support/servers/server.ts";
 import { SEED } from "../../support/seed.ts";
 
 const FUZZ_MS = Number(Deno.env.get("MAYFLY_FUZZ_MS") ?? 15_000);
-/** They end or hold up the server for others, or change what all of them rely on. */
+/** They end or hold up the server, or change what all clients rely on. SYNC replies with a file. */
 const LEFT_OUT =
-  /^(?:shutdown|debug|config\|set|config\|rewrite|client\|pause|client\|kill|save|compact)$/;
+  /^(?:shutdown|debug|config\|set|config\|rewrite|client\|pause|client\|kill|save|compact|sync)$/;
 const RUNS_PER_ROUND = 25;
 
 const encoder = new TextEncoder();
