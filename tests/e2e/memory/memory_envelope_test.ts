@@ -25,6 +25,8 @@ const LINUX = needsLinux("/proc");
 const FORMULA =
   "128 MiB + 1.5 × maxmemory + workers × (64 MiB + 6 × B) + connections × 16 KiB + Q + P + O";
 const MAXMEMORY_MIB = 64, CONNECTIONS_MAX = 400, QUERIES_MIB = 128;
+/** A worker keeps its pooled buffers and compiled code, and glibc up to 64 MiB of its arena. */
+const KEPT_MIB = 128;
 
 /** The formula for one worker. With this `maxmemory`, B and the overdraft have their least value of 64 MiB. */
 function boundMib({ overdraws, searches }: Load): number {
@@ -70,8 +72,7 @@ Deno.test("peak RSS stays within the manual's formula, and falls back", LINUX, a
   await runLoads(t, server, client, LOADS);
 
   await client.command("FLUSHALL");
-  // The worker keeps its pooled buffers and its compiled code.
-  const endMib = await untilBelow(server, emptyMib + 64);
+  const endMib = await untilBelow(server, emptyMib + KEPT_MIB);
   console.log(
     `anonymous memory: ${emptyMib.toFixed(0)} MiB at first, ${endMib.toFixed(0)} at the end`,
   );
@@ -119,7 +120,7 @@ Deno.test("a script that fills the overdraft takes its data and one copy", LINUX
   assert.ok(Number(plain(await other.command("DBSIZE"))) > 30_000);
   await other.command("FLUSHALL");
   await untilInfo(other, "maxmemory_hard_limit", 240 * 2 ** 20);
-  await untilBelow(restarted, emptyMib + 64);
+  await untilBelow(restarted, emptyMib + KEPT_MIB);
 });
 
 Deno.test("2,000 clients take 30 MiB, which is returned when they leave", LINUX, async () => {

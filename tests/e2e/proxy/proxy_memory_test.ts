@@ -95,7 +95,7 @@ Deno.test(
     const endMib = await until(
       "RSS falls back",
       look,
-      (now) => now < emptyMib + WORKERS * 96,
+      (now) => now < emptyMib + WORKERS * 128,
       120_000,
     );
     console.log(
