@@ -41,7 +41,7 @@ Deno.test("[long] deno task compile embeds the bundle and its flags, and nothing
       assert.deepEqual(metadata.permissions[`allow_${name}`], values === true ? [] : values, name);
     }
     assert.equal(metadata.permissions.allow_run, null);
-    assert.deepEqual(metadata.unstable_config.features, ["net"]);
+    assert.deepEqual(metadata.unstable_config.features, ["net", "no-legacy-abort"]);
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
