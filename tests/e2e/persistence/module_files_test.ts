@@ -55,9 +55,9 @@ const INDEXES = [
   ...parts("v", 1, "$.v", 0x10, 0, 0, 8, 2, 1, 0, 0, 2, 2, 0, 12, 100, 20, [0.01]),
   // The rule, a stop word, the timeout and an alias.
   ...parts("JSON", 1, "doc:", 0, 0, 0, 0, [1], 9, 0, 1, "the", 0, 1, "alias"),
-  // An index with a FILTER.
+  // An index with an option that is not supported.
   ...parts(
-    "filtered",
+    "multilingual",
     0x53,
     1,
     "n",
@@ -68,9 +68,9 @@ const INDEXES = [
     "HASH",
     1,
     "",
-    1,
-    "@n>1",
     0,
+    1,
+    "lang",
     0,
     0,
     [1],
@@ -96,7 +96,7 @@ const RDB = Uint8Array.from([
 
 async function assertImported(server: { port: number }, report: string): Promise<void> {
   assert.match(report, /1 skipped: .*an array.*: "array"/);
-  assert.match(report, /1 skipped: .*FILTER: "filtered"/);
+  assert.match(report, /1 skipped: .*LANGUAGE_FIELD.*: "multilingual"/);
   assert.equal(await ask(server, "GET", "plain"), "value");
   assert.equal(await ask(server, "JSON.GET", "doc:1"), TEXT);
   await untilReply(server, /^1,doc:1$/, "FT.SEARCH", "alias", "@t:hello", "NOCONTENT");
