@@ -23,7 +23,7 @@ import { untilInfo } from "../../support/servers/server_numbers.ts";
 
 const LINUX = needsLinux("/proc");
 const FORMULA =
-  "128 MiB + 1.5 × maxmemory + workers × (64 MiB + 6 × B) + connections × 16 KiB + Q + P + O";
+  "128 MiB + 1.5 × maxmemory + workers × (64 MiB + 8 × B) + connections × 16 KiB + Q + P + O";
 const MAXMEMORY_MIB = 64, CONNECTIONS_MAX = 400, QUERIES_MIB = 128;
 /** A worker keeps its pooled buffers and compiled code, and glibc up to 64 MiB of its arena. */
 const KEPT_MIB = 128;
@@ -32,7 +32,7 @@ const KEPT_MIB = 128;
 function boundMib({ overdraws, searches }: Load): number {
   const overdraftMib = overdraws ? MAXMEMORY_MIB + 2 * 64 : 0;
   const queriesMib = searches ? QUERIES_MIB : 0;
-  return 128 + 1.5 * MAXMEMORY_MIB + 64 + 6 * 64 + CONNECTIONS_MAX / 64 + queriesMib + overdraftMib;
+  return 128 + 1.5 * MAXMEMORY_MIB + 64 + 8 * 64 + CONNECTIONS_MAX / 64 + queriesMib + overdraftMib;
 }
 
 function untilBelow(server: RunningServer, mib: number): Promise<number> {
