@@ -2,6 +2,8 @@
 // the value.
 //
 //   "REDIS0011" or "VALKEY080" | keys and metadata, each after a type byte | 255 | checksum
+//
+// The file is long because finding the end of a value needs the layout of every RDB type.
 import { Crc64 } from "./crc64.ts";
 import { ENCODED_LZF } from "./encoding.ts";
 import { unpack } from "./lzf.ts";

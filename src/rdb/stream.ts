@@ -16,6 +16,8 @@
 // Type 15 is from Redis before 7.0, 19 from 7.0, 21 from 7.2, 26 from 8.6, and 27 from 8.8. The
 // oldest type that can hold the stream is written. Type 19 is used even though it loses the
 // consumers' active times.
+//
+// The file is long because its reader and writer must agree on every version of one format.
 import { latin1 } from "../bytes/latin1.ts";
 import { parseInteger } from "../bytes/number_format.ts";
 import { StreamId } from "../bytes/stream_id.ts";

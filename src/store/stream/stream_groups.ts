@@ -13,6 +13,8 @@
 // numbers from one counter, which starts at 1 and never reuses any. Names are thus stored once, and
 // a count of pending entries is the difference of two ranks in the tree. The locking rules of
 // `stream.ts` apply.
+//
+// The file is long because groups, consumers and pending entries must change together.
 import { StreamId } from "../../bytes/stream_id.ts";
 import type { Shard } from "../shard.ts";
 import {
