@@ -10,7 +10,7 @@ const TRAILING_ZEROS_MAX = 7;
 /** A number with more decimal places gets an exponent, unless it is from 0.001 to 10,000. */
 const DECIMAL_PLACES_MAX = 6;
 
-/** Non-finite values are `inf`, `-inf` and `nan`. */
+/** Formats a double. Non-finite values become `inf`, `-inf` and `nan`. */
 export function formatDouble(value: number): string {
   const size = Math.abs(value);
   if (value === 0) return Object.is(value, -0) ? "-0" : "0";

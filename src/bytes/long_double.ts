@@ -15,7 +15,7 @@ const TEXT_LENGTH_MAX = 5_120;
 const FRACTION_DIGITS = 17;
 
 export interface LongDouble {
-  /** 0n for zero. */
+  /** The signed mantissa, which is 0n for zero. */
   readonly mantissa: bigint;
   readonly exponent: number;
 }

@@ -3,7 +3,10 @@
 
 const SURROGATE_BASE = 0xdc00;
 const REPLACEMENT = "\ufffd";
-/** Parts are joined in batches, because binary data has one for almost every byte. */
+/**
+ * The number of decoded parts that are joined at a time. Binary data has a part for almost every
+ * byte.
+ */
 const PARTS_MAX = 4096;
 
 /** Decodes any bytes, so that `encodeLossless()` returns exactly the same bytes. */

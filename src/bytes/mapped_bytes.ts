@@ -3,9 +3,9 @@ import { libc } from "../runtime/libc.ts";
 import { MemoryAdvice } from "../runtime/memory_advice.ts";
 
 /**
- * malloc always uses mmap for this size, and unmaps it when it is freed. Freeing a smaller buffer
- * above 128 KiB makes malloc retain twice that size in each thread: receiving fields of 8 MB left
- * the process 25 MB larger.
+ * The size from which malloc always uses mmap, and unmaps a buffer when it is freed. Freeing a
+ * smaller buffer above 128 KiB makes malloc retain twice that size in each thread. For example,
+ * receiving fields of 8 MB left the process 25 MB larger.
  */
 export const MAPPED_BYTES_MIN = 33 * 2 ** 20;
 

@@ -3,7 +3,7 @@
 const CR = 13;
 const MINUS = 45;
 const ZERO = 48;
-/** With more digits, accumulating them would round at every step. */
+/** The most digits that are accumulated one by one. With more, every step would round. */
 const EXACT_DIGITS_MAX = 15;
 const decoder = new TextDecoder();
 

@@ -12,7 +12,7 @@ const UINT64_MAX = 2n ** 64n - 1n;
 const MINUS = 45;
 const PLUS = 43;
 
-/** Each word is from 0 to 2^32 − 1. */
+/** A mutable stream ID. Each of its words is from 0 to 2^32 − 1. */
 export class StreamId {
   msHigh = 0;
   msLow = 0;

@@ -8,14 +8,15 @@ import { zstdCompressInto, zstdDecompressInto } from "../runtime/zstd_contexts.t
 
 const HEADER_BYTES = 4;
 /**
- * A value is not compressed if a sample has NOISE_DISTINCT_BYTES_MIN distinct bytes, which text
- * never has.
+ * The test for incompressible data. A value is not compressed if a sample of SAMPLE_BYTES has
+ * NOISE_DISTINCT_BYTES_MIN distinct bytes, which text never has.
  */
 const SAMPLE_BYTES = 512;
 const NOISE_DISTINCT_BYTES_MIN = 160;
 /**
- * For a longer value, compress a prefix as a trial, because a failed attempt would waste 0.3 ms.
- * The whole value compresses better than the prefix, by about the factor WHOLE_TO_TRIAL_RATIO.
+ * For a value above TRIAL_FROM_BYTES, a prefix is compressed first as a trial, because a failed
+ * attempt on the whole value would waste 0.3 ms. The whole value compresses better than the prefix,
+ * by about the factor WHOLE_TO_TRIAL_RATIO.
  */
 const TRIAL_FROM_BYTES = 32_768;
 const TRIAL_BYTES = 4096;

@@ -31,7 +31,7 @@ const STRIPE_BYTES = 64;
 const BLOCK_BYTES = 1024;
 const SCRAMBLE_SECRET_AT = 128;
 const LAST_STRIPE_SECRET_AT = 121;
-/** About a quarter of a millisecond. */
+/** The 1 KiB blocks hashed per step, which takes about a quarter of a millisecond. */
 const BLOCKS_PER_STEP = 128;
 
 const scratch = new Uint8Array(BLOCK_BYTES);
@@ -54,7 +54,7 @@ export class Xxh3 {
     P32[0],
   );
   #at = 0;
-  /** 16 hexadecimal digits, once `step()` has returned true. */
+  /** The hash as 16 hexadecimal digits, once `step()` has returned true. */
   hex = "";
 
   constructor(value: HashInput) {
@@ -107,7 +107,10 @@ export function xxh3Hex(value: HashInput): string {
   return hash.hex;
 }
 
-/** V8 keeps these BigInts in registers, because each result is truncated to 64 bits. */
+/**
+ * Adds stripes of `scratch` to the sums. V8 keeps the BigInts in registers, because each result is
+ * truncated to 64 bits.
+ */
 function accumulate(sums: BigUint64Array, stripes: number, secretAt: number): void {
   for (let stripe = 0; stripe < stripes; stripe++) {
     for (let lane = 0; lane < 8; lane++) {

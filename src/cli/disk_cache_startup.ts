@@ -9,13 +9,14 @@ import type { StoreOptions } from "../store/store_memory.ts";
 import { diskSpaceOf } from "../wal/disk/disk_space.ts";
 
 export interface OpenedDiskCache {
-  /** Undefined if the disk cache is off, or its disk cannot be used. */
+  /** The cache's file, or undefined if the disk cache is off or its disk cannot be used. */
   readonly file?: CacheFile;
   readonly options?: StoreOptions["disk"];
 }
 
 /**
- * Fails only if another server uses the file. Without a usable disk the server runs from memory.
+ * Opens the disk cache. Returns an error only if another server uses the file. Without a usable
+ * disk, the server runs from memory.
  */
 export function openDiskCache(config: Config, logger: Logger): OpenedDiskCache | { error: string } {
   if (config.diskCacheBytes === 0) return {};
@@ -44,7 +45,10 @@ export function openDiskCache(config: Config, logger: Logger): OpenedDiskCache |
   }
 }
 
-/** Returns the function that lets the thread run, which must be called once the data is loaded. */
+/**
+ * Forwards the disk thread's log lines and failures. Returns a function that starts its work, which
+ * must be called once the data is loaded.
+ */
 export function superviseDiskThread(
   thread: Worker,
   start: DiskThreadStart,

@@ -15,7 +15,7 @@ interface PingOptions extends ClientOptions {
 
 const TIMEOUT_MS_MAX = 600_000;
 
-/** The command prints `PONG`, or throws a one-line error. */
+/** Creates the command, which prints `PONG` or throws a one-line error. */
 export function pingCommand(print: (text: string) => void): Command {
   return addClientOptions(new Command("ping"))
     .description(SUBCOMMANDS.ping)

@@ -24,9 +24,7 @@ export class PortClaims {
     this.#tryLock = tryLock;
   }
 
-  /**
-   * Like `probePorts()`, but also locks the port against other mayfly servers until `release()`.
-   */
+  /** Checks that the port is free, and locks it against other mayfly servers until `release()`. */
   async claim(
     hosts: readonly string[],
     port: number,

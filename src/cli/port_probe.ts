@@ -68,9 +68,7 @@ function probeOnce(
   return { ok: { hosts: usable, port, skipped } };
 }
 
-/**
- * These addresses exist whenever their family does. Any other unavailable address may be a typo.
- */
+/** Addresses that exist whenever their family does. Any other unavailable address may be a typo. */
 const LOOPBACK_AND_WILDCARD: readonly string[] = ["127.0.0.1", "0.0.0.0", "::1", "::"];
 
 function lacksFamily(host: string, error: unknown): boolean {

@@ -39,7 +39,7 @@ function invisibleCharacterError(text: string): string | null {
   return null;
 }
 
-/** Replaces the file's text, as `writeConfigText()` does. Returns an error, or null on success. */
+/** Replaces the file's text, atomically if possible. Returns an error, or null on success. */
 export function writeUserFile(path: string, text: string): string | null {
   try {
     writeConfigText(path, text);

@@ -8,7 +8,7 @@ import { PREFIX_CHARACTERS_MAX, PREFIX_PATTERN, PrefixTable } from "./prefix_tab
 import { invisibleTextError, normalizeWord, quoted } from "./typed_text.ts";
 import { parseTimeMs } from "./value_kinds.ts";
 
-/** A time of 0 means that the option is not set. */
+/** The options for the keys with one prefix. A time of 0 means that the option is not set. */
 export interface CacheRule {
   readonly prefix: string;
   /** The rule as it was written, with single spaces. */
@@ -20,14 +20,15 @@ export interface CacheRule {
   persists: boolean;
   evicts: boolean;
   /**
-   * Clients share their connections through a pool, so a connection that holds a lease may wait
-   * too.
+   * Whether clients share pooled connections. A connection that holds a lease may then wait too.
    */
   isPooled: boolean;
 }
 
 export const CACHE_RULES_MAX = 256;
-/** Enough for CACHE_RULES_MAX rules with the longest prefixes. */
+/**
+ * The maximum length of the setting, enough for CACHE_RULES_MAX rules with the longest prefixes.
+ */
 export const CACHE_RULES_BYTES_MAX = 262_144;
 
 const SWITCH = either(["yes", "no"], "yes");
@@ -68,8 +69,8 @@ export class CacheRules extends PrefixTable<CacheRule> {
   }
 
   /**
-   * The rules that apply to at least some keys of a namespace, which is "" for keys without a
-   * colon.
+   * Returns the rules that apply to at least some keys of a namespace. The namespace of keys
+   * without a colon is "".
    */
   ofNamespace(name: string): CacheRule[] {
     if (name === "") return this.all.filter(({ prefix }) => !prefix.includes(":"));
@@ -88,7 +89,7 @@ export function affectsWrites(rule: CacheRule): boolean {
   return rule.softTtlMs > 0 || rule.maxAgeMs > 0 || rule.fieldTtlMs > 0 || !rule.persists;
 }
 
-/** Returns the rules, or what is wrong with them. */
+/** Parses the rules. Returns an error message if they are invalid. */
 export function parseCacheRules(text: string): CacheRules | string {
   if (
     text.length > CACHE_RULES_BYTES_MAX ||

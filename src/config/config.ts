@@ -35,7 +35,7 @@ export interface HostFacts {
   readonly memoryBytes: number;
   /** True in a container whose memory limit is unset or unreadable, as with cgroup v1. */
   readonly isLimitUnknown?: boolean;
-  /** For tests; otherwise the platform of this process. */
+  /** The platform, which tests override. The default is that of this process. */
   readonly platform?: Platform;
 }
 
@@ -79,8 +79,8 @@ export interface Config extends Omit<FlagValues, "memoryLimitBytes" | "workerCou
 }
 
 /**
- * `error` is one line without a prefix. `isHostError` marks valid settings that this machine cannot
- * satisfy.
+ * The config, or a one-line error without a prefix. `isHostError` marks settings that are valid,
+ * but that this machine cannot satisfy.
  */
 type ParsedConfig =
   | { readonly ok: Config }

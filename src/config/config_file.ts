@@ -24,7 +24,7 @@ interface FileTexts {
   readonly ok: FileSettings;
   readonly parameters: readonly FileParameter[];
   readonly users: readonly FileUser[];
-  /** Values that were adapted, for the server log. */
+  /** Server log messages about values that were replaced with the nearest supported ones. */
   readonly notices: readonly string[];
 }
 
@@ -175,7 +175,7 @@ export function readLine(
  * Returns the value's range in the text after the name, or null if free text makes it ambiguous.
  */
 function valueOf(rest: string, isFree: boolean): { start: number; end: number } | null {
-  // The second form is for a Windows path that ends with a backslash.
+  // The second pattern accepts a quoted Windows path that ends with a backslash.
   const inQuotes = QUOTED_VALUE.exec(rest) ?? /^("[^"]*")(?:\s+#.*)?$/.exec(rest);
   if (inQuotes !== null) return { start: 1, end: inQuotes[1].length - 1 };
   const comment = /(?:^|\s+)#(?=\s|$)|\s+#/.exec(rest);

@@ -26,7 +26,7 @@ export function rewriteConfigFile(
   maxmemoryDefault: string,
 ): string {
   const left = new Map(values), parts = text.split(LINE_END);
-  // Backwards, because the last line of a name wins.
+  // Go through the lines backwards, because the last line for a setting wins.
   for (let i = parts.length - 1; i >= 0; i -= 2) {
     const read = readLine(parts[i]);
     if (read === null || !("name" in read)) continue;
@@ -55,7 +55,7 @@ export function rewriteConfigFile(
 /**
  * Replaces the `user` lines with `lines`, which are in the format of ACL LIST. An unchanged default
  * user is added only if the file defines it, so that `requirepass` stays in effect. `passwordHash`
- * is that of the password at startup.
+ * is the hash of the password at startup.
  */
 export function rewriteUsers(
   text: string,
@@ -75,7 +75,7 @@ export function rewriteUsers(
   return withLines(kept, added, lineEnd);
 }
 
-/** Like `rewriteConfigFile()`, for parameters that have no flag. `log` is null without a WAL. */
+/** Writes the values of the parameters that have no flag. `log` is null without a WAL. */
 export function rewriteParameters(
   text: string,
   config: Config,

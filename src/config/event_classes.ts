@@ -2,8 +2,9 @@
 import type { LiveValue } from "./value_kinds.ts";
 
 /**
- * A letter's index is its bit, and Redis prints them in this order. `A` stands for those before
- * `n`, and the other capitals select channels. No event has the class `a`, which is for arrays.
+ * The letters of the classes. A letter's index is its bit, and Redis prints them in this order. `A`
+ * stands for all letters before `n`, and the other capitals select channels. No event has the class
+ * `a`, which is for arrays.
  */
 const LETTERS = "g$lshzxetdanocKEmSTIV";
 const ALL = 2 ** LETTERS.indexOf("n") - 1;

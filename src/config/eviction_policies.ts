@@ -1,6 +1,6 @@
 // The names and numbers of the eviction policies.
 
-/** A policy's index is its number in the shared settings. */
+/** The policy names. A policy's index is its number in the shared settings. */
 export const EVICTION_POLICIES = [
   "noeviction",
   "allkeys-lru",
@@ -38,7 +38,8 @@ export const LFU_DECAY_BY_TURNOVER = -1;
 export const LFU_DECAY_AUTO = "auto";
 
 /**
- * What the 16-bit clock of each index slot holds: last access time, frequency, or a visited bit.
+ * The kinds of access data in the 16 bits of each index slot: last access time, frequency, or a
+ * visited bit.
  */
 export const BY_RECENCY = 0;
 export const BY_FREQUENCY = 1;
@@ -46,7 +47,7 @@ export const BY_VISITS = 2;
 /** LRU with admission: the last access time, and whether the key was accessed after insertion. */
 export const BY_SEGMENT = 3;
 
-/** Returns the clock kind that a policy needs. `isAdmitting` comes from `usesAdmission()`. */
+/** Returns the kind of access data that a policy needs. `isAdmitting` is `usesAdmission()`. */
 export function clockKindOf(policy: number, isAdmitting: boolean): number {
   if (isAdmitting && (policy === ALLKEYS_LRU || policy === VOLATILE_LRU)) return BY_SEGMENT;
   if (policy === ALLKEYS_LFU || policy === VOLATILE_LFU) return BY_FREQUENCY;

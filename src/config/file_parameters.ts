@@ -36,8 +36,8 @@ const UNSUPPORTED: ReadonlyMap<string, { readonly harmless: RegExp; readonly rea
   );
 
 /**
- * Returns the names of the parameters that have no effect, or an error with its line. `log` is null
- * without a WAL.
+ * Applies the parameters. Returns the names of those that have no effect, or an error with its line
+ * number. `log` is null without a WAL.
  */
 export function applyFileParameters(
   config: Config,

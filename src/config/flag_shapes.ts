@@ -14,18 +14,21 @@ export interface Shape<Value> {
   readonly live?: LiveValue;
   /** Returns why a well-formed value is rejected, or null. */
   readonly refusal?: (value: Value) => string | null;
-  /** Free text such as a path or password, in which quotes, dashes and spaces are significant. */
+  /**
+   * Set for free text such as a path or password, in which quotes, dashes and spaces are
+   * significant.
+   */
   readonly isFree?: true;
-  /** A comma-separated list. Repeating the flag is ambiguous, because it could add or replace. */
+  /** Set for a comma-separated list. Repeating such a flag could mean to add or to replace. */
   readonly isList?: true;
 }
 
 const HOSTS_MAX = 16;
 const ORIGINS_MAX = 64;
-/** Linux allows 107 bytes. */
+/** The longest Unix socket path. Linux allows 107 bytes. */
 const UNIX_PATH_BYTES_MAX = 100;
 
-/** Parses as CONFIG SET does, but also accepts leading zeros. */
+/** Creates a numeric shape that parses as CONFIG SET does, but also accepts leading zeros. */
 function numeric(placeholder: string, accepts: string, live: LiveValue): Shape<number> {
   const parse = (text: string) => {
     const value = live.read(text.replace(/^0+(?=\d)/, ""));

@@ -46,7 +46,7 @@ const SECONDS_MAX = 2 ** 31 - 1;
 export const KEY_BYTES_BOUND = 32_768; // A record with this key and the longest inline value fits a page.
 export const VALUE_BYTES_BOUND = 512 * MIB; // Redis's limit for a string.
 export const CLIENT_OUTPUT_BYTES_MIN = MIB;
-/** A higher count is more likely a typo than a real machine. */
+/** The most worker threads. A higher count is more likely a typo than a real machine. */
 export const WORKERS_MAX = 128;
 const PASSWORD_CHARACTERS_MAX = 512;
 
@@ -68,11 +68,11 @@ export const FLAG_GROUPS = [
 ] as const;
 
 export interface Flag<Value> extends Shape<Value> {
-  /** The name of its value in `Config`. */
+  /** The name of the flag's value in `Config`. */
   readonly field: string;
-  /** Its name in CONFIG SET. Absent if it is not one of the shared run-time settings. */
+  /** The flag's name in CONFIG SET. Absent if it is not one of the shared run-time settings. */
   readonly parameter?: string;
-  /** Its name in `Settings`, if that differs from `field`. */
+  /** The flag's name in `Settings`, if it differs from `field`. */
   readonly cell?: string;
   readonly group: typeof FLAG_GROUPS[number];
   /** The text to use if the flag has no value. Absent if a value is required. */
@@ -88,9 +88,9 @@ export interface Flag<Value> extends Shape<Value> {
   readonly help: string;
   /** Whether it may be given several times. The texts are joined with spaces. */
   readonly isRepeatable?: boolean;
-  /** An invalid value may hold a credential, so the error does not repeat it. */
+  /** Set if the value may hold a credential, so that an error must not repeat it. */
   readonly isSecret?: true;
-  /** Why it is not allowed on the command line, which every user of the machine can see. */
+  /** The error for a setting that is not allowed on the command line, which all users can see. */
   readonly commandLineRefusal?: string;
   /** Returns a notice if a valid text is probably a mistake, or else null. */
   readonly doubt?: (text: string) => string | null;

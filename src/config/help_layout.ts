@@ -7,7 +7,7 @@ export const HELP_COLUMNS = 80;
 const COLUMNS_MIN = 40;
 /** From this width, descriptions are printed next to the flags instead of below them. */
 const TWO_COLUMN_WIDTH_MIN = 72;
-/** A longer flag has its description on the next line, so that it does not widen the column. */
+/** The longest flag with its description on the same line. A longer one would widen the column. */
 const TERM_CHARACTERS_MAX = 28;
 const INDENT_BELOW = 6;
 
@@ -58,7 +58,7 @@ export function layOutHelp(
   return command.exitOverride()
     .helpOption("-h, --help", "print this help")
     .configureHelp({ ...layout(width), ...command.configureHelp() })
-    // Otherwise commander would query the terminal and the environment.
+    // Set the output explicitly, or commander would query the terminal and the environment.
     .configureOutput({
       writeOut: print,
       writeErr: () => {},

@@ -10,9 +10,9 @@
 //   overhead    130  161  329 196* 192* 266*  219  242  284  295
 
 const MIB = 1024 ** 2;
-/** The runtime, the main thread, the WAL and snapshot threads, and the ring. */
+/** The memory of the runtime, the main thread, the WAL and snapshot threads, and the WAL ring. */
 const PROCESS_BYTES = 104 * MIB;
-/** A worker with its share of clients. */
+/** The memory of a worker with its share of clients. */
 const WORKER_BYTES = 32 * MIB;
 /**
  * Values in transit and allocator slack. The estimate is the smaller of
@@ -28,9 +28,9 @@ export const CACHE_BYTES_MIN = 16 * MIB;
 /** The largest fraction of memory that the default number of workers may take. */
 const WORKERS_PART = 1 / 4;
 /**
- * More workers help only some workloads, so they must be requested. All writes pass through one WAL
- * ring and one writer thread, each worker costs memory, and a typical pool of 16 connections
- * reaches only 10 of 16 workers.
+ * The most workers by default. More help only some workloads, so they must be requested. All writes
+ * pass through one WAL ring and one writer thread, each worker costs memory, and a typical pool of
+ * 16 connections reaches only 10 of 16 workers.
  */
 export const DEFAULT_WORKERS_MAX = 8;
 

@@ -2,7 +2,7 @@
 
 import { counted } from "./counted.ts";
 
-/** `k` is 1000 and `kb` is 1024, as in Redis. `Ki` and `KiB` are 1024. */
+/** The bytes per unit. `k` is 1000 and `kb` is 1024, as in Redis. `Ki` and `KiB` are 1024. */
 const UNIT_BYTES: ReadonlyMap<string, number> = new Map([
   ["", 1],
   ["b", 1],

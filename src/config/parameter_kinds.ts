@@ -18,7 +18,7 @@ export interface Parameter {
   readonly flag?: FlagName;
   /** Applies `text`, or changes nothing and returns why. Absent if the parameter is immutable. */
   readonly set?: (text: string) => string | null;
-  /** Free text, in which quotes, dashes and spaces are significant. */
+  /** Set for free text, in which quotes, dashes and spaces are significant. */
   readonly isFree?: true;
   /** Whether `set()` accepts only the current value. */
   readonly hasOneValue?: true;
@@ -34,7 +34,7 @@ export function changeable(
   return exactlyChangeable(name, live, get, (value) => apply(Number(value)));
 }
 
-/** Like `changeable()`, but without rounding above 2^53. */
+/** Creates a numeric parameter whose value is a bigint, so that it is exact above 2^53. */
 export function exactlyChangeable(
   name: string,
   { read, write }: LiveValue,

@@ -128,7 +128,10 @@ export function listParameters(
   ];
 }
 
-/** Makes the parameter reject the policies and admission filters that the disk cache cannot work with. */
+/**
+ * Makes the parameter reject the policies and admission filters that the disk cache cannot work
+ * with.
+ */
 function fitDiskCache(parameter: Parameter): Parameter {
   const { flag, set } = parameter;
   if (flag !== "maxmemory-policy" && flag !== "admission") return parameter;

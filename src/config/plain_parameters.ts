@@ -4,7 +4,7 @@ import { INT_MAX, liveChoice, liveMemory, liveNumber, LONG_MAX } from "./value_k
 
 /** Keyed by the name in `Settings`. `names` are for CONFIG, and `start` is Redis's default. */
 export const WITHOUT_FLAG = {
-  /** Negative disables the slow log. */
+  /** The slow log's threshold. A negative value disables the slow log. */
   slowLogSlowerThanUs: {
     names: ["slowlog-log-slower-than"],
     live: liveNumber(-1, LONG_MAX),
@@ -23,7 +23,7 @@ export const WITHOUT_FLAG = {
     live: liveChoice(["resetchannels", "allchannels"], {}, ["allchannels", "resetchannels"]),
     start: 0,
   },
-  /** 0 disables the latency monitor. */
+  /** The latency monitor's threshold. 0 disables the monitor. */
   latencyThresholdMs: {
     names: ["latency-monitor-threshold"],
     live: liveNumber(0, LONG_MAX),

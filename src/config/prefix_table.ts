@@ -13,7 +13,7 @@ const encoder = new TextEncoder();
 
 export class PrefixTable<Rule extends { readonly prefix: string }> {
   readonly isEmpty: boolean;
-  /** By the first byte of the prefix, longest first. */
+  /** The rules, grouped by the first byte of their prefix, with the longest prefix first. */
   readonly #entries: Entry<Rule>[][] = Array.from({ length: 256 }, () => []);
   /** The rule for `*`. */
   readonly #fallback: Rule | null;

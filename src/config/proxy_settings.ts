@@ -37,7 +37,7 @@ function routeOf(word: string): ProxyRoute | null {
   return { prefix, url: url.href.replace(/\/+$/, "") };
 }
 
-/** In milliseconds. */
+/** The TTL of cached answers, which is parsed into milliseconds. */
 export const proxyTtl: Shape<number> = {
   placeholder: "<time>",
   accepts: "a number of seconds or a time such as 12h, up to 36500d; or 0 for no TTL",

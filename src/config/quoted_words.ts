@@ -26,8 +26,8 @@ export function unquote(quoted: string): string | null {
 }
 
 /**
- * Whether each backslash starts an escape that Redis writes for a path. Otherwise it is a Windows
- * path.
+ * Whether each backslash starts an escape that Redis writes for a path. If not, the text is a
+ * Windows path.
  */
 export function hasOnlyPathEscapes(quoted: string): boolean {
   return /^(?:[^\\]|\\[\\"]|\\x[89a-f][\da-f])*$/.test(quoted);

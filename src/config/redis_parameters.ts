@@ -32,7 +32,7 @@ function memory(names: string, start: number, min = 0): Row {
   return { names, start, live: liveMemory(min, LONG_MAX) };
 }
 
-/** The first choice is the default. */
+/** Creates the row of a setting with fixed choices. The first choice is the default. */
 function choice(names: string, choices: readonly string[]): Row {
   return { names, start: 0, live: liveChoice(choices) };
 }
@@ -41,7 +41,7 @@ const yes = (names: string): Row => ({ names, start: 1, live: LIVE_SWITCH });
 const no = (names: string): Row => ({ names, start: 0, live: LIVE_SWITCH });
 
 const ANY_COUNT = liveNumber(0, INT_MAX);
-/** Redis accepts any frequency, and clamps it. */
+/** The value of `hz`. Redis accepts any frequency, and clamps it. */
 const HERTZ: LiveValue = {
   ...ANY_COUNT,
   read: (text) => {

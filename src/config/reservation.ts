@@ -48,8 +48,8 @@ export function chooseReservation(
   const { maxmemoryBytes, committedFromBytes, bytesOf, isGranted } = request;
   const all = candidates(request);
   const share = (committedFromBytes ?? Infinity) * COMMITTED_PART;
-  // An explicit maxmemory is never lowered. The size of the data files is no reason to lower a
-  // default maxmemory.
+  // An explicit maxmemory is never lowered. A default one must fit the share of committed memory,
+  // not counting the reservation for the data files, which is no reason to lower it.
   const isModest = (each: Reservation) =>
     (!request.isDefault && each.isCompact) || each === all.at(-1) ||
     bytesOf({ ...each, loadBytes: 0 }) <= share;

@@ -32,7 +32,8 @@ const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 //   settings    int32 state, then a cell for each of INT32_SETTINGS
 //   wide        float64 requested maxmemory, then a cell for each of WIDE_SETTINGS
 //   counts      int64 last client ID, int32 connected clients, int32 pending log lines
-//   databases   int32 version, the database table (a byte each), int32 active expiry flag,
+//   databases   int32 version, the database table (a byte each),
+//               int32 clients in CLIENT REPLAY mode, int32 active expiry flag,
 //               int32 next pause ticket and current turn, float64 end of each kind of pause
 //   rules       the cache rules, as text
 //   workers     a line each: int32 heartbeat, int32 1 while running commands,
@@ -122,7 +123,7 @@ export class Settings {
     });
   }
 
-  /** The cells and the index of the state word, for threads that wait and must notice a failure. */
+  /** The array and index of the state word, for threads that wait and must notice a failure. */
   readonly stateWord: { readonly cells: Int32Array; readonly index: number };
   readonly #int32: Int32Array;
   readonly #float64: Float64Array;
@@ -147,7 +148,7 @@ export class Settings {
   get state(): ProcessState {
     return Atomics.load(this.#int32, STATE) as ProcessState;
   }
-  /** Also wakes the threads that wait on the word. */
+  /** Sets the state, and wakes the threads that wait on the state word. */
   set state(state: ProcessState) {
     Atomics.store(this.#int32, STATE, state);
     Atomics.notify(this.#int32, STATE);
@@ -223,7 +224,7 @@ export class Settings {
     return Math.min(SCRIPT_MEMORY_BYTES_MAX, Math.max(SCRIPT_MEMORY_BYTES_MIN, part));
   }
 
-  /** Parsed again only after a change. */
+  /** The current cache rules. They are parsed again only after a change. */
   get cacheRules(): CacheRules {
     if (this.#rulesText.version !== this.#rulesVersion) {
       const { text, version } = this.#rulesText.read();
@@ -257,7 +258,7 @@ export class Settings {
     Atomics.store(this.#int32, ACTIVE_EXPIRE, isOn ? 1 : 0);
   }
 
-  /** Whether any client has called CLIENT REPLAY. Its commands may extend TTLs that have passed. */
+  /** Whether any client is in CLIENT REPLAY mode. Its commands may extend TTLs that have passed. */
   get isReplaying(): boolean {
     return this.#int32[REPLAYING_CLIENTS] !== 0;
   }
@@ -269,7 +270,10 @@ export class Settings {
     if (change !== 0 || atMs !== 0) session.replayAtMs = atMs;
   }
 
-  /** When CLIENT PAUSE ends for writes, in Unix ms. No pause ends later. Read once per batch. */
+  /**
+   * When CLIENT PAUSE ends for writes, in Unix ms. A pause of all commands never ends later. Read
+   * once per batch.
+   */
   get pauseEndsAtMs(): number {
     return loadFloat(this.#float64, PAUSE_ENDS_AT);
   }
@@ -304,7 +308,7 @@ export class Settings {
   takePauseTicket(): number {
     return Atomics.add(this.#int32, PAUSE_TICKET, 1);
   }
-  /** The oldest ticket that has not been released. */
+  /** The oldest unreleased ticket. Paused commands take tickets, and resume in their order. */
   get pauseTurn(): number {
     return Atomics.load(this.#int32, PAUSE_TURN);
   }
@@ -314,7 +318,7 @@ export class Settings {
     return Atomics.load(this.#int32, PAUSE_TICKET) !== ticket;
   }
 
-  /** Changes whenever the database table does. Read once per batch. */
+  /** A number that changes whenever the database table does. Read once per batch. */
   get databaseVersion(): number {
     return loadAcquire(this.#int32, DATABASE_VERSION);
   }
@@ -336,7 +340,7 @@ export class Settings {
     Atomics.add(this.#int32, DATABASE_VERSION, 1);
   }
 
-  /** The caller must hold all shard locks, so that concurrent swaps cannot interleave. */
+  /** Swaps two databases. The caller must hold all shard locks, so that swaps cannot interleave. */
   swapDatabases(first: number, second: number): void {
     const table = this.databaseTable();
     [table[first], table[second]] = [table[second]!, table[first]!];
@@ -390,8 +394,8 @@ export class Settings {
   }
 
   /**
-   * Marks the start or the end of a batch of commands. Both count as heartbeats. Plain stores,
-   * because every batch calls it.
+   * Marks the start or the end of a batch of commands, and counts a heartbeat. The stores are not
+   * atomic, because every batch calls this.
    */
   setRunning(workerIndex: number, isRunning: boolean): void {
     this.#int32[HEARTBEATS + WORKER_WORDS * workerIndex]++;

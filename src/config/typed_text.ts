@@ -30,7 +30,8 @@ export function invisibleCharacter(text: string): string | null {
 }
 
 /**
- * Returns an error if `text` has an invisible character, or null. It is worded to follow a name.
+ * Returns an error if `text` has an invisible character, or null. The error is worded to follow a
+ * setting's name.
  */
 export function invisibleTextError(text: string): string | null {
   const hidden = invisibleCharacter(text);

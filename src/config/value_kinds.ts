@@ -47,7 +47,8 @@ function ranged(
 }
 
 /**
- * A word, stored as its index in `choices`. `aliases` are accepted too. The error lists `named`.
+ * A choice among words, stored as its index in `choices`. `aliases` are accepted too. `named` has
+ * the words that the error message lists.
  */
 export function liveChoice(
   choices: readonly string[],

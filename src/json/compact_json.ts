@@ -21,7 +21,8 @@ export class CompactJson {
   }
 
   /**
-   * Returns the bytes. Throws a JsonError if they are too deep to store inside `depth` containers.
+   * Returns the bytes for storing inside `depth` containers. Throws a JsonError if the document
+   * would then be nested too deeply.
    */
   at(depth: number): Uint8Array {
     if (depth + this.depth <= JSON_DEPTH_MAX) return this.bytes;
@@ -31,7 +32,7 @@ export class CompactJson {
   }
 }
 
-/** Throws a JsonError if the input is not JSON. */
+/** Converts JSON to the stored form. Throws a JsonError if the input is not JSON. */
 export function compactJson(input: Uint8Array): CompactJson {
   const fault = jsonErrorOffset(input);
   if (fault >= 0) throw new JsonError(syntaxError(input, fault));
@@ -100,7 +101,7 @@ export function memberOf(name: string, value: Uint8Array): Uint8Array {
   return joinBytes([quotedName(name), NAME_END, value]);
 }
 
-/** Returns the new length of the output. A string never grows. */
+/** Copies a string without needless escapes, so it never grows. Returns the output's new length. */
 function copyString(
   input: Uint8Array,
   start: number,

@@ -44,7 +44,7 @@ export class JsonNode {
     return this.text.subarray(this.start, this.end);
   }
 
-  /** The number of containers around it. */
+  /** The number of containers around this value. */
   get depth(): number {
     return this.parent === null ? 0 : this.parent.depth + 1;
   }
@@ -88,7 +88,7 @@ export class JsonNode {
     return BigInt.asIntN(64, value) === value || BigInt.asUintN(64, value) === value ? value : null;
   }
 
-  /** A bigint if a float64 would round it. */
+  /** The value as a number, or as a bigint if a float64 would round it. */
   get exactNumber(): number | bigint {
     return (this.end - this.start > EXACT_DIGITS ? this.integer : null) ?? Number(this.source);
   }
@@ -106,7 +106,7 @@ export class JsonNode {
     return stringAt(this.text, this.start, this.end);
   }
 
-  /** Its name, if it is a member of an object. */
+  /** The member's name, if this value is a member of an object. */
   get name(): string {
     return stringAt(this.text, this.memberStart, this.nameEnd);
   }
@@ -135,7 +135,8 @@ export class JsonNode {
   }
 
   /**
-   * The members or elements, one at a time: the nodes of a large container would exhaust the heap.
+   * Yields the members or elements one at a time, because the nodes of a large container would
+   * exhaust the heap.
    */
   *children(): Generator<JsonNode, void> {
     for (let child = this.firstChild; child !== null; child = child.nextSibling) yield child;
@@ -163,7 +164,7 @@ export class JsonNode {
     return null;
   }
 
-  /** A negative index counts from the end. */
+  /** Returns an array's element, or null if there is none. A negative index counts from the end. */
   element(index: number): JsonNode | null {
     if (!this.isArray) return null;
     let at = this.#first(), left = index < 0 ? index + this.length : index;
@@ -223,7 +224,7 @@ export function afterComma(text: Uint8Array, valueEnd: number): number {
   return text[at] === COMMA ? skipBlanks(text, at + 1) : -1;
 }
 
-/** From an opening quote to after the closing one. */
+/** Skips the string whose opening quote is at `at`. Returns the offset after its closing quote. */
 export function skipString(text: Uint8Array, at: number): number {
   for (const end = text.length; ++at < end;) {
     const byte = text[at];

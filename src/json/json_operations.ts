@@ -50,7 +50,7 @@ function writeMerged(output: JsonOutput, target: JsonNode | null, patch: JsonNod
 
 export type Operator = "+" | "*" | "**";
 
-/** The result as JSON text. It is an integer if both operands are. */
+/** Applies an operator, and returns the result as JSON text. Two integers give an integer. */
 export function calculate(left: JsonNode, operator: Operator, right: JsonNode): string {
   const a = left.integer, b = right.integer;
   if (a === null || b === null || operator === "**" && b < 0n) {
@@ -76,7 +76,7 @@ function floatText(value: number): string {
 
 const bits = new Uint32Array(1), float = new Float32Array(bits.buffer);
 
-/** The types of JSON.SET's FPHA option. */
+/** The rounding function for each type of JSON.SET's FPHA option. */
 export const FLOAT_ROUNDINGS: ReadonlyMap<string, (value: number) => number> = new Map([
   ["FP64", (value: number) => value],
   ["FP32", Math.fround],
@@ -118,7 +118,7 @@ export interface Layout {
   SPACE: Uint8Array;
 }
 
-/** Throws a JsonError if the result would exceed the limit. */
+/** Formats JSON with the given whitespace. Throws a JsonError if the result exceeds the limit. */
 export function indent(text: Uint8Array, layout: Layout, limit: SizeLimit): Uint8Array {
   const lineStarts = [layout.NEWLINE];
   const output = new JsonOutput(Math.min(text.length * 2, limit.bytesMax), limit);

@@ -17,7 +17,9 @@ export class JsonOutput {
   #bytes: Uint8Array;
   #length = 0;
 
-  /** Writing beyond the limit throws a JsonError. So does expecting more than the limit. */
+  /**
+   * Throws a JsonError if `expectedBytes` exceeds the limit. So does any write beyond the limit.
+   */
   constructor(expectedBytes: number, readonly limit: SizeLimit = UNLIMITED) {
     if (expectedBytes > limit.bytesMax) throw new JsonError(limit.error);
     this.#bytes = new Uint8Array(expectedBytes);
@@ -53,14 +55,14 @@ export class JsonOutput {
     if (last !== OPEN_ARRAY && last !== OPEN_OBJECT) this.ascii(",");
   }
 
-  /** Starts a member with the same name as this one. */
+  /** Starts a member with the name of the given node. */
   name({ text, memberStart, nameEnd }: JsonNode): void {
     this.separate();
     this.write(text, memberStart, nameEnd);
     this.ascii(":");
   }
 
-  /** Returns the offset of `count` new bytes. */
+  /** Extends the output by `count` bytes, and returns their offset. */
   #take(count: number): number {
     const at = this.#length, { bytesMax, error } = this.limit;
     if ((this.#length += count) <= this.#bytes.length) return at;

@@ -3,7 +3,7 @@
 import { type JsonNode, quotedName } from "./json_node.ts";
 
 const BACKSLASH = 92;
-/** Random, so that clients cannot choose names that collide. */
+/** The hash seed. It is random, so that clients cannot choose names that collide. */
 const SEED = Math.random() * 2 ** 32 | 0;
 
 export class MemberIndex {
@@ -43,7 +43,7 @@ export class MemberIndex {
   }
 }
 
-/** The same name can be written with different escapes. */
+/** Hashes a member's name, with the same result however the name is escaped. */
 function hashName(member: JsonNode): number {
   const hash = hashBytes(member.text, member.memberStart, member.nameEnd, false);
   if (hash >= 0) return hash;
@@ -51,7 +51,7 @@ function hashName(member: JsonNode): number {
   return hashBytes(quoted, 0, quoted.length, true);
 }
 
-/** Returns −1 at an escape, unless they are allowed. */
+/** Hashes bytes. Returns −1 if they contain a backslash, unless `allowsEscapes` is set. */
 function hashBytes(bytes: Uint8Array, start: number, end: number, allowsEscapes: boolean): number {
   let hash = SEED;
   for (let at = start; at < end; at++) {

@@ -28,7 +28,8 @@ const paths = new Map<string, ParsedPath>();
 
 export class ParsedPath {
   /**
-   * A legacy path does not start with `$`. Its commands reply with one value instead of an array.
+   * Whether the path has the legacy syntax, without a leading `$`. Commands then reply with one
+   * value instead of an array.
    */
   readonly isLegacy: boolean;
 
@@ -40,7 +41,7 @@ export class ParsedPath {
     return this.segments.length === 0;
   }
 
-  /** `total` counts the steps of a command with several paths. */
+  /** Returns the matches. `total` counts the steps of all paths of a command. */
   select(root: JsonNode, total?: StepCounter): JsonNode[] {
     return select(root, this.segments, matchesPattern, total);
   }
@@ -61,7 +62,7 @@ export function createPathParser(): (source: string) => ParsedPath {
   };
 }
 
-/** Throws a JsonError if the text is not a path. */
+/** Parses a path, or takes it from the cache. Throws a JsonError if it is invalid. */
 export function parsePath(source: string): ParsedPath {
   const cached = paths.get(source);
   if (cached !== undefined) return cached;
@@ -154,7 +155,7 @@ function convertExpression(node: jsonpath.expressions.FilterExpression): Express
     const isAbsolute = node instanceof expressions.RootQuery;
     return { kind: "query", isAbsolute, path: convertQuery(node.path) };
   }
-  // The token has all digits of a 64-bit integer.
+  // Use the token's text, which unlike the parsed number keeps all digits of a 64-bit integer.
   if (node instanceof expressions.NumberLiteral) {
     return { kind: "literal", source: node.token.value };
   }

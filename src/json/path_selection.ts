@@ -16,7 +16,7 @@ export type PatternMatcher = (
   steps: StepCounter,
 ) => boolean;
 
-/** Null is "nothing": the value of a query without a match. */
+/** An operand in a filter. Null is the RFC's "Nothing", the value of a query without a match. */
 type Operand = JsonNode | number | null;
 
 /** Skipping this many bytes takes about as long as visiting one node. */
@@ -31,7 +31,9 @@ export class StepCounter {
   /** `total` also counts the steps of this counter. */
   constructor(readonly stepsMax: number, readonly total?: StepCounter) {}
 
-  /** Throws a JsonError beyond the limit. `bytes` are skipped or copied. */
+  /**
+   * Counts `steps`, and `bytes` that were skipped or copied. Throws a JsonError beyond the limit.
+   */
   spend(steps: number, bytes: number): void {
     this.total?.spend(steps, bytes);
     this.#steps += steps + bytes / BYTES_PER_STEP;
@@ -111,7 +113,7 @@ class Selection {
     }
   }
 
-  /** Counts a visit of all children, and returns the first. */
+  /** Charges the steps for visiting all children of a node, and returns its first child. */
   #enter(node: JsonNode): JsonNode | null {
     this.steps.spend(node.length, (node.end - node.start) * 2);
     return node.firstChild;

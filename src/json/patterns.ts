@@ -18,7 +18,10 @@ const TOKEN = new RegExp(`${REPETITION}|${FLAGS}|\\(\\?:|${CLASS}|${ESCAPE}|.`, 
 const UNICODE_CLASS = /\\[pP]/g;
 const IGNORES_CASE = /\(\?[msU]*i/;
 const RANGE_END = /-(?:\\x\{([\da-fA-F]+)\}|([^\0-\x7f]))/gu;
-/** A class such as `\pL` has hundreds of ranges, which may be copied for each repetition. */
+/**
+ * The instructions counted for a class such as `\pL`. Its hundreds of ranges may be copied for each
+ * repetition.
+ */
 const UNICODE_CLASS_SIZE = 16;
 /** Case folding visits every code point of a range. This many take as long as one instruction. */
 const FOLDED_PER_INSTRUCTION = 16;
@@ -39,7 +42,7 @@ interface CompiledPattern {
   readonly stateBytes: number;
 }
 
-/** Null stands for an invalid pattern. */
+/** The compiled patterns by their source, with null for an invalid pattern. */
 const cache = new Map<string, CompiledPattern | null>();
 /** An upper bound on the memory of the cached patterns. */
 let cachedBytes = 0;

@@ -11,9 +11,9 @@ const SHORT_PIECE_BYTES = 64;
 interface Edit {
   readonly start: number;
   readonly end: number;
-  /** A string is ASCII. */
+  /** The replacement. If it is a string, it must be ASCII. */
   readonly bytes: Uint8Array | string;
-  /** The edit removes the last member or element, so the comma before it has to go too. */
+  /** Whether the edit removes the last member or element, and thus also the comma before it. */
   readonly removesLast?: boolean;
 }
 

@@ -11,7 +11,7 @@ import { PUT } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
 import { ElementReader } from "../wal/encoding/element_reader.ts";
 
-/** The current time during replay, at which nothing has expired. */
+/** The time that replay passes as "now", so that nothing counts as expired. */
 export const NO_EXPIRY = 0;
 /**
  * An expiry time in the past. It marks empty collections and removed elements for deletion after
@@ -21,7 +21,7 @@ export const LONG_AGO_MS = 1;
 
 /** A thread's reusable cursor for the collections of one type. */
 export interface OpenValue {
-  /** The index slot of the open key. */
+  /** The index slot of the key that the cursor is on. */
   readonly slot: number;
   /** The number of elements. Absent for types that are never left empty, or that may stay empty. */
   readonly count?: number;
@@ -52,7 +52,7 @@ export abstract class CollectionLoader<V extends OpenValue> {
   /** Creates an empty value, sized for the effect's elements. Returns false if out of memory. */
   protected abstract prepare(reader: EffectReader, shard: Shard, key: KeyRange): boolean;
 
-  /** Applies one element of an effect to the open value. Returns an error message, or null. */
+  /** Applies one element of an effect to the value at the cursor. Returns an error, or null. */
   protected abstract apply(kind: number, element: ElementReader, key: KeyRange): string | null;
 
   /** Sets the buffer for the following effects. It must be readable up to 8 bytes past each. */

@@ -2,9 +2,9 @@
 // store.
 //
 // Effects are collected in the worker's buffer, and `publish()` appends them as one record before
-// the locks are released. Blocks are not copied: they are pinned, and the WAL writer reads them in
-// place. Ring credit is taken beforehand, for many commands at a time. The file is long because it
-// has one method for each kind of effect.
+// the locks are released. Blocks are not copied. They are pinned, and the WAL writer reads them in
+// place. Credit, which is reserved space in the ring, is taken beforehand for many commands at a
+// time. The file is long because it has one method for each kind of effect.
 import {
   CREDIT_POLL_MS,
   RECORDER_CREDIT_BYTES,
@@ -47,8 +47,8 @@ import { createEncoders } from "./value_codecs.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
 
 /**
- * The open record of a script or transaction is compacted at this size, and whenever it has grown
- * by half since.
+ * The unpublished record of a script or transaction is compacted at this size, and again whenever
+ * it has grown by half.
  */
 const COMPACTION_BYTES_MIN = 4 * 2 ** 20, COMPACTION_GROWTH = 1.5;
 /** Near its limit the record is compacted sooner, but only after it has grown by this factor. */
@@ -70,10 +70,10 @@ export class EffectRecorder implements EffectLog {
   readonly #encoders;
   readonly #lists: ListEffects;
   readonly #writer = new RecordBuffer();
-  /** The size of the open record after its last compaction. */
+  /** The size of the unpublished record after its last compaction. */
   #compactedBytes = 0;
   #creditUnits = 0;
-  /** `published` when the WAL writer was last woken. */
+  /** The value of `published` when the WAL writer was last woken. */
   #settledGroups = 0;
   /** The disk space reserved for the running command, in addition to its ring credit. */
   #reservedBytes = 0;
@@ -82,9 +82,9 @@ export class EffectRecorder implements EffectLog {
    * be repeated.
    */
   #hasSpace = false;
-  /** Holds a record that does not fit the ring. */
+  /** Store memory for a record that does not fit the ring. */
   readonly #carrier: GroupCarrier;
-  /** Whether a transaction or script is adding to the open record. */
+  /** Whether a transaction or script is adding to the unpublished record. */
   #isAtomic = false;
   /**
    * The bytes that the transaction's remaining commands will add to the record, and the bytes that
@@ -96,8 +96,8 @@ export class EffectRecorder implements EffectLog {
   readonly #isWrittenInPlace: () => boolean;
 
   /**
-   * `isWrittenInPlace`: whether workers write the WAL themselves, so that its thread need not be
-   * woken.
+   * `isWrittenInPlace` returns true if workers write the WAL themselves, so that the WAL thread
+   * need not be woken.
    */
   constructor(store: Store, ring: Ring, isWrittenInPlace: () => boolean = () => false) {
     this.#store = store;
@@ -114,7 +114,8 @@ export class EffectRecorder implements EffectLog {
    * without holding a lock.
    */
   admit(boundBytes: number, nowMs: number, referredBytes = 0): boolean {
-    // Values that the write evicts or replaces may stay in memory until the WAL has written them.
+    // Values that a write evicts or replaces may stay in memory until the WAL has written them, so
+    // writes wait while too much memory is held for the WAL.
     if (this.#store.account.isLogBehind) return false;
     const beyond = referredBytes + Math.max(0, boundBytes - this.#partsBytes);
     if (beyond !== this.#reservedBytes) this.#reserve(beyond);
@@ -156,7 +157,7 @@ export class EffectRecorder implements EffectLog {
   #admit(boundBytes: number, nowMs: number): boolean {
     if (this.#isLate(nowMs)) return false;
     const wanted = Math.min(boundBytes, this.#partsBytes);
-    // The caller checks `isTooLong()` and rejects the command.
+    // Do not make an oversized command wait. The caller checks `isTooLong()` and rejects it.
     if (this.isTooLong(boundBytes) && !this.#reserveCarrier(boundBytes)) return true;
     // The credit must also cover the unpublished effects.
     const units = unitsOf(wanted + this.#writer.length);
@@ -197,10 +198,10 @@ export class EffectRecorder implements EffectLog {
   }
 
   /**
-   * Ensures that the open record can be published, including the effects that its commands will
-   * still add and `boundBytes` more. The record's shards are held, so this thread cannot wait:
-   * without ring credit, the record spills into a block of the store. If the spill fails, the
-   * earlier reservation remains.
+   * Ensures that the unpublished record can be published, including the effects that its commands
+   * will still add and `boundBytes` more. This thread holds the record's shards and cannot wait, so
+   * without ring credit the record spills into a block of the store. Returns false if that fails
+   * too, and keeps the earlier reservation.
    */
   #admitsGroup(boundBytes: number): boolean {
     const together = this.#openBytes + boundBytes, carrier = this.#carrier;
@@ -214,7 +215,7 @@ export class EffectRecorder implements EffectLog {
     return this.#takeUnits(unitsOf(CARRIED_BYTES));
   }
 
-  /** An upper bound on the open record's size, as far as that size is known. */
+  /** An upper bound on the unpublished record's size, including the effects announced so far. */
   get #openBytes(): number {
     return this.#writer.length + EFFECT_OVERHEAD_BYTES + this.#keptBytes + this.#askedBytes +
       PARTS_HEAD_BYTES + (this.#writer.parts.length + 2) * PART_BYTES;
@@ -228,9 +229,9 @@ export class EffectRecorder implements EffectLog {
   }
 
   /**
-   * Compacts the open record if it has grown enough. Call it between the commands of a script or
-   * transaction. Returns false if the record is full, that is, as large as the memory limit for
-   * keys.
+   * Compacts the unpublished record if it has grown enough. Call it between the commands of a
+   * script or transaction. Returns false if the record is full, that is, as large as the memory
+   * limit for keys.
    */
   #compactIfDue(): boolean {
     const writer = this.#writer, bytes = writer.totalBytes;
@@ -283,7 +284,7 @@ export class EffectRecorder implements EffectLog {
     while (!this.#admit(boundBytes, nowMs)) this.#ring.waitForCredit(CREDIT_POLL_MS);
   }
 
-  /** Uses a plain load, because every write calls it. */
+  /** Returns why writes are rejected, or null. Every write calls it, so its load is not atomic. */
   rejectionReason(): string | null {
     return this.#ring.rejectsWrites ? this.#ring.reason : null;
   }
@@ -319,7 +320,7 @@ export class EffectRecorder implements EffectLog {
 
   putEnd(shardNumber: number, key: EffectKey, from: number, to: number): void {
     const shard = this.#store.shards[shardNumber];
-    // Applied to an empty string, the range pads it with zeros.
+    // Log an empty string and then the range. Replaying the range pads the string with zeros.
     this.#putHead(shard, this.#find(shard, key), 0);
     this.range(shardNumber, key, from, to);
   }
@@ -358,7 +359,7 @@ export class EffectRecorder implements EffectLog {
   ): void {
     const writer = this.#writer, ring = this.#ring;
     const keyBytes = keyEnd - keyStart, valueBytes = valueEnd - valueStart;
-    // Earlier effects must be published first.
+    // The direct path needs an empty buffer, because earlier effects must be published first.
     const isShort = writer.length === 0 && keyBytes < SHORT_BYTES_END &&
       valueBytes < SHORT_BYTES_END;
     const lengthBytes = stringEffectBytes(keyBytes, expiresAtMs, valueBytes);
@@ -547,7 +548,8 @@ export class EffectRecorder implements EffectLog {
     if (this.#reservedBytes !== 0) this.#reserve(0);
     // An idle worker keeps no more credit than this.
     this.#keepCredit(CREDIT_UNITS_KEPT_MAX);
-    // A batch of reads wakes no thread, which would double its cost.
+    // After a batch of reads, do not wake the WAL thread, because that would double the batch's
+    // cost.
     if (this.#settledGroups === this.published) return;
     this.#settledGroups = this.published;
     if (!this.#isWrittenInPlace()) this.#ring.wake();
@@ -559,8 +561,8 @@ export class EffectRecorder implements EffectLog {
   }
 
   /**
-   * Under the fsync policy `interval`, writes wait while syncing is far behind, because a crash
-   * would lose more data than the policy promises.
+   * Whether syncing is so far behind under the fsync policy `interval` that writes must wait.
+   * Otherwise a crash would lose more data than the policy promises.
    */
   #isLate(nowMs: number): boolean {
     const ring = this.#ring;

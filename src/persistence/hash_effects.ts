@@ -13,7 +13,9 @@ export class HashEffects {
   readonly #hash: Hash;
   #writer!: EffectWriter;
   #fields = 0;
-  /** The destination of values in blocks: `#refer` during a put, `#pinned` during a merge. */
+  /**
+   * The receivers of values that are stored in blocks: `#refer` for a put, `#pinned` for a merge.
+   */
   #refer: BlockSink | undefined = undefined;
   #referredBytes = 0;
   #pinned: PinnedElement[] | null = null;

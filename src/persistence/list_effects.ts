@@ -8,7 +8,7 @@ import { openMerge, openPut } from "./effect_headers.ts";
 import type { BlockSink, PinnedElement } from "./pinned_element.ts";
 import { writeShared } from "./shared_bytes.ts";
 
-/** List elements are faster to iterate over than hash fields. */
+/** The elements that a snapshot copies per lock hold. They are faster to scan than hash fields. */
 const ELEMENTS_PER_HOLD = SNAPSHOT_FIELDS_PER_HOLD * 8;
 
 /** Implements `ValueEncoder`. The caller must hold the shard's lock. */
@@ -42,7 +42,7 @@ export class ListEffects {
     return true;
   }
 
-  /** Writes `count` elements of the open list, starting at index `from`. */
+  /** Writes `count` elements of the list selected by `open()`, starting at index `from`. */
   elements(writer: EffectWriter, from: number, count: number, refer: BlockSink): void {
     const { list } = this;
     let implied = 0;
@@ -55,7 +55,7 @@ export class ListEffects {
     }
   }
 
-  /** Writes the current element. See `EffectWriter.number()` for `implied`. */
+  /** Writes the current element. Its number is omitted if it equals `implied`. */
   #add(writer: EffectWriter, number: number, implied: number, refer: BlockSink): void {
     const { list } = this, { lengthBytes, shard } = list, isBlock = list.isBlock;
     writer.reserve(FIELD_OVERHEAD_BYTES + (isBlock ? 0 : lengthBytes));

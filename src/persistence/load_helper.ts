@@ -14,7 +14,7 @@ import { awaitInRuntime } from "../runtime/runtime_work.ts";
 export interface LoadHelperOptions {
   readonly disk: Disk;
   readonly parallel: ParallelLoad;
-  /** Called once the load has opened. */
+  /** Returns the sequence number of the snapshot to load. Called once the load has started. */
   readonly snapshotSequence: () => number;
   readonly store: Store;
   readonly keyBytesMax: number;
@@ -27,8 +27,8 @@ export interface LoadHelperOptions {
 }
 
 /**
- * Resolves when the snapshot is loaded, or when no help is needed. Errors are only flagged: the WAL
- * thread then hits them too, and reports them.
+ * Loads a share of the snapshot, and resolves when it is loaded or no help is needed. An error only
+ * sets a flag. The WAL thread then loads the snapshot alone, and reports the error.
  */
 export async function helpLoading(options: LoadHelperOptions): Promise<void> {
   const { disk, parallel, store, pause } = options;

@@ -14,7 +14,7 @@ import { EntryLoader } from "./entry_loader.ts";
 
 /** The interval between progress reports. */
 const PROGRESS_MS = 200;
-/** Exceeds the reserved address space, so that only the address space limits loading. */
+/** The memory limit during loading. It exceeds the reserved address space, so it never applies. */
 const LOAD_LIMIT_BYTES = 2 ** 42;
 
 export interface LoadProgress {

@@ -82,7 +82,7 @@ export class LongNames {
   }
 }
 
-/** `<prefix>~<SHA-1 of the name><suffix>` */
+/** Returns `<prefix>~<SHA-1 of the name><suffix>`. */
 function shorten(name: Uint8Array, prefixBytes: number, suffix: string): Uint8Array {
   const rest = encoder.encode(`~${sha1Hex(name)}${suffix}`);
   return Uint8Array.of(...name.subarray(0, prefixBytes), ...rest);

@@ -4,11 +4,11 @@ import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import type { RingPart } from "../wal/ring.ts";
 
 const START_BYTES = 65_536;
-/** A larger buffer is freed at once instead of being left to the garbage collector. */
+/** The largest buffer that is reused. A larger one is freed at once, without garbage collection. */
 const KEPT_BYTES_MAX = 4 * 2 ** 20;
 
 export class RecordBuffer extends EffectWriter {
-  /** In the order of their positions. */
+  /** The ranges of pinned blocks that the record refers to, in the order of their positions. */
   parts: RingPart[] = [];
   /** The total length of the parts. */
   referredBytes = 0;

@@ -1,4 +1,4 @@
-// Shrinks the open WAL record of a long script or transaction.
+// Shrinks the unpublished WAL record of a long script or transaction.
 //
 // A record is applied atomically, so only the final state of each key matters. If the effects on a
 // key are much longer than its current value, they are replaced by one put of that value, or by one
@@ -53,7 +53,10 @@ export class RecordCompaction {
     this.#closeGaps();
   }
 
-  /** Pairs of an effect's index and its key's hash. Each is sorted as one little-endian integer. */
+  /**
+   * Returns pairs of an effect's index and its key's hash, sorted by hash and then by index. Each
+   * pair is sorted as one little-endian 64-bit integer.
+   */
   #sortedByHash(): Int32Array {
     const pairs = new Int32Array(this.#isDropped.length * 2);
     let count = 0;
@@ -67,7 +70,7 @@ export class RecordCompaction {
     return pairs.subarray(0, count);
   }
 
-  /** The key as it is stored in the record, without its hash. Null if the effect has none. */
+  /** Returns an effect's key, without its hash, or null if the effect has no key. */
   #keyOf(index: number): KeyRange | null {
     const { bytes, view } = this.#buffer, at = this.#starts[index], kind = bytes[at + 1];
     // These two kinds of effect have a name where the other kinds have a key.
@@ -88,15 +91,15 @@ export class RecordCompaction {
     }
     const shard = this.#store.shardOf(key.hash), found = entries.findKey(shard, key);
     const ref = found !== 0 && record.isTransient(shard, found) ? 0 : found;
-    // A compressed value cannot be logged. Only its expiry time has changed.
+    // A compressed value cannot be logged whole, so keep its effects. They only change its expiry.
     if (ref !== 0 && record.isEncoded(shard, ref)) return;
     if (ref !== 0 && loggedBytes < REDUNDANCY_MIN * this.#store.bytesOf(shard, ref)) return;
     const { length, totalBytes, parts } = buffer, partCount = parts.length;
-    // A copy, because the buffer may move meanwhile. Keys are read in whole words.
+    // Copy the key, because logging may reallocate the buffer. Keys are read in whole words.
     const name = buffer.bytes.slice(key.start, key.end + 3);
     const view = new DataView(name.buffer);
     this.#logKey(shard, ref, { ...key, view, start: 0, end: key.end - key.start });
-    // The record must not outgrow the space that was reserved for it.
+    // Keep the replacement only if it is shorter, so that the record stays within its reservation.
     if (buffer.length > length && buffer.totalBytes - totalBytes < loggedBytes) {
       for (let i = 0; i < pairs.length; i += 2) this.#isDropped[pairs[i]] = +isOnKey(pairs[i]);
     } else {

@@ -72,7 +72,7 @@ export interface SnapshotOptions {
   /** Called between two holds of a lock, to let other threads take it. */
   readonly pause: () => void;
   readonly part?: SnapshotPart;
-  /** The file is read back by this process and deleted, so it need not be synced. */
+  /** Set if this process reads the file back and deletes it, so that it need not be synced. */
   readonly isScratch?: boolean;
 }
 
@@ -211,7 +211,7 @@ class SnapshotWriter {
     } else this.#copyString(shard, ref);
   };
 
-  /** Keys with `persist=no` are copied only for slot migrations. */
+  /** Whether the key belongs in the snapshot. `persist=no` keys are copied only for migrations. */
   #isStored(shard: Shard, ref: number): boolean {
     return this.#options.part !== undefined || !record.isTransient(shard, ref);
   }
@@ -351,7 +351,10 @@ class SnapshotWriter {
     this.#begin();
   }
 
-  /** Snapshots and the WAL hold uncompressed values, so that their readers need no codec. */
+  /**
+   * Decompresses and writes the values that were copied in compressed form. Snapshots and the WAL
+   * hold uncompressed values, so that their readers need no codec.
+   */
   #writeCompressed(): void {
     const writer = this.#writer;
     for (const { stored, prefix, suffix } of this.#compressed.splice(0)) {

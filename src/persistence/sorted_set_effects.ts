@@ -33,7 +33,7 @@ export class SortedSetEffects {
     const { set } = this;
     set.open(shard, ref);
     if (set.count === 0) return false;
-    // Growing by doubling would leave garbage of the same size.
+    // Reserve the space at once, because growing by doubling would leave as much garbage again.
     if (set.isLarge) writer.reserve(set.bytesBound(FIELD_OVERHEAD_BYTES));
     const lengthAt = openPut(writer, shard, ref, VALUE_SORTED_SET);
     set.seekRank(0);

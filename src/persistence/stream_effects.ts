@@ -5,7 +5,10 @@ import { MERGE_ROWS, VALUE_STREAM } from "../wal/effect_kinds.ts";
 import type { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { openMerge, openPut } from "./effect_headers.ts";
 
-/** Most rows are shorter than hash fields, and are stored contiguously. */
+/**
+ * The rows that a snapshot copies per lock hold. They are shorter than most hash fields, and are
+ * stored contiguously.
+ */
 const ROWS_PER_HOLD = SNAPSHOT_FIELDS_PER_HOLD * 4;
 
 /** Implements `ValueEncoder`. The caller must hold the shard's lock. */

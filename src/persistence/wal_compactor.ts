@@ -31,7 +31,10 @@ const RETRY_PAUSE_MS = 1000;
 const RETRY_PAUSE_FACTOR = 4;
 /** A smaller backward step of the system clock does not justify a snapshot. */
 const CLOCK_STEP_MS_MIN = 1000;
-/** Prefilling needs free space for this many segments. Otherwise it is paused for this long. */
+/**
+ * The number of segments for which the disk must have free space before one is prefilled, and how
+ * long prefilling pauses otherwise.
+ */
 const PREFILL_FREE_SEGMENTS = 4;
 const PREFILL_PAUSE_MS = 30_000;
 
@@ -58,7 +61,7 @@ export class WalCompactor {
   readonly #options: WalCompactorOptions;
   readonly #space: SpaceManager;
   readonly #snapshots: SnapshotManager;
-  /** A time on the `nowMs()` clock. */
+  /** The earliest times of the next automatic snapshot and prefill, on the `nowMs()` clock. */
   #retryAfterMs = -Infinity;
   #prefillAfterMs = -Infinity;
   #startedAtMs = 0;

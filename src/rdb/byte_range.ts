@@ -4,8 +4,8 @@ import { WORD_PADDING_BYTES } from "../limits.ts";
 
 const OWN_BYTES_MIN = 64;
 /**
- * Copies are carved from a shared pool, because an allocation per copy cost more than all other
- * work on a small value.
+ * The size of the pool from which copies are allocated. An allocation per copy would cost more than
+ * all other work on a small value.
  */
 const POOL_BYTES = 65_536;
 const LOOP_BYTES_MAX = 48;
@@ -13,8 +13,8 @@ const LOOP_BYTES_MAX = 48;
 let pool = new Uint8Array(POOL_BYTES), poolView = new DataView(pool.buffer), taken = 0;
 
 /**
- * One object is reused for a series of strings. `bytes` and `view` are readable up to 3 bytes past
- * `end`.
+ * A range of bytes, reused for a series of strings. `bytes` and `view` are readable up to 3 bytes
+ * past `end`.
  */
 export class ByteRange {
   bytes: Uint8Array = pool;
@@ -39,7 +39,7 @@ export class ByteRange {
     this.end = end;
   }
 
-  /** Copies bytes that have no padding after them. */
+  /** Sets the range to a padded copy of `from`, which needs no padding itself. */
   copy(from: Uint8Array): void {
     const count = from.length, at = this.#reserve(count), own = this.#own;
     if (count > LOOP_BYTES_MAX) own.set(from, at);

@@ -9,7 +9,7 @@ const UNSIGNED = 0, NEGATIVE = 1, BYTES = 2, TEXT = 3, ARRAY = 4, MAP = 5, TAG =
 /** From this value on, the low five bits of a header give the size of its argument. */
 const SIZED = 24;
 const LITERALS: Readonly<Record<number, string>> = { 20: "false", 21: "true", 22: "null" };
-/** The text is encoded in pieces of this many characters, so that it never is a long string. */
+/** The text is encoded in pieces of this many characters, so that no long string is ever built. */
 const PIECE_LENGTH = 16_384;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

@@ -22,7 +22,9 @@ const MODULE_AUXILIARY = 247;
 const FUNCTION = 245;
 /** A cluster slot and its key counts. */
 const SLOT = 244;
-/** In Valkey's files, the opcode of key metadata stands for a slot migration in progress. */
+/**
+ * The opcode of a slot migration in progress, in Valkey's files. Redis uses it for key metadata.
+ */
 const SLOT_IMPORT = KEY_METADATA;
 
 const HEADER_BYTES = 9;
@@ -30,15 +32,15 @@ const CHECKSUM_BYTES = 8;
 /** The first version with a checksum. */
 const VERSION_CHECKED = 5;
 const BUFFER_BYTES = 4_194_304;
-/** The largest length that 14 bits can encode, plus one. */
+/** The size of the buffer for short decompressed strings, whose lengths fit in 14 bits. */
 const UNPACKED_BYTES = 16_384;
 /** A longer string means that the file is corrupt. */
 const STRING_BYTES_MAX = 2 ** 32;
 
 /**
  * The layout of each value type. `s` is a string, `l` a length, `d` a double as text, `m` a module
- * value, `x` a stream, `a` an array, and a digit that many bytes. Parentheses stand for a count, followed by that
- * many repetitions.
+ * value, `x` a stream, `a` an array, and a digit that many bytes. Parentheses stand for a count,
+ * followed by that many repetitions.
  */
 const SHAPES: Readonly<Record<number, string>> = {
   0: "s",
@@ -99,7 +101,7 @@ export class RdbFileReader {
   keyStart = 0;
   keyEnd = 0;
   type = 0;
-  /** 0 means no expiry. */
+  /** The key's expiry time in Unix milliseconds, or 0 if it has none. */
   expiresAtMs = 0;
   database = 0;
   /** The code of the function libraries read so far. */
@@ -111,7 +113,7 @@ export class RdbFileReader {
   /** The number of bytes read from the file. */
   readBytes = 0;
 
-  /** Set it if other data may follow, as in an append-only file. That data starts at `endBytes`. */
+  /** Whether other data may follow the RDB data, as in an AOF. It then starts at `endBytes`. */
   isPreamble = false;
   endBytes = 0;
 
@@ -128,7 +130,7 @@ export class RdbFileReader {
   #view = new DataView(this.bytes.buffer);
   #at = 0;
   #end = 0;
-  /** The bytes before this offset are no longer needed. */
+  /** The first offset that a refill must keep. The bytes before it are no longer needed. */
   #mark = 0;
   #valueStart = 0;
   /** The checksum of everything before `#summed`. */
@@ -174,7 +176,8 @@ export class RdbFileReader {
           break;
         case EXPIRES_AT_MS:
           this.#need(8);
-          // 0 stands for no expiry here, and larger numbers would not be exact.
+          // Clamp the time, because 0 means no expiry here, and numbers above 2^53 would not be
+          // exact.
           this.expiresAtMs = Math.min(
             Math.max(1, Number(this.#view.getBigInt64(this.#at, true))),
             Number.MAX_SAFE_INTEGER,

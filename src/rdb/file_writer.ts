@@ -24,7 +24,7 @@ export class RdbFileWriter {
   readonly #checksum = new Crc64();
   #database = -1;
 
-  /** `write` must be done with its bytes when it returns. */
+  /** `write` must consume its bytes before it returns, because the buffer is reused. */
   constructor(write: (bytes: Uint8Array) => void) {
     this.#write = write;
     this.#append(encoder.encode(`REDIS${String(VERSION).padStart(4, "0")}`));

@@ -62,7 +62,7 @@ export interface HashFields {
   next(): boolean;
   readonly name: ByteRange;
   readonly value: ByteRange;
-  /** 0 means no expiry. */
+  /** The field's expiry time, or 0 if it has none. */
   readonly expiresAtMs: number;
 }
 

@@ -16,8 +16,8 @@ const PLAIN = 1;
 const PACKED = 2;
 
 /**
- * The elements of a payload. Each iteration reads them again, because an object for each would
- * exhaust the heap.
+ * The elements of a list payload. Each iteration decodes them again, because an object for each
+ * would exhaust the heap.
  */
 export class RestoredElements {
   /** `bytes` is their total length. */
@@ -47,7 +47,7 @@ export function readList(reader: RdbReader, type: number): RestoredElements | nu
   return count === 0 ? null : new RestoredElements({ [Symbol.iterator]: again }, count, bytes);
 }
 
-/** Ends with null if the list is malformed. */
+/** Yields the elements of a list, and finally null if it is malformed. */
 function* readElements(reader: RdbReader, type: number): Generator<Uint8Array | null, void> {
   const count = type === TYPE_ZIPLIST ? 1 : reader.length();
   if (count === null) return yield null;

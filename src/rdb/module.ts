@@ -88,7 +88,7 @@ export class ModuleReader {
     return items;
   }
 
-  /** Whether the remaining parts are all integers. Does not advance. */
+  /** Whether the remaining parts are all integers. Does not advance the reader. */
   holdsOnlyCounts(): boolean {
     const ahead = this.reader.from(this.reader.at);
     let part = ahead.length();
@@ -108,7 +108,7 @@ export class ModuleReader {
   }
 }
 
-/** Returns null if the value is malformed, or its text is not valid JSON. */
+/** Reads a module value. Returns null if it is malformed, or its text is not valid JSON. */
 export function readModule(reader: RdbReader): JsonText | UnknownType | null {
   const parts = ModuleReader.open(reader);
   if (parts === null) return null;

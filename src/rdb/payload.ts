@@ -20,8 +20,8 @@ import { isStreamType, readStream, type RestoredStream } from "./stream.ts";
 import { RdbWriter } from "./writer.ts";
 
 /**
- * Servers reject versions above their own, so this is Redis 7.0's, which all later servers accept.
- * Field TTLs need version 12, from Redis 7.4.
+ * The RDB version of our payloads. Servers reject versions above their own, so this is Redis 7.0's,
+ * which all later servers accept. Field TTLs need version 12, from Redis 7.4.
  */
 export const RDB_VERSION = 10;
 const RDB_VERSION_FIELD_TIMES = 12;
@@ -48,7 +48,7 @@ export type RestoredValue =
   | RestoredScores
   | RestoredStream;
 
-/** Reused for short strings, because allocating a buffer took half the time of a DUMP. */
+/** A shared writer for short strings, because allocating a buffer takes half the time of a DUMP. */
 const reused = new RdbWriter(REUSED_BYTES_MAX + STRING_OVERHEAD_BYTES);
 
 /**

@@ -66,7 +66,10 @@ export class RdbReader {
     return new RdbReader(this.view, at, this.end, Infinity);
   }
 
-  /** Counts a part of a stream that stays on the heap until the stream is stored. */
+  /**
+   * Counts a group, consumer or pending entry, which stays on the heap until the stream is stored.
+   * Throws if there are too many.
+   */
   keepObject(): void {
     if (++this.#objects <= this.#objectsMax) return;
     throw new PayloadOverLimit(
@@ -102,8 +105,8 @@ export class RdbReader {
   }
 
   /**
-   * Like `string()`, but reuses `into` instead of allocating. Returns false instead of null. The
-   * input must be followed by readable padding.
+   * Reads a string into `into` without allocating. Returns false if it is malformed. The input must
+   * be followed by readable padding.
    */
   stringInto(into: ByteRange): boolean {
     const first = this.at < this.end ? this.view.getUint8(this.at) : 0;

@@ -98,7 +98,7 @@ function readField(reader: ModuleReader): string[] {
   const words = reader.unsigned() === 0 ? [name] : [reader.text(), "AS", name];
   const [type = "?"] = namesOf(FIELD_TYPES, reader.unsigned()), options = reader.unsigned();
   words.push(type);
-  // The position in the sorting vector.
+  // Skip the field's position in the sorting vector.
   reader.unsigned();
   if (type === "TEXT") {
     reader.unsigned();
@@ -116,7 +116,8 @@ function readField(reader: ModuleReader): string[] {
 function readVector(reader: ModuleReader): string[] {
   const numbers = (count: number) => Array.from({ length: count }, () => reader.unsigned());
   const isOld = reader.version < VERSION_VAMANA;
-  // After the vector's size. A graph is wrapped in a tiered index, which adds a threshold.
+  // The algorithm follows the vector's size. A graph's algorithm is wrapped in a tiered index,
+  // which adds a threshold.
   const algorithm = numbers(2)[1] === FLAT ? FLAT : numbers(2)[0];
   const [type, dimensions, metric] = numbers(4);
   const words = [

@@ -84,7 +84,7 @@ export class RestoredScores {
     this.reader?.rewindTo(this.#start);
   }
 
-  /** Returns false at the end, or if the member or its score is malformed. */
+  /** Advances to the next member. Returns false at the end, or if it or its score is malformed. */
   next(): boolean {
     const { reader, member, listed } = this, at = this.#at;
     if (at === this.count) {

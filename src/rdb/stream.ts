@@ -41,7 +41,7 @@ const VERSION_RELEASED = 14;
 export const RELEASED = -2;
 /** The store's highest delivery count, which stands for Redis's 2^63 − 1. */
 const DELIVERIES_SATURATED = 2 ** 32 - 1;
-/** Redis's defaults. */
+/** The IDMP state of a stream without producers, with Redis's default settings. */
 const NO_PRODUCERS: StreamProducers = {
   durationS: 100,
   recordsMax: 100,
@@ -83,7 +83,7 @@ export interface StreamPending {
 export interface StreamConsumer {
   readonly name: Uint8Array;
   readonly seenAtMs: number;
-  /** −1 means never. */
+  /** The time of the consumer's last successful read or claim, or −1 for never. */
   readonly activeAtMs: number;
 }
 
@@ -103,10 +103,10 @@ export interface StreamProducers {
 export interface StreamGroup {
   readonly name: Uint8Array;
   readonly lastId: StreamId;
-  /** −1 means unknown. */
+  /** The number of entries that the group has read, or −1 if it is unknown. */
   readonly entriesRead: number;
   readonly consumers: readonly StreamConsumer[];
-  /** Sorted by ID. */
+  /** The pending entries, sorted by ID. */
   readonly pending: readonly StreamPending[];
 }
 
@@ -114,7 +114,8 @@ export interface StreamGroup {
 export class RestoredStream {
   constructor(
     /**
-     * Decoded while they are iterated, because the objects of a long stream would exhaust the heap.
+     * The entries. They are decoded while they are iterated, because the objects of a long stream
+     * would exhaust the heap.
      */
     readonly entries: Iterable<StreamEntry>,
     readonly lastId: StreamId,
@@ -132,7 +133,7 @@ export function isStreamType(type: number): boolean {
 
 // ---- writing ------------------------------------------------------------------------------------
 
-/** Returns the RDB version that the written type needs, or 0 for any since Redis 7.0. */
+/** Writes a stream. Returns the RDB version that it needs, or 0 if Redis 7.0 can read it. */
 export function writeStream(writer: RdbWriter, stream: RestoredStream): number {
   const { entries, lastId, maxDeletedId, entriesAdded, groups, producers } = stream;
   const hasReleased = groups.some(({ pending }) =>
@@ -337,7 +338,7 @@ export function readStream(reader: RdbReader, type: number): RestoredStream | nu
   return new RestoredStream(entries, lastId, maxDeletedId, entriesAdded, groups, producers);
 }
 
-/** Ends with null if a node is malformed. */
+/** Yields the entries of a stream, and finally null if a node is malformed. */
 function* readEntries(reader: RdbReader): Generator<StreamEntry | null, void> {
   const nodes = reader.length();
   if (nodes === null) return yield null;

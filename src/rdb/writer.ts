@@ -18,7 +18,7 @@ const INITIAL_BYTES = 256;
 /** Up to this length a byte loop is faster than a subarray and a native copy. */
 const BYTE_LOOP_MAX = 48;
 
-/** The buffer grows without a limit, because it holds one value, whose size is limited. */
+/** Writes into a buffer that grows without a limit, because it holds one value of limited size. */
 export class RdbWriter {
   #bytes: Uint8Array<ArrayBuffer>;
   #view: DataView;

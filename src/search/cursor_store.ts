@@ -28,7 +28,7 @@ export interface CursorOptions {
   readonly language?: string | undefined;
 }
 
-/** A cursor as one read finds it. Positions are byte offsets in its lines. */
+/** A cursor's state at the start of a read. Positions are byte offsets in its lines. */
 export interface CursorState {
   readonly id: number;
   readonly pageRows: number;
@@ -47,7 +47,7 @@ export class CursorStore {
     this.#head = index.slot + SLOT.cursors;
   }
 
-  /** The index must be locked. */
+  /** The number of cursors. The index must be locked. */
   get count(): number {
     let count = 0;
     for (let at = this.#words[this.#head]; at !== 0; at = this.#words[at + NEXT]) count++;
@@ -55,8 +55,8 @@ export class CursorStore {
   }
 
   /**
-   * Stores a cursor that is positioned at its second line, and returns its id. All cursors of the
-   * server may take `bytesMax`.
+   * Stores a cursor that is positioned at its second line, and returns its id. `bytesMax` limits
+   * the total size of all cursors of the server.
    */
   *create(
     lines: readonly string[],
@@ -111,7 +111,7 @@ export class CursorStore {
     });
   }
 
-  /** Undefined if the cursor does not exist, or uses the language of the index. */
+  /** Returns the cursor's language, or undefined if it uses that of the index or does not exist. */
   languageOf(id: number): string | undefined {
     if (!this.index.isUsable) return undefined;
     return this.index.read(() => {
@@ -120,7 +120,7 @@ export class CursorStore {
     });
   }
 
-  /** The lines from a position on. */
+  /** Yields the cursor's lines from `position` on. */
   *lines({ id, length }: CursorState, position: number): Generator<string, void> {
     while (position < length) {
       const block = this.index.read(() => {

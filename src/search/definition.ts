@@ -14,7 +14,7 @@ export interface Attribute {
 }
 
 interface BaseField extends Attribute {
-  /** Its name in queries. */
+  /** The field's name in queries. */
   readonly alias: string;
   /** Options without a value, such as SORTABLE or NOSTEM. */
   readonly flags: readonly string[];
@@ -28,7 +28,7 @@ export interface TextField extends BaseField {
 
 export interface TagField extends BaseField {
   readonly type: "TAG";
-  /** Empty if values are not split. */
+  /** The character at which values are split into tags. Empty if they are not split. */
   readonly separator: string;
   readonly isCaseSensitive: boolean;
 }
@@ -50,15 +50,15 @@ export interface VectorField extends BaseField {
 export type IndexField = TextField | TagField | NumericField | VectorField;
 
 export interface IndexDefinition {
-  /** Random, which distinguishes an index from a later one with the same name. */
+  /** A random ID, which distinguishes an index from a later one with the same name. */
   readonly id: number;
   /** Missing in indexes of the first release, which keep their behaviour: see `isLegacy()`. */
   readonly version?: 2;
   readonly isJson?: boolean;
   readonly prefixes: readonly string[];
-  /** FT.ALTER only appends, so a field keeps its position. */
+  /** The schema. FT.ALTER only appends, so a field keeps its position. */
   readonly fields: readonly IndexField[];
-  /** Null for the default list. */
+  /** The stop words, or null for the default list. */
   readonly stopwords: readonly string[] | null;
   readonly language?: string;
   /** The score of a document that has no number in `scoreField`. */

@@ -1,6 +1,6 @@
-// The background work of an index: linking vectors, stemming new terms and expiring cursors. Loaded
-// once there is an index. One worker at a time does it, in steps between which it serves its
-// clients.
+// The background work of an index: linking vectors, stemming new terms and expiring cursors. One
+// worker at a time does this work, and serves its clients between the steps. The module is loaded
+// only once an index exists.
 import { CursorStore } from "./cursor_store.ts";
 import { SearchError } from "./definition.ts";
 import { SLOT } from "./memory/index_memory.ts";
@@ -28,8 +28,8 @@ export async function maintain(host: IndexHost, index: SearchIndex): Promise<voi
 }
 
 /**
- * Runs until nothing is left to do. Scanning the keys comes first, because queries wait for the
- * scan.
+ * Does the index's background work until none is left. It returns early while existing keys are
+ * still being indexed, because queries wait for that scan.
  */
 export function* pendingWork(host: IndexHost, first: SearchIndex): Work {
   for (let isIdle = false; !isIdle;) {
@@ -41,7 +41,7 @@ export function* pendingWork(host: IndexHost, first: SearchIndex): Work {
     for (const store of index.vectors.values()) {
       if (!store.isApproximate) continue;
       const builder = new GraphBuilder(index, store);
-      // Limited, so that steady writes to one field do not starve the rest.
+      // Limit the steps per field, so that steady writes to one field do not starve the others.
       for (let left = 1000; left > 0 && builder.step(host.graphVectorsMin()); left--) {
         isIdle = false;
         if (isStepOver()) yield null;

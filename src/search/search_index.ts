@@ -37,19 +37,19 @@ export interface IndexHost {
   /** The number of vectors from which approximate indexes use a graph. 0 means never. */
   graphVectorsMin(): number;
   /**
-   * The view with all fields that FT.ALTER has added meanwhile. Documents must be written through
-   * it.
+   * Returns the latest view of the index, with all fields that FT.ALTER has added meanwhile.
+   * Documents must be written through that view.
    */
   current(index: SearchIndex): SearchIndex;
 }
 
 export class SearchIndex {
-  /** Empty for all keys. */
+  /** The key prefixes that the index covers. Empty if it covers all keys. */
   readonly prefixes: readonly Uint8Array[];
   readonly heap: IndexHeap;
   readonly dictionary: TermDictionary;
   readonly documents: DocumentTable;
-  /** By field number. */
+  /** The vector stores, by field number. */
   readonly vectors = new Map<number, VectorStore>();
   readonly #parser: DocumentParser;
   readonly #filter: DocumentFilter | null;
@@ -107,7 +107,7 @@ export class SearchIndex {
     return this.word(SLOT.scanned) >= this.scanMark;
   }
 
-  /** Raises `SLOT.scanning` or `SLOT.scanned`. Returns false if it was raised already. */
+  /** Raises `SLOT.scanning` or `SLOT.scanned` to `scanMark`. Returns false if it already was. */
   markScan(offset: number): boolean {
     for (let old; this.exists && (old = this.word(offset)) < this.scanMark;) {
       const found = Atomics.compareExchange(
@@ -164,7 +164,7 @@ export class SearchIndex {
 
   // ---- the lock ---------------------------------------------------------------------------------
 
-  /** Throws a SearchError if the index is unusable. */
+  /** Runs `use` under the read lock. Throws a SearchError if the index is unusable. */
   read<Result>(use: () => Result): Result {
     const { memory } = this, lock = this.slot + SLOT.lock;
     memory.lockRead(lock);
@@ -181,7 +181,7 @@ export class SearchIndex {
     );
   }
 
-  /** Does nothing if the index is unusable. */
+  /** Runs `change` under the write lock. Does nothing if the index is unusable. */
   write(change: () => void): void {
     const { memory, slot } = this;
     memory.lockWriting(slot + SLOT.lock);
@@ -209,8 +209,8 @@ export class SearchIndex {
   }
 
   /**
-   * Returns null if the filter excludes the document, or the reason if the document does not fit
-   * the schema.
+   * Parses a document. Returns null if the filter excludes it, or an error message if it does not
+   * fit the schema.
    */
   #parse(key: Uint8Array, source: DocumentSource): ParsedDocument | string | null {
     try {

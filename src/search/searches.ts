@@ -26,7 +26,7 @@ const POLL_MS = 2;
 
 export interface SearchesOptions {
   readonly store: Store;
-  /** Null if the system granted no address space. */
+  /** The memory shared by all indexes, or null if the system granted no address space. */
   readonly memory: WebAssembly.Memory | null;
   readonly nowMs: () => number;
   /** Resolves after other clients have been served. */
@@ -73,7 +73,7 @@ export class Searches implements ChangeListener, IndexHost {
     return this.all.map((index) => index.numbers);
   }
 
-  /** By name or alias. */
+  /** Finds an index by its name or an alias. */
   find(database: number, name: string): SearchIndex | null {
     const all = this.all.filter((each) => each.database === database);
     return all.find((each) => each.name === name) ??
@@ -124,7 +124,8 @@ export class Searches implements ChangeListener, IndexHost {
   }
 
   /**
-   * Like `fill()`, for a transaction, which holds all shards and cannot wait for another worker.
+   * Scans the existing keys synchronously. Used in a transaction, which holds all shards and cannot
+   * wait for another worker's scan.
    */
   fillNow(index: SearchIndex, reportAlive: () => void): void {
     if (index.isFilled) return;
@@ -163,7 +164,7 @@ export class Searches implements ChangeListener, IndexHost {
       if (!index.covers(database, key)) continue;
       if (source === undefined) {
         hash = this.store.hash(viewOfKey(key), 0, key.length, database);
-        // These events precede the removal.
+        // Expiry and eviction are reported before the key is removed, so it would still be found.
         source = event === "expired" || event === "evicted" ? null : this.open(database, key, hash);
       }
       if (source === null || event !== "expire" && event !== "persist") {
@@ -172,7 +173,7 @@ export class Searches implements ChangeListener, IndexHost {
     }
   }
 
-  /** Opens a key, whose shard must be locked. Null if it is neither a hash nor JSON. */
+  /** Returns a reader for a hash or JSON key, or null for any other. Its shard must be locked. */
   open(database: number, key: Uint8Array, hash: number): DocumentSource | null {
     const shard = this.store.shardOf(hash);
     const ref = record.findHinted(shard, hash, database, viewOfKey(key), 0, key.length, 0);
@@ -193,7 +194,8 @@ export class Searches implements ChangeListener, IndexHost {
   refresh(): void {
     const { store: { searches, account }, memory } = this;
     if (searches.changes === this.#changes || memory === null) return;
-    // Read the slots first. An index that has a slot now and no definition later was dropped.
+    // Read the slots before the definitions. A slot whose index is missing from the definitions
+    // read afterwards then certainly belongs to a dropped index.
     const slots = memory.slots();
     this.#changes = searches.changes;
     const listed = searches.list().map((each) => ({

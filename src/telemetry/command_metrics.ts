@@ -4,7 +4,7 @@
 // of unused commands never become resident.
 import { bucketOf, BUCKETS, Latency } from "./histogram.ts";
 
-/** The capacity, including subcommands. */
+/** The most commands that can be counted, including subcommands. */
 export const COMMANDS_MAX = 1024;
 
 const CALLS = 0;
@@ -32,7 +32,7 @@ export class WorkerCommandMetrics {
     this.#cells[command * SCALARS + CALLS] += calls;
   }
 
-  /** Records `calls` that took `ns` each. Each is a sample of `weight` calls. */
+  /** Records `calls` timed calls that took `ns` each. Each of them represents `weight` calls. */
   observe(command: number, ns: number, calls: number, weight: number): void {
     const cells = this.#cells, at = command * SCALARS, stands = calls * weight;
     cells[at + SUM_NS] += ns * stands;
@@ -55,7 +55,7 @@ export class WorkerCommandMetrics {
     const cells = this.#cells;
     for (let command = 0; command < COMMANDS_MAX; command++) {
       const at = command * SCALARS, histogram = HISTOGRAMS + command * BUCKETS;
-      // Untouched pages must not become resident.
+      // Clear only the commands that were used, so that untouched pages do not become resident.
       if (cells[at + TIMED] > 0) cells.fill(0, histogram, histogram + BUCKETS);
       if (cells[at + CALLS] > 0 || cells[at + REJECTED] > 0) cells.fill(0, at, at + SCALARS);
     }

@@ -1,6 +1,6 @@
 // The numbers of keys and bytes that expire soon, in shared memory.
 
-/** The horizons in seconds. Each includes the earlier ones. */
+/** The look-ahead times of the forecast, in seconds. Each horizon includes the earlier ones. */
 export const HORIZONS_S: readonly number[] = [1, 10, 60, 600, 3600];
 /** `1s`, `10s`, `1m`, `10m`, `1h`. */
 export const HORIZON_NAMES: readonly string[] = HORIZONS_S.map((seconds) =>
@@ -37,7 +37,7 @@ export class ForecastCounts {
   }
 }
 
-/** Keys, then bytes by horizon, in float64. */
+/** Allocates the forecast: the keys for each horizon, and then the bytes, as float64s. */
 export function createForecastMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(2 * HORIZONS_S.length * 8);
 }

@@ -9,7 +9,10 @@ import type { Shard, Store } from "../store/store.ts";
 import { ForecastCounts, HORIZONS_S } from "./expiry_forecast.ts";
 import { runPaced, type Work } from "../runtime/pacing.ts";
 
-/** These horizons are sampled separately, because they have so few keys that all can be found. */
+/**
+ * The number of short horizons. They are sampled separately, because they have so few keys that all
+ * can be found.
+ */
 const NEAR_HORIZONS = 2;
 
 /** Counts all keys that expire within the last horizon, in time slices. */
@@ -21,7 +24,7 @@ export async function countForecast(store: Store, nowMs: number): Promise<Foreca
 function* countAll(store: Store, nowMs: number): Work<ForecastCounts> {
   const counts = new ForecastCounts(), untilMs = nowMs + HORIZONS_S.at(-1)! * 1000;
   for (const shard of store.shards) {
-    // The shard may have grown.
+    // Read the bucket count again after each step, because the shard may have grown.
     for (let bucket = 0, end = 1; bucket < end; end = store.bucketCount(shard)) {
       bucket = store.scanExpiring(
         shard,
@@ -38,9 +41,10 @@ function* countAll(store: Store, nowMs: number): Work<ForecastCounts> {
 }
 
 /**
- * Estimates the same counts, exactly if there are few keys. Each shard's buckets are divided into
- * parts, because split buckets hold half as many keys as the others. Each part is sampled from the
- * fraction `startPart` on. Yields every few tens of microseconds.
+ * Estimates how many keys and bytes expire within each horizon, exactly if there are few keys. Each
+ * shard's buckets are divided into parts, because buckets that linear hashing has split hold half
+ * as many keys as the others. Each part is sampled from the fraction `startPart` on. Yields every
+ * few tens of microseconds.
  */
 export function* forecastInSteps(
   store: Store,
@@ -81,7 +85,7 @@ function samplePart(
   const visit = (of: Shard, ref: number, expiresAtMs: number) =>
     seen.add(expiresAtMs - nowMs, store.bytesOf(of, ref), first, last);
   const most = FORECAST_ENTRIES_PER_PART;
-  // Wraps around if the rest of the part has too few keys.
+  // Wrap around to the part's start if the rest of the part has too few keys.
   let at = store.scanExpiring(shard, start, end, untilMs, most, visit), covered = at - start;
   if (at === end && start > from) {
     at = store.scanExpiring(shard, from, start, untilMs, most, visit);

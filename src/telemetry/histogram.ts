@@ -32,7 +32,7 @@ export function bucketMiddleNs(bucket: number): number {
   return (STEPS + (bucket % STEPS) + 0.5) * 2 ** shift;
 }
 
-/** A histogram at one moment. */
+/** A copy of a latency histogram, from which percentiles are computed. */
 export class Latency {
   constructor(readonly counts: Float64Array, readonly sumNs: number, readonly timed: number) {}
 

@@ -72,7 +72,7 @@ export interface Sample extends Readonly<Record<SampleField, number>> {
 const FAMILY_AT = SAMPLE_FIELDS.length;
 const HEAT_AT = FAMILY_AT + FAMILIES.length;
 const CELLS = HEAT_AT + HEAT_BUCKETS;
-/** One slot more than readers see, for the sample that is being written. */
+/** The slots of the ring: one more than readers see, for the sample that is being written. */
 const PLACES = HISTORY_SAMPLES + 1;
 const WRITTEN_BYTES = 8;
 
@@ -89,7 +89,7 @@ export class History {
     this.#cells = new Float64Array(memory, WRITTEN_BYTES);
   }
 
-  /** Only one thread may call this. */
+  /** Appends a sample. Only one thread may call this. */
   add(sample: Sample): void {
     const written = this.#written[0], cells = this.#cells;
     const at = (written % PLACES) * CELLS;

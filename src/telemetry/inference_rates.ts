@@ -18,21 +18,24 @@ export function modelNumbers({ services }: MetricSource): ModelNumbers[] {
 export class InferenceRates {
   #namespaces = new Map<string, NamespaceNumbers>();
 
-  /** `rate` converts a named total to its rate since the last call, which was `seconds` ago. */
+  /**
+   * Returns the history fields for the `seconds` since the last call. `rate` converts a named total
+   * to its rate over that time.
+   */
   take(
     source: MetricSource,
     seconds: number,
     rate: (name: string, total: number) => number,
   ): Record<string, number> {
     const models = modelNumbers(source), before = this.#namespaces;
-    // The proxy counts its own use of leases exactly.
+    // Leave out the proxy's namespace, because its per-model counters cover the same calls exactly.
     const all = namespaceNumbers(source.services, source.store);
     const namespaces = all.filter(({ name }) => name !== "proxy" || models.length === 0);
     this.#namespaces = new Map(namespaces.map((each) => [each.name, each]));
     const ofModels = (...counters: ModelCounter[]) =>
       sumOf(counters, (name) => rate(`model ${name}`, sumOf(models, (model) => model[name])));
-    // Namespaces enter and leave the list, so a rate computed from the sum over the list would
-    // jump.
+    // Namespaces enter and leave the list, so a rate computed from the list's sum would jump. Each
+    // namespace is compared with its own previous values instead.
     const wasFull = before.size >= NAMESPACES_REPORTED_MAX - 1;
     const ofNamespaces = (
       field: "modelCalls" | "hits" | "coalesced" | "staleHits",

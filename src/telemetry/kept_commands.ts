@@ -9,7 +9,10 @@ import { type Secrets, slowArguments } from "./slow_arguments.ts";
  */
 const BYTES_KEPT_MAX = 1024;
 
-/** Returns the arguments by index in `commands`, which must be ascending. */
+/**
+ * Copies the commands whose ascending batch indexes are in `commands`. Returns a function that
+ * takes a position in `commands` and returns that command's arguments.
+ */
 export function keepCommands(
   batch: RequestBatch,
   commands: Int32Array,

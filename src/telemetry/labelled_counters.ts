@@ -7,7 +7,7 @@
 import { readSequenced, writeSequenced } from "../runtime/seqlock.ts";
 import type { LabelledRows } from "./table/counters.ts";
 
-/** Stands for the values that are too long, or that arrive when the table is full. */
+/** The label for values that are too long, or that arrive when the table is full. */
 const OTHER = "OTHER";
 const SEQUENCE = 0;
 const USED = 1;
@@ -82,7 +82,7 @@ export class LabelledCounters<Name extends string = string> {
 
   #append(value: string): number {
     const slot = this.#slots.size, bytes = encoder.encode(value);
-    // Decoded again, because a slice of a string keeps the whole string alive.
+    // Key the map with a fresh copy, because `value` may be a slice that keeps a long string alive.
     this.#slots.set(value.isWellFormed() ? decoder.decode(bytes) : value, slot);
     writeSequenced(this.#words, SEQUENCE, () => {
       this.#texts.set(bytes, slot * this.#rows.valueBytesMax);

@@ -5,7 +5,8 @@ import type { Bus } from "../process/bus.ts";
 import { LATENCY_SAMPLES_MAX } from "../limits.ts";
 
 /**
- * `command` is a command whose time grows with its work, and `fast-command` one of constant time.
+ * The event names. `command` is a command whose time grows with its work, and `fast-command` is a
+ * command of constant time.
  */
 const LATENCY_EVENTS = [
   "command",
@@ -28,7 +29,10 @@ export interface EventHistory {
   readonly moments: readonly LatencySpike[];
 }
 
-/** Names the events to reset, in any case. Null resets none, and an empty list all. */
+/**
+ * A request for a worker's events. `resets` names the events to reset, in any case. Null resets
+ * none, and an empty list all.
+ */
 export interface LatencyQuestion {
   readonly resets: readonly string[] | null;
 }

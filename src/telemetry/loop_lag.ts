@@ -3,7 +3,7 @@ import { TICK_MS } from "../limits.ts";
 import type { Task } from "../process/ticker.ts";
 import { COUNTER } from "./metrics.ts";
 
-/** The maximum is taken over one second. */
+/** The ticks in one second, the window over which the maximum lag is taken. */
 const TICKS_PER_WINDOW = Math.round(1000 / TICK_MS);
 
 /** The task that measures how late each tick is. `onLate` receives every measurement, in ms. */

@@ -1,5 +1,5 @@
-// The server as one report sees it. Figures that several rows share are computed once, from shared
-// memory alone.
+// The data from which one metrics report is built. Figures that several rows share are computed
+// once, and only shared memory is read.
 import { toWallMs } from "../clock.ts";
 import { DATABASE_COUNT } from "../limits.ts";
 import type { Store } from "../store/store.ts";
@@ -8,7 +8,7 @@ import { History, type Sample } from "./history.ts";
 import type { Counter } from "./metrics.ts";
 import type { SearchIndexNumbers, ServerFacts } from "./server_facts.ts";
 
-/** A sample is taken every second. An older one says nothing about the present. */
+/** The age at which a history sample no longer counts as current. One is taken every second. */
 const SAMPLE_AGE_MS_MAX = 3000;
 
 export interface DatabaseNumbers {
@@ -34,12 +34,12 @@ export class MetricSource {
     return this.services.metrics.counter(name);
   }
 
-  /** Returns 0 without persistence. */
+  /** Returns one of the WAL's statistics, or 0 without persistence. */
   wal(name: LogNumber): number {
     return this.services.ring?.number(name) ?? 0;
   }
 
-  /** The store's counters start at the last CONFIG RESETSTAT. */
+  /** The store's totals. Its counters start at the last CONFIG RESETSTAT. */
   get totals(): ReturnType<Store["totals"]> {
     return this.#totals ??= this.services.metrics.sinceReset(this.store.totals());
   }

@@ -50,7 +50,8 @@ function labelledGroup(name: Labelled, rows: LabelledRows): MetricGroup {
 }
 
 /**
- * Calls `visit` for each item that has rows for which `isWanted` holds. Other groups are not read.
+ * Calls `visit` for each item of each metric group, with the values of the rows that `isWanted`
+ * selects. Groups without such rows are not read.
  */
 export function forEachItem(
   source: MetricSource,

@@ -47,21 +47,21 @@ const STORE_COUNTERS = [
 ] as const;
 type StoreCounters = Record<typeof STORE_COUNTERS[number], number>;
 
-/** A worker's cells fill whole cache lines. */
+/** The cells for a worker's counters, rounded up to whole cache lines. */
 const COUNTER_CELLS = Math.ceil(COUNTERS.length / 8) * 8;
 const CELLS = COUNTER_CELLS + BUCKETS + 8;
 const SUM_NS = COUNTER_CELLS + BUCKETS;
 const TIMED = SUM_NS + 1;
 
-/** Words of the whole process. Each worker's number of monitors follows them. */
+/** The process-wide words. They are followed by each worker's number of MONITOR clients. */
 const MONITORS = 0;
 const SLOW_LOG_NUMBER = 1;
 const USED_PEAK_KIB = 2;
 const PROCESS_WORDS = 16;
 
 /**
- * Takes the place of an error text whose code has already been counted. No error reply has a line
- * break.
+ * A placeholder for an error text whose code has already been counted. It cannot be mistaken for an
+ * error reply, which never has a line break.
  */
 export const COUNTED_ERROR = "\n";
 
@@ -74,7 +74,7 @@ export interface MetricsMemory {
   readonly history: SharedArrayBuffer;
   readonly forecast: SharedArrayBuffer;
   readonly ttls: SharedArrayBuffer;
-  /** One table per worker. */
+  /** For each label, one counter table per worker. */
   readonly labelled: Readonly<Record<string, readonly SharedArrayBuffer[]>>;
   readonly atReset: SharedArrayBuffer;
   readonly process: SharedArrayBuffer;
@@ -160,7 +160,8 @@ export class WorkerMetrics {
   }
 
   /**
-   * Records `count` commands that took `totalNs` together. Each is a sample of `weight` commands.
+   * Records `count` timed commands that took `totalNs` together. Each of them represents `weight`
+   * commands.
    */
   observe(totalNs: number, count: number, weight: number): void {
     const histogram = this.#histogram;
@@ -169,7 +170,7 @@ export class WorkerMetrics {
     histogram[TIMED - COUNTER_CELLS] += count * weight;
   }
 
-  /** The monitors of all workers. A plain load, because each batch reads it. */
+  /** The MONITOR clients of all workers. The load is not atomic, because each batch reads it. */
   get monitors(): number {
     return this.#process[MONITORS];
   }

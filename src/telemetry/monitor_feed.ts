@@ -54,7 +54,7 @@ export class MonitorFeed {
     this.own.addMonitor(1);
   }
 
-  /** Call on RESET and on disconnection. */
+  /** Ends a client's MONITOR mode. Call it on RESET and on disconnection. */
   end(session: Session): void {
     if (!session.isMonitor) return;
     session.isMonitor = false;
@@ -103,7 +103,7 @@ export class MonitorFeed {
     return this.bus.outbox.others.filter((index) => this.metrics.monitorsOf(index) > 0);
   }
 
-  /** Sends sequentially, to keep the order of the lines. */
+  /** Sends the outgoing lines one batch at a time, to keep their order. */
   async #send(): Promise<void> {
     this.#isSending = true;
     while (this.#outgoing.length > 0) {
@@ -125,7 +125,7 @@ export class MonitorFeed {
     for (const [id, isText] of [...this.#isText]) {
       const session = this.sessions.get(id);
       if (session === undefined) {
-        // The session ended without `end()`. Otherwise the feed would stay on forever.
+        // The session ended without `end()`. Remove it, or the feed would stay on forever.
         this.#isText.delete(id);
         this.own.addMonitor(-1);
         continue;
@@ -140,7 +140,7 @@ function withoutMarks(resp: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer> {
   return encoder.encode(decoder.decode(resp).slice(1, -2).replaceAll("\r\n+", "\n") + "\n");
 }
 
-/** `1700000000.123000 [0 127.0.0.1:50000] "set" "key" "value"`, as Redis writes it. */
+/** Formats a command as Redis does: `1700000000.123000 [0 127.0.0.1:50000] "set" "key" "value"`. */
 export function monitorLine(
   batch: RequestBatch,
   command: number,

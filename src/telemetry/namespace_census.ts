@@ -64,7 +64,7 @@ export function createCensusMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(WORDS_BYTES + SHARED_CENSUS_BYTES);
 }
 
-/** One thread writes and any may read, under a seqlock. */
+/** The published namespace sizes. One thread writes them and any may read, under a seqlock. */
 export class SharedCensus {
   readonly #words: Int32Array;
   readonly #text: Uint8Array;

@@ -104,7 +104,7 @@ export class WorkerNamespaceMetrics {
   #add(key: Uint8Array, cell: number, change: number): void {
     const at = this.#slot(key, 0, namespaceBytes(key, 0, key.length), 1) * CELLS;
     const { cells } = this.#table;
-    // The namespace may have lost its slot since a waiter was counted.
+    // Clamp at 0, because the namespace may have lost its slot since a waiter was counted.
     cells[at + cell] = Math.max(0, cells[at + cell] + change);
     cells[at + SEEN]++;
   }
@@ -165,7 +165,10 @@ export class WorkerNamespaceMetrics {
   }
 }
 
-/** Hits and misses are estimates, because only some batches are counted. */
+/**
+ * The counters of one namespace. Hits and misses are estimates, because only some batches are
+ * counted.
+ */
 export interface NamespaceLookups {
   readonly name: string;
   readonly hits: number;
@@ -218,7 +221,7 @@ export class NamespaceMetrics {
 
 const decoder = new TextDecoder();
 
-/** Returns null if the slot is unused, or its name changes too often to be read. */
+/** Returns a slot's name, or null if the slot is unused or changes too often to be read. */
 function nameAt({ words, names }: Table, slot: number): string | null {
   const at = slot * NAMESPACE_BYTES_MAX;
   const copy = () =>

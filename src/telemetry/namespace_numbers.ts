@@ -6,7 +6,7 @@ import { namespaceBytes } from "./namespace_metrics.ts";
 import type { ServerFacts } from "./server_facts.ts";
 
 export interface NamespaceNumbers {
-  /** Empty for keys without a namespace. */
+  /** The namespace's name, which is empty for keys without one. */
   readonly name: string;
   readonly hits: number;
   readonly misses: number;
@@ -33,8 +33,8 @@ export interface NamespaceNumbers {
 const decoder = new TextDecoder();
 
 /**
- * The namespaces with the most lookups come first, then those with leases, then those with the most
- * keys.
+ * Returns the figures of each namespace. Those with the most lookups come first, then those with
+ * leases, then those with the most keys.
  */
 export function namespaceNumbers(
   { metrics, settings }: Pick<ServerFacts, "metrics" | "settings">,

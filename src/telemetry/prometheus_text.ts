@@ -25,7 +25,7 @@ export function prometheusType({ type, prometheus: name = "" }: Metric): string 
   return type ?? (name.endsWith("_total") ? "counter" : name.endsWith("_info") ? "info" : "gauge");
 }
 
-/** Families without samples are left out. */
+/** Returns the body of /metrics. Families without samples are left out. */
 export function metricsText(source: MetricSource, format: MetricsFormat): string {
   const families = new Map<string, string[]>();
   forEachItem(source, (row) => row.prometheus !== undefined, (values, group, item, index) => {
@@ -41,7 +41,7 @@ export function metricsText(source: MetricSource, format: MetricsFormat): string
   return `${lines.join("\n")}\n`;
 }
 
-/** The first row of a family has its help text. */
+/** The first row of each metric family, which has the family's help text. */
 const FIRST_ROWS = new Map(
   METRIC_GROUPS.flatMap(({ rows }) => rows).toReversed().map((row) => [row.prometheus, row]),
 );

@@ -148,8 +148,8 @@ export class Sampler {
 }
 
 /**
- * Samples a few hundred keys per second. Index order is random, because the hash decides it. The
- * sizes are exact if all keys fit in one sample.
+ * The estimator of namespace sizes. It scans a few hundred keys per second, which are a random
+ * sample because the hash decides their order. The sizes are exact if all keys fit in one sample.
  */
 export class Census {
   readonly #estimate = new NamespaceEstimate();
@@ -160,7 +160,7 @@ export class Census {
     this.#sharedCensus = new SharedCensus(services.metrics.memory.census);
   }
 
-  /** Yields every few tens of microseconds. */
+  /** Takes one sample and publishes the estimate. Yields every few tens of microseconds. */
   *inSteps(nowMs: number): Generator<void> {
     const store = this.store, keys = keyCount(store);
     const isWhole = keys <= CENSUS_ENTRIES_PER_SAMPLE;

@@ -9,7 +9,7 @@ export interface MessageNumbers {
   readonly channels: number;
   readonly patterns: number;
   readonly shardChannels: number;
-  /** Client-side caching. */
+  /** The clients, keys and prefixes that are tracked for client-side caching. */
   readonly trackers: number;
   readonly trackedKeys: number;
   readonly trackedPrefixes: number;
@@ -30,9 +30,9 @@ export interface SearchIndexNumbers {
 
 export interface ServerFacts {
   readonly settings: Settings;
-  /** Null without persistence. */
+  /** The WAL ring, or null without persistence. */
   readonly ring: Ring | null;
-  /** Null on a standalone server. */
+  /** The cluster's shared state, or null on a standalone server. */
   readonly cluster: SharedClusterState | null;
   readonly metrics: Metrics;
   readonly messages: { numbers(): MessageNumbers };

@@ -29,8 +29,8 @@ export interface SlowLogAnswer {
 }
 
 /**
- * Requests the newest entries, or a reset. It covers only IDs below `before`, because the
- * requesting command may itself be logged before the answer.
+ * A request for a worker's newest entries, or for a reset. It covers only IDs below `before`,
+ * because the requesting command may itself be logged before the answer.
  */
 export interface SlowLogQuestion {
   readonly before: number;
@@ -39,13 +39,13 @@ export interface SlowLogQuestion {
 }
 
 /**
- * Dropped groups are removed from the array in bulk, so that a long log costs no more than a short
- * one.
+ * The number of dropped groups that are removed from the array at once. Removing them in bulk makes
+ * a long log cost no more than a short one.
  */
 const FORGOTTEN_MAX = 1024;
 
 export class SlowLog {
-  /** Oldest first. Those before `#first` have been dropped. */
+  /** The groups of entries, oldest first. Those before `#first` have been dropped. */
   #groups: (SlowGroup | null)[] = [];
   #first = 0;
   #count = 0;
@@ -80,7 +80,10 @@ export class SlowLog {
     return { count, entries };
   }
 
-  /** Keeps one entry more than is shown, because the requesting command may be the newest. */
+  /**
+   * Drops the oldest groups. It keeps one entry more than is shown, because the requesting command
+   * may be the newest.
+   */
   #forget(): void {
     const entriesMax = this.entriesMax(), groups = this.#groups;
     while (this.#first < groups.length) {

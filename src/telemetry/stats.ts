@@ -16,9 +16,9 @@ export function statsJson(source: MetricSource): string {
 }
 
 /**
- * The histogram's buckets are disjoint and sum up to the commands that were timed: `<5ms` holds
- * those from 1 ms to below 5 ms. `p99_tail_events` counts the commands that took longer than the
- * 99th percentile.
+ * Returns the latency fields of STATS. The histogram's buckets are disjoint, and sum up to the
+ * commands that were timed. For example, `<5ms` holds the commands from 1 ms to below 5 ms.
+ * `p99_tail_events` counts the commands that took longer than the 99th percentile.
  */
 export function latencyStats(latency: Latency) {
   const histogram: Record<string, number> = {};

@@ -8,7 +8,8 @@ export function createTtlMemory(): SharedArrayBuffer {
 }
 
 /**
- * One thread writes the estimates, and any thread reads them. Databases have the store's numbers.
+ * The estimates, by the store's database numbers. One thread writes them, and any thread reads
+ * them.
  */
 export class TtlCensus {
   readonly #meanExpiryMs: Float64Array;
@@ -59,8 +60,8 @@ export class TtlCensus {
     this.#hashes.set(hashes);
     keys.forEach((count, database) => {
       if (count > 0) this.#meanExpiryMs[database] = sumMs[database] / count;
-      // A database that has only a small share of the keys with TTLs may be missing from one
-      // sample.
+      // Keep the old mean while the database has keys with TTLs, because a database with few of
+      // them may be missing from one sample.
       else if (store.entryCounts(database).expiring === 0) this.#meanExpiryMs[database] = 0;
     });
   }

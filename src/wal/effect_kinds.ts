@@ -91,7 +91,7 @@ export const TABLE = 256;
 export const LIST = 512;
 /** An array of elements whose length is filled in afterwards, and so always takes 4 bytes. */
 export const OPEN_LIST = 1024;
-/** The end of the maximum age. It directly follows SOFT_END, which may then be 0. */
+/** The time at which a key reaches its maximum age. It follows SOFT_END, which may then be 0. */
 export const AGE_END = 2048;
 
 /** The layout of each element in an effect's list, or in the value of a collection. */
@@ -99,16 +99,16 @@ export interface ElementLayout {
   /** The plural and singular names of the elements, in JSON lines and their error messages. */
   readonly plural: string;
   readonly singular: string;
-  /** The items that follow the name, in this order. */
+  /** Which items follow the element's name. They are stored in this order. */
   readonly hasExpiry: boolean;
   readonly hasValue: boolean;
   readonly hasScore?: boolean;
   /**
-   * 1 for a list element: a number, then the element in place of the name. 2 for a range: its first
-   * and last number.
+   * Set for elements that are identified by number. 1 means a list element, stored as its number
+   * and then its bytes. 2 means a range, stored as its first and last number.
    */
   readonly numbers?: 1 | 2;
-  /** Whether a row that is named by a stream ID has an array of strings as its value. */
+  /** Whether the elements include stream entries, whose values are arrays of strings. */
   readonly hasEntries?: boolean;
   /** The number of array items per element. */
   readonly items: number;
@@ -129,7 +129,7 @@ export interface EffectKind {
 export interface ValueLayout {
   /** The name in JSON lines. */
   readonly name: string;
-  /** Null if the value is a plain byte string. */
+  /** The layout of a collection's elements, or null if the value is a plain byte string. */
   readonly elements: ElementLayout | null;
 }
 
@@ -163,7 +163,7 @@ const ROWS: ElementLayout = {
   hasEntries: true,
   items: 2,
 };
-/** The name is the first row of the range, and the value is the last. */
+/** Ranges of stream rows. An element's name is the first row, and its value is the last row. */
 const ROW_RANGES: ElementLayout = {
   ...ROWS,
   hasEntries: false,
@@ -175,7 +175,7 @@ const MEMBERS = { ...FIELD_NAMES, plural: "members", singular: "member" };
 
 const KEYED = DATABASE | KEY;
 
-/** Indexed by effect number. */
+/** The description of each kind of effect, indexed by effect number. */
 export const EFFECT_KINDS: Readonly<Record<number, EffectKind | undefined>> = {
   [PUT]: plain("put", KEYED | TYPE | EXPIRY | VALUE),
   [REMOVE]: plain("remove", KEYED),

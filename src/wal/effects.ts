@@ -16,7 +16,7 @@ export interface EffectKey extends KeyBytes {
   readonly hash: number;
 }
 
-/** Absolute times. 0 means none. */
+/** A key's expiry time, soft expiry time and end of maximum age. 0 means none. */
 export interface EffectDeadlines {
   readonly expiresAtMs: number;
   readonly softEndsAtMs: number;
@@ -56,9 +56,9 @@ export interface EffectSink {
   expire(shardNumber: number, key: EffectKey, expiresAtMs: number): void;
   deadlines(shardNumber: number, key: EffectKey, deadlines: EffectDeadlines): void;
   /**
-   * Starts an effect on `count` elements of an existing collection; `count` must be positive. It is
-   * followed by one call per element, of the method below that matches `kind`. Creating a
-   * collection is logged with `put()` instead, and deleting its last element with `remove()`.
+   * Starts an effect on `count` elements of an existing collection. `count` must be positive. The
+   * caller then adds each element with the method below that matches `kind`. Creating a collection
+   * is logged with `put()` instead, and deleting its last element with `remove()`.
    */
   elements(kind: number, key: EffectKey, count: number): void;
   /**
@@ -137,8 +137,8 @@ export interface EffectLog extends EffectSink {
    */
   admitAdditional(keptBytes: number, boundBytes: number, nowMs: number): boolean;
   /**
-   * Like `admit()`, for callers that hold shard locks and cannot wait. It fails only if the
-   * reserved memory is exhausted.
+   * Reserves space for a caller that holds shard locks and therefore cannot wait. Returns false
+   * only if the memory reserved for WAL records is exhausted.
    */
   admitHeld(boundBytes: number): boolean;
   /**
@@ -152,7 +152,8 @@ export interface EffectLog extends EffectSink {
   admitEviction(keptBytes: number, boundBytes: number, nowMs: number): boolean;
   waitForSpace(): Promise<void>;
   /**
-   * Like `admit()`, but blocks the thread until there is space. For the middle of a long command.
+   * Reserves space, and blocks the thread until there is enough. Used in the middle of a long
+   * command, which cannot be retried.
    */
   admitBlocking(boundBytes: number, nowMs: number): void;
   /**
@@ -162,6 +163,6 @@ export interface EffectLog extends EffectSink {
   isTooLong(boundBytes: number): boolean;
   /** Returns the reason why writes must be rejected at the moment, or null if they are accepted. */
   rejectionReason(): string | null;
-  /** Called at the end of each batch. */
+  /** Releases unused reservations and wakes the log's writer. Call it after each batch. */
   settle(): void;
 }

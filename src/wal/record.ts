@@ -7,7 +7,7 @@
 // can publish a record by storing that word. `effect_kinds.ts` lists the effects.
 
 export const RECORD_HEADER_BYTES = 8;
-/** The low half of a header's first word. The high half is the low 16 bits of the length. */
+/** The low half of a header's first word. The word's high half is the length's low 16 bits. */
 const RECORD_WORD = 0x47d6;
 /**
  * Like RECORD_WORD, for a record that refers to blocks in the store. It occurs only in the ring.

@@ -31,7 +31,8 @@ const CREDIT = 16;
  */
 const REFERRED = 17;
 /**
- * The largest request, in KiB, that has found no disk space since the snapshot thread last checked.
+ * The largest reservation, in KiB, that failed for lack of disk space since the snapshot thread
+ * last checked.
  */
 const MISSING = 18;
 const HEAD = 32;
@@ -67,10 +68,11 @@ export const LOG_FAILED = 1;
 export const LOG_REJECTING = 2;
 
 /**
- * A large value that a record refers to. It stays pinned in the store until it has been written.
+ * A "part": a large value that a record refers to instead of copying it into the ring. The value
+ * stays pinned in the store until it has been written.
  */
 export interface RingPart {
-  /** The offset in the record at which it is inserted. */
+  /** The offset in the record at which the value's bytes belong. */
   readonly at: number;
   readonly shardNumber: number;
   readonly firstPage: number;
@@ -79,7 +81,10 @@ export interface RingPart {
   readonly lengthBytes: number;
 }
 
-/** `ringBytes` must be a power of two. Tests set `cursorStart` to make the cursors wrap early. */
+/**
+ * Allocates a ring. `ringBytes` must be a power of two. Tests set `cursorStart` to make the cursors
+ * wrap early.
+ */
 export function createRingMemory(ringBytes: number, cursorStart = 0): SharedArrayBuffer {
   if (!Number.isInteger(Math.log2(ringBytes)) || ringBytes < 4096 || ringBytes > 2 ** 30) {
     throw new RangeError(
@@ -117,7 +122,7 @@ export class Ring extends WalState {
   // ---- producers --------------------------------------------------------------------------------
 
   /**
-   * Takes credit for `units` of space. Returns false, and takes nothing, if there is not enough.
+   * Takes credit for `units` of 8 bytes. Returns false, and takes nothing, if there is not enough.
    */
   takeCredit(units: number): boolean {
     if (Atomics.sub(this.words, CREDIT, units) >= units) return true;
@@ -125,7 +130,6 @@ export class Ring extends WalState {
     return false;
   }
 
-  /** Returns credit to the ring. */
   returnCredit(units: number): void {
     if (units === 0) return;
     Atomics.add(this.words, CREDIT, units);
@@ -171,7 +175,8 @@ export class Ring extends WalState {
   }
 
   /**
-   * Returns and resets the largest amount that a command has waited for. For the snapshot thread.
+   * Returns and resets the most disk space, in bytes, that a command has waited for. Called by the
+   * snapshot thread.
    */
   takeMissingSpace(): number {
     return Atomics.exchange(this.words, MISSING, 0) * 1024;
@@ -211,8 +216,8 @@ export class Ring extends WalState {
 
   /**
    * Appends a record of `lengthBytes` from `from`, which must be readable in whole words. With
-   * `isWithParts`, those bytes start with a list of parts. The caller must hold credit for
-   * `unitsOf(lengthBytes)`. Returns the units used.
+   * `isWithParts`, the record starts with a list of `RingPart`s. The caller must hold credit for
+   * `unitsOf(lengthBytes)`. Returns the number of 8-byte units used.
    */
   append(from: Uint8Array, view: DataView, lengthBytes: number, isWithParts: boolean): number {
     const units = unitsOf(lengthBytes);
@@ -327,12 +332,12 @@ export class Ring extends WalState {
     return Atomics.load(this.words, STATE);
   }
 
-  /** A non-atomic load, cheap enough to check for every batch. */
+  /** Whether the WAL has failed. The load is not atomic, so it is cheap enough for every batch. */
   get isFailed(): boolean {
     return this.words[STATE] === LOG_FAILED;
   }
 
-  /** A non-atomic load, like `isFailed`. `reason` has the cause of the rejection. */
+  /** Whether writes are rejected, for the cause in `reason`. The load is not atomic. */
   get rejectsWrites(): boolean {
     return this.words[STATE] !== LOG_WORKING;
   }
@@ -451,7 +456,7 @@ export class Ring extends WalState {
     Atomics.wait(this.words, WAKE, Atomics.load(this.words, WAKE), timeoutMs);
   }
 
-  /** Waits until the ring holds `units`, or until the timeout. */
+  /** Waits until the ring holds `units` of 8 bytes, so that one sync covers more, or times out. */
   gather(units: number, timeoutMs: number): void {
     const words = this.words, wanted = (words[HEAD] + units) | 0;
     const isReached = () => ((Atomics.load(words, TAIL) - wanted) | 0) >= 0;
@@ -463,7 +468,7 @@ export class Ring extends WalState {
     Atomics.store(words, SLEEPING, AWAKE);
   }
 
-  /** The units that are in the ring, or consumed but not yet synced. */
+  /** The 8-byte units that are in the ring, or consumed but not yet synced. */
   get inFlightUnits(): number {
     return (Atomics.load(this.words, TAIL) - Atomics.load(this.words, SYNCED)) | 0;
   }
@@ -494,8 +499,8 @@ export class Ring extends WalState {
 }
 
 /**
- * Returns the units that a record with `lengthBytes` of effects takes, including its header and
- * padding.
+ * Returns the number of 8-byte units that a record with `lengthBytes` of effects takes, including
+ * its header and padding.
  */
 export function unitsOf(lengthBytes: number): number {
   return (lengthBytes + 8 + 7) >>> 3;

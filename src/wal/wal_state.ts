@@ -154,7 +154,7 @@ export class WalState {
     Atomics.store(this.words, INTERVAL_MS, ms);
   }
 
-  /** See `compactBytesMin` in LOG_NUMBER. */
+  /** The WAL size below which no automatic snapshot starts. */
   get compactBytesMin(): number {
     return this.number("compactBytesMin");
   }
@@ -203,7 +203,7 @@ export class WalState {
     return Atomics.load(this.words, ROLE);
   }
 
-  /** Returns false if another thread holds the role. */
+  /** Tries to take the writer role. Returns false if another thread holds it. */
   takeRole(role: number): boolean {
     return Atomics.compareExchange(this.words, ROLE, ROLE_FREE, role) === ROLE_FREE;
   }
@@ -276,7 +276,7 @@ export class WalState {
     }
   }
 
-  /** Returns the latest ticket if it is still pending, otherwise −1. */
+  /** Returns the ticket of the latest request of this kind if it is pending, otherwise −1. */
   pendingRequest(kind: number): number {
     const number = Atomics.load(this.words, REQUESTS + kind);
     return number === Atomics.load(this.words, DONE + kind) ? -1 : number;

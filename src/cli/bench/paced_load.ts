@@ -91,7 +91,7 @@ export async function runPacedLoad(
       if (!isOver) recordInBoth((each) => each.errors += Math.max(1, connection.pendingCount));
       connections.delete(connection);
     });
-    // Clients that connected together must not send together.
+    // Start at a random offset, so that clients that connected together do not send together.
     for (
       let count = 0, atMs = performance.now() + Math.random() * 1000 / rate;;
       count++, atMs += 1000 / rate

@@ -98,7 +98,7 @@ export function endpointOf(options: ClientOptions): Endpoint {
   return endpointWith(options, clientLogin(options));
 }
 
-/** Like `endpointOf()`, with a given AUTH command. */
+/** Returns the server that the options name, with `login` as its AUTH command. */
 export function endpointWith(options: ClientOptions, login: Endpoint["login"]): Endpoint {
   const { unixSocket: _, ...overTcp } = options;
   return {

@@ -7,7 +7,7 @@ export type Reply = string | number | null | readonly Reply[];
 
 /** A server, and how to log in to it. */
 export interface Endpoint {
-  /** For messages. */
+  /** The server's name in messages. */
   readonly name: string;
   /** The AUTH command; null if none is needed. */
   readonly login: readonly string[] | null;
@@ -30,7 +30,7 @@ export class ErrorReply extends Error {
   }
 }
 
-/** All errors have one-line messages that name the server. */
+/** A connection to one server. All its errors have one-line messages that name the server. */
 export class Connection implements Disposable {
   readonly name: string;
   /** Holds the reply part last read by `readPart()` or `request()`. */
@@ -123,7 +123,7 @@ export class Connection implements Disposable {
     throw new ErrorReply(this.name, command[0], this.replies.text());
   }
 
-  /** The buffer must not change until the promise resolves. */
+  /** Writes all of `bytes`, which must not change until the promise resolves. */
   async write(bytes: Uint8Array): Promise<void> {
     await writeAll(this.#connected(), bytes).catch((error: Error) => this.#fail(error));
   }

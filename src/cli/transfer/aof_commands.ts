@@ -39,8 +39,8 @@ export class AofCommands {
   constructor(readonly paths: readonly string[]) {}
 
   /**
-   * Throws if a file is missing or corrupt. Transactions are unwrapped, and an incomplete last one
-   * is dropped.
+   * Yields the commands of all files, and throws if a file is missing or corrupt. Transactions are
+   * unwrapped, and an incomplete last one is dropped.
    */
   *all(): Generator<Words> {
     for (const path of this.paths) {
@@ -105,7 +105,8 @@ export class AofCommands {
 
   *#restore(key: Uint8Array, payload: Uint8Array, expiresAtMs: string): Generator<Words> {
     const hasTtl = expiresAtMs !== "0", hasFieldTtls = TIMED_HASH_TYPES.includes(payload[0]);
-    // RESTORE would drop the fields that have expired by now.
+    // Rebuild a hash with field TTLs from commands, because RESTORE would drop the fields that have
+    // expired by now.
     const commands = hasFieldTtls || isOversized(payload)
       ? commandsFor(key, payload, (ms) => shift(String(ms), 1))
       : null;

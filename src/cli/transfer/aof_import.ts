@@ -12,7 +12,10 @@ export interface Replayed {
   readonly failed: SkippedKeys;
 }
 
-/** Checks all files before it sends anything. Throws if they are corrupt or the target is unsuitable. */
+/**
+ * Replays the files, after checking all of them. Throws if they are corrupt or the target is
+ * unsuitable.
+ */
 export async function importAof(
   paths: readonly string[],
   endpoint: Endpoint,
@@ -20,14 +23,14 @@ export async function importAof(
 ): Promise<Replayed> {
   const commands = new AofCommands(paths), failed = new SkippedKeys();
   using target = new Replayer(endpoint, failed);
-  // The commands may flush, swap or increment whatever the server holds.
+  // The target must be empty, because the commands may flush, swap or increment whatever it holds.
   await target.openEmpty("an append-only file");
   try {
     for (const _ of new AofCommands(paths).all());
   } catch (error) {
     throw new Error(`cannot import: ${(error as Error).message}`);
   }
-  // Without this permission only a few stream commands fail, and they are reported.
+  // Ignore a denied CLIENT REPLAY. Only a few stream commands then fail, and they are reported.
   await target.ask(["CLIENT", "REPLAY", "ON"]).catch((error) => {
     if (!(error instanceof ErrorReply)) throw error;
   });
@@ -53,7 +56,7 @@ export async function importAof(
 
 /** Undoes the expiry shift in the selected database, which deletes expired keys and fields. */
 async function restoreExpiryTimes(target: Replayer, hasFieldTtls: boolean): Promise<void> {
-  /** SCAN may return a name twice, so only a time that is still shifted is changed. */
+  /** Shifts expiry times back. SCAN may return a name twice, so unshifted times are skipped. */
   const unshift = (
     names: Uint8Array[],
     times: RawReply[],

@@ -9,7 +9,9 @@ export class ClusterMap {
   readonly owners = new Array<Endpoint | undefined>(SLOTS).fill(undefined);
   readonly primaries: readonly Endpoint[];
 
-  /** Uses `seed` for the node `seedId`, whose announced address may be unreachable from here. */
+  /**
+   * Uses `seed` to reach the node `seedId`, whose announced address may be unreachable from here.
+   */
   private constructor(rows: readonly SlotsRow[], seed: Endpoint, seedId: Reply) {
     const byId = new Map<string, Endpoint>();
     for (const [first, last, [host, port, id]] of rows) {
@@ -19,7 +21,7 @@ export class ClusterMap {
     this.primaries = [...byId.values()];
   }
 
-  /** Returns null for a standalone server. */
+  /** Reads the slot map through `seed`. Returns null for a standalone server. */
   static async read(seed: Endpoint): Promise<ClusterMap | null> {
     let rows: Reply;
     try {

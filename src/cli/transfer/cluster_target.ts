@@ -14,9 +14,9 @@ export class ClusterTarget {
   readonly #seed: Endpoint;
   readonly #tally: ImportTally;
   #map: ClusterMap;
-  /** Keyed by node name. */
+  /** The connection to each node, by node name. */
   readonly #targets = new Map<string, ImportTarget>();
-  /** Reused for each node's part of a batch. */
+  /** A reused buffer for each node's part of a batch. */
   readonly #part = new CommandBatch();
 
   constructor(seed: Endpoint, map: ClusterMap, tally: ImportTally) {
@@ -55,7 +55,7 @@ export class ClusterTarget {
     tally.kept = tally.libraries > libraries ? kept : Math.min(tally.kept, kept + 1);
   }
 
-  /** Any node passes the change on to the others. */
+  /** Sends an index definition to one node, which passes it on to the other nodes. */
   changeIndex(command: readonly string[]): Promise<void> {
     return this.#targetOf(this.#map.primaries[0] ?? this.#seed).changeIndex(command);
   }

@@ -125,7 +125,8 @@ export class CommandBatch {
   /** Appends an integer as a bulk string. */
   integer(value: number): void {
     this.#reserve(INTEGER_BYTES_MAX + FRAME_BYTES);
-    // Leave room for a two-digit length, as timestamps have. Otherwise the digits are moved.
+    // Leave space for a two-digit length, as timestamps have. For a shorter one the digits are
+    // moved.
     const bytes = this.#bytes, at = this.length, digitsAt = at + 5;
     const end = writeInteger(bytes, digitsAt, value), count = end - digitsAt;
     this.#writeHeader(DOLLAR, count);

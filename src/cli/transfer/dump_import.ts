@@ -42,7 +42,7 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
     return batch.count - (skipped.count - before);
   };
   const command = (...words: (string | Uint8Array)[]) => run(addCommand(new CommandBatch(), words));
-  // Eviction would drop keys silently.
+  // Disable eviction during the import, because it would drop keys silently.
   settings.evictionPolicy = EVICTION_POLICIES.indexOf("noeviction");
   let keys = 0;
   try {

@@ -25,7 +25,10 @@ interface ExportOptions extends ClientOptions {
   readonly nodeOnly?: true;
 }
 
-/** With several connections, the server keeps replying while the tool writes earlier replies. */
+/**
+ * The connections per server. With several, the server keeps replying while the tool writes earlier
+ * replies.
+ */
 const CONNECTIONS = 8;
 const NOT_REPRESENTABLE = "not representable in Redis 7.0's RDB format";
 const FOREIGN_SLOT = "another shard group owns the slot (see --stray-keys)";

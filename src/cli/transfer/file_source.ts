@@ -11,7 +11,7 @@ import { ToolFailure } from "../tool_failure.ts";
 export interface FileImportOptions {
   /** Selects keys. Null selects all keys. */
   readonly matches: ((key: Uint8Array) => boolean) | null;
-  /** Null selects all databases. */
+  /** The only database to import, or null for all. */
   readonly database: number | null;
   readonly replaces: boolean;
   /** Keys that have expired by this time are skipped. The default is the current time. */

@@ -13,11 +13,17 @@ import { Replayer } from "./replayer.ts";
 const REPORT_MS = 10_000;
 /** After catching up, a target is reported as behind once its lag reaches this. */
 const BEHIND_MS = 5000;
-/** A terminal and a task runner may both deliver one Ctrl-C. A later signal ends the tool at once. */
+/**
+ * Signals within this time count as one, because a terminal and a task runner may both deliver the
+ * same Ctrl-C. A later signal ends the tool at once.
+ */
 const SAME_SIGNAL_MS = 1000;
 const EXIT_INTERRUPTED = 130;
 
-/** Throws unless the target ends up with everything that the source had at the interrupt. */
+/**
+ * Replicates `source` into `target` until a stop signal. Throws unless the target ends up with
+ * everything that the source had at that signal.
+ */
 export async function follow(
   source: Endpoint,
   target: Endpoint,
@@ -102,7 +108,7 @@ async function prepareTarget(connection: Replayer): Promise<() => Promise<void>>
       }: raise its maxmemory, run FLUSHALL on it and start again`,
     );
   };
-  // The last check may be asked for while an earlier one is pending.
+  // Serialize the checks, because the final one may be requested while an earlier one is pending.
   let pending = Promise.resolve();
   return () => pending = pending.then(check, check);
 }

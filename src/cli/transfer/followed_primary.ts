@@ -14,7 +14,10 @@ export interface Position {
   readonly askedAtMs: number;
 }
 
-/** The slots of a cluster are moving. The streams of two primaries have no common order. */
+/**
+ * Thrown if a cluster's slots move. Replication cannot continue, because the streams of two
+ * primaries have no common order.
+ */
 class SlotsChanged extends Error {
   constructor(name: string) {
     super(
@@ -52,7 +55,10 @@ export class FollowedPrimary implements Disposable {
     return this.#map === null || this.#map.owners[slotOf(key)] === this.#original;
   }
 
-  /** Updates `endpoint` after a failover in a cluster. Only one call may be pending. */
+  /**
+   * Asks the primary for its position. After a failover in a cluster, it updates `endpoint` and
+   * asks the new primary. Only one call may be pending.
+   */
   async position(): Promise<Position> {
     try {
       return await this.#ask();
@@ -79,7 +85,8 @@ export class FollowedPrimary implements Disposable {
         this.#checkSlots(connection, String(await connection.ask(["CLUSTER", "NODES"])));
       }
       const nowMs = Math.floor(Number(field("server_time_usec") ?? Date.now() * 1000) / 1000);
-      // A replica receives writes some time after they ran.
+      // If the source is a replica, set its time back by the replication delay, because it receives
+      // writes some time after they ran.
       const silentS = field("master_link_down_since_seconds") ??
         field("master_last_io_seconds_ago");
       return {

@@ -27,7 +27,7 @@ export const sleep = (ms: number): Promise<void> => new Promise((done) => setTim
 export class Follower implements Disposable {
   /** The offset up to which the target has the primary's data. Null until a snapshot is loaded. */
   appliedOffset: number | null = null;
-  /** The primary's offset after `stop()`. Null if it could not be asked. */
+  /** The primary's offset after `stop()`, or null if the primary could not be asked. */
   finalOffset: number | null = null;
   #history: History | null = null;
   #link: ReplicationLink | null = null;
@@ -135,7 +135,8 @@ export class Follower implements Disposable {
       }
       this.#isLinked = false;
       this.#link = null;
-      // Each attempt may cost the primary a snapshot.
+      // Wait longer if there is no snapshot yet, because each attempt may cost the primary a new
+      // one.
       if (this.#isReceiving) await sleep(this.#history === null ? RETRY_MS : POLL_MS);
     }
   }
@@ -224,7 +225,7 @@ export class Follower implements Disposable {
     }
   }
 
-  /** Waits for a target that restarts. */
+  /** Connects to the target, and retries while it is restarting. */
   async #open(target: Replayer): Promise<void> {
     for (;;) {
       try {
@@ -259,7 +260,8 @@ export class Follower implements Disposable {
       () => new ImportTarget({ ...this.target, setup }, tally, true),
     );
     try {
-      // Nothing may be in flight when the next snapshot is loaded.
+      // Wait for all transfers even if one fails, so that none is in flight during the next
+      // snapshot.
       const results = await Promise.allSettled(
         targets.map((each) => source.transfer((batch, database) => each.store(batch, database))),
       );
@@ -273,7 +275,7 @@ export class Follower implements Disposable {
     target.add(["SELECT", String(source.streamDatabase)]);
   }
 
-  /** Returns when the stream has ended, or the history has been replaced. */
+  /** Applies the replication stream until it has ended, or the history has been replaced. */
   async #applyStream(history: History, target: Replayer): Promise<void> {
     const log = new LogReader(history.stream.read, history.startOffset);
     // The next batch is read while the target applies the previous one.

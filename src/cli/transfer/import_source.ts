@@ -19,9 +19,9 @@ export type StoreBatch = (batch: CommandBatch, database: number) => Promise<void
 export interface ImportSource {
   /** Passes batches to `store` until the source is exhausted. Calls may run concurrently. */
   transfer(store: StoreBatch): Promise<void>;
-  /** Call after `transfer()`. Throws if keys may have been missed. */
+  /** Throws if keys may have been missed. Call it after `transfer()`. */
   verify?(): Promise<void>;
-  /** Call after all keys have been read. */
+  /** Returns the function libraries and search indexes. Call it after all keys have been read. */
   definitions(): Definitions | Promise<Definitions>;
   /** The number of keys skipped because they had expired. */
   readonly expired: number;

@@ -73,7 +73,7 @@ export class ImportTarget {
       for (let i = 0; i < batch.count; i++) tally.skipped.add(NO_SUCH_DATABASE, batch.keyTextOf(i));
       return;
     }
-    // A batch ends with the entry that fills it.
+    // Only the last entry can be oversized, because a batch ends with the entry that fills it.
     const [last] = batch.length > PAYLOAD_BYTES_MAX ? batch.commands(batch.count - 1) : [];
     if (textOf(last?.[0]) === "RESTORE" && isCollection(last[3])) {
       await this.#storeInPieces(last, database);
@@ -97,7 +97,10 @@ export class ImportTarget {
     }
   }
 
-  /** Has the effect of the command `restore`, but not atomically. After a failure it starts over. */
+  /**
+   * Rebuilds the value of a RESTORE command with ordinary commands, so not atomically. After a
+   * connection failure it starts over.
+   */
   async #storeInPieces(restore: Uint8Array[], database: number): Promise<void> {
     const { link } = this, { replies } = link, tally = this.#tally, batch = new CommandBatch();
     const [, key, expiresAtMs, payload] = restore;
@@ -108,7 +111,8 @@ export class ImportTarget {
       for (let parts = batch.count; parts > 0; parts--) {
         if (!replies.next()) await link.readPart();
         if (replies.kind === LIST) parts += Math.max(0, replies.number);
-        // A producer's record may outlive its entry.
+        // Ignore XIDMPRECORD's error for a deleted entry, because a producer's record may outlive
+        // it.
         if (replies.kind === ERROR && !/No such message/.test(replies.text())) {
           failure ||= replies.text();
         }

@@ -5,13 +5,13 @@ import type { FunctionLibraries, ImportSource, StoreBatch } from "./import_sourc
 import { functionsOf, type ServerSource } from "./server_source.ts";
 
 export class LiveSource implements ImportSource {
-  /** A server never returns expired keys. */
+  /** Always 0, because a server never returns expired keys. */
   readonly expired = 0;
   readonly part = NaN;
   readonly #sources: readonly ServerSource[];
   readonly #replaces: boolean;
 
-  /** A cluster has a source for each primary. */
+  /** `sources` has one server, or each primary of a cluster. */
   constructor(sources: readonly ServerSource[], replaces: boolean) {
     this.#sources = sources;
     this.#replaces = replaces;

@@ -26,7 +26,7 @@ export class CorruptLog extends Error {
 
 export class LogReader {
   readonly #read: (into: Uint8Array) => number | null;
-  /** A buffer is never reused, so the words that refer to it stay valid. */
+  /** The read buffer. It is replaced and never reused, so the words that refer to it stay valid. */
   #bytes = new Uint8Array(0);
   #at = 0;
   #end = 0;

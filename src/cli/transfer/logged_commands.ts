@@ -14,18 +14,21 @@ const renamed = (name: string, ignored?: RegExp) => (words: Words): Replay => ({
   words: words.with(0, name),
   ...ignored === undefined ? {} : { ignored },
 });
-/** The deletions of an index's documents are logged separately. */
+/** Drops an index without its documents, whose deletions are logged separately. */
 const dropIndex = (words: Words): Replay => ({
   words: ["FT.DROPINDEX", words[1] ?? ""],
   ignored: NO_INDEX,
 });
 
-/** Valkey accepts and logs any word in the place of FIELDS. */
+/** Restores the keyword FIELDS, in whose place Valkey accepts and logs any word. */
 function withKeyword(words: Words): Replay {
   return { words: words.length > 2 ? words.with(2, "FIELDS") : words };
 }
 
-/** Every primary of a cluster logs the changes to libraries, so they may arrive several times. */
+/**
+ * Makes a FUNCTION command idempotent. Every primary of a cluster logs the changes to libraries, so
+ * they may arrive several times.
+ */
 function library(words: Words): Replay {
   const action = textOf(words[1]);
   if (action === "LOAD") return { words: ["FUNCTION", "LOAD", "REPLACE", words.at(-1)!] };
@@ -48,7 +51,7 @@ const SEARCH_FORMS: Readonly<Record<string, (words: Words) => Replay>> = {
 const FORMS = new Map<string, (words: Words) => Replay | null>([
   ["PING", drop],
   ["REPLCONF", drop],
-  // It changes only how a HyperLogLog is encoded.
+  // PFDEBUG changes only how a HyperLogLog is encoded.
   ["PFDEBUG", drop],
   ["RESTORE-ASKING", renamed("RESTORE")],
   ["FUNCTION", library],
@@ -60,7 +63,10 @@ const FORMS = new Map<string, (words: Words) => Replay | null>([
   ),
 ]);
 
-/** Returns null if the command changes no data. `name` is its first word, in upper case. */
+/**
+ * Returns what to send for a logged command, or null if it changes no data. `name` is its first
+ * word, in upper case.
+ */
 export function replayOf(name: string, words: Words): Replay | null {
   const form = FORMS.get(name);
   return form === undefined ? { words } : form(words);

@@ -3,7 +3,7 @@ import { ToolFailure } from "../tool_failure.ts";
 
 const EXIT_FAILED = 1;
 
-/** All errors are thrown as a ToolFailure that names the file. */
+/** The file being written. All errors are thrown as a ToolFailure that names the file. */
 export class NewFile implements Disposable {
   readonly #path: string;
   readonly #temporary: string;

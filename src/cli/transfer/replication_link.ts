@@ -10,7 +10,10 @@ import { Spool } from "./spool.ts";
 const READ_BYTES = 1 << 20;
 const LINE_BYTES_MAX = 4096;
 const MARK_BYTES = 40;
-/** A primary sends something at least every 10 s by default. This is Redis's `repl-timeout`. */
+/**
+ * The timeout of a silent link, Redis's `repl-timeout`. By default a primary sends something at
+ * least every 10 s.
+ */
 const SILENCE_MS_MAX = 60_000;
 export const IS_TEMPORARY =
   /^(?:LOADING|NOMASTERLINK|MASTERDOWN|BUSY|TRYAGAIN|CLUSTERDOWN|ERR max number)/;
@@ -140,7 +143,7 @@ export class ReplicationLink implements Disposable {
     return line.trimEnd();
   }
 
-  /** Returns a view that is valid until the next call. */
+  /** Reads up to `bytesMax` bytes. Returns a view that is valid until the next call. */
   async #read(bytesMax: number): Promise<Uint8Array> {
     const count = await this.#socket?.read(this.#buffer.subarray(0, bytesMax)).catch(() => null);
     if (!count) this.#fail("the replication link was closed");

@@ -3,7 +3,10 @@
 import { Crc64 } from "../../rdb/crc64.ts";
 
 const SLOTS_START = 1024;
-/** Nonzero, so that keys that differ only in leading zero bytes have different checksums. */
+/**
+ * The CRC's seed. It is nonzero, so that keys that differ only in leading zero bytes have different
+ * checksums.
+ */
 const SEED = 0x9e3779b9 | 0;
 
 /**

@@ -25,7 +25,7 @@ const PTTL = batchWord("PTTL"), DUMP = batchWord("DUMP");
 
 /** Selects the keys to read. */
 export interface SourceFilter {
-  /** Null selects all databases. */
+  /** The only database to read, or null for all. */
   readonly database: number | null;
   /** A SCAN pattern. Null selects all keys. */
   readonly match: string | null;
@@ -66,7 +66,7 @@ export function parseAddress(address: string): { link: RetryingEndpoint; databas
   };
 }
 
-/** Returns null if no password is configured. */
+/** Returns the source's password from the environment, or null if none is configured. */
 function sourcePassword(): string | null {
   const path = readVariable(`${PASSWORD_VARIABLE}_FILE`);
   if (!path) return readVariable(PASSWORD_VARIABLE) || null;

@@ -3,7 +3,7 @@
 /** How many keys are listed per reason. The rest are only counted. */
 const NAMED_MAX = 10;
 const NAME_LENGTH_MAX = 200;
-/** Some reasons name the key, so their number needs a limit too. */
+/** The most distinct reasons. Some reasons name the key, so there could be one for each key. */
 const REASONS_MAX = 100;
 
 export class SkippedKeys {

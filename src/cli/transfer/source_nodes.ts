@@ -5,7 +5,9 @@ import type { RetryingEndpoint } from "./retrying_connection.ts";
 
 export interface SourceNodes {
   readonly nodes: readonly RetryingEndpoint[];
-  /** Call after reading. Throws if keys may have been missed, because the cluster has changed. */
+  /**
+   * Throws if the cluster has changed, so that keys may have been missed. Call it after reading.
+   */
   verify(): Promise<void>;
 }
 
@@ -13,7 +15,7 @@ export function singleNode(node: RetryingEndpoint): SourceNodes {
   return { nodes: [node], verify: () => Promise.resolve() };
 }
 
-/** Throws if some slots have no primary. */
+/** Returns the server at `seed`, or its cluster's primaries. Throws if some slots have none. */
 export async function findSourceNodes(seed: Endpoint): Promise<SourceNodes> {
   const map = await ClusterMap.read(seed);
   if (map === null) return singleNode(seed);

@@ -17,7 +17,7 @@ export class Spool implements Disposable {
     try {
       const path = Deno.makeTempFileSync({ prefix: "mayfly-import-" });
       this.#file = Deno.openSync(path, { read: true, write: true });
-      // Nothing is left behind, however the process ends.
+      // Unlink the open file at once, so that nothing is left behind however the process ends.
       Deno.removeSync(path);
     } catch (error) {
       throw unwritable(error);
@@ -50,7 +50,7 @@ export class Spool implements Disposable {
     return count;
   };
 
-  /** Afterwards the queue is empty. */
+  /** Closes the file, and discards the unread bytes. */
   [Symbol.dispose](): void {
     this.#readAt = this.#writeAt;
     this.#file[Symbol.dispose]();

@@ -10,7 +10,10 @@ import { isSortedSetType, RestoredScores } from "../../rdb/sorted_set.ts";
 import { isStreamType, RELEASED, RestoredStream } from "../../rdb/stream.ts";
 import type { Words } from "./log_reader.ts";
 
-/** By default, a server with any `maxmemory` accepts a payload of this size, also decompressed. */
+/**
+ * The largest payload, also after decompression, that a server with any `maxmemory` accepts by
+ * default.
+ */
 export const PAYLOAD_BYTES_MAX = GATHERED_VALUE_BYTES_MIN;
 /** LZF expands its input by less than this factor. */
 const EXPANSION_MAX = 100;
@@ -89,7 +92,8 @@ function* joined(commands: Iterable<Words>): Generator<Words> {
 
 function* streamCommands(key: Uint8Array, stream: RestoredStream): Generator<Words> {
   const { entries, groups, producers } = stream;
-  // A deleted entry may still be pending, and XCLAIM needs it to exist. It is added for a moment.
+  // A deleted entry may still be pending, and XCLAIM needs it to exist. Such entries are therefore
+  // added, claimed and deleted again.
   const pendingIds = groups.flatMap(({ pending }) => pending.map(({ id }) => id))
     .sort((a, b) => b.compare(a));
   const deleted = new Set<string>();

@@ -127,7 +127,7 @@ class Repair {
     });
   }
 
-  /** Returns null if the header is unreadable. The scan of the file reports the reason. */
+  /** Returns a file's header, or null if it is unreadable. The scan of the file reports why. */
   #headerOf(name: string): FileHeader | null {
     const file = this.#source.disk.openToRead(name), bytes = new Uint8Array(FILE_HEADER_BYTES);
     try {

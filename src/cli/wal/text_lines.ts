@@ -5,7 +5,7 @@ const LF = 10;
 
 export interface TextLine {
   readonly text: string;
-  /** Starts at 1. */
+  /** The line number, starting at 1. */
   readonly number: number;
   /** The file offset of the end of this line. */
   readonly endBytes: number;

@@ -25,7 +25,7 @@ import {
   openStopped,
 } from "./directory.ts";
 
-/** Startup removes files with this ending, should one be left behind. */
+/** The file that tests whether the directory is writable. Startup removes leftover `.tmp` files. */
 const PROBE_NAME = "verify.tmp";
 
 /**
@@ -104,8 +104,9 @@ function describeFiles(
 }
 
 /**
- * Startup syncs or truncates the last segment, and creates and removes files. A read-only file
- * system is taken for a mounted backup, which is not a failure.
+ * Throws unless the directory is writable. Startup needs that to sync or truncate the last segment,
+ * and to create and remove files. A read-only file system is taken for a mounted backup, and only
+ * causes a warning.
  */
 function checkWritable(
   disk: DirectoryDisk,

@@ -31,7 +31,7 @@ export interface Column {
   readonly isNumeric: boolean;
 }
 
-/** Undefined if the hit has no such value. */
+/** Reads a column's value from a hit. Returns undefined if the hit has no such value. */
 type Source = (hit: Hit) => Value | undefined;
 
 export const KEY = "__key", SCORE = "__score";
@@ -53,7 +53,7 @@ export class Columns {
     return [...this.#columns.keys()];
   }
 
-  /** Returns the column's index. It replaces any column of that name. */
+  /** Adds a column, replacing any column of that name, and returns its index. */
   add(name: string, isNumeric = false): number {
     const index = this.#columns.get(name)?.index ?? this.#columns.size;
     this.#columns.set(name, { index, isNumeric });
@@ -114,7 +114,7 @@ export class DocumentColumns extends Columns {
     return index;
   }
 
-  /** `isImplied` is set if no LOAD clause names the attribute. */
+  /** Adds a column for a document attribute. `isImplied` is set if no LOAD clause names it. */
   load(name: string, as = name, isImplied = false): void {
     if (name === as && this.has(name)) return;
     if (name === KEY) return this.define(as, ({ key }) => latin1(key));
@@ -164,7 +164,10 @@ function jsonValueOf(bytes: Uint8Array): Value {
   return bytes instanceof JsonNumber ? new JsonValue(latin1(bytes), true) : latin1(bytes);
 }
 
-/** As in RediSearch, steps see the first match, or its first element if it is an array. */
+/**
+ * Wraps an array of JSONPath matches. As in RediSearch, pipeline steps see only the first match, or
+ * its first element if it is an array.
+ */
 function firstOfMatches(bytes: Uint8Array): Value {
   const match = JsonNode.root(bytes).firstChild!,
     first = match.isArray && match.firstChild || match;

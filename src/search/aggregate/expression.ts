@@ -183,7 +183,7 @@ class ExpressionParser extends SyntaxCursor {
   }
 }
 
-/** The result is null if either operand is not a number. */
+/** Compiles a binary operation. Its result is null if either operand is not a number. */
 function arithmetic(compute: (a: number, b: number) => number, left: Term, right: Term): Term {
   return (row) => orNull(compute(numberIn(left(row)), numberIn(right(row))));
 }

@@ -13,9 +13,12 @@ export interface ValueFunction {
 }
 
 const PARTS_MAX = 1024;
-/** Longer results become NULL. Otherwise chained format() calls could grow exponentially. */
+/**
+ * The longest string result. A longer one becomes NULL, because chained format() calls could
+ * otherwise grow exponentially.
+ */
 const RESULT_LENGTH_MAX = 1_000_000;
-/** V8 copies shorter slices itself. */
+/** The length from which a V8 slice shares its parent's memory. V8 copies shorter slices. */
 const SHARED_SLICE_MIN = 13;
 const DAY_S = 86_400;
 const MONTHS =
@@ -112,7 +115,9 @@ function part(value: Value, from: number, count: number): Value {
   return copyOf(text.slice(first, length < 0 ? text.length + length : first + length));
 }
 
-/** A slice keeps its whole string alive, which the query's budget would not count. */
+/**
+ * Copies a slice. It would keep its parent string alive, which the query's budget does not count.
+ */
 function copyOf(slice: string): string {
   return slice.length < SHARED_SLICE_MIN ? slice : latin1(bytesOf(slice));
 }

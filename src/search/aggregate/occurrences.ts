@@ -1,7 +1,7 @@
 // Substring counting with the Knuth-Morris-Pratt algorithm (1977). It takes linear time even on
 // megabytes of one repeated character.
 
-/** Counts overlapping occurrences too. `part` must not be empty. */
+/** Counts the occurrences of `part`, including overlapping ones. `part` must not be empty. */
 export function countOccurrences(all: ArrayLike<string>, part: ArrayLike<string>): number {
   if (part.length > all.length) return 0;
   // The failure function: for each prefix of `part`, the longest proper prefix that is also its

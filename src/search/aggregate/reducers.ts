@@ -23,19 +23,22 @@ interface Reducer {
 interface ReducerArguments {
   readonly words: readonly string[];
   column(at: number): (row: Row) => Value;
-  /** Like `column()`, but without converting numbers, so that 64-bit integers stay exact. */
+  /**
+   * Returns a reader of the argument's column that, unlike `column()`, does not convert numbers, so
+   * that 64-bit integers stay exact.
+   */
   stored(at: number): (row: Row) => Value;
   number(at: number): number;
 }
 
 const SAMPLE_MAX = 1000;
-/** The memory of a map's entry, and of a number in an array and in its sorted copy. */
+/** The bytes charged for a map entry, and for a number in an array plus its sorted copy. */
 const ENTRY_BYTES = 96, NUMBER_BYTES = 24;
 
 export const REDUCERS: Readonly<Record<string, Reducer>> = {
   COUNT: { least: 0, most: 0, begin: () => () => folding(0, (count) => count + 1) },
   COUNT_DISTINCT: distinctReducer((values) => values.length),
-  // Exact here, although Redis only estimates it.
+  // The count is exact here, although Redis only estimates it.
   COUNT_DISTINCTISH: distinctReducer((values) => values.length),
   TOLIST: distinctReducer((values) => values),
   SUM: numericReducer((numbers) => numbers.count === 0 ? NaN : numbers.sum),
@@ -113,8 +116,8 @@ function distinctReducer(result: (values: Value[]) => Value): Reducer {
 }
 
 /**
- * The smallest (−1) or largest (1) number. Integers beyond a float64's precision are compared and
- * returned exactly.
+ * Creates the MIN (`sign` −1) or MAX (`sign` 1) reducer. Integers beyond a float64's precision are
+ * compared and returned exactly.
  */
 function extreme(sign: number): Reducer {
   return {

@@ -23,7 +23,7 @@ export type Stage = (rows: Flow, run: StageRun) => Flow;
 
 /** What the stages of one run share. */
 export interface StageRun {
-  /** A stage charges the values that it creates or keeps. */
+  /** The query's memory budget, to which a stage charges the values that it creates or keeps. */
   readonly budget: QueryBudget;
   /** The rows since the last GROUPBY that SORTBY and LIMIT have counted, but not passed on. */
   omittedCount: number;
@@ -32,7 +32,7 @@ export interface StageRun {
 const ROWS_PER_PAUSE = 64;
 /** The most groups that one row can belong to. */
 const GROUPS_PER_ROW_MAX = 10_000;
-/** The memory of a group or a sorted row without its values, and of an empty accumulator. */
+/** The bytes charged for a group or sorted row without its values, and for an empty accumulator. */
 const ENTRY_BYTES = 192, ACCUMULATOR_BYTES = 512;
 
 export function filter(term: Term): Stage {
@@ -59,8 +59,8 @@ export interface SortColumn {
 }
 
 /**
- * SORTBY and LIMIT. Without columns, it keeps the input order, and stops reading after the last row
- * unless `countsAll`. Missing values sort last.
+ * Creates the stage for SORTBY and LIMIT. Missing values sort last. Without columns it keeps the
+ * input order, and stops reading once LIMIT is reached, unless `countsAll` is set.
  */
 export function arrange(
   columns: readonly SortColumn[],
@@ -101,7 +101,7 @@ function* sorted(rows: Flow, columns: readonly SortColumn[], count: number, run:
     if (dropped !== undefined) run.omittedCount++;
     run.budget.charge(valueBytes(row) + (dropped ? -valueBytes(dropped.row) : ENTRY_BYTES));
   }
-  // Each row is dropped once it is passed on, so that it is not counted again in the reply.
+  // Release each row's budget as it is passed on, because the reply is charged for the row again.
   for (const left = (yield* found.drain()).reverse(); left.length > 0;) {
     const { row } = left.pop()!;
     run.budget.release(ENTRY_BYTES + valueBytes(row));

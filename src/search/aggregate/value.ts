@@ -8,7 +8,10 @@ export type Value = null | number | string | JsonValue | readonly Value[];
 
 /** A value from a JSON document that a plain string cannot stand for. */
 export class JsonValue {
-  /** Steps compute with `text`. Replies contain `shown`, which in dialect 3 holds all matches. */
+  /**
+   * Pipeline steps compute with `text`. Replies contain `shown`, which in dialect 3 holds all
+   * matches of the path.
+   */
   constructor(readonly text: string, readonly isNumber: boolean, readonly shown = text) {}
 }
 
@@ -18,7 +21,7 @@ const VALUE_BYTES = 48;
 const LOOPED_LENGTH_MAX = 64;
 const encoder = new TextEncoder();
 
-/** Indexed by column. Undefined means that the document lacks the field. */
+/** A row's values, indexed by column. Undefined means that the document lacks the field. */
 export type Row = (Value | undefined)[];
 
 /**

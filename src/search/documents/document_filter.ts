@@ -9,7 +9,7 @@ const decoder = new TextDecoder();
 
 export class DocumentFilter {
   readonly #term: Term;
-  /** The expression's columns. Null is the key. */
+  /** The attribute behind each of the expression's columns. Null stands for the key's name. */
   readonly #attributes: (Attribute | null)[] = [];
 
   /** Throws a SearchError if the expression is invalid. */

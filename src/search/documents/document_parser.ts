@@ -25,10 +25,10 @@ import {
 export interface ParsedTerm {
   readonly field: number;
   readonly text: string;
-  /** Whether it needs a stem or a phonetic code. */
+  /** Whether the term needs a stem or a phonetic code. */
   readonly hasForms: boolean;
   count: number;
-  /** Its address, once it is in the dictionary. */
+  /** The term's address in the index's memory, once it is in the dictionary. */
   address: number;
 }
 
@@ -50,14 +50,17 @@ type ParsedValues =
 
 export class ParsedDocument {
   readonly terms: ParsedTerm[] = [];
-  /** Null for a missing field. */
+  /** The parsed values by field number, with null for a missing field. */
   readonly fields: (ParsedField | null)[] = [];
   /** The weighted number of words. */
   length = 0;
-  /** From SCORE_FIELD, or NaN. */
+  /** The document's score from SCORE_FIELD, or NaN if it has none. */
   score = NaN;
 
-  /** `weights` is 0 for fields other than TEXT. Without `hasCounts`, each word counts once. */
+  /**
+   * `weights` has each field's weight, which is 0 for types other than TEXT. Without `hasCounts`,
+   * each word counts once.
+   */
   constructor(readonly weights: readonly number[], readonly hasCounts: boolean) {}
 }
 
@@ -85,8 +88,8 @@ export class DocumentParser {
   }
 
   /**
-   * Throws if the document does not fit the schema. `oldDigest` returns the digest of a field's
-   * indexed version, so that only changed values are parsed.
+   * Parses a document, and throws if it does not fit the schema. `oldDigest` returns the digest of
+   * a field's indexed version, so that only changed values are parsed.
    */
   parse(
     source: DocumentSource,
@@ -187,13 +190,16 @@ export class DocumentParser {
   }
 }
 
-/** The value is valid until the next field is read. */
+/** Returns a hash field as a list of one value, which is valid until the next field is read. */
 function hashValues(source: DocumentSource, field: IndexField): ByteRange[] | null {
   const text = source.peek(field);
   return text && [{ text, start: 0, end: text.length }];
 }
 
-/** Nulls are skipped. An array counts as its elements, unless it is a vector. */
+/**
+ * Returns the values to index from a path's matches. Nulls are skipped, and an array is replaced by
+ * its elements unless it is a vector.
+ */
 function jsonValues(matches: readonly JsonNode[], field: IndexField): JsonNode[] | null {
   const present = matches.filter((node) => !isNull(node));
   if (present.length === 0) return null;
@@ -213,11 +219,11 @@ function textOf(value: ByteRange): string {
   return value.isString ? value.string : value.source;
 }
 
-/** A float64 as JSON, with its comma. */
+/** The most bytes that a float64 normally takes as JSON, with its comma. */
 const SHORT_ELEMENT_BYTES = 26;
 
 function jsonVector(node: JsonNode, field: VectorField): Uint8Array {
-  // Parsing anything else could create millions of objects.
+  // Check the array's shape first, because parsing arbitrary JSON could create millions of objects.
   const isShort = node.end - node.start <= field.dimensions * SHORT_ELEMENT_BYTES;
   const mayBeVector = node.isArray && (isShort ||
     node.length === field.dimensions && node.children().every(({ isNumber }) => isNumber));

@@ -26,7 +26,7 @@ const paddedNames = new Map<string, DataView>();
 
 export class DocumentSource {
   isJson = false;
-  /** Infinity if the key has no TTL. */
+  /** The key's expiry time, or Infinity if it has no TTL. */
   expiresAtMs = Infinity;
   /** The earliest expiry time of the hash fields that were read. */
   fieldExpiresAtMs = Infinity;
@@ -40,7 +40,10 @@ export class DocumentSource {
     this.#hash = store.createHash();
   }
 
-  /** Returns false if the record has another type, or if all its fields have expired. */
+  /**
+   * Selects the document to read. Returns false if the key is neither a hash nor JSON, or if all
+   * its fields have expired.
+   */
   open(shard: Shard, ref: number, nowMs: number): boolean {
     const type = record.typeOf(shard, ref);
     this.#shard = shard;

@@ -35,7 +35,7 @@ export class DocumentTable {
     this.#other = new D.DocumentView(heap.memory);
   }
 
-  /** `hash` is the store's hash of the key. */
+  /** Adds or replaces a document. `hash` is the store's hash of the key. */
   put(key: Uint8Array, hash: number, document: ParsedDocument, expiry: Expiry): void {
     const { heap, dictionary } = this, { words, doubles, floats } = heap.memory;
     const { terms, fields } = document, oldRecord = this.keys.find(key);
@@ -81,7 +81,7 @@ export class DocumentTable {
     if (old !== null) this.#release(old);
   }
 
-  /** Returns −1 if the key is not indexed. Needs only the read lock. */
+  /** Returns the document's id, or −1 if the key is not indexed. Needs only the read lock. */
   idOf(key: Uint8Array): number {
     const record = this.keys.find(key);
     return record === 0 ? -1 : this.heap.words[record + D.ID];
@@ -179,7 +179,7 @@ export class DocumentTable {
     }
   }
 
-  /** Frees a record, with the postings and vectors that its successor has not taken over. */
+  /** Frees a document's record, and the postings and vectors that no newer version took over. */
   #release(old: D.DocumentView): void {
     const { heap } = this, { words } = heap;
     for (let i = 0, entry = old.termsAt; i < old.termCount; i++, entry += D.TERM_WORDS) {

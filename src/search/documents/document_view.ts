@@ -13,13 +13,13 @@ import { type Digest, DIGEST_WORDS } from "./field_digest.ts";
 /** Offsets in 32-bit words. */
 export const HASH = 8, FIELD_COUNT = 9, TERM_COUNT = 10, LENGTH = 11, FREQUENCY_MAX = 12;
 export const CLUSTER_SLOT = 13, ID = 14, SCORE = 15, KEY = 16;
-/** Offsets in float64s. The first two fields hold values of the index's write sequence. */
+/** Offsets in float64s. CREATED and UPDATED hold the index's write counter, not times. */
 export const CREATED = 0, UPDATED = 1, EXPIRES_AT_MS = 2, FIELD_EXPIRES_AT_MS = 3;
 export const TERM_WORDS = 3, POSITION = 1, COUNT = 2;
-/** A flag in a field's start. */
+/** Set in a field's `start` word if a digest precedes the field's values. */
 export const HAS_DIGEST = 1 << 30;
 
-/** Valid while the index is locked. */
+/** A view of one document's record. It is valid only while the index is locked. */
 export class DocumentView {
   record = 0;
   termCount = 0;
@@ -71,7 +71,7 @@ export class DocumentView {
     return this.floats[this.record + LENGTH];
   }
 
-  /** NaN unless the document has an explicit score. */
+  /** The document's explicit score, or NaN if it has none. */
   get score(): number {
     return this.floats[this.record + SCORE];
   }
@@ -80,7 +80,7 @@ export class DocumentView {
     return this.floats[this.record + FREQUENCY_MAX];
   }
 
-  /** −1 if the field is missing, or was added to the index later. */
+  /** Returns a field's number of values, or −1 if it is missing or was added to the index later. */
   countOf(field: number): number {
     return field < this.#fieldCount ? this.words[this.#fieldsAt + field * 2 + 1] : -1;
   }
@@ -90,7 +90,7 @@ export class DocumentView {
     return this.record + (this.words[this.#fieldsAt + field * 2] & HAS_DIGEST - 1);
   }
 
-  /** Returns a copy, or null if the field is short or missing. */
+  /** Returns a copy of a field's digest, or null if the field is short or missing. */
   digestOf(field: number): Digest | null {
     if (this.countOf(field) < 0 || this.words[this.#fieldsAt + field * 2] < HAS_DIGEST) return null;
     const end = this.startOf(field);

@@ -1,7 +1,10 @@
 // The digest of a long field, by which a write recognizes values that are indexed already: either
 // all of the field's values, or those that precede newly appended values.
 
-/** Shorter fields are cheap to index again, and a digest would cost them too much memory. */
+/**
+ * The shortest field that gets a digest. Shorter fields are cheap to index again, and a digest
+ * would add too much to their memory.
+ */
 export const DIGESTED_BYTES_MIN = 256;
 
 /** The words of a digest: a 64-bit hash, and the numbers of values, characters and words. */
@@ -36,8 +39,9 @@ export function digestOf(
 }
 
 /**
- * Each round permutes the state, so a change within four bytes always changes the hash. The two
- * halves feed each other, so other changes collide about once in 2^64.
+ * Mixes one value into the digest's hash. Each round permutes the state, so a change within four
+ * bytes always changes the hash. The two halves feed each other, so other changes collide about
+ * once in 2^64.
  */
 function absorb(digest: Digest, { text, start, end }: ByteRange): void {
   let a = digest[0] | 0, b = digest[1] | 0;

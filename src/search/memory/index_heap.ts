@@ -10,13 +10,13 @@ const SLAB_WORDS_MAX = PAGE_WORDS / 2;
 // Words of a page's table entry. A slab with free space is in a doubly linked list of its class.
 const OBJECT_WORDS = 1, USED = 2, UNTOUCHED_AT = 3, FREE = 4, NEXT = 5, PREVIOUS = 6;
 
-/** The memory that is reserved for all indexes is exhausted. */
+/** Thrown when the memory that is reserved for all indexes is exhausted. */
 export class IndexOverflow extends Error {}
 
 export interface MemoryAccount {
   /**
-   * Charges units even beyond the limit, because the key is already stored. Other keys are then
-   * evicted.
+   * Charges 4 KiB units even beyond maxmemory, because the key being indexed is already stored.
+   * Other keys are evicted to make up for it.
    */
   force(units: number): void;
 }
@@ -50,7 +50,7 @@ export class IndexHeap {
     return address;
   }
 
-  /** Does nothing for 0. */
+  /** Frees an allocation. Does nothing for address 0. */
   free(address: number): void {
     if (address === 0) return;
     const { words } = this, page = Math.floor(address / PAGE_WORDS);
@@ -65,7 +65,7 @@ export class IndexHeap {
     this.#release(page, words[entry + UNTOUCHED_AT]);
   }
 
-  /** Frees everything. The caller must reset the slot's addresses. */
+  /** Frees all memory of the index. The caller must clear the addresses in the index's slot. */
   freeAll(): void {
     this.memory.releasePages(this.slot);
     this.#charge(-this.words[this.slot + SLOT.accountUnits]);
@@ -117,7 +117,10 @@ export class IndexHeap {
   }
 }
 
-/** Size classes are 2 words apart up to 32 words, and then there are eight for each doubling. */
+/**
+ * Returns log2 of the distance between size classes at this size. Classes are 2 words apart up to
+ * 32 words, and from there on there are eight for each doubling.
+ */
 function stepShift(wordCount: number): number {
   return Math.max(1, 28 - Math.clz32(wordCount - 1));
 }

@@ -10,23 +10,29 @@ import { SEARCH_INDEXES_MAX } from "../../limits.ts";
 export const PAGE_BYTES = 65_536;
 export const PAGE_WORDS = PAGE_BYTES / 4;
 const BYTES_MAX = 2 ** 32 - PAGE_BYTES;
-/** Each index has a partly used page for each size class. Only the used part counts as memory. */
+/**
+ * The smallest reservation. It is generous because each index has a partly used page for each size
+ * class, of which only the used part counts as memory.
+ */
 const BYTES_MIN = 2 ** 28;
 
 /**
- * A huge page can waste up to 2 MiB, so the first part of the memory, which holds small indexes
- * entirely, uses no huge pages.
+ * The size of the first part of the memory, which uses no huge pages. Small indexes fit in it
+ * entirely, and a huge page could waste up to 2 MiB on them.
  */
 const SMALL_PAGES_BYTES = 2 ** 24;
 
 // Words of the header.
 const LOCK = 0;
-/** No page below this one is free. */
+/** The page at which the search for a free page starts. No page below it is free. */
 const FREE_FROM = 2;
-/** Pages from this one on have never been used. */
+/** The high-water mark of pages. Pages from this number on have never been used. */
 const USED_TO = 3;
 const LAST_EPOCH = 4;
-/** Atomic: the state of `query_budget.ts`, in a cache line of its own. */
+/**
+ * The words of the queries' memory budget (`query_budget.ts`). They are accessed atomically, and
+ * have a cache line of their own.
+ */
 export const BUDGET = { poolUnits: 16, nextTicket: 17, servedTicket: 18 } as const;
 
 const SLOTS_AT = 64;
@@ -40,12 +46,15 @@ const ENTRY_WORDS = 8;
 const OWNER = 0;
 const NO_INDEX = -1;
 
-/** The words of a slot. Unless noted, they are guarded by its lock. */
+/**
+ * The word offsets in a slot, which is the header of one index. Unless noted, the words are guarded
+ * by the slot's lock.
+ */
 export const SLOT = {
-  /** Two words, which survive the slot's reuse. */
+  /** The index's readers-writer lock. It takes two words, which survive the slot's reuse. */
   lock: 0,
   id: 2,
-  /** Changes each time the slot is assigned. */
+  /** A number that changes each time the slot is assigned to an index. */
   epoch: 3,
   /** Atomic: 1 + the last scan number that was completed, and 1 + the last that was started. */
   scanned: 4,
@@ -53,7 +62,7 @@ export const SLOT = {
   /** Atomic: whether a thread is doing the index's background work. */
   isMaintained: 6,
   isOverflowed: 7,
-  /** Atomic, 64 bits each. */
+  /** Atomic, 64 bits each: the number of queries, and their total time. */
   queries: 8,
   queryTimeUs: 10,
   /** Float64: counts the writes. */
@@ -69,12 +78,12 @@ export const SLOT = {
   termCount: 21,
   postingCount: 22,
   cursors: 23,
-  /** An id table, and a list of the terms whose word forms are still missing. */
+  /** The table of document ids, and the list of terms that still lack their word forms. */
   documents: 24,
   newTerms: 29,
   wordCount: 32,
   cursorPages: 33,
-  /** A length, followed by that many bytes. */
+  /** The text of the last indexing failure: its length, followed by its bytes. */
   lastFailure: 34,
   sizeClasses: 96,
   vectors: 192,
@@ -106,7 +115,7 @@ export class IndexMemory {
   readonly buffer: SharedArrayBuffer;
   readonly words: Int32Array;
   readonly floats: Float32Array;
-  /** Indexed by half of an address. */
+  /** The memory as float64s. The index of a value is half of its address. */
   readonly doubles: Float64Array;
   readonly counters: BigInt64Array;
   readonly #firstPage: number;
@@ -123,8 +132,8 @@ export class IndexMemory {
   }
 
   /**
-   * The part that should have huge pages. Without them, nearly every vector of a graph search
-   * misses the TLB.
+   * The part of the memory that should use huge pages. Without them, nearly every vector of a graph
+   * search misses the TLB.
    */
   get denseBytes(): Uint8Array {
     return new Uint8Array(this.buffer, this.#firstPage * PAGE_BYTES + SMALL_PAGES_BYTES);
@@ -135,7 +144,7 @@ export class IndexMemory {
     return new Uint8Array(this.buffer, address * 4, length);
   }
 
-  /** The slot of the index with this id, which is assigned if necessary. 0 if all are taken. */
+  /** Returns the slot of the index with this id, assigning one if needed, or 0 if all are taken. */
   slotOf(id: number): number {
     const { words } = this;
     this.lockWriting(LOCK);

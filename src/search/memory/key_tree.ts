@@ -55,7 +55,7 @@ export class KeyTree {
     words[link] = -branch;
   }
 
-  /** The record must be in the tree. It is not freed. */
+  /** Removes a record, which must be in the tree. The record is not freed. */
   remove(record: number): void {
     const words = this.#words, key = this.keyOf(record);
     let parentLink = 0, link = this.root;

@@ -20,7 +20,7 @@ export function viewOf(words: Int32Array, list: number): Int32Array {
   return words.subarray(items, items + words[list + COUNT]);
 }
 
-/** Returns the item's position. */
+/** Appends an item, and returns its position. */
 export function push(heap: IndexHeap, list: number, item: number): number {
   const { words } = heap, count = words[list + COUNT];
   if (count > 0 && count >= words[list + CAPACITY]) resize(heap, list, count + (count >> 1) + 2);
@@ -29,8 +29,8 @@ export function push(heap: IndexHeap, list: number, item: number): number {
 }
 
 /**
- * Moves the last item into the position and returns it. Returns −1 if the removed item was the
- * last.
+ * Removes an item by moving the last item into its position. Returns the moved item, or −1 if the
+ * removed item was the last.
  */
 export function removeAt(heap: IndexHeap, list: number, position: number): number {
   const { words } = heap, count = --words[list + COUNT], items = itemsOf(words, list);
@@ -50,8 +50,8 @@ function resize(heap: IndexHeap, list: number, countMin: number): void {
 }
 
 /**
- * Maps small ids to addresses. A query keeps ids while it does not hold the lock, because an
- * address could dangle. A free id holds the negated link to the next one.
+ * A table from small ids to addresses. A query that releases the lock keeps ids, because an address
+ * could dangle. A free id's entry holds the negated link to the next free id.
  */
 export class IdTable {
   readonly #words: Int32Array;
@@ -60,7 +60,7 @@ export class IdTable {
     this.#words = heap.words;
   }
 
-  /** An upper bound: all ids are less than this. */
+  /** The exclusive upper bound of all ids. */
   get size(): number {
     return this.#words[this.address + COUNT];
   }
@@ -69,7 +69,7 @@ export class IdTable {
     return this.#words[this.address + LIVE];
   }
 
-  /** 0 if the id is free. */
+  /** Returns the id's address, or 0 if the id is free. */
   get(id: number): number {
     const words = this.#words, { address } = this;
     return id < words[address + COUNT] ? Math.max(0, words[itemsOf(words, address) + id]) : 0;

@@ -1,4 +1,4 @@
-// A document while a query examines it.
+// A document that a query is testing or scoring, with the positions of its words.
 import { DocumentView } from "../documents/document_view.ts";
 
 /**
@@ -11,8 +11,8 @@ const SCANS_MAX = 8;
 
 export class Candidate extends DocumentView {
   /**
-   * Whether it was written after the query started, so that it may have terms which the query has
-   * not looked up.
+   * Whether the document was written after the query started. It may then have terms that the query
+   * has not looked up.
    */
   isNewer = false;
   /** The numbers of the TEXT fields, and the write sequence when the query started. */

@@ -13,9 +13,9 @@ import * as matchers from "./matchers.ts";
 import { type Filter, partsOf, type VectorQuery } from "./query.ts";
 import { TermMatcher } from "./term_matcher.ts";
 
-/** A reported distance is rounded to a float32. */
+/** The relative tolerance on a radius, because a reported distance is rounded to a float32. */
 const RADIUS_SLACK = 2 ** -22;
-/** The memory of a filter with its matcher, and of a document within a range. */
+/** The bytes charged for a filter with its matcher, and for a document within a vector range. */
 const FILTER_BYTES = 512, DISTANCE_BYTES = 96;
 
 export class CompiledFilter {
@@ -25,12 +25,12 @@ export class CompiledFilter {
   readonly probes = new Map<VectorQuery, VectorProbe>();
   /** For each range filter, the exact distances of the documents within it. */
   readonly #ranges = new Map<VectorQuery, Map<number, number>>();
-  /** For each range filter, the inner intersections that it is a part of. */
+  /** For each range filter, the nested intersections that contain it. */
   readonly #branches = new Map<VectorQuery, matchers.Matcher[]>();
 
   constructor(readonly snapshot: IndexSnapshot, readonly request: SearchRequest) {}
 
-  /** It must run before any other method. */
+  /** Compiles the filter. It must run before any other method. */
   *prepare(): Work {
     const { snapshot: { index, budget }, request: { query } } = this;
     budget.charge(filterCount(query.filter) * FILTER_BYTES);
@@ -41,7 +41,10 @@ export class CompiledFilter {
     this.matcher = yield* this.#compile(query.filter, []);
   }
 
-  /** Tests a document whose value is at hand, and measures it first if it may not have been. */
+  /**
+   * Tests a document whose stored value has been loaded. Its distances for the range filters are
+   * computed first if they may be missing or outdated.
+   */
   testLoaded(document: Candidate, source: DocumentSource): boolean {
     if (document.isNewer || this.request.listed !== undefined) {
       for (const range of this.#ranges.keys()) this.#measure(range, document, source);
@@ -49,7 +52,10 @@ export class CompiledFilter {
     return this.matcher.test(document);
   }
 
-  /** The result matters only for documents that pass all of `context`. */
+  /**
+   * Compiles one filter. `context` holds the matchers that are ANDed with it, so the result need
+   * only be correct for documents that pass all of them.
+   */
   *#compile(filter: Filter, context: readonly matchers.Matcher[]): Work<matchers.Matcher> {
     const { snapshot, request: { scorer } } = this, { index, searches } = snapshot;
     const scanning = (test: matchers.Matcher["test"]) => ({ estimate: Infinity, test });
@@ -116,7 +122,7 @@ export class CompiledFilter {
       probe = this.probes.get(query)!;
     this.#ranges.set(query, distances);
     this.#branches.set(query, []);
-    // The documents of a cursor are measured when they are loaded.
+    // For a cursor's documents, the distances are computed later, as each is loaded.
     if (this.request.listed !== undefined) return distances;
     const reach = query.radius + RADIUS_SLACK * (1 + query.radius);
     const filter = context.length === 0 ? null : matchers.intersection(context);
@@ -130,7 +136,7 @@ export class CompiledFilter {
     return distances;
   }
 
-  /** Updates a document's membership in a range. */
+  /** Computes a document's exact distance, and adds it to the range's matches or removes it. */
   #measure(query: VectorQuery, document: Candidate, source: DocumentSource): void {
     const distance = this.probes.get(query)!.exactDistance(document, source),
       within = this.#ranges.get(query)!;
@@ -138,7 +144,10 @@ export class CompiledFilter {
     else within.delete(document.id);
   }
 
-  /** Undefined unless the range is among the reasons why the document matches. */
+  /**
+   * Returns the document's distance for a range filter, or undefined if that filter is not among
+   * the reasons why the document matches.
+   */
   distanceWithin(query: VectorQuery, document: Candidate): number | undefined {
     const isReason = this.#branches.get(query)!.every((branch) => branch.test(document));
     return isReason ? this.#ranges.get(query)!.get(document.id) : undefined;

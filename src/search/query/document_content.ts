@@ -16,7 +16,10 @@ export class JsonNumber extends Uint8Array {}
  */
 export type Reserve = (bytes: number, isMore?: boolean) => void;
 
-/** Returns null if the attribute is missing. Unless `isArray`, a JSON string is unquoted. */
+/**
+ * Returns an attribute's value, or null if it is missing. With `isArray`, a JSON attribute becomes
+ * an array of all matches. Otherwise a JSON string is unquoted.
+ */
 export function readValue(
   source: DocumentSource,
   attribute: Attribute,
@@ -53,7 +56,7 @@ export function readAll(source: DocumentSource, isArray: boolean, reserve: Reser
   return [ROOT_NAME, isArray ? arrayOf([bytes]) : bytes.slice()];
 }
 
-/** The first value of a field. Case is ignored unless the field is UNF or CASESENSITIVE. */
+/** Returns a field's first value as a sort key, in lower case unless it is UNF or CASESENSITIVE. */
 export function readSortText(source: DocumentSource, field: IndexField): string | null {
   let text: string | null;
   if (source.isJson) {

@@ -11,7 +11,7 @@ export interface Order {
 
 export interface SearchRequest {
   readonly query: Query;
-  /** Null for any order. Then hits are streamed as they are found. */
+  /** The sort order, or null to stream the hits in the order in which they are found. */
   readonly order: Order | null;
   /** The number of hits wanted, which may be Infinity. The first `offset` need no content. */
   readonly count: number;
@@ -30,45 +30,45 @@ export interface SearchRequest {
 
 export interface ListedDocument {
   readonly id: number;
-  /** Distinguishes the document from a later document with the same id. */
+  /** The creation sequence number, which tells the document from a later one with the same id. */
   readonly created: number;
-  /** Replaces the current score. */
+  /** The score saved with the cursor, if any. It replaces the document's current score. */
   readonly score: number | undefined;
 }
 
 /** The memory of a hit, or of one of its values, in addition to its bytes. */
 export const OBJECT_BYTES = 256;
 
-/** Null if the document lacks the field. */
+/** The value by which a hit is sorted, or null if the document lacks the field. */
 export type SortKey = number | string | null;
 
 export interface Ranked {
   sortKey: SortKey;
-  /** Breaks ties: older documents come first. */
+  /** The document's creation sequence number. Older documents win ties. */
   readonly created: number;
 }
 
 export interface Hit extends Ranked {
-  /** Only valid on the node that has the document. */
+  /** The document's id, which is valid only on the node that has the document. */
   readonly id: number;
   readonly key: Uint8Array;
   score: number;
-  /** Exact, for each of the query's vectors. NaN if the document is out of range. */
+  /** The exact distance from each of the query's vectors, or NaN if it is out of range. */
   readonly distances: readonly number[];
-  /** For each attribute of the request. */
+  /** The value of each attribute of the request. */
   values: readonly (Uint8Array | null)[];
   /** All names and values, alternating. */
   all: readonly Uint8Array[];
 }
 
 export interface Hits {
-  /** Yields null wherever it may be paused. */
+  /** The stream of hits. It yields null wherever the caller may pause. */
   readonly flow: Generator<Hit | null, void>;
   /** The number of matches, once the flow has ended. */
   readonly total: number;
 }
 
-/** Missing values come last in either direction. */
+/** Returns a comparator by sort key. Missing values come last in either direction. */
 export function comparing(
   { isDescending }: Pick<Order, "isDescending">,
 ): (a: Ranked, b: Ranked) => number {

@@ -42,7 +42,8 @@ export class IndexSnapshot implements Corpus {
   }
 
   /**
-   * Null if the document is gone or invisible. It needs the lock, and is valid until the next call.
+   * Returns the document with this id, or null if it is gone or invisible to the query. The index
+   * must be locked, and the result is valid until the next call.
    */
   open(id: number): Candidate | null {
     const record = id < 0 ? 0 : this.index.documents.ids.get(id);
@@ -61,7 +62,7 @@ export class IndexSnapshot implements Corpus {
     return document.fieldExpiresAtMs <= this.#nowMs;
   }
 
-  /** Whether the document matches, or is stale. It needs the lock. */
+  /** Whether the document matches, or has an expired field. The index must be locked. */
   mayMatch(id: number, matcher: Matcher): boolean {
     const document = this.open(id);
     return document !== null && (this.isStale(document) || matcher.test(document));
@@ -120,10 +121,10 @@ export class IndexSnapshot implements Corpus {
     }
   }
 
-  /** The distinct ids that the matcher lists, in order. Null for all. */
+  /** Returns the matcher's distinct candidate ids in order, or null to scan all documents. */
   *#candidates(matcher: Matcher): Work<ArrayLike<number> | null> {
     if (matcher.estimate > Math.max(1, this.documentCount * LISTED_SHARE_MAX)) return null;
-    // The lists and their concatenation.
+    // Charge 4 bytes per id for the lists, and 4 for their concatenation.
     this.budget.charge(matcher.estimate * 8);
     const lists: Int32Array[] = [];
     const size = this.index.read(() => {

@@ -8,11 +8,11 @@ import type { Scorer } from "./scorers.ts";
 const TESTED_PARTS_MAX = 8;
 
 export interface Matcher {
-  /** The most documents that `collect()` lists. Infinity if it cannot list them. */
+  /** The most documents that `collect()` lists, or Infinity if the matcher cannot list them. */
   readonly estimate: number;
   /** If present, every match that is older than the query has one of these terms. */
   readonly requiredTerms?: readonly number[] | undefined;
-  /** Passes on lists of document ids, which together include all matches. */
+  /** Calls `use` with lists of document ids, which together include all matches. */
   collect?(use: (ids: ArrayLike<number>) => void): void;
   test(document: Candidate): boolean;
   /** Scores a matching document. Absent if the filter involves no words. */
@@ -171,7 +171,10 @@ function isInSequence(lists: readonly number[][], slop: number): boolean {
   return false;
 }
 
-/** Like `isInSequence()`, but in any order. */
+/**
+ * Whether one position from each list can be chosen, in any order, with at most `slop` other words
+ * between them.
+ */
 function isNearby(lists: readonly number[][], slop: number): boolean {
   const next = lists.map(() => 0);
   for (;;) {

@@ -42,9 +42,9 @@ export interface VectorQuery {
   /** KNN has a count, and a range query a radius. The unused limit is Infinity. */
   count: number;
   radius: number;
-  /** The distance's name in replies. Null if they do not include it. */
+  /** The distance's name in replies, or null if replies omit the distance. */
   distanceName: string | null;
-  /** For the graph: EF_RUNTIME, EPSILON, and whether the query forbids its use. */
+  /** Options for the HNSW search: EF_RUNTIME, EPSILON, and whether the query forbids the graph. */
   width?: number;
   epsilon?: number;
   isExact?: boolean;
@@ -68,7 +68,7 @@ export class QueryOptions {
   expander: "default" | "sbstem" | "phonetic" | "none" = "default";
   slop: number | undefined;
   isInOrder: boolean | undefined;
-  /** INFIELDS. */
+  /** The fields given with INFIELDS, or null to search all TEXT fields. */
   textFields: readonly string[] | null = null;
   /** Further conditions, from INKEYS, FILTER and GEOFILTER. */
   readonly filters: Filter[] = [];

@@ -4,9 +4,9 @@
 //   1/2   one large query at a time
 //   1/4   cursors (`cursor_store.ts`)
 //
-// A query that outgrows the pool becomes the large query. If another query has that role, the new
-// one frees all its memory, waits in line and starts again. The large query never waits, so there
-// is no deadlock.
+// A query that outgrows the pool becomes the large query. If another query already has that role,
+// the growing query frees all its memory, waits in line and starts again. The large query never
+// waits, so there is no deadlock.
 import { SearchError } from "../definition.ts";
 import { BUDGET } from "../memory/index_memory.ts";
 
@@ -26,12 +26,12 @@ export class BudgetBusy extends SearchError {
   }
 }
 
-/** Resolves when this worker's earlier queries have had their turn, so that only one polls. */
+/** The tail of this worker's queue for the role of large query. Only the queue's head polls. */
 let line: Promise<void> = Promise.resolve();
 
 /** One query's share of the budget. Sizes are estimates that include the objects' overhead. */
 export class QueryBudget {
-  /** Whether it is the large query. */
+  /** Whether this query has the role of the large query. */
   isLarge = false;
   #usedBytes = 0;
   #grantedBytes = 0;
@@ -41,7 +41,7 @@ export class QueryBudget {
   /** `words` is the memory of the indexes, and `totalBytes` the budget of the whole server. */
   constructor(readonly words: Int32Array, readonly totalBytes: number) {}
 
-  /** Throws a SearchError if the memory is not available. */
+  /** Charges memory to the query. Throws a SearchError if it is not available. */
   charge(bytes: number): void {
     if ((this.#usedBytes += bytes) > this.#grantedBytes) this.#grow();
   }
@@ -50,7 +50,7 @@ export class QueryBudget {
     this.#usedBytes -= bytes;
   }
 
-  /** Returns everything to the budget. The query may then start again. */
+  /** Releases all memory of the query, which may then start again. */
   free(): void {
     this.#leavePool();
     if (this.isLarge) Atomics.add(this.words, BUDGET.servedTicket, 1);

@@ -32,9 +32,9 @@ import { escaped, tagText, TermFilters } from "./term_filters.ts";
 import * as values from "./value_filters.ts";
 
 const NESTING_MAX = 100;
-/** Limited, because each filter is tested against every candidate. */
+/** The most filters in a query. They are limited because each is tested on every candidate. */
 const FILTERS_MAX = 10_000;
-/** A query is parsed at once, before its memory is counted. */
+/** The most tags in a query. A query is parsed in one step, before its memory is counted. */
 const TAGS_MAX = 200_000;
 const PARAMETER_BYTES_MAX = 8_000_000;
 const PATTERN_CHARS_MAX = 256;
@@ -50,7 +50,7 @@ const PHONETIC_AHEAD = /\$phonetic\s*:/i;
 const COMPARISONS = ["==", "!=", ">=", "<=", ">", "<"];
 const decoder = new TextDecoder();
 
-/** Throws a SearchError if the text is not a query. */
+/** Parses a query. Throws a SearchError if it is invalid. */
 export function parseQuery(
   text: string,
   definition: IndexDefinition,

@@ -57,6 +57,6 @@ export const SCORERS: ReadonlyMap<string, Scorer> = new Map(Object.entries<Score
   },
   DISMAX: { idf: () => 1, term: (frequency) => frequency, total: (sum) => sum, takesBest: true },
   DOCSCORE: { ...BM25STD, total: (_, documentScore) => documentScore },
-  // It compares payloads, and documents have none.
+  // HAMMING compares payloads, which documents do not have here, so the score is always 0.
   HAMMING: { ...BM25STD, total: () => 0 },
 }));

@@ -28,13 +28,15 @@ import type { IndexSnapshot } from "./index_snapshot.ts";
 import { wordDistance } from "./matchers.ts";
 import { ALL, type VectorQuery } from "./query.ts";
 
-/** Spare matches, which replace those that are deleted before they are loaded. */
+/** The extra matches that are kept, to replace any that are deleted before they are loaded. */
 const SPARE_MATCHES = 4;
-/** Hits are loaded in batches, within which a document that has changed moves to its new rank. */
+/**
+ * The size of a batch of loaded hits. A document that has changed is re-sorted within its batch.
+ */
 const BATCH_BYTES_MAX = 524_288;
 /** With more neighbours than this, content is read only for the neighbours that are returned. */
 const EAGER_NEAREST_MAX = 32;
-/** The memory of a match, or of an entry of a set. */
+/** The bytes charged for a match, or for an entry of a set. */
 const MATCH_BYTES = 96;
 const NO_VALUES: readonly Uint8Array[] = [];
 
@@ -203,8 +205,8 @@ export class SearchRun implements Hits {
   // ---- hits -------------------------------------------------------------------------------------
 
   /**
-   * Null if the document is gone, no longer matches, or is farther than `distanceMax` from the KNN
-   * vector. The hit is charged to the budget.
+   * Loads a hit, and charges it to the budget. Returns null if the document is gone, no longer
+   * matches, or is farther than `distanceMax` from the KNN vector.
    */
   #load(id: number, hasContent: boolean, distanceMax = Infinity): Hit | null {
     const { nearest } = this.request.query;

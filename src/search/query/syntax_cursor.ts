@@ -1,6 +1,6 @@
 // The base of the query and expression parsers. Every method except `until()` skips leading blanks.
 
-/** Regular expressions run out of stack on longer texts. */
+/** The longest query or expression. Regular expressions run out of stack on longer texts. */
 export const QUERY_CHARACTERS_MAX = 4_000_000;
 
 export abstract class SyntaxCursor {
@@ -38,7 +38,7 @@ export abstract class SyntaxCursor {
     return signs.find((sign) => this.accept(sign)) ?? null;
   }
 
-  /** Ignores case, and does not match the start of a longer word. */
+  /** Consumes a keyword if it comes next as a whole word, in any case. */
   protected acceptWord(word: string): boolean {
     this.skipSpace();
     const end = this.at + word.length;

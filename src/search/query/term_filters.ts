@@ -25,7 +25,10 @@ export class TermFilters {
     this.#tokenizer = new Tokenizer(definition, this.#language, stopwords);
   }
 
-  /** A word with its escapes. If punctuation splits it, its parts must be adjacent. */
+  /**
+   * Returns the filter for a word, which may contain escapes. If punctuation splits the word, its
+   * parts must be adjacent.
+   */
   word(fields: readonly number[], source: string, isPhonetic?: boolean): Filter {
     const parts = this.#tokenizer.words(source).map((word) =>
       this.#expanded(fields, word, isPhonetic)
@@ -49,7 +52,7 @@ export class TermFilters {
     );
   }
 
-  /** `word*`, `*word` or `*word*`. */
+  /** Returns the filter for `word*`, `*word` or `*word*`. */
   affix(
     fields: readonly number[],
     source: string,
@@ -78,7 +81,7 @@ export class TermFilters {
     return { kind: "pattern", fields, text: prefix, test };
   }
 
-  /** A tag with its escapes. An unescaped `*` at either end matches any text. */
+  /** Returns the filter for a tag with escapes. An unescaped `*` at either end matches any text. */
   tag(number: number, field: TagField, source: string): Filter {
     const hasLeadingStar = source.length > 1 && source[0] === "*";
     const hasTrailingStar = source.length > 1 && source.replace(/\\[^]/g, "_").endsWith("*");
@@ -123,7 +126,10 @@ export class TermFilters {
     );
   }
 
-  /** Matches the word or its other forms. An exact match also has the stem, so it scores higher. */
+  /**
+   * Returns a filter for the word, its stem and its phonetic code. The exact word also matches the
+   * stem, so it scores higher.
+   */
   #expanded(fields: readonly number[], text: string, isPhonetic?: boolean): Filter {
     const { definition, options: { isVerbatim, expander } } = this;
     const of: Filter[] = [{ kind: "term", fields, text }];

@@ -15,7 +15,10 @@ import type { Matcher } from "./matchers.ts";
 import type { TermFilter } from "./query.ts";
 import type { Scorer } from "./scorers.ts";
 
-/** A pattern with more terms is tested by text on every document, so no match is missed. */
+/**
+ * The most terms that a pattern is expanded to. Beyond that, the pattern is tested on the term
+ * texts of every document, so no match is missed.
+ */
 const EXPANSIONS_MAX = 20_000;
 /** Up to this many terms are looked up in a document one by one. */
 const LOOKUPS_MAX = 8;
@@ -79,7 +82,8 @@ export class TermMatcher implements Matcher {
     };
     const positions = (document: Candidate) =>
       document.positionsOf(this.#entries(document).map((entry) => words[entry]));
-    // Not assigned directly: see `pacing.ts`.
+    // These closures are bound to constants first, and only then stored in fields. `pacing.ts` says
+    // why.
     this.score = score;
     this.positions = positions;
     return this;

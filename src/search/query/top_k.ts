@@ -19,12 +19,12 @@ export class TopK<Item> {
     return this.#heap.length;
   }
 
-  /** The heap must not be empty. */
+  /** The item that sorts last. The heap must not be empty. */
   get last(): Item {
     return this.#heap[0];
   }
 
-  /** Returns the item that is dropped, if the heap is full. */
+  /** Adds an item. If the heap is full, returns the item that is dropped, which may be this one. */
   add(item: Item): Item | undefined {
     const heap = this.#heap, order = this.#order;
     if (heap.length === this.#countMax) {
@@ -57,7 +57,7 @@ export class TopK<Item> {
     return this.#heap.splice(0).sort(this.#order).concat(rest.reverse());
   }
 
-  /** Replaces the root. */
+  /** Replaces the root with `item`, and sifts it down. */
   #sink(item: Item): void {
     const heap = this.#heap, order = this.#order;
     let at = 0;

@@ -12,7 +12,7 @@ import { numberOf } from "../text/tokenizer.ts";
 import { decodeVector, vectorBytesOf } from "../vectors/vector_math.ts";
 import type { Filter, VectorQuery } from "./query.ts";
 
-/** The radius that Redis uses. */
+/** The Earth's radius, as Redis defines it. */
 const EARTH_METRES = 6_372_797.560856;
 const UNIT_METRES: ReadonlyMap<string, number> = new Map([["m", 1], ["km", 1000], ["mi", 1609.34], [
   "ft",
@@ -84,7 +84,7 @@ export function metresBetween(x1: number, y1: number, x2: number, y2: number): n
   return 2 * EARTH_METRES * Math.asin(Math.sqrt(Math.min(1, a)));
 }
 
-/** A query with neither count nor radius yet. */
+/** Creates a query for the vector in `blob`. Its count and radius are set later. */
 export function vectorQuery(
   definition: IndexDefinition,
   alias: string,

@@ -63,7 +63,7 @@ export class TermDictionary {
     this.#newTerms = heap.slot + SLOT.newTerms;
   }
 
-  /** 0 if no document has it. */
+  /** Returns the term's address, or 0 if no document has the term. */
   find(field: number, text: string): number {
     return this.terms.find(temporaryKey(field, text));
   }
@@ -75,7 +75,7 @@ export class TermDictionary {
   textOf(term: number): string {
     const words = this.#words, length = words[term + TERM_KEY];
     let text = "";
-    // Decoding is ten times slower for short words.
+    // Build short ASCII words by hand, because TextDecoder is ten times slower for them.
     for (let i = 1; i < length; i++) {
       const byte = words[term + TERM_KEY + 1 + (i >> 2)] >>> (i & 3) * 8 & 255;
       if (byte > 127 || i === SHORT_KEY_BYTES) {
@@ -95,7 +95,7 @@ export class TermDictionary {
     return list.countOf(this.#words, term);
   }
 
-  /** A term whose word forms are missing, or 0. */
+  /** The address of any term that still lacks its stem or phonetic code, or 0 if there is none. */
   get newTerm(): number {
     const words = this.#words, count = list.countOf(words, this.#newTerms);
     return count === 0 ? 0 : words[list.itemsOf(words, this.#newTerms) + count - 1];
@@ -116,15 +116,15 @@ export class TermDictionary {
     return term;
   }
 
-  /** Returns the posting's position. */
+  /** Adds a document to a term's postings, and returns its position in them. */
   addPosting(term: number, id: number): number {
     this.#words[this.heap.slot + SLOT.postingCount]++;
     return list.push(this.heap, term, id);
   }
 
   /**
-   * Returns the id of the document that has moved to the position, or −1. An unused term is
-   * deleted.
+   * Removes a posting, and deletes the term if it has none left. Returns the id of the document
+   * that has moved to the position, or −1.
    */
   removePosting(term: number, position: number): number {
     const words = this.#words, { heap } = this, moved = list.removeAt(heap, term, position);

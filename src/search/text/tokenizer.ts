@@ -10,7 +10,7 @@ const STOPWORDS: ReadonlySet<string> = new Set(
 /** Blanks and ASCII punctuation separate words, unless a backslash precedes them. */
 const WORD_PART = /[^\s\0-/:-@[-^`{-\x7f]{1,65536}|\\[^]/g;
 const LEGACY_WORD_PART = /[\p{L}\p{M}\p{N}_]{1,65536}|\\[^]/gu;
-/** The segmenter takes quadratic time on a long run of characters. */
+/** The most characters per call of the segmenter, which takes quadratic time on a long run. */
 const SEGMENTED_LENGTH_MAX = 1024;
 let segmenter: Intl.Segmenter | null = null;
 
@@ -34,7 +34,7 @@ export class Tokenizer {
       .filter((word) => !this.#stopwords.has(word));
   }
 
-  /** Like `words()`, but keeps stop words. */
+  /** Splits a text into lower-case words, including stop words. */
   split(text: string): string[] {
     const lower = foldCase(text), pattern = this.#pattern, words: string[] = [];
     pattern.lastIndex = 0;
@@ -78,7 +78,7 @@ export function normalTag(tag: string, { isCaseSensitive, separator }: TagField)
   return isCaseSensitive ? trimmed : foldCase(trimmed);
 }
 
-/** NaN if the text is not a number. */
+/** Parses a number. Returns NaN if the text is not one. */
 export function numberOf(text: string): number {
   const trimmed = text.trim();
   if (/^[+-]?inf(?:inity)?$/i.test(trimmed)) return trimmed[0] === "-" ? -Infinity : Infinity;

@@ -11,9 +11,9 @@ export const LANGUAGES: ReadonlySet<string> = new Set(
     "indonesian irish italian lithuanian nepali norwegian portuguese romanian russian serbian " +
     "spanish swedish tamil turkish").split(" "),
 );
-/** As in RediSearch. */
+/** The shortest word that is stemmed, as in RediSearch. */
 const STEMMED_LENGTH_MIN = 4;
-/** Longer strings are not words. */
+/** The longest word that gets a stem or a phonetic code. */
 const WORD_LENGTH_MAX = 100;
 
 const stemmers = new Map<string, (word: string) => string>([
@@ -35,7 +35,7 @@ export function stemOf(word: string, language = "english"): string {
   return stemmers.get(language)!(word) || word;
 }
 
-/** Empty if the word has no phonetic code. */
+/** Returns a word's phonetic code, or "" if it has none. */
 export function soundOf(word: string): string {
   return word.length > WORD_LENGTH_MAX ? "" : doubleMetaphone(word)[0];
 }
@@ -51,7 +51,7 @@ export function* completeTerms(host: IndexHost, index: SearchIndex): Work {
     index.write(() => {
       for (let term, count = 1; (term = dictionary.newTerm) !== 0; count++) {
         const field = definition.fields[dictionary.fieldOf(term)], word = dictionary.textOf(term);
-        // FT.ALTER has just added the field.
+        // FT.ALTER has just added the field. The outer loop retries with the new definition.
         if (field === undefined) return;
         const stem = isStemmed(definition, field) ? stemOf(word, definition.language) : word;
         const sound = "phonetic" in field ? soundOf(word) : "";

@@ -12,13 +12,13 @@ const { DOCUMENT, LINKS, TAG } = N;
 const DEFAULT_WIDTH = 80, WIDTH_MAX = 1000;
 const LEVEL_MAX = 8;
 /**
- * Twice as wide as a query's beam, because a vector that is linked into the wrong cluster stays
- * hard to find.
+ * The beam for the levels above a new node's own. It is twice as wide as a query's, because a
+ * vector that is linked into the wrong cluster stays hard to find.
  */
 const DESCENT_BEAM = beamOf(16);
 /**
- * A node with fewer incoming links is hard to find. Such a node's links are never replaced, and it
- * is relinked if deletions take it below this number.
+ * The number of incoming links below which a node is hard to find. Links to such a node are never
+ * replaced, and a node is relinked if deletions take it below this number.
  */
 const IN_DEGREE_MIN = 4;
 
@@ -99,7 +99,10 @@ export class GraphBuilder {
     return levels;
   }
 
-  /** Prefers neighbours in different directions, and fills up with the nearest of the others. */
+  /**
+   * Selects a node's neighbours on one level. It prefers neighbours in different directions, and
+   * fills up with the nearest of the other candidates.
+   */
   #select(node: number, candidates: readonly Candidate[], level: number): Neighbour[] {
     const { store } = this, kernel = this.#kernel, { nodes } = kernel;
     const countMax = this.#links.capacityOf(level) * 3 >> 2;
@@ -255,7 +258,9 @@ export class GraphBuilder {
     this.#connect(kernel.nodes[nearest], node, level, kernel.costs[nearest]);
   }
 
-  /** Prefers a live node on a high level. */
+  /**
+   * Returns a linked node to serve as the new entry point, preferably a live one on a high level.
+   */
   #anyLinkedNode(except: number): number {
     let found = 0, foundRank = -1;
     for (const node of list.viewOf(this.#words, this.store.nodes.address)) {
@@ -268,9 +273,9 @@ export class GraphBuilder {
 }
 
 /**
- * A level's results, followed by the farther ones of the levels above, nearest first. The latter
- * give links between clusters. Otherwise only the first vectors of a graph would have such links,
- * and they would vanish with those vectors.
+ * Returns a level's search results, followed by the more distant results of the levels above,
+ * nearest first. The distant results provide links between clusters. Without them, only the first
+ * vectors of a graph would have such links, which would vanish with those vectors.
  */
 function withResults(above: readonly Candidate[], { results }: GraphSearch): Candidate[] {
   const candidates: Candidate[] = [];

@@ -3,8 +3,9 @@
 //   links   top level · number of incoming links on level 0 | a list for each level
 //   list    count | tags | their costs (float32)
 //
-// A tag is complemented if its link is redundant: a closer neighbour leads there too. Redundant
-// links are replaced first.
+// A tag identifies a node by its id and generation. It is stored complemented if the link is
+// redundant, which means that a closer neighbour leads there too. Redundant links are replaced
+// first.
 import type { VectorField } from "../definition.ts";
 import { LINKS } from "./vector_node.ts";
 
@@ -35,7 +36,7 @@ export class GraphLinks {
     return links === 0 ? -1 : this.words[links + TOP_LEVEL];
   }
 
-  /** 0 if the node is not on that level. */
+  /** Returns the address of a node's link list for a level, or 0 if it is not on that level. */
   listOf(node: number, level: number): number {
     return this.topLevelOf(node) < level ? 0 : this.words[node + LINKS] + this.offsetOf(level);
   }

@@ -38,7 +38,7 @@ interface Margin {
   readonly expansionsMax: number;
 }
 
-/** All beams have one shape, which keeps the inner loop monomorphic. */
+/** Creates a beam. All beams thus have one shape, which keeps the inner loop monomorphic. */
 export function beamOf(
   width: number,
   margin: Beam["margin"] = null,
@@ -48,7 +48,10 @@ export function beamOf(
   return { width, margin, costMax, accepts };
 }
 
-/** Well-separated clusters trap a purely greedy descent, and the upper levels are small. */
+/**
+ * The beam for the levels above 0. A purely greedy descent would get trapped in a well-separated
+ * cluster, and these levels are small enough for a wider search.
+ */
 export const UPPER_BEAM: Beam = beamOf(8);
 /** The margin allows this many expansions for each result that is wanted. */
 export const EXPANSIONS_PER_RESULT = 4;
@@ -56,7 +59,7 @@ const SPARE_SEARCHES_MAX = 4;
 const spares: GraphSearch[] = [];
 
 export class GraphSearch {
-  /** By negated cost, so the worst is on top. */
+  /** The tags of the best nodes so far, keyed by negated cost, so that the worst is on top. */
   readonly results = new NumberHeap();
   /** The tags of the nodes below the beam's `costMax`, which are not among the `results`. */
   readonly within: number[] = [];
@@ -73,7 +76,7 @@ export class GraphSearch {
   #level = 0;
   #marginCost = -Infinity;
 
-  /** Starts at the entry node. Call `release()` afterwards. */
+  /** Starts a search at the graph's entry node. Call `release()` afterwards. */
   static start(store: VectorStore): GraphSearch {
     const search = spares.pop() ?? new GraphSearch(), { words, memory } = store.heap;
     search.#store = store;
@@ -88,7 +91,7 @@ export class GraphSearch {
     if (spares.length < SPARE_SEARCHES_MAX) spares.push(this);
   }
 
-  /** Continues on a level from the results so far. `query` is a node. */
+  /** Moves the search to a level, starting from the results so far. `query` is a node's address. */
   enter(query: number, level: number, beam: Beam): void {
     const { results } = this, store = this.#store, { nodes } = this.#kernel;
     // Nodes that are added meanwhile are not visited.

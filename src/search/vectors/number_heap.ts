@@ -32,7 +32,7 @@ export class NumberHeap {
     else if (key > this.keys[0]) this.#replaceTop(key, value);
   }
 
-  /** Orders the items by descending key. It is no heap afterwards. */
+  /** Sorts the items by descending key, which destroys the heap order. */
   sort(): void {
     const { keys, values, count } = this;
     while (this.count > 1) {

@@ -28,8 +28,8 @@ const EXPANSION_COST = 24;
 const EXPANSIONS_PER_CHECK = 16;
 const DEFAULT_EPSILON = 0.01;
 /**
- * Quantization errors mostly cancel out. The graph search relies on that, up to this many standard
- * deviations.
+ * The graph search bounds a distance's quantization error by this many standard deviations, not by
+ * the worst case, because the errors of the dimensions mostly cancel out.
  */
 const DEVIATIONS = 5;
 const SAMPLES = 200;
@@ -38,7 +38,7 @@ const FILTER_FIRST_SHARE = 0.25;
 /** The number of code bytes in one call of the kernel. */
 const BATCH_BYTES = 262_144;
 
-/** An entry of the queue or of a list of ids, with the spare capacity of its array. */
+/** The bytes charged for an entry of the queue or of a list of ids, including spare capacity. */
 const ENTRY_BYTES = 32;
 
 const acceptAll = () => true;
@@ -106,7 +106,7 @@ export class VectorCandidates {
     }
     let live = 0, matches = 0;
     for (let i = 0; i < SAMPLES; i++) {
-      // The golden ratio avoids any period in the data.
+      // Sample in steps of the golden ratio, so that no period in the data biases the estimate.
       const id = Math.floor(i * 0.6180339887 % 1 * ids.size);
       if (ids.get(id) !== 0) live++;
       if (this.#accepts(id)) matches++;
@@ -114,7 +114,7 @@ export class VectorCandidates {
     return matches / Math.max(1, live);
   }
 
-  /** Null if scanning is required, or cheaper. */
+  /** Returns the parameters of the graph search, or null if a scan is required or cheaper. */
   #beam(share: number): Beam | null {
     const { probe, count } = this, { store, query } = probe, { attributes } = store.field;
     const vectorsMin = this.snapshot.searches.graphVectorsMin();
@@ -142,7 +142,7 @@ export class VectorCandidates {
     return beamOf(width, asked === undefined ? margin : null, accepts);
   }
 
-  /** Returns false if it has given up, because a scan is cheaper. */
+  /** Searches the graph. Returns false if it has given up, because a scan is cheaper. */
   *#searchGraph(beam: Beam): Work<boolean> {
     const { snapshot: { index }, probe } = this, { store, query } = probe;
     const errorShare = Math.min(1, DEVIATIONS / Math.sqrt(store.field.dimensions));

@@ -1,4 +1,5 @@
-// Runs `vector_kernel.wat` for one thread, which has a page of the shared memory for its arguments.
+// The SIMD distance kernel (`vector_kernel.wat`). Each thread has an instance, with a page of the
+// shared memory for its arguments.
 import { SearchError, type VectorField } from "../definition.ts";
 import { type IndexMemory, PAGE_WORDS } from "../memory/index_memory.ts";
 import { VECTOR_KERNEL_CODE } from "./vector_kernel_code.ts";
@@ -22,7 +23,7 @@ interface Exports {
 const kernels = new WeakMap<IndexMemory, VectorKernel>();
 
 export class VectorKernel {
-  /** The caller puts node addresses here, and finds their costs in `costs`. */
+  /** The input list of node addresses. A comparison writes each node's cost to `costs`. */
   readonly nodes: Int32Array;
   readonly costs: Float64Array;
   /** Space for a query's node, and the query that last wrote its node there. */
@@ -52,8 +53,8 @@ export class VectorKernel {
   }
 
   /**
-   * Compares a node with the first `count` of `nodes`. `areCold` says that they are scattered and
-   * not in the cache.
+   * Compares a node with the first `count` of `nodes`. Set `areCold` to prefetch nodes that are
+   * scattered and not in the CPU cache.
    */
   compare(node: number, count: number, field: VectorField, areCold = false): void {
     if (areCold) this.#exports.prefetch(this.#nodesAt, count, codeWordsOf(field) * 4);

@@ -9,7 +9,7 @@ const ARRAYS = {
   INT8: Int8Array,
   UINT8: Uint8Array,
 } as const satisfies Record<VectorType, unknown>;
-/** RediSearch prints this many, which is more than a float32 has. */
+/** The digits of a reported distance. RediSearch prints this many, more than a float32 has. */
 const DISTANCE_DIGITS = 12;
 const bits = new Uint32Array(1), float = new Float32Array(bits.buffer);
 
@@ -81,8 +81,8 @@ export function distanceOf(a: Float64Array, b: Float64Array, { metric }: VectorF
 }
 
 /**
- * The distance of a decoded vector from a blob, which must be aligned to 8 bytes. NaN if the blob is
- * not finite. `scratch` has room for a vector.
+ * Returns the distance of a decoded vector from a blob, which must be aligned to 8 bytes, or NaN if
+ * the blob is not finite. `scratch` must be large enough for one vector.
  */
 export function distanceToBlob(
   a: Float64Array,
@@ -98,8 +98,8 @@ export function distanceToBlob(
 }
 
 /**
- * The usual case in two passes instead of four, with the same rounding. NaN if `b` is zero or not
- * finite.
+ * Returns the cosine distance to a FLOAT32 vector, or NaN if `b` is zero or not finite. This fast
+ * path takes two passes instead of four, and rounds like the general path.
  */
 function cosineToFloats(a: Float64Array, b: Float32Array): number {
   let even = 0, odd = 0, at = 0, squares = 0;

@@ -16,19 +16,19 @@ import type { IndexMemory } from "../memory/index_memory.ts";
  */
 export const LOW = 0, STEP = 1, BIAS = 2, WEIGHT = 3, NORM = 4, ERROR = 5;
 /**
- * Offsets of words. The document is −1 once the vector is deleted, and the pending position −1 once
- * it is linked.
+ * Offsets in 32-bit words. DOCUMENT is −1 once the vector is deleted. PENDING is the node's
+ * position in the list of unlinked nodes, or −1 once it is linked.
  */
 export const DOCUMENT = 12, TAG = 13, LINKS = 14, PENDING = 15, CODES = 16;
 /**
- * A tag is a node's id followed by a generation, which exposes links to an earlier node with that
- * id.
+ * The width of the generation in a tag. A tag is a node's id followed by a generation, so that a
+ * link to an earlier node with the same id can be recognized.
  */
 export const GENERATION_BITS = 7;
-/** The SIMD dot product requires one operand to be at most this. */
+/** The largest code. The SIMD dot product requires one operand to fit in 7 bits. */
 const CODE_MAX = 127;
 
-/** The codes are padded with zeros to groups of 16. */
+/** Returns the words that a node's codes take. They are padded with zeros to groups of 16. */
 export function codeWordsOf({ dimensions }: VectorField): number {
   return Math.ceil(dimensions / 16) * 4;
 }

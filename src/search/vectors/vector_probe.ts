@@ -10,7 +10,7 @@ import * as N from "./vector_node.ts";
 import type { VectorStore } from "./vector_store.ts";
 
 const { ERROR, NORM } = N;
-/** Covers the rounding of float64 sums over up to 32,768 terms. */
+/** The relative error allowed for the rounding of float64 sums over up to 32,768 terms. */
 const ROUNDING_SHARE = 1e-10;
 
 export class VectorProbe {
@@ -30,7 +30,7 @@ export class VectorProbe {
     this.#factor = query.field.metric === "L2" ? 2 : 1;
   }
 
-  /** The query as a node. Call it in each step, with the index locked. */
+  /** The address of the query in node form. Read it again in each step, with the index locked. */
   get node(): number {
     const { kernel, store, query: { values, field } } = this, node = kernel.queryNode;
     if (kernel.queryOwner === this && this.#centreAddress === store.centreAddress) return node;

@@ -16,15 +16,17 @@ const NODES = 0,
   GENERATION = 13,
   AREA_WORDS = 20;
 /**
- * Codes are relative to the median of the first CENTRE_SAMPLES vectors, because embeddings share a
- * large common component.
+ * The number of vectors whose median becomes the field's centre. Codes are relative to the centre,
+ * because embeddings share a large common component.
  */
 const CENTRE_SAMPLES = 64;
 const IDS_MAX = 2 ** (31 - N.GENERATION_BITS);
 
 export class VectorStore {
   readonly nodes: list.IdTable;
-  /** Lists of node addresses: not linked yet, and deleted but still linked. */
+  /**
+   * The addresses of two lists of nodes: those not linked yet, and those deleted but still linked.
+   */
   readonly pending: number;
   readonly deleted: number;
   /** Whether the field gets an HNSW graph once it has many vectors. */
@@ -32,8 +34,8 @@ export class VectorStore {
   /** A buffer for one decoded vector. */
   readonly scratch: Float64Array;
   /**
-   * Nodes of JSON documents end with the exact vector, because parsing it for each query would be
-   * slow.
+   * The words of the exact vector at the end of each node, or 0 for hashes. Nodes of JSON documents
+   * store it because parsing it for each query would be slow.
    */
   readonly #blobWords: number;
   readonly #area: number;
@@ -74,7 +76,7 @@ export class VectorStore {
     this.#words[this.#area + ENTRY] = node;
   }
 
-  /** Changes when the centre does. */
+  /** The address of the centre, or 0 if there is none yet. It changes when the centre does. */
   get centreAddress(): number {
     return this.#words[this.#area + CENTRE];
   }
@@ -89,7 +91,7 @@ export class VectorStore {
     return N.CODES + N.codeWordsOf(this.field) + this.#blobWords;
   }
 
-  /** 0 if the node has been freed. */
+  /** Returns the address of the node with this tag, or 0 if it has been freed. */
   nodeOf(tag: number): number {
     const node = this.nodes.get(tag >> N.GENERATION_BITS);
     return node !== 0 && this.#words[node + N.TAG] === tag ? node : 0;

@@ -1,4 +1,5 @@
-// The metrics that workers count themselves. A row here allocates the counter and publishes it under its names.
+// The metrics that workers count themselves. A row here allocates the counter and publishes it
+// under its names.
 import {
   ERROR_CODE_BYTES_MAX,
   ERROR_CODES_MAX,
@@ -9,8 +10,9 @@ import { fixed, type MetricNames, plain } from "./metric_names.ts";
 import { MODEL_COUNTERS } from "./proxy_rows.ts";
 
 /**
- * Count with `counters[COUNTER.name]++`. The workers' values are summed, or their maximum is taken if the name contains
- * `Max`. A name that ends in `Now` is a gauge, which CONFIG RESETSTAT keeps. The default INFO section is Stats.
+ * The counters, which are incremented with `counters[COUNTER.name]++`. The workers' values are
+ * summed, or their maximum is taken if the name contains `Max`. A name that ends in `Now` is a
+ * gauge, which CONFIG RESETSTAT keeps. The default INFO section is Stats.
  */
 // deno-fmt-ignore
 export const COUNTER_ROWS = {
@@ -108,7 +110,7 @@ export interface LabelledRows<Name extends string = string> {
   /** Each worker keeps this many values. It counts further ones under `OTHER`. */
   readonly valuesMax: number;
   readonly valueBytesMax: number;
-  /** Values that always have room. */
+  /** Label values whose slots are allocated first, so that they are never counted as `OTHER`. */
   readonly reserved?: readonly string[];
   readonly section: string;
   /** The name of a value's INFO line. */
@@ -118,7 +120,9 @@ export interface LabelledRows<Name extends string = string> {
   readonly counters: Readonly<Record<Name, MetricNames>>;
 }
 
-/** Count with `metrics.labelled.name.add(value, counter)`. */
+/**
+ * The labelled counters, which are incremented with `metrics.labelled.name.add(value, counter)`.
+ */
 // deno-fmt-ignore
 export const LABELLED_ROWS = {
   errors: {

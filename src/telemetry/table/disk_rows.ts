@@ -6,7 +6,7 @@ import { type Distribution, group, type MetricGroup } from "./metric_group.ts";
 import { fixed, withHuman } from "./metric_names.ts";
 
 const DAY_MS = 86_400_000;
-/** A rate over a shorter time would say little about a day. */
+/** The shortest uptime from which a daily rate is extrapolated. Less would say little. */
 const RATE_MS_MIN = 60_000;
 
 const count = (name: DiskCounter) => (s: MetricSource) => s.store.disk.counter(name);

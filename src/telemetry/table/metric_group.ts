@@ -5,8 +5,8 @@ import type { MetricNames } from "./metric_names.ts";
 
 export interface Metric<Item = unknown> extends MetricNames {
   /**
-   * Returns null if there is no such figure at present. Prometheus takes numbers and
-   * `Distribution`s.
+   * Returns the metric's value, or null if it has none at present. A Prometheus metric must be a
+   * number or a `Distribution`.
    */
   read(item: Item, source: MetricSource): number | string | object | null;
 }
@@ -15,8 +15,8 @@ export interface MetricGroup<Item = unknown> {
   /** The title of the INFO section. */
   readonly section?: string;
   /**
-   * What the rows describe: databases, namespaces, or the server. A part that is switched off has
-   * no items.
+   * Returns the things that the rows describe, such as databases, namespaces or the server itself.
+   * A feature that is switched off has no items.
    */
   items(source: MetricSource): readonly Item[];
   /** The Prometheus labels of an item. */
@@ -24,8 +24,8 @@ export interface MetricGroup<Item = unknown> {
     Record<string, { of(item: Item, index: number): string | number }["of"]>
   >;
   /**
-   * Gives each item one INFO line of this name, or none for null. The rows' `info` names are its
-   * fields.
+   * Returns the name of an item's INFO line, or null to omit the line. The line's fields have the
+   * rows' `info` names.
    */
   line?(item: Item, index: number): string | null;
   /** The field of the dashboard's `now` message that lists the items. */
@@ -55,8 +55,8 @@ export function section(title: string, rows: readonly Metric<MetricSource>[]): M
 }
 
 /**
- * INFO fields for events that never happen here. Dashboards for Redis draw them, and some fail
- * without them.
+ * Returns constant INFO fields for events that never happen here. Dashboards for Redis draw these
+ * fields, and some fail without them.
  */
 export function zeros(names: string): Metric[] {
   return names.split(/\s+/).map((info) => ({

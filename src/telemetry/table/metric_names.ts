@@ -8,21 +8,21 @@ export type Format = (value: number) => string | number;
 export type Names = string | Readonly<Record<string, Format>>;
 
 export interface MetricNames {
-  /** For Prometheus and the manual. Fields that Redis documents need none. */
+  /** The description for Prometheus and the manual. Fields that Redis documents need none. */
   readonly help?: string;
   /** The title of the INFO section, if it differs from the group's. */
   readonly section?: string;
   readonly info?: Names;
   readonly stats?: Names;
   /**
-   * The suffix `_total` makes it a counter, and `_info` an info metric. Any other is a gauge,
-   * unless `type` is set.
+   * The Prometheus name. The suffix `_total` makes it a counter, and `_info` an info metric. Any
+   * other name is a gauge, unless `type` is set.
    */
   readonly prometheus?: string;
   readonly type?: "histogram" | "summary";
   /** Constant labels, which distinguish rows with the same Prometheus name. */
   readonly labels?: Readonly<Record<string, string>>;
-  /** Prometheus gets times in seconds. */
+  /** The unit of a time value, which is converted to seconds for Prometheus. */
   readonly unit?: "ms" | "us";
   /** The field of the dashboard's history. One that ends in `PerS` holds the rate of change. */
   readonly history?: string;

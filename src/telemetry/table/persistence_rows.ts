@@ -30,7 +30,9 @@ function msSince(s: MetricSource, name: LogNumber): number | null {
   return sinceMs === 0 ? null : Math.max(0, s.nowMs - sinceMs);
 }
 
-/** The ring's buckets end at DURATION_EDGES_S, and one more holds the rest. */
+/**
+ * Returns the fsync histogram. Its buckets end at DURATION_EDGES_S, and one more holds the rest.
+ */
 function syncDurations(s: MetricSource): Distribution {
   let count = 0;
   const counts = [...s.services.ring!.syncTimes()].map((each) => count += each);

@@ -121,7 +121,7 @@ export const SERVER_GROUPS: readonly MetricGroup[] = [
   ] }),
 ];
 
-/** The first member of a shard group is this node. */
+/** The cluster metrics. `members[0]` is always this node. */
 // deno-fmt-ignore
 export const CLUSTER_GROUPS: readonly MetricGroup[] = [
   section("Cluster", [{ read: (s) => s.services.cluster === null ? 0 : 1, info: "cluster_enabled" }]),

@@ -172,8 +172,7 @@ export function lockDirectory(
       try {
         file.unlockSync();
       } catch {
-        // On Windows, Deno can fail to undo tryLockSync(). Closing the file releases the lock
-        // there.
+        // On Windows, Deno can fail to undo tryLockSync(), but closing the file releases the lock.
       }
       file.close();
     };

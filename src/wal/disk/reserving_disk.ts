@@ -12,7 +12,7 @@ export const LOG_RESERVE = "reserve-log.tmp";
 export const SNAPSHOT_RESERVE = "reserve-snapshot.tmp";
 export type Reserve = typeof LOG_RESERVE | typeof SNAPSHOT_RESERVE;
 
-/** The least that is released from a reserve at a time: for data, and for a file header. */
+/** The minimum that is released from a reserve at a time: for data, and for a file header. */
 const PIECE_BYTES = 1024 * 1024;
 const HEADER_BYTES = 65_536;
 

@@ -57,7 +57,10 @@ export class SpaceManager {
   #usedBytes = 0;
   /** The number of snapshots that have failed since the last successful one. */
   #failures = 0;
-  /** The size of the WAL's reserve, and the bytes written, when the reserves were last in order. */
+  /**
+   * The size of the WAL's reserve after it last grew, and the WAL's total written bytes when both
+   * reserves were last found complete.
+   */
   #reservedForLogBytes = 0;
   #writtenBytes = -1;
   /** The total size of our files when the disk was last found full, and when that was. */
@@ -77,8 +80,8 @@ export class SpaceManager {
     const { ring } = this.#options, writtenBytes = ring.number("bytes");
     const missingBytes = ring.takeMissingSpace();
     if (writtenBytes === this.#writtenBytes && missingBytes === 0) return false;
-    // While the ring is not empty, writing it may unblock the waiting command. Once it is empty,
-    // the remaining demand is credit that other threads hold.
+    // While the ring is not empty, writing its records may unblock the waiting command. Once the
+    // ring is empty, `waitingBytes` counts only the credit that other threads hold.
     const isStuck = missingBytes > 0 && ring.isEmpty;
     const wantedBytes = isStuck ? missingBytes + ring.waitingBytes : 0;
     const use = this.#measure(), missing = missingReserve(use);

@@ -12,8 +12,8 @@ import {
 } from "../../limits.ts";
 
 /**
- * The space that a snapshot must free, as a fraction of its own size: normally, and on a nearly
- * full disk.
+ * The disk space that a snapshot must free to be worth writing, as a fraction of the snapshot's
+ * size. The second ratio applies on a nearly full disk.
  */
 const GAIN_RATIO = 1 / 4;
 const GAIN_RATIO_MIN = 1 / 16;
@@ -115,8 +115,8 @@ export function logBound(use: DiskUse, wantedBytes = 0): number {
 }
 
 /**
- * Like `logBound()`, for startup, until the snapshot thread has measured the files. It leaves space
- * for a snapshot of all keys.
+ * Returns how many bytes the WAL may write at startup, until the snapshot thread has measured the
+ * files. The bound leaves space for a snapshot of all keys.
  */
 export function startupBound(space: DiskSpace, entryBytesMax: number): number {
   return bytesForLog({
@@ -130,7 +130,7 @@ export function startupBound(space: DiskSpace, entryBytesMax: number): number {
   });
 }
 
-/** Like `logBound()`, while a snapshot is being written. */
+/** Returns how many bytes the WAL may write while a snapshot is being written. */
 export function boundDuringSnapshot(use: DiskUse): number {
   return bytesForLog(use);
 }

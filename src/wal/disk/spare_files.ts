@@ -34,7 +34,8 @@ export class SpareFiles {
           ? this.#finished.pop() ?? this.#spares.pop()
           : undefined;
         if (spare === undefined) {
-          // A spare may have been closed for a file that does not exist.
+          // `open` may have failed for another reason after a spare was closed, so replace the
+          // spare.
           this.refill();
           throw error;
         }

@@ -2,7 +2,7 @@
 // unchanged.
 import type { DiskFile } from "./disk_interface.ts";
 
-/** Reused, because a buffer per call would stay in memory until the next garbage collection. */
+/** A shared buffer, because one per call would stay in memory until the next garbage collection. */
 const zeros = new Uint8Array(65_536);
 
 /**

@@ -19,7 +19,7 @@ import {
 } from "../effect_kinds.ts";
 import { ARRAY_0, ARRAY_16, ARRAY_32, MINUS_ONE, UINT_32 } from "../record.ts";
 
-/** The fields describe the last effect read. Offsets refer to the buffer. */
+/** Reads effects from a buffer. Its fields describe the last effect read, by buffer offsets. */
 export class EffectReader extends MessageCursor {
   kind = 0;
   database = 0;
@@ -29,7 +29,7 @@ export class EffectReader extends MessageCursor {
   /** The end of the soft TTL. 0 means none. */
   softEndsAtMs = 0;
   ageEndsAtMs = 0;
-  /** For a range effect, its offset in the string. */
+  /** The offset in the string at which a range effect writes. */
   offset = 0;
   /**
    * The bounds of the value, range or database table, or of the elements for an `ElementReader`.

@@ -203,7 +203,7 @@ export class EffectWriter {
     this.time(expiresAtMs);
   }
 
-  /** Reserves its own space. */
+  /** Writes a deadlines effect. Reserves its own space. */
   deadlines(key: KeyBytes, { expiresAtMs, softEndsAtMs, ageEndsAtMs }: EffectDeadlines): void {
     this.reserve(2 * EFFECT_OVERHEAD_BYTES + key.end - key.start);
     this.#keyHeader(ARRAY_6, DEADLINES, key);
@@ -218,7 +218,7 @@ export class EffectWriter {
     this.arrayHeader(count * EFFECT_KINDS[kind]!.elements!.items);
   }
 
-  /** A database of −1 means all. */
+  /** Writes a flush effect. A database of −1 means all. */
   flush(database: number): void {
     this.#header(ARRAY_2, FLUSH, database < 0 ? MINUS_ONE : database);
   }
@@ -231,7 +231,7 @@ export class EffectWriter {
     this.length += table.length;
   }
 
-  /** Empty code deletes the library. */
+  /** Writes a function library effect. Empty code deletes the library. */
   library(name: Uint8Array, code: Uint8Array): void {
     this.bytes[this.length++] = ARRAY_3;
     this.bytes[this.length++] = LIBRARY;
@@ -241,7 +241,7 @@ export class EffectWriter {
     this.raw(code);
   }
 
-  /** An empty definition drops the index. */
+  /** Writes a search index effect. An empty definition drops the index. */
   searchIndex(database: number, name: Uint8Array, definition: Uint8Array): void {
     this.#header(ARRAY_4, SEARCH_INDEX, database);
     this.binHeader(name.length);
@@ -322,7 +322,7 @@ export class EffectWriter {
     this.bin(view, start, end);
   }
 
-  /** Like `#keyHeader()`, for a key in word-aligned memory. */
+  /** Writes an effect's array header, kind, database and key, from word-aligned memory. */
   #wordKeyHeader(
     array: number,
     kind: number,

@@ -5,7 +5,7 @@ import { MessageCursor } from "./message_cursor.ts";
 export class ElementReader extends MessageCursor {
   nameStart = 0;
   nameEnd = 0;
-  /** An empty range if the elements have no value. */
+  /** The bounds of the element's value. The range is empty if the layout has no values. */
   valueStart = 0;
   valueEnd = 0;
 

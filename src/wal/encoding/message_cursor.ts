@@ -17,7 +17,7 @@ export class MessageCursor {
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
-  /** Returns 256 at the end. */
+  /** Reads one byte. Returns 256 at the end of the input. */
   protected byte(): number {
     return this.at < this.end ? this.bytes[this.at++] : 256;
   }
@@ -49,7 +49,7 @@ export class MessageCursor {
     return this.view.getFloat64(this.at - 8);
   }
 
-  /** Returns false if the score is missing or NaN. */
+  /** Reads a score into `score`. Returns false if it is missing or NaN. */
   protected readScore(): boolean {
     if (this.byte() !== FLOAT_64 || this.at + 8 > this.end) return false;
     this.score = this.view.getFloat64(this.at);

@@ -109,8 +109,8 @@ class FramedFile {
     writeFrameHeader(header, {
       records: this.#pendingRecords,
       firstSequence: isEnd ? this.records : this.isSnapshot ? 0 : firstSequence,
-      // The file gets its name only once it is fully synced, so any later error in it is corruption
-      // and never a torn write.
+      // The file gets its final name only once it is fully synced. All earlier records can thus be
+      // declared synced, and recovery treats any error in them as corruption, not as a torn write.
       syncedSequence: this.isSnapshot ? 0 : firstSequence - 1,
       segmentId: this.#segmentId,
       kind,

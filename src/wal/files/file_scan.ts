@@ -19,7 +19,7 @@ export type RecordVisitor = (bytes: Uint8Array, start: number, end: number) => v
 type FileEnd = "marked" | "open" | "filled" | "broken";
 
 export interface FileScan {
-  /** Null if the header is invalid or from another version. `problem` says why. */
+  /** The file's header, or null if it is invalid or from another version. `problem` says why. */
   readonly header: FileHeader | null;
   readonly sizeBytes: number;
   readonly frames: number;

@@ -29,7 +29,7 @@ export interface FrameHeader {
   syncedSequence: number;
   segmentId: bigint;
   kind: number;
-  /** Both are 0 in files. In a cluster, the shard group that wrote the frame, and its epoch. */
+  /** In a cluster, the shard group that wrote the frame, and its epoch. Both are 0 in files. */
   origin: number;
   epoch: number;
 }

@@ -34,7 +34,7 @@ export class FrameReader {
     this.#file = file;
     this.#segmentId = segmentId;
     this.sizeBytes = file.sizeBytes();
-    // A directory may hold many short segments.
+    // The buffer is no larger than the file, because a directory may hold many short segments.
     this.bytes = new Uint8Array(Math.min(windowBytes, this.sizeBytes) + WORD_PADDING_BYTES);
     this.view = new DataView(this.bytes.buffer);
   }

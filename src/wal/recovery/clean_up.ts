@@ -4,7 +4,7 @@
 import type { Disk } from "../disk/disk_interface.ts";
 import type { Recovered } from "./recovery.ts";
 
-/** Throws on a disk error. */
+/** Prepares the recovered directory for new writes. Throws on a disk error. */
 export function cleanUp(disk: Disk, { cut, dropped, segments }: Recovered["ok"]): void {
   // After a process crash, the page cache may hold unsynced records. They have been loaded and will
   // be served to clients, so they must be made durable.
@@ -21,7 +21,7 @@ export function cleanUp(disk: Disk, { cut, dropped, segments }: Recovered["ok"])
   // The snapshot's name must be durable before the files that it replaces are deleted.
   disk.syncDirectory();
   for (const name of dropped) disk.remove(name);
-  // Incomplete files from an earlier run, including the spare segment.
+  // Delete the incomplete files of an earlier run, including its prefilled segment.
   for (const name of disk.list()) if (name.endsWith(".tmp")) disk.remove(name);
   disk.syncDirectory();
 }

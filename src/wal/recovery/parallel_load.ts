@@ -1,5 +1,5 @@
-// Work distribution for the threads that load one snapshot in parallel. Each turn is a range of
-// frames.
+// Work distribution for the threads that load one snapshot in parallel. A thread claims a few
+// consecutive frames at a time, which is called a turn.
 //
 // The coordinating thread opens and closes the load, and waits until all helpers have left. A
 // thread that hits an error only sets a flag. The coordinator then loads the snapshot alone, hits
@@ -64,7 +64,7 @@ export class ParallelLoad {
     return false;
   }
 
-  /** Called by a helper that has joined. */
+  /** Leaves the load. Every helper that has joined must call it. */
   leave(): void {
     Atomics.sub(this.words, JOINED, 1);
     Atomics.notify(this.words, JOINED);

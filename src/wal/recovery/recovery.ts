@@ -71,7 +71,10 @@ interface Helpers {
   begin(sequence: number): void;
 }
 
-/** A smaller snapshot would finish loading before the helpers could even open it. */
+/**
+ * The smallest snapshot that is loaded in parallel. A smaller one would finish loading before the
+ * helpers could even open it.
+ */
 const SHARED_BYTES_MIN = 4 * 1024 * 1024;
 
 /**

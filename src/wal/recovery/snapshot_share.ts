@@ -1,5 +1,5 @@
-// One thread's share of a parallel snapshot load: the frames of the turns that it claims. It flags
-// errors without describing them.
+// One thread's share of a parallel snapshot load. The thread repeatedly claims a turn, which is a
+// few consecutive frames, and loads them. It flags errors without describing them.
 //
 // Frames may be loaded in any order, because the WAL corrects every key that changed during the
 // snapshot.
@@ -12,7 +12,7 @@ import { SNAPSHOT_FRAME_BYTES } from "../../limits.ts";
 
 /** The frames per turn: few, so that all threads finish at about the same time. */
 const TURN_FRAMES = 4;
-/** Holds the frames of one turn, with a margin because a frame may exceed its target size. */
+/** The read buffer's size: one turn, plus a margin because a frame may exceed its target size. */
 const WINDOW_BYTES = TURN_FRAMES * SNAPSHOT_FRAME_BYTES * 1.25;
 
 export class SnapshotShare {

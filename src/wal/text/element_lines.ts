@@ -119,12 +119,12 @@ function readElement(
   return null;
 }
 
-/** An element that has only a name is written as a plain value instead of an object. */
+/** Whether elements are written as JSON objects. A bare name is written as a plain value. */
 function hasMoreThanName({ hasExpiry, hasValue, hasScore }: ElementLayout): boolean {
   return hasExpiry || hasValue || hasScore === true;
 }
 
-/** JSON has no infinite numbers, and −0 would lose its sign. */
+/** Formats a score as JSON. Infinities become strings, and −0 keeps its sign. */
 function scoreText(score: number): string {
   if (Object.is(score, -0)) return "-0";
   return Number.isFinite(score) ? String(score) : score > 0 ? '"inf"' : '"-inf"';

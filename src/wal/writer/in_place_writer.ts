@@ -66,7 +66,8 @@ export class InPlaceWriter extends FrameAppender {
   }
 
   /**
-   * Like `drain()`, but on a full disk leaves the rest to the WAL thread, which has reserved space.
+   * Writes the published records, and returns whether there is anything to sync. On a full disk it
+   * leaves the rest to the WAL thread, which has reserved space.
    */
   #drainUnlessFull(): boolean {
     try {

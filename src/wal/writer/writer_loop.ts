@@ -25,7 +25,8 @@ import type { LogWriter } from "./log_writer.ts";
 import { LOG_WORKING, type Ring } from "../ring.ts";
 
 /**
- * While the disk is failing, the ring is emptied at this interval, so that nobody waits for space.
+ * The interval at which the ring is emptied while the disk is failing, so that no command waits for
+ * ring space.
  */
 const DISCARD_MS = 20;
 const SLEEP_MS_MAX = 1000;
