@@ -22,8 +22,8 @@ const POWERS = Array.from({ length: PLAIN_DIGITS_MAX + 1 }, (_, digits) => 10 **
  * The fast path for most scores: digits with an optional point and minus. Otherwise returns NaN.
  */
 function parsePlain(bytes: Uint8Array, start: number, end: number): number {
-  const isBelow = bytes[start] === MINUS;
-  let value = 0, point = 0, at = isBelow ? start + 1 : start;
+  const isNegative = bytes[start] === MINUS;
+  let value = 0, point = 0, at = isNegative ? start + 1 : start;
   if (end - at > PLAIN_DIGITS_MAX || at >= end) return NaN;
   for (; at < end; at++) {
     const digit = bytes[at] - ZERO;
@@ -33,10 +33,10 @@ function parsePlain(bytes: Uint8Array, start: number, end: number): number {
   }
   if (point !== 0) {
     // A point alone is not a number.
-    if (end - start < (isBelow ? 3 : 2)) return NaN;
+    if (end - start < (isNegative ? 3 : 2)) return NaN;
     value /= POWERS[end - point];
   }
-  return isBelow ? -value : value;
+  return isNegative ? -value : value;
 }
 
 /**
@@ -75,7 +75,7 @@ export function readNumber(
 ): { value: number; end: number } | null {
   const limit = Math.min(bytes.length, start + TEXT_BYTES_MAX);
   let end = start;
-  while (end < limit && isPart(bytes[end])) end++;
+  while (end < limit && isNumberByte(bytes[end])) end++;
   const plain = parsePlain(bytes, start, end);
   if (plain === plain) return { value: plain, end };
   const found = readPrefix(latin1(bytes.slice(start, end)));
@@ -83,7 +83,7 @@ export function readNumber(
 }
 
 /** Whether the byte can be part of a number: a digit, a letter, a sign or the decimal point. */
-function isPart(byte: number): boolean {
+function isNumberByte(byte: number): boolean {
   return byte >= ZERO && byte <= ZERO + 9 || (byte | 32) >= 97 && (byte | 32) <= 122 ||
     byte === PLUS ||
     byte === MINUS || byte === POINT;

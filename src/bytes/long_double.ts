@@ -39,15 +39,15 @@ function parseLongDouble(text: string): LongDouble | typeof INFINITE | null {
   const [whole, fraction = ""] = digits.split(".");
   const magnitude = BigInt((decimal === null ? "0x" : "") + (whole + fraction || "0"));
   if (magnitude === 0n) return LONG_DOUBLE_ZERO;
-  const given = Number(exponentText ?? 0);
+  const writtenExponent = Number(exponentText ?? 0);
   const signed = sign === "-" ? -magnitude : magnitude;
   let read: LongDouble | typeof INFINITE;
   if (decimal === null) {
-    if (Math.abs(given) > DECIMAL_EXPONENT_MAX * 4) return null;
-    read = rounded(signed, 1n, given - fraction.length * 4);
+    if (Math.abs(writtenExponent) > DECIMAL_EXPONENT_MAX * 4) return null;
+    read = rounded(signed, 1n, writtenExponent - fraction.length * 4);
   } else {
-    const exponent = given - fraction.length;
-    if (Math.abs(given) > DECIMAL_EXPONENT_MAX) return null;
+    const exponent = writtenExponent - fraction.length;
+    if (Math.abs(writtenExponent) > DECIMAL_EXPONENT_MAX) return null;
     read = exponent >= 0
       ? rounded(signed * 10n ** BigInt(exponent), 1n, 0)
       : rounded(signed, 10n ** BigInt(-exponent), 0);

@@ -37,7 +37,7 @@ interface Copies {
   readonly put: Copy;
 }
 
-const opened: Copies[] = [];
+const copiesByMemory: Copies[] = [];
 /** The thread-local memory. Null until this thread opens a shared WebAssembly memory. */
 let own: WebAssembly.Memory | null = null;
 let localBuffer: ArrayBuffer | null = null;
@@ -95,7 +95,7 @@ export function openSharedMemory(memory: SharedMemory): SharedArrayBuffer {
     shared: { memory },
     own: { memory: own },
   });
-  opened.push({ buffer, take: exports.take as Copy, put: exports.put as Copy });
+  copiesByMemory.push({ buffer, take: exports.take as Copy, put: exports.put as Copy });
   return buffer;
 }
 
@@ -125,7 +125,9 @@ export function isFastCopy(bytes: Uint8Array): boolean {
 }
 
 function copiesOf(buffer: ArrayBufferLike): Copies | null {
-  for (let i = 0; i < opened.length; i++) if (opened[i].buffer === buffer) return opened[i];
+  for (let i = 0; i < copiesByMemory.length; i++) {
+    if (copiesByMemory[i].buffer === buffer) return copiesByMemory[i];
+  }
   return null;
 }
 

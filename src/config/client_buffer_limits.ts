@@ -54,8 +54,8 @@ export function clientBufferLimits(settings: Settings): Parameter {
       limit.forEach((value, i) => settings.remember(REPLICA_LIMITS_AT + i, value));
       return;
     }
-    const [asked, soft, softS] = limit.map(Number);
-    const hard = asked === 0 ? NO_LIMIT_BYTES : Math.min(asked, NO_LIMIT_BYTES);
+    const [requestedHard, soft, softS] = limit.map(Number);
+    const hard = requestedHard === 0 ? NO_LIMIT_BYTES : Math.min(requestedHard, NO_LIMIT_BYTES);
     if (number === SUBSCRIBER) {
       settings.subscriberOutputBytesMax = hard;
       settings.subscriberOutputSoftBytes = soft;

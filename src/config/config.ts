@@ -39,7 +39,7 @@ export interface HostFacts {
   readonly platform?: Platform;
 }
 
-const CLUSTER_LOGIN =
+const CLUSTER_CREDENTIALS_ERROR =
   "has credentials on the command line, where ps shows them to all users: use MAYFLY_CLUSTER or --cluster-credentials";
 
 const ALL_PORTS_OFF = "all ports are off: no client could connect";
@@ -116,7 +116,7 @@ export function parseConfig(
   }
 
   const values: Record<string, unknown> = {};
-  const given = new Set<FlagName>();
+  const explicit = new Set<FlagName>();
   for (const name of FLAG_NAMES) {
     const flag: Flag<unknown> = FLAGS[name] as Flag<unknown>;
     const fromLine = line.get(name);
@@ -133,12 +133,12 @@ export function parseConfig(
       : fromEnvironment !== undefined || fromFile === undefined
       ? variable
       : `${quoted(path)}, line ${fromFile.line}: ${name}`;
-    if (fromLine ?? fromEnvironment ?? fromFile) given.add(name);
+    if (fromLine ?? fromEnvironment ?? fromFile) explicit.add(name);
     if (fromLine !== undefined && flag.commandLineRefusal !== undefined) {
       return { error: `--${name} ${flag.commandLineRefusal}` };
     }
     if (name === "cluster" && fromLine?.includes("@")) {
-      return { error: `--cluster ${CLUSTER_LOGIN}` };
+      return { error: `--cluster ${CLUSTER_CREDENTIALS_ERROR}` };
     }
     const read = readValue(flag, text);
     if ("error" in read) return { error: `${source} ${read.error}` };
@@ -149,17 +149,17 @@ export function parseConfig(
     const doubt = flag.doubt?.(text) ?? null;
     if (doubt !== null) notices.push(`${source} ${doubt}`);
   }
-  if (given.has("requirepass") && given.has("requirepass-file")) {
+  if (explicit.has("requirepass") && explicit.has("requirepass-file")) {
     return { error: "MAYFLY_REQUIREPASS and --requirepass-file are both set: use only one" };
   }
-  if (fileUsers.length > 0 && given.has("aclfile")) {
+  if (fileUsers.length > 0 && explicit.has("aclfile")) {
     return {
       error: `${quoted(path)}, line ${
         fileUsers[0].line
       }: user lines cannot be combined with an ACL file`,
     };
   }
-  if (path !== "" && !given.has("maxmemory-policy")) {
+  if (path !== "" && !explicit.has("maxmemory-policy")) {
     warnings.push(
       `${
         quoted(path)
@@ -167,7 +167,7 @@ export function parseConfig(
         "would reject writes; set noeviction for queues and other data that must not be lost",
     );
   }
-  const isPasswordOverriding = given.has("requirepass-file") ||
+  const isPasswordOverriding = explicit.has("requirepass-file") ||
     Boolean(own[environmentName("requirepass")]);
   const defaultUser = fileUsers.find(({ words }) => words[0] === "default");
   if (file.has("requirepass") && !isPasswordOverriding && defaultUser?.words.includes("nopass")) {
@@ -179,7 +179,7 @@ export function parseConfig(
   }
   const { memoryLimitBytes, ...settings } = values as FlagValues;
   if (settings.proxyRoutes.length === 0 || settings.proxyPort === null) {
-    const unused = [...given].filter((name) => name.startsWith("proxy-"));
+    const unused = [...explicit].filter((name) => name.startsWith("proxy-"));
     if (settings.proxyRoutes.length === 0 && unused.length > 0) {
       warnings.push(`--${unused[0]} has no effect without --proxy`);
     }
@@ -192,9 +192,9 @@ export function parseConfig(
     if (portError(settings) === ALL_PORTS_OFF) return { error: unsupported, isHostError: true };
     notices.push(`${unsupported} and is ignored`);
   }
-  const trouble = portError(settings) ?? tlsError(settings) ?? clusterError(settings) ??
-    diskCacheTrouble(settings);
-  if (trouble !== null) return { error: trouble };
+  const conflictError = portError(settings) ?? tlsError(settings) ?? clusterError(settings) ??
+    diskCacheError(settings);
+  if (conflictError !== null) return { error: conflictError };
   const sizes = sizesFor(settings, memoryLimitBytes, facts, notices);
   // A cluster node persists to the replication log instead of a local WAL.
   const isPersistent = settings.isPersistent && settings.cluster === null;
@@ -214,11 +214,11 @@ export function parseConfig(
   };
 }
 
-type Settled = Omit<FlagValues, "memoryLimitBytes">;
+type ResolvedFlags = Omit<FlagValues, "memoryLimitBytes">;
 
 /** Returns the error if two ports are equal or all are off, or else null. */
 function portError(
-  { port, httpPort, tlsPort, httpsPort, proxyPort, unixSocket }: Settled,
+  { port, httpPort, tlsPort, httpsPort, proxyPort, unixSocket }: ResolvedFlags,
 ): string | null {
   const ports: [FlagName, number | null][] = [
     ["port", port],
@@ -236,14 +236,14 @@ function portError(
   return isReachable ? null : ALL_PORTS_OFF;
 }
 
-function clusterError({ clusterTlsCertFile, clusterTlsKeyFile }: Settled): string | null {
+function clusterError({ clusterTlsCertFile, clusterTlsKeyFile }: ResolvedFlags): string | null {
   return (clusterTlsCertFile === null) === (clusterTlsKeyFile === null)
     ? null
     : "--cluster-tls-cert-file and --cluster-tls-key-file must be given together";
 }
 
-function diskCacheTrouble(
-  { diskCacheBytes, cluster, evictionPolicy, admission }: Settled,
+function diskCacheError(
+  { diskCacheBytes, cluster, evictionPolicy, admission }: ResolvedFlags,
 ): string | null {
   if (diskCacheBytes === 0) return null;
   if (cluster !== null) {
@@ -257,7 +257,8 @@ function diskCacheTrouble(
 }
 
 function tlsError(
-  { tlsPort, httpsPort, isProxyTls, tlsCertFile, tlsKeyFile, tlsCaFile, tlsAuthClients }: Settled,
+  { tlsPort, httpsPort, isProxyTls, tlsCertFile, tlsKeyFile, tlsCaFile, tlsAuthClients }:
+    ResolvedFlags,
 ): string | null {
   if (tlsPort === null && httpsPort === null && !isProxyTls) return null;
   const flag = tlsPort !== null
@@ -278,10 +279,10 @@ function tlsError(
 
 /** Parses and validates a flag's text. An error is worded to follow the setting's name. */
 function readValue(flag: Flag<unknown>, text: string): { ok: unknown } | { error: string } {
-  const meant = flag.isFree === true ? text : normalizeWord(text);
-  const hidden = invisibleTextError(meant);
+  const normalized = flag.isFree === true ? text : normalizeWord(text);
+  const hidden = invisibleTextError(normalized);
   if (hidden !== null) return { error: hidden };
-  const value = meant === "" ? undefined : flag.parse(meant);
+  const value = normalized === "" ? undefined : flag.parse(normalized);
   if (value === undefined) {
     const received = flag.isSecret === true ? "" : `: received ${quoted(text)}`;
     return { error: `must be ${flag.accepts}${received}` };
@@ -297,17 +298,17 @@ type Sizes = Pick<
 
 /** Returns the worker count and maxmemory, with defaults that fit the machine. */
 function sizesFor(
-  given: Pick<FlagValues, "workerCount" | "maxmemoryBytes">,
+  explicit: Pick<FlagValues, "workerCount" | "maxmemoryBytes">,
   limitBytes: number | null,
   facts: HostFacts,
   notices: string[],
 ): Sizes {
-  const isDefault = given.maxmemoryBytes === 0;
+  const isDefault = explicit.maxmemoryBytes === 0;
   const granted = Math.min(facts.memoryBytes, limitBytes ?? Infinity);
-  const workerCount = given.workerCount ?? defaultWorkers(facts.coreCount, granted);
+  const workerCount = explicit.workerCount ?? defaultWorkers(facts.coreCount, granted);
   const fitting = defaultMaxmemory(granted, workerCount);
   const maxmemoryDefaultBytes = Math.min(MAXMEMORY_BYTES_MAX, Math.max(CACHE_BYTES_MIN, fitting));
-  const maxmemoryBytes = isDefault ? maxmemoryDefaultBytes : given.maxmemoryBytes;
+  const maxmemoryBytes = isDefault ? maxmemoryDefaultBytes : explicit.maxmemoryBytes;
   const needed = processBytes(maxmemoryBytes, workerCount);
   const grant = formatMemorySize(granted), need = formatMemorySize(needed);
   const workers = counted(workerCount, "worker");

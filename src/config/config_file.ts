@@ -112,9 +112,11 @@ export function readLine(
   | { readonly user: readonly string[] }
   | { readonly error: string }
   | null {
-  const trimmed = line.replace(/[\s\x85]+$/, ""), doubtful = MAYBE_LINE_END.exec(trimmed);
-  if (doubtful !== null) {
-    return { error: `it contains ${invisibleCharacter(doubtful[0])}, an ambiguous line ending` };
+  const trimmed = line.replace(/[\s\x85]+$/, ""), ambiguousEnding = MAYBE_LINE_END.exec(trimmed);
+  if (ambiguousEnding !== null) {
+    return {
+      error: `it contains ${invisibleCharacter(ambiguousEnding[0])}, an ambiguous line ending`,
+    };
   }
   const match = /^\s*([^\s#=:][^\s=:]*)([=:]\s*|\s+(?:[=:]\s+)?|$)/.exec(trimmed);
   if (match === null) {

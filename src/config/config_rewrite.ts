@@ -64,7 +64,7 @@ export function rewriteUsers(
 ): string {
   const lineEnd = LINE_END.exec(text)?.[0] ?? "\n",
     hasDefault = /^[ \t]*user[ \t]+default\s/im.test(text);
-  const kept = text.replace(/^[ \t]*user[ \t].*(?:\r\n|\r|\n|$)/gim, "");
+  const withoutUsers = text.replace(/^[ \t]*user[ \t].*(?:\r\n|\r|\n|$)/gim, "");
   const rules = passwordHash === null
     ? "nopass sanitize-payload"
     : `sanitize-payload #${passwordHash}`;
@@ -72,7 +72,7 @@ export function rewriteUsers(
     hasDefault || line !== `user default on ${rules} ~* &* +@all`
   )
     .map((line) => line.split(" ").map(quoteWord).join(" "));
-  return withLines(kept, added, lineEnd);
+  return withLines(withoutUsers, added, lineEnd);
 }
 
 /** Writes the values of the parameters that have no flag. `log` is null without a WAL. */

@@ -51,13 +51,13 @@ export function applyFileParameters(
     if (isIgnoredLine(name, value)) continue;
     const parameter = parameters.find((each) => each.name === name);
     const outcome = parameter === undefined ? false : apply(parameter, value);
-    const needed = UNSUPPORTED.get(name);
-    const trouble = outcome !== false
+    const unsupported = UNSUPPORTED.get(name);
+    const problem = outcome !== false
       ? outcome
-      : needed?.harmless.test(value) === false
-      ? needed.reason
+      : unsupported?.harmless.test(value) === false
+      ? unsupported.reason
       : null;
-    if (trouble !== null) return { error: `line ${line}: ${name}: ${trouble}` };
+    if (problem !== null) return { error: `line ${line}: ${name}: ${problem}` };
     if (outcome === false) idle.add(name);
   }
   return { idle: [...idle] };

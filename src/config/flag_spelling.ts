@@ -46,19 +46,19 @@ export function spellFlags(
       words.push(argv[i]);
       continue;
     }
-    const [, dashes, typed, given] = match, key = spellingKey(typed);
+    const [, dashes, typed, inlineValue] = match, key = spellingKey(typed);
     const letter = dashes.length === 1 ? LETTERS[typed] : undefined;
     const form = byKey.get(letter ?? key);
     const negated = form === undefined && key.startsWith("no")
       ? byKey.get(key.slice(2))
       : undefined;
-    if (negated?.offWord !== undefined && given === undefined) {
+    if (negated?.offWord !== undefined && inlineValue === undefined) {
       flags.push(`--${negated.name}=${negated.offWord}`);
     } else if (form === undefined) {
       // Omit the value, which may be a password.
       flags.push(dashes + typed);
-    } else if (given !== undefined) {
-      flags.push(`--${form.name}=${given}`);
+    } else if (inlineValue !== undefined) {
+      flags.push(`--${form.name}=${inlineValue}`);
     } else {
       const next = argv[i + 1], nextMatch = next === undefined ? null : FLAG.exec(next);
       const isFlag = nextMatch !== null && byKey.has(spellingKey(nextMatch[2]));

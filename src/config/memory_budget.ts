@@ -16,17 +16,17 @@ const PROCESS_BYTES = 104 * MIB;
 const WORKER_BYTES = 32 * MIB;
 /**
  * Values in transit and allocator slack. The estimate is the smaller of
- * `maxmemory * TRAFFIC_PART_SMALL` and `TRAFFIC_BYTES + maxmemory * TRAFFIC_PART`.
+ * `maxmemory * TRAFFIC_RATIO_SMALL` and `TRAFFIC_BYTES + maxmemory * TRAFFIC_RATIO`.
  */
-const TRAFFIC_PART_SMALL = 1.15;
+const TRAFFIC_RATIO_SMALL = 1.15;
 const TRAFFIC_BYTES = 92 * MIB;
-const TRAFFIC_PART = 0.19;
+const TRAFFIC_RATIO = 0.19;
 /** The fraction left to the kernel, which charges socket buffers to the container too. */
-const KERNEL_PART = 1 / 16;
+const KERNEL_FRACTION = 1 / 16;
 /** The smallest default maxmemory. */
 export const CACHE_BYTES_MIN = 16 * MIB;
 /** The largest fraction of memory that the default number of workers may take. */
-const WORKERS_PART = 1 / 4;
+const WORKERS_FRACTION = 1 / 4;
 /**
  * The most workers by default. More help only some workloads, so they must be requested. All writes
  * pass through one WAL ring and one writer thread, each worker costs memory, and a typical pool of
@@ -37,11 +37,11 @@ export const DEFAULT_WORKERS_MAX = 8;
 /** Returns the estimated peak memory of the process. */
 export function processBytes(maxmemoryBytes: number, workerCount: number): number {
   const traffic = Math.min(
-    maxmemoryBytes * TRAFFIC_PART_SMALL,
-    TRAFFIC_BYTES + maxmemoryBytes * TRAFFIC_PART,
+    maxmemoryBytes * TRAFFIC_RATIO_SMALL,
+    TRAFFIC_BYTES + maxmemoryBytes * TRAFFIC_RATIO,
   );
   const own = maxmemoryBytes + traffic + PROCESS_BYTES + workerCount * WORKER_BYTES;
-  return Math.floor(own / (1 - KERNEL_PART));
+  return Math.floor(own / (1 - KERNEL_FRACTION));
 }
 
 /**
@@ -49,16 +49,16 @@ export function processBytes(maxmemoryBytes: number, workerCount: number): numbe
  * `grantedBytes`. The result is negative if nothing fits.
  */
 export function defaultMaxmemory(grantedBytes: number, workerCount: number): number {
-  const left = grantedBytes * (1 - KERNEL_PART) - PROCESS_BYTES - workerCount * WORKER_BYTES;
+  const left = grantedBytes * (1 - KERNEL_FRACTION) - PROCESS_BYTES - workerCount * WORKER_BYTES;
   const fitting = Math.max(
-    left / (1 + TRAFFIC_PART_SMALL),
-    (left - TRAFFIC_BYTES) / (1 + TRAFFIC_PART),
+    left / (1 + TRAFFIC_RATIO_SMALL),
+    (left - TRAFFIC_BYTES) / (1 + TRAFFIC_RATIO),
   );
   return Math.floor(Math.min(grantedBytes / 2, fitting));
 }
 
 /** Returns the number of cores minus one, limited by memory, from 1 to `DEFAULT_WORKERS_MAX`. */
 export function defaultWorkers(coreCount: number, grantedBytes: number): number {
-  const affordable = Math.floor(grantedBytes * WORKERS_PART / WORKER_BYTES);
+  const affordable = Math.floor(grantedBytes * WORKERS_FRACTION / WORKER_BYTES);
   return Math.max(1, Math.min(coreCount - 1, affordable, DEFAULT_WORKERS_MAX));
 }

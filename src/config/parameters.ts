@@ -150,11 +150,14 @@ function fitDiskCache(parameter: Parameter): Parameter {
 function maxmemory(settings: Settings, config: Config, ceilingBytes: number): Parameter {
   // Even a server started with a tiny maxmemory has reserved CACHE_BYTES_MIN.
   const bytesMax = Math.min(MAXMEMORY_BYTES_MAX, Math.max(ceilingBytes, CACHE_BYTES_MIN));
-  const set = (asked: number) => {
+  const set = (requestedBytes: number) => {
     // In Redis 0 means no limit. Here it means the default, as on the command line.
-    const bytes = Math.min(asked === 0 ? config.maxmemoryDefaultBytes : asked, bytesMax);
+    const bytes = Math.min(
+      requestedBytes === 0 ? config.maxmemoryDefaultBytes : requestedBytes,
+      bytesMax,
+    );
     settings.maxmemoryBytes = bytes;
-    settings.maxmemoryRequestedBytes = asked;
+    settings.maxmemoryRequestedBytes = requestedBytes;
   };
   return {
     ...changeable(

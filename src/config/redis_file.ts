@@ -103,8 +103,8 @@ export function impliedSettings(
   const implied = new Map<FlagName, { readonly text: string; readonly line: number }>();
   // Port 0 disables the listener in Redis, but picks a free port here.
   for (const name of ["port", "tls-port"] as const) {
-    const given = textOf(name);
-    if (given?.text === "0") implied.set(name, { ...given, text: "off" });
+    const setting = textOf(name);
+    if (setting?.text === "0") implied.set(name, { ...setting, text: "off" });
   }
   const tls = textOf("tls-port");
   if (tls !== undefined && tls.text !== "0" && textOf("tls-auth-clients") === undefined) {
@@ -113,8 +113,8 @@ export function impliedSettings(
   // Persistence is off only if the file disables both snapshots and the AOF.
   const last = (name: string) => parameters.findLast((parameter) => parameter.name === name);
   const save = last("save"), log = last("appendonly");
-  const isKept = save?.text !== "" || log?.text.toLowerCase() === "yes";
-  if (!isKept && textOf("persistence") === undefined) {
+  const isPersistent = save?.text !== "" || log?.text.toLowerCase() === "yes";
+  if (!isPersistent && textOf("persistence") === undefined) {
     implied.set("persistence", { text: "off", line: save!.line });
   }
   return implied;

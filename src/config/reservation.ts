@@ -50,10 +50,10 @@ export function chooseReservation(
   const share = (committedFromBytes ?? Infinity) * COMMITTED_PART;
   // An explicit maxmemory is never lowered. A default one must fit the share of committed memory,
   // not counting the reservation for the data files, which is no reason to lower it.
-  const isModest = (each: Reservation) =>
+  const isAcceptable = (each: Reservation) =>
     (!request.isDefault && each.isCompact) || each === all.at(-1) ||
     bytesOf({ ...each, loadBytes: 0 }) <= share;
-  const ok = all.find((each) => isModest(each) && isGranted(bytesOf(each)));
+  const ok = all.find((each) => isAcceptable(each) && isGranted(bytesOf(each)));
   if (ok === undefined) return { error: reservationError(all.at(-1)!, bytesOf(all.at(-1)!)) };
   if (!ok.isCompact) return { ok, notice: null };
   const size = formatMemorySize(ok.maxmemoryBytes);

@@ -155,10 +155,10 @@ export class JsonNode {
       while (same < wanted.length && text[at + same] === wanted[same]) same++;
       const nameEnd = skipString(text, at), start = skipBlanks(text, skipBlanks(text, nameEnd) + 1);
       // The same name can be written with other escapes.
-      const isIt = same === wanted.length ||
+      const isMatch = same === wanted.length ||
         (text[at + same] === BACKSLASH || text[at + same - 1] === BACKSLASH) &&
           stringAt(text, at, nameEnd) === name;
-      if (isIt) return new JsonNode(text, start, at, this);
+      if (isMatch) return new JsonNode(text, start, at, this);
       at = this.#next(start);
     }
     return null;

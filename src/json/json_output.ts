@@ -34,12 +34,12 @@ export class JsonOutput {
   }
 
   ascii(text: string): void {
-    const at = this.#take(text.length), bytes = this.#bytes;
+    const at = this.#extend(text.length), bytes = this.#bytes;
     for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
   }
 
   write(from: Uint8Array, start = 0, end: number = from.length): void {
-    let at = this.#take(end - start);
+    let at = this.#extend(end - start);
     const bytes = this.#bytes;
     if (end - start > BYTE_LOOP_MAX) bytes.set(from.subarray(start, end), at);
     else while (start < end) bytes[at++] = from[start++];
@@ -63,7 +63,7 @@ export class JsonOutput {
   }
 
   /** Extends the output by `count` bytes, and returns their offset. */
-  #take(count: number): number {
+  #extend(count: number): number {
     const at = this.#length, { bytesMax, error } = this.limit;
     if ((this.#length += count) <= this.#bytes.length) return at;
     if (this.#length > bytesMax) throw new JsonError(error);

@@ -74,7 +74,7 @@ export class EffectRecorder implements EffectLog {
   #compactedBytes = 0;
   #creditUnits = 0;
   /** The value of `published` when the WAL writer was last woken. */
-  #settledGroups = 0;
+  #publishedAtLastWake = 0;
   /** The disk space reserved for the running command, in addition to its ring credit. */
   #reservedBytes = 0;
   /**
@@ -91,8 +91,8 @@ export class EffectRecorder implements EffectLog {
    * the running command has requested.
    */
   #keptBytes = 0;
-  #askedBytes = 0;
-  readonly #partsBytes: number;
+  #requestedBytes = 0;
+  readonly #ringRecordBytesMax: number;
   readonly #isWrittenInPlace: () => boolean;
 
   /**
@@ -106,7 +106,7 @@ export class EffectRecorder implements EffectLog {
     this.#encoders = createEncoders(store);
     this.#lists = new ListEffects(store.createList());
     this.#carrier = new GroupCarrier(store);
-    this.#partsBytes = ring.capacityBytes / 4;
+    this.#ringRecordBytesMax = ring.capacityBytes / 4;
   }
 
   /**
@@ -117,33 +117,33 @@ export class EffectRecorder implements EffectLog {
     // Values that a write evicts or replaces may stay in memory until the WAL has written them, so
     // writes wait while too much memory is held for the WAL.
     if (this.#store.account.isLogBehind) return false;
-    const beyond = referredBytes + Math.max(0, boundBytes - this.#partsBytes);
-    if (beyond !== this.#reservedBytes) this.#reserve(beyond);
+    const excess = referredBytes + Math.max(0, boundBytes - this.#ringRecordBytesMax);
+    if (excess !== this.#reservedBytes) this.#reserve(excess);
     if (!this.#admit(boundBytes, nowMs)) return false;
-    return this.#hasSpace || this.#findSpace(boundBytes, referredBytes);
+    return this.#hasSpace || this.#checkDiskSpace(boundBytes, referredBytes);
   }
 
   /** Whether the disk has space for the reservations of all threads. */
-  #findSpace(boundBytes: number, referredBytes: number): boolean {
+  #checkDiskSpace(boundBytes: number, referredBytes: number): boolean {
     const ring = this.#ring, writerBytes = this.#writer.length;
     this.#hasSpace = ring.hasSpace;
     if (this.#hasSpace) return true;
     // The shortage may come from credit that is kept for later commands, so return that credit.
-    this.#keepCredit(unitsOf(Math.min(boundBytes, this.#partsBytes) + writerBytes));
+    this.#trimCreditTo(unitsOf(Math.min(boundBytes, this.#ringRecordBytesMax) + writerBytes));
     if (ring.hasSpace) return true;
     ring.reportMissingSpace(boundBytes + referredBytes);
     this.#carrier.discard();
     this.#reserve(0);
     // Other threads must not wait for credit that this thread holds.
-    this.#keepCredit(writerBytes === 0 ? 0 : unitsOf(writerBytes));
+    this.#trimCreditTo(writerBytes === 0 ? 0 : unitsOf(writerBytes));
     return false;
   }
 
-  #keepCredit(units: number): void {
-    const beyond = this.#creditUnits - units;
-    if (beyond <= 0) return;
-    this.#creditUnits -= beyond;
-    this.#ring.returnCredit(beyond);
+  #trimCreditTo(units: number): void {
+    const excess = this.#creditUnits - units;
+    if (excess <= 0) return;
+    this.#creditUnits -= excess;
+    this.#ring.returnCredit(excess);
   }
 
   /** Reserves disk space for the next command, in addition to its credit. */
@@ -155,13 +155,13 @@ export class EffectRecorder implements EffectLog {
   }
 
   #admit(boundBytes: number, nowMs: number): boolean {
-    if (this.#isLate(nowMs)) return false;
-    const wanted = Math.min(boundBytes, this.#partsBytes);
+    if (this.#isSyncOverdue(nowMs)) return false;
+    const wanted = Math.min(boundBytes, this.#ringRecordBytesMax);
     // Do not make an oversized command wait. The caller checks `isTooLong()` and rejects it.
     if (this.isTooLong(boundBytes) && !this.#reserveCarrier(boundBytes)) return true;
     // The credit must also cover the unpublished effects.
     const units = unitsOf(wanted + this.#writer.length);
-    if (this.#takeUnits(units)) return true;
+    if (this.#ensureCredit(units)) return true;
     this.#carrier.discard();
     return false;
   }
@@ -172,28 +172,28 @@ export class EffectRecorder implements EffectLog {
   }
 
   hasSpaceFor(boundBytes: number): boolean {
-    if (this.#store.isHolding) return this.#admitsGroup(boundBytes);
-    const together = this.#writer.length + EFFECT_OVERHEAD_BYTES + boundBytes;
-    if (together > this.#partsBytes) return this.#carrier.holds(together);
+    if (this.#store.isHolding) return this.#ensureRecordSpace(boundBytes);
+    const totalBytes = this.#writer.length + EFFECT_OVERHEAD_BYTES + boundBytes;
+    if (totalBytes > this.#ringRecordBytesMax) return this.#carrier.holds(totalBytes);
     // Taking credit never waits, so it is allowed under a lock.
-    return this.#takeUnits(unitsOf(together));
+    return this.#ensureCredit(unitsOf(totalBytes));
   }
 
   admitAdditional(keptBytes: number, boundBytes: number, nowMs: number): boolean {
-    if (this.#isLate(nowMs)) return false;
-    const together = this.#writer.length + boundBytes;
+    if (this.#isSyncOverdue(nowMs)) return false;
+    const totalBytes = this.#writer.length + boundBytes;
     // A spilled record has memory reserved only for its own effects, not for additional ones.
-    if (together > this.#partsBytes) return false;
-    const kept = keptBytes > this.#partsBytes ? CARRIED_BYTES : keptBytes;
-    return this.#takeUnits(unitsOf(kept) + unitsOf(together));
+    if (totalBytes > this.#ringRecordBytesMax) return false;
+    const kept = keptBytes > this.#ringRecordBytesMax ? CARRIED_BYTES : keptBytes;
+    return this.#ensureCredit(unitsOf(kept) + unitsOf(totalBytes));
   }
 
   admitHeld(boundBytes: number): boolean {
     if (this.#isAtomic && !this.#compactIfDue()) return false;
-    const askedBytes = this.#askedBytes;
-    this.#askedBytes = boundBytes;
-    if (this.#admitsGroup(0)) return true;
-    this.#askedBytes = askedBytes;
+    const requestedBytes = this.#requestedBytes;
+    this.#requestedBytes = boundBytes;
+    if (this.#ensureRecordSpace(0)) return true;
+    this.#requestedBytes = requestedBytes;
     return false;
   }
 
@@ -203,28 +203,30 @@ export class EffectRecorder implements EffectLog {
    * without ring credit the record spills into a block of the store. Returns false if that fails
    * too, and keeps the earlier reservation.
    */
-  #admitsGroup(boundBytes: number): boolean {
-    const together = this.#openBytes + boundBytes, carrier = this.#carrier;
-    if (together + this.#writer.referredBytes > WAL_RECORD_BYTES_MAX) return false;
-    if (!carrier.holds(together)) {
-      if (this.#fitsRing(together)) return true;
-      if (!carrier.reserve(Math.ceil(together * CARRIER_GROWTH)) && !carrier.reserve(together)) {
+  #ensureRecordSpace(boundBytes: number): boolean {
+    const totalBytes = this.#recordBytesBound + boundBytes, carrier = this.#carrier;
+    if (totalBytes + this.#writer.referredBytes > WAL_RECORD_BYTES_MAX) return false;
+    if (!carrier.holds(totalBytes)) {
+      if (this.#fitsRing(totalBytes)) return true;
+      if (
+        !carrier.reserve(Math.ceil(totalBytes * CARRIER_GROWTH)) && !carrier.reserve(totalBytes)
+      ) {
         return false;
       }
     }
-    return this.#takeUnits(unitsOf(CARRIED_BYTES));
+    return this.#ensureCredit(unitsOf(CARRIED_BYTES));
   }
 
   /** An upper bound on the unpublished record's size, including the effects announced so far. */
-  get #openBytes(): number {
-    return this.#writer.length + EFFECT_OVERHEAD_BYTES + this.#keptBytes + this.#askedBytes +
+  get #recordBytesBound(): number {
+    return this.#writer.length + EFFECT_OVERHEAD_BYTES + this.#keptBytes + this.#requestedBytes +
       PARTS_HEAD_BYTES + (this.#writer.parts.length + 2) * PART_BYTES;
   }
 
   beginAtomic(keptBytes: number): boolean {
     this.#isAtomic = true;
     this.#keptBytes = keptBytes;
-    this.#askedBytes = 0;
+    this.#requestedBytes = 0;
     return this.#compactIfDue();
   }
 
@@ -254,16 +256,16 @@ export class EffectRecorder implements EffectLog {
 
   admitEviction(keptBytes: number, boundBytes: number, nowMs: number): boolean {
     return this.#isAtomic
-      ? this.#admitsGroup(boundBytes)
+      ? this.#ensureRecordSpace(boundBytes)
       : this.admitAdditional(keptBytes, boundBytes, nowMs);
   }
 
   /** Takes credit for a record of this size, if the ring can hold it now. */
   #fitsRing(bytes: number): boolean {
-    return bytes <= this.#partsBytes && this.#takeUnits(unitsOf(bytes));
+    return bytes <= this.#ringRecordBytesMax && this.#ensureCredit(unitsOf(bytes));
   }
 
-  #takeUnits(units: number): boolean {
+  #ensureCredit(units: number): boolean {
     if (this.#creditUnits >= units) return true;
     const missing = Math.max(units - this.#creditUnits, RECORDER_CREDIT_BYTES / 8);
     if (!this.#ring.takeCredit(missing)) return false;
@@ -295,7 +297,7 @@ export class EffectRecorder implements EffectLog {
    */
   isTooLong(boundBytes: number): boolean {
     if (this.#reservedBytes > WAL_RECORD_BYTES_MAX) return true;
-    return boundBytes > this.#partsBytes &&
+    return boundBytes > this.#ringRecordBytesMax &&
       !this.#carrier.holds(boundBytes + this.#writer.length);
   }
 
@@ -312,7 +314,7 @@ export class EffectRecorder implements EffectLog {
       throw new Error("a compressed value was to be logged");
     }
     const valueBytes = record.valueBytesOf(shard, ref);
-    this.#putHead(shard, ref, valueBytes);
+    this.#writePutHeader(shard, ref, valueBytes);
     if (record.isBlock(shard, ref)) this.#refer(shard, ref, 0, valueBytes);
     else if (record.isLong(shard, ref)) this.#copy(shard, ref, 0, valueBytes);
     else writer.words(shard.i32, record.valueStartOf(shard, ref) >>> 2, valueBytes);
@@ -321,12 +323,12 @@ export class EffectRecorder implements EffectLog {
   putEnd(shardNumber: number, key: EffectKey, from: number, to: number): void {
     const shard = this.#store.shards[shardNumber];
     // Log an empty string and then the range. Replaying the range pads the string with zeros.
-    this.#putHead(shard, this.#find(shard, key), 0);
+    this.#writePutHeader(shard, this.#find(shard, key), 0);
     this.range(shardNumber, key, from, to);
   }
 
   /** Writes a put effect up to its value. */
-  #putHead(shard: Shard, ref: number, valueBytes: number): void {
+  #writePutHeader(shard: Shard, ref: number, valueBytes: number): void {
     const writer = this.#writer, keyBytes = record.keyBytesOf(shard, ref);
     const isBlock = record.isBlock(shard, ref);
     writer.reserve(EFFECT_OVERHEAD_BYTES + keyBytes + (isBlock ? 0 : valueBytes));
@@ -530,7 +532,7 @@ export class EffectRecorder implements EffectLog {
   publish(): void {
     const writer = this.#writer;
     this.#isAtomic = false;
-    this.#keptBytes = this.#askedBytes = 0;
+    this.#keptBytes = this.#requestedBytes = 0;
     if (writer.length === 0) return;
     this.published++;
     this.#compactedBytes = 0;
@@ -547,24 +549,24 @@ export class EffectRecorder implements EffectLog {
     this.#carrier.discard();
     if (this.#reservedBytes !== 0) this.#reserve(0);
     // An idle worker keeps no more credit than this.
-    this.#keepCredit(CREDIT_UNITS_KEPT_MAX);
+    this.#trimCreditTo(CREDIT_UNITS_KEPT_MAX);
     // After a batch of reads, do not wake the WAL thread, because that would double the batch's
     // cost.
-    if (this.#settledGroups === this.published) return;
-    this.#settledGroups = this.published;
+    if (this.#publishedAtLastWake === this.published) return;
+    this.#publishedAtLastWake = this.published;
     if (!this.#isWrittenInPlace()) this.#ring.wake();
   }
 
   /** Returns all credit when the worker exits. */
   close(): void {
-    this.#keepCredit(0);
+    this.#trimCreditTo(0);
   }
 
   /**
    * Whether syncing is so far behind under the fsync policy `interval` that writes must wait.
    * Otherwise a crash would lose more data than the policy promises.
    */
-  #isLate(nowMs: number): boolean {
+  #isSyncOverdue(nowMs: number): boolean {
     const ring = this.#ring;
     if (ring.fsync !== FSYNC_INTERVAL) return false;
     const sinceMs = ring.number("unsyncedSinceMs");

@@ -68,7 +68,7 @@ export class EntryLoader implements RecordTarget {
 
   readonly #store: Store;
   readonly #decoders;
-  readonly #loader: KeyPrefetcher;
+  readonly #prefetcher: KeyPrefetcher;
   readonly #keyBytesMax: number;
   readonly #clockKind: number;
   readonly #compressMinBytes: number;
@@ -107,7 +107,7 @@ export class EntryLoader implements RecordTarget {
     this.#store = store;
     this.longNames = new LongNames(keyBytesMax);
     this.#decoders = createDecoders(store, this.longNames);
-    this.#loader = store.createPrefetcher(LOAD_GROUP);
+    this.#prefetcher = store.createPrefetcher(LOAD_GROUP);
     this.#keyBytesMax = keyBytesMax;
     this.#clockKind = clockKind;
   }
@@ -145,21 +145,21 @@ export class EntryLoader implements RecordTarget {
   }
 
   #flushBatch(): string | null {
-    const count = this.#count, hash = this.#hash, lengthAt = this.#bounds;
+    const count = this.#count, hash = this.#hash, bounds = this.#bounds;
     if (count === 0) return null;
     this.#count = 0;
     this.#stamp = this.#newStamp();
-    if (count > 1) this.#loader.prefetchRecords(hash, this.#slot, IN_ORDER, count);
+    if (count > 1) this.#prefetcher.prefetchRecords(hash, this.#slot, IN_ORDER, count);
     const key = this.#key, value = this.#value;
     key.view = value.view = this.#view;
     value.bytes = this.#bytes;
     for (let i = 0; i < count; i++) {
       key.hash = hash[i];
       key.database = this.#database[i];
-      key.start = lengthAt[i * 4];
-      key.end = lengthAt[i * 4 + 1];
-      value.start = lengthAt[i * 4 + 2];
-      value.end = lengthAt[i * 4 + 3];
+      key.start = bounds[i * 4];
+      key.end = bounds[i * 4 + 1];
+      value.start = bounds[i * 4 + 2];
+      value.end = bounds[i * 4 + 3];
       if (!this.#put(key, value, this.#expiresAtMs[i], this.#type[i], this.#softEndsAtMs[i])) {
         return noMemory(value.end - value.start);
       }
@@ -213,7 +213,7 @@ export class EntryLoader implements RecordTarget {
     else if (kind === SEARCH_INDEX) return this.#applySearchIndex(reader);
     else if (kind === RANGE) return this.#writeRange(reader);
     else if (kind === REMOVE || kind === EXPIRE || kind === DEADLINES) {
-      return this.#changeFound(reader);
+      return this.#changeExistingKey(reader);
     } else if (kind === PUT) return this.#createCollection(reader, reader.type);
     else if ((parts & OPEN_LIST) !== 0) return this.#createCollection(reader, types[0]);
     else return this.#changeElements(reader, types);
@@ -339,7 +339,7 @@ export class EntryLoader implements RecordTarget {
     return this.#bytes.subarray(keyStart, keyEnd);
   }
 
-  #changeFound(reader: EffectReader): string | null {
+  #changeExistingKey(reader: EffectReader): string | null {
     const store = this.#store, key = this.keyOf(reader), shard = store.shardOf(key.hash);
     let problem: string | null = null;
     store.lockWrite(shard);

@@ -65,10 +65,10 @@ export class StoreParts implements PartSource {
     this.#store = store;
   }
 
-  pieces(group: Uint8Array): Uint8Array[] {
-    const { parts, carrier } = this.#decode(group), pieces: Uint8Array[][] = [];
+  pieces(record: Uint8Array): Uint8Array[] {
+    const { parts, carrier } = this.#decode(record), pieces: Uint8Array[][] = [];
     const own: PiecewiseBytes = carrier === null
-      ? { piece: (at, bytesMax) => group.subarray(at, at + bytesMax) }
+      ? { piece: (at, bytesMax) => record.subarray(at, at + bytesMax) }
       : this.#blockOf(carrier);
     const start = carrier?.offsetBytes ?? PARTS_HEAD_BYTES + parts.length * PART_BYTES;
     let done = start;
@@ -77,20 +77,22 @@ export class StoreParts implements PartSource {
       pieces.push(piecesOf(own, done, done = start + part.at));
       pieces.push(piecesOf(this.#blockOf(part), offsetBytes, offsetBytes + lengthBytes));
     }
-    pieces.push(piecesOf(own, done, carrier === null ? group.length : start + carrier.lengthBytes));
+    pieces.push(
+      piecesOf(own, done, carrier === null ? record.length : start + carrier.lengthBytes),
+    );
     return pieces.flat();
   }
 
-  release(group: Uint8Array): void {
-    const { parts, carrier } = this.#decode(group), { shards } = this.#store;
+  release(record: Uint8Array): void {
+    const { parts, carrier } = this.#decode(record), { shards } = this.#store;
     for (const part of parts) this.#store.releaseForWal(shards[part.shardNumber], part.firstPage);
     if (carrier !== null) this.#store.freeStaged(shards[carrier.shardNumber], carrier.firstPage);
   }
 
-  #decode(group: Uint8Array): { parts: RingPart[]; carrier: RingPart | null } {
-    const view = new DataView(group.buffer, group.byteOffset, group.length);
+  #decode(record: Uint8Array): { parts: RingPart[]; carrier: RingPart | null } {
+    const view = new DataView(record.buffer, record.byteOffset, record.length);
     const tableBytes = view.getUint32(0, true) * PART_BYTES,
-      rest = group.subarray(PARTS_HEAD_BYTES);
+      rest = record.subarray(PARTS_HEAD_BYTES);
     if (view.getUint32(4, true) === 0) {
       return { parts: decodePartTable(rest.subarray(0, tableBytes)), carrier: null };
     }

@@ -185,13 +185,13 @@ class SnapshotWriter {
     let cursor = 0;
     do {
       cursor = store.scanShard(shard, cursor, SNAPSHOT_CHAINS_PER_HOLD, this.#visit);
-      this.#endHold(shard);
+      this.#writeDeferred(shard);
       pause();
     } while (cursor !== 0);
   }
 
   /** Writes the values that were deferred during the last lock hold. */
-  #endHold(shard: Shard): void {
+  #writeDeferred(shard: Shard): void {
     this.#writeLarge();
     for (const { key, type } of this.#deferred.splice(0)) {
       if (this.#encoders[type] === undefined) this.#copyLong(shard, key, type);
@@ -202,7 +202,7 @@ class SnapshotWriter {
 
   /** Copies a key, pins its value, or defers it. Called under the lock. */
   readonly #visit = (shard: Shard, ref: number): void => {
-    if (record.isExpired(shard, ref, this.#options.nowMs) || !this.#isStored(shard, ref)) return;
+    if (record.isExpired(shard, ref, this.#options.nowMs) || !this.#isIncluded(shard, ref)) return;
     if (this.#options.part?.has(shard, ref) === false) return;
     const type = record.typeOf(shard, ref), encoder = this.#encoders[type];
     if (encoder !== undefined) return this.#visitElements(encoder, shard, ref);
@@ -212,7 +212,7 @@ class SnapshotWriter {
   };
 
   /** Whether the key belongs in the snapshot. `persist=no` keys are copied only for migrations. */
-  #isStored(shard: Shard, ref: number): boolean {
+  #isIncluded(shard: Shard, ref: number): boolean {
     return this.#options.part !== undefined || !record.isTransient(shard, ref);
   }
 
@@ -289,7 +289,7 @@ class SnapshotWriter {
   }
 
   #stillHasType(shard: Shard, ref: number, type: number): boolean {
-    return ref !== 0 && record.typeOf(shard, ref) === type && this.#isStored(shard, ref);
+    return ref !== 0 && record.typeOf(shard, ref) === type && this.#isIncluded(shard, ref);
   }
 
   /** Writes a small collection as one put, and defers a large one. */

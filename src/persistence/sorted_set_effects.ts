@@ -61,7 +61,7 @@ export class SortedSetEffects {
     for (let isFull = false; exists && !isFull;) {
       const memberEnd = this.#add(writer);
       isFull = ++members === SNAPSHOT_FIELDS_PER_HOLD || writer.length >= end;
-      if (isFull) this.#keep(writer, memberEnd);
+      if (isFull) this.#saveResumePoint(writer, memberEnd);
       exists = set.next();
     }
     writer.endList(MERGE_SCORES, lengthAt, members);
@@ -82,7 +82,7 @@ export class SortedSetEffects {
     return memberEnd;
   }
 
-  #keep(writer: EffectWriter, memberEnd: number): void {
+  #saveResumePoint(writer: EffectWriter, memberEnd: number): void {
     const { location, score } = this.set;
     const bytes = new Uint8Array(location.bytes + WORD_PADDING_BYTES);
     bytes.set(writer.bytes.subarray(memberEnd - location.bytes, memberEnd));

@@ -107,7 +107,9 @@ export class WalCompactor {
    */
   snapshot(): string | null {
     const { ring } = this.#options;
-    if (ring.state !== LOG_WORKING) return this.#failed(`the WAL has failed: ${ring.reason}`);
+    if (ring.state !== LOG_WORKING) {
+      return this.#reportFailure(`the WAL has failed: ${ring.reason}`);
+    }
     return this.#snapshot();
   }
 
@@ -124,8 +126,8 @@ export class WalCompactor {
     // No segment is open while the WAL rotates, or after it has stopped.
     if (ring.segmentSerial === 0) return;
     // Check the disk even during a pause, because commands may be waiting for space.
-    const isShort = this.#space.check();
-    if (!isPausing && (isShort || this.#isWalTooLarge() || this.#wasClockSetBack())) {
+    const isDiskShort = this.#space.check();
+    if (!isPausing && (isDiskShort || this.#isWalTooLarge() || this.#wasClockSetBack())) {
       if (this.#snapshot() !== null) this.#pause();
     }
   }
@@ -139,7 +141,9 @@ export class WalCompactor {
       waitDone(REQUEST_SYNC, ring.request(REQUEST_SYNC));
       // If the WAL has just failed, a snapshot started now would not notice that records were
       // discarded.
-      if (ring.state !== LOG_WORKING) return this.#failed(`the WAL has failed: ${ring.reason}`);
+      if (ring.state !== LOG_WORKING) {
+        return this.#reportFailure(`the WAL has failed: ${ring.reason}`);
+      }
     }
     ring.setNumber("snapshotRunningSinceMs", clock.nowMs());
     this.#startedAtMs = nowMs();
@@ -147,12 +151,12 @@ export class WalCompactor {
     this.#space.begin();
     try {
       const reason = this.#snapshots.snapshot(failures);
-      if (reason !== null) return this.#failed(reason);
+      if (reason !== null) return this.#reportFailure(reason);
       this.#setBackMs = steppedBackMs;
       return null;
     } catch (error) {
       const why = (error as Error).message;
-      if (ring.number("snapshots") === count) return this.#failed(why);
+      if (ring.number("snapshots") === count) return this.#reportFailure(why);
       // The snapshot is durable, so it counts as a success. Only the cleanup has failed.
       this.#pause();
       this.#options.log("error", `cannot remove obsolete files after a snapshot: ${why}`);
@@ -185,7 +189,7 @@ export class WalCompactor {
     );
   }
 
-  #failed(reason: string): string {
+  #reportFailure(reason: string): string {
     const { ring, log } = this.#options;
     ring.setNumber("snapshotOk", -1);
     ring.addNumber("snapshotFailures", 1);

@@ -10,7 +10,7 @@ const OWN_BYTES_MIN = 64;
 const POOL_BYTES = 65_536;
 const LOOP_BYTES_MAX = 48;
 
-let pool = new Uint8Array(POOL_BYTES), poolView = new DataView(pool.buffer), taken = 0;
+let pool = new Uint8Array(POOL_BYTES), poolView = new DataView(pool.buffer), poolUsedBytes = 0;
 
 /**
  * A range of bytes, reused for a series of strings. `bytes` and `view` are readable up to 3 bytes
@@ -66,16 +66,16 @@ export class ByteRange {
         this.#ownBytes = bytes;
         return this.#ownStart = 0;
       }
-      if (taken + bytes > POOL_BYTES) {
+      if (poolUsedBytes + bytes > POOL_BYTES) {
         pool = new Uint8Array(POOL_BYTES);
         poolView = new DataView(pool.buffer);
-        taken = 0;
+        poolUsedBytes = 0;
       }
       this.#own = pool;
       this.#ownView = poolView;
-      this.#ownStart = taken;
+      this.#ownStart = poolUsedBytes;
       this.#ownBytes = bytes;
-      taken += bytes;
+      poolUsedBytes += bytes;
     }
     return this.#ownStart;
   }

@@ -4,13 +4,13 @@
 // Slicing-by-8 (Kounavis and Berry, 2005) takes a third of the time of a bytewise loop.
 
 const POLYNOMIAL = 0x95ac9329ac4bc9b5n; // 0xad93d23594c935a9 with its bits reversed
-const AT_ONCE = 8;
+const SLICE_BYTES = 8;
 
 /**
  * The lookup tables, in low and high halves. Entry `256 * n + byte` is the CRC of that byte
  * followed by `n` zero bytes.
  */
-const low = new Int32Array(256 * AT_ONCE), high = new Int32Array(256 * AT_ONCE);
+const low = new Int32Array(256 * SLICE_BYTES), high = new Int32Array(256 * SLICE_BYTES);
 for (let byte = 0; byte < 256; byte++) {
   let crc = BigInt(byte);
   for (let bit = 0; bit < 8; bit++) crc = (crc & 1n) === 1n ? (crc >> 1n) ^ POLYNOMIAL : crc >> 1n;
@@ -35,7 +35,7 @@ export class Crc64 {
     let l = this.low, h = this.high, i = start;
     if (end - start >= VIEWED_BYTES_MIN) {
       const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-      for (; i + AT_ONCE <= end; i += AT_ONCE) {
+      for (; i + SLICE_BYTES <= end; i += SLICE_BYTES) {
         l ^= view.getInt32(i, true);
         h ^= view.getInt32(i + 4, true);
         const a = 1792 + (l & 0xff), b = 1536 + ((l >>> 8) & 0xff);

@@ -131,7 +131,7 @@ export class RdbFileReader {
   #at = 0;
   #end = 0;
   /** The first offset that a refill must keep. The bytes before it are no longer needed. */
-  #mark = 0;
+  #keepFrom = 0;
   #valueStart = 0;
   /** The checksum of everything before `#summed`. */
   readonly #sum = new Crc64();
@@ -145,7 +145,7 @@ export class RdbFileReader {
     this.#read = read;
     this.#verifiesChecksum = verifiesChecksum;
     this.keyIn = this.textIn = this.bytes;
-    this.#need(HEADER_BYTES);
+    this.#ensureBuffered(HEADER_BYTES);
     const prefix = decoder.decode(this.bytes.subarray(0, HEADER_BYTES));
     const found = /^(?:REDIS|VALKEY)(\d{3,4})$/.exec(prefix);
     if (found === null) throw new Error("it is not an RDB file: it does not start with REDIS");
@@ -160,7 +160,7 @@ export class RdbFileReader {
   next(): boolean {
     this.expiresAtMs = 0;
     for (;;) {
-      this.#mark = this.#at;
+      this.#keepFrom = this.#at;
       const type = this.#byte();
       switch (type) {
         case EOF:
@@ -170,12 +170,12 @@ export class RdbFileReader {
           this.database = this.#length();
           break;
         case EXPIRES_AT_S:
-          this.#need(4);
+          this.#ensureBuffered(4);
           this.expiresAtMs = this.#view.getUint32(this.#at, true) * 1000;
           this.#at += 4;
           break;
         case EXPIRES_AT_MS:
-          this.#need(8);
+          this.#ensureBuffered(8);
           // Clamp the time, because 0 means no expiry here, and numbers above 2^53 would not be
           // exact.
           this.expiresAtMs = Math.min(
@@ -207,7 +207,7 @@ export class RdbFileReader {
           break;
         case MODULE_AUXILIARY:
           this.#skipParts("m");
-          this.moduleData.push(this.bytes.slice(this.#mark + 1, this.#at));
+          this.moduleData.push(this.bytes.slice(this.#keepFrom + 1, this.#at));
           break;
         case FUNCTION:
           this.libraries.push(this.#string());
@@ -225,18 +225,18 @@ export class RdbFileReader {
     if (shape === undefined) throw new Error(`a value has the unknown type ${type}`);
     this.type = type;
     // Keep the key in the buffer with its value, because most keys need no decoding.
-    this.#mark = this.#at;
+    this.#keepFrom = this.#at;
     this.#skipString();
-    const kind = this.bytes[this.#mark] >> 6, keyBytes = this.#at - this.#mark;
-    const packed = kind < 2 ? null : this.#decoded(this.bytes.subarray(this.#mark, this.#at));
+    const kind = this.bytes[this.#keepFrom] >> 6, keyBytes = this.#at - this.#keepFrom;
+    const packed = kind < 2 ? null : this.#decoded(this.bytes.subarray(this.#keepFrom, this.#at));
     const key = packed === null ? null : packed.slice();
     if (shape === "s") this.#skipString();
     else if (shape === "x") this.#skipStream(type);
     else if (shape === "a") this.#skipArray();
     else this.#skipValue(type);
-    this.#valueStart = this.#mark + keyBytes;
+    this.#valueStart = this.#keepFrom + keyBytes;
     this.keyIn = key ?? this.bytes;
-    this.keyStart = key === null ? this.#mark + 1 + kind : 0;
+    this.keyStart = key === null ? this.#keepFrom + 1 + kind : 0;
     this.keyEnd = key === null ? this.#valueStart : key.length;
   }
 
@@ -375,9 +375,9 @@ export class RdbFileReader {
 
   #string(): Uint8Array {
     // Relative to the mark, because a refill moves the buffer's contents.
-    const from = this.#at - this.#mark;
+    const from = this.#at - this.#keepFrom;
     this.#skipString();
-    const bytes = this.bytes.subarray(this.#mark + from, this.#at), kind = bytes[0] >> 6;
+    const bytes = this.bytes.subarray(this.#keepFrom + from, this.#at), kind = bytes[0] >> 6;
     if (kind === 0) return bytes.slice(1);
     return kind === 1 ? bytes.slice(2) : this.#decoded(bytes).slice();
   }
@@ -411,28 +411,28 @@ export class RdbFileReader {
     if (kind === 1) return (first & 0x3f) << 8 | this.#byte();
     const bytes = first === 0x80 ? 4 : first === 0x81 ? 8 : 0;
     if (bytes === 0) throw new Error("a length is corrupt");
-    this.#need(bytes);
+    this.#ensureBuffered(bytes);
     const at = this.#at;
     this.#at += bytes;
     return bytes === 4 ? this.#view.getUint32(at) : Number(this.#view.getBigUint64(at));
   }
 
   #byte(): number {
-    if (this.#at === this.#end) this.#need(1);
+    if (this.#at === this.#end) this.#ensureBuffered(1);
     return this.bytes[this.#at++];
   }
 
   #skip(count: number): void {
-    if (this.#at + count > this.#end) this.#need(count);
+    if (this.#at + count > this.#end) this.#ensureBuffered(count);
     this.#at += count;
   }
 
   /** Throws if the checksum does not match, or if data follows it. */
   #checkEnd(): void {
-    this.#mark = this.#at;
+    this.#keepFrom = this.#at;
     this.#addToSum();
     if (this.version >= VERSION_CHECKED) {
-      this.#need(CHECKSUM_BYTES);
+      this.#ensureBuffered(CHECKSUM_BYTES);
       const { bytes } = this, end = this.#at + CHECKSUM_BYTES;
       // With `rdbchecksum no`, the checksum is zero.
       const hasChecksum = this.#verifiesChecksum &&
@@ -451,26 +451,26 @@ export class RdbFileReader {
   }
 
   #addToSum(): void {
-    if (this.#verifiesChecksum) this.#sum.add(this.bytes, this.#summed, this.#mark);
-    this.#summed = this.#mark;
+    if (this.#verifiesChecksum) this.#sum.add(this.bytes, this.#summed, this.#keepFrom);
+    this.#summed = this.#keepFrom;
   }
 
   /**
    * Ensures that `count` more bytes are buffered, and keeps everything from the mark on. Throws if
    * the file ends first.
    */
-  #need(count: number): void {
+  #ensureBuffered(count: number): void {
     if (this.#at + count <= this.#end) return;
     if (count > STRING_BYTES_MAX) throw new Error("a length is corrupt");
     this.#addToSum();
-    const kept = this.#end - this.#mark, needed = this.#at - this.#mark + count;
+    const kept = this.#end - this.#keepFrom, needed = this.#at - this.#keepFrom + count;
     let target = this.bytes;
     if (needed > target.length) target = new Uint8Array(Math.max(needed, target.length * 2));
-    target.set(this.bytes.subarray(this.#mark, this.#end));
+    target.set(this.bytes.subarray(this.#keepFrom, this.#end));
     this.bytes = target;
     this.#view = new DataView(target.buffer);
-    this.#at -= this.#mark;
-    this.#mark = this.#summed = 0;
+    this.#at -= this.#keepFrom;
+    this.#keepFrom = this.#summed = 0;
     this.#end = kept;
     while (this.#at + count > this.#end) {
       const read = this.#read(target.subarray(this.#end));

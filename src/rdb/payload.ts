@@ -49,7 +49,7 @@ export type RestoredValue =
   | RestoredStream;
 
 /** A shared writer for short strings, because allocating a buffer takes half the time of a DUMP. */
-const reused = new RdbWriter(REUSED_BYTES_MAX + STRING_OVERHEAD_BYTES);
+const sharedWriter = new RdbWriter(REUSED_BYTES_MAX + STRING_OVERHEAD_BYTES);
 
 /**
  * Returns the payload of a string. For a string of up to REUSED_BYTES_MAX, it is valid only until
@@ -57,7 +57,7 @@ const reused = new RdbWriter(REUSED_BYTES_MAX + STRING_OVERHEAD_BYTES);
  */
 export function stringPayload(value: Uint8Array): Uint8Array {
   const isShort = value.length <= REUSED_BYTES_MAX;
-  const writer = isShort ? reused : new RdbWriter(value.length + STRING_OVERHEAD_BYTES);
+  const writer = isShort ? sharedWriter : new RdbWriter(value.length + STRING_OVERHEAD_BYTES);
   if (isShort) writer.clear();
   writer.byte(TYPE_STRING);
   writer.string(value, 0, value.length);

@@ -141,18 +141,18 @@ export function writeStream(writer: RdbWriter, stream: RestoredStream): number {
   );
   const type = hasReleased ? TYPE_RELEASED : producers !== null ? TYPE_PRODUCERS : TYPE_STREAM;
   const nodes: { readonly id: StreamId; readonly bytes: Uint8Array }[] = [];
-  const waiting: StreamEntry[] = [];
+  const unpackedEntries: StreamEntry[] = [];
   const addNode = () => {
-    const { bytes, end } = nodeOf(waiting);
-    nodes.push({ id: waiting[0].id, bytes });
-    waiting.splice(0, end);
+    const { bytes, end } = nodeOf(unpackedEntries);
+    nodes.push({ id: unpackedEntries[0].id, bytes });
+    unpackedEntries.splice(0, end);
   };
   let length = 0;
   for (const entry of entries) {
     length++;
-    if (waiting.push(entry) === NODE_ENTRIES_MAX) addNode();
+    if (unpackedEntries.push(entry) === NODE_ENTRIES_MAX) addNode();
   }
-  while (waiting.length > 0) addNode();
+  while (unpackedEntries.length > 0) addNode();
   writer.byte(type);
   writer.length(nodes.length);
   for (const { id, bytes } of nodes) {

@@ -21,7 +21,7 @@ import { runNow, runPaced, type Work } from "../runtime/pacing.ts";
 
 /** Hash chains that are scanned under one hold of a shard's lock. */
 const CHAINS_PER_HOLD = 4;
-const SCAN_TURN_MS = 0.5;
+const SCAN_SLICE_MS = 0.5;
 const POLL_MS = 2;
 
 export interface SearchesOptions {
@@ -116,7 +116,7 @@ export class Searches implements ChangeListener, IndexHost {
    */
   async fill(index: SearchIndex): Promise<void> {
     if (index.markScan(SLOT.scanning)) {
-      await runPaced(this.#scan(index), { sliceMs: SCAN_TURN_MS, pause: () => this.pause() });
+      await runPaced(this.#scan(index), { sliceMs: SCAN_SLICE_MS, pause: () => this.pause() });
     }
     while (!index.isFilled && index.exists) {
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));

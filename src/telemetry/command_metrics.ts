@@ -34,10 +34,10 @@ export class WorkerCommandMetrics {
 
   /** Records `calls` timed calls that took `ns` each. Each of them represents `weight` calls. */
   observe(command: number, ns: number, calls: number, weight: number): void {
-    const cells = this.#cells, at = command * SCALARS, stands = calls * weight;
-    cells[at + SUM_NS] += ns * stands;
-    cells[at + TIMED] += stands;
-    cells[HISTOGRAMS + command * BUCKETS + bucketOf(ns)] += stands;
+    const cells = this.#cells, at = command * SCALARS, weightedCalls = calls * weight;
+    cells[at + SUM_NS] += ns * weightedCalls;
+    cells[at + TIMED] += weightedCalls;
+    cells[HISTOGRAMS + command * BUCKETS + bucketOf(ns)] += weightedCalls;
   }
 
   /** Marks a counted call as failed. */

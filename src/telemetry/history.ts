@@ -73,11 +73,11 @@ const FAMILY_AT = SAMPLE_FIELDS.length;
 const HEAT_AT = FAMILY_AT + FAMILIES.length;
 const CELLS = HEAT_AT + HEAT_BUCKETS;
 /** The slots of the ring: one more than readers see, for the sample that is being written. */
-const PLACES = HISTORY_SAMPLES + 1;
+const RING_SLOTS = HISTORY_SAMPLES + 1;
 const WRITTEN_BYTES = 8;
 
 export function createHistoryMemory(): SharedArrayBuffer {
-  return new SharedArrayBuffer(WRITTEN_BYTES + PLACES * CELLS * 8);
+  return new SharedArrayBuffer(WRITTEN_BYTES + RING_SLOTS * CELLS * 8);
 }
 
 export class History {
@@ -92,7 +92,7 @@ export class History {
   /** Appends a sample. Only one thread may call this. */
   add(sample: Sample): void {
     const written = this.#written[0], cells = this.#cells;
-    const at = (written % PLACES) * CELLS;
+    const at = (written % RING_SLOTS) * CELLS;
     SAMPLE_FIELDS.forEach((field, i) => cells[at + i] = sample[field]);
     for (let i = 0; i < FAMILIES.length; i++) cells[at + FAMILY_AT + i] = sample.families[i] ?? 0;
     for (let i = 0; i < HEAT_BUCKETS; i++) cells[at + HEAT_AT + i] = sample.heat[i] ?? 0;
@@ -105,7 +105,7 @@ export class History {
     const samples: Sample[] = [];
     const first = Math.max(0, written - HISTORY_SAMPLES);
     for (let i = first; i < written && samples.length < countMax; i++) {
-      const at = (i % PLACES) * CELLS;
+      const at = (i % RING_SLOTS) * CELLS;
       if (this.#cells[at] > afterMs) samples.push(this.#sampleAt(at));
     }
     return samples;

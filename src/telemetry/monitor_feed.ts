@@ -130,13 +130,13 @@ export class MonitorFeed {
         this.own.addMonitor(-1);
         continue;
       }
-      session.push(isText ? text ??= withoutMarks(resp) : resp, MONITOR_OUTPUT_BYTES_MAX);
+      session.push(isText ? text ??= respToTextLines(resp) : resp, MONITOR_OUTPUT_BYTES_MAX);
     }
   }
 }
 
 /** Converts each `+line\r\n` to `line\n`. A line contains no line break. */
-function withoutMarks(resp: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer> {
+function respToTextLines(resp: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer> {
   return encoder.encode(decoder.decode(resp).slice(1, -2).replaceAll("\r\n+", "\n") + "\n");
 }
 

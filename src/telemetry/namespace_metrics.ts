@@ -126,7 +126,7 @@ export class WorkerNamespaceMetrics {
     for (let i = 0; i < count; i++) key = Math.imul(key ^ bytes[start + i], 0x01000193);
     for (let probe = 0; probe < PROBES_MAX; probe++) {
       const slot = this.#slotOf.get(key);
-      if (slot === undefined) return this.#take(key, bytes, start, count);
+      if (slot === undefined) return this.#allocateSlot(key, bytes, start, count);
       if (this.#isNamed(slot, bytes, start, count)) return slot;
       key = Math.imul(key ^ 0x9e3779b9, 0x85ebca6b);
     }
@@ -143,7 +143,7 @@ export class WorkerNamespaceMetrics {
   }
 
   /** Allocates a free slot, or that of the rarest name. */
-  #take(key: number, bytes: Uint8Array, start: number, count: number): number {
+  #allocateSlot(key: number, bytes: Uint8Array, start: number, count: number): number {
     const { words, names, cells } = this.#table;
     let slot = 0;
     if (this.#used < NAMESPACE_SLOTS) slot = this.#used++;

@@ -51,8 +51,8 @@ export function startSampling(
     forecast.write(yield* forecastInSteps(store, nowMs(), Math.random()));
     yield* new TtlCensus(services.metrics.memory.ttls).update(store, nowMs(), Math.random());
   }
-  let isEstimating = false, turn: ReturnType<typeof setTimeout> | undefined;
-  const pause = () => new Promise((resolve) => turn = setTimeout(resolve, SAMPLE_REST_MS));
+  let isEstimating = false, pauseTimer: ReturnType<typeof setTimeout> | undefined;
+  const pause = () => new Promise((resolve) => pauseTimer = setTimeout(resolve, SAMPLE_REST_MS));
   const timer = setInterval(async () => {
     history.add(sampler.take(nowMs()));
     // With many shards an estimate takes longer than the interval, and is then made less often.
@@ -64,7 +64,7 @@ export function startSampling(
   }, HISTORY_SAMPLE_MS);
   return () => {
     clearInterval(timer);
-    clearTimeout(turn);
+    clearTimeout(pauseTimer);
   };
 }
 

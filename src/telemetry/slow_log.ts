@@ -42,7 +42,7 @@ export interface SlowLogQuestion {
  * The number of dropped groups that are removed from the array at once. Removing them in bulk makes
  * a long log cost no more than a short one.
  */
-const FORGOTTEN_MAX = 1024;
+const DROPPED_GROUPS_MAX = 1024;
 
 export class SlowLog {
   /** The groups of entries, oldest first. Those before `#first` have been dropped. */
@@ -56,11 +56,11 @@ export class SlowLog {
   add(group: SlowGroup): void {
     this.#groups.push(group);
     this.#count += group.count;
-    this.#forget();
+    this.#dropOldest();
   }
 
   answer({ before, newest, resets }: SlowLogQuestion): SlowLogAnswer {
-    this.#forget();
+    this.#dropOldest();
     const groups = this.#groups.slice(this.#first) as SlowGroup[];
     if (resets) {
       this.#groups = groups.filter(({ firstNumber }) => firstNumber >= before);
@@ -84,7 +84,7 @@ export class SlowLog {
    * Drops the oldest groups. It keeps one entry more than is shown, because the requesting command
    * may be the newest.
    */
-  #forget(): void {
+  #dropOldest(): void {
     const entriesMax = this.entriesMax(), groups = this.#groups;
     while (this.#first < groups.length) {
       const { count } = groups[this.#first]!;
@@ -92,7 +92,7 @@ export class SlowLog {
       this.#count -= count;
       groups[this.#first++] = null;
     }
-    if (this.#first < FORGOTTEN_MAX) return;
+    if (this.#first < DROPPED_GROUPS_MAX) return;
     groups.splice(0, this.#first);
     this.#first = 0;
   }

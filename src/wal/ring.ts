@@ -29,12 +29,12 @@ const CREDIT = 16;
  * KiB that are not in the ring but will reach the WAL: blocks that records refer to, and
  * reservations for them.
  */
-const REFERRED = 17;
+const REFERRED_KIB = 17;
 /**
  * The largest reservation, in KiB, that failed for lack of disk space since the snapshot thread
  * last checked.
  */
-const MISSING = 18;
+const MISSING_KIB = 18;
 const HEAD = 32;
 const SYNCED = 33;
 const STATE = 34;
@@ -143,7 +143,7 @@ export class Ring extends WalState {
    * negative.
    */
   addReferred(bytes: number): void {
-    Atomics.add(this.words, REFERRED, Math.sign(bytes) * Math.ceil(Math.abs(bytes) / 1024));
+    Atomics.add(this.words, REFERRED_KIB, Math.sign(bytes) * Math.ceil(Math.abs(bytes) / 1024));
   }
 
   /**
@@ -151,7 +151,7 @@ export class Ring extends WalState {
    */
   get waitingBytes(): number {
     const units = this.capacityUnits - Atomics.load(this.words, CREDIT);
-    return units * UNIT_BYTES + Atomics.load(this.words, REFERRED) * 1024;
+    return units * UNIT_BYTES + Atomics.load(this.words, REFERRED_KIB) * 1024;
   }
 
   /**
@@ -167,8 +167,8 @@ export class Ring extends WalState {
   /** Reports to the snapshot thread that a command is waiting for `bytes` of disk space. */
   reportMissingSpace(bytes: number): void {
     const words = this.words, kib = Math.ceil(bytes / 1024);
-    for (let seen = Atomics.load(words, MISSING); seen < kib;) {
-      const found = Atomics.compareExchange(words, MISSING, seen, kib);
+    for (let seen = Atomics.load(words, MISSING_KIB); seen < kib;) {
+      const found = Atomics.compareExchange(words, MISSING_KIB, seen, kib);
       if (found === seen) return;
       seen = found;
     }
@@ -179,7 +179,7 @@ export class Ring extends WalState {
    * snapshot thread.
    */
   takeMissingSpace(): number {
-    return Atomics.exchange(this.words, MISSING, 0) * 1024;
+    return Atomics.exchange(this.words, MISSING_KIB, 0) * 1024;
   }
 
   /**
@@ -187,12 +187,12 @@ export class Ring extends WalState {
    * risen. For the snapshot thread.
    */
   setSpace(bytesMax: number): void {
-    const isMore = bytesMax > this.number("bytesMax");
+    const hasRisen = bytesMax > this.number("bytesMax");
     this.setNumber("bytesMax", Math.max(1, bytesMax));
     // A memory barrier. A producer that has not seen the new limit has already taken its credit or
     // reservation, so `hasSpace` counts it from here on.
-    Atomics.add(this.words, REFERRED, 0);
-    if (isMore && Atomics.load(this.words, CREDIT_WAITERS) !== 0) this.#wakeCreditWaiters();
+    Atomics.add(this.words, REFERRED_KIB, 0);
+    if (hasRisen && Atomics.load(this.words, CREDIT_WAITERS) !== 0) this.#wakeCreditWaiters();
   }
 
   /** Resolves when credit may be available, or on timeout. The caller must then try again. */

@@ -14,7 +14,7 @@ import { commandsFor, isOversized } from "./value_commands.ts";
 export const EXPIRY_SHIFT_MS = 4e12;
 
 /** Later times are reduced to this one, in the year 255,000, so that shifting them is exact. */
-const FAR_MS = 8e15;
+const EXPIRY_MS_MAX = 8e15;
 
 /** The RDB types of hashes whose fields have TTLs. */
 const TIMED_HASH_TYPES = [22, 24, 25];
@@ -122,7 +122,7 @@ export class AofCommands {
 }
 
 function shift(time: string, unitMs: number): string {
-  return String(Math.min(Number(time), FAR_MS / unitMs) + EXPIRY_SHIFT_MS / unitMs);
+  return String(Math.min(Number(time), EXPIRY_MS_MAX / unitMs) + EXPIRY_SHIFT_MS / unitMs);
 }
 
 /** Returns the index of the command's absolute expiry time (−1 if it has none) and its unit. */

@@ -74,7 +74,7 @@ export class FileSource implements ImportSource {
   readonly #file: OpenedFile;
   /** Set if the reader's current key belongs to another database, and so to the next batch. */
   #hasNext = false;
-  #isOver = false;
+  #isAtEnd = false;
   expired = 0;
 
   constructor(read: Read, choice: FileImportOptions, file: OpenedFile) {
@@ -116,7 +116,7 @@ export class FileSource implements ImportSource {
     const choice = this.#choice, nowMs = choice.nowMs ?? Date.now();
     batch.clear();
     let database = -1;
-    while (!batch.isFull && this.#find()) {
+    while (!batch.isFull && this.#nextKey()) {
       const reader = this.#reader;
       if (choice.database !== null && choice.database !== reader.database) continue;
       if (choice.matches !== null && !choice.matches(reader.key)) continue;
@@ -135,18 +135,18 @@ export class FileSource implements ImportSource {
   }
 
   /** Advances to the next key. Returns false at the end, and on every later call. */
-  #find(): boolean {
+  #nextKey(): boolean {
     if (this.#hasNext) {
       this.#hasNext = false;
       return true;
     }
     try {
-      this.#isOver ||= !this.#reader.next();
+      this.#isAtEnd ||= !this.#reader.next();
     } catch (error) {
-      this.#isOver = true;
+      this.#isAtEnd = true;
       this.#file.fail(error);
     }
-    return !this.#isOver;
+    return !this.#isAtEnd;
   }
 
   #add(batch: CommandBatch): void {

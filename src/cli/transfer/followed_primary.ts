@@ -61,11 +61,11 @@ export class FollowedPrimary implements Disposable {
    */
   async position(): Promise<Position> {
     try {
-      return await this.#ask();
+      return await this.#requestPosition();
     } catch (error) {
       const isLost = error instanceof ConnectionError && this.#map !== null;
       if (!isLost || !await this.#findSuccessor(this.#map!)) throw error;
-      return await this.#ask();
+      return await this.#requestPosition();
     }
   }
 
@@ -74,7 +74,7 @@ export class FollowedPrimary implements Disposable {
     this.#connection = null;
   }
 
-  #ask(): Promise<Position> {
+  #requestPosition(): Promise<Position> {
     const connection = this.#connection ??= new Connection(this.endpoint);
     const asked = withTimeout(connection, REPLY_MS_MAX, async () => {
       const askedAtMs = performance.now();

@@ -282,14 +282,14 @@ export class Follower implements Disposable {
     let applying = Promise.resolve();
     while (history === this.#history) {
       const isLast = !this.#isReceiving;
-      let isDrained = false, isAsked = false;
+      let isDrained = false, isAckRequested = false;
       target.add(replayAt(Math.max(history.sourceMs, this.#reached?.sourceMs ?? 0)));
       while (!target.isFull && !isDrained) {
         const commands = log.next();
         isDrained = commands === null;
         for (const words of commands ?? []) {
           const name = textOf(words[0]);
-          isAsked ||= name === "REPLCONF";
+          isAckRequested ||= name === "REPLCONF";
           if (this.primary.isInCluster && name.startsWith("FLUSH")) {
             await applying;
             await target.flush();
@@ -303,7 +303,7 @@ export class Follower implements Disposable {
         if (history !== this.#history) return;
         this.appliedOffset = offset;
         this.#noteProgress();
-        if (isAsked) this.#link?.acknowledge(offset);
+        if (isAckRequested) this.#link?.acknowledge(offset);
       });
       applying.catch(() => {});
       if (!isDrained) continue;

@@ -104,7 +104,7 @@ export class ImportTarget {
   async #storeInPieces(restore: Uint8Array[], database: number): Promise<void> {
     const { link } = this, { replies } = link, tally = this.#tally, batch = new CommandBatch();
     const [, key, expiresAtMs, payload] = restore;
-    let isOwn = textOf(restore.at(-1)) === "REPLACE", failure = "";
+    let mayWriteKey = textOf(restore.at(-1)) === "REPLACE", failure = "";
     const send = async (...commands: Words[]) => {
       const sent = link.write(commands.reduce(addCommand, batch).from(0));
       sent.catch(() => {});
@@ -123,18 +123,20 @@ export class ImportTarget {
     await link.withRetries(async () => {
       batch.clear();
       await link.select(database);
-      await send([isOwn ? "DEL" : "EXISTS", key]);
-      if (failure === "" && !(isOwn ||= replies.number === 0)) return void tally.kept++;
+      await send([mayWriteKey ? "DEL" : "EXISTS", key]);
+      if (failure === "" && !(mayWriteKey ||= replies.number === 0)) return void tally.kept++;
       const commands = commandsFor(key, payload);
       if (commands === null) failure ||= BAD_FORMAT;
       for (const words of commands ?? []) {
         if (failure !== "") break;
         if (addCommand(batch, words).isFull) await send();
       }
-      if (isOwn && textOf(expiresAtMs) !== "0") addCommand(batch, ["PEXPIREAT", key, expiresAtMs]);
+      if (mayWriteKey && textOf(expiresAtMs) !== "0") {
+        addCommand(batch, ["PEXPIREAT", key, expiresAtMs]);
+      }
       if (batch.count > 0) await send();
       if (failure === "") return void tally.stored++;
-      if (isOwn) await send(["DEL", key]);
+      if (mayWriteKey) await send(["DEL", key]);
       if (this.stopsWhenFull) checkTargetError(link.name, failure);
       tally.skipped.add(failure, new TextDecoder().decode(key));
     });

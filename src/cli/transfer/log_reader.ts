@@ -82,7 +82,7 @@ export class LogReader {
       const lineBytes = this.#line();
       if (lineBytes === 0) return null;
       const length = this.#header(DOLLAR, lineBytes);
-      if (!this.#has(lineBytes + length + 2)) return null;
+      if (!this.#tryBuffer(lineBytes + length + 2)) return null;
       const start = this.#at + lineBytes;
       if (this.#bytes[start + length + 1] !== LF) this.#fail();
       words.push(this.#bytes.subarray(start, start + length));
@@ -95,7 +95,7 @@ export class LogReader {
 
   /** Skips lines such as timestamps. Returns false if nothing follows them yet. */
   #skipAnnotations(): boolean {
-    while (this.#has(1)) {
+    while (this.#tryBuffer(1)) {
       if (this.#bytes[this.#at] !== HASH) {
         return this.#bytes[this.#at] === STAR || this.#fail();
       }
@@ -109,7 +109,7 @@ export class LogReader {
 
   /** Returns the length of the next line with its end, or 0 if it is incomplete. */
   #line(): number {
-    for (let length = 1; this.#has(length); length++) {
+    for (let length = 1; this.#tryBuffer(length); length++) {
       if (this.#bytes[this.#at + length - 1] === LF) return length;
       if (length === READ_BYTES) this.#fail();
     }
@@ -130,7 +130,7 @@ export class LogReader {
   }
 
   /** Tries to buffer `count` bytes from the current position. */
-  #has(count: number): boolean {
+  #tryBuffer(count: number): boolean {
     if (this.#at + count <= this.#end) return true;
     if (this.#at + count > this.#bytes.length) {
       const bytes = new Uint8Array(count + READ_BYTES);

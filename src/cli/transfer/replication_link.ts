@@ -44,7 +44,7 @@ export class ReplicationLink implements Disposable {
   readonly #connection: Connection;
   readonly #buffer = new Uint8Array(READ_BYTES);
   #socket: ClientSocket | null = null;
-  #heardAtMs = performance.now();
+  #lastReadAtMs = performance.now();
   #isStreaming = false;
   #isAcknowledging = false;
 
@@ -103,7 +103,7 @@ export class ReplicationLink implements Disposable {
    * regularly: it also closes a connection that has gone silent.
    */
   acknowledge(offset: number): void {
-    if (performance.now() - this.#heardAtMs > SILENCE_MS_MAX) return this[Symbol.dispose]();
+    if (performance.now() - this.#lastReadAtMs > SILENCE_MS_MAX) return this[Symbol.dispose]();
     if (!this.#isStreaming || this.#isAcknowledging || this.#socket === null) return;
     this.#isAcknowledging = true;
     // A failed write is detected by the next read.
@@ -147,7 +147,7 @@ export class ReplicationLink implements Disposable {
   async #read(bytesMax: number): Promise<Uint8Array> {
     const count = await this.#socket?.read(this.#buffer.subarray(0, bytesMax)).catch(() => null);
     if (!count) this.#fail("the replication link was closed");
-    this.#heardAtMs = performance.now();
+    this.#lastReadAtMs = performance.now();
     return this.#buffer.subarray(0, count);
   }
 

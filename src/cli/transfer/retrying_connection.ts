@@ -39,8 +39,8 @@ export class RetryingConnection extends Connection {
         return await work();
       } catch (error) {
         this.disconnect();
-        const isMine = error instanceof ConnectionError && error.connection === this;
-        if (!isMine || this.isClosed || retries === RETRIES_MAX) throw error;
+        const isThisConnection = error instanceof ConnectionError && error.connection === this;
+        if (!isThisConnection || this.isClosed || retries === RETRIES_MAX) throw error;
         await new Promise((resolve) => setTimeout(resolve, this.#endpoint.retryMs ?? RETRY_MS));
       }
     }

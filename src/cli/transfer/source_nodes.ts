@@ -23,7 +23,9 @@ export async function findSourceNodes(seed: Endpoint): Promise<SourceNodes> {
   const runIds = await Promise.all(map.primaries.map((node) => checkNode(node, map)));
   const verify = async () => {
     for (const [i, node] of map.primaries.entries()) {
-      if (await checkNode(node, map) !== runIds[i]) throw changed(`${node.name} has restarted`);
+      if (await checkNode(node, map) !== runIds[i]) {
+        throw clusterChangedError(`${node.name} has restarted`);
+      }
     }
   };
   return { nodes: map.primaries, verify };
@@ -35,15 +37,15 @@ export async function findSourceNodes(seed: Endpoint): Promise<SourceNodes> {
  */
 async function checkNode(node: Endpoint, map: ClusterMap): Promise<string | undefined> {
   if ((await ClusterMap.read(node))?.slotsOf(node) !== map.slotsOf(node)) {
-    throw changed(`the slots of ${node.name} have changed`);
+    throw clusterChangedError(`the slots of ${node.name} have changed`);
   }
   // Redis marks a slot whose keys are being moved as `[slot->-node]`.
   if (String(await askOnce(node, ["CLUSTER", "NODES"])).includes("->-")) {
-    throw changed(`${node.name} is migrating slots`);
+    throw clusterChangedError(`${node.name} is migrating slots`);
   }
   return /run_id:(\w+)/.exec(String(await askOnce(node, ["INFO", "server"])))?.[1];
 }
 
-function changed(what: string): Error {
+function clusterChangedError(what: string): Error {
   return new Error(`${what}, so keys may be missing: try again when the cluster is stable`);
 }

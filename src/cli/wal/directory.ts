@@ -35,12 +35,12 @@ export function openEmpty(path: string): LockedDirectory {
     throw new ToolFailure(EXIT_FAILED, `${path} is not a directory`);
   }
   // Check before locking, which would create a file in an unrelated directory.
-  if (stat !== null) refuseContents(path);
+  if (stat !== null) requireEmpty(path);
   const directory = locked(path);
   return { ...directory, snapshots: [], segments: [] };
 }
 
-function refuseContents(path: string): void {
+function requireEmpty(path: string): void {
   for (const { name } of Deno.readDirSync(path)) {
     if (name !== "LOCK") {
       throw new ToolFailure(EXIT_FAILED, `${path} is not empty: it contains ${name}`);

@@ -23,10 +23,10 @@ export interface TrialListener {
  */
 export function tryStart(
   disk: DirectoryDisk,
-  asked: Config,
+  requested: Config,
   listener: TrialListener,
 ): RecoveryResult {
-  const fitted = fitReservation({ ...asked, isPersistent: true, dataDir: disk.path });
+  const fitted = fitReservation({ ...requested, isPersistent: true, dataDir: disk.path });
   if ("error" in fitted) throw new ToolFailure(EXIT_FAILED, fitted.error);
   const { config, reservation } = fitted;
   const memory = createStoreMemory({ ...storeOptions(config, reservation), isServing: false });

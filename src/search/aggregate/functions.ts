@@ -148,13 +148,13 @@ function expandSpecifiers(pattern: string, partOf: (letter: string) => string | 
 function split(value: Value, separators: Value = ",", strip: Value = " "): Value {
   if (value === null) return null;
   const text = textOf(value), parts: string[] = [];
-  const ends = new Set(textOf(separators)), around = new Set(textOf(strip));
+  const ends = new Set(textOf(separators)), strippedCharacters = new Set(textOf(strip));
   for (let start = 0; start <= text.length && parts.length < PARTS_MAX;) {
     let end = start;
     while (end < text.length && !ends.has(text[end])) end++;
     let first = start, last = end;
-    while (first < last && around.has(text[first])) first++;
-    while (last > first && around.has(text[last - 1])) last--;
+    while (first < last && strippedCharacters.has(text[first])) first++;
+    while (last > first && strippedCharacters.has(text[last - 1])) last--;
     if (last > first) parts.push(copyOf(text.slice(first, last)));
     start = end + 1;
   }

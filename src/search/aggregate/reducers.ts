@@ -36,7 +36,7 @@ const SAMPLE_MAX = 1000;
 const ENTRY_BYTES = 96, NUMBER_BYTES = 24;
 
 export const REDUCERS: Readonly<Record<string, Reducer>> = {
-  COUNT: { least: 0, most: 0, begin: () => () => folding(0, (count) => count + 1) },
+  COUNT: { least: 0, most: 0, begin: () => () => foldAccumulator(0, (count) => count + 1) },
   COUNT_DISTINCT: distinctReducer((values) => values.length),
   // The count is exact here, although Redis only estimates it.
   COUNT_DISTINCTISH: distinctReducer((values) => values.length),
@@ -88,7 +88,7 @@ export function readReducer(
   });
 }
 
-function folding(begin: number, add: (sum: number) => number): Accumulator {
+function foldAccumulator(begin: number, add: (sum: number) => number): Accumulator {
   let sum = begin;
   return { add: () => void (sum = add(sum)), result: () => sum };
 }

@@ -66,8 +66,8 @@ export function textOf(value: Value | undefined): string {
   return value?.map(textOf).join(",") ?? "";
 }
 
-export function isTrue(given: Value): boolean {
-  const value = plainOf(given);
+export function isTrue(operand: Value): boolean {
+  const value = plainOf(operand);
   if (typeof value === "number") return value !== 0 && value === value;
   return value !== null && value.length > 0;
 }

@@ -35,7 +35,7 @@ export class IndexHeap {
   /** Returns the even address of at least `wordCount` uninitialized words. Throws IndexOverflow. */
   allocate(wordCount: number): number {
     if (wordCount > SLAB_WORDS_MAX) return this.#allocateRun(wordCount);
-    const { words } = this, size = roundToClass(wordCount), head = this.#headOf(size);
+    const { words } = this, size = roundToClass(wordCount), head = this.#slabListOf(size);
     if (words[head] === 0) this.#link(this.#takePages(1, size), head);
     const page = words[head], entry = this.memory.entryOf(page);
     let address = words[entry + FREE];
@@ -56,7 +56,7 @@ export class IndexHeap {
     const { words } = this, page = Math.floor(address / PAGE_WORDS);
     const entry = this.memory.entryOf(page), size = words[entry + OBJECT_WORDS];
     if (size > SLAB_WORDS_MAX) return this.#release(page, size);
-    const head = this.#headOf(size);
+    const head = this.#slabListOf(size);
     if (words[entry + USED]-- === Math.floor(PAGE_WORDS / size)) this.#link(page, head);
     words[address] = words[entry + FREE];
     words[entry + FREE] = address;
@@ -96,7 +96,7 @@ export class IndexHeap {
     this.account.force(units);
   }
 
-  #headOf(size: number): number {
+  #slabListOf(size: number): number {
     const shift = stepShift(size);
     return this.slot + SLOT.sizeClasses + (shift - 1) * 8 + (size >> shift);
   }

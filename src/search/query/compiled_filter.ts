@@ -107,7 +107,7 @@ export class CompiledFilter {
           new Set(index.read(() => filter.keys.map((key) => index.documents.idOf(key)))),
         );
       case "range":
-        return matchers.memberOf(yield* this.#within(filter.vector, context));
+        return matchers.memberOf(yield* this.#findWithinRange(filter.vector, context));
       default:
         if (filter.kind === "stem" || filter.kind === "sound") {
           yield* completeTerms(searches, index);
@@ -116,7 +116,10 @@ export class CompiledFilter {
     }
   }
 
-  *#within(query: VectorQuery, context: readonly matchers.Matcher[]): Work<Map<number, number>> {
+  *#findWithinRange(
+    query: VectorQuery,
+    context: readonly matchers.Matcher[],
+  ): Work<Map<number, number>> {
     const { snapshot } = this,
       distances = new Map<number, number>(),
       probe = this.probes.get(query)!;

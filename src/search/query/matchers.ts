@@ -33,7 +33,7 @@ export function intersection(of: readonly Matcher[], slop?: number, isInOrder = 
       const lists = positionLists(of, document);
       return lists.length < 2 || (isInOrder ? isInSequence : isNearby)(lists, slop);
     },
-    ...wordParts(
+    ...scoringMethods(
       of,
       (document) => of.reduce((sum, each) => sum + (each.score?.(document) ?? 0), 0),
     ),
@@ -60,7 +60,7 @@ export function union(of: readonly Matcher[], { takesBest }: Scorer): Matcher {
       for (const each of partsFor(document)) if (each.test(document)) return true;
       return false;
     },
-    ...wordParts(of, score, partsFor),
+    ...scoringMethods(of, score, partsFor),
   };
 }
 
@@ -93,7 +93,7 @@ export function optional(of: Matcher): Matcher {
   return {
     estimate: Infinity,
     test: () => true,
-    ...wordParts([of], (document) => of.test(document) ? of.score!(document) : 0),
+    ...scoringMethods([of], (document) => of.test(document) ? of.score!(document) : 0),
   };
 }
 
@@ -103,7 +103,7 @@ export function weighted(of: Matcher, weight: number): Matcher {
     requiredTerms: of.requiredTerms,
     collect: (use) => of.collect!(use),
     test: (document) => of.test(document),
-    ...wordParts([of], (document) => of.score!(document) * weight),
+    ...scoringMethods([of], (document) => of.score!(document) * weight),
   };
 }
 
@@ -134,7 +134,7 @@ export function wordDistance(parts: readonly Matcher[], document: Candidate): nu
   return Math.max(1, Math.floor(Math.sqrt(squares)));
 }
 
-function wordParts(
+function scoringMethods(
   of: readonly Matcher[],
   score: (document: Candidate) => number,
   partsFor: (document: Candidate) => readonly Matcher[] = () => of,

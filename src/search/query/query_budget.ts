@@ -36,7 +36,7 @@ export class QueryBudget {
   #usedBytes = 0;
   #grantedBytes = 0;
   #poolUnits = 0;
-  #isInLine = false;
+  #isQueued = false;
 
   /** `words` is the memory of the indexes, and `totalBytes` the budget of the whole server. */
   constructor(readonly words: Int32Array, readonly totalBytes: number) {}
@@ -54,19 +54,19 @@ export class QueryBudget {
   free(): void {
     this.#leavePool();
     if (this.isLarge) Atomics.add(this.words, BUDGET.servedTicket, 1);
-    this.isLarge = this.#isInLine = false;
+    this.isLarge = this.#isQueued = false;
     this.#usedBytes = this.#grantedBytes = 0;
   }
 
   /** Resolves when this query becomes the large query. `free()` passes that role on. */
   waitForTurn(): Promise<void> {
     const { words } = this, ticket = Atomics.add(words, BUDGET.nextTicket, 1);
-    this.#isInLine = true;
+    this.#isQueued = true;
     return line = line.then(async () => {
       while (Atomics.load(words, BUDGET.servedTicket) !== ticket) {
         await new Promise((resolve) => setTimeout(resolve, POLL_MS));
       }
-      if (this.#isInLine) this.#becomeLarge();
+      if (this.#isQueued) this.#becomeLarge();
       else Atomics.add(words, BUDGET.servedTicket, 1);
     });
   }

@@ -67,8 +67,8 @@ class QueryParser extends SyntaxCursor {
   readonly #ranges: VectorQuery[] = [];
   readonly #terms: TermFilters;
   /** The fields in which words are searched. */
-  #texts: readonly number[];
-  readonly #allTexts: readonly number[];
+  #textFields: readonly number[];
+  readonly #allTextFields: readonly number[];
   /**
    * The value of `$phonetic` for the filters that have it, by their offset. Null if the query has
    * none.
@@ -79,8 +79,10 @@ class QueryParser extends SyntaxCursor {
   constructor(text: string, readonly definition: IndexDefinition, readonly options: QueryOptions) {
     super(text);
     this.#terms = new TermFilters(definition, options);
-    this.#texts = this.#allTexts = options.textFields?.map((name) => this.#textField(name)) ??
-      definition.fields.flatMap(({ type }, number) => type === "TEXT" ? [number] : []);
+    this.#textFields =
+      this.#allTextFields =
+        options.textFields?.map((name) => this.#textField(name)) ??
+          definition.fields.flatMap(({ type }, number) => type === "TEXT" ? [number] : []);
     this.#phonetics = PHONETIC_AHEAD.test(text) ? new Map() : null;
   }
 
@@ -144,9 +146,9 @@ class QueryParser extends SyntaxCursor {
     if (this.accept("-")) return { kind: "not", of: this.#operand() };
     if (this.accept("~")) return { kind: "optional", of: this.#operand() };
     if (this.accept("@")) return this.#fieldFilter();
-    if (this.accept("(")) return this.#closed(this.#expression(), ")");
+    if (this.accept("(")) return this.#expectAfter(this.#expression(), ")");
     if (this.match(/ismissing\s*\(\s*@/iy) !== null) {
-      return this.#closed({ kind: "missing", field: this.#field() }, ")");
+      return this.#expectAfter({ kind: "missing", field: this.#field() }, ")");
     }
     const of = [this.#words()];
     while (this.options.dialect === 1 && /^[\p{L}\p{N}_\\]/u.test(this.next())) {
@@ -155,7 +157,7 @@ class QueryParser extends SyntaxCursor {
     return allOf(of);
   }
 
-  #closed<Result>(result: Result, sign: string): Result {
+  #expectAfter<Result>(result: Result, sign: string): Result {
     this.expect(sign);
     return result;
   }
@@ -166,7 +168,7 @@ class QueryParser extends SyntaxCursor {
   *#attributes(): Generator<[name: string, value: string]> {
     while (!this.accept("}")) {
       this.expect("$");
-      yield [this.#closed(this.#name(), ":"), this.#value()];
+      yield [this.#expectAfter(this.#name(), ":"), this.#value()];
       this.accept(";");
     }
   }
@@ -229,23 +231,23 @@ class QueryParser extends SyntaxCursor {
     this.expect(":");
     if (field.type === "TAG") return this.#tags(number, field);
     this.expect("[");
-    if (field.type === "VECTOR") return this.#closed(this.#range(field.alias), "]");
+    if (field.type === "VECTOR") return this.#expectAfter(this.#range(field.alias), "]");
     if (field.type === "GEO") {
       const words = Array.from({ length: 4 }, () => this.#value());
-      return this.#closed(values.geoFilter(definition, number, words), "]");
+      return this.#expectAfter(values.geoFilter(definition, number, words), "]");
     }
     const from = this.#bound(), to = this.next() === "]" ? from : this.#bound();
-    return this.#closed(values.numberFilter(definition, number, from, to), "]");
+    return this.#expectAfter(values.numberFilter(definition, number, from, to), "]");
   }
 
   /** `@a|b:filter` */
   #inTextFields(first: string): Filter {
-    const fields = [this.#textField(first)], outer = this.#texts;
+    const fields = [this.#textField(first)], outer = this.#textFields;
     while (this.accept("|")) fields.push(this.#textField((this.accept("@"), this.#name())));
     this.expect(":");
-    this.#texts = fields.filter((field) => outer.includes(field));
+    this.#textFields = fields.filter((field) => outer.includes(field));
     const filter = this.#operand();
-    this.#texts = outer;
+    this.#textFields = outer;
     return filter;
   }
 
@@ -271,10 +273,10 @@ class QueryParser extends SyntaxCursor {
       }
       const filter = this.#union(() => this.#tags(number, field));
       this.#depth--;
-      return this.#closed(filter, ")");
+      return this.#expectAfter(filter, ")");
     }
     this.expect("{");
-    const filter = this.#closed(this.#union(() => this.#tag(number, field)), "}");
+    const filter = this.#expectAfter(this.#union(() => this.#tag(number, field)), "}");
     return isSearchable(this.definition, field) ? filter : values.NO_MATCH;
   }
 
@@ -308,7 +310,7 @@ class QueryParser extends SyntaxCursor {
   // ---- words ------------------------------------------------------------------------------------
 
   #words(): Filter {
-    const fields = this.#texts, terms = this.#terms, pattern = this.#wildcard();
+    const fields = this.#textFields, terms = this.#terms, pattern = this.#wildcard();
     if (++this.#filterCount > FILTERS_MAX * 2) {
       this.fail(`The query has more than ${FILTERS_MAX} terms`);
     }
@@ -316,7 +318,7 @@ class QueryParser extends SyntaxCursor {
     const quoted = this.match(QUOTED);
     // An empty string without a field name is treated as a stop word, unless some field has
     // INDEXEMPTY.
-    if (quoted?.length === 2 && fields === this.#allTexts && !terms.hasEmpty(fields)) {
+    if (quoted?.length === 2 && fields === this.#allTextFields && !terms.hasEmpty(fields)) {
       return NOTHING;
     }
     if (quoted !== null) return terms.phrase(fields, quoted.slice(1, -1));
@@ -328,7 +330,7 @@ class QueryParser extends SyntaxCursor {
       : null;
     const source = parameter === null ? word : escaped(parameter);
     if (distance > 0) {
-      return this.#closed(terms.fuzzy(fields, source, distance), "%".repeat(distance));
+      return this.#expectAfter(terms.fuzzy(fields, source, distance), "%".repeat(distance));
     }
     const hasTrailingStar = this.text[this.at] === "*" && this.accept("*");
     if (hasLeadingStar || hasTrailingStar) {
@@ -362,7 +364,7 @@ class QueryParser extends SyntaxCursor {
   #nearest(): VectorQuery {
     this.expect("[");
     if (!this.acceptWord("KNN")) this.failHere();
-    const count = this.#closed(this.#value(), "@"),
+    const count = this.#expectAfter(this.#value(), "@"),
       alias = this.#name(),
       query = this.#vector(alias);
     values.setVectorAttribute(query, "K", count);

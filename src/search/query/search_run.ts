@@ -63,7 +63,7 @@ export class SearchRun implements Hits {
     if (listed !== undefined) yield* this.#loadListed(listed);
     else if (query.nearest !== null) yield* this.#nearestInOrder(query.nearest);
     else if (order === null && !scorer.isNormalized) yield* this.#stream();
-    else yield* this.#first(order ?? { by: "score", isDescending: true });
+    else yield* this.#topMatches(order ?? { by: "score", isDescending: true });
   }
 
   // ---- without KNN ------------------------------------------------------------------------------
@@ -94,7 +94,7 @@ export class SearchRun implements Hits {
   }
 
   /** Counts all matches, and loads the first ones according to `order`. */
-  *#first(order: Order): Generator<Hit | null, void> {
+  *#topMatches(order: Order): Generator<Hit | null, void> {
     const { snapshot, request: { count } } = this,
       { budget } = snapshot,
       matcher = this.#filter.matcher;

@@ -30,7 +30,7 @@ export class TopK<Item> {
     if (heap.length === this.#countMax) {
       const last = heap[0];
       if (heap.length === 0 || order(item, last) >= 0) return item;
-      this.#sink(item);
+      this.#siftDown(item);
       return last;
     }
     let at = heap.length;
@@ -44,7 +44,7 @@ export class TopK<Item> {
   /** Removes the last item. There must be one. */
   pop(): Item {
     const heap = this.#heap, last = heap[0], moved = heap.pop()!;
-    if (heap.length > 0) this.#sink(moved);
+    if (heap.length > 0) this.#siftDown(moved);
     return last;
   }
 
@@ -58,7 +58,7 @@ export class TopK<Item> {
   }
 
   /** Replaces the root with `item`, and sifts it down. */
-  #sink(item: Item): void {
+  #siftDown(item: Item): void {
     const heap = this.#heap, order = this.#order;
     let at = 0;
     for (;;) {

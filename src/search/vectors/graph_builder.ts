@@ -83,8 +83,11 @@ export class GraphBuilder {
   /** The neighbours for each level that the node will be on. */
   #findNeighbours(node: number): Neighbour[][] {
     const { store } = this, links = this.#links;
-    const drawn = Math.min(LEVEL_MAX, Math.floor(-Math.log(1 - Math.random()) / Math.log(links.m)));
-    const top = links.topLevelOf(node) < 0 ? drawn : links.topLevelOf(node);
+    const randomLevel = Math.min(
+      LEVEL_MAX,
+      Math.floor(-Math.log(1 - Math.random()) / Math.log(links.m)),
+    );
+    const top = links.topLevelOf(node) < 0 ? randomLevel : links.topLevelOf(node);
     const levels: Neighbour[][] = Array.from({ length: top + 1 }, () => []);
     if (store.entry === 0) return levels;
     const search = GraphSearch.start(store);
@@ -144,7 +147,9 @@ export class GraphBuilder {
   #connect(from: number, to: number, level: number, cost: number): void {
     const { store } = this, words = this.#words, floats = this.#floats, kernel = this.#kernel;
     const own = this.#links.listOf(from, level), capacity = this.#links.capacityOf(level);
-    const count = this.#gather(own, level), members = this.#members, { nodes, costs } = kernel;
+    const count = this.#collectLiveLinks(own, level),
+      members = this.#members,
+      { nodes, costs } = kernel;
     // Only non-redundant links can make the new link redundant, or become redundant because of it.
     let compared = 0;
     for (let i = 0; i < count; i++) {
@@ -196,7 +201,7 @@ export class GraphBuilder {
    * Drops a list's links to deleted nodes, and puts the remaining nodes into `#members`. Returns
    * their number.
    */
-  #gather(own: number, level: number): number {
+  #collectLiveLinks(own: number, level: number): number {
     const words = this.#words, capacity = this.#links.capacityOf(level);
     let count = 0;
     for (let at = own + 1, end = at + words[own]; at < end; at++) {
@@ -222,7 +227,7 @@ export class GraphBuilder {
     let successor = 0;
     for (let level = links.topLevelOf(node); level >= 0; level--) {
       const neighbours = [
-        ...this.#members.subarray(0, this.#gather(links.listOf(node, level), level)),
+        ...this.#members.subarray(0, this.#collectLiveLinks(links.listOf(node, level), level)),
       ]
         .filter((other) => links.topLevelOf(other) >= level);
       for (const other of neighbours) {
@@ -230,7 +235,7 @@ export class GraphBuilder {
         if (successor === 0 || links.topLevelOf(other) > links.topLevelOf(successor)) {
           successor = other;
         }
-        this.#bridge(other, neighbours, level);
+        this.#linkFromNearest(other, neighbours, level);
       }
       for (const other of level === 0 ? neighbours : []) {
         if (words[words[other + LINKS] + IN_DEGREE] < IN_DEGREE_MIN) store.setPending(other, true);
@@ -242,7 +247,7 @@ export class GraphBuilder {
   }
 
   /** Links to `node` from the nearest candidate that does not link to it yet. */
-  #bridge(node: number, candidates: readonly number[], level: number): void {
+  #linkFromNearest(node: number, candidates: readonly number[], level: number): void {
     const words = this.#words, kernel = this.#kernel, tag = words[node + TAG];
     let count = 0;
     for (const other of candidates) {

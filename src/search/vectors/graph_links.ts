@@ -18,8 +18,8 @@ export class GraphLinks {
   readonly m: number;
 
   constructor(readonly words: Int32Array, { attributes }: VectorField) {
-    const asked = attributes.M ?? Number(attributes.GRAPH_MAX_DEGREE ?? DEFAULT_M * 2) / 2;
-    this.m = Math.max(M_MIN, Math.min(M_MAX, Math.floor(Number(asked))));
+    const requested = attributes.M ?? Number(attributes.GRAPH_MAX_DEGREE ?? DEFAULT_M * 2) / 2;
+    this.m = Math.max(M_MIN, Math.min(M_MAX, Math.floor(Number(requested))));
   }
 
   capacityOf(level: number): number {

@@ -124,10 +124,14 @@ export class VectorCandidates {
     if (store.entry === 0 || store.pendingCount * 2 > store.count) return null;
     // As in Redis, the field's EF_RUNTIME applies only to KNN.
     const isRange = count === Infinity, k = isRange ? 1 : count;
-    const asked = query.width ??
+    const requestedWidth = query.width ??
       (isRange ? undefined : attributes.EF_RUNTIME ?? attributes.SEARCH_WINDOW_SIZE);
-    const width = Math.max(asked === undefined ? WIDTH_MIN : Number(asked), k + WIDTH_SPARE);
-    const expansions = (asked === undefined ? Math.max(width, EXPANSIONS_MAX / 2) : width) / share;
+    const width = Math.max(
+      requestedWidth === undefined ? WIDTH_MIN : Number(requestedWidth),
+      k + WIDTH_SPARE,
+    );
+    const expansions =
+      (requestedWidth === undefined ? Math.max(width, EXPANSIONS_MAX / 2) : width) / share;
     const isTooWide = this.filter === null
       ? width * 2 > store.count
       : expansions * EXPANSION_COST > store.count * share;
@@ -139,7 +143,7 @@ export class VectorCandidates {
     };
     // Without a filter nearly all documents pass, so only the results are checked.
     const accepts = this.filter === null ? acceptAll : (id: number) => this.#accepts(id);
-    return beamOf(width, asked === undefined ? margin : null, accepts);
+    return beamOf(width, requestedWidth === undefined ? margin : null, accepts);
   }
 
   /** Searches the graph. Returns false if it has given up, because a scan is cheaper. */

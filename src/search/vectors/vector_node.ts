@@ -42,32 +42,32 @@ export function compress(
   field: VectorField,
 ): void {
   const { length } = values, head = node / 2;
-  let low = Infinity, high = -Infinity, squares = 0, along = 0;
+  let low = Infinity, high = -Infinity, squares = 0, dotWithCentre = 0;
   for (let i = 0; i < length; i++) {
     const value = values[i] - centre[i];
     if (value < low) low = value;
     if (value > high) high = value;
     squares += value * value;
-    along += value * centre[i];
+    dotWithCentre += value * centre[i];
   }
   const step = (high - low) / CODE_MAX, perStep = step > 0 ? 1 / step : 0;
-  let sum = 0, lost = 0;
+  let sum = 0, squaredError = 0;
   for (let at = 0, count = codeWordsOf(field); at < count; at++) {
     let word = 0;
     for (let i = at * 4, end = Math.min(length, i + 4); i < end; i++) {
       const value = values[i] - centre[i] - low, code = (value * perStep + 0.5) & CODE_MAX;
       word |= code << (i & 3) * 8;
       sum += code;
-      lost += (value - code * step) * (value - code * step);
+      squaredError += (value - code * step) * (value - code * step);
     }
     words[node + CODES + at] = word;
   }
   doubles[head + LOW] = low;
   doubles[head + STEP] = step;
-  doubles[head + BIAS] = field.metric === "L2" ? -squares / 2 : along;
+  doubles[head + BIAS] = field.metric === "L2" ? -squares / 2 : dotWithCentre;
   doubles[head + WEIGHT] = step * sum;
   doubles[head + NORM] = Math.sqrt(squares);
-  doubles[head + ERROR] = Math.sqrt(lost);
+  doubles[head + ERROR] = Math.sqrt(squaredError);
 }
 
 /** The vector that a node stands for, without the centre. */

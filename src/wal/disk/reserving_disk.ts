@@ -13,7 +13,7 @@ export const SNAPSHOT_RESERVE = "reserve-snapshot.tmp";
 export type Reserve = typeof LOG_RESERVE | typeof SNAPSHOT_RESERVE;
 
 /** The minimum that is released from a reserve at a time: for data, and for a file header. */
-const PIECE_BYTES = 1024 * 1024;
+const RELEASE_BYTES_MIN = 1024 * 1024;
 const HEADER_BYTES = 65_536;
 
 export class ReservingDisk implements Disk {
@@ -40,7 +40,7 @@ export class ReservingDisk implements Disk {
     return new ReservingFile(file, (bytes, at, write) => {
       spentBytes -= bytes;
       if (isSpending && spentBytes < 0) {
-        const piece = Math.max(-spentBytes, PIECE_BYTES);
+        const piece = Math.max(-spentBytes, RELEASE_BYTES_MIN);
         isSpending = this.#shrink(SNAPSHOT_RESERVE, piece);
         spentBytes += piece;
       }
@@ -123,7 +123,7 @@ export class ReservingDisk implements Disk {
   }
 
   #releaseFor(name: string, bytes: number): boolean {
-    const piece = bytes === 0 ? HEADER_BYTES : Math.max(bytes, PIECE_BYTES);
+    const piece = bytes === 0 ? HEADER_BYTES : Math.max(bytes, RELEASE_BYTES_MIN);
     if (isSnapshotFile(name)) return this.#shrink(SNAPSHOT_RESERVE, piece);
     return this.#shrink(LOG_RESERVE, piece) || bytes === 0 && this.#shrink(SNAPSHOT_RESERVE, piece);
   }

@@ -21,7 +21,7 @@ import {
 } from "./space_policy.ts";
 
 /** The most that a reserve grows in one step. */
-const PIECE_BYTES = 8 * 1024 * 1024;
+const RESERVE_STEP_BYTES = 8 * 1024 * 1024;
 /**
  * The assumed snapshot size per byte of memory, until one has been measured. It errs on the low
  * side, so that a snapshot is attempted.
@@ -97,7 +97,7 @@ export class SpaceManager {
 
   /** Creates an initial reserve for the WAL, before other programs can fill the disk. */
   prepare(): void {
-    if (this.#options.disk.reservedBytes(LOG_RESERVE) === 0) this.#reserve(PIECE_BYTES);
+    if (this.#options.disk.reservedBytes(LOG_RESERVE) === 0) this.#reserve(RESERVE_STEP_BYTES);
   }
 
   /**
@@ -128,8 +128,8 @@ export class SpaceManager {
   }
 
   #limitBetweenSnapshots(writtenBytes: number, use: DiskUse, wantedBytes = 0): void {
-    const isHopeless = this.#failures >= FAILURES_MAX;
-    this.#limit(writtenBytes, isHopeless ? Infinity : logBound(use, wantedBytes));
+    const snapshotsKeepFailing = this.#failures >= FAILURES_MAX;
+    this.#limit(writtenBytes, snapshotsKeepFailing ? Infinity : logBound(use, wantedBytes));
   }
 
   /** Allows the WAL to write `bytes` beyond `writtenBytes`. */
@@ -140,7 +140,7 @@ export class SpaceManager {
   #reserve(bytes: number, reserve: Reserve = LOG_RESERVE): void {
     const { disk } = this.#options;
     try {
-      disk.reserve(reserve, Math.min(bytes, PIECE_BYTES));
+      disk.reserve(reserve, Math.min(bytes, RESERVE_STEP_BYTES));
     } catch {
       // The disk is full. Whatever was reserved is released again when the WAL or a snapshot needs
       // it.

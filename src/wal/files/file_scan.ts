@@ -95,7 +95,7 @@ class Scan {
         this.#frames++;
         return this.#result(frames.nextOffset, "marked", frames.sizeBytes);
       }
-      if (!this.#takeFrame(frames)) {
+      if (!this.#visitFrame(frames)) {
         return this.#result(this.#problemOffset, "broken", frames.sizeBytes);
       }
       this.#frames++;
@@ -129,7 +129,7 @@ class Scan {
   }
 
   /** Validates all records of the frame, and only then visits them. */
-  #takeFrame(frames: FrameReader): boolean {
+  #visitFrame(frames: FrameReader): boolean {
     const { bytes, view, payloadStart, payloadEnd, header } = frames;
     const reader = new EffectReader(bytes), starts: number[] = [], ends: number[] = [];
     let effects = 0;

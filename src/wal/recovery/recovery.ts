@@ -75,7 +75,7 @@ interface Helpers {
  * The smallest snapshot that is loaded in parallel. A smaller one would finish loading before the
  * helpers could even open it.
  */
-const SHARED_BYTES_MIN = 4 * 1024 * 1024;
+const PARALLEL_LOAD_BYTES_MIN = 4 * 1024 * 1024;
 
 /**
  * Replays the snapshot and the WAL into `target`, without changing any file. The `helpers` that
@@ -121,7 +121,7 @@ class Recovery {
       0,
     );
     // If the parallel load fails, the sequential one hits the same error and reports its offset.
-    if (snapshot !== null && !this.#readShared(snapshot)) this.#readSnapshot(snapshot);
+    if (snapshot !== null && !this.#readSnapshotInParallel(snapshot)) this.#readSnapshot(snapshot);
     const snapshotRecords = this.#records;
     let next = sequence, cut: Recovered["ok"]["cut"] = null, isClosed = segments.length === 0;
     for (let i = 0; i < segments.length; i++) {
@@ -206,8 +206,8 @@ class Recovery {
    * Loads the snapshot together with the helpers. Returns false if it is too small for that, or if
    * any thread hit an error.
    */
-  #readShared({ name, header, sizeBytes }: Segment): boolean {
-    if (this.#helpers === null || sizeBytes < SHARED_BYTES_MIN) return false;
+  #readSnapshotInParallel({ name, header, sizeBytes }: Segment): boolean {
+    if (this.#helpers === null || sizeBytes < PARALLEL_LOAD_BYTES_MIN) return false;
     const { parallel } = this.#helpers, file = this.#disk.openToRead(name);
     try {
       const share = new SnapshotShare(file, header.segmentId, this.#target, parallel);
@@ -244,7 +244,7 @@ class Recovery {
             `a frame of unknown kind ${frames.header.kind}`,
           );
         }
-        this.#takeFrame(name, frames, 0);
+        this.#applyFrame(name, frames, 0);
       }
       if (frames.header.firstSequence !== this.#records) {
         const declared = frames.header.firstSequence;
@@ -281,7 +281,7 @@ class Recovery {
         if (kind !== FRAME_RECORDS) {
           throw this.#corruption(name, frames.offset, `a frame of unknown kind ${kind}`);
         }
-        this.#takeFrame(name, frames, next);
+        this.#applyFrame(name, frames, next);
         next += records;
       }
       const end = frames.offset;
@@ -309,7 +309,7 @@ class Recovery {
     }
   }
 
-  #takeFrame(name: string, frames: FrameReader, sequence: number): void {
+  #applyFrame(name: string, frames: FrameReader, sequence: number): void {
     const problem = applyRecords(frames, this.#target, sequence);
     if (problem !== null) {
       const { offset, what, isCorruption } = problem;

@@ -52,9 +52,9 @@ export class SnapshotShare {
       this.#declaredRecords = frames.header.firstSequence;
       return false;
     }
-    const isTaken = frames.header.kind === FRAME_RECORDS &&
+    const isApplied = frames.header.kind === FRAME_RECORDS &&
       applyRecords(frames, this.#target, 0) === null;
-    if (!isTaken) return this.#fail();
+    if (!isApplied) return this.#fail();
     this.#index++;
     this.records += frames.header.records;
     return true;

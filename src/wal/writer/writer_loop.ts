@@ -203,8 +203,8 @@ export class WriterLoop {
       const stop = ring.pendingRequest(REQUEST_STOP);
       if (stop >= 0) return this.#end(stop);
       for (const what of [REQUEST_SYNC, REQUEST_ROTATE, REQUEST_SPARE, REQUEST_RESUME]) {
-        const asked = ring.pendingRequest(what);
-        if (asked >= 0) ring.complete(what, asked);
+        const ticket = ring.pendingRequest(what);
+        if (ticket >= 0) ring.complete(what, ticket);
       }
       if (nowMs() >= this.#reopenAfterMs) return writer.reopen();
     } catch (error) {
