@@ -28,34 +28,40 @@ export class CommandArguments {
     return this.batch.argEnd[this.first + index];
   }
 
-  /** Valid only during the command. Empty for a large value that was received into a block. */
+  /**
+   * Returns a view of an argument, valid only during the command. It is empty for a large value
+   * that was received into a block.
+   */
   argBytes(index: number): Uint8Array {
     return this.batch.bytes.subarray(this.argStart(index), this.argEnd(index));
   }
 
-  /** The length in bytes, also of a value that was received into a block. */
+  /** Returns an argument's length in bytes, even if the argument was received into a block. */
   argLength(index: number): number {
     const at = this.first + index;
     if (this.batch.stagedArg === at) return this.batch.stagedValue!.lengthBytes;
     return this.batch.argEnd[at] - this.batch.argStart[at];
   }
 
-  /** Invalid UTF-8 becomes U+FFFD. */
+  /** Decodes an argument as UTF-8. Invalid bytes become U+FFFD. */
   argText(index: number): string {
     return decoder.decode(this.argBytes(index).slice());
   }
 
-  /** The start of an argument, for an error or a log. */
+  /** Returns the start of an argument as text, for an error message or a log. */
   argExcerpt(index: number): string {
     return decoder.decode(this.argBytes(index).slice(0, QUOTED_ARGUMENT_BYTES_MAX));
   }
 
-  /** Compares case-insensitively. `word` must be upper-case ASCII. */
+  /** Returns whether an argument equals `word`, ignoring case. `word` must be upper-case ASCII. */
   argIs(index: number, word: string): boolean {
     return isWord(this.batch, this.first + index, word);
   }
 
-  /** Returns NaN unless the argument is a 64-bit integer. Clamps it to ±(2^53 − 1). */
+  /**
+   * Parses an argument as a 64-bit integer, and clamps it to ±(2^53 − 1). Returns NaN if it is not
+   * such an integer.
+   */
   argInteger(index: number): number {
     const small = this.argSafeInteger(index);
     if (small === small) return small;
@@ -63,7 +69,7 @@ export class CommandArguments {
     return given === null ? NaN : given < 0n ? Number.MIN_SAFE_INTEGER : Number.MAX_SAFE_INTEGER;
   }
 
-  /** For exact arithmetic. Returns NaN unless the argument is an integer within ±(2^53 − 1). */
+  /** Like `argInteger()`, but returns NaN instead of clamping, so that the result is exact. */
   argSafeInteger(index: number): number {
     return parseInteger(this.batch.bytes, this.argStart(index), this.argEnd(index));
   }

@@ -28,7 +28,8 @@ export interface BulkDeleteOptions {
 }
 
 /**
- * Selects records. It is called again under the write lock, because the record may have changed.
+ * Returns whether to delete a record. It is called during the scan, and again under the write lock,
+ * because the record may have changed.
  */
 export type RecordFilter = (shard: Shard, ref: number) => boolean;
 
@@ -44,7 +45,10 @@ export class BulkDelete {
     this.#options = options;
   }
 
-  /** Runs a deletion in time slices. It yields first. Resolves to false if the deletion stopped early. */
+  /**
+   * Runs a deletion in time slices. It yields to the event loop before the first slice. Resolves to
+   * false if the deletion stopped early.
+   */
   async run(work: Deletion): Promise<boolean> {
     const pause = () => this.#options.yieldToEventLoop();
     await pause();

@@ -26,7 +26,10 @@ import {
 import { compressValue, decompressValue } from "../bytes/value_codec.ts";
 import type { Staging } from "./staging.ts";
 
-/** Several attempts are needed, because other threads may take the memory freed for a retry. */
+/**
+ * The most attempts to store a decompressed value. Several are needed, because other threads may
+ * take the memory freed for a retry.
+ */
 const DECOMPRESS_TRIES_MAX = 8;
 
 export class Compressor {
@@ -123,7 +126,8 @@ export class Compressor {
     const store = this.#store;
     store.enterWrite(shard);
     const ref = entries.findKey(shard, key);
-    // If the value has changed, the command will notice.
+    // If the value has changed meanwhile, report success. The command checks the value again when
+    // it is retried.
     const isSame = ref !== 0 && record.isCompressed(shard, ref) &&
       compressed.storedEquals(shard, ref, stored);
     const isPut = !isSame || entries.reencodeString(shard, ref, plain, false);

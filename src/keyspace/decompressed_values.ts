@@ -10,7 +10,7 @@ import { decompressValue } from "../bytes/value_codec.ts";
 interface DecompressedValue {
   readonly stored: Uint8Array;
   readonly plainBytes: number;
-  /** Null until it is decompressed. */
+  /** The decompressed bytes, or null until `decompress()` has run. */
   plain: Uint8Array | null;
   isCorrupt: boolean;
 }
@@ -18,7 +18,10 @@ interface DecompressedValue {
 /** Identifies a record by shard and reference. A value that has moved is requested again. */
 type RecordId = number;
 const SHARD_STEP = 2 ** 31;
-/** Enough for most commands, so that they allocate nothing. */
+/**
+ * The size of the reused buffer for decompressed values. It is enough for most commands, which then
+ * allocate nothing.
+ */
 const SCRATCH_BYTES = 131_072;
 
 export class DecompressedValues {
@@ -29,7 +32,7 @@ export class DecompressedValues {
 
   readonly #values = new Map<RecordId, DecompressedValue>();
   #plainBytes = 0;
-  /** Allocated lazily. */
+  /** The reused buffer for decompressed values, allocated on first use. */
   #scratch: Uint8Array<ArrayBuffer> | null = null;
   #scratchUsed = 0;
 
@@ -45,7 +48,7 @@ export class DecompressedValues {
       if (found.isCorrupt) return "damaged";
       if (!this.isImmediate) return null;
     }
-    // A torn length may be anything.
+    // Clamp the length, because a lock-free read may see any number.
     const plainBytes = Math.min(compressed.plainBytesOf(shard, ref), COMPRESS_BYTES_MAX);
     this.#plainBytes += plainBytes - (found?.plainBytes ?? 0);
     if (this.#plainBytes > PLAIN_BYTES_PER_COMMAND) {

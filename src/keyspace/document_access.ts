@@ -10,7 +10,10 @@ import {
 } from "../store/store.ts";
 import type { KeyAccess } from "./key_access.ts";
 
-/** A chained value may need a new page for its last part, and another page for its record. */
+/**
+ * Extra memory to request for a value stored in parts. It may need a new page for its last part,
+ * and another page for its record.
+ */
 const SIZE_CLASS_MARGIN_BYTES = 131_072;
 /** The WAL size of an effect, not counting its key and value. */
 const EFFECT_BYTES = 64;

@@ -26,12 +26,12 @@ export { KEEP_EXPIRY };
 /** Values are every second argument of a command. */
 const PAIR_STEP = 2;
 
-/** The shard must be locked for writing. */
+/** Changes the fields of one hash at a time. The shard must be locked for writing. */
 export class HashAccess extends HashReader {
   readonly #changes: HashChanges;
   /** Whether `commit()` has to release a memory reservation. */
   #hasReservation = false;
-  /** A value that a handler computed. */
+  /** The buffer for a value that a handler computed, such as the result of HINCRBY. */
   readonly #value = new PaddedBytes();
   /** Preallocated long values, as triples of argument index, length and reference. */
   readonly #preallocated: number[] = [];
@@ -185,9 +185,9 @@ export class HashAccess extends HashReader {
   }
 
   /**
-   * Fast path, three times faster than `admitPairs()` and `set()`. Overwrites the values in place
-   * if the hash has these fields in this order and no value changes its size in words. Otherwise
-   * does nothing and returns false.
+   * Overwrites the values of `count` field-value pairs in place, three times faster than
+   * `admitPairs()` and `set()`. This works only if the hash has these fields in this order and no
+   * value changes its size in words. Otherwise does nothing and returns false.
    */
   overwritePairs(from: number, count: number): boolean {
     this.c.store.beginUnloggedChange();
@@ -289,7 +289,7 @@ export class HashAccess extends HashReader {
     return result;
   }
 
-  /** Returns false if the field does not exist. */
+  /** Deletes the field that argument `fieldIndex` names. Returns false if it does not exist. */
   remove(fieldIndex: number): boolean {
     this.c.store.beginUnloggedChange();
     if (!this.isOpen) return false;
@@ -406,7 +406,10 @@ export class HashAccess extends HashReader {
     return true;
   }
 
-  /** Names the fields of the next event: every `step`th argument of `[from, end)`. */
+  /**
+   * Attaches field names to the next keyspace event. They are every `step`th argument of
+   * `[from, end)`.
+   */
   reportFields(keyIndex: number, from: number, end: number, step: number): void {
     const { c } = this;
     if (!this.#wantsFields(c.store.shardOf(c.key(keyIndex).hash))) return;

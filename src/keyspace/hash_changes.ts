@@ -34,7 +34,10 @@ export class HashChanges {
     this.#count = 0;
   }
 
-  /** `valueIndex` may be COMPUTED. */
+  /**
+   * Records a change to the field at argument `fieldIndex`. `valueIndex` is the value's argument,
+   * or COMPUTED.
+   */
   add(kind: number, fieldIndex: number, valueIndex: number, expiresAtMs: number): void {
     const i = this.#count++;
     if (i === this.#expiry.length) this.#grow();

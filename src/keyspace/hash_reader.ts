@@ -98,7 +98,7 @@ export class HashReader {
     return this.names.read(shard, location.nameWord, location.nameBytes).u8;
   }
 
-  /** Valid only for a value that is stored inline. */
+  /** The offset of the current value in `bytes`. Valid only for a value that is stored inline. */
   get valueStart(): number {
     return this.hash.location.valueWord * 4;
   }
@@ -118,7 +118,7 @@ export class HashReader {
     return NOTHING;
   }
 
-  /** In Unix milliseconds. 0 means never. */
+  /** The current field's expiry time in Unix ms, or 0 for none. */
   get fieldExpiresAtMs(): number {
     return this.hash.location.expiresAtMs;
   }
@@ -195,7 +195,10 @@ export class HashReader {
     return this.isOpen && !this.c.needsLock && this.hash.next();
   }
 
-  /** Only a small hash may be iterated without the lock: even a torn read of it is bounded. */
+  /**
+   * Returns whether the hash may be iterated now, and sets `needsLock` if not. Only a small hash
+   * may be iterated without the lock, because even a torn read of it is bounded.
+   */
   #mayIterate(): boolean {
     const c = this.c;
     if (c.isLocked || !this.hash.isLarge) return true;
@@ -258,7 +261,10 @@ export class HashReader {
     this.c.reply.bulkWords(shard.i32, shard.u8, location.valueWord * 4, location.valueBytes);
   }
 
-  /** A value in a block is sent without copying, which needs the lock. Other values are copied. */
+  /**
+   * Replies with a value that is stored outside its segment. A block is sent without copying, which
+   * needs the lock. Other values are copied.
+   */
   #replyOutside(): void {
     const { c, hash } = this, value = hash.longValue();
     if (value !== null) c.reply.bulkPieces(value, 0, value.lengthBytes);
@@ -267,7 +273,8 @@ export class HashReader {
   }
 
   /**
-   * Replies with a field's value without moving the cursor. Returns false if the field is missing.
+   * Replies with the value of the field that argument `argIndex` names. Returns false if the field
+   * is missing. The cursor's position is unspecified afterwards.
    */
   replyField(argIndex: number): boolean {
     const { batch: { view, argStart, argEnd }, first, reply } = this.c, hash = this.hash;
@@ -309,7 +316,7 @@ export class HashReader {
     }
   }
 
-  /** Returns NaN unless the current value is a safe integer. */
+  /** Parses the current value as an integer. Returns NaN unless it is a safe integer. */
   valueInteger(): number {
     const { shard, location: { valueWord }, lengthBytes: valueBytes } = this.hash;
     if (valueBytes === 0 || valueBytes > INTEGER_BYTES_MAX) return NaN;

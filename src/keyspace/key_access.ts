@@ -24,7 +24,10 @@ import type { TtlPolicy } from "./ttl_policy.ts";
 const LOG_OVERHEAD_BYTES = 64;
 /** The maximum number of elements iterated without a lock, where the element count may be torn. */
 export const UNLOCKED_SCAN_MAX = 256;
-/** A growing collection has parts of many sizes, and each size class needs its own pages. */
+/**
+ * Extra memory to request for a large collection. A growing collection has parts of many sizes, and
+ * each size class needs its own pages.
+ */
 const COLLECTION_MARGIN_BYTES = 1_048_576;
 
 export class KeyAccess extends KeyReader {
@@ -47,7 +50,10 @@ export class KeyAccess extends KeyReader {
 
   constructor(
     store: Store,
-    /** Null if persistence is off, and while a command writes only keys with `persist=no`. */
+    /**
+     * Receives the WAL effects. Null if persistence is off, and while a command writes only keys
+     * with `persist=no`.
+     */
     public effects: EffectSink | null,
     ttl: TtlPolicy,
     settings: Settings,

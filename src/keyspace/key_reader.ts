@@ -66,8 +66,9 @@ export class KeyReader extends CommandArguments {
   readonly decompressedValues = new DecompressedValues();
   readonly diskValues: DiskValues;
   /**
-   * A key in another database, set by a command's `prepare()`. While `targetIndex` is not 0, that
-   * argument index refers to the key named by argument `targetFrom`, in `targetDatabase`.
+   * Redirects one key argument to another database, as MOVE and COPY need. While `targetIndex` is
+   * not 0, that argument index refers to the key named by argument `targetFrom`, in
+   * `targetDatabase`. A command's `prepare()` sets it with `setTarget()`.
    */
   targetIndex = 0;
   targetFrom = 0;
@@ -97,7 +98,8 @@ export class KeyReader extends CommandArguments {
    * expired.
    */
   find(index: number): number {
-    // This is the hottest path, and filling a KeyRange would cost as much as the lookup.
+    // Pass the key's fields directly. This is the hottest path, and filling a KeyRange would cost
+    // as much as the lookup.
     const batch = this.batch, at = this.first + index, hash = batch.argHash[at];
     const shard = this.store.shardOf(hash);
     const found = this.findHinted(shard, at);
@@ -208,7 +210,10 @@ export class KeyReader extends CommandArguments {
     return copy;
   }
 
-  /** Returns a value that is compressed or on disk, or null as `diskCopy()` does. */
+  /**
+   * Returns the plain bytes of a value that is compressed or on disk. On null the handler must
+   * return, because a retry was requested or an error was sent.
+   */
   #decoded(): StringValue | null {
     if (this.isOnDisk) return this.#readCopy()?.value ?? null;
     const plain = this.#decompressed();
@@ -230,7 +235,7 @@ export class KeyReader extends CommandArguments {
     const values = this.decompressedValues;
     if (this.isInTransaction) values.isImmediate = true;
     else if (values.isImmediate && !this.isLocked) {
-      // Data read without a lock may be torn.
+      // Retry under the lock, because bytes read without it may be torn, and would not decompress.
       this.needsLock = true;
       return null;
     }
@@ -332,8 +337,8 @@ export class KeyReader extends CommandArguments {
   }
 
   /**
-   * The value found, after `openRead()`. A lock-free read never follows a block reference, because it
-   * may be torn.
+   * The value found, after `openRead()`. A lock-free read never follows a reference to a block,
+   * because the reference may be torn.
    */
   get value(): StringValue {
     if (record.isEncoded(this.shard, this.ref)) return this.#decoded() ?? EMPTY;
@@ -372,7 +377,7 @@ export class KeyReader extends CommandArguments {
     return this.value.piece(offset, bytesMax);
   }
 
-  /** `offset` must be less than the value's length. */
+  /** Returns one byte of the value found. `offset` must be less than the value's length. */
   byteAt(offset: number): number {
     const { shard, ref } = this;
     if (record.isBlock(shard, ref)) {
@@ -440,7 +445,7 @@ export class KeyReader extends CommandArguments {
     } else this.needsLock = true;
   }
 
-  /** Returns NaN unless the value found is a safe integer. */
+  /** Parses the value found as an integer. Returns NaN unless it is a safe integer. */
   valueInteger(): number {
     const count = this.valueBytes;
     if (count === 0 || count > INTEGER_BYTES_MAX) return NaN;

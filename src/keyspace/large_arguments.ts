@@ -6,7 +6,8 @@ import { blockBytes, type Staging } from "./staging.ts";
 
 /**
  * Returns whether argument `index` is ready to be stored. If not, requests a retry after all large
- * arguments have been staged in the shard of argument 1. See `stageLargeArguments()` for `step`.
+ * arguments have been staged in the shard of argument 1. `step` is 2 if only every second argument
+ * is a value.
  */
 export function isStaged(c: KeyAccess, staging: Staging, index: number, step = 1): boolean {
   if (c.argLength(index) <= LONG_VALUE_BYTES_MAX || staging.of(index) !== null) return true;

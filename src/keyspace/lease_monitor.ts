@@ -10,7 +10,10 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 interface TiedLease {
   readonly key: LeasedKey;
   readonly token: number;
-  /** An expired lease is removed from the list when the client takes another lease. */
+  /**
+   * When the lease expires. An expired lease is removed from the client's list when the client
+   * takes another lease.
+   */
   endsAtMs: number;
 }
 
@@ -27,9 +30,9 @@ export class LeaseMonitor {
   readonly #store: Store;
   /** Offers a free lease to the client that has been blocked longest. */
   readonly #wake: (key: LeasedKey) => void;
-  /** By client ID. */
+  /** The leases that each client holds or waits for, by client ID. */
   readonly #tied = new Map<number, TiedLease[]>();
-  /** By key hash. */
+  /** The keys whose lease has a running timer, by key hash. */
   readonly #watched = new Map<number, WatchedKey>();
 
   constructor(store: Store, wake: (key: LeasedKey) => void) {
@@ -113,7 +116,10 @@ export class LeaseMonitor {
     else this.#tied.set(id, left);
   }
 
-  /** Called when a client stops waiting. Keeps the lease tied only if the client was granted it. */
+  /**
+   * Called when a client stops waiting. The lease stays tied to the client's connection only if the
+   * client was granted it.
+   */
   settle(session: Session, key: LeasedKey, token: number): void {
     const store = this.#store, { leases } = store, shard = store.shardOf(key.hash);
     store.lockRead(shard);

@@ -294,7 +294,7 @@ export class ListAccess {
     if (count > RANGES_RESERVED && !c.hasLogSpace(count * LOG_BYTES_PER_RANGE)) return false;
     const numbers: number[] = [];
     let removed = 0;
-    // Backwards, so that the remaining indexes stay valid.
+    // Remove the ranges from last to first, so that the remaining indexes stay valid.
     for (let i = ranges.length - 2; i >= 0; i -= 2, removed++) {
       this.#collectNumbers(ranges[i], ranges[i + 1], numbers);
       if (!list.removeRange(ranges[i], ranges[i + 1])) break;

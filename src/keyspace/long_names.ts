@@ -11,7 +11,7 @@ import type { KeyAccess } from "./key_access.ts";
 
 /** The maximum WAL overhead of an argument, in addition to its length. */
 const LOG_BYTES_PER_ARGUMENT = 32;
-/** Covers the effect headers and a value that the command computes. */
+/** The WAL space per command for its effect headers, and for a value that the command computes. */
 const LOG_BYTES_PER_COMMAND = 8192;
 
 /** Replies with a stored name. A name in a block is sent without copying, which needs the lock. */

@@ -27,8 +27,8 @@ const CAPACITY_MIN = 4;
 /** Integer sets store no text, so their members are copied into chunks of this size. */
 const TEXT_CHUNK_WORDS = 256;
 /**
- * Fibonacci hashing. Large sets are iterated in the order of their hashes' low bits, which would
- * cluster in the table.
+ * The multiplier for Fibonacci hashing. Large sets are iterated in the order of their hashes' low
+ * bits, so using those bits directly would cluster the members in the table.
  */
 const SCATTER = 0x9e3779b1;
 const NOTHING = createWordMemory(0);
@@ -252,7 +252,10 @@ export class MemberRefs {
     return this.#order === null ? index : this.#order[index];
   }
 
-  /** For a member that is stored outside its segment, the result is always the member's shard. */
+  /**
+   * Returns the memory that holds a member. For a member that is stored outside its segment, this
+   * is always the member's shard.
+   */
   #memoryOf(number: number): WordMemory {
     return this.#memories[this.#refs[number * REF_WORDS + MEMORY]];
   }

@@ -50,7 +50,10 @@ export class NameList {
     this.#store = store;
   }
 
-  /** Resets duplicate detection. Names from different shards cannot be equal. */
+  /**
+   * Forgets the names seen so far for duplicate detection. A scan can do so between shards, because
+   * keys of different shards cannot be equal.
+   */
   resetDuplicates(): void {
     this.#table.fill(0);
     this.#tableCount = 0;

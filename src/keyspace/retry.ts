@@ -5,13 +5,13 @@
 const NONE = 0, MEMORY = 1, LOG_SPACE = 2, PREPARATION = 3, DISK = 4;
 
 /**
- * One per worker, reused for every command. The request methods return false, so that a handler can
- * return their result.
+ * The running command's retry request. Each worker reuses one object for every command. The request
+ * methods return false, so that a handler can return their result.
  */
 export class Retry {
   /**
-   * For memory, the estimated amount, or 0 if it is small. For WAL space, the amount needed in
-   * addition to the arguments.
+   * The amount requested. For memory it is an estimate, or 0 if little is needed. For WAL space it
+   * is the amount needed in addition to the arguments.
    */
   bytes = 0;
   #reason = NONE;
@@ -33,7 +33,7 @@ export class Retry {
     return this.#reason === DISK;
   }
 
-  /** The command starts again once the requested values have been read from disk. */
+  /** Requests a retry once the values that the command needs have been read from disk. */
   forDisk(): false {
     return this.#request(DISK, 0, null);
   }
@@ -65,7 +65,7 @@ export class Retry {
   }
 
   /**
-   * A pending request for WAL space or a preparation is never replaced. Memory has the lowest
+   * Records a request. Only a pending request for memory can be replaced. Memory has the lowest
    * priority, because a preparation may change how much is needed.
    */
   #request(reason: number, bytes: number, preparation: (() => boolean) | null): false {

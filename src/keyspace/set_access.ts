@@ -114,7 +114,10 @@ export class SetAccess {
     return found;
   }
 
-  /** Lists a repeated key at most twice, because further repetitions cannot change the result. */
+  /**
+   * Like `sources()`, for many keys. It lists a repeated key at most twice, because further
+   * repetitions cannot change the result.
+   */
   #manySources(from: number, to: number): (MemberSet | null)[] | null {
     const c = this.c, found: (MemberSet | null)[] = [];
     const cursors = new SourceCursors(c, () => {
@@ -222,7 +225,7 @@ export class SetAccess {
     return this.isNew || c.requestMemory(words * 4);
   }
 
-  /** Returns false if the argument is not a member. */
+  /** Removes the member at argument `argIndex`. Returns false if the set does not have it. */
   remove(argIndex: number): boolean {
     this.c.store.beginUnloggedChange();
     const { batch: { bytes, view, argStart, argEnd }, first } = this.c, at = first + argIndex;

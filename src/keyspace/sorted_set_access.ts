@@ -18,9 +18,12 @@ import { KEPT_CURSORS } from "./source_cursors.ts";
 
 /** The maximum WAL overhead of a member, in addition to its size in memory. */
 export const LOG_BYTES_PER_MEMBER = 24;
-/** What a member of a large sorted set takes in the table that maps it to its score. */
+/** The memory that each member of a large sorted set takes in the score table. */
 const SCORE_TABLE_BYTES_PER_MEMBER = 12;
-/** The size from which bulk operations pay off. One by one, a million members take a second. */
+/**
+ * The number of members from which bulk operations are faster. Handling a million members one by
+ * one takes a second.
+ */
 const MANY_MEMBERS = 1_000;
 /** Adding a member costs at most as much as removing this many. */
 const REMOVED_PER_ADDED = 4;
@@ -187,7 +190,10 @@ export class SortedSetAccess {
     return true;
   }
 
-  /** Changes the score of the member that `findMember()` found. Fails like `add()`. */
+  /**
+   * Changes the score of the member that `findMember()` found. The handler must call `commit()`
+   * even after a failure.
+   */
   setScore(index: number, score: number): boolean {
     this.c.store.beginUnloggedChange();
     if (!this.set.setScore(score)) return this.c.requestMemory(this.c.argLength(index));

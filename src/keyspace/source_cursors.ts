@@ -1,5 +1,5 @@
-// The cursors with which one command reads many sets or sorted sets together. Each takes about 2
-// KB, so they are limited.
+// The cursors with which one command reads many sets or sorted sets together. Each cursor takes
+// about 2 KB, so their number is limited.
 import { SOURCE_KEYS_MAX } from "../limits.ts";
 import type { KeyAccess } from "./key_access.ts";
 

@@ -40,7 +40,7 @@ export class Staging {
   readonly #store: Store;
   readonly #staged: Staged[] = [];
   #reclaimAfterMs = 0;
-  /** Null if nothing may be evicted. */
+  /** The evictor that frees memory for blocks, or null if nothing may be evicted. */
   evictor: Evictor | null = null;
 
   constructor(store: Store) {
@@ -67,7 +67,8 @@ export class Staging {
   }
 
   /**
-   * Whether argument `at` of the batch is long enough to need a block, or was received into one.
+   * Whether argument `at` of the batch must be stored through a block, because it is long or was
+   * received into one.
    */
   isStaged(batch: RequestBatch, at: number): boolean {
     return batch.argEnd[at] - batch.argStart[at] > LONG_VALUE_BYTES_MAX || batch.stagedArg === at;
@@ -169,8 +170,8 @@ export class Staging {
   }
 
   /**
-   * Stages a copy of the current value, padded with zeros to at least `bytesMin`. `finishAppend()`
-   * must complete it.
+   * Stages a copy of the current value for modification, padded with zeros to at least `bytesMin`.
+   * `finishAppend()` must complete it.
    */
   stageOpen(
     shard: Shard,
@@ -221,8 +222,8 @@ export class Staging {
   }
 
   /**
-   * Stages a block whose contents are computed from pinned blocks. These stay pinned while it is
-   * staged.
+   * Stages a block whose contents are computed from pinned blocks. The sources stay pinned while
+   * the new block is staged.
    */
   stageComputed(
     shard: Shard,
@@ -247,7 +248,8 @@ export class Staging {
   }
 
   /**
-   * Completes the staged block, or returns false if the value has changed since. Needs the lock.
+   * Completes a staged block by copying in the old value, unless that was a block and is already
+   * copied. Returns false if the value has changed since it was staged. Needs the lock.
    */
   finishAppend(staged: Staged, shard: Shard, ref: number): boolean {
     const page = record.isBlock(shard, ref) ? record.blockPageOf(shard, ref) : -1;

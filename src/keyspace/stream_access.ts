@@ -153,7 +153,7 @@ export class StreamAccess {
     this.#removed.push({ name: first, bytes, end: bytes.length });
   }
 
-  /** Logs the noted changes, or a new stream in full. */
+  /** Logs the noted changes, or a new stream in full. Call it once, after the last change. */
   end(keyIndex: number): void {
     const { c, stream } = this;
     if (this.#isNew) {

@@ -26,7 +26,10 @@ const { overwriteString } = entries;
 
 /** A partial change to a value below this size is logged as the whole value. */
 const RANGE_VALUE_BYTES_MIN = 512;
-/** A chained value may need a new page for its last part, and another page for its record. */
+/**
+ * Extra memory to request for a value stored in parts. It may need a new page for its last part,
+ * and another page for its record.
+ */
 const SIZE_CLASS_MARGIN_BYTES = 131_072;
 
 export class StringAccess {
@@ -124,8 +127,8 @@ export class StringAccess {
   ): void {
     const { c } = this;
     const { argStart, argEnd, argHash, view } = c.batch, keyAt = c.first + keyIndex;
-    // `putString()` may publish the WAL record immediately, but a transaction or cache rule still
-    // has effects to add to it.
+    // Avoid `putString()` in a transaction or under a cache rule. It may publish the WAL record
+    // immediately, and they still have effects to add to that record.
     if (c.isInTransaction || c.onChange !== null) {
       const { number } = c.store.shardOf(argHash[keyAt]);
       c.effects!.put(number, c.key(keyIndex));
@@ -189,8 +192,8 @@ export class StringAccess {
   }
 
   /**
-   * Returns true unless the value that `findForWrite()` found is compressed or on disk. In that
-   * case it requests the plain value in memory, and a retry.
+   * Returns whether the value that `findForWrite()` found can be modified directly. If it is
+   * compressed or on disk, this requests a retry with the plain value in memory, and returns false.
    */
   isPlain(keyIndex: number): boolean {
     const { c } = this;
@@ -332,7 +335,10 @@ export class StringAccess {
     c.store.endUnloggedChange();
   }
 
-  /** `valueBytes` is the new length of the whole value. */
+  /**
+   * Logs a change to bytes `[from, to)` of the value. `valueBytes` is the new length of the whole
+   * value.
+   */
   #logRange(keyIndex: number, valueBytes: number, from: number, to: number): void {
     const { c } = this;
     const effects = c.effects!, key = c.key(keyIndex);

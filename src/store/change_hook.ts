@@ -1,7 +1,8 @@
 // The hook that reports every change of a key to its watchers and to this thread's listeners.
 //
-// One word in the shard's header counts all interests. Callers check it first, and skip the hook if
-// it is 0. The caller holds the shard's write lock.
+// An interest is a listener, a WATCH, a blocked client or a lease (see `interests.ts`). One word in
+// the shard's header counts them all. Callers check that word first, and skip the hook if it is 0.
+// The caller holds the shard's write lock.
 import type { ChangeEvent } from "./change_listeners.ts";
 import type { KeyRange } from "./entries.ts";
 import { hasInterestIn } from "./interests.ts";
@@ -21,10 +22,10 @@ export function notifyChange(shard: Shard, event: ChangeEvent, key: KeyRange): v
 }
 
 /**
- * Reports the expiry or eviction of a record's key, but only to listeners for all keys. Watches are
- * not marked: they detect a missing key themselves, and a watch that began after the key had
- * expired must not break. A stream is always reported, because clients may be blocked on its
- * groups.
+ * Reports the expiry or eviction of a record's key, but only to listeners for all keys. WATCH is
+ * not notified, because it detects a missing key itself, and a WATCH that began after the key had
+ * expired must not abort its transaction. A stream is always reported, because clients may be
+ * blocked on its groups.
  */
 export function notifyRecordChange(shard: Shard, event: ChangeEvent, ref: number): void {
   if (shard.words[L.LISTENERS] === 0 && typeOf(shard, ref) !== L.TYPE_STREAM) return;

@@ -1,6 +1,7 @@
 // Keyspace events, and one thread's listeners for them.
 //
-// `change_hook.ts` calls the listeners, but only while the shard counts an interest.
+// `change_hook.ts` calls the listeners, but only while someone is interested in the shard's changes
+// (see `interests.ts`).
 
 /** An event's name, as in Redis's keyspace notifications. */
 export type ChangeEvent =

@@ -6,7 +6,10 @@ import { allocateSlot, freeSlot, slotUnits } from "./memory/arena.ts";
 import { type Deadlines, inlineBytesOf, keyBytesOf, keyStartOf, valueStartOf } from "./record.ts";
 import type { Shard } from "./shard.ts";
 
-/** Returns the record, which may have moved, or 0 if the shard's address space is exhausted. */
+/**
+ * Sets a record's expiry time, soft TTL and maximum age. Returns the record, which may have moved,
+ * or 0 if the shard's address space is exhausted.
+ */
 export function setDeadlines(shard: Shard, ref: number, deadlines: Deadlines): number {
   const { expiresAtMs, softEndsAtMs, ageEndsAtMs } = deadlines;
   const wanted = (expiresAtMs === 0 ? 0 : L.FLAG_EXPIRY) |

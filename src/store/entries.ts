@@ -10,7 +10,7 @@
 // `shard.slot`, so no other lookup in that shard may come in between. Keys are passed as ranges of
 // a view that is readable for 3 bytes past the end, and are not retained.
 //
-// The file is long because all changes end in the same few private steps.
+// The file is long because all changes share the same few private functions.
 import { noteAccess } from "./policy/access.ts";
 import { countProtected } from "./policy/protected_keys.ts";
 import {
@@ -80,7 +80,7 @@ const { FLAGS_INDIRECT, FLAGS_CACHE_RULE, TYPE_MASK, TYPE_STRING } = L;
 
 /** Up to this length, copying by words is faster than `set()`: three times as fast at 64 bytes. */
 const WORD_COPY_BYTES_MAX = 320;
-/** Freeing this many slots takes as long as moving one record. */
+/** The number of slots that can be freed in the time it takes to move one record. */
 const FREED_PER_MOVE = 4;
 /** The access stamp for a change that does not count as an access. */
 const NO_STAMP = -1;
@@ -265,8 +265,8 @@ export function prepareStaged(
 
 /**
  * Throws unless the block belongs to this shard and is charged to the account. A record does not
- * store its block's shard, so it would free another shard's pages. An uncharged block would be
- * counted nowhere.
+ * store its block's shard, so deleting the key would free a foreign block in the wrong shard. An
+ * uncharged block would never count towards `maxmemory`.
  */
 function assertOwnBlock(shard: Shard, { shard: { number }, firstPage }: StagedBlock): void {
   if (number !== shard.number) {
@@ -277,8 +277,9 @@ function assertOwnBlock(shard: Shard, { shard: { number }, firstPage }: StagedBl
 }
 
 /**
- * Allocates a collection's record, which the caller fills and links. Its value takes the whole
- * slot, and at least `valueBytes`. `kind` is the type and flags. Returns 0 if out of memory.
+ * Allocates a collection's record, which the caller fills and links. The value gets all the
+ * remaining space of the slot, which is at least `valueBytes`. `kind` is the type and flags.
+ * Returns 0 if out of memory.
  */
 export function prepareRecord(
   shard: Shard,
@@ -329,8 +330,8 @@ function takeWholeSlot(shard: Shard, ref: number): void {
 }
 
 /**
- * Replaces `old` with the result of `reallocateRecord()`, which takes over its parts. `slot` is the
- * index slot of `old`, or 0 if it is not linked.
+ * Replaces the record `old` with `created`, a result of `reallocateRecord()`, which takes over the
+ * parts of `old`. `slot` is the index slot of `old`, or 0 if it is not in the index.
  */
 export function replaceRecord(shard: Shard, slot: number, old: number, created: number): void {
   if (slot !== 0) shard.buckets[slot + L.BUCKET_REFS] = created;
@@ -343,7 +344,10 @@ export function findKey(shard: Shard, key: KeyRange): number {
   return findHinted(shard, hash, database, view, start, end, key.slotHint ?? 0);
 }
 
-/** Links a prepared record, replacing any old value. `block` is the one it was prepared with. */
+/**
+ * Inserts a prepared record into the index, replacing any old value. `block` is the block that was
+ * passed to `prepareStaged()`, or null.
+ */
 export function linkPrepared(
   shard: Shard,
   key: KeyRange,
@@ -478,8 +482,9 @@ function writeExpiry(shard: Shard, ref: number, expiresAtMs: number): void {
 }
 
 /**
- * Tells the expiry index that the key with this hash, or one of its fields, expires at the given
- * time. Usually the bucket's bound is already early enough, and this costs one load.
+ * Records in the expiry index that the key with this hash, or one of its fields, expires at the
+ * given time. Usually the bucket's earliest expiry time does not change, and the call costs one
+ * load.
  */
 export function noteExpiry(shard: Shard, hash: number, expiresAtMs: number): void {
   const bucket = bucketNumber(shard, hash >>> shard.addressShift), bound = shard.bounds[bucket];
@@ -492,7 +497,10 @@ function lowerBoundAndCharge(shard: Shard, bucket: number, expiresAtMs: number):
   if (isFirst) chargeIndex(shard);
 }
 
-/** Deletes a database's keys from a shard that also has other keys. The index shrinks meanwhile. */
+/**
+ * Deletes a database's keys from a shard that also has keys of other databases. It uses a SCAN
+ * cursor, because the index shrinks during the deletion.
+ */
 export function removeDatabase(shard: Shard, database: number): void {
   const { buckets, words, addressShift } = shard, found: number[] = [];
   for (let cursor = 0; words[L.DB_ENTRIES + database] > 0; cursor = nextCursor(shard, cursor)) {
@@ -540,7 +548,10 @@ export function removeAt(shard: Shard, slot: number, ref: number): void {
   freeRecord(shard, ref);
 }
 
-/** Adjusts the counts of keys, and of keys with a TTL, that the record `ref` belongs to. */
+/**
+ * Adds `keys` to the key count of the record's database, and `expiring` to its count of keys with a
+ * TTL.
+ */
 function countKey(shard: Shard, ref: number, keys: number, expiring: number): void {
   const words = shard.words, database = databaseOf(shard, ref);
   words[L.DB_ENTRIES + database] += keys;
@@ -604,9 +615,9 @@ export function reencodeString(
 }
 
 /**
- * Replaces the value of the string found last with a reference, and returns the new record. The new
- * record may overdraw `maxmemory`, because the move frees more memory than it takes. Returns 0 if
- * the address space is exhausted.
+ * Replaces the value of the string found last with a reference to its copy on disk, and returns the
+ * new record. The new record may overdraw `maxmemory`, because the move frees more memory than it
+ * takes. Returns 0 if the address space is exhausted.
  */
 export function moveToDisk(shard: Shard, ref: number, reference: DiskReference): number {
   const created = allocateLike(shard, ref, 0, DISK_REFERENCE_BYTES, DISK_REFERENCE_BYTES, true);
@@ -645,7 +656,10 @@ export function moveToMemory(shard: Shard, ref: number, value: StringValue): num
   return replaceForm(shard, ref, created);
 }
 
-/** Allocates a record with the key and deadlines of `ref`, for its value in another form. */
+/**
+ * Allocates a record with the key and deadlines of `ref`, to hold the same value in another
+ * encoding. Returns 0 if out of memory.
+ */
 function allocateLike(
   shard: Shard,
   ref: number,

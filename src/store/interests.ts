@@ -2,8 +2,8 @@
 // block on or hold a lease for one key.
 //
 // A write first checks the total in the shard's header. Only if that is nonzero does it check the
-// count for its own key, one of 256 selected by hash. So a lease slows writes to its own key, and
-// to few others.
+// counter for its own key, which is one of 256 counters selected by hash. A lease therefore slows
+// writes to its own key, but to few other keys.
 import * as L from "./layout.ts";
 import type { Shard } from "./shard.ts";
 

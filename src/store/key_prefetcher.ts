@@ -14,7 +14,10 @@ const { BUCKET_REFS, FLAGS_INDIRECT } = L;
 
 /** A cache line, in words. */
 const LINE_WORDS = 16;
-/** Cache lines to prefetch of a value that is read whole. The hardware prefetches the rest. */
+/**
+ * The most cache lines to prefetch when a command reads a whole value. The hardware prefetches the
+ * rest.
+ */
 const VALUE_LINES_MAX = 18;
 /** The size of a field with an 8-byte name and value, which may span two cache lines. */
 const ENTRY_WORDS = 4;

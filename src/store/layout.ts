@@ -11,11 +11,16 @@ export const ALIGN_BYTES = 48;
 /** The seqlock. Bit 0 is the write lock, bit 1 the read lock, and the other bits count changes. */
 export const LOCK = 0;
 export const WAITERS = 1;
-/** Number of primary buckets. `HIGH_MASK` is the next higher power of two, minus one. */
+/**
+ * The number of primary buckets. The word HIGH_MASK holds the next higher power of two, minus one.
+ */
 export const BUCKETS = 2;
 export const HIGH_MASK = 3;
 export const ENTRIES = 4;
-/** The lowest overflow bucket. They are allocated downwards from the end of the bucket region. */
+/**
+ * The lowest overflow bucket. Overflow buckets are allocated downwards from the end of the bucket
+ * region.
+ */
 export const OVERFLOW_LOW = 5;
 export const OVERFLOW_FREE = 6;
 export const OVERFLOW_USED = 7;
@@ -27,11 +32,12 @@ export const INDEX_UNITS = 8;
  */
 export const INTERESTS = 9;
 /**
- * An insertion is reported when `ADDED & ADDED_MASK` is 0. The mask is 0 while the admission filter
- * is on, because the filter must see every insertion.
+ * A mask that selects which insertions are reported to the eviction policy: those for which
+ * `ADDED & ADDED_MASK` is 0. The mask is 0 while the admission filter is on, because the filter
+ * must see every insertion.
  */
 export const ADDED_MASK = 10;
-/** How many of the interests in WATCHES apply to all keys. */
+/** The number of listeners for all keys. They are also counted in INTERESTS. */
 export const LISTENERS = 11;
 /** Number of compressed values, and the memory that compression saves, in 8-byte units. */
 export const COMPRESSED = 12;
@@ -54,8 +60,12 @@ export const EVACUATING = 21;
 export const EVACUATE_AT = 22;
 /** The size class at which the search for a sparse page resumes. */
 export const EVACUATE_SEARCH = 23;
-/** One above the highest bucket that ever had a bound in the expiry index. */
+/**
+ * The number of expiry index leaves in use: one above the highest bucket that has had a key with a
+ * TTL.
+ */
 export const BOUNDS_USED = 24;
+/** The number of pins on the shard's blocks. */
 export const PINNED = 25;
 export const EXPIRED_COUNT = 26;
 export const RECORDS_MOVED = 27;
@@ -89,9 +99,9 @@ export const DISK_VALUES = EXPIRED_ACTIVELY + 6;
 export const DISK_VALUE_KIB = EXPIRED_ACTIVELY + 7;
 export const DISK_KEY_UNITS = EXPIRED_ACTIVELY + 8;
 /**
- * The keys that cache rules protect from eviction, and those of them that have a TTL. The counts
- * are valid for the rules with this ID; 0 means that there are no such rules. See
- * `protected_keys.ts`.
+ * The ID of the cache rules that protect keys from eviction, or 0 if there are no such rules. The
+ * next two words count the keys that these rules protect, and the protected keys that have a TTL.
+ * See `protected_keys.ts`.
  */
 export const PROTECTION_ID = EXPIRED_ACTIVELY + 16;
 export const PROTECTED_KEYS = PROTECTION_ID + 1;
@@ -103,9 +113,9 @@ export const HEADER_WORDS = PROTECTION_ID + 16;
 // references and 6 access clocks of 16 bits. A separate array of clocks would cost each read
 // another cache line.
 //
-// The clocks are the only data that a lock-free reader writes. A late write is harmless, because
-// these bytes are never anything else: index memory never becomes arena memory, and a reused bucket
-// has its clocks at the same offset.
+// The clocks are the only data that a lock-free reader writes. A write to a bucket that has since
+// changed is harmless, because these bytes always hold clocks. Index memory never becomes arena
+// memory, and a reused bucket has its clocks at the same offset.
 export const BUCKET_WORDS = 16;
 export const BUCKET_SLOTS = 6;
 export const BUCKET_OVERFLOW = 6;
@@ -204,11 +214,14 @@ export const SOFT_TTL_TO_BYTES = 11;
 /** The record has a maximum age. Shifting the flag by MAX_AGE_TO_BYTES gives that field's size. */
 export const FLAG_MAX_AGE = 1 << 13;
 export const MAX_AGE_TO_BYTES = 10;
-/** The key is in neither the WAL nor snapshots. */
+/** The key is transient: it is written to neither the WAL nor snapshots. */
 export const FLAG_TRANSIENT = 1 << 10;
 /** The flags that only cache rules set. */
 export const FLAGS_CACHE_RULE = FLAG_MAX_AGE | FLAG_TRANSIENT;
-/** Shifting FLAG_EXPIRY by these gives the size of the expiry field, in bytes or in words. */
+/**
+ * Shifting FLAG_EXPIRY right by these amounts gives the size of the expiry field, in bytes or in
+ * words.
+ */
 export const EXPIRY_TO_BYTES = 12;
 export const EXPIRY_TO_WORDS = 14;
 /**
@@ -273,10 +286,14 @@ export function boundLevels(bucketCount: number): readonly [number, number, numb
 export const ACCOUNT_BYTES = 192;
 export const ACCOUNT_USED = 0;
 export const ACCOUNT_LIMIT = 1;
-/** Memory that RENAME and MOVE need until they free the original. It raises the limit meanwhile. */
+/**
+ * Memory that RENAME and MOVE use temporarily for the copy of a key. It is added to the limit until
+ * they have freed the original.
+ */
 export const ACCOUNT_LENT = 2;
 /**
- * The memory limit that the address space was reserved for, and the capacity of that reservation.
+ * The level from which the overdraft is measured if that is above the limit (see `account.ts`), and
+ * how much memory the reserved address space can give to keys.
  */
 export const ACCOUNT_PLANNED = 3;
 export const ACCOUNT_CAPACITY = 4;
@@ -290,14 +307,14 @@ export const ACCOUNT_CLIENTS = 18;
 /** Index memory that is resident but unused. */
 export const ACCOUNT_IDLE = 19;
 /**
- * The memory without a key that is allowed before it counts as used, and the size of the WAL ring,
- * which takes part of that allowance.
+ * How much memory other than keys (client buffers, unused index) is allowed before it counts as
+ * used. The next word is the size of the WAL ring, which has been subtracted from that allowance.
  */
 export const ACCOUNT_UNKEYED_MAX = 20;
 export const ACCOUNT_RING = 21;
 /**
- * Blocks that the WAL has yet to write, whether or not a key still has them, and the limit on their
- * size.
+ * The size of the blocks that the WAL has yet to write, whether or not a key still refers to them.
+ * The next word is the limit on that size.
  */
 export const ACCOUNT_UNWRITTEN = 22;
 export const ACCOUNT_UNWRITTEN_MAX = 23;

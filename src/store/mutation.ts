@@ -1,8 +1,8 @@
 // Tracks whether this thread is in the middle of changing the store.
 //
 // If an exception interrupts a mutation, shared memory may be inconsistent or may hold a change
-// that the WAL lacks, so the process must end. Any other exception can be survived. The marks are
-// deliberately not cleared by `finally`.
+// that the WAL lacks, so the process must end. Any other exception can be survived. This state is
+// deliberately not reset in a `finally` block, so that the exception handler can still read it.
 
 const state = { depth: 0, isUnlogged: false };
 

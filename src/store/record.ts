@@ -67,8 +67,8 @@ function findRecord(
 
 /**
  * Like `findRecord()`, but first tries `slotHint`, where the prefetch saw this hash (0 for no
- * hint). A stale hint is harmless: vacated slots are zeroed, so an entry there with this key is
- * current.
+ * hint). A stale hint is harmless, because vacated slots are zeroed. If the hinted slot holds this
+ * key, it is therefore the key's current entry.
  */
 export function findHinted(
   shard: Shard,
@@ -93,7 +93,8 @@ export function findHinted(
 /**
  * The fast path of a lookup. Returns the key's record, even if expired, if it is at `slotHint` and
  * holds an inline value of `type`, and sets `shard.valueStart`. Returns 0 if a full lookup is
- * needed. It has one loop and no calls, because GET and SET do little else (80 and 60 of 400 ns).
+ * needed. It has one loop and no calls, because the lookup is much of the work of GET and SET (80
+ * and 60 of 400 ns).
  */
 export function hintedRecord(
   shard: Shard,
@@ -259,7 +260,7 @@ export function deadlineBytesOf(shard: Shard, ref: number): number {
   return softTtlBytesOf(shard, ref) + ((shard.i32[ref * 2] & FLAG_MAX_AGE) >> MAX_AGE_TO_BYTES);
 }
 
-/** Absolute times. 0 means none. */
+/** A key's deadlines as absolute times in ms. 0 means that the key has no such deadline. */
 export interface Deadlines {
   readonly expiresAtMs: number;
   /** When the value becomes stale. */
@@ -278,7 +279,10 @@ export function deadlinesOf(shard: Shard, ref: number): Deadlines {
   };
 }
 
-/** Returns whether the record has deadlines that a put effect cannot express. */
+/**
+ * Returns whether the record has deadlines that the WAL must log separately, because the effect
+ * that stores a value cannot express them.
+ */
 export function needsDeadlines(shard: Shard, ref: number): boolean {
   const header = shard.i32[ref * 2];
   return (header & FLAG_MAX_AGE) !== 0 || (header & FLAG_SOFT_TTL) !== 0 && !isText(shard, ref);

@@ -8,7 +8,7 @@ import type { ChangeListeners } from "./change_listeners.ts";
 import { sketchBlocksMax, sketchEnd } from "./policy/frequency_sketch.ts";
 import * as L from "./layout.ts";
 
-/** Arena bytes per bucket. The index can then hold as many keys as fit in the arena. */
+/** Arena bytes per bucket. With this ratio, the index can hold as many keys as fit in the arena. */
 const BYTES_PER_BUCKET = 128;
 
 /** Regions start at a multiple of this, which preserves the alignment that `layout.ts` assumes. */
@@ -54,8 +54,8 @@ export function createShardMemories(count: number, reachBytes: number): ShardMem
   const shards: ShardMemory[] = [], perBuffer = Math.floor(BUFFER_BYTES_MAX / bytes);
   while (shards.length < count) {
     const countHere = Math.min(perBuffer, count - shards.length);
-    // The C library may serve a shorter buffer from used memory and zero it, which makes all of it
-    // resident.
+    // Enforce a minimum size, so that the buffer gets its own mapping. The C library may serve a
+    // shorter buffer from its heap and zero it, which makes all of it resident.
     const buffer = new SharedArrayBuffer(Math.max(countHere * bytes, MAPPED_BYTES_MIN));
     for (let start = 0; start < countHere * bytes; start += bytes) {
       const header = new Int32Array(buffer, start, L.HEADER_WORDS);
@@ -71,7 +71,9 @@ export function createShardMemories(count: number, reachBytes: number): ShardMem
 
 /** The keys that one version of the cache rules protects from eviction. */
 export interface Protection {
-  /** Equal in all threads for equal rules, and never 0. */
+  /**
+   * Identifies the rules. All threads compute the same ID for the same rules, and it is never 0.
+   */
   readonly id: number;
   covers(shard: Shard, ref: number): boolean;
 }
@@ -92,9 +94,12 @@ export class Shard {
   readonly f64: Float64Array<SharedArrayBuffer>;
   readonly u8: Uint8Array<SharedArrayBuffer>;
   readonly view: DataView<SharedArrayBuffer>;
-  /** See `watch_table.ts`. */
+  /** The change counters for WATCH. See `watch_table.ts`. */
   readonly watches: Int32Array<SharedArrayBuffer>;
-  /** See `frequency_sketch.ts` and `admission_window.ts`. */
+  /**
+   * The admission filter's access counts. See `frequency_sketch.ts`, and `admission_window.ts` for
+   * `window`.
+   */
   readonly sketch: Int32Array<SharedArrayBuffer>;
   readonly sketchBlocksMax: number;
   readonly window: Int32Array<SharedArrayBuffer>;
@@ -103,7 +108,7 @@ export class Shard {
   readonly unitMask: number;
   /** The mask for a torn page number. */
   readonly pageMask: number;
-  /** The bank that holds this shard's slots, and that bank's first page. */
+  /** The bank (shared pool of pages) that holds this shard's slots, and that bank's first page. */
   readonly bank: number;
   readonly firstPage: number;
 
@@ -129,7 +134,9 @@ export class Shard {
   fieldSlot = 0;
   /** Set by `predictField()`: the word index of the field's probable entry, or 0. */
   entryWord = 0;
-  /** Account units that this thread has reserved for its next write. See `grantPages()`. */
+  /**
+   * Memory that this thread has reserved for its next write, in 4 KiB units. See `grantPages()`.
+   */
   grantedUnits = 0;
   /** Accesses that this thread has counted in the sketch but not yet added to the shared total. */
   usesUntold = 0;

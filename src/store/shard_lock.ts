@@ -17,8 +17,8 @@ const COUNT_STEP = 4;
 const SPINS_MAX = 1000;
 const WAIT_MS = 1000;
 /**
- * Locks are held for microseconds, so after this many timeouts the holder must be dead. The waiter
- * throws, and the main thread ends the process.
+ * The number of timeouts after which a waiting thread throws, so that the main thread ends the
+ * process. Locks are held for microseconds, so by then the holder must be dead.
  */
 const TIMEOUTS_MAX = 60;
 
@@ -87,7 +87,8 @@ export function validateRead(words: Int32Array, begun: number): boolean {
 }
 
 /**
- * Like `validateRead()`, without the barrier. A `validateRead()` must have followed all the reads.
+ * Like `validateRead()`, without the barrier. The caller must already have called `validateRead()`
+ * once after its last read, which provides the barrier.
  */
 export function validateReadAfter(words: Int32Array, begun: number): boolean {
   return ((words[LOCK] ^ begun) & ~READING) === 0;
@@ -95,13 +96,16 @@ export function validateReadAfter(words: Int32Array, begun: number): boolean {
 
 /**
  * The shards that this thread holds across several commands. Attempts to lock them again do
- * nothing. Only functions off the hot path check this list; a transaction runs hot commands without
- * their own locking. It is an array because a script holds few shards, and a Set cost as much as
- * the lock.
+ * nothing. `lockWrite()` does not check this list, because it is on the hot path. Instead, a
+ * transaction runs its commands without calling it. It is an array because a script holds few
+ * shards, and a Set cost as much as the lock.
  */
 const heldShards: Int32Array[] = [];
 
-/** Takes the write lock and makes it reentrant until `release()`, except for `lockWrite()`. */
+/**
+ * Takes the write lock and makes it reentrant until `release()`. The thread may then call
+ * `lockRead()` and `enterWrite()` on the shard, but not `lockWrite()`.
+ */
 export function hold(words: Int32Array): void {
   lockWrite(words);
   heldShards.push(words);
@@ -158,7 +162,7 @@ export function enterWrite(words: Int32Array): void {
   beginMutation();
 }
 
-/** Ends what `enterWrite()` began. */
+/** Ends the mutation, and releases the write lock if `enterWrite()` took it. */
 export function leaveWrite(words: Int32Array): void {
   endMutation();
   if (!heldShards.includes(words)) unlockWrite(words);

@@ -111,11 +111,11 @@ export type {
 export { slotValue, type StringValue, stringValue };
 export { accessStamp, countAt, Evictor, NONE_SPARED, NOT_NOTED, setCounting, stampWithCount };
 export { RUNNING_FUNCTION, RUNNING_SCRIPT, SCRIPT_CALL_BYTES_MAX, StringTable, StringTableCursor };
-/** A reusable handle for hashes. Each thread creates its own with `store.createHash()`. */
+/** A reusable cursor for hashes. Each thread creates its own with `store.createHash()`. */
 export { Hash, KEEP_EXPIRY };
-/** A reusable handle for sorted sets. See `store.createSortedSet()`. */
+/** A reusable cursor for sorted sets. See `store.createSortedSet()`. */
 export { SortedSet };
-/** Reusable handles for lists and sets. See `store.createList()` and `store.createSet()`. */
+/** Reusable cursors for lists and sets. See `store.createList()` and `store.createSet()`. */
 export { INTEGER_SET_MAX, List, MemberSet };
 export {
   type DedupRecord,
@@ -125,7 +125,7 @@ export {
   NO_CONSUMER,
 } from "./stream/group_state.ts";
 export { DEDUP_NAME_BYTES_MAX } from "./stream/stream_dedup.ts";
-/** A reusable handle for streams, and its types. See `store.createStream()`. */
+/** A reusable cursor for streams, and its types. See `store.createStream()`. */
 export {
   type Consumer,
   type Group,
@@ -175,9 +175,15 @@ const { EVACUATING, LAZY_FREE_HEAD, INTERESTS } = L;
 const { beginMutation, beginUnloggedChange, endMutation, endUnloggedChange, mutating } = mutation;
 const { beginRead, validateRead, validateReadAfter, lockWrite, unlockWrite } = lock;
 
-/** Records moved at the end of each write while a page is evacuated. Few, to keep writes short. */
+/**
+ * Records moved at the end of each write while a page is being compacted. The number is small to
+ * keep writes short.
+ */
 const MOVES_PER_CHANGE = 8;
-/** Keys examined per lock acquisition when memory is full, and writers are waiting anyway. */
+/**
+ * Keys examined for expiry per lock acquisition when memory is full. A long hold is acceptable
+ * then, because writers are waiting for memory anyway.
+ */
 const SWEEP_ENTRIES = 4096;
 const MOVES_PER_RECLAIM = 4096;
 /**
@@ -395,7 +401,10 @@ export class Store {
     lock.unlockAllReads();
   }
 
-  /** Releases all of this thread's write locks. The changes' effects must have been published. */
+  /**
+   * Releases all of this thread's write locks, after an exception. The caller must first publish
+   * its changes to the WAL.
+   */
   releaseWriteLocks(): void {
     for (const shard of this.shards) {
       while (lock.isHeld(shard.words)) lock.release(shard.words);
@@ -410,7 +419,10 @@ export class Store {
     return this.touchFound(shard, entries.findKey(shard, key), nowMs, stamp);
   }
 
-  /** Completes `find()` for the record found last: returns 0 if expired, or notes the access. */
+  /**
+   * Completes `find()` for the record found last. Returns 0 if it has expired, and otherwise
+   * records the access and returns `ref`.
+   */
   touchFound(shard: Shard, ref: number, nowMs: number, stamp: number): number {
     if (ref === 0) return 0;
     if (record.isExpired(shard, ref, nowMs)) return 0;
@@ -419,7 +431,8 @@ export class Store {
   }
 
   /**
-   * Notes an access to the key at `slot`. `stamp` is an `accessStamp()`; a negative one is ignored.
+   * Records an access to the key at `slot`. `stamp` is a result of `accessStamp()`, or NOT_NOTED to
+   * record nothing.
    */
   noteAccess(shard: Shard, slot: number, stamp: number): void {
     noteAccess(shard, slot, stamp);
@@ -445,27 +458,27 @@ export class Store {
     return 0;
   }
 
-  /** Creates a handle with which one thread opens hashes, one at a time. */
+  /** Creates a reusable cursor for reading and writing hashes. It works on one hash at a time. */
   createHash(): Hash {
     return new Hash(this.#k0, this.#k1);
   }
 
-  /** Creates a handle with which one thread opens sorted sets, one at a time. */
+  /** Like `createHash()`, for sorted sets. */
   createSortedSet(): SortedSet {
     return new SortedSet(this.#k0, this.#k1);
   }
 
-  /** Creates a handle with which one thread opens sets, one at a time. */
+  /** Like `createHash()`, for sets. */
   createSet(): MemberSet {
     return new MemberSet(new Hash(this.#k0, this.#k1, L.TYPE_SET));
   }
 
-  /** Creates a handle with which one thread opens lists, one at a time. */
+  /** Like `createHash()`, for lists. */
   createList(): List {
     return new List();
   }
 
-  /** Creates a handle with which one thread opens streams, one at a time. */
+  /** Like `createHash()`, for streams. */
   createStream(): Stream {
     return new Stream();
   }
@@ -554,7 +567,8 @@ export class Store {
   }
 
   /**
-   * Adds or removes an interest in all keys. While one exists, all threads notify their listeners.
+   * Adds or removes an interest in all keys. While there is such an interest, all threads report
+   * every change to their listeners.
    */
   countInterest(count: 1 | -1): void {
     // A write in progress may miss the new count. That is safe, because no reader sees the shard
@@ -590,8 +604,8 @@ export class Store {
   }
 
   /**
-   * Sets this thread's cache rules, from which `shard.protection` decides which keys are exempt
-   * from eviction.
+   * Sets this thread's cache rules, and updates `shard.protection`, which selects the keys that are
+   * exempt from eviction.
    */
   useRules(rules: CacheRules): void {
     if (rules === this.#rules) return;
@@ -618,12 +632,12 @@ export class Store {
   }
 
   /**
-   * Stages a block for a value that a client is starting to send. It must be passed to `charge()`
-   * before it is linked. Returns null if out of memory, if clients already hold too much, or if the
-   * value could never be stored.
+   * Allocates a block for a value that a client is starting to send. It must be passed to
+   * `charge()` before it is linked. Returns null if out of memory, if clients already hold too
+   * much, or if the value could never be stored.
    *
-   * If the block reduces the memory available to keys, `reservePages()` is first called with that
-   * number of pages.
+   * If the block would reduce the memory available to keys, `reservePages()` is called first, with
+   * the number of pages that must be evicted.
    */
   stageReceived(
     shard: Shard,
@@ -638,7 +652,10 @@ export class Store {
     return mutating(() => stageBlock(shard, lengthBytes, L.BLOCK_RECEIVED));
   }
 
-  /** Stages a block for a large WAL record, or extends `base`. The WAL frees it. */
+  /**
+   * Allocates a block for a large WAL record, or extends the block `base`. The WAL frees the block.
+   * Returns null if out of memory.
+   */
   stageForWal(shard: Shard, lengthBytes: number, base: StagedBlock | null): StagedBlock | null {
     return mutating(() => stageBlock(shard, lengthBytes, L.BLOCK_WAL_RECORD, base));
   }
@@ -670,7 +687,8 @@ export class Store {
 
   /**
    * Does a step of background lazy freeing, or of compaction if the shard is fragmented. Holds the
-   * lock for about 50 µs. Writes compact only when they need a page, so this finishes the job.
+   * lock for about 50 µs. Writes start a compaction only when they need a new page, so an idle
+   * shard depends on this call.
    *
    * Compaction is skipped during mass expiry: the moved records might expire next, and most sparse
    * pages will become empty anyway.
@@ -700,7 +718,10 @@ export class Store {
     }
   }
 
-  /** Moves a few records out of a sparse page, under the shard's lock. Returns false if there is none. */
+  /**
+   * Moves a few records out of a sparse page, under the shard's lock. Returns false if no record
+   * could be moved.
+   */
   compactBriefly(shard: Shard): boolean {
     const { words } = shard;
     if (words[L.FREE_SLOT_UNITS] < L.PAGE_UNITS) return false;
@@ -737,7 +758,7 @@ export class Store {
     if (!this.isDue(shard, nowMs)) return 0;
     lock.lockWrite(shard.words);
     const removed = sweepExpired(shard, entriesMax, nowMs);
-    // Bypass `this.unlockWrite()`, which would compact. See `compactInBackground()` for why not.
+    // Bypass `this.unlockWrite()`, which would compact. That is wasted work during mass expiry.
     lock.unlockWrite(shard.words);
     return removed;
   }
@@ -939,7 +960,10 @@ export class Store {
     };
   }
 
-  /** Returns the memory that all keys would use without compression. No snapshot is larger. */
+  /**
+   * Returns the memory that all keys would use without compression. This is an upper bound on the
+   * size of a snapshot.
+   */
   uncompressedBytes(): number {
     const { pageBytes, freeSlotBytes, compressedSavedBytes } = this.totals();
     return pageBytes - freeSlotBytes + compressedSavedBytes;

@@ -41,11 +41,11 @@ export interface StoreMemory {
 export interface StoreOptions extends StoreSizing {
   /** The size of the WAL ring, which takes memory in addition to the keys. */
   readonly ringBytes?: number;
-  /** Absent if the disk cache is off. */
+  /** The disk cache's options. Absent if the disk cache is off. */
   readonly disk?: DiskOptions | undefined;
   /**
-   * The store is long-lived: startup may take some milliseconds per GiB so that large values are
-   * copied faster.
+   * Whether the store is long-lived. If so, startup may spend some milliseconds per GiB to allocate
+   * memory in which large values are copied faster.
    */
   readonly isServing?: boolean;
   /** For tests: the hash function's key, and the initial value of the lock words. */
@@ -55,9 +55,9 @@ export interface StoreOptions extends StoreSizing {
   readonly tickStart?: number;
 }
 
-/** Scripts, functions and search indexes. */
+/** The number of string tables: one each for scripts, functions and search indexes. */
 const STRING_TABLE_COUNT = 3;
-/** Tables that stay empty still need their headers. */
+/** The sizes of unused tables in a keys-only store. They still need space for their headers. */
 const EMPTY_TABLE_BYTES = 64;
 const EMPTY_PART_BYTES = 16_384;
 

@@ -1,4 +1,5 @@
-// Store sizing: the number of shards and banks, and the address space that each reserves.
+// Store sizing: the number of shards and of banks (shared pools of pages, see `bank.ts`), and the
+// address space that each reserves.
 import { GATHERED_VALUE_BYTES_MIN } from "../limits.ts";
 
 export interface StoreSizing {
@@ -11,8 +12,8 @@ export interface StoreSizing {
   /** Reserves for `maxmemoryBytes` and its headroom only, not for raising the limit later. */
   readonly isCompact?: boolean;
   /**
-   * An internal table of names. It needs no headroom, and has no scripts, search indexes, blocked
-   * clients or leases.
+   * Whether the store is only an internal table of names. Such a store needs no headroom, and has
+   * no scripts, search indexes, blocked clients or leases.
    */
   readonly isKeysOnly?: boolean;
   /** Overrides the computed number of shards. A power of two. */
@@ -25,9 +26,15 @@ export interface StorePlan {
   /** A power of two. */
   readonly bankBytes: number;
   readonly bankCount: number;
-  /** Banks that hold the records of shards; the others hold only large values. */
+  /**
+   * The number of home banks, which hold the shards' records. The other banks hold only large
+   * values.
+   */
   readonly homeCount: number;
-  /** Each shard's index has one bucket per 128 of these bytes. A power of two. */
+  /**
+   * The amount of record data that each shard's index is sized for, at one bucket per 128 bytes. A
+   * power of two.
+   */
   readonly reachBytes: number;
 }
 
@@ -40,34 +47,44 @@ const SHARDS_PER_WORKER = 4;
 /** Up to BASE_SHARDS, each worker after the first adds this many shards. */
 const SHARDS_PER_FURTHER_WORKER = 8;
 /**
- * Each shard has a half-empty page for each of the 23 size classes from 1 to 8 KiB. With 16 shards,
- * a cache of 64 MiB took 1.31 times the size of such values. With 2 shards it takes 1.10 times. So
- * a shard gets at least this much of the limit.
+ * A shard's minimum share of the memory limit. Each shard has a half-empty page for each of the 23
+ * size classes from 1 to 8 KiB, so a small cache needs few shards. A cache of 64 MiB took 1.31
+ * times the size of such values with 16 shards, and 1.10 times with 2.
  */
 const LIMIT_PER_SHARD = 2 ** 25;
 /**
- * A shard's minimum share of the limit if there are several workers, which would contend if there
- * were too few shards.
+ * Like LIMIT_PER_SHARD, if there are several workers. It is lower, because workers contend for
+ * locks if there are too few shards.
  */
 const LIMIT_PER_SHARD_SHARED = 2 ** 23;
 const BANK_BYTES_MAX = 2 ** 30;
 const BANK_BYTES_MIN = 2 ** 22;
-/** Half a bank, so that the limit can be doubled later. */
+/**
+ * The share of the memory limit that one bank serves. It is half a bank, so that the limit can be
+ * doubled later.
+ */
 const LIMIT_PER_BANK = 2 ** 29;
-/** The smallest keys take twice as much in memory as on disk. */
+/**
+ * The worst ratio of memory to file size when loading. The smallest keys take twice as much in
+ * memory as on disk.
+ */
 const LOADED_SIZE_FACTOR = 2;
-/** The banks hold the doubled limit, and the limit once more for buffers of clients and the WAL. */
+/**
+ * The address space of all banks, as a multiple of the limit. Two parts allow the limit to be
+ * doubled, and one is for buffers of clients and the WAL.
+ */
 const RESERVE_FACTOR = 3;
 /** The index of a shard covers twice the shard's share of the home banks. */
 const INDEX_SHARE_FACTOR = 2;
 /**
- * With the smallest records, of 16 bytes, the buckets take 55 % of the limit. Buckets take half of
- * `reachBytes`: 64 bytes for every 128.
+ * The ratio of `reachBytes` to the memory limit in a compact plan. With the smallest records, of 16
+ * bytes, the buckets take 55 % of the limit. They may take half of `reachBytes`: 64 bytes for every
+ * 128.
  */
 const REACH_PER_LIMIT = 1.15;
 /**
- * A compact plan spreads shards over any number of banks. With this many per bank, at most a fifth
- * is wasted.
+ * The minimum number of shards per bank in a compact plan. Shards may not divide evenly among the
+ * banks, and with this many, at most a fifth of the address space is wasted.
  */
 const SHARDS_PER_COMPACT_BANK = 4;
 /**
@@ -119,7 +136,7 @@ function growablePlan(sizing: StoreSizing): StorePlan {
   const shardCount = sizing.shardCount ?? shardCountFor(sizing);
   const banksWanted = Math.max(maxmemoryBytes / LIMIT_PER_BANK, loadedBytes / BANK_BYTES_MAX, 1);
   const homeCount = Math.min(shardCount, powerOfTwo(banksWanted));
-  // One value being received, and its copy in the WAL.
+  // Add space for the largest value while it is being received, and for its copy in the WAL.
   const wanted = maxmemoryBytes * RESERVE_FACTOR + largestValueBytes(sizing) * 2;
   const bankBytes = bankBytesFor(Math.max(wanted, loadedBytes));
   const forLargeValues = Math.min(
@@ -132,6 +149,7 @@ function growablePlan(sizing: StoreSizing): StorePlan {
   return { shardCount, bankBytes, bankCount, homeCount, reachBytes };
 }
 
+/** Plans only enough address space for `keyBytes` of keys and `slackBytes` of other memory. */
 function compactPlan(sizing: StoreSizing, keyBytes: number, slackBytes: number): StorePlan {
   const wanted = keyBytes + slackBytes;
   const bankBytes = bankBytesFor(wanted), banksWanted = wanted / bankBytes;

@@ -21,7 +21,10 @@ export interface StoreTotals {
   indexBytes: number;
   pageBytes: number;
   freePageBytes: number;
-  /** Memory that only the WAL holds, not in `usedBytes`, and the level at which writers wait. */
+  /**
+   * Memory that only the WAL holds, which is not included in `usedBytes`. Writers wait once it
+   * reaches `logWaitingBytesMax`.
+   */
   logWaitingBytes: number;
   logWaitingBytesMax: number;
   /**

@@ -14,7 +14,7 @@ import * as sortedSets from "./sorted_set/sorted_set_parts.ts";
 import * as streams from "./stream/stream_parts.ts";
 
 /**
- * One type's operations on the value of record `ref`. Those on parts are called only if
+ * One type's operations on the value of record `ref`. The operations on parts are called only if
  * `mayHaveParts()`. They require the shard's write lock unless stated otherwise.
  */
 export interface ValueType {
@@ -31,7 +31,8 @@ export interface ValueType {
   /** Returns the size of the parts. Safe without a lock. */
   partBytes(shard: Shard, ref: number): number;
   /**
-   * Returns whether the value refers to `part`. Its contents are read at `at`, in case it moved.
+   * Returns whether the value refers to `part`. `at` is the part's current location, which differs
+   * from `part` while compaction is moving it.
    */
   ownsPart(shard: Shard, ref: number, part: number, at: number): boolean;
   /** Updates the value's reference to a part that has moved from `from` to `to`. */

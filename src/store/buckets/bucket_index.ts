@@ -19,8 +19,12 @@ const GROW_LOAD_EIGHTHS = 36;
 const SHRINK_LOAD_EIGHTHS = 16;
 /** A lock-free reader gives up after this many buckets, because a torn chain may be a cycle. */
 export const CHAIN_READ_MAX = 256;
-/** Longer chains are counted in the statistics. With a keyed hash they do not occur by chance. */
+/**
+ * Chains of more buckets than this are counted in the statistics. With a keyed hash they do not
+ * occur by chance.
+ */
 const LONG_CHAIN_BUCKETS = 64;
+/** Index memory is accounted in steps of 256 buckets, which take four units of 4 KiB. */
 const UNITS_PER_STEP = 4;
 const BUCKETS_PER_STEP = 256;
 /** The expiry index takes 8 bytes per bucket, plus 1/63 of that for its upper levels. */
@@ -157,7 +161,7 @@ export function clearIndex(shard: Shard): void {
   chargeIndex(shard);
 }
 
-/** Updates the account with the index's size. Index memory is never refused. */
+/** Updates the used memory with the index's current size, even if that exceeds `maxmemory`. */
 export function chargeIndex(shard: Shard): void {
   const words = shard.words;
   const overflow = shard.bucketMask + 1 - words[L.OVERFLOW_LOW];
@@ -191,7 +195,10 @@ export function cursorAfter(cursor: number, mask: number): number {
   return reverseBits((reverseBits(cursor | ~mask) + 1) | 0);
 }
 
-/** Calls `visit` with each slot of the cursor's bucket and its split half. Requires the lock. */
+/**
+ * Calls `visit` with each slot of the cursor's bucket, and of the bucket that was split from it, if
+ * any. Requires the lock.
+ */
 export function visitCursor(shard: Shard, cursor: number, visit: (slot: number) => void): void {
   const words = shard.words;
   const low = words[L.HIGH_MASK] >>> 1;

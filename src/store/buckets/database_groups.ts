@@ -37,7 +37,10 @@ export function groupsOfDatabase(shard: Shard, database: number): number[] {
   return found;
 }
 
-/** Returns whether each bucket belongs to a single group. A smaller index is scanned in full. */
+/**
+ * Returns whether each bucket belongs to a single group. If not, the index is small, and is scanned
+ * in full.
+ */
 export function hasWholeGroups(shard: Shard): boolean {
   return shard.words[L.BUCKETS] >= GROUP_COUNT;
 }

@@ -6,9 +6,10 @@
 //
 // A timing wheel or a list ordered by time would hold a reference per key, which must be updated
 // when the key is overwritten, moved or deleted. That costs two more cache misses per write with a
-// TTL and at least 8 bytes per key, or else unlimited stale references. A bound only has to be
-// early enough. A later expiry time, PERSIST, a deletion or a moved record leaves it unchanged, at
-// the cost of one load. An earlier time lowers it, and rarely its ancestors.
+// TTL and at least 8 bytes per key, or else an unlimited number of stale references. A bound, in
+// contrast, may be too early. A later expiry time, PERSIST, a deletion or a moved record leaves the
+// bound unchanged, and checking that costs one load. An earlier time lowers the bound, and rarely
+// its ancestors.
 //
 // The sweep raises a bound that is too early, and visits a bucket at most once for each time its
 // bound was lowered. It deletes all of the bucket's expired keys in that visit. The index takes 8

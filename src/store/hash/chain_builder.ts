@@ -43,7 +43,8 @@ export class ChainBuilder {
   }
 
   /**
-   * Adds a copy of the entry at `place`, with its slot's `bits`. Returns false if out of memory.
+   * Adds a copy of the entry at `place`, whose `slotBits()` are `bits`. Returns false if out of
+   * memory.
    */
   add(shard: Shard, ownerHash: number, bits: number, place: S.FieldLocation): boolean {
     const i32 = shard.i32, words = place.entryWords;

@@ -33,7 +33,9 @@ export const WORDS = 3;
 export const EARLIEST = 4;
 export const REAP_AT = 6;
 export const REAP_EARLIEST = 7;
-/** See `outside_fields.ts`. */
+/**
+ * The size of the names and values that are stored outside the segments. See `outside_fields.ts`.
+ */
 export const OUTSIDE = 9;
 export const ORDER_END = 10;
 const LEAVES = 11;
@@ -245,7 +247,8 @@ function lower(shard: Shard, word: number, expiresAtMs: number): void {
 }
 
 /**
- * Returns whether the directory refers to `part`. The part is read at `at`, in case it has moved.
+ * Returns whether the directory refers to `part`. `at` is the part's current location, which
+ * differs from `part` while it is being moved.
  */
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
   const header = headerOf(shard, ref), number = partNumber(shard, at);

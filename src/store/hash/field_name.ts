@@ -23,13 +23,16 @@ export class FieldName {
   /** The keyed hash, set by a lookup in a large hash and by any lookup of an outside name. */
   hash = 0;
   /**
-   * For an outside name: the shard that is searched, and the reference to the bytes once they are
-   * found or stored.
+   * Used only for a name that is too long to be stored in its segment. `shard` is the shard being
+   * searched, and `reference` locates the name's bytes once they are found or stored.
    */
   shard: Shard | null = null;
   reference = 0;
 
-  /** Returns whether the stub at this word holds this name, and if so sets `reference`. */
+  /**
+   * Returns whether the stub (the placeholder of an outside name) at word index `stub` refers to
+   * this name. If so, sets `reference`.
+   */
   matchesStub(stub: number): boolean {
     const shard = this.shard!, { i32 } = shard;
     if (i32[stub] !== this.bytes || stubHash(i32, stub) !== this.hash) return false;

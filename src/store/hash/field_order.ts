@@ -1,15 +1,19 @@
 // The insertion order of a large hash that Redis would still keep in a listpack.
 //
 // Such a hash has one leaf. After the leaf's reference, the directory has a list with the hash of
-// each name that was added. Lookups never read it, and deletions leave it unchanged: a field's rank
-// is the last position of its hash. Stale positions are dropped when the list is full.
+// each name that was added. Lookups never read it, and deletions leave it unchanged: a field's
+// position in the order is the last occurrence of its name's hash in the list. Stale positions are
+// dropped when the list is full.
 import { storedNameHash } from "../memory/outside_name.ts";
 import { nextPart, partBase, partWords } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
 import * as S from "./segment.ts";
 
-/** Redis's defaults: 512 fields whose names and values have 64 bytes. They may have TTLs. */
+/**
+ * The limits for keeping the order. They match Redis's defaults for a listpack: 512 fields, with
+ * names and values of up to 64 bytes. The fields may have TTLs.
+ */
 export const ORDERED_FIELDS_MAX = 512;
 const ORDERED_WORDS_MAX = ORDERED_FIELDS_MAX * (S.entryWordsFor(64, 64, true) + 1);
 const LIST = D.directoryBytes(1) >>> 2;
@@ -39,7 +43,7 @@ export function hasOrder(shard: Shard, header: number): boolean {
   return shard.i32[header + D.ORDER_END] !== 0;
 }
 
-/** Empties the list, which makes the hash an ordered one. */
+/** Starts an empty order list, which marks the hash as ordered. */
 export function beginOrder(shard: Shard, header: number): void {
   shard.i32[header + D.ORDER_END] = LIST;
 }
@@ -69,8 +73,8 @@ export function compactOrder(shard: Shard, header: number, k0: number, k1: numbe
 }
 
 /**
- * Writes FIELD_NUMBERS for each field in insertion order, and returns the number of fields. Expired
- * fields are included. Requires the lock.
+ * Lists the fields in insertion order in `into`, with FIELD_NUMBERS numbers each, and returns the
+ * number of fields. Expired fields are included. Requires the lock.
  */
 export function listFields(
   shard: Shard,

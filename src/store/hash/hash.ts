@@ -42,7 +42,9 @@ const SMALL_WORDS_MAX = 2048;
 /** Below both of these limits, a large hash is converted back to a small one. */
 const TO_SMALL_FIELDS = 48;
 const TO_SMALL_WORDS = 768;
-/** The most segments that one change splits or merges. The largest values need three. */
+/**
+ * The most segments that one change splits or merges. The largest inline values cause three splits.
+ */
 const STEPS_PER_CHANGE = 4;
 /** A segment shrinks when less than a quarter of it is used, unless it is small anyway. */
 const SHRINK_SHIFT = 2;
@@ -70,7 +72,7 @@ export class Hash extends HashReader {
   slot = 0;
   /** The key's hash. Valid only while the hash is open for writing. */
   #ownerHash = 0;
-  /** The size of new parts during a bulk load. If 0, they are only as large as needed. */
+  /** The size of new parts during a bulk load, in words. If 0, they are only as large as needed. */
   #partWords = 0;
 
   // ---- opening ----------------------------------------------------------------------------------
@@ -245,7 +247,10 @@ export class Hash extends HashReader {
     return true;
   }
 
-  /** Records the rank of the field just added. A hash that lacks the memory loses its order. */
+  /**
+   * Appends the field just added to the order list. If there is no memory for that, the hash stops
+   * keeping its order.
+   */
   #addToOrder(): void {
     const { shard } = this, fields = this.fieldCount, bytes = valueBytesOf(shard, this.ref);
     if (fields > O.ORDERED_FIELDS_MAX) return this.#dropOrder();
@@ -449,9 +454,9 @@ export class Hash extends HashReader {
   }
 
   /**
-   * Reserves memory so that adding `fields` fields cannot fail midway. Their entries take `words`
-   * in all and at most `wordsEach` each, and their outside names take `namePages`. Returns false if
-   * out of memory.
+   * Reserves memory so that adding `fields` fields cannot fail midway. `words` is the total size of
+   * their entries, and `wordsEach` the size of the largest. `namePages` is the number of pages for
+   * names that are stored outside their segment. Returns false if out of memory.
    *
    * For a large hash it reserves pages, or else checks that the shard has a free slot for every
    * field. `endReservation()` releases the unused pages.
@@ -497,7 +502,7 @@ export class Hash extends HashReader {
     }
   }
 
-  /** `#add()` for a name that is stored outside its segment. */
+  /** Like `#add()`, for a long name, which it first stores outside the segment. */
   #addOutsideName(valueBytes: number, expiresAtMs: number): boolean {
     const { shard, name } = this;
     name.reference = storeName(shard, this.#ownerHash, name.hash, name.view, name.start, name.end);
@@ -623,8 +628,9 @@ export class Hash extends HashReader {
   }
 
   /**
-   * Frees `need` words in a small hash, which may turn it into a large one. The entry of slot
-   * `omitSlot` (−1 for none) may be dropped. Returns false and changes nothing if out of memory.
+   * Makes `need` words available in a small hash, which may turn it into a large one. The entry of
+   * slot `omitSlot` (−1 for none) may be dropped. Returns false and changes nothing if out of
+   * memory.
    */
   #ensureSmallSpace(need: number, omitSlot: number): boolean {
     const { shard, location } = this, i32 = shard.i32;

@@ -1,8 +1,8 @@
 // Conversion between the two forms of a hash: small (one segment in the record) and large (a
 // directory of segments). The caller holds the write lock.
 //
-// The new form is complete before it is linked, so running out of memory changes nothing. Outside
-// values are not copied; both forms briefly refer to them.
+// The new form is complete before it is linked, so running out of memory changes nothing. Values
+// that are stored outside the segments are not copied, so both forms briefly refer to them.
 import { freeSlot } from "../memory/arena.ts";
 import { reallocateRecord } from "../entries.ts";
 import { storedNameHash } from "../memory/outside_name.ts";

@@ -10,7 +10,10 @@ import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
 import { dropValues, unitsOutside, wordOfPart } from "./outside_fields.ts";
 
-/** Larger hashes are freed lazily. This many segments, or 1 MiB outside them, take about 50 µs. */
+/**
+ * The limits for freeing a hash immediately instead of lazily. Freeing this many segments, or 1 MiB
+ * of values outside them, takes about 50 µs.
+ */
 const SYNC_FREE_SEGMENTS_MAX = 256;
 const SYNC_FREE_OUTSIDE_UNITS_MAX = 131_072;
 /** Converts 8-byte units of outside values to a number of 8 KiB parts. */
@@ -62,7 +65,10 @@ export function partBytes(shard: Shard, ref: number): number {
     : unitsOutside(shard, header, valueBytesOf(shard, ref) >>> 2) * 8;
 }
 
-/** Returns whether the hash refers to `part`. The part is read at `at`, in case it has moved. */
+/**
+ * Returns whether the hash refers to `part`. `at` is the part's current location, which differs
+ * from `part` while it is being moved.
+ */
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
   if (isValuePart(shard, at)) return valueWord(shard, ref, part, at) !== 0;
   return hasParts(shard, ref) && D.ownsPart(shard, ref, part, at);

@@ -55,7 +55,10 @@ export class HashReader {
   protected index = 0;
   /** The slot that the next lookup tries first. */
   protected predicted = 0;
-  /** The slot that the first lookup in the next hash tries. Similar hashes share a field order. */
+  /**
+   * The slot that the first lookup in the next hash tries first. Hashes of one application usually
+   * have the same fields in the same order.
+   */
   #predictedFirst = 0;
   #isFirst = true;
   /** The segment at which iteration stops, exclusive. */
@@ -157,7 +160,10 @@ export class HashReader {
     return this.location.isOutside && isBlockLength(this.lengthBytes);
   }
 
-  /** Returns the current outside value, valid until the next change. Requires the lock. */
+  /**
+   * Returns the current value, which must be stored outside its segment. The result is valid until
+   * the next change. Requires the lock.
+   */
   outsideValue(): OutsideValue {
     return valueAt(this.shard, this.location.valueWord);
   }
@@ -230,7 +236,10 @@ export class HashReader {
     return this.isInParts ? 0 : plain.plainCount(this.shard.i32, this.base, this.capacity);
   }
 
-  /** Sets only the name and value in `location`, for field `index`, which is below `plainCount`. */
+  /**
+   * Loads the position of the name and value of field `index` into `location`, and nothing else.
+   * `index` must be below `plainCount`.
+   */
   loadSlot(index: number): void {
     const { shard: { i32 }, location, base, capacity } = this;
     const slot = i32[base + S.HEADER_WORDS + index];
@@ -349,6 +358,7 @@ export class HashReader {
     return false;
   }
 
+  /** Moves before the first field of `part`, which belongs to segment `number`. */
   protected enter(number: number, part: number): void {
     this.number = number;
     this.part = part;
@@ -386,7 +396,7 @@ export class HashReader {
     const segments = shard.i32[this.header + D.SEGMENTS];
     const low = (1 << (31 - Math.clz32(segments))) - 1;
     let visited = 0, at = cursor | 0;
-    // Empty segments count too, so that a step stays short.
+    // Count each segment as well as its fields, so that a step over empty segments stays short.
     do {
       visited += 1 + this.#visitSegment(at & low, visit);
       const upper = (at & low) + low + 1;

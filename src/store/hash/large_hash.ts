@@ -21,8 +21,8 @@ const FIELDS_PER_SEGMENT = 32;
 const WORDS_PER_SEGMENT = 1024;
 const MERGE_DIVISOR = 3;
 /**
- * The longest chain of a segment that cannot be split for lack of memory. It then rejects new
- * fields. Lock-free readers follow twice as many parts.
+ * The most parts in one segment. A segment reaches this only if it cannot be split for lack of
+ * memory, and then rejects new fields. Lock-free readers follow twice as many parts.
  */
 const CHAIN_PARTS_MAX = 512;
 
@@ -49,9 +49,9 @@ export function isSparse(shard: Shard, header: number): boolean {
 }
 
 /**
- * Returns a part of segment `number` with `words` free for an entry and its slot, and with an
- * expiry bound if `expires`. Compacts, grows or adds a part if necessary; a segment's first part
- * gets at least `firstWords`. Returns 0 if out of memory.
+ * Returns a part of segment `number` with `words` free for an entry and its slot, and, if
+ * `expires`, with header words for its earliest expiry time. Compacts, grows or adds a part if
+ * necessary; a segment's first part gets at least `firstWords`. Returns 0 if out of memory.
  */
 export function partWithSpace(
   shard: Shard,
@@ -226,7 +226,8 @@ export function merge(shard: Shard, header: number, ownerHash: number): void {
   for (let part = head; part !== 0; part = nextPart(shard, part)) {
     setPartNumber(shard, part, into);
     last = part;
-    // The current expiry pass may already have passed the target segment.
+    // Lower the expiry bound now, because the running expiry pass may already have visited the
+    // target segment, and would miss these fields.
     const earliestMs = S.earliestOf(i32, partBase(shard, part));
     if (earliestMs !== 0) D.lowerExpiryBound(shard, header, earliestMs);
   }

@@ -1,4 +1,5 @@
-// Counts, frees, finds and copies the names and values that a hash segment stores outside.
+// Hash field names and values that are too long for their segment, and are stored outside it. These
+// functions measure, free, find and copy them.
 //
 // Their parts are numbered by the hash of the field's name. The caller holds the write lock unless
 // stated otherwise.
@@ -20,7 +21,8 @@ const place = new S.FieldLocation();
 const NONE: readonly number[] = [];
 
 /**
- * Returns the word that holds the length of each outside name and value. The reference follows it.
+ * Returns the word index of each outside name and value in a segment. That word holds the length,
+ * and the next one the reference.
  */
 function outsideWords(shard: Shard, base: number, capacity: number): readonly number[] {
   const { i32 } = shard;
@@ -40,7 +42,10 @@ export function fieldUnits(shard: Shard, field: S.FieldLocation): number {
     (field.isOutside ? valueUnits(lengthAt(shard, field.valueWord)) : 0);
 }
 
-/** Frees what a field that is about to be removed stores outside. Returns `fieldUnits()`. */
+/**
+ * Frees a field's outside name and value, before the field is removed. Returns their size in 8-byte
+ * units.
+ */
 export function dropField(shard: Shard, field: S.FieldLocation): number {
   const units = fieldUnits(shard, field);
   if (isOutsideName(field.nameBytes)) dropAt(shard, field.nameWord);
@@ -75,8 +80,8 @@ export function wordOfPart(shard: Shard, base: number, capacity: number, part: n
 }
 
 /**
- * Gives the segment at `base`, a copy of one in shard `from`, its own outside names and values. If
- * memory runs out, it empties the segment and returns false.
+ * Copies the outside names and values of the segment at `base`, which is itself a fresh copy of a
+ * segment in shard `from`. If memory runs out, it empties the segment and returns false.
  */
 export function copyValues(
   from: Shard,

@@ -16,9 +16,10 @@
 //   word 0        name length (14) | value length (14) | expires (1) | outside (1)
 //   words 1, 2    only if it expires: the expiry time, or 0 if that has been removed
 //
-// A segment has FLAG_EXPIRES if any entry has those two words. An outside value is represented by
-// two words (see `outside_value.ts`). An outside name has OUTSIDE_NAME as its length and a stub as
-// its bytes (see `outside_name.ts`). Only a segment with FLAG_OUTSIDE has either.
+// A segment has FLAG_EXPIRES if any entry has those two words. A value that is too long for the
+// segment is stored outside it, and represented by two words (see `outside_value.ts`). An outside
+// name has OUTSIDE_NAME as its length and a three-word placeholder, its stub, as its bytes (see
+// `outside_name.ts`). Only a segment with FLAG_OUTSIDE has either.
 //
 // A field with an 8-byte name and value takes 20 bytes, as in Redis's listpack before its
 // allocation overhead. Lock-free readers may see torn words, so counts, lengths and offsets are
@@ -187,9 +188,9 @@ export function findSlot(
 }
 
 /**
- * Returns the first slot from `at` on with this tag, or `end`. The mask is copied because a
- * module's constant is loaded and checked at each use. When the loop used that constant and also
- * compared lengths, it took three times as long.
+ * Returns the first slot from `at` on with this tag, or `end`. The mask is copied to a local,
+ * because V8 loads and checks a module's constant at each use. A loop that uses the constant and
+ * also compares lengths takes three times as long.
  */
 function nextTagged(i32: Int32Array, at: number, end: number, tag: number): number {
   const mask = TAG_MASK;

@@ -25,8 +25,8 @@ import { entryBytes, HEADER_BYTES, ListSegment, writeElement } from "./segment.t
 /** Longer elements are stored outside their segment. */
 const INLINE_BYTES_MAX = 1024;
 /**
- * From this many elements on, whole subtrees are removed. Leaf by leaf, a million would take
- * milliseconds.
+ * A removal of at least this many elements unlinks whole subtrees. Removing a million elements leaf
+ * by leaf would take milliseconds.
  */
 const MANY_ELEMENTS = 1_000;
 
@@ -336,7 +336,10 @@ export class List extends ListLayout {
     this.shrink();
   }
 
-  /** Removes the elements numbered `first` to `last`. Fails as `removeRange()` does. */
+  /**
+   * Removes the elements numbered `first` to `last`. Returns false if out of memory, which only a
+   * removal from the middle of a segment can need.
+   */
   removeNumbers(first: number, last: number): boolean {
     if (!this.seekNumber(first) || this.number > last) return true;
     const from = this.rank;

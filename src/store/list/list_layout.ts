@@ -27,7 +27,10 @@ const MERGED_BYTES_MAX = LEAF_BYTES_MAX / 2;
 /** A record shrinks when it is this many times as large as its contents. */
 const SHRINK_FACTOR = 4;
 const SHRINK_BYTES_MIN = 256;
-/** The most attempts to place one element: in its leaf, a neighbour, or a half of either. */
+/**
+ * The most attempts to place one element: in its leaf, in a neighbour, or in one of them after a
+ * split.
+ */
 export const STEPS_MAX = 8;
 /**
  * `reserve()` reserves this many times the data's size, and if available some extra pages, because

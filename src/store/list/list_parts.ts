@@ -1,8 +1,8 @@
 // A list's memory outside its record: the leaves and nodes of its tree, and its outside elements.
 //
 // A large list's record holds the tree's header and the size of its outside elements in 8-byte
-// units. Only leaves have outside elements. Unless such an element is a block, the number of its
-// first part is the leaf that refers to it. The caller holds the write lock unless stated
+// units. Only leaves have outside elements. Unless such an element is a block, its first part
+// points back to its leaf through the part number. The caller holds the write lock unless stated
 // otherwise.
 import { copyPieces } from "../../bytes/piecewise_bytes.ts";
 import {
@@ -57,6 +57,7 @@ export function referenceAt(leafSegment: ListSegment, index: number): number {
   return leafSegment.view.getInt32(leafSegment.startOf(index) + REFERENCE, true);
 }
 
+/** Writes the length and reference of an outside element at byte offset `at` of a leaf. */
 export function refer(
   leafSegment: ListSegment,
   at: number,

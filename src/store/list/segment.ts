@@ -185,8 +185,8 @@ export class ListSegment {
   }
 
   /**
-   * Returns whether `insert()` has space. It assumes that `isConsecutive()` or `isNumbered` is
-   * true.
+   * Returns whether `insert()` has space for an element of `bytes` at `index`. It assumes that
+   * `isConsecutive()` or `isNumbered` is true.
    */
   hasRoom(index: number, bytes: number): boolean {
     return this.hasSpaceAtEnd(1, bytes) ||
@@ -292,7 +292,7 @@ export class ListSegment {
     return this.base + HEADER_BYTES + offset;
   }
 
-  /** Returns whether `replace()` has space. */
+  /** Returns whether `replace()` has space to resize the element at `index` to `bytes`. */
   hasRoomFor(index: number, bytes: number): boolean {
     const last = this.#first + this.count, change = bytes - this.bytesOf(index);
     return this.#entry(last) - (this.base + HEADER_BYTES + this.#offsetOf(last)) >= change;

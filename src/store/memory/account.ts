@@ -1,7 +1,7 @@
 // Memory accounting for all shards, in units of 4 KiB.
 //
-// In addition to keys, it counts memory that eviction would not free. Blocks that only the WAL
-// needs are bounded by making writers wait.
+// In addition to keys, it tracks memory that eviction would not free. If too much is held in blocks
+// that only the WAL needs, writers wait.
 //
 // Blocks that clients are sending or receiving, unused index memory and the WAL's ring count as
 // used once they exceed a sixteenth of the limit. They take at most half of the limit from keys, so
@@ -36,23 +36,31 @@ import {
  * 1.25 times the limit.
  */
 const OVERHEAD_PART = 1 / 16;
-/** Memory held for clients can reduce the keys' share to half of the limit. */
+/**
+ * Memory held for clients can reduce the keys' share to `limit >>> KEYS_SHARE_SHIFT`, which is half
+ * of the limit.
+ */
 const KEPT_SHIFT = 1;
-/** Eviction for values that are being received can reduce it to a quarter. */
+/**
+ * Eviction for values that are being received can reduce the keys' share to a quarter of the limit.
+ */
 const KEPT_WHILE_RECEIVING_SHIFT = 2;
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const USED = ACCOUNT_USED, LIMIT = ACCOUNT_LIMIT, LENT = ACCOUNT_LENT;
 
 /**
- * The overdraft may be as large as the limit, and is at least this size, provided that the reserved
- * memory can hold it.
+ * The minimum overdraft. The overdraft is the memory beyond the limit for commands that cannot stop
+ * halfway. It is as large as the limit, and at least this size, provided that the reserved address
+ * space can hold it.
  */
 const OVERDRAFT_UNITS_MIN = 2 ** 26 / ACCOUNT_UNIT_BYTES;
 
 /** How far a thread may exceed the limit, in eighths of the overdraft. */
 export const NO_OVERDRAFT = 0;
-/** Scripts and transactions leave a reserve for the commands that drain the cache. */
+/**
+ * Scripts and transactions get seven eighths. The last eighth is for commands that drain the cache.
+ */
 export const ATOMIC_OVERDRAFT = 7;
 export const DRAINING_OVERDRAFT = 8;
 /**
@@ -62,10 +70,14 @@ export const DRAINING_OVERDRAFT = 8;
 const HEADROOM_FROM = 4;
 
 export class Account {
-  /** Applies to this thread's allocations. */
+  /**
+   * How far this thread's allocations may exceed the limit, as one of the `_OVERDRAFT` constants.
+   */
   overdraft: number = NO_OVERDRAFT;
   readonly #words: Int32Array<SharedArrayBuffer>;
-  /** Units that count as used and that only this thread can take. */
+  /**
+   * This thread's reservation, in units. It already counts as used, so no other thread can take it.
+   */
   #reserved = 0;
   /** The units that this thread has taken since `beginLoan()`, or −1 outside a loan. */
   #lent = -1;
@@ -74,9 +86,10 @@ export class Account {
     this.#words = new Int32Array(memory);
   }
 
-  /** Takes `units`, or nothing if the limit does not allow it. */
+  /** Counts `units` as used. Returns false and changes nothing if that would exceed the limit. */
   take(units: number): boolean {
-    // Lend first, so that no other thread evicts because of this allocation.
+    // During a loan, raise the limit first, so that no other thread evicts because of this
+    // allocation.
     if (this.#lent >= 0 && this.hasRoom(units)) this.#lend(units);
     if (!this.reserve(units)) return false;
     this.#reserved -= units;
@@ -95,7 +108,7 @@ export class Account {
   reserve(units: number): boolean {
     const words = this.#words, more = units - this.#reserved;
     if (more <= 0) return true;
-    // Checked first, because a failed attempt briefly denies memory to other threads.
+    // Check before adding, because a failed addition briefly denies memory to other threads.
     if (!this.hasRoom(units)) return false;
     if (Atomics.add(words, ACCOUNT_USED, more) + more > this.#ownLimit()) {
       Atomics.sub(words, ACCOUNT_USED, more);
@@ -111,6 +124,7 @@ export class Account {
     this.#reserved = 0;
   }
 
+  /** Subtracts `units` from the used memory. */
   give(units: number): void {
     Atomics.sub(this.#words, ACCOUNT_USED, units);
   }
@@ -131,7 +145,10 @@ export class Account {
     return Atomics.load(this.#words, ACCOUNT_LIMIT) * ACCOUNT_UNIT_BYTES;
   }
 
-  /** If the new limit is below the used memory, nothing can be stored until enough is deleted. */
+  /**
+   * Sets `maxmemory`. If the new limit is below the used memory, nothing can be stored until enough
+   * is deleted.
+   */
   set limitBytes(bytes: number) {
     const logBytesMax = Math.max(
       LOG_HELD_BYTES_MIN,
@@ -162,9 +179,9 @@ export class Account {
   }
 
   /**
-   * Whether the limit is exceeded by more than 1/32. Index growth and the first TTL on a full cache
-   * exceed it slightly, and must not stop writes that need no new memory. Uses plain loads, because
-   * every write calls it.
+   * Whether the limit is exceeded by more than 1/32. The tolerance is needed because index growth,
+   * or adding a TTL, can take a full cache slightly over the limit. That must not stop writes that
+   * need no new memory. Uses plain loads, because every write calls it.
    */
   get isOverdrawn(): boolean {
     const words = this.#words, limit = words[LIMIT];
@@ -216,8 +233,8 @@ export class Account {
   }
 
   /**
-   * Lowers the base of the overdraft as keys that exceed the limit are removed. Call it regularly
-   * once loading has finished.
+   * Lowers the level from which the overdraft is measured, as the cache shrinks back to its limit.
+   * Call it regularly once loading has finished.
    */
   lowerOverdraftBase(): void {
     const words = this.#words, used = Atomics.load(words, ACCOUNT_USED);
@@ -327,8 +344,8 @@ export class Account {
   }
 
   /**
-   * Whether clients may hold more memory. The next value may exceed the bound, so that one of any
-   * size can be received.
+   * Whether clients may hold more memory. The check ignores the size of the next value, so that a
+   * value of any size can be received.
    */
   get hasRoomForClients(): boolean {
     const limit = Atomics.load(this.#words, ACCOUNT_LIMIT);
@@ -337,16 +354,20 @@ export class Account {
   }
 
   /**
-   * Returns the units to evict before a value of `units` is received. Storing the value would evict
-   * that much anyway, so the keys may shrink to a quarter of the limit. Memory held for the WAL is
-   * included, although it never causes a rejection, because it is freed soon.
+   * Returns the units to evict before a value of `units` is received. The keys may shrink to a
+   * quarter of the limit for this, because storing the value would evict that much anyway. Memory
+   * held for the WAL is included in the result. It never causes a rejection, because it is freed
+   * soon.
    */
   takenByClients(units: number): number {
     const more = units + Atomics.load(this.#words, ACCOUNT_WAL);
     return this.#limit() - this.#limit(more, KEPT_WHILE_RECEIVING_SHIFT);
   }
 
-  /** The units that keys may use if clients held `more` than they do. */
+  /**
+   * Returns the units that keys may use, if clients held `more` units in addition to what they hold
+   * now.
+   */
   #limit(more = 0, keptShift = KEPT_SHIFT): number {
     const limit = Atomics.load(this.#words, ACCOUNT_LIMIT), overhead = this.#overheadUnits() + more;
     const beyond = overhead - Atomics.load(this.#words, ACCOUNT_UNKEYED_MAX);

@@ -17,9 +17,9 @@ export const CLASS_UNITS: Int32Array = classSizes();
 /** The size class for each size in units. */
 const CLASS_OF_UNITS: Uint8Array = classTable(CLASS_UNITS);
 /**
- * A shard with few pages cannot afford a half-empty page per class: with 16 shards, a 64 MiB cache
- * took 1.4 to 1.7 times the size of its values. Below FEW_PAGES, a free slot up to a quarter larger
- * is therefore preferred to a new page.
+ * Below this many pages, a shard prefers a free slot up to a quarter larger to a new page. A small
+ * shard cannot afford a half-empty page per size class: with 16 shards, a 64 MiB cache took 1.4 to
+ * 1.7 times the size of its values.
  */
 const FEW_PAGES = 512;
 const NEARBY_SIZE_FACTOR = 1.25;
@@ -199,7 +199,7 @@ export function evacuate(
 }
 
 /**
- * Chooses a sparse page to evacuate, however little the shard is fragmented. Returns false if none
+ * Chooses a sparse page to evacuate, even if the shard is hardly fragmented. Returns false if none
  * is worth it. The search resumes where the last one ended, class by class. Only a page that is
  * less full than `fillMax` qualifies.
  */

@@ -3,7 +3,8 @@
 // A bank is a range of 64 KiB pages, reserved once. Each page has one owner at a time. Pages are
 // allocated from an atomic bitmap without a lock, lowest first, so resident memory never exceeds
 // the peak of all shards together. A lock-free reader may still see a page that now belongs to
-// another shard. Freeing it was a write to the old shard, so that reader's validation fails.
+// another shard. That is safe: freeing the page was a write to the old shard, so the reader's
+// validation fails.
 //
 // Page numbers run through all banks. The first banks are home banks, and each shard keeps its
 // slots in one of them. The others hold only blocks, and are used once the home banks are nearly
@@ -32,7 +33,10 @@ const TOUCHED = 1;
 const RELEASED = 2;
 const LINE_WORDS = 16;
 const BITS = LINE_WORDS;
-/** Blocks go elsewhere once a home bank is this full, because slots cannot use another bank. */
+/**
+ * The fill level of a home bank above which blocks go to other banks. The rest is left for slots,
+ * which cannot use another bank.
+ */
 const HOME_BLOCKS_FRACTION = 3 / 4;
 
 /**
@@ -47,8 +51,8 @@ export function createBankMemory(
 ): BankMemory {
   const pageCount = bankBytes / L.PAGE_BYTES, words = takenWords(pageCount);
   const taken = new SharedArrayBuffer(L.ALIGN_BYTES + words * bankCount * 4);
-  // The last page is never used. References start at 6, so references to the end of that page would
-  // exceed the mask.
+  // Mark the last page of each bank as taken, so that it is never used. References start at 6
+  // (ARENA_BASE_UNITS), so those at the end of that page would exceed the reference mask.
   const last = pageCount - 1, bits = new Int32Array(taken, L.ALIGN_BYTES);
   for (let bank = 0; bank < bankCount; bank++) {
     bits[bank * words + BITS + (last >>> 5)] = 1 << (last & 31);
@@ -184,7 +188,10 @@ export class Banks {
     return page < 0 && this.count > 1 ? this.take(this.bankForBlock()) : page;
   }
 
-  /** Chooses the bank for a block: the emptiest home bank, unless its shards need it for slots. */
+  /**
+   * Chooses the bank for a block. This is the emptiest home bank, unless that bank is nearly full
+   * and another bank is emptier.
+   */
   bankForBlock(): number {
     const home = this.#emptiest(0, this.homeCount);
     if (this.count === this.homeCount) return home;

@@ -19,15 +19,15 @@ const PAGES_PER_HOLD = 256;
 
 /**
  * A cursor over a block's bytes, for which sequential access is cheap. Without a lock or a pin the
- * data may be torn. Each piece is then still nonempty and within the view, and the caller validates
- * the seqlock.
+ * data may be torn. Each piece (contiguous byte range) is then still nonempty and within the view,
+ * and the caller validates the seqlock.
  */
 export class Block implements PiecewiseBytes {
   #page: number;
   #pageStart = 0;
   /**
-   * The page of the last rewind. It is kept because access resumes a little way back after a short
-   * vectored read or write.
+   * The page that the last rewind reached. Rewinds start here if possible, because after a partial
+   * vectored read or write, access resumes only a little way back.
    */
   #markPage: number;
   #markStart = 0;
@@ -37,7 +37,8 @@ export class Block implements PiecewiseBytes {
   }
 
   /**
-   * Returns the longest contiguous piece of at most `bytesMax` at `offset`, which is in the block.
+   * Returns the contiguous bytes at `offset`, up to `bytesMax` of them. `offset` must be within the
+   * block.
    */
   piece(offset: number, bytesMax: number): Uint8Array<SharedArrayBuffer> {
     if (offset < this.#pageStart) this.#rewind(offset);
@@ -134,11 +135,11 @@ export class StagedBlock extends Block {
 
 /**
  * Allocates a block of `lengthBytes` (above 0), releasing the lock between batches of pages.
- * Returns null if out of memory. Only a block in the state BLOCK_STAGED, which is meant for a key,
- * is subject to the account's limit.
+ * Returns null if out of memory. `maxmemory` applies only to a block that is meant for a key, that
+ * is, whose `state` is BLOCK_STAGED.
  *
- * With `base`, a block of the same shard and state, the result is that block extended. After a
- * failure `base` remains valid.
+ * If `base` is given, that block is extended to `lengthBytes`. It must have the same shard and
+ * state, and remains valid after a failure.
  */
 export function stageBlock(
   shard: Shard,

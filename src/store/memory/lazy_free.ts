@@ -34,7 +34,9 @@ export function dequeueLazyFree(shard: Shard): void {
   shard.words[L.LAZY_FREE_HEAD] = next;
 }
 
-/** Stores the type in the bits where a record has its database. */
+/**
+ * Stores the value type in a part's header, in the bits that a key's record uses for its database.
+ */
 function setType(shard: Shard, part: number, type: number): void {
   shard.i32[part * 2] = (shard.i32[part * 2] & ~TYPE_BITS) | (type << L.DATABASE_SHIFT);
 }

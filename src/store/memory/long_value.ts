@@ -46,7 +46,8 @@ export class LongValue implements PiecewiseBytes, PieceLocator {
   }
 
   /**
-   * Returns the longest contiguous piece of at most `bytesMax` at `offset`, which is in the value.
+   * Returns the contiguous bytes at `offset`, up to `bytesMax` of them. `offset` must be within the
+   * value.
    */
   piece(offset: number, bytesMax: number): Uint8Array<SharedArrayBuffer> {
     const count = this.seek(offset, bytesMax);
@@ -67,8 +68,8 @@ export class LongValue implements PiecewiseBytes, PieceLocator {
 
 /**
  * Allocates a value of `lengthBytes` (above 0) for the caller to fill. Returns its first part, or 0
- * if out of memory. `ownerHash` is the key's hash. `number` lets the key's type find this value
- * among the key's other values when a part moves.
+ * if out of memory. `ownerHash` is the key's hash. `number` is stored in each part. When a part
+ * moves, the collection that owns it uses that number to find its reference to this value.
  */
 export function allocateLong(
   shard: Shard,

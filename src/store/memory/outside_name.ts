@@ -37,7 +37,8 @@ export function isOutsideName(nameBytes: number): boolean {
 
 /**
  * Stores `view[start..end)` and returns the reference for its stub, or 0 if out of memory.
- * `number`: as in `allocateLong()`.
+ * `ownerHash` is the key's hash, and `number` lets the collection find the stub when a part of the
+ * name moves.
  */
 export function storeName(
   shard: Shard,
@@ -99,8 +100,8 @@ export function storedNameHash(
 }
 
 /**
- * Returns the name that a stub refers to. It is empty if a torn stub claims more than its block
- * holds, which limits what readers copy.
+ * Returns the name that a stub refers to. If a torn stub's length does not match its block, the
+ * result is empty, so that a lock-free reader never copies an arbitrary amount.
  */
 export function outsideName(shard: Shard, stub: number): OutsideValue {
   const nameBytes = lengthAt(shard, stub), reference = referenceOf(shard.i32, stub);
@@ -147,7 +148,10 @@ export class NameReader {
    */
   start = 0;
   end = 0;
-  /** Reused from name to name. Weak, so that an idle reader does not retain its longest name. */
+  /**
+   * The buffer for copies of outside names. It is held weakly, so that an idle reader does not
+   * retain its longest name.
+   */
   #copy: WeakRef<WordMemory> | null = null;
   #copied: OutsideValue | null = null;
 
@@ -159,7 +163,10 @@ export class NameReader {
     return shard;
   }
 
-  /** `read()` for the result of `outsideName()`. Repeated calls with the same object copy once. */
+  /**
+   * Like `read()`, for a result of `outsideName()`. Repeated calls with the same object copy only
+   * once.
+   */
   copy(name: OutsideValue): WordMemory {
     const { lengthBytes } = name, words = (lengthBytes >>> 2) + 2;
     let memory = this.#copy?.deref();
@@ -188,7 +195,7 @@ export class NameReservation {
     this.#units = this.#chains = 0;
   }
 
-  /** Inline names add nothing. */
+  /** Adds the memory for a name of this length. A name that fits in its segment adds nothing. */
   add(nameBytes: number): void {
     if (nameBytes <= INLINE_BYTES_MAX) return;
     this.#units += valueUnits(nameBytes);

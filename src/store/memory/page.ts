@@ -52,7 +52,10 @@ export function freeSlabPage(shard: Shard, page: number): void {
   shard.account.give(L.PAGE_ACCOUNT_UNITS);
 }
 
-/** Clears the descriptor first, because another shard may take the page as soon as it is free. */
+/**
+ * Returns a page to its bank. The descriptor is cleared first, because another shard may take the
+ * page as soon as it is free.
+ */
 function give({ banks, pages }: Shard, page: number): void {
   pages[page * L.PAGE_WORDS + L.PAGE_KIND] = 0;
   pages[page * L.PAGE_WORDS + L.PAGE_OWNER] = 0;

@@ -10,7 +10,7 @@ import type { Shard } from "../shard.ts";
 import { lockRead, unlockRead } from "../shard_lock.ts";
 import type { Banks } from "./bank.ts";
 
-/** See `MemoryAdvice`. */
+/** The operating system calls that are needed here. See `MemoryAdvice`. */
 export interface PageAdvice {
   release(bytes: Uint8Array): void;
   useHugePages(bytes: Uint8Array, isOn: boolean): void;
@@ -18,7 +18,7 @@ export interface PageAdvice {
 }
 
 const CHECK_MS = 1000;
-/** Consecutive checks that must find memory to spare. */
+/** Memory is released once this many consecutive checks have found spare memory. */
 const CHECKS_BEFORE_RELEASE = 5;
 /** Work is done in slices of about this length, with a pause after each. */
 const SLICE_MS = 0.5, PAUSE_MS = 2;
@@ -98,7 +98,9 @@ export class PageRelease {
       Math.max(SPARE_BYTES_MIN / L.PAGE_BYTES / this.#banks.homeCount, used * SPARE_FRACTION);
   }
 
-  /** Releases from the top down, since the lowest free pages are reused first. */
+  /**
+   * Releases a bank's spare pages from the top down, since the lowest free pages are reused first.
+   */
   *#releaseBank(bank: number): Generator<void> {
     const banks = this.#banks, first = bank << banks.pageShift;
     // Turn huge pages off first, or the kernel would refill the released holes to make huge pages.

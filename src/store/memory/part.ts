@@ -26,8 +26,8 @@ const PART_UNITS_MAX = (L.RECORD_HEADER_BYTES + L.INLINE_VALUE_BYTES_MAX) >>> 3;
 
 /**
  * Allocates a part with a payload of about `words`, for the caller to fill. If no page is
- * available, it reuses any free slot of at least `leastWords`; the excess serves later elements.
- * Returns 0 if out of memory.
+ * available, it reuses any free slot of at least `leastWords`. Any extra space is left for later
+ * elements. Returns 0 if out of memory.
  */
 export function allocatePart(
   shard: Shard,

@@ -10,8 +10,8 @@ import type { Shard } from "../shard.ts";
 import { valueTypeOf } from "../value_types.ts";
 
 /**
- * Returns the index slot of the key that owns `part`, or 0 if its value is still being built. The
- * part's contents are read at `at`, in case it has moved.
+ * Returns the index slot of the key that owns `part`, or 0 if its value is still being built. `at`
+ * is the part's current location, which differs from `part` while it is being moved.
  */
 export function ownerSlot(shard: Shard, part: number, at: number): number {
   if (isValuePart(shard, at)) {

@@ -7,7 +7,10 @@
 import { PART_WORDS_MAX, partBase, partWords } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 
-/** A binary search of a node takes 8 steps, and 4 levels hold more than fits in a shard. */
+/**
+ * The most children of a node. A binary search then takes 8 steps, and 4 levels hold more than fits
+ * in a shard.
+ */
 export const CHILDREN_MAX = 256;
 const HEADER_WORDS = 1;
 const CHILD_WORDS = 4;

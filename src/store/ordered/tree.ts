@@ -43,7 +43,7 @@ export class OrderedTree {
   readonly #nodes = new Int32Array(T.HEIGHT_MAX + 1);
   readonly #indexes = new Int32Array(T.HEIGHT_MAX + 1);
 
-  /** `number` distinguishes the trees of one value. */
+  /** `number` identifies this tree among the trees of one value. A sorted set has two. */
   constructor(readonly number: number) {}
 
   /**
@@ -96,8 +96,8 @@ export class OrderedTree {
   }
 
   /**
-   * Breaks the tie among the children up to `last` that start with `key`. May return their
-   * predecessor.
+   * Chooses among the children up to `last` whose first key is `key`, using `ties`. Returns the
+   * child before them if the target sorts before them all.
    */
   #breakTie(node: number, key: number, last: number, level: number, ties: TieBreaker): number {
     return this.#lastReached(

@@ -23,7 +23,10 @@ export const HEIGHT = 1;
 export const COUNT = 2;
 export const UNITS = 3;
 export const FIRST_KEY = 4;
-/** A lock-free reader masks a torn height with this. */
+/**
+ * The greatest height of a tree. It is also the mask with which a lock-free reader clamps a torn
+ * height.
+ */
 export const HEIGHT_MAX = 7;
 
 /** Returns a part's parent node, or 0 for the root. */
@@ -85,7 +88,10 @@ function dropSubtree(
   freeSlot(shard, part);
 }
 
-/** Returns whether the tree refers to `part`. The part is read at `at`, in case it has moved. */
+/**
+ * Returns whether the tree refers to `part`. `at` is the part's current location, which differs
+ * from `part` while it is being moved.
+ */
 export function ownsPart(shard: Shard, header: number, part: number, at: number): boolean {
   let ancestor = part;
   for (let parent = parentOf(shard, at); parent !== 0; parent = parentOf(shard, parent)) {

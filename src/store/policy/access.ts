@@ -4,8 +4,9 @@
 // An access is recorded with a stamp that is computed once per batch. Its upper bits are the kind
 // of clock, and its lower 16 bits are the initial clock of a new key. A stamp of -1 records
 // nothing. Any other stamp with bit 31 set also counts the access in the shard's sketch
-// (`frequency_sketch.ts`), so plain LRU does not pay for that. Lock-free readers write clocks too.
-// A race loses one access at worst, and never touches anything but these 16 bits.
+// (`frequency_sketch.ts`). Plain LRU leaves that bit clear, and so avoids the cost. Lock-free
+// readers write clocks too. A race loses one access at worst, and never touches anything but these
+// 16 bits.
 //
 //   by recency     the tick of the last access
 //   by frequency   upper 8: the period of the last access (256 ticks, or `lfu-decay-time` minutes)
@@ -40,15 +41,16 @@ const CELL_MASK = 0xffff;
 const COUNT_START = 5;
 const COUNT_MAX = 255;
 /**
- * When counters decay by turnover, they lose one per 2^shift idle periods, a quarter of a turnover.
- * Decaying four times faster costs 5 points of hit ratio against exact counts on a Zipf workload.
- * Decaying four times slower costs 2 points when popularity shifts.
+ * The decay rate of LFU counters when `lfu-decay-time` follows the cache's turnover (the time in
+ * which as many keys are added as exist). A counter loses one per 2^shift idle periods, which is a
+ * quarter of a turnover. Decaying four times faster costs 5 points of hit ratio against exact
+ * counts on a Zipf workload. Decaying four times slower costs 2 points when popularity shifts.
  */
 const TURNOVER_DECAY_SHIFT = 2;
 const MINUTE_MS = 60_000;
 /**
- * In ticks and in periods: the age above which a clock is rejuvenated, and the age above which it
- * is taken to be in the future.
+ * Two age thresholds, in ticks and in periods. A clock older than the first is moved forward, so
+ * that it does not wrap. A clock that seems older than the second is taken to be in the future.
  */
 const TICK_AGES: readonly [number, number] = [49_152, 61_440];
 const PERIOD_AGES: readonly [number, number] = [192, 240];
@@ -108,7 +110,10 @@ export function noteAccess(shard: Shard, slot: number, stamp: number): void {
   else noteOtherwise(shard, slot, at, cell, stamp);
 }
 
-/** The slow path, kept separate so that `noteAccess()` is small enough to be inlined. */
+/**
+ * The slow path of `noteAccess()`, for policies other than plain LRU. It is separate so that
+ * `noteAccess()` is small enough to be inlined.
+ */
 function noteOtherwise(shard: Shard, slot: number, at: number, cell: number, stamp: number): void {
   if (stamp >= 0) noteUse(shard, at, cell, stamp);
   else if (stamp !== NOT_NOTED) noteCounted(shard, slot, at, cell, stamp);

@@ -13,8 +13,8 @@ const TICKS = 65_536;
 /** Log2 of the ticks per turnover of the cache. */
 const TURNOVER_SHIFT = 12;
 /**
- * The most that one eviction pass advances the clock; other threads' stamps must not fall far
- * behind.
+ * The most ticks by which one eviction pass advances the clock. Other threads still use stamps from
+ * the start of their batch, and those must not fall far behind.
  */
 const TICKS_PER_PASS_MAX = 512;
 /** Shards report additions in batches of this size, to save Atomics operations. */

@@ -26,7 +26,10 @@ import type { EvictionState } from "./eviction_state.ts";
 import { isVolatile } from "../../config/eviction_policies.ts";
 import type { Choice } from "./victim_choice.ts";
 
-/** The most keys taken from the window per call, if they are deleted or cannot be evicted. */
+/**
+ * The most keys that one call takes from the window. It moves on to the next key if a key has been
+ * deleted or cannot be evicted.
+ */
 const CANDIDATES_TRIED = 16;
 
 /** Whether the shard counts accesses, which `contest()` requires. */
@@ -54,9 +57,9 @@ export function maintainSketch(shard: Shard): void {
 }
 
 /**
- * Returns the slot to evict. This is the slot of the key leaving the window, unless that key is
- * used more often than the policy's `victim`. An expired victim is always chosen. A key that the
- * policy may not evict is never chosen.
+ * Compares the key that leaves the admission window with the policy's `victim`, and returns the
+ * slot of the key to evict. The window's key is evicted unless it is used more often than the
+ * victim. An expired victim is always chosen. A key that the policy may not evict is never chosen.
  */
 export function contest(
   shard: Shard,

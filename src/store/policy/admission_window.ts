@@ -6,14 +6,17 @@
 import { WINDOW_HEAD, WINDOW_TAIL } from "./frequency_sketch.ts";
 
 /**
- * During eviction the window holds between 1/128 and 3/128 of the keys. Keys above the minimum give
- * background eviction its candidates, since it runs before new keys arrive.
+ * During eviction the window holds between 1/128 and 3/128 of the keys. Background eviction runs
+ * before new keys arrive, so it needs the keys above the minimum as its candidates.
  */
 const LEAST_SHIFT = 7;
 const MOST = 3;
 
 interface WindowView {
-  /** Holds WINDOW_HEAD and WINDOW_TAIL, which wrap. */
+  /**
+   * The frequency sketch, whose header holds the window's wrapping counters WINDOW_HEAD and
+   * WINDOW_TAIL.
+   */
   readonly sketch: Int32Array<SharedArrayBuffer>;
   readonly window: Int32Array<SharedArrayBuffer>;
 }
@@ -28,7 +31,7 @@ export function enterWindow({ sketch, window }: WindowView, hash: number, entrie
   const tail = sketch[WINDOW_TAIL];
   window[tail & (window.length - 1)] = hash;
   sketch[WINDOW_TAIL] = tail + 1;
-  // While memory is free, the oldest keys are admitted without a contest.
+  // While memory is free, the oldest keys are admitted without being compared with a victim.
   const most = Math.min(window.length, windowLeast(entries) * MOST);
   if (((tail + 1 - sketch[WINDOW_HEAD]) | 0) > most) sketch[WINDOW_HEAD] = tail + 1 - most;
 }

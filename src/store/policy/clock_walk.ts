@@ -1,10 +1,11 @@
 // A background scan that keeps access clocks from wrapping, so that a key idle for 65,536 ticks
 // does not look new.
 //
-// The scan follows the clock around a shard's buckets. It caps ages at three quarters of the
-// clock's range, which is still older than any key accessed since. One round takes an eighth of the
-// range, so no key is reached too late. That costs half a cache line per added key, and almost
-// nothing without additions. It takes no lock, and at worst overwrites a concurrent access.
+// The scan cycles through a shard's buckets at a pace set by the access clock. It caps ages at
+// three quarters of the clock's range, which is still older than any key accessed since. One round
+// takes an eighth of the range, so no key is reached too late. That costs half a cache line per
+// added key, and almost nothing without additions. It takes no lock, and at worst overwrites a
+// concurrent access.
 import { BY_FREQUENCY } from "../../config/eviction_policies.ts";
 import { accessStamp, kindOfMeaning, rejuvenated } from "./access.ts";
 import { CHAIN_READ_MAX, nextBucketWord } from "../buckets/bucket_index.ts";

@@ -1,9 +1,10 @@
 // Whether eviction can free a given amount of memory, decided before anything is evicted.
 //
 // If all keys or none may be evicted, their counts give the answer. Otherwise the evictable keys
-// are added up until they suffice, which costs less than evicting them. Only a sum that falls short
-// has scanned the whole store. That sum is cached, so that further hopeless writes take constant
-// time. The scan takes no lock: a torn record can only make the estimate wrong.
+// are added up until they suffice, which costs less than evicting them. The whole store is scanned
+// only if they do not suffice. That result is cached, so that further writes that cannot fit are
+// rejected in constant time. The scan takes no lock: a torn record can only make the estimate
+// wrong.
 import { isVolatile } from "../../config/eviction_policies.ts";
 import { nextBucketUntil } from "../buckets/expiry_index.ts";
 import * as L from "../layout.ts";
@@ -32,8 +33,8 @@ interface Shortfall {
   readonly validUntilMs: number;
   readonly evictableBytes: number;
   /**
-   * Identifies the keys that the write needed to keep. `keptBytes` is their share of
-   * `evictableBytes`.
+   * The hashes of the keys that the write had to keep, joined into a string. `keptBytes` is their
+   * share of `evictableBytes`.
    */
   readonly kept: string;
   readonly keptBytes: number;
@@ -84,8 +85,8 @@ export class EvictableMemory {
   }
 
   /**
-   * Adds up the evictable keys. Returns null as soon as those that are not kept reach
-   * `enoughBytes`.
+   * Adds up the evictable keys. Returns null as soon as the keys whose hashes are not in `kept` add
+   * up to `enoughBytes`.
    */
   #sum(
     enoughBytes: number,

@@ -1,4 +1,5 @@
-// Per-shard eviction state in shared memory: the position of the hand, and counters.
+// Per-shard eviction state in shared memory: the position of the hand (the cursor that samples
+// victims), and counters.
 //
 // It is guarded by the shard's lock. Layout for one shard, in 4-byte words:
 //   0, 1     float64: evicted keys

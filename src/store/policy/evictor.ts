@@ -77,14 +77,17 @@ const VICTIMS_PER_WRITE = 16;
 const VICTIMS_PER_TRY = 128;
 /** Keys evicted per lock acquisition by `reclaim()` and in the background: about 20 µs. */
 const VICTIMS_PER_HOLD = 64;
-/** Records moved to free a page, for a waiting write and per lock acquisition elsewhere. */
+/**
+ * Records moved per compaction step: for a write that is waiting for memory, and per lock
+ * acquisition otherwise.
+ */
 const MOVES_PER_WRITE = 256;
 const MOVES_PER_HOLD = 1024;
 /** After this many tries of one write, the emptiest page is evicted regardless of the policy. */
 const TRIES_BEFORE_PAGE = 6;
 /** `emptiestPage()` compares this many of the emptiest pages, and as many of the oldest pages. */
 const PAGES_RANKED = 16;
-/** Rounds over all shards, in addition to those that grow with the requested size. */
+/** The minimum number of rounds over all shards in `reclaim()`. Larger requests get more rounds. */
 const ROUNDS_MIN = 8;
 const OLDEST_STEPS_PER_PAGE = 4;
 /** Attempts by a transaction to lock a busy shard before it skips that shard. */
@@ -100,15 +103,14 @@ const SLICES_PER_HOLD = 8;
 /** Lock acquisitions per shard in one background step. */
 const HOLDS_PER_TURN = 8;
 /**
- * Eviction under one lock acquisition stops after freeing this much. A few long values reach it.
+ * Eviction under one lock acquisition stops after freeing this many 8-byte units, which may take
+ * only a few long values.
  */
 const FREED_PER_HOLD_UNITS = 2 * L.PAGE_UNITS;
 /** Extra pages freed for a large value, because other threads allocate concurrently. */
 const RECLAIM_SPARE_PAGES = 4;
 
-/**
- * Parts of deleted values freed in one step under memory pressure: slightly more than is needed.
- */
+/** Parts of deleted values that are freed in one step under memory pressure. */
 const PARTS_PER_HOLD = 512;
 
 /** A large value evicts at most 1/2^shift of a shard's keys before moving to the next shard. */
@@ -117,8 +119,8 @@ const SHARE_PER_HOLD_SHIFT = 4;
 const COMPACTIONS_PER_VICTIM = 16;
 
 /**
- * With fewer keys, additions advance the access clock too slowly for SIEVE to tell new keys from
- * old ones.
+ * Below this many keys, evictions also advance the access clock. Additions alone would advance it
+ * too slowly for SIEVE to distinguish new keys from old ones.
  */
 const COARSE_CLOCK_KEYS_MAX = 8192;
 
@@ -201,7 +203,7 @@ export class Evictor {
     this.#by.isAdmitting = isAdmitting;
   }
 
-  /** Keys under a rule with `evict=no` are exempt from then on. */
+  /** Sets the cache rules. Keys under a rule with `evict=no` are then exempt from eviction. */
   useRules(rules: CacheRules): void {
     if (rules === this.#rules) return;
     this.#rules = rules;
@@ -209,7 +211,10 @@ export class Evictor {
     this.#setExemption(this.#store.disk.isOn);
   }
 
-  /** With `followsDisk`, the keys that the disk cache should keep are exempt too. */
+  /**
+   * Updates the test for keys that are exempt from eviction. With `followsDisk`, the keys that the
+   * disk cache should keep are exempt too.
+   */
   #setExemption(followsDisk: boolean): void {
     const { shards, disk } = this.#store, covers = shards[0].protection?.covers ?? null;
     this.#by.isExempt = followsDisk ? exemptionWithDisk(disk, covers) : covers;
@@ -222,8 +227,8 @@ export class Evictor {
 
   /**
    * Returns whether eviction can make a write of `bytes` fit, without evicting anything. With
-   * `keepsSpared`, the spared keys are the write's sources, which must stay. Under `noeviction` it
-   * returns true.
+   * `keepsSpared`, the keys in `spared` do not count as evictable, because the write reads them.
+   * Under `noeviction` it returns true.
    */
   canFree(bytes: number, keepsSpared = false): boolean {
     const kept = keepsSpared ? this.spared : NONE_SPARED, { policy } = this.#by;
@@ -251,8 +256,8 @@ export class Evictor {
 
   /**
    * Frees memory in a write-locked shard after a failed allocation. The effort grows with `tries`,
-   * the number of earlier calls for this write. Returns false if this shard has nothing to give,
-   * and the caller should then try `reclaim()`.
+   * the number of earlier calls for this write. Returns false if nothing was freed in this shard.
+   * The caller should then try `reclaim()`.
    */
   makeRoom(shard: Shard, tries: number): boolean {
     return mutating(() => this.#makeRoom(shard, tries));
@@ -287,7 +292,10 @@ export class Evictor {
     while (this.#extraShards.length > 0) this.#store.release(this.#extraShards.pop()!);
   }
 
-  /** Evicts unless `pagesMin` pages plus `bytes` are free. No lock may be held. */
+  /**
+   * Evicts keys until `pagesMin` pages plus `bytes` are free, if that is possible. No lock may be
+   * held.
+   */
   ensureFree(pagesMin: number, bytes = 0): void {
     const pages = pagesMin + Math.ceil(bytes / L.PAGE_BYTES);
     if (this.#store.account.hasRoom(pages * L.PAGE_ACCOUNT_UNITS)) return;
@@ -407,7 +415,7 @@ export class Evictor {
     return isFreed;
   }
 
-  /** Returns false if the key no longer exists or must stay. */
+  /** Evicts a candidate from the pool. Returns false if the key no longer exists or must stay. */
   #removeCandidate({ shard, hash }: Candidate): boolean {
     const onlyExpiring = isVolatile(this.#by.policy);
     let slot = slotOfHash(shard, hash);
@@ -435,8 +443,8 @@ export class Evictor {
   }
 
   /**
-   * Returns `change()`, called with the shard locked, or false if a transaction cannot get the
-   * lock.
+   * Calls `change()` with the shard locked, and returns its result. Returns false if a transaction
+   * cannot get the lock.
    */
   #withLock(shard: Shard, isWithin: boolean, change: () => boolean): boolean {
     if (isWithin) return this.#tryHold(shard) && change();
@@ -516,7 +524,7 @@ export class Evictor {
     rejuvenateClocks(shard, state, this.#store.accessClock.tick);
     this.#store.compactInBackground(shard, this.#by.nowMs);
     if (this.#by.policy === NO_EVICTION) return false;
-    // The disk thread frees the memory instead.
+    // While the disk cache is ready, its thread frees memory by moving values to disk instead.
     if (this.#store.disk.readyUntilMs > this.#by.nowMs) return false;
     const words = shard.words, { account } = this.#store;
     const isShort = () =>
@@ -533,8 +541,8 @@ export class Evictor {
     const low = (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> AHEAD_LOW_SHIFT;
     if (account.hasRoom(0) && words[L.FREE_SLOT_UNITS] >= low) return false;
     for (let holds = 0; holds < HOLDS_PER_TURN && isShort(); holds++) {
-      // Freed pages go to any shard, so the shard that is visited first could otherwise lose all
-      // its keys.
+      // Freed pages go to any shard, so skip a shard that has already evicted its share. Otherwise
+      // the shard that is visited first could lose all its keys.
       const isSpared = this.#ranksShards(shard)
         ? this.#ages.isYoung(shard, this.#store.accessClock.tick)
         : isBelowShare(shard, this.#store.shards, this.#by.policy);
@@ -551,7 +559,10 @@ export class Evictor {
     return isShort();
   }
 
-  /** Under admission, limits `count` to the window's size, so that every victim has a contender. */
+  /**
+   * Returns how many keys to evict at once. With the admission filter on, `count` is limited to the
+   * window's size, so that every victim can be compared with a key from the window.
+   */
   #atOnce(shard: Shard, count: number): number {
     return this.#by.isAdmitting ? Math.min(count, windowLeast(shard.words[L.ENTRIES])) : count;
   }
@@ -564,8 +575,8 @@ export class Evictor {
     const { shards, accessClock } = this.#store, entries = shard.words[L.ENTRIES] * shards.length;
     const removed = this.#evict(shard, count, unitsMax);
     const isCoarse = shards.length > 1 && entries < COARSE_CLOCK_KEYS_MAX;
-    // Not under LFU: its counts decay with the clock, and a faster decay costs up to 7 points of
-    // hit ratio at this size.
+    // Advance the clock only under SIEVE. LFU counts decay with the clock, and a faster decay costs
+    // up to 7 points of hit ratio at this size.
     if (isCoarse && this.#by.policy === ALLKEYS_SIEVE) {
       accessClock.noteEvicted(removed, Math.max(entries, shards.length * KEYS_PER_SHARD_MAX));
     }
@@ -702,7 +713,8 @@ export class Evictor {
   /** Moves records in order to free a page. Returns 1 if a page is being evacuated, else 0. */
   #compact(shard: Shard, movesMax: number): number {
     const isBegun = hasLazyFreeWork(shard) || shard.words[L.EVACUATING] !== 0;
-    // Exempt keys can keep pages nearly full, however many other keys are evicted.
+    // Accept any page if some keys are not evictable. Those keys can keep all pages nearly full,
+    // however many other keys are evicted.
     const isAnyPage = this.#isRestricted && shard.words[L.FREE_SLOT_UNITS] >= 2 * L.PAGE_UNITS;
     if (!isBegun && !beginEvacuation(shard, isAnyPage ? 1 : undefined)) return 0;
     this.#store.moveRecords(shard, movesMax);
@@ -714,7 +726,7 @@ export class Evictor {
    * a shard whose free slots are all of other size classes.
    */
   #emptyPage(shard: Shard): number {
-    // Some of the page's keys may have to stay.
+    // If some keys are not evictable, the page may have such a key, and could not be emptied.
     if (this.#isRestricted || this.isStarved) return 0;
     // Parts of deleted values may be on any page, and no key refers to them.
     if (hasLazyFreeWork(shard)) return lazyFreeStep(shard, PARTS_PER_HOLD) > 0 ? 1 : 0;
@@ -777,8 +789,8 @@ function hasTicks(kind: number): boolean {
 
 /**
  * Returns the slab page with the fewest slots that belong to large values, or −1 if there is none.
- * Large values are evicted whole, and the newest ones may be alone on a nearly empty page. Ties go
- * to the emptier page.
+ * Such slots are avoided because evicting one evicts its whole value, and the newest large value
+ * may be alone on a nearly empty page. Ties go to the emptier page.
  */
 function emptiestPage(shard: Shard): number {
   let best = -1, least = Infinity;

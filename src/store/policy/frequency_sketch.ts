@@ -20,7 +20,7 @@ const BLOCK_MASK = 12;
 /** The next block to halve plus 1, or 0 if no halving is in progress. */
 const AGEING = 13;
 const USES = 28;
-/** Used by `admission_window.ts`. */
+/** The head and tail counters of the admission window. See `admission_window.ts`. */
 export const WINDOW_HEAD = 29;
 export const WINDOW_TAIL = 30;
 const BLOCKS_AT = 44;
@@ -31,11 +31,11 @@ const BLOCKS_AT_START = 64;
 /** Keys per block of 128 counters, which is 4 bytes per key. */
 const ENTRIES_PER_BLOCK = 16;
 /**
- * Enough for 4 million keys per shard. More keys share counters. The last doubling copies 8 MiB
- * under the lock, in about 2 ms.
+ * The maximum number of blocks, which is enough for 4 million keys per shard. More keys share
+ * counters. The last doubling copies 8 MiB under the lock, in about 2 ms.
  */
 const BLOCKS_MAX = 2 ** 18;
-/** The paper's W / C. */
+/** Counters are halved after this many accesses per key. The paper calls this ratio W / C. */
 const SAMPLE_PER_ENTRY = 10;
 /** Blocks halved per lock acquisition: 32 KiB, a few µs. */
 const AGED_AT_ONCE = 512;
@@ -49,7 +49,7 @@ export interface SketchView {
   usesUntold: number;
 }
 
-/** `arenaBytes` must be a power of two. */
+/** Returns the most blocks that a shard's sketch may have. `arenaBytes` must be a power of two. */
 export function sketchBlocksMax(arenaBytes: number): number {
   return Math.max(BLOCKS_AT_START, Math.min(BLOCKS_MAX, arenaBytes / 1024));
 }
@@ -159,7 +159,8 @@ function sampleOf(entries: number): number {
 }
 
 /**
- * Returns four 5-bit counter indexes, one per row. Remixes, as a block's keys share many hash bits.
+ * Returns four 5-bit counter indexes, one per row. The hash is mixed again, because the keys of one
+ * block share many hash bits.
  */
 function rowBits(hash: number): number {
   let mixed = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d);

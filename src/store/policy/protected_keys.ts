@@ -1,8 +1,8 @@
 // Counts of the keys that the eviction policy and the cache rules allow to be evicted.
 //
 // Each shard counts its keys under `evict=no`, together with the ID of the rules that the counts
-// are valid for. A thread with other rules, or with none, invalidates them when it changes a key,
-// and the evictor then counts again.
+// are valid for. A thread that has different rules, or none, invalidates the counts when it changes
+// a key, and the evictor then counts again.
 import type { CacheRules } from "../../config/cache_rules.ts";
 import { isVolatile } from "../../config/eviction_policies.ts";
 import { DATABASE_COUNT } from "../../limits.ts";
@@ -43,7 +43,7 @@ export function needsRecount({ words, protection }: Shard): boolean {
   return protection !== null && protection.id !== words[L.PROTECTION_ID];
 }
 
-/** Scans the whole shard. Requires the write lock. */
+/** Recounts the protected keys by scanning the whole shard. Requires the write lock. */
 export function recountProtected(shard: Shard): void {
   const { words, protection } = shard;
   words[L.PROTECTION_ID] = protection!.id;
@@ -69,7 +69,10 @@ export function visitBucket(
   }
 }
 
-/** The keys of a shard that the policy could evict if there were no cache rules. Takes no lock. */
+/**
+ * Returns how many keys of a shard the policy could evict if there were no cache rules. Takes no
+ * lock.
+ */
 export function policyKeyCount({ words }: Shard, policy: number): number {
   if (!isVolatile(policy)) return words[L.ENTRIES];
   let count = 0;
@@ -78,8 +81,8 @@ export function policyKeyCount({ words }: Shard, policy: number): number {
 }
 
 /**
- * The keys of a shard that may be evicted. It is an upper bound while `needsRecount()`. Takes no
- * lock.
+ * Returns how many keys of a shard may be evicted. While `needsRecount()` is true, this is only an
+ * upper bound. Takes no lock.
  */
 export function candidateCount(shard: Shard, policy: number): number {
   const count = policyKeyCount(shard, policy);

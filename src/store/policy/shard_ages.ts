@@ -12,7 +12,10 @@ import { type EvictionState, VICTIM_TICK } from "./eviction_state.ts";
  * values.
  */
 export const LARGE_VALUE_BYTES = 4096;
-/** With more keys per shard, random differences between the shards' ages stay below TOLERANCE. */
+/**
+ * Shards are compared only up to this many keys each. With more, random differences between their
+ * ages stay below TOLERANCE.
+ */
 const KEYS_PER_SHARD_MAX = 8192;
 const TOLERANCE = 1 / 32;
 

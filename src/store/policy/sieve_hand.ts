@@ -3,10 +3,11 @@
 // SIEVE keeps keys in insertion order. A hand moves from the oldest to the newest and then starts
 // over. It clears the visited bit of keys accessed since its last pass, and evicts the others.
 //
-// Here the order comes from the insertion ticks in the access clocks, and the hand covers a band of
-// ticks at a time. One sweep over the shard's buckets finds the keys of the band, pausing after
-// each victim. It also builds a histogram of ticks, which determines the width of the next band.
-// With a band of 1/16 of the keys, an eviction reads about 16 clocks sequentially.
+// Here the order comes from the insertion ticks in the access clocks, and the hand covers a range
+// of ticks, called a band, at a time. One sweep over the shard's buckets finds the keys of the
+// band, pausing after each victim. It also builds a histogram of ticks, which determines the width
+// of the next band. With a band of 1/16 of the keys, an eviction reads about 16 clocks
+// sequentially.
 import { nextBucketWord } from "../buckets/bucket_index.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
@@ -36,7 +37,8 @@ const UNUSED_WEIGHT = 4;
 const BAND_SHIFT = 4;
 const LEAST_SHIFT = 7;
 /**
- * Ages are capped here, because 15 bits wrap and the order among the oldest keys hardly matters.
+ * The maximum age, in stamps. Ages are capped because 15 bits wrap and the order among the oldest
+ * keys hardly matters.
  */
 const AGE_MAX = STAMPS / 2;
 /** A key that seems older than this was added after the band was chosen. */

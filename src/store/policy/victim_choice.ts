@@ -1,9 +1,9 @@
 // Victim selection for each eviction policy: a bounded search of one locked shard.
 //
-// A hand circles each shard's buckets and picks the stalest of the next few keys, whose access
-// clocks are in the buckets' own cache lines. Keys are in hash order, so this is a random sample
-// without replacement. A sample of 16 comes within 0.1 points of exact LRU's hit ratio, for four
-// sequential cache lines per victim and no extra memory.
+// A cursor, the hand, cycles through each shard's buckets and picks the stalest of the next few
+// keys, whose access clocks are in the buckets' own cache lines. Keys are in hash order, so this is
+// a random sample without replacement. A sample of 16 comes within 0.1 points of exact LRU's hit
+// ratio, for four sequential cache lines per victim and no extra memory.
 //
 // Under admission (see `admission.ts`), a key that was accessed after it was added is protected.
 // Unprotected keys of a sample are evicted first. If they are fewer than a fifth, the stalest
@@ -49,7 +49,10 @@ const CHAINS_MAX = 256;
  * Buckets examined until the first evictable key is found, if most keys have their value on disk.
  */
 const CHAINS_WITH_DISK_MAX = 1024;
-/** Buckets skipped because they have no expiring key. Eight expiry bounds share a cache line. */
+/**
+ * The most buckets skipped per victim because they have no expiring key. Skipping is cheap, because
+ * the expiry bounds of eight buckets share a cache line.
+ */
 const CHAINS_PASSED_MAX = 65_536;
 /** Attempts to find the key that expires next. Each corrects a bound that was too early. */
 const SOONEST_TRIES_MAX = 64;
@@ -63,7 +66,7 @@ export interface Choice {
   /** The current access tick, and the stamp of an access at that tick. */
   tick: number;
   stamp: number;
-  /** Whether a key must never be evicted. Null if any may be. */
+  /** Tests whether a key is exempt from eviction. Null if no key is. */
   isExempt: ExemptionTest | null;
 }
 
@@ -183,7 +186,8 @@ export function chooseStalest(
 }
 
 /**
- * Returns the slot of the key that expires next according to the expiry index. Nearly always exact.
+ * Returns the slot of the key that expires next according to the expiry index. The result is nearly
+ * always exact. Returns 0 if no such key is found.
  */
 function chooseSoonest(shard: Shard): number {
   let best = 0;

@@ -26,14 +26,16 @@ import type { Choice } from "./victim_choice.ts";
 /** The pool is used up to this mean number of evictable keys per shard. */
 export const KEYS_PER_SHARD_MAX = 64;
 /**
- * A shard with less than this part of the mean number of keys is not evicted from in the
- * background.
+ * Background eviction skips a shard that has less than this fraction of the mean number of keys.
  */
 const FAIR_SHARE_MIN = 31 / 32;
 /** Buckets read per shard. A mostly empty index can be far larger than its keys need. */
 const BUCKETS_MAX = 4096;
 const TICK_MASK = 0xffff;
-/** An access clock this far ahead was set by another thread after the ranking began. */
+/**
+ * An access clock may be up to this many ticks in the future, if another thread set it after the
+ * ranking began.
+ */
 const TICKS_AHEAD_MAX = 4096;
 /**
  * A step in rank that outweighs any difference in age. It ranks protected keys below unprotected
@@ -46,10 +48,13 @@ const PROTECTED_SHARE_MAX = 0.8;
 export interface Candidate {
   readonly shard: Shard;
   readonly hash: number;
-  /** The slot when it was listed. After the shard is unlocked, use it only for the access clock. */
+  /**
+   * The key's index slot when it was listed. The key may move once the shard is unlocked, so the
+   * slot is then used only to update the access clock.
+   */
   readonly slot: number;
   readonly cell: number;
-  /** In ticks. */
+  /** The age of the key's access clock, in ticks. */
   readonly age: number;
   /** The highest rank is evicted first. */
   rank: number;
@@ -67,8 +72,8 @@ export function hasFewCandidates(shards: readonly Shard[], policy: number): bool
 }
 
 /**
- * Whether a shard has clearly fewer evictable keys than the mean. Keys spread evenly, so that
- * shard's oldest keys have already been evicted.
+ * Whether a shard has clearly fewer evictable keys than the mean. New keys spread evenly over the
+ * shards, so such a shard has already evicted more than its share.
  */
 export function isBelowShare(shard: Shard, shards: readonly Shard[], policy: number): boolean {
   const total = shards.reduce((sum, each) => sum + candidateCount(each, policy), 0);

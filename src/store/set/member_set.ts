@@ -1,8 +1,8 @@
 // Reads and writes of a set, member by member. The caller logs changes and notifies listeners.
 //
-// A set of up to 512 integers is a sorted array. Any other member converts it for good into a hash
-// whose fields have no values. A thread reuses one `MemberSet` object for all sets. The locking
-// rules of `hash_reader.ts` and `hash.ts` apply.
+// A set of up to 512 integers is a sorted array. Any other member converts it permanently into a
+// hash whose fields have no values. A thread reuses one `MemberSet` object for all sets. The
+// locking rules of `hash_reader.ts` and `hash.ts` apply.
 //
 // The file is long because each operation handles both representations of a set.
 import { createWordMemory, type WordMemory } from "../../bytes/word_memory.ts";
@@ -48,7 +48,9 @@ export class MemberSet {
 
   readonly #hash: Hash;
   readonly #text: WordMemory = createWordMemory(INTEGER_TEXT_WORDS);
-  /** Null while the current member is an outside one. */
+  /**
+   * The memory that holds the current member, or null if the member is stored outside its segment.
+   */
   #memory: WordMemory | null = this.#text;
   readonly #names = new NameReader();
   readonly #number = new N.Int64();
@@ -66,7 +68,7 @@ export class MemberSet {
     this.#visit();
   };
 
-  /** `hash` opens the sets that are stored as hashes. It must not be shared. */
+  /** `hash` is the cursor for sets that are stored as hashes. No other object may use it. */
   constructor(hash: Hash) {
     this.#hash = hash;
   }
@@ -354,7 +356,9 @@ export class MemberSet {
 
   /**
    * Reserves memory so that adding `members` members cannot fail midway. Returns false if out of
-   * memory. The other arguments, and `endReservation()`, are as for `Hash.reserve()`.
+   * memory. `words` is the total size of their entries, `wordsEach` the size of the largest, and
+   * `namePages` the pages for members stored outside their segment. `endReservation()` releases
+   * what was not used.
    */
   reserve(
     members: number,

@@ -6,16 +6,19 @@ import type { Shard } from "../shard.ts";
 
 // A local copy is compiled as a constant; an import is loaded at each use.
 const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
-/** The buffer starts small, because a command may have a cursor for each of many keys. */
+/**
+ * The longest member that fits in the initial buffer. The buffer starts small, because a command
+ * may have a cursor for each of many keys.
+ */
 const SHORT_BYTES_MAX = 56;
 
 export class Member {
   /** The member's bytes, padded with zeros to whole words. An outside member is truncated here. */
   words = new Int32Array((SHORT_BYTES_MAX >>> 2) + 2);
   bytes = 0;
-  /** Valid after `keyedHash()`. */
+  /** The member's hash. Valid only after `keyedHash()`. */
   hash = 0;
-  /** The shard whose members it is compared with. */
+  /** The shard of the sorted set that is being searched. */
   shard: Shard | null = null;
   /** For an outside member: the reference to its stored bytes, 0 while there are none. */
   reference = 0;
@@ -29,7 +32,7 @@ export class Member {
     this.view = this.#wordsView;
   }
 
-  /** `view` must be readable for 3 bytes past `end`. */
+  /** Sets the member to `view[start..end)`. `view` must be readable for 3 bytes past `end`. */
   set(view: DataView, start: number, end: number): void {
     this.#begin(end - start);
     if (end - start > INLINE_BYTES_MAX) {

@@ -82,7 +82,10 @@ function addLeaf(
   return false;
 }
 
-/** Fills the empty score table. `k0` and `k1` key the hash function. Fails as `fillTree()` does. */
+/**
+ * Fills the empty score table. `k0` and `k1` are the key of the hash function. If memory runs out,
+ * it returns false and leaves a valid table for the caller to free.
+ */
 export function fillTable(
   table: ScoreTable,
   members: S.OrderedMembers,

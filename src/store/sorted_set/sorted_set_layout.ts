@@ -103,7 +103,7 @@ export class SortedSetLayout extends SortedSetReader {
     const { view, start, bytes } = member, isNew = member.reference === 0;
     if (isNew) member.reference = storeName(shard, this.ownerHash, 0, view, start, start + bytes);
     if (member.reference === 0) return false;
-    // The stub holds the hash.
+    // Compute the member's hash now, because it is stored in the leaf with the reference.
     this.memberHash();
     if (!this.#addLeaf(score, isAfter)) {
       if (isNew) freeValue(shard, bytes, member.reference);

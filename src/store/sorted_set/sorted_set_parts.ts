@@ -2,8 +2,8 @@
 // outside members.
 //
 // The record of a large set holds the header of the member tree, that of the score table, and the
-// 8-byte units that outside members take. An outside member's first part is numbered by the leaf
-// that refers to it. The caller holds the write lock unless stated otherwise.
+// 8-byte units that outside members take. An outside member's first part points back to its leaf
+// through the part number. The caller holds the write lock unless stated otherwise.
 import { TYPE_PART, TYPE_SORTED_SET } from "../layout.ts";
 import { isValuePart } from "../memory/long_value.ts";
 import { freeName, referenceOf, setReference } from "../memory/outside_name.ts";
@@ -48,7 +48,10 @@ export function dropParts(shard: Shard, ref: number): void {
   freeOrQueueTree(shard, TYPE_SORTED_SET, header + SCORES, 0);
 }
 
-/** Returns the stub in a part of either tree, or 0 if it has none. */
+/**
+ * Returns the word index of the stub (the placeholder of an outside member) in a part of either
+ * tree, or 0 if the part has none.
+ */
 function stubIn(shard: Shard, part: number): number {
   const isMemberLeaf = T.treeNumber(shard, part) === 0 && !T.isNode(shard, part);
   return isMemberLeaf ? stubOf(shard.i32, partBase(shard, part)) : 0;

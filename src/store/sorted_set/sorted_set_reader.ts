@@ -16,8 +16,8 @@ import * as S from "./segment.ts";
 import * as P from "./sorted_set_parts.ts";
 
 /**
- * A scan step must search all members with the same score, so it returns at least 1/64 as many
- * members as share that score.
+ * A ZSCAN step returns at least 1/64 of the members that share its first score. It has to search
+ * all of those members, so smaller steps would repeat too much work.
  */
 const TIES_SHIFT = 6;
 

@@ -1,6 +1,7 @@
 // An index of a group's pending entries in the order in which XREADGROUP CLAIM takes them.
 //
-// Only a group that is read with CLAIM gets one. Its rows have no content and are never logged:
+// Only a group that is read with CLAIM gets an index. The index's rows have no content and are
+// never logged. Their keys are:
 //
 //   space   2^32 − 1 − the group's number
 //   ms      the delivery time plus one, and OWNED unless the entry was released; 0 marks the index
@@ -48,7 +49,10 @@ export class IdleIndex {
     if (!all.every((pending) => this.rows.put(keyOf(group, pending), 0))) this.drop(group);
   }
 
-  /** Replaces an entry's row, if the group has an index. Either side may be null. */
+  /**
+   * Replaces an entry's row, if the group has an index. `before` is null for a new entry, and
+   * `after` for a removed one.
+   */
   update(group: number, before: Pending | null, after: Pending | null): void {
     if (!this.exists(group)) return;
     if (before !== null) this.rows.removeOne(keyOf(group, before));

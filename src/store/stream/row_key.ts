@@ -31,7 +31,10 @@ export class RowKey extends StreamId {
     return this.space - other.space || this.compare(other) || this.piece - other.piece;
   }
 
-  /** The tree's float64 key. It never decreases in row order, but adjacent rows often share it. */
+  /**
+   * The float64 by which the tree sorts this row. It never decreases in row order, but adjacent
+   * rows often have the same value.
+   */
   get order(): number {
     return (this.space * WORD + this.msHigh) * WORD + this.msLow;
   }

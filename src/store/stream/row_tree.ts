@@ -20,7 +20,10 @@ const SHRINK_FACTOR = 4;
 const SHRINK_WORDS_MIN = 64;
 /** The longest content of a row, which fills a leaf. Longer content is split into pieces. */
 export const ROW_BYTES_MAX = (LEAF_WORDS_MAX - segmentWords(1, 0)) * 4;
-/** From this many rows on, whole subtrees are removed. Leaf by leaf, a million take about 10 ms. */
+/**
+ * A removal of at least this many rows unlinks whole subtrees. Removing a million rows leaf by leaf
+ * takes about 10 ms.
+ */
 const MANY_ROWS = 1_000;
 /** The most attempts to place one row. Each repacks a leaf, splits it or adds one. */
 const STEPS_MAX = 6;

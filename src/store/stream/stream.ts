@@ -1,11 +1,11 @@
 // Reads and writes of a stream's entries and metadata. The caller logs changes and notifies
 // listeners.
 //
-// A stream is one tree of rows. Entries are in space 0, keyed by ID, and a long entry continues in
-// further pieces. The rows of groups follow (see `stream_groups.ts`). The record holds the tree's
-// header, the number of entries, the next group or consumer number, the last ID, the greatest
-// explicitly deleted ID, the number of entries ever added (float64), and whether any group has had
-// an index of idle entries.
+// A stream is one tree of rows. A row's key starts with its kind, called its space. Entries are in
+// space 0, keyed by ID, and a long entry is split over several rows, called pieces. The rows of
+// groups follow (see `stream_groups.ts`). The record holds the tree's header, the number of
+// entries, the next group or consumer number, the last ID, the greatest explicitly deleted ID, the
+// number of entries ever added (float64), and whether any group has had an index of idle entries.
 //
 // A thread reuses one object for all streams. Only long iterations need the lock; otherwise the
 // caller validates the seqlock. Every change requires the write lock, and either completes or, if

@@ -24,7 +24,7 @@ const BY_PRODUCER = 2 ** 31;
 const WORD = 2 ** 32;
 const STATE_BYTES = 24;
 const RECORD_WORDS = 5;
-/** The longest producer ID or message ID: both share one row. */
+/** The longest producer ID or message ID. Both must fit in one row together. */
 export const DEDUP_NAME_BYTES_MAX = (ROW_BYTES_MAX - RECORD_WORDS * 4) >> 1;
 
 const UNUSED: DedupState = { durationS: 0, recordsMax: 0, added: 0, duplicates: 0 };
@@ -42,7 +42,10 @@ export class StreamDedup {
     return this.rows.find(keyOf(STATE, 0, 0)) ? this.#readState() : UNUSED;
   }
 
-  /** Returns false if there is no memory, which can only happen the first time. */
+  /**
+   * Stores the settings and counters. Returns false if out of memory, which can only happen the
+   * first time.
+   */
   putState({ durationS, recordsMax, added, duplicates }: DedupState): boolean {
     if (!this.rows.put(keyOf(STATE, 0, 0), STATE_BYTES)) return false;
     const { i32, view } = this.#shard, { word } = this.rows;
@@ -112,7 +115,7 @@ export class StreamDedup {
     return count > recordsMax && rows.seek(first) ? this.at(sequenceOf(rows.key)) : null;
   }
 
-  /** Returns false, having changed nothing, if there is no memory. */
+  /** Stores a record and its two index rows. Returns false and changes nothing if out of memory. */
   put({ sequence, producer, message, id }: DedupRecord): boolean {
     const { rows } = this, { i32, u8, view } = this.#shard;
     const own = keyOf(RECORDS, 0, sequence), byProducer = producerKey(producer, sequence);

@@ -41,7 +41,10 @@ const CONSUMER_WORDS = 4;
 const PENDING_BYTES = 16;
 /** Up to this many pending entries, scanning them costs less than keeping an index. */
 const SCANNED_PENDING_MAX = 32;
-/** The longest name of a group or consumer, which must fit in one row with those words. */
+/**
+ * The longest name of a group or consumer, which must fit in one row together with the group's
+ * state.
+ */
 export const STREAM_NAME_BYTES_MAX = ROW_BYTES_MAX - GROUP_WORDS * 4;
 const FIRST = new StreamId();
 const LAST = new StreamId().setMax();
@@ -322,7 +325,10 @@ export class StreamGroups {
     return found;
   }
 
-  /** Makes `idle()` fast for a group with many pending entries. Requires the write lock. */
+  /**
+   * Creates an `IdleIndex` for a group with many pending entries, which makes `idle()` fast.
+   * Requires the write lock.
+   */
   indexIdle(group: number): void {
     if (this.pendingCount(group) <= SCANNED_PENDING_MAX || this.#idle.exists(group)) return;
     this.#shard.i32[this.#header + this.indexedWord] = 1;
@@ -388,7 +394,7 @@ function numberRow(number: number): RowKey {
   return named(from, CONSUMERS, BY_NUMBER, number, 0);
 }
 
-/** FNV-1a. Names with the same hash are in adjacent rows. */
+/** Returns the FNV-1a hash of a name. Names with the same hash are in adjacent rows. */
 function hashName(bytes: Uint8Array, start: number, end: number): number {
   let hash = 0x811c9dc5;
   for (let at = start; at < end; at++) hash = Math.imul(hash ^ bytes[at], 0x01000193);

@@ -27,7 +27,7 @@ export function freeDescendants(shard: Shard, node: number, partsMax: number): n
   return freeNodeDescendants(shard, L.TYPE_STREAM, node, partsMax);
 }
 
-/** Safe without a lock. */
+/** Returns the stream's memory outside its record. Safe without a lock. */
 export function partBytes(shard: Shard, ref: number): number {
   return T.treeBytes(shard, headerOf(shard, ref));
 }

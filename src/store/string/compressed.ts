@@ -20,7 +20,10 @@ export function storedCopy(shard: Shard, ref: number): Uint8Array<ArrayBuffer> {
   return new Uint8Array(words.buffer, 0, count);
 }
 
-/** Three times as fast as `slice()` or `set()`, which copy shared memory byte by byte. */
+/**
+ * Copies `count` words out of the arena. This is three times as fast as `slice()` or `set()`, which
+ * copy shared memory byte by byte.
+ */
 function copyWords(shard: Shard, start: number, into: Int32Array, at: number, count: number): void {
   const i32 = shard.i32;
   for (let from = start >>> 2, end = at + count; at < end; at++) into[at] = i32[from++];

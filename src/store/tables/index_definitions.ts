@@ -1,7 +1,7 @@
 // Search index definitions shared by all threads, stored as opaque bytes by database and name.
 import type { StringTable } from "./string_table.ts";
 
-/** Between the database and the name. */
+/** Separates the database number from the index name in a table key. */
 const SEPARATOR = " ";
 
 export class IndexDefinitions {
@@ -14,7 +14,7 @@ export class IndexDefinitions {
     this.#countInterest = countInterest;
   }
 
-  /** Changes whenever a definition is added or removed. A plain load. */
+  /** A counter that changes whenever a definition is added or removed. Reading it takes no lock. */
   get changes(): number {
     return this.#texts.changes;
   }
@@ -31,7 +31,10 @@ export class IndexDefinitions {
     });
   }
 
-  /** Returns false if the table is full. Only one thread at a time may put or remove. */
+  /**
+   * Adds or replaces a definition. Returns false if the table is full. Only one thread at a time
+   * may call `put()` or `remove()`.
+   */
   put(database: number, name: string, text: Uint8Array): boolean {
     const wasEmpty = this.isEmpty;
     if (!this.#texts.put(`${database}${SEPARATOR}${name}`, text)) return false;
@@ -39,7 +42,7 @@ export class IndexDefinitions {
     return true;
   }
 
-  /** Returns false if the definition does not exist. */
+  /** Removes a definition. Returns false if it does not exist. */
   remove(database: number, name: string): boolean {
     const wasThere = this.#texts.remove(`${database}${SEPARATOR}${name}`);
     if (wasThere && this.isEmpty) this.#countInterest(-1);

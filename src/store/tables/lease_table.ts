@@ -2,9 +2,9 @@
 // may still be stored. Clients that wait for the value are in `wait_table.ts`.
 //
 // Each shard has a partition, guarded by the shard's read or write lock. A lease ends with the
-// first change of its key by any command or worker: it registers an interest in the key, so the
-// store's change hook reports the change. Expiry and eviction do not end a lease. An expired lease
-// is kept for a while, because its client may still deliver the value.
+// first change of its key by any command or worker. To learn of that change, it registers an
+// interest in the key with the store's change hook. Expiry and eviction do not end a lease. An
+// expired lease is kept for a while, because its client may still deliver the value.
 //
 //   partition   end · free list · lease count · one list per bucket
 //   lease       32 words, see below; only the start of a long key is stored
@@ -15,7 +15,10 @@ import { countInterest } from "../interests.ts";
 import type { Shard } from "../shard.ts";
 import type { WaitTable } from "./wait_table.ts";
 
-/** Address space, which becomes resident on use. With 16 shards, each holds 8,000 leases. */
+/**
+ * The table's address space, which becomes resident on use. With 16 shards, each partition holds
+ * 8,000 leases.
+ */
 export const LEASE_TABLE_BYTES = 2 ** 24;
 const TOKENS = 0;
 const HEADER_WORDS = 16;
@@ -47,7 +50,8 @@ const LEASE_WORDS = 32;
 const KEY_BYTES_KEPT = (LEASE_WORDS - KEY) * 4;
 
 /**
- * Taken by GETLEASE. All other leases are implicit: a plain read has taken them under a cache rule.
+ * The holder of a lease that GETLEASE took. All other leases are implicit, which means that a plain
+ * read took them under a cache rule.
  */
 const EXPLICIT = 0;
 const AFTER_MISS = -1;
@@ -118,8 +122,8 @@ export class LeaseTable implements ChangeListener {
   }
 
   /**
-   * Visits the start of the key of each running lease. It takes no lock, so the result is
-   * approximate.
+   * Calls `visit` with the key of each unexpired lease, truncated if it is long. It takes no lock,
+   * so the result is approximate.
    */
   forEachRunning(visit: (bytes: Uint8Array, start: number, end: number) => void): void {
     const words = this.#words, nowMs = this.nowMs();
@@ -148,8 +152,8 @@ export class LeaseTable implements ChangeListener {
   }
 
   /**
-   * Takes a lease for a plain read and returns it, or 0 if there is no space. `holder` is above 0
-   * if the key is stale.
+   * Takes a lease for a plain read and returns it, or 0 if there is no space. For a stale key,
+   * `holder` identifies the client that is to refresh it, and is above 0.
    *
    * Many misses are never followed by a write. Once the table is half full, each new lease
    * therefore replaces an old one that no client waits for. Leases of stale keys cannot be dropped,
@@ -267,7 +271,7 @@ export class LeaseTable implements ChangeListener {
     return this.countIn(shard);
   }
 
-  /** May also be called without the lock. */
+  /** Returns the number of leases in the shard. May also be called without the lock. */
   countIn(shard: Shard): number {
     return this.#words[this.#partOf(shard) + COUNT];
   }
@@ -360,7 +364,10 @@ export class LeaseTable implements ChangeListener {
     }
   }
 
-  /** `list` is the offset of the word that points to the first lease. */
+  /**
+   * Removes the leases of one list for which `isOver()` is true. `list` is the offset of the word
+   * that points to the first lease.
+   */
   #removeWhere(shard: Shard, list: number, isOver: (lease: number) => boolean): void {
     const words = this.#words, part = this.#partOf(shard);
     for (let before = list, lease = words[list]; lease !== 0; lease = words[before]) {

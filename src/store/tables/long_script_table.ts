@@ -85,12 +85,16 @@ export class LongScriptTable {
     return found;
   }
 
+  /** Asks the worker to kill its script. */
   end({ worker }: LongScript): void {
     Atomics.store(this.#words, worker * PAGE_BYTES / 4 + ENDING, 1);
   }
 }
 
-/** The text may be torn if another script has started on that worker. */
+/**
+ * Parses a stored call. Returns an empty list if the text is torn, because another script has
+ * started on that worker.
+ */
 function callOf(text: Uint8Array): readonly string[] {
   try {
     return JSON.parse(decoder.decode(text));

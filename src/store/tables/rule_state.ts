@@ -1,4 +1,4 @@
-// What all threads must know about the per-key state that cache rules leave in records.
+// Store-wide flags, shared by all threads, for the per-key state that cache rules leave in records.
 import { loadAcquire } from "../../runtime/seqlock.ts";
 
 const HAS_MARKED_KEYS = 0;
@@ -24,14 +24,14 @@ export class RuleState {
     return this.#words[HAS_MARKED_KEYS] !== 0;
   }
 
-  /** Call it before marking a key. */
+  /** Sets `hasMarkedKeys`. Call it before making a key transient or giving it a maximum age. */
   noteMarkedKey(): void {
     if (!this.hasMarkedKeys) Atomics.store(this.#words, HAS_MARKED_KEYS, 1);
   }
 
   /**
-   * Whether a key has become transient since the store was loaded. The store then differs from its
-   * log.
+   * Whether a key has become transient since the store was loaded. The store then has keys that its
+   * WAL lacks.
    */
   get hasTransientKeys(): boolean {
     return loadAcquire(this.#words, HAS_TRANSIENT_KEYS) !== 0;
@@ -43,8 +43,8 @@ export class RuleState {
   }
 
   /**
-   * While slots are being copied, all changes are logged, because the destination receives them
-   * from the log.
+   * Whether a slot migration is running. If so, even changes to transient keys are logged, because
+   * the destination receives them from the log.
    */
   get isMigrating(): boolean {
     return loadAcquire(this.#words, MIGRATIONS) !== 0;

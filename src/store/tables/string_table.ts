@@ -21,7 +21,7 @@ const EVICTED = 7;
 const TOMBSTONE = -1;
 const HEADER_BYTES = 64;
 const HEAD_BYTES = 16;
-/** Address space, which becomes resident on use. */
+/** The table's address space, which becomes resident on use. */
 export const STRING_TABLE_BYTES = 67_108_864;
 const WAIT_MS = 100;
 /**
@@ -56,12 +56,12 @@ export class StringTable {
     this.#bytes = new Uint8Array(memory);
   }
 
-  /** Changes whenever a text is removed or replaced. A plain load. */
+  /** A counter that changes whenever a text is removed or replaced. Reading it takes no lock. */
   get generation(): number {
     return this.#words[GENERATION];
   }
 
-  /** Changes on every modification. A plain load. */
+  /** A counter that changes on every modification. Reading it takes no lock. */
   get changes(): number {
     return this.#words[CHANGES];
   }
@@ -166,7 +166,7 @@ export class StringTable {
     });
   }
 
-  /** Returns false if the text does not exist. */
+  /** Removes a text. Returns false if it does not exist. */
   remove(name: string): boolean {
     return this.#locked(() => this.#remove(name));
   }
@@ -195,7 +195,10 @@ export class StringTable {
     this.#locked(() => this.#keepOnly(() => false));
   }
 
-  /** The count of changes serves as the clock. Never 0. */
+  /**
+   * The LRU timestamp of a use, derived from the count of changes. It is never 0, which marks a
+   * pinned text.
+   */
   get #useStamp(): number {
     return this.#words[CHANGES] << 1 | 1;
   }

@@ -2,10 +2,11 @@
 // and the command to run for each when its key is ready.
 //
 // Each shard has a partition, guarded by the shard's lock. A client is registered while the shard
-// in which it found nothing is still locked, so the next writer of the key sees it. One claim word
-// decides who ends a wait: the thread that swaps its ticket for 0, whether for a value, a timeout
-// or a disconnect. Only the worker that created a wait's entries frees them. It frees the first
-// entry last, because that holds the claim word.
+// in which it found nothing is still locked, so the next writer of the key sees it. Each wait has a
+// unique number, its ticket, which is stored in one claim word. A thread ends the wait by
+// atomically swapping the ticket for 0, so only one of a value, a timeout and a disconnect can end
+// it. Only the worker that created a wait's entries frees them. It frees the first entry last,
+// because that holds the claim word.
 //
 //   partition   end · free lists by size · first and last entry of each list
 //   entry       header, then the length and bytes of each argument, padded to a multiple of 4
@@ -14,8 +15,8 @@ import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 
 /**
- * Address space per shard, enough for 130,000 clients that wait for one key. More than 16 shards
- * divide the same total.
+ * Address space per shard, enough for 130,000 clients that wait for one key. With more than 16
+ * shards, the address space of 16 is divided among them.
  */
 const PART_BYTES = 2 ** 24;
 const PARTS_MAX = 16;

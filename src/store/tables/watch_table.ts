@@ -9,7 +9,10 @@ import type { Shard } from "../shard.ts";
 const REFS = 1;
 const CHANGES = 2;
 const BUCKET_WORDS = L.WATCH_BUCKET_ENTRIES * L.WATCH_ENTRY_WORDS;
-/** Used if the key's bucket is full. Any change in the shard then counts as a change of the key. */
+/**
+ * The slot of a watch whose bucket is full. Any change in the shard then counts as a change of the
+ * key.
+ */
 const WHOLE_SHARD = -1;
 /** The bits of the lock word that count changes. */
 const LOCK_COUNT_MASK = ~3;
