@@ -146,7 +146,7 @@ function evictLoaded(
   for (let isMore = true; isMore && !account.hasRoom(0);) {
     isMore = false;
     for (const shard of store.shards) {
-      if (evictor.runAhead(shard) || evictor.isStarved) isMore = true;
+      if (evictor.runBackgroundStep(shard) || evictor.isStarved) isMore = true;
     }
     writer.drain();
   }

@@ -57,7 +57,7 @@ export class Catalog {
     const users = [...new Set([...before.keys(), ...lines.keys()])]
       .filter((name) => before.get(name) !== lines.get(name))
       .map((name) => [name, lines.get(name) ?? null] as const);
-    const loaded = new Set(this.#options.store.scripts.keptNames);
+    const loaded = new Set(this.#options.store.scripts.pinnedNames);
     const scripts = [...loaded.symmetricDifference(this.#scripts)]
       .map((sha1) => [sha1, loaded.has(sha1) ? this.#scriptText(sha1) : null] as const);
     this.#remember({ users, scripts });

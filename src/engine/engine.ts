@@ -661,7 +661,7 @@ export class Engine implements Runners {
   makeRoomAhead(shard: Shard): boolean {
     this.#reservation.begin(this.clock.nowMs());
     if (this.#effects?.rejectionReason() != null || this.#isPaused) return false;
-    const isMore = this.#reservation.evictor.runAhead(shard);
+    const isMore = this.#reservation.evictor.runBackgroundStep(shard);
     this.#settle();
     return isMore;
   }

@@ -65,8 +65,8 @@ export class CommandArguments {
   argInteger(index: number): number {
     const small = this.argSafeInteger(index);
     if (small === small) return small;
-    const given = parseBigInteger(this.batch.bytes, this.argStart(index), this.argEnd(index));
-    return given === null ? NaN : given < 0n ? Number.MIN_SAFE_INTEGER : Number.MAX_SAFE_INTEGER;
+    const large = parseBigInteger(this.batch.bytes, this.argStart(index), this.argEnd(index));
+    return large === null ? NaN : large < 0n ? Number.MIN_SAFE_INTEGER : Number.MAX_SAFE_INTEGER;
   }
 
   /** Like `argInteger()`, but returns NaN instead of clamping, so that the result is exact. */

@@ -51,7 +51,7 @@ export class HashAccess extends HashReader {
     this.exists = false;
     this.isNew = false;
     this.#changes.clear();
-    const ref = c.findOfTypeForChange(keyIndex, TYPE_HASH);
+    const ref = c.findOfTypeForWrite(keyIndex, TYPE_HASH);
     this.#names.clear();
     if (ref < 0 || !hasLogSpaceForNames(c, hasValues)) return -1;
     if (ref === 0) return 0;

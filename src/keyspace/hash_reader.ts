@@ -115,7 +115,7 @@ export class HashReader {
     if (!this.hash.location.isOutside) return null;
     if (this.c.isLocked) return this.hash.outsideValue();
     this.c.needsLock = true;
-    return NOTHING;
+    return EMPTY_VALUE;
   }
 
   /** The current field's expiry time in Unix ms, or 0 for none. */
@@ -356,7 +356,7 @@ export class HashReader {
   }
 }
 
-const NOTHING: LongBytes = { lengthBytes: 0, piece: () => new Uint8Array(0) };
+const EMPTY_VALUE: LongBytes = { lengthBytes: 0, piece: () => new Uint8Array(0) };
 
 function copyOf(bytes: Uint8Array, start: number, count: number): Uint8Array<ArrayBuffer> {
   return bytes.slice(start, start + count) as Uint8Array<ArrayBuffer>;

@@ -159,7 +159,7 @@ export class KeyAccess extends KeyReader {
   }
 
   /** Like `findOfType()`, but based on `findForWrite()`. */
-  findOfTypeForChange(index: number, type: number): number {
+  findOfTypeForWrite(index: number, type: number): number {
     const ref = this.findForWrite(index);
     return ref === 0 || this.type === type ? ref : this.#failWrongType();
   }

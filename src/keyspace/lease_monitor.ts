@@ -31,7 +31,7 @@ export class LeaseMonitor {
   /** Offers a free lease to the client that has been blocked longest. */
   readonly #wake: (key: LeasedKey) => void;
   /** The leases that each client holds or waits for, by client ID. */
-  readonly #tied = new Map<number, TiedLease[]>();
+  readonly #leasesByClient = new Map<number, TiedLease[]>();
   /** The keys whose lease has a running timer, by key hash. */
   readonly #watched = new Map<number, WatchedKey>();
 
@@ -99,8 +99,8 @@ export class LeaseMonitor {
    * waiting for it.
    */
   tie({ id }: Session, key: LeasedKey, token: number, endsAtMs: number): void {
-    const nowMs = this.#store.leases.nowMs(), before = this.#tied.get(id) ?? [];
-    this.#tied.set(id, [
+    const nowMs = this.#store.leases.nowMs(), before = this.#leasesByClient.get(id) ?? [];
+    this.#leasesByClient.set(id, [
       ...before.filter((each) => each.endsAtMs > nowMs),
       { key, token, endsAtMs },
     ]);
@@ -108,12 +108,12 @@ export class LeaseMonitor {
 
   /** Changes the expiry time of a tied lease. 0 unties it. */
   retie({ id }: Session, token: number, endsAtMs: number): void {
-    const tied = this.#tied.get(id);
+    const tied = this.#leasesByClient.get(id);
     if (tied === undefined) return;
     for (const each of tied) if (each.token === token) each.endsAtMs = endsAtMs;
     const left = tied.filter((each) => each.endsAtMs > 0);
-    if (left.length === 0) this.#tied.delete(id);
-    else this.#tied.set(id, left);
+    if (left.length === 0) this.#leasesByClient.delete(id);
+    else this.#leasesByClient.set(id, left);
   }
 
   /**
@@ -130,9 +130,9 @@ export class LeaseMonitor {
 
   /** Passes on the leases of a client that has disconnected. */
   forget({ id }: Session): void {
-    if (this.#tied.size === 0) return;
-    const tied = this.#tied.get(id) ?? [];
-    this.#tied.delete(id);
+    if (this.#leasesByClient.size === 0) return;
+    const tied = this.#leasesByClient.get(id) ?? [];
+    this.#leasesByClient.delete(id);
     for (const { key, token } of tied) this.release(key, token);
   }
 

@@ -102,7 +102,7 @@ export class ListAccess {
 
   /** Like `find()`, but counts no hit or miss. */
   findForWrite(keyIndex: number): number {
-    const c = this.c, ref = c.findOfTypeForChange(keyIndex, TYPE_LIST);
+    const c = this.c, ref = c.findOfTypeForWrite(keyIndex, TYPE_LIST);
     this.exists = ref > 0;
     if (ref > 0) {
       this.list.openForWrite(c.shard, ref, c.shard.slot, c.batch.argHash[c.first + keyIndex]);

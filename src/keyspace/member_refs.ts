@@ -31,7 +31,7 @@ const TEXT_CHUNK_WORDS = 256;
  * bits, so using those bits directly would cluster the members in the table.
  */
 const SCATTER = 0x9e3779b1;
-const NOTHING = createWordMemory(0);
+const EMPTY_MEMORY = createWordMemory(0);
 const NO_TABLE = new Int32Array(0);
 
 export class MemberRefs {
@@ -39,8 +39,8 @@ export class MemberRefs {
   /** The total length of all members. */
   lengthBytes = 0;
   /** The member that `next()` has moved to is `bytes[start..end)`. */
-  bytes: Uint8Array = NOTHING.u8;
-  view: DataView = NOTHING.view;
+  bytes: Uint8Array = EMPTY_MEMORY.u8;
+  view: DataView = EMPTY_MEMORY.view;
   start = 0;
   end = 0;
 
@@ -53,7 +53,7 @@ export class MemberRefs {
   #table = NO_TABLE;
   /** Member numbers by rank. Null while the order is that of insertion. */
   #order: Int32Array | null = null;
-  #text = NOTHING;
+  #text = EMPTY_MEMORY;
   #textWords = 0;
   #cursor = 0;
 

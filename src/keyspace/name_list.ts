@@ -19,7 +19,7 @@ const INITIAL_TABLE_SIZE = 256;
  */
 const SCATTER = 0x9e3779b1;
 
-const NOTHING = createWordMemory(0);
+const EMPTY_MEMORY = createWordMemory(0);
 
 interface Chunk extends WordMemory {
   filled: number;
@@ -30,7 +30,7 @@ export class NameList {
   /** The memory used by the names and their lengths. */
   usedBytes = 0;
   /** The name that `next()` found: bytes `[start, end)` of `memory`. `start` is a multiple of 4. */
-  memory: WordMemory = NOTHING;
+  memory: WordMemory = EMPTY_MEMORY;
   start = 0;
   end = 0;
 

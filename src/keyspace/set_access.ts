@@ -82,7 +82,7 @@ export class SetAccess {
     this.exists = false;
     this.isNew = false;
     this.#changedCount = 0;
-    const ref = c.findOfTypeForChange(keyIndex, TYPE_SET);
+    const ref = c.findOfTypeForWrite(keyIndex, TYPE_SET);
     if (ref <= 0) return ref;
     set.openForWrite(c.shard, ref, c.shard.slot, c.key(keyIndex).hash, c.nowMs);
     if (set.isDue) {

@@ -122,7 +122,7 @@ export class SortedSetAccess {
    * Like `find()`, but counts no hit or miss. A missing sorted set is created by the first `add()`.
    */
   findForWrite(keyIndex: number): number {
-    const c = this.c, ref = c.findOfTypeForChange(keyIndex, TYPE_SORTED_SET);
+    const c = this.c, ref = c.findOfTypeForWrite(keyIndex, TYPE_SORTED_SET);
     this.exists = ref > 0;
     this.#isNew = false;
     this.#admittedBytes = 0;

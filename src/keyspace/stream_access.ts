@@ -80,7 +80,7 @@ export class StreamAccess {
 
   /** Like `find()`, but counts no hit or miss. */
   findForWrite(keyIndex: number): number {
-    const c = this.c, ref = c.findOfTypeForChange(keyIndex, TYPE_STREAM);
+    const c = this.c, ref = c.findOfTypeForWrite(keyIndex, TYPE_STREAM);
     this.exists = ref > 0;
     this.#isNew = false;
     this.#entryNameBytes = 0;

@@ -217,7 +217,7 @@ export class StringAccess {
   }
 
   /** Like `putInteger()`, for a 64-bit integer that is already formatted as digits. */
-  putShort(keyIndex: number, bytes: Uint8Array, expiresAtMs: number): boolean {
+  putFormattedInteger(keyIndex: number, bytes: Uint8Array, expiresAtMs: number): boolean {
     this.#digits.set(bytes);
     return this.#putDigits(keyIndex, bytes.length, expiresAtMs);
   }
@@ -235,10 +235,10 @@ export class StringAccess {
     const staged = c.staging.of(valueIndex);
     if (staged === null) {
       if (!c.staging.isAppendSmall(c.shard, c.ref, value.end - value.start)) {
-        return this.#retryAppended(keyIndex, valueIndex);
+        return this.#retryWithStagedAppend(keyIndex, valueIndex);
       }
     } else if (!c.staging.finishAppend(staged, c.shard, c.ref)) {
-      return this.#retryAppended(keyIndex, valueIndex);
+      return this.#retryWithStagedAppend(keyIndex, valueIndex);
     }
     const block = staged?.block ?? null,
       from = c.valueBytes,
@@ -267,15 +267,15 @@ export class StringAccess {
     const key = c.key(keyIndex), staged = c.staging.of(keyIndex);
     let isOpen = true;
     if (staged !== null) {
-      if (!this.#isCurrent(staged)) return this.#retryOpened(keyIndex, bytesMin);
-      isOpen = this.#linkOpened(shard, key, staged, keyIndex);
+      if (!this.#isCurrent(staged)) return this.#retryWithStagedCopy(keyIndex, bytesMin);
+      isOpen = this.#linkStagedCopy(shard, key, staged, keyIndex);
     } else if (c.ref !== 0 && record.isBlock(shard, c.ref)) {
       if (c.store.isPinned(shard, c.ref) || growth > APPEND_LOCKED_BYTES_MAX) {
-        return this.#retryOpened(keyIndex, bytesMin);
+        return this.#retryWithStagedCopy(keyIndex, bytesMin);
       }
       if (growth > 0) isOpen = this.#grow(shard, key, growth);
     } else if (bytesMin > LONG_VALUE_BYTES_MAX) {
-      return this.#retryOpened(keyIndex, bytesMin);
+      return this.#retryWithStagedCopy(keyIndex, bytesMin);
     } else if (c.ref === 0) {
       const expiresAtMs = c.defaultExpiry(keyIndex);
       isOpen = entries.putString(shard, key, this.#zeros(bytesMin), expiresAtMs, c.accessClock);
@@ -530,7 +530,7 @@ export class StringAccess {
     });
   }
 
-  #retryAppended(keyIndex: number, valueIndex: number): false {
+  #retryWithStagedAppend(keyIndex: number, valueIndex: number): false {
     const { c } = this;
     return this.#retryStaged(
       keyIndex,
@@ -539,7 +539,7 @@ export class StringAccess {
     );
   }
 
-  #retryOpened(keyIndex: number, bytesMin: number): false {
+  #retryWithStagedCopy(keyIndex: number, bytesMin: number): false {
     return this.#retryStaged(
       keyIndex,
       (shard, key) => this.c.staging.stageOpen(shard, key, keyIndex, bytesMin, this.c.nowMs),
@@ -554,7 +554,7 @@ export class StringAccess {
   }
 
   /** Makes a staged copy the key's value. Returns false if out of memory. */
-  #linkOpened(shard: Shard, key: KeyRange, staged: Staged, keyIndex: number): boolean {
+  #linkStagedCopy(shard: Shard, key: KeyRange, staged: Staged, keyIndex: number): boolean {
     const { c } = this;
     if (c.ref === 0) {
       const allocated = entries.prepareStaged(shard, key, staged.block, c.defaultExpiry(keyIndex));

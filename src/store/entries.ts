@@ -81,7 +81,7 @@ const { FLAGS_INDIRECT, FLAGS_CACHE_RULE, TYPE_MASK, TYPE_STRING } = L;
 /** Up to this length, copying by words is faster than `set()`: three times as fast at 64 bytes. */
 const WORD_COPY_BYTES_MAX = 320;
 /** The number of slots that can be freed in the time it takes to move one record. */
-const FREED_PER_MOVE = 4;
+const SLOTS_FREED_PER_MOVE = 4;
 /** The access stamp for a change that does not count as an access. */
 const NO_STAMP = -1;
 
@@ -125,13 +125,13 @@ export function putString(
     shard.i32[ref * 2 + 1] = valueBytes;
     setExpiry(shard, ref, expiresAtMs);
     if (softEndsAtMs !== 0) writeSoftTtl(shard, ref, softEndsAtMs);
-    fill(shard, ref, value);
+    copyValueIn(shard, ref, value);
     noteAccess(shard, shard.slot, stamp);
     return true;
   }
   const created = prepareString(shard, key, value, expiresAtMs, softEndsAtMs);
   if (created === 0) return false;
-  link(shard, key, ref, created, stamp);
+  linkRecord(shard, key, ref, created, stamp);
   return true;
 }
 
@@ -201,7 +201,7 @@ export function prepareString(
   softEndsAtMs = 0,
 ): number {
   const ref = allocateString(shard, key, value.end - value.start, expiresAtMs, softEndsAtMs);
-  if (ref !== 0) fill(shard, ref, value);
+  if (ref !== 0) copyValueIn(shard, ref, value);
   return ref;
 }
 
@@ -357,7 +357,7 @@ export function linkPrepared(
 ): void {
   const ref = findKey(shard, key);
   if (block !== null && isBlock(shard, created)) linkBlock(block);
-  link(shard, key, ref, created, stamp);
+  linkRecord(shard, key, ref, created, stamp);
 }
 
 /** Frees a prepared record that was not linked. The caller keeps its block, if any. */
@@ -383,7 +383,7 @@ export function appendString(
     const created = prepareStaged(shard, key, block, expiresAtMsOf(shard, ref), softEndsAtMs);
     if (created === 0) return false;
     if (isBlock(shard, created)) linkBlock(block);
-    link(shard, key, ref, created, NO_STAMP);
+    linkRecord(shard, key, ref, created, NO_STAMP);
     return true;
   }
   const newBytes = oldBytes + addedBytes, added = value.bytes.subarray(value.start, value.end);
@@ -411,7 +411,7 @@ export function appendString(
   const to = stringValue(shard, created);
   copyPieces(stringValue(shard, ref), to, 0, oldBytes);
   fillPieces(to, oldBytes, added);
-  link(shard, key, ref, created, NO_STAMP);
+  linkRecord(shard, key, ref, created, NO_STAMP);
   return true;
 }
 
@@ -492,9 +492,9 @@ export function noteExpiry(shard: Shard, hash: number, expiresAtMs: number): voi
 }
 
 function lowerBoundAndCharge(shard: Shard, bucket: number, expiresAtMs: number): void {
-  const isFirst = shard.words[L.BOUNDS_USED] === 0;
+  const isFirstExpiry = shard.words[L.BOUNDS_USED] === 0;
   lowerBound(shard, bucket, expiresAtMs);
-  if (isFirst) chargeIndex(shard);
+  if (isFirstExpiry) chargeIndex(shard);
 }
 
 /**
@@ -523,7 +523,9 @@ export function removeDatabase(shard: Shard, database: number): void {
  * is being evacuated. Returns the number of slots examined.
  */
 export function moveRecords(shard: Shard, k0: number, k1: number, movesMax: number): number {
-  if (shard.words[L.LAZY_FREE_HEAD] !== 0) return lazyFreeStep(shard, movesMax * FREED_PER_MOVE);
+  if (shard.words[L.LAZY_FREE_HEAD] !== 0) {
+    return lazyFreeStep(shard, movesMax * SLOTS_FREED_PER_MOVE);
+  }
   return evacuate(shard, movesMax, (owner, from, to) => {
     if (typeOf(owner, to) === L.TYPE_PART) return relinkPart(owner, from, to);
     const database = databaseOf(owner, to);
@@ -560,7 +562,13 @@ function countKey(shard: Shard, ref: number, keys: number, expiring: number): vo
 }
 
 /** Links `created` in place of `old`, the result of the last lookup (0 if the key is new). */
-function link(shard: Shard, key: KeyRange, old: number, created: number, stamp: number): void {
+function linkRecord(
+  shard: Shard,
+  key: KeyRange,
+  old: number,
+  created: number,
+  stamp: number,
+): void {
   const words = shard.words, expiresAtMs = expiresAtMsOf(shard, created);
   if (old === 0) {
     countKey(shard, created, 1, expiresAtMs !== 0 ? 1 : 0);
@@ -610,7 +618,7 @@ export function reencodeString(
   if (created === 0) return false;
   copyIn(bytes, 0, bytes.length, shard.u8, valueStartOf(shard, created));
   countCompressed(shard, created, 1);
-  replaceForm(shard, ref, created);
+  replaceEncoding(shard, ref, created);
   return true;
 }
 
@@ -624,7 +632,7 @@ export function moveToDisk(shard: Shard, ref: number, reference: DiskReference):
   if (created === 0) return 0;
   writeReference(shard, created, reference);
   markOnDisk(shard, created);
-  return replaceForm(shard, ref, created);
+  return replaceEncoding(shard, ref, created);
 }
 
 /**
@@ -653,7 +661,7 @@ export function moveToMemory(shard: Shard, ref: number, value: StringValue): num
     if (isInParts) shard.i32[word] = part;
     copyPieces(value, stringValue(shard, created), 0, lengthBytes);
   }
-  return replaceForm(shard, ref, created);
+  return replaceEncoding(shard, ref, created);
 }
 
 /**
@@ -677,7 +685,7 @@ function allocateLike(
   return created;
 }
 
-function replaceForm(shard: Shard, old: number, created: number): number {
+function replaceEncoding(shard: Shard, old: number, created: number): number {
   shard.buckets[shard.slot + L.BUCKET_REFS] = created;
   freeRecord(shard, old);
   return created;
@@ -748,7 +756,7 @@ function fitsInPlace(
  * Copies a value into its record or parts. A short value is copied in whole words, which may run
  * into the slot's padding.
  */
-function fill(shard: Shard, ref: number, value: ValueRange): void {
+function copyValueIn(shard: Shard, ref: number, value: ValueRange): void {
   const count = value.end - value.start, to = valueStartOf(shard, ref);
   if (count > WORD_COPY_BYTES_MAX) {
     if (!isLong(shard, ref)) copyIn(value.bytes, value.start, count, shard.u8, to);

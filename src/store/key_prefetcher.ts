@@ -115,12 +115,12 @@ export class KeyPrefetcher {
  * compared without branches, because the matching one is unpredictable.
  */
 function slotOf(shard: Shard, hash: number, base: number): number {
-  let place = positionInBucket(shard.buckets, base, hash);
-  if (place === 0) {
+  let position = positionInBucket(shard.buckets, base, hash);
+  if (position === 0) {
     base = nextBucketWord(shard, base);
     if (base === 0) return 0;
-    place = positionInBucket(shard.buckets, base, hash);
-    if (place === 0) return 0;
+    position = positionInBucket(shard.buckets, base, hash);
+    if (position === 0) return 0;
   }
-  return base + place - 1;
+  return base + position - 1;
 }

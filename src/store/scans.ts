@@ -21,7 +21,7 @@ import { valueTypeOf } from "./value_types.ts";
 /** Random buckets to try before falling back to a scan. */
 const RANDOM_TRIES_MAX = 10;
 /** Chains that the fallback scan examines per lock acquisition: about 300 keys. */
-const RANDOM_CHAINS_PER_HOLD = 64;
+const RANDOM_CHAINS_PER_LOCK = 64;
 
 export function scan(
   shards: readonly Shard[],
@@ -86,19 +86,19 @@ export function scanDatabase(
     visit(shard, ref);
   };
   lock.lockRead(shard.words);
-  let isOver = shard.words[L.DB_ENTRIES + database] === 0;
-  for (let i = 0; i < chains && !isOver; i++) {
+  let isDone = shard.words[L.DB_ENTRIES + database] === 0;
+  for (let i = 0; i < chains && !isDone; i++) {
     cursor = skipToDatabase(shard, cursor, database);
     if (cursor < 0) break;
     const group = groupOf(cursor);
     if (cursor === group) isEmpty = hasWholeGroups(shard);
     visitCursor(shard, cursor, visitSlot);
     cursor = nextCursor(shard, cursor);
-    isOver = cursor === 0;
-    if (isEmpty && (isOver || groupOf(cursor) !== group)) clearDatabaseBit(shard, database, group);
+    isDone = cursor === 0;
+    if (isEmpty && (isDone || groupOf(cursor) !== group)) clearDatabaseBit(shard, database, group);
   }
   lock.unlockRead(shard.words);
-  return isOver ? 0 : Math.max(0, cursor);
+  return isDone ? 0 : Math.max(0, cursor);
 }
 
 export function scanExpiring(
@@ -175,7 +175,7 @@ export function randomKey(
     for (const from of [groups[Math.floor(Math.random() * groups.length)] ?? 0, 0]) {
       let cursor = from;
       do {
-        cursor = scanDatabase(shard, cursor, RANDOM_CHAINS_PER_HOLD, database, choice.visit);
+        cursor = scanDatabase(shard, cursor, RANDOM_CHAINS_PER_LOCK, database, choice.visit);
         if (choice.key !== null) return choice.key;
       } while (cursor !== 0);
     }

@@ -1,6 +1,6 @@
 // One thread's view of a shard: typed arrays over its memory, and the results of the last lookup.
 import { MAPPED_BYTES_MIN } from "../bytes/mapped_bytes.ts";
-import { type AccessClock, ADDED_AT_ONCE } from "./policy/access_clock.ts";
+import { type AccessClock, ADDED_PER_REPORT } from "./policy/access_clock.ts";
 import type { Account } from "./memory/account.ts";
 import { windowWords } from "./policy/admission_window.ts";
 import type { Banks } from "./memory/bank.ts";
@@ -53,16 +53,16 @@ export function createShardMemories(count: number, reachBytes: number): ShardMem
   const bucketCount = reachBytes / BYTES_PER_BUCKET, bytes = shardBytes(reachBytes);
   const shards: ShardMemory[] = [], perBuffer = Math.floor(BUFFER_BYTES_MAX / bytes);
   while (shards.length < count) {
-    const countHere = Math.min(perBuffer, count - shards.length);
+    const shardsInBuffer = Math.min(perBuffer, count - shards.length);
     // Enforce a minimum size, so that the buffer gets its own mapping. The C library may serve a
     // shorter buffer from its heap and zero it, which makes all of it resident.
-    const buffer = new SharedArrayBuffer(Math.max(countHere * bytes, MAPPED_BYTES_MIN));
-    for (let start = 0; start < countHere * bytes; start += bytes) {
+    const buffer = new SharedArrayBuffer(Math.max(shardsInBuffer * bytes, MAPPED_BYTES_MIN));
+    for (let start = 0; start < shardsInBuffer * bytes; start += bytes) {
       const header = new Int32Array(buffer, start, L.HEADER_WORDS);
       header[L.BUCKETS] = L.INITIAL_BUCKETS;
       header[L.HIGH_MASK] = L.INITIAL_BUCKETS * 2 - 1;
       header[L.OVERFLOW_LOW] = bucketCount;
-      header[L.ADDED_MASK] = ADDED_AT_ONCE - 1;
+      header[L.ADDED_MASK] = ADDED_PER_REPORT - 1;
       shards.push({ bucketCount, buffer, start });
     }
   }
@@ -139,7 +139,7 @@ export class Shard {
    */
   grantedUnits = 0;
   /** Accesses that this thread has counted in the sketch but not yet added to the shared total. */
-  usesUntold = 0;
+  unreportedUses = 0;
 
   /** The low `addressShift` bits of a hash select the shard, and the rest select the bucket. */
   constructor(

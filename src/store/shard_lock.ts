@@ -11,8 +11,8 @@ import { beginMutation, endMutation } from "./mutation.ts";
 const { LOCK, LOCK_WAITS, WAITERS } = L;
 const { afterMark, loadAcquire, loadAfterReads } = seqlock;
 
-const CHANGING = 1;
-const READING = 2;
+const WRITE_LOCKED = 1;
+const READ_LOCKED = 2;
 const COUNT_STEP = 4;
 const SPINS_MAX = 1000;
 const WAIT_MS = 1000;
@@ -33,15 +33,15 @@ const pause: (count?: number) => void = (Atomics as { pause?: (count?: number) =
 export function lockWrite(words: Int32Array): void {
   const value = words[LOCK];
   if (
-    (value & (CHANGING | READING)) !== 0 ||
-    Atomics.compareExchange(words, LOCK, value, value | CHANGING) !== value
-  ) acquire(words, CHANGING);
+    (value & (WRITE_LOCKED | READ_LOCKED)) !== 0 ||
+    Atomics.compareExchange(words, LOCK, value, value | WRITE_LOCKED) !== value
+  ) acquire(words, WRITE_LOCKED);
   afterMark(words, LOCK);
 }
 
 export function unlockWrite(words: Int32Array): void {
   // Only the holder changes the word while it is held.
-  Atomics.store(words, LOCK, ((words[LOCK] & ~CHANGING) + COUNT_STEP) | 0);
+  Atomics.store(words, LOCK, ((words[LOCK] & ~WRITE_LOCKED) + COUNT_STEP) | 0);
   if (loadAcquire(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
 }
 
@@ -56,7 +56,7 @@ export function unlockAllReads(): void {
 /** Takes the read lock, which excludes other lock holders but not lock-free readers. */
 export function lockRead(words: Int32Array): void {
   if (heldShards.length > 0 && heldShards.includes(words)) return;
-  acquire(words, READING);
+  acquire(words, READ_LOCKED);
   readLocked.push(words);
 }
 
@@ -64,7 +64,7 @@ export function unlockRead(words: Int32Array): void {
   if (heldShards.length > 0 && heldShards.includes(words)) return;
   const last = readLocked.pop()!;
   if (last !== words) readLocked[readLocked.indexOf(words)] = last;
-  Atomics.store(words, LOCK, Atomics.load(words, LOCK) & ~READING);
+  Atomics.store(words, LOCK, Atomics.load(words, LOCK) & ~READ_LOCKED);
   if (Atomics.load(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
 }
 
@@ -78,12 +78,13 @@ export function beginRead(words: Int32Array): number {
 
 /** Returns a wrapping count of the shard's changes. Requires the lock. */
 export function changeCountOf(words: Int32Array): number {
-  return words[LOCK] & ~(CHANGING | READING);
+  return words[LOCK] & ~(WRITE_LOCKED | READ_LOCKED);
 }
 
 /** Returns whether no write has been in progress since `begun` was read. */
 export function validateRead(words: Int32Array, begun: number): boolean {
-  return ((loadAfterReads(words, LOCK) ^ begun) & ~READING) === 0 && (begun & CHANGING) === 0;
+  return ((loadAfterReads(words, LOCK) ^ begun) & ~READ_LOCKED) === 0 &&
+    (begun & WRITE_LOCKED) === 0;
 }
 
 /**
@@ -91,7 +92,7 @@ export function validateRead(words: Int32Array, begun: number): boolean {
  * once after its last read, which provides the barrier.
  */
 export function validateReadAfter(words: Int32Array, begun: number): boolean {
-  return ((words[LOCK] ^ begun) & ~READING) === 0;
+  return ((words[LOCK] ^ begun) & ~READ_LOCKED) === 0;
 }
 
 /**
@@ -114,8 +115,8 @@ export function hold(words: Int32Array): void {
 /** Like `hold()`, but returns false instead of waiting. For a caller that holds other shards. */
 export function tryHold(words: Int32Array): boolean {
   const value = Atomics.load(words, LOCK);
-  if ((value & (CHANGING | READING)) !== 0) return false;
-  if (Atomics.compareExchange(words, LOCK, value, value | CHANGING) !== value) return false;
+  if ((value & (WRITE_LOCKED | READ_LOCKED)) !== 0) return false;
+  if (Atomics.compareExchange(words, LOCK, value, value | WRITE_LOCKED) !== value) return false;
   afterMark(words, LOCK);
   heldShards.push(words);
   return true;
@@ -187,7 +188,7 @@ function acquire(words: Int32Array, bit: number): void {
     for (let spins = 0; spins < SPINS_MAX; spins++) {
       const value = Atomics.load(words, LOCK);
       if (
-        (value & (CHANGING | READING)) === 0 &&
+        (value & (WRITE_LOCKED | READ_LOCKED)) === 0 &&
         Atomics.compareExchange(words, LOCK, value, value | bit) === value
       ) return;
       if (!isCounted) Atomics.add(words, LOCK_WAITS, 1);
@@ -197,7 +198,7 @@ function acquire(words: Int32Array, bit: number): void {
     Atomics.add(words, WAITERS, 1);
     const value = Atomics.load(words, LOCK);
     if (
-      (value & (CHANGING | READING)) !== 0 &&
+      (value & (WRITE_LOCKED | READ_LOCKED)) !== 0 &&
       Atomics.wait(words, LOCK, value, WAIT_MS) === "timed-out"
     ) timeouts = isHolderBusy() ? 0 : timeouts + 1;
     Atomics.sub(words, WAITERS, 1);

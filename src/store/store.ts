@@ -647,8 +647,8 @@ export class Store {
     const { account } = this;
     if (!account.hasRoomForClients || lengthBytes > account.limitBytes) return null;
     const units = Math.ceil(lengthBytes / L.PAGE_BYTES) * L.PAGE_ACCOUNT_UNITS;
-    const taken = account.takenByClients(units);
-    if (taken > 0) reservePages(Math.ceil(taken / L.PAGE_ACCOUNT_UNITS));
+    const unitsToEvict = account.unitsToEvictForClients(units);
+    if (unitsToEvict > 0) reservePages(Math.ceil(unitsToEvict / L.PAGE_ACCOUNT_UNITS));
     return mutating(() => stageBlock(shard, lengthBytes, L.BLOCK_RECEIVED));
   }
 
@@ -971,11 +971,11 @@ export class Store {
 
   #flushShard(shard: Shard, database: number): void {
     const words = shard.words;
-    let others = 0;
+    let otherKeys = 0;
     for (let each = 0; each < DATABASE_COUNT; each++) {
-      if (each !== database && database >= 0) others += words[L.DB_ENTRIES + each];
+      if (each !== database && database >= 0) otherKeys += words[L.DB_ENTRIES + each];
     }
-    if (others > 0) {
+    if (otherKeys > 0) {
       entries.removeDatabase(shard, database);
       return;
     }

@@ -59,7 +59,7 @@ export interface StoreOptions extends StoreSizing {
 const STRING_TABLE_COUNT = 3;
 /** The sizes of unused tables in a keys-only store. They still need space for their headers. */
 const EMPTY_TABLE_BYTES = 64;
-const EMPTY_PART_BYTES = 16_384;
+const EMPTY_PARTITION_BYTES = 16_384;
 
 /** Returns the address space that `createStoreMemory()` reserves, except for a few small tables. */
 export function storeReservationBytes(options: StoreOptions): number {
@@ -91,9 +91,9 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
     longScripts: createLongScriptMemory(),
     searches: createStringTableMemory(stringTableBytes),
     waits: createWaitMemory(
-      isKeysOnly ? shardCount * EMPTY_PART_BYTES : waitTableBytes(shardCount),
+      isKeysOnly ? shardCount * EMPTY_PARTITION_BYTES : waitTableBytes(shardCount),
     ),
-    leases: createLeaseMemory(isKeysOnly ? shardCount * EMPTY_PART_BYTES : LEASE_TABLE_BYTES),
+    leases: createLeaseMemory(isKeysOnly ? shardCount * EMPTY_PARTITION_BYTES : LEASE_TABLE_BYTES),
     ruleState: createRuleStateMemory(),
     disk: createDiskMemory(shardCount, options.disk),
     hashKey: options.hashKey ?? [random[0], random[1]],

@@ -43,7 +43,7 @@ class Cache {
       store.unlockWrite(shard);
       if (!isMade) this.#evictor.reclaim(value.length);
     }
-    for (const each of store.shards) this.#evictor.runAhead(each);
+    for (const each of store.shards) this.#evictor.runBackgroundStep(each);
   }
 
   read(name: string): boolean {

@@ -149,7 +149,7 @@ Deno.test("Evictor evicts little more than a large value needs, also in the back
           assert.ok(tries < 4, `${policy}: no room for ${valueBytes} bytes`);
           assert.ok(evictor.reclaim(valueBytes));
         }
-        for (const shard of store.shards) evictor.runAhead(shard);
+        for (const shard of store.shards) evictor.runBackgroundStep(shard);
         least = Math.min(least, store.entryCounts(0).entries);
       }
       // Allow a tenth for background eviction and for rounding to pages.

@@ -84,7 +84,7 @@ scope.onmessage = ({ data: { memory, seed, durationMs } }) => {
     store.account.endReserve();
     if (isStored) written++;
     else refused++;
-    if (step % 16 === 0) evictor.runAhead(store.shards[random.below(store.shards.length)]);
+    if (step % 16 === 0) evictor.runBackgroundStep(store.shards[random.below(store.shards.length)]);
   }
   scope.postMessage({ offences, written, hits, refused });
 };

@@ -110,7 +110,7 @@ function compute(c: CommandContext, changes: readonly Change[]): Outcome | null 
   attempt = null;
   for (const { keyIndex, isBlind, apply } of changes) {
     const name = isSingle ? "" : latin1(c.argBytes(keyIndex)), earlier = documents.get(name);
-    const ref = c.findOfTypeForChange(keyIndex, TYPE_JSON);
+    const ref = c.findOfTypeForWrite(keyIndex, TYPE_JSON);
     if (ref < 0) return null;
     if (earlier !== undefined) text = isBlind ? UNREAD : joinBytes(earlier.pieces);
     else if (ref === 0 || isBlind) text = ref === 0 ? null : UNREAD;

@@ -179,7 +179,7 @@ function addBig(c: CommandContext, exists: boolean, expiresAtMs: number): void {
   else {
     const digits = new Uint8Array(INTEGER_BYTES_MAX);
     const count = writeBigInteger(digits, 0, sum);
-    if (!c.string.putShort(1, digits.subarray(0, count), nextMs)) return;
+    if (!c.string.putFormattedInteger(1, digits.subarray(0, count), nextMs)) return;
     notifyExpiry(c);
   }
   replyBigIntegers(c, sum, applied);

@@ -53,7 +53,9 @@ function addBig(c: CommandContext, delta: bigint): void {
   if (sum < INT64_MIN || sum > INT64_MAX) return c.reply.error(NO_OVERFLOW);
   const digits = new Uint8Array(INTEGER_BYTES_MAX);
   const count = writeBigInteger(digits, 0, sum);
-  if (c.string.putShort(1, digits.subarray(0, count), expiresAtMs)) c.reply.bigInteger(sum);
+  if (c.string.putFormattedInteger(1, digits.subarray(0, count), expiresAtMs)) {
+    c.reply.bigInteger(sum);
+  }
 }
 
 function valueBigInteger(c: CommandContext): bigint | null {

@@ -5,7 +5,7 @@
 // for every few deletions, so there is no second table and no pause. The entries of a chain are
 // packed, so the first empty slot ends it. Primary buckets grow from the start of the region, and
 // overflow buckets from its end. An address is a hash without the bits that select the shard.
-import { ADDED_AT_ONCE } from "../policy/access_clock.ts";
+import { ADDED_PER_REPORT } from "../policy/access_clock.ts";
 import { enterWindow } from "../policy/admission_window.ts";
 import { clearBounds, mergeBound, splitBound } from "./expiry_index.ts";
 import * as L from "../layout.ts";
@@ -90,7 +90,7 @@ export function insertEntry(
 function noteAdded(shard: Shard, hash: number): void {
   const words = shard.words;
   if (words[L.ADDED_MASK] === 0) enterWindow(shard, hash, words[L.ENTRIES]);
-  if ((words[L.ADDED] & (ADDED_AT_ONCE - 1)) === 0) {
+  if ((words[L.ADDED] & (ADDED_PER_REPORT - 1)) === 0) {
     shard.accessClock.noteAdded(words[L.ENTRIES] << shard.addressShift);
   }
 }
@@ -275,7 +275,7 @@ function drainChain(shard: Shard, bucket: number): number {
   let count = 0, length = 0;
   for (let base = first; base !== 0; length++) {
     const next = nextBucketWord(shard, base);
-    if (count + L.BUCKET_SLOTS > movedHash.length) growMoved();
+    if (count + L.BUCKET_SLOTS > movedHash.length) growScratch();
     for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
       if (buckets[slot + L.BUCKET_REFS] === 0) break;
       movedHash[count] = buckets[slot];
@@ -304,7 +304,7 @@ function reinsertDrained(shard: Shard, count: number): void {
   }
 }
 
-function growMoved(): void {
+function growScratch(): void {
   const hash = new Int32Array(movedHash.length * 2), ref = new Int32Array(movedHash.length * 2);
   const clock = new Uint16Array(movedHash.length * 2);
   hash.set(movedHash), ref.set(movedRef), clock.set(movedClock);

@@ -26,14 +26,14 @@ const BUCKETS_PER_TOP_NODE = FAN_OUT ** 3;
 /** Lowers a bucket's bound to `expiresAtMs` (Unix ms, not 0), unless it is already that early. */
 export function lowerBound(shard: Shard, bucket: number, expiresAtMs: number): void {
   const bounds = shard.bounds, words = shard.words;
-  if (!lower(bounds, bucket, expiresAtMs)) return;
+  if (!lowerNode(bounds, bucket, expiresAtMs)) return;
   if (bucket >= words[L.BOUNDS_USED]) words[L.BOUNDS_USED] = bucket + 1;
-  if (!lower(bounds, shard.boundsFirst + (bucket >>> FAN_OUT_BITS), expiresAtMs)) return;
-  if (!lower(bounds, shard.boundsSecond + (bucket >>> (2 * FAN_OUT_BITS)), expiresAtMs)) return;
-  lower(bounds, shard.boundsThird + (bucket >>> (3 * FAN_OUT_BITS)), expiresAtMs);
+  if (!lowerNode(bounds, shard.boundsFirst + (bucket >>> FAN_OUT_BITS), expiresAtMs)) return;
+  if (!lowerNode(bounds, shard.boundsSecond + (bucket >>> (2 * FAN_OUT_BITS)), expiresAtMs)) return;
+  lowerNode(bounds, shard.boundsThird + (bucket >>> (3 * FAN_OUT_BITS)), expiresAtMs);
 }
 
-function lower(bounds: Float64Array, node: number, expiresAtMs: number): boolean {
+function lowerNode(bounds: Float64Array, node: number, expiresAtMs: number): boolean {
   const bound = bounds[node];
   if (bound !== 0 && bound <= expiresAtMs) return false;
   bounds[node] = expiresAtMs;
@@ -76,7 +76,7 @@ function findDueChild(
   const from = levelBelow + number * FAN_OUT;
   const found = firstDue(bounds, from, FAN_OUT, nowMs);
   if (found >= 0) return number * FAN_OUT + found;
-  bounds[node] = earliest(bounds, from, FAN_OUT);
+  bounds[node] = earliestBound(bounds, from, FAN_OUT);
   return -1;
 }
 
@@ -88,7 +88,7 @@ function firstDue(bounds: Float64Array, from: number, count: number, nowMs: numb
   return -1;
 }
 
-function earliest(bounds: Float64Array, from: number, count: number): number {
+function earliestBound(bounds: Float64Array, from: number, count: number): number {
   let least = 0;
   for (let i = 0; i < count; i++) {
     const bound = bounds[from + i];
@@ -99,7 +99,7 @@ function earliest(bounds: Float64Array, from: number, count: number): number {
 
 /** Returns a lower bound of the shard's expiry times in Unix ms, or 0 for none. Needs no lock. */
 export function earliestExpiryMs(shard: Shard): number {
-  return earliest(shard.bounds, shard.boundsThird, topLevelNodes(shard));
+  return earliestBound(shard.bounds, shard.boundsThird, topLevelNodes(shard));
 }
 
 /**
@@ -115,8 +115,8 @@ export function nextBucketUntil(
   const { bounds, boundsFirst } = shard;
   const used = Math.min(shard.words[L.BOUNDS_USED], shard.words[L.BUCKETS], end);
   for (let bucket = from; bucket < used;) {
-    const above = bounds[boundsFirst + (bucket >>> FAN_OUT_BITS)];
-    if (above === 0 || above > untilMs) {
+    const parentBound = bounds[boundsFirst + (bucket >>> FAN_OUT_BITS)];
+    if (parentBound === 0 || parentBound > untilMs) {
       bucket = (bucket | (FAN_OUT - 1)) + 1;
       continue;
     }

@@ -26,14 +26,14 @@ export function sweepExpired(shard: Shard, entriesMax: number, nowMs: number): n
   while (count < entriesMax) {
     const bucket = takeDueBucket(shard, nowMs);
     if (bucket < 0) break;
-    count = gather(shard, bucket, count);
+    count = collectChain(shard, bucket, count);
   }
   let due = 0, earliestMs = nowMs, elements = 0;
   // A separate loop, so that the cache misses of many records overlap.
   for (let i = 0; i < count; i++) {
     const hash = dueHash[i], ref = dueRef[i], expiresAtMs = expiresAtMsOf(shard, ref);
-    const isLate = expiresAtMs !== 0 && expiresAtMs <= nowMs;
-    if (!isLate) {
+    const isKeyExpired = expiresAtMs !== 0 && expiresAtMs <= nowMs;
+    if (!isKeyExpired) {
       if (expiresAtMs !== 0) restoreBound(shard, hash, expiresAtMs);
       const type = valueTypeOf(shard, ref), elementMs = type.earliestElementMs(shard, ref);
       if (elementMs === 0) continue;
@@ -45,7 +45,7 @@ export function sweepExpired(shard: Shard, entriesMax: number, nowMs: number): n
       elements += sweepElements(shard, type, ref, hash, nowMs);
       if (!type.isEmpty(shard, ref)) continue;
     }
-    if (isLate && expiresAtMs < earliestMs) earliestMs = expiresAtMs;
+    if (isKeyExpired && expiresAtMs < earliestMs) earliestMs = expiresAtMs;
     dueHash[due] = hash;
     dueRef[due++] = ref;
   }
@@ -88,10 +88,10 @@ function restoreBound(shard: Shard, hash: number, expiresAtMs: number): void {
 }
 
 /** Appends a chain's entries to the `count` in the scratch space, and returns the new count. */
-function gather(shard: Shard, bucket: number, count: number): number {
+function collectChain(shard: Shard, bucket: number, count: number): number {
   const buckets = shard.buckets;
   for (let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS; base !== 0;) {
-    if (count + L.BUCKET_SLOTS > dueHash.length) growDue();
+    if (count + L.BUCKET_SLOTS > dueHash.length) growScratch();
     for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
       const ref = buckets[slot + L.BUCKET_REFS];
       if (ref === 0) return count;
@@ -103,7 +103,7 @@ function gather(shard: Shard, bucket: number, count: number): number {
   return count;
 }
 
-function growDue(): void {
+function growScratch(): void {
   const hash = new Int32Array(dueHash.length * 2), ref = new Int32Array(dueHash.length * 2);
   hash.set(dueHash), ref.set(dueRef);
   dueHash = hash, dueRef = ref;

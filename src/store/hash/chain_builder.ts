@@ -43,21 +43,24 @@ export class ChainBuilder {
   }
 
   /**
-   * Adds a copy of the entry at `place`, whose `slotBits()` are `bits`. Returns false if out of
+   * Adds a copy of the entry at `location`, whose `slotBits()` are `bits`. Returns false if out of
    * memory.
    */
-  add(shard: Shard, ownerHash: number, bits: number, place: S.FieldLocation): boolean {
-    const i32 = shard.i32, words = place.entryWords;
-    if (this.head === 0 || S.freeWords(i32, this.#base, this.#capacity) < this.#need(i32, place)) {
+  add(shard: Shard, ownerHash: number, bits: number, location: S.FieldLocation): boolean {
+    const i32 = shard.i32, words = location.entryWords;
+    if (
+      this.head === 0 ||
+      S.freeWords(i32, this.#base, this.#capacity) < this.#wordsNeeded(i32, location)
+    ) {
       const wanted = this.#wordsLeft + (this.#wordsLeft >>> SLACK_SHIFT) + S.HEADER_WORDS +
         S.EXPIRY_WORDS;
-      const least = words + 1 + S.HEADER_WORDS + S.EXPIRY_WORDS;
+      const wordsMin = words + 1 + S.HEADER_WORDS + S.EXPIRY_WORDS;
       const created = allocatePart(
         shard,
         ownerHash,
         this.#number,
-        Math.max(least, Math.min(wanted, PART_WORDS_MAX)),
-        least,
+        Math.max(wordsMin, Math.min(wanted, PART_WORDS_MAX)),
+        wordsMin,
       );
       if (created === 0) return false;
       setNextPart(shard, created, this.head);
@@ -66,13 +69,13 @@ export class ChainBuilder {
       this.#capacity = partWords(shard, created);
       S.clearSegment(i32, this.#base);
     }
-    const { expiresAtMs } = place;
-    if (place.hasExpiry) S.addExpiryWords(i32, this.#base);
+    const { expiresAtMs } = location;
+    if (location.hasExpiry) S.addExpiryWords(i32, this.#base);
     if (expiresAtMs !== 0) {
       S.lowerEarliest(i32, this.#base, expiresAtMs);
       if (this.earliestMs === 0 || expiresAtMs < this.earliestMs) this.earliestMs = expiresAtMs;
     }
-    S.addCopy(i32, this.#base, this.#capacity, bits, i32, place.entryWord, words);
+    S.addCopy(i32, this.#base, this.#capacity, bits, i32, location.entryWord, words);
     this.fields++;
     this.words += words + 1;
     this.#wordsLeft -= words + 1;
@@ -88,7 +91,7 @@ export class ChainBuilder {
     }
   }
 
-  #need(i32: Int32Array, place: S.FieldLocation): number {
-    return place.entryWords + 1 + S.extraHeaderWords(i32, this.#base, place.hasExpiry);
+  #wordsNeeded(i32: Int32Array, location: S.FieldLocation): number {
+    return location.entryWords + 1 + S.extraHeaderWords(i32, this.#base, location.hasExpiry);
   }
 }

@@ -232,16 +232,16 @@ export function segmentBytes(shard: Shard, ref: number): number {
 
 /** Lowers the hash's expiry bound, and that of the current expiry pass, to `expiresAtMs`. */
 export function lowerExpiryBound(shard: Shard, header: number, expiresAtMs: number): void {
-  lower(shard, header + EARLIEST, expiresAtMs);
-  lower(shard, header + REAP_EARLIEST, expiresAtMs);
+  lowerTimeAt(shard, header + EARLIEST, expiresAtMs);
+  lowerTimeAt(shard, header + REAP_EARLIEST, expiresAtMs);
 }
 
 /** Notes the expiry time of a field in a segment that the current expiry pass has visited. */
 export function lowerPassBound(shard: Shard, header: number, expiresAtMs: number): void {
-  lower(shard, header + REAP_EARLIEST, expiresAtMs);
+  lowerTimeAt(shard, header + REAP_EARLIEST, expiresAtMs);
 }
 
-function lower(shard: Shard, word: number, expiresAtMs: number): void {
+function lowerTimeAt(shard: Shard, word: number, expiresAtMs: number): void {
   const earliestMs = readTime(shard.i32, word);
   if (earliestMs === 0 || earliestMs > expiresAtMs) writeTime(shard.i32, word, expiresAtMs);
 }

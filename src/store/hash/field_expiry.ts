@@ -14,7 +14,7 @@ import * as S from "./segment.ts";
 /** Segments of a large hash per sweep: about 100 µs if all their fields have expired. */
 const SEGMENTS_PER_SWEEP = 64;
 
-const place = new S.FieldLocation();
+const location = new S.FieldLocation();
 /**
  * The memory that the last `reapSegment()` freed: words of entries and slots, and 8-byte units of
  * outside names and values.
@@ -30,17 +30,17 @@ export function reapSegment(
   nowMs: number,
 ): number {
   const { i32 } = shard;
-  const notesNames = shard.words[LISTENERS] !== 0 && shard.listeners.wantsSubkeys();
+  const reportsNames = shard.words[LISTENERS] !== 0 && shard.listeners.wantsSubkeys();
   let removed = 0, earliestMs = 0;
   reapedWords = reapedUnits = 0;
   for (let index = 0; index < S.countOf(i32, base);) {
-    S.readEntry(i32, base, capacity, index, place);
-    const { expiresAtMs } = place;
+    S.readEntry(i32, base, capacity, index, location);
+    const { expiresAtMs } = location;
     if (expiresAtMs !== 0 && expiresAtMs <= nowMs) {
-      reapedWords += place.entryWords + 1;
-      if (notesNames) shard.listeners.subkeys.push(copyName(shard));
-      reapedUnits += dropField(shard, place);
-      S.removeField(i32, base, capacity, index, place);
+      reapedWords += location.entryWords + 1;
+      if (reportsNames) shard.listeners.subkeys.push(copyName(shard));
+      reapedUnits += dropField(shard, location);
+      S.removeField(i32, base, capacity, index, location);
       removed++;
       continue;
     }
@@ -55,7 +55,7 @@ export function reapSegment(
 }
 
 function copyName(shard: Shard): Uint8Array {
-  const { nameWord, nameBytes } = place;
+  const { nameWord, nameBytes } = location;
   return isOutsideName(nameBytes)
     ? joinPieces(outsideName(shard, nameWord), 0, nameBytes)
     : shard.u8.slice(nameWord * 4, nameWord * 4 + nameBytes);

@@ -23,11 +23,11 @@ const TABLE_MASK = 2047;
 /** The numbers that `listFields()` writes for each field: its part, slot index and name's hash. */
 export const FIELD_NUMBERS = 3;
 
-const place = new S.FieldLocation();
+const location = new S.FieldLocation();
 /** An open-addressing table from a name's hash to its last position, plus one. */
 const table = new Int32Array(TABLE_MASK + 1);
 /** Fields in insertion order. Those whose name hashes collide are appended at the end. */
-const ranked = new Int32Array((POSITIONS_MAX + ORDERED_FIELDS_MAX) * FIELD_NUMBERS);
+const orderedFields = new Int32Array((POSITIONS_MAX + ORDERED_FIELDS_MAX) * FIELD_NUMBERS);
 
 /** Returns whether a hash of this size keeps its order. */
 export function fitsOrder(fields: number, words: number): boolean {
@@ -67,9 +67,11 @@ export function copyOrder(shard: Shard, from: number, target: Shard, to: number)
 /** Drops the positions of deleted fields. */
 export function compactOrder(shard: Shard, header: number, k0: number, k1: number): void {
   if (shard.i32[header + D.ORDER_END] - LIST < shard.i32[header + D.FIELDS]) return;
-  const count = listFields(shard, header, k0, k1, ranked);
+  const count = listFields(shard, header, k0, k1, orderedFields);
   beginOrder(shard, header);
-  for (let i = 0; i < count; i++) appendToOrder(shard, header, ranked[i * FIELD_NUMBERS + 2]);
+  for (let i = 0; i < count; i++) {
+    appendToOrder(shard, header, orderedFields[i * FIELD_NUMBERS + 2]);
+  }
 }
 
 /**
@@ -85,34 +87,36 @@ export function listFields(
 ): number {
   const { i32 } = shard, list = header + LIST, positions = i32[header + D.ORDER_END] - LIST;
   table.fill(0);
-  for (let at = 0; at < positions; at++) table[cellOf(i32, list, i32[list + at])] = at + 1;
-  ranked.fill(0, 0, positions * FIELD_NUMBERS);
+  for (let at = 0; at < positions; at++) table[tableSlotOf(i32, list, i32[list + at])] = at + 1;
+  orderedFields.fill(0, 0, positions * FIELD_NUMBERS);
   let end = positions * FIELD_NUMBERS;
   for (let number = 0; number < i32[header + D.SEGMENTS]; number++) {
     for (let part = D.firstPart(shard, header, number); part !== 0; part = nextPart(shard, part)) {
       const base = partBase(shard, part), capacity = partWords(shard, part);
       for (let index = 0, count = S.countOf(i32, base); index < count; index++) {
-        S.readEntry(i32, base, capacity, index, place);
-        const hash = storedNameHash(i32, place.nameWord, place.nameBytes, k0, k1) | 0;
-        let at = (table[cellOf(i32, list, hash)] - 1) * FIELD_NUMBERS;
-        if (at < 0 || ranked[at] !== 0) at = (end += FIELD_NUMBERS) - FIELD_NUMBERS;
-        ranked[at] = part;
-        ranked[at + 1] = index;
-        ranked[at + 2] = hash;
+        S.readEntry(i32, base, capacity, index, location);
+        const hash = storedNameHash(i32, location.nameWord, location.nameBytes, k0, k1) | 0;
+        let at = (table[tableSlotOf(i32, list, hash)] - 1) * FIELD_NUMBERS;
+        if (at < 0 || orderedFields[at] !== 0) at = (end += FIELD_NUMBERS) - FIELD_NUMBERS;
+        orderedFields[at] = part;
+        orderedFields[at + 1] = index;
+        orderedFields[at + 2] = hash;
       }
     }
   }
   let written = 0;
   for (let at = 0; at < end; at += FIELD_NUMBERS) {
-    if (ranked[at] === 0) continue;
-    for (let i = 0; i < FIELD_NUMBERS; i++) into[written++] = ranked[at + i];
+    if (orderedFields[at] === 0) continue;
+    for (let i = 0; i < FIELD_NUMBERS; i++) into[written++] = orderedFields[at + i];
   }
   return written / FIELD_NUMBERS;
 }
 
 /** Returns the table's cell that has this hash, or the free one where it belongs. */
-function cellOf(i32: Int32Array, list: number, hash: number): number {
-  let cell = hash >>> 8 & TABLE_MASK;
-  while (table[cell] !== 0 && i32[list + table[cell] - 1] !== hash) cell = cell + 1 & TABLE_MASK;
-  return cell;
+function tableSlotOf(i32: Int32Array, list: number, hash: number): number {
+  let tableSlot = hash >>> 8 & TABLE_MASK;
+  while (table[tableSlot] !== 0 && i32[list + table[tableSlot] - 1] !== hash) {
+    tableSlot = tableSlot + 1 & TABLE_MASK;
+  }
+  return tableSlot;
 }

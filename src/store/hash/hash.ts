@@ -194,7 +194,7 @@ export class Hash extends HashReader {
       const value = bytes.subarray(valueStart, valueEnd);
       if (!this.#setOutside(exists, oldWord, value, expiresAtMs, created)) return -1;
     } else {
-      if (!this.#makeEntry(exists, valueBytes, expiresAtMs)) return -1;
+      if (!this.#createOrResizeEntry(exists, valueBytes, expiresAtMs)) return -1;
       let word = location.valueWord;
       if (valueBytes > WORD_COPY_BYTES_MAX) {
         shard.u8.set(bytes.subarray(valueStart, valueEnd), word * 4);
@@ -216,7 +216,7 @@ export class Hash extends HashReader {
       if (S.isShortSlot(this.shard.i32, this.base, this.index)) return 0;
       return this.set(view, start, end, NO_VALUE, view, 0, 0, 0);
     }
-    if (!this.#makeEntry(false, 0, 0)) return -1;
+    if (!this.#createOrResizeEntry(false, 0, 0)) return -1;
     if (this.isInParts) this.#grow();
     return 1;
   }
@@ -225,7 +225,7 @@ export class Hash extends HashReader {
    * Creates or resizes the current field's entry for a value of `valueBytes`. Returns false and
    * changes nothing if out of memory.
    */
-  #makeEntry(exists: boolean, valueBytes: number, expiresAtMs: number): boolean {
+  #createOrResizeEntry(exists: boolean, valueBytes: number, expiresAtMs: number): boolean {
     const { shard, location } = this, i32 = shard.i32;
     if (exists) {
       const before = location.entryWords;
@@ -278,20 +278,25 @@ export class Hash extends HashReader {
     oldWord: number,
     value: Uint8Array,
     expiresAtMs: number,
-    given: number | StagedBlock,
+    preallocated: number | StagedBlock,
   ): boolean {
     const { shard, name, location } = this, i32 = shard.i32, lengthBytes = value.length;
     const oldBytes = oldWord === 0 ? 0 : i32[oldWord], old = oldWord === 0 ? 0 : i32[oldWord + 1];
     const isOutside = S.isOutside(name.bytes, lengthBytes);
-    const isKept = isOutside && old !== 0 && given === 0 && fitsInPlace(oldBytes, lengthBytes);
+    const isInPlace = isOutside && old !== 0 && preallocated === 0 &&
+      fitsInPlace(oldBytes, lengthBytes);
     let created = 0;
-    if (typeof given !== "number") created = given.firstPage + 1;
+    if (typeof preallocated !== "number") created = preallocated.firstPage + 1;
     else if (isOutside) {
-      created = isKept ? old : given !== 0 ? given : this.#allocateValue(lengthBytes);
+      created = isInPlace
+        ? old
+        : preallocated !== 0
+        ? preallocated
+        : this.#allocateValue(lengthBytes);
     }
     if (isOutside && created === 0) return false;
-    if (!this.#makeEntry(exists, lengthBytes, expiresAtMs)) {
-      if (isOutside && !isKept && given === 0) freeValue(shard, lengthBytes, created);
+    if (!this.#createOrResizeEntry(exists, lengthBytes, expiresAtMs)) {
+      if (isOutside && !isInPlace && preallocated === 0) freeValue(shard, lengthBytes, created);
       return false;
     }
     const word = location.valueWord;
@@ -299,10 +304,10 @@ export class Hash extends HashReader {
     else {
       i32[word] = lengthBytes;
       i32[word + 1] = created;
-      if (typeof given !== "number") linkBlock(given);
+      if (typeof preallocated !== "number") linkBlock(preallocated);
       else fillPieces(valueAt(shard, word), 0, value);
     }
-    if (old !== 0 && !isKept) freeValue(shard, oldBytes, old);
+    if (old !== 0 && !isInPlace) freeValue(shard, oldBytes, old);
     this.#countOutside(
       (isOutside ? valueUnits(lengthBytes) : 0) - (old !== 0 ? valueUnits(oldBytes) : 0),
     );
@@ -367,22 +372,31 @@ export class Hash extends HashReader {
     if (!this.find(view, start, end)) return 0;
     const { shard, location } = this, { valueWord, valueBytes } = location;
     if (expiresAtMs === 0 && location.expiresAtMs === 0) return 1;
-    if (location.isOutside) return this.#expireOutside(expiresAtMs);
+    if (location.isOutside) return this.#setOutsideExpiry(expiresAtMs);
     if (location.hasExpiry) {
       S.rewriteInPlace(shard.i32, this.base, this.index, valueBytes, expiresAtMs, location);
       if (expiresAtMs !== 0) this.#noteExpiry(expiresAtMs);
       return 1;
     }
     // The entry has no space for an expiry time, so it is rewritten.
-    keptValue.set(shard.u8.subarray(valueWord * 4, valueWord * 4 + valueBytes));
-    const result = this.set(view, start, end, keptValue, keptView, 0, valueBytes, expiresAtMs);
+    scratchValue.set(shard.u8.subarray(valueWord * 4, valueWord * 4 + valueBytes));
+    const result = this.set(
+      view,
+      start,
+      end,
+      scratchValue,
+      scratchView,
+      0,
+      valueBytes,
+      expiresAtMs,
+    );
     return result < 0 ? -1 : 1;
   }
 
-  #expireOutside(expiresAtMs: number): number {
+  #setOutsideExpiry(expiresAtMs: number): number {
     const { shard: { i32 }, location } = this, lengthBytes = i32[location.valueWord];
     const value = i32[location.valueWord + 1];
-    if (!this.#makeEntry(true, lengthBytes, expiresAtMs)) return -1;
+    if (!this.#createOrResizeEntry(true, lengthBytes, expiresAtMs)) return -1;
     i32[location.valueWord] = lengthBytes;
     i32[location.valueWord + 1] = value;
     if (expiresAtMs !== 0) this.#noteExpiry(expiresAtMs);
@@ -437,9 +451,10 @@ export class Hash extends HashReader {
     if (!this.find(view, start, end)) return words;
     const { location } = this;
     if (!expires || location.hasExpiry) {
-      const inside = S.inlineValueBytes(end - start, valueBytes);
+      const inlineBytes = S.inlineValueBytes(end - start, valueBytes);
       if (
-        (inside + 3) >>> 2 <= (location.valueBytes + 3) >>> 2 && (location.isLong || inside < 128)
+        (inlineBytes + 3) >>> 2 <= (location.valueBytes + 3) >>> 2 &&
+        (location.isLong || inlineBytes < 128)
       ) {
         return 0;
       }
@@ -498,7 +513,7 @@ export class Hash extends HashReader {
       large.merge(shard, header, this.#ownerHash);
     }
     if (i32[header + D.FIELDS] < TO_SMALL_FIELDS && i32[header + D.WORDS] < TO_SMALL_WORDS) {
-      this.#becomeSmall();
+      this.#convertToSmall();
     }
   }
 
@@ -522,7 +537,7 @@ export class Hash extends HashReader {
     if (!this.isInParts) {
       const need = words + S.extraHeaderWords(i32, this.base, expires);
       if (S.countOf(i32, this.base) >= SMALL_FIELDS_MAX) {
-        if (!this.#becomeLarge()) return false;
+        if (!this.#convertToLarge()) return false;
       } else if (!this.#ensureSmallSpace(need, -1)) return false;
     }
     if (this.isInParts) {
@@ -642,8 +657,8 @@ export class Hash extends HashReader {
       return true;
     }
     const wanted = this.#usedWords() - droppedWords + need;
-    const isAlone = S.countOf(i32, this.base) === (omitSlot < 0 ? 0 : 1);
-    if (wanted > SMALL_WORDS_MAX && !isAlone) return this.#becomeLarge();
+    const isOnlyField = S.countOf(i32, this.base) === (omitSlot < 0 ? 0 : 1);
+    if (wanted > SMALL_WORDS_MAX && !isOnlyField) return this.#convertToLarge();
     return this.#resize(wanted, omitSlot);
   }
 
@@ -666,13 +681,13 @@ export class Hash extends HashReader {
     return true;
   }
 
-  #becomeLarge(): boolean {
+  #convertToLarge(): boolean {
     return this.#replaceRecord(
       convertToLarge(this.shard, this.ref, this.#ownerHash, this.k0, this.k1),
     );
   }
 
-  #becomeSmall(): boolean {
+  #convertToSmall(): boolean {
     const { shard, ref } = this, created = convertToSmall(shard, ref, this.k0, this.k1);
     if (created !== 0) D.dropSegments(shard, ref);
     return this.#replaceRecord(created);
@@ -724,5 +739,5 @@ export class Hash extends HashReader {
 }
 
 const NO_VALUE = new Uint8Array(0);
-const keptValue = new Uint8Array(S.VALUE_BYTES_MAX + 8);
-const keptView = new DataView(keptValue.buffer);
+const scratchValue = new Uint8Array(S.VALUE_BYTES_MAX + 8);
+const scratchView = new DataView(scratchValue.buffer);

@@ -16,7 +16,7 @@ import { nextPart, partBase, partWords } from "../memory/part.ts";
 import { fieldUnits } from "./outside_fields.ts";
 import * as S from "./segment.ts";
 
-const place = new S.FieldLocation();
+const location = new S.FieldLocation();
 
 /**
  * Creates a large hash with the fields of a small one. Returns its record, or 0 if out of memory.
@@ -39,15 +39,15 @@ export function convertToLarge(
   let isComplete = D.initDirectory(shard, created, ownerHash, segments), units = 0;
   if (isOrdered) O.beginOrder(shard, header);
   for (let index = 0; index < count && isComplete; index++) {
-    S.readEntry(i32, base, capacity, index, place);
-    const hash = storedNameHash(i32, place.nameWord, place.nameBytes, k0, k1);
-    const number = D.segmentNumber(hash, segments), needed = place.entryWords + 1;
-    const part = partWithSpace(shard, header, ownerHash, number, needed, place.hasExpiry);
+    S.readEntry(i32, base, capacity, index, location);
+    const hash = storedNameHash(i32, location.nameWord, location.nameBytes, k0, k1);
+    const number = D.segmentNumber(hash, segments), needed = location.entryWords + 1;
+    const part = partWithSpace(shard, header, ownerHash, number, needed, location.hasExpiry);
     isComplete = part !== 0;
     if (isComplete) {
       const bits = S.slotBits(i32, base, index);
       addCopy(i32, partBase(shard, part), partWords(shard, part), bits);
-      units += fieldUnits(shard, place);
+      units += fieldUnits(shard, location);
       if (isOrdered) O.appendToOrder(shard, header, hash);
     }
   }
@@ -74,7 +74,7 @@ export function convertToSmall(shard: Shard, ref: number, k0: number, k1: number
   S.clearSegment(i32, to);
   const copy = (part: number, index: number) => {
     const base = partBase(shard, part);
-    S.readEntry(i32, base, partWords(shard, part), index, place);
+    S.readEntry(i32, base, partWords(shard, part), index, location);
     addCopy(i32, to, toCapacity, S.slotBits(i32, base, index));
   };
   if (O.hasOrder(shard, header)) {
@@ -92,9 +92,9 @@ export function convertToSmall(shard: Shard, ref: number, k0: number, k1: number
   return created;
 }
 
-/** Copies the entry at `place` into a segment that has space for it. */
+/** Copies the entry at `location` into a segment that has space for it. */
 function addCopy(i32: Int32Array, to: number, capacity: number, bits: number): void {
-  if (place.hasExpiry) S.addExpiryWords(i32, to);
-  if (place.expiresAtMs !== 0) S.lowerEarliest(i32, to, place.expiresAtMs);
-  S.addCopy(i32, to, capacity, bits, i32, place.entryWord, place.entryWords);
+  if (location.hasExpiry) S.addExpiryWords(i32, to);
+  if (location.expiresAtMs !== 0) S.lowerEarliest(i32, to, location.expiresAtMs);
+  S.addCopy(i32, to, capacity, bits, i32, location.entryWord, location.entryWords);
 }

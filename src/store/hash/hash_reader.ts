@@ -60,16 +60,16 @@ export class HashReader {
    * have the same fields in the same order.
    */
   #predictedFirst = 0;
-  #isFirst = true;
+  #isFirstLookup = true;
   /** The segment at which iteration stops, exclusive. */
-  #walkEnd = Infinity;
+  #segmentEnd = Infinity;
   /**
    * While a large hash is iterated in insertion order: the list of its fields, and the range of
    * that list that is still to be visited.
    */
-  #listed = new Int32Array(0);
-  #listedAt = 0;
-  #listedEnd = -1;
+  #orderedFields = new Int32Array(0);
+  #orderedAt = 0;
+  #orderedEnd = -1;
 
   /** `k0` and `k1` are the key of the store's hash function, which also hashes field names. */
   constructor(protected readonly k0: number, protected readonly k1: number) {}
@@ -90,7 +90,7 @@ export class HashReader {
     this.number = 0;
     this.index = -1;
     this.predicted = this.#predictedFirst;
-    this.#isFirst = true;
+    this.#isFirstLookup = true;
   }
 
   // ---- reading ----------------------------------------------------------------------------------
@@ -220,7 +220,7 @@ export class HashReader {
     const word = plain.plainValueWord(i32, base, this.capacity, index, view, start, end);
     if (word === 0) return false;
     this.predicted = index + 1;
-    this.#isFirst = false;
+    this.#isFirstLookup = false;
     this.location.valueWord = word;
     this.location.valueBytes = plain.shortValueBytes(i32[base + S.HEADER_WORDS + index]);
     return true;
@@ -281,8 +281,8 @@ export class HashReader {
       index = S.findSlot(i32, this.base, this.capacity, name, this.predicted);
       if (index < 0) return false;
       this.predicted = index + 1;
-      if (this.#isFirst) {
-        this.#isFirst = false;
+      if (this.#isFirstLookup) {
+        this.#isFirstLookup = false;
         this.#predictedFirst = index;
       }
     } else {
@@ -316,23 +316,23 @@ export class HashReader {
    */
   rewind(from = 0, end = Infinity): void {
     this.openRecord();
-    this.#walkEnd = end;
-    this.#listedEnd = -1;
+    this.#segmentEnd = end;
+    this.#orderedEnd = -1;
     if (!this.isInParts) return;
     if (from > 0 || end !== Infinity || !this.isOrdered) {
       return this.enter(from, D.firstPart(this.shard, this.header, from));
     }
-    if (this.#listed.length === 0) {
-      this.#listed = new Int32Array(O.ORDERED_FIELDS_MAX * O.FIELD_NUMBERS);
+    if (this.#orderedFields.length === 0) {
+      this.#orderedFields = new Int32Array(O.ORDERED_FIELDS_MAX * O.FIELD_NUMBERS);
     }
-    const count = O.listFields(this.shard, this.header, this.k0, this.k1, this.#listed);
-    this.#listedAt = 0;
-    this.#listedEnd = count * O.FIELD_NUMBERS;
+    const count = O.listFields(this.shard, this.header, this.k0, this.k1, this.#orderedFields);
+    this.#orderedAt = 0;
+    this.#orderedEnd = count * O.FIELD_NUMBERS;
   }
 
   /** Moves to the next unexpired field, or returns false at the end. */
   next(): boolean {
-    if (this.#listedEnd >= 0) return this.#nextListed();
+    if (this.#orderedEnd >= 0) return this.#nextInOrder();
     const { shard, location } = this, i32 = shard.i32;
     for (;;) {
       const count = this.part === 0 && this.isInParts
@@ -346,12 +346,12 @@ export class HashReader {
     }
   }
 
-  #nextListed(): boolean {
-    const { shard, location } = this, listed = this.#listed;
-    while (this.#listedAt < this.#listedEnd) {
-      this.enter(0, listed[this.#listedAt]);
-      this.index = listed[this.#listedAt + 1];
-      this.#listedAt += O.FIELD_NUMBERS;
+  #nextInOrder(): boolean {
+    const { shard, location } = this, listed = this.#orderedFields;
+    while (this.#orderedAt < this.#orderedEnd) {
+      this.enter(0, listed[this.#orderedAt]);
+      this.index = listed[this.#orderedAt + 1];
+      this.#orderedAt += O.FIELD_NUMBERS;
       S.readEntry(shard.i32, this.base, this.capacity, this.index, location);
       if (location.expiresAtMs === 0 || location.expiresAtMs > this.nowMs) return true;
     }
@@ -371,7 +371,7 @@ export class HashReader {
   #nextPart(): boolean {
     const { shard } = this;
     let part = this.part === 0 ? 0 : nextPart(shard, this.part), number = this.number;
-    const segments = Math.min(this.segmentCount, this.#walkEnd);
+    const segments = Math.min(this.segmentCount, this.#segmentEnd);
     while (part === 0) {
       if (++number >= segments) return false;
       part = D.firstPart(shard, this.header, number);

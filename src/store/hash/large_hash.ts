@@ -26,9 +26,9 @@ const MERGE_DIVISOR = 3;
  */
 const CHAIN_PARTS_MAX = 512;
 
-const place = new S.FieldLocation();
-const kept = new ChainBuilder();
-const moved = new ChainBuilder();
+const location = new S.FieldLocation();
+const keptChain = new ChainBuilder();
+const movedChain = new ChainBuilder();
 
 /** Returns the initial number of segments for a hash of this size. */
 export function segmentsFor(fields: number, words: number): number {
@@ -104,9 +104,9 @@ export function prependPart(
   expires: boolean,
   wanted = 0,
 ): number {
-  const least = words + S.HEADER_WORDS + S.EXPIRY_WORDS;
-  const most = Math.min(PART_WORDS_MAX, Math.max(least, wanted));
-  const created = allocatePart(shard, ownerHash, number, most, least);
+  const wordsMin = words + S.HEADER_WORDS + S.EXPIRY_WORDS;
+  const wantedWords = Math.min(PART_WORDS_MAX, Math.max(wordsMin, wanted));
+  const created = allocatePart(shard, ownerHash, number, wantedWords, wordsMin);
   if (created === 0) return 0;
   const base = partBase(shard, created);
   S.clearSegment(shard.i32, base);
@@ -132,14 +132,14 @@ export function growPart(
   const i32 = shard.i32, base = partBase(shard, part), capacity = partWords(shard, part);
   let droppedWords = 0;
   if (omitSlot >= 0) {
-    S.readEntry(i32, base, capacity, omitSlot, place);
-    droppedWords = place.entryWords;
+    S.readEntry(i32, base, capacity, omitSlot, location);
+    droppedWords = location.entryWords;
   }
   const used = S.slotsAt(i32, base) - base + S.countOf(i32, base) + S.liveWords(i32, base);
-  const least = used - droppedWords + words + S.extraHeaderWords(i32, base, expires);
-  if (least > PART_WORDS_MAX) return 0;
-  const wanted = Math.min(PART_WORDS_MAX, Math.max(least, used + (used >>> 2)));
-  const created = allocatePart(shard, ownerHash, number, wanted, least);
+  const wordsMin = used - droppedWords + words + S.extraHeaderWords(i32, base, expires);
+  if (wordsMin > PART_WORDS_MAX) return 0;
+  const wanted = Math.min(PART_WORDS_MAX, Math.max(wordsMin, used + (used >>> 2)));
+  const created = allocatePart(shard, ownerHash, number, wanted, wordsMin);
   if (created === 0) return 0;
   const to = partBase(shard, created);
   compactSegment(i32, base, capacity, to, partWords(shard, created), omitSlot);
@@ -163,28 +163,28 @@ export function split(
   const from = added - (1 << (31 - Math.clz32(added)));
   const first = D.firstPart(shard, header, from);
   partitionFields(shard, first, added, k0, k1);
-  kept.begin(from, keptWords);
-  moved.begin(added, movedWords);
+  keptChain.begin(from, keptWords);
+  movedChain.begin(added, movedWords);
   let isComplete = true, at = 0;
   for (let part = first; part !== 0 && isComplete; part = nextPart(shard, part)) {
     const base = partBase(shard, part), capacity = partWords(shard, part);
     const count = S.countOf(i32, base);
     for (let index = 0; index < count && isComplete; index++) {
-      S.readEntry(i32, base, capacity, index, place);
-      const chain = isMoving[at++] !== 0 ? moved : kept;
-      isComplete = chain.add(shard, ownerHash, S.slotBits(i32, base, index), place);
+      S.readEntry(i32, base, capacity, index, location);
+      const chain = isMoving[at++] !== 0 ? movedChain : keptChain;
+      isComplete = chain.add(shard, ownerHash, S.slotBits(i32, base, index), location);
     }
   }
   if (isComplete && D.needsLeaf(added)) isComplete = D.addLeaf(shard, header, ownerHash, added);
   if (!isComplete) {
-    kept.discard(shard);
-    moved.discard(shard);
+    keptChain.discard(shard);
+    movedChain.discard(shard);
     return false;
   }
   D.dropChain(shard, header, from);
   i32[header + D.SEGMENTS] = added + 1;
-  D.linkChain(shard, header, from, kept.head);
-  D.linkChain(shard, header, added, moved.head);
+  D.linkChain(shard, header, from, keptChain.head);
+  D.linkChain(shard, header, added, movedChain.head);
   return true;
 }
 
@@ -207,12 +207,12 @@ function partitionFields(shard: Shard, first: number, added: number, k0: number,
       isMoving = longer;
     }
     for (let index = 0; index < count; index++) {
-      S.readEntry(i32, base, capacity, index, place);
-      const hash = storedNameHash(i32, place.nameWord, place.nameBytes, k0, k1);
+      S.readEntry(i32, base, capacity, index, location);
+      const hash = storedNameHash(i32, location.nameWord, location.nameBytes, k0, k1);
       const isMoved = D.segmentNumber(hash, added + 1) === added;
       isMoving[at++] = isMoved ? 1 : 0;
-      if (isMoved) movedWords += place.entryWords + 1;
-      else keptWords += place.entryWords + 1;
+      if (isMoved) movedWords += location.entryWords + 1;
+      else keptWords += location.entryWords + 1;
     }
   }
 }
@@ -243,19 +243,19 @@ function coalesceParts(shard: Shard, header: number, ownerHash: number, number: 
   if (first === 0 || nextPart(shard, first) === 0) return;
   const words = chainWords(shard, first);
   if (words > PART_WORDS_MAX - S.HEADER_WORDS - 2) return;
-  kept.begin(number, words);
+  keptChain.begin(number, words);
   for (let part = first; part !== 0; part = nextPart(shard, part)) {
     const base = partBase(shard, part), capacity = partWords(shard, part);
     const count = S.countOf(i32, base);
     for (let index = 0; index < count; index++) {
-      S.readEntry(i32, base, capacity, index, place);
-      if (!kept.add(shard, ownerHash, S.slotBits(i32, base, index), place)) {
-        return kept.discard(shard);
+      S.readEntry(i32, base, capacity, index, location);
+      if (!keptChain.add(shard, ownerHash, S.slotBits(i32, base, index), location)) {
+        return keptChain.discard(shard);
       }
     }
   }
   D.dropChain(shard, header, number);
-  D.linkChain(shard, header, number, kept.head);
+  D.linkChain(shard, header, number, keptChain.head);
 }
 
 /** Returns the size of a chain's live entries and slots. */

@@ -17,7 +17,7 @@ import { partNumber } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 import * as S from "./segment.ts";
 
-const place = new S.FieldLocation();
+const location = new S.FieldLocation();
 const NONE: readonly number[] = [];
 
 /**
@@ -29,9 +29,9 @@ function outsideWords(shard: Shard, base: number, capacity: number): readonly nu
   if (!S.hasOutside(i32, base)) return NONE;
   const words: number[] = [], count = Math.min(S.countOf(i32, base), capacity);
   for (let index = 0; index < count; index++) {
-    S.readEntry(i32, base, capacity, index, place);
-    if (isOutsideName(place.nameBytes)) words.push(place.nameWord);
-    if (place.isOutside) words.push(place.valueWord);
+    S.readEntry(i32, base, capacity, index, location);
+    if (isOutsideName(location.nameBytes)) words.push(location.nameWord);
+    if (location.isOutside) words.push(location.valueWord);
   }
   return words;
 }

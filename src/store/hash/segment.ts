@@ -136,11 +136,11 @@ export function readLongName(
   i32: Int32Array,
   header: number,
   word: number,
-  place: FieldLocation,
+  location: FieldLocation,
 ): number {
   const bytes = header & LENGTH_MASK;
-  place.nameWord = word;
-  place.nameBytes = bytes > NAME_BYTES_MAX ? i32[word] & 0x7fffffff : bytes;
+  location.nameWord = word;
+  location.nameBytes = bytes > NAME_BYTES_MAX ? i32[word] & 0x7fffffff : bytes;
   return word + nameWords(bytes);
 }
 
@@ -180,9 +180,9 @@ export function findSlot(
     }
   }
   const end = slots + count, tag = name.longPattern & TAG_MASK;
-  let at = nextTagged(i32, slots, end, tag);
+  let at = nextSlotWithTag(i32, slots, end, tag);
   while (at < end && !hasName(i32, base, capacity, i32[at], name)) {
-    at = nextTagged(i32, at + 1, end, tag);
+    at = nextSlotWithTag(i32, at + 1, end, tag);
   }
   return at < end ? at - slots : -1;
 }
@@ -192,7 +192,7 @@ export function findSlot(
  * because V8 loads and checks a module's constant at each use. A loop that uses the constant and
  * also compares lengths takes three times as long.
  */
-function nextTagged(i32: Int32Array, at: number, end: number, tag: number): number {
+function nextSlotWithTag(i32: Int32Array, at: number, end: number, tag: number): number {
   const mask = TAG_MASK;
   while (at < end && (i32[at] & mask) !== tag) at++;
   return at;
@@ -236,41 +236,41 @@ function hasName(
   return at === end || i32[word] === (view.getInt32(at, true) & ((1 << ((end - at) << 3)) - 1));
 }
 
-/** Decodes the entry of slot `index` into `place`. */
+/** Decodes the entry of slot `index` into `location`. */
 export function readEntry(
   i32: Int32Array,
   base: number,
   capacity: number,
   index: number,
-  place: FieldLocation,
+  location: FieldLocation,
 ): void {
   const slot = i32[slotsAt(i32, base) + index];
   let word = base + ((capacity - (slot & OFFSET_MASK)) & OFFSET_MASK);
   const nameBytes = (slot >>> NAME_SHIFT) & NAME_MASK;
   let valueBytes = slot >>> VALUE_SHIFT;
-  place.entryWord = word;
-  place.expiresAtMs = 0;
-  place.isLong = nameBytes === LONG;
-  place.hasExpiry = false;
-  place.isOutside = false;
+  location.entryWord = word;
+  location.expiresAtMs = 0;
+  location.isLong = nameBytes === LONG;
+  location.hasExpiry = false;
+  location.isOutside = false;
   if (nameBytes === LONG) {
     const header = i32[word++];
     valueBytes = (header >>> LONG_VALUE_SHIFT) & LENGTH_MASK;
-    place.isOutside = (header & LONG_OUTSIDE) !== 0;
+    location.isOutside = (header & LONG_OUTSIDE) !== 0;
     if ((header & LONG_EXPIRES) !== 0) {
-      place.hasExpiry = true;
-      place.expiresAtMs = readTime(i32, word);
+      location.hasExpiry = true;
+      location.expiresAtMs = readTime(i32, word);
       word += EXPIRY_WORDS;
     }
-    word = readLongName(i32, header, word, place);
+    word = readLongName(i32, header, word, location);
   } else {
-    place.nameWord = word;
-    place.nameBytes = nameBytes;
+    location.nameWord = word;
+    location.nameBytes = nameBytes;
     word += (nameBytes + 3) >>> 2;
   }
-  place.valueWord = word;
-  place.valueBytes = valueBytes;
-  place.entryWords = word + ((valueBytes + 3) >>> 2) - place.entryWord;
+  location.valueWord = word;
+  location.valueBytes = valueBytes;
+  location.entryWords = word + ((valueBytes + 3) >>> 2) - location.entryWord;
 }
 
 /** Returns a slot without its entry offset, for `addCopy()`. */
@@ -279,7 +279,7 @@ export function slotBits(i32: Int32Array, base: number, index: number): number {
 }
 
 /**
- * Appends a field and writes its name. The caller writes the value at `place.valueWord`. The
+ * Appends a field and writes its name. The caller writes the value at `location.valueWord`. The
  * segment must have space; see `freeWords()` and `addExpiryWords()`.
  */
 export function addField(
@@ -289,11 +289,11 @@ export function addField(
   name: FieldName,
   valueBytes: number,
   expiresAtMs: number,
-  place: FieldLocation,
+  location: FieldLocation,
 ): void {
   const index = i32[base] & COUNT_MASK;
   i32[base]++;
-  writeEntry(i32, base, capacity, index, name, valueBytes, expiresAtMs, place);
+  writeEntry(i32, base, capacity, index, name, valueBytes, expiresAtMs, location);
 }
 
 /** Like `addField()`, for the existing slot `index`, whose old entry has been dropped. */
@@ -305,34 +305,34 @@ export function writeEntry(
   name: FieldName,
   valueBytes: number,
   expiresAtMs: number,
-  place: FieldLocation,
+  location: FieldLocation,
 ): void {
   const words = entryWordsFor(name.bytes, valueBytes, expiresAtMs !== 0);
   const heap = (i32[base] >>> HEAP_SHIFT) + words;
   i32[base] = (i32[base] & COUNT_MASK) | (heap << HEAP_SHIFT);
   const isLong = expiresAtMs !== 0 || name.bytes >= LONG || valueBytes > SHORT_VALUE_MAX;
-  place.isOutside = isLong && isOutside(name.bytes, valueBytes);
+  location.isOutside = isLong && isOutside(name.bytes, valueBytes);
   let word = base + capacity - heap;
   i32[slotsAt(i32, base) + index] = heap |
     (isLong ? name.longPattern : name.pattern | (valueBytes << VALUE_SHIFT));
-  place.entryWord = word;
-  place.entryWords = words;
-  place.isLong = isLong;
-  place.hasExpiry = expiresAtMs !== 0;
-  place.expiresAtMs = expiresAtMs;
+  location.entryWord = word;
+  location.entryWords = words;
+  location.isLong = isLong;
+  location.hasExpiry = expiresAtMs !== 0;
+  location.expiresAtMs = expiresAtMs;
   if (isLong) {
-    if (place.isOutside) {
+    if (location.isOutside) {
       valueBytes = OUTSIDE_BYTES;
       i32[base + 1] |= FLAG_OUTSIDE;
     }
-    i32[word++] = longHeader(name.bytes, valueBytes, expiresAtMs !== 0, place.isOutside);
+    i32[word++] = longHeader(name.bytes, valueBytes, expiresAtMs !== 0, location.isOutside);
     if (expiresAtMs !== 0) {
       writeTime(i32, word, expiresAtMs);
       word += EXPIRY_WORDS;
     }
   }
-  place.nameWord = word;
-  place.nameBytes = name.bytes;
+  location.nameWord = word;
+  location.nameBytes = name.bytes;
   if (name.bytes > NAME_BYTES_MAX) {
     writeStub(i32, word, name.bytes, name.reference, name.hash);
     word += STUB_WORDS;
@@ -343,8 +343,8 @@ export function writeEntry(
     for (; at < wholeWordsEnd; at += 4) i32[word++] = view.getInt32(at, true);
     if (at < end) i32[word++] = view.getInt32(at, true) & ((1 << ((end - at) << 3)) - 1);
   }
-  place.valueWord = word;
-  place.valueBytes = valueBytes;
+  location.valueWord = word;
+  location.valueBytes = valueBytes;
 }
 
 function longHeader(
@@ -359,8 +359,8 @@ function longHeader(
 }
 
 /**
- * Changes the value length and expiry time of the entry at `place`, which slot `index` refers to.
- * Returns false and changes nothing if the entry has no space for them.
+ * Changes the value length and expiry time of the entry at `location`, which slot `index` refers
+ * to. Returns false and changes nothing if the entry has no space for them.
  */
 export function rewriteInPlace(
   i32: Int32Array,
@@ -368,45 +368,50 @@ export function rewriteInPlace(
   index: number,
   valueBytes: number,
   expiresAtMs: number,
-  place: FieldLocation,
+  location: FieldLocation,
 ): boolean {
-  if (expiresAtMs !== 0 && !place.hasExpiry) return false;
-  if (!place.isLong && valueBytes > SHORT_VALUE_MAX) return false;
-  const isOut = place.isLong && isOutside(place.nameBytes, valueBytes);
-  if (isOut) {
+  if (expiresAtMs !== 0 && !location.hasExpiry) return false;
+  if (!location.isLong && valueBytes > SHORT_VALUE_MAX) return false;
+  const isValueOutside = location.isLong && isOutside(location.nameBytes, valueBytes);
+  if (isValueOutside) {
     valueBytes = OUTSIDE_BYTES;
     i32[base + 1] |= FLAG_OUTSIDE;
   }
-  const oldWords = (place.valueBytes + 3) >>> 2, words = (valueBytes + 3) >>> 2;
+  const oldWords = (location.valueBytes + 3) >>> 2, words = (valueBytes + 3) >>> 2;
   if (words > oldWords) return false;
-  if (place.isLong) {
-    i32[place.entryWord] = longHeader(place.nameBytes, valueBytes, place.hasExpiry, isOut);
-    if (place.hasExpiry) writeTime(i32, place.entryWord + 1, expiresAtMs);
+  if (location.isLong) {
+    i32[location.entryWord] = longHeader(
+      location.nameBytes,
+      valueBytes,
+      location.hasExpiry,
+      isValueOutside,
+    );
+    if (location.hasExpiry) writeTime(i32, location.entryWord + 1, expiresAtMs);
   } else {
     const at = slotsAt(i32, base) + index;
     i32[at] = withValueBytes(i32[at], valueBytes);
   }
-  place.valueBytes = valueBytes;
-  place.isOutside = isOut;
-  place.expiresAtMs = expiresAtMs;
-  place.entryWords -= oldWords - words;
+  location.valueBytes = valueBytes;
+  location.isOutside = isValueOutside;
+  location.expiresAtMs = expiresAtMs;
+  location.entryWords -= oldWords - words;
   // The unused words at the entry's end are dead until the heap is compacted.
   i32[base + 1] += oldWords - words;
   return true;
 }
 
-/** Marks the entry at `place` as dead, and keeps its slot. */
-export function dropEntry(i32: Int32Array, base: number, place: FieldLocation): void {
-  i32[base + 1] += place.entryWords;
+/** Marks the entry at `location` as dead, and keeps its slot. */
+export function dropEntry(i32: Int32Array, base: number, location: FieldLocation): void {
+  i32[base + 1] += location.entryWords;
 }
 
-/** Removes the field at `index`, which `place` describes. The others keep their order. */
+/** Removes the field at `index`, which `location` describes. The others keep their order. */
 export function removeField(
   i32: Int32Array,
   base: number,
   capacity: number,
   index: number,
-  place: FieldLocation,
+  location: FieldLocation,
 ): void {
   const count = (i32[base] & COUNT_MASK) - 1, slots = slotsAt(i32, base);
   if (count === 0) {
@@ -418,9 +423,9 @@ export function removeField(
   i32[base]--;
   const heap = i32[base] >>> HEAP_SHIFT;
   // The newest entry borders the free space, so it leaves no dead words.
-  if (place.entryWord === base + capacity - heap) {
-    i32[base] = (i32[base] & COUNT_MASK) | ((heap - place.entryWords) << HEAP_SHIFT);
-  } else i32[base + 1] += place.entryWords;
+  if (location.entryWord === base + capacity - heap) {
+    i32[base] = (i32[base] & COUNT_MASK) | ((heap - location.entryWords) << HEAP_SHIFT);
+  } else i32[base + 1] += location.entryWords;
 }
 
 /** Returns the words that the segment's header must grow by to take an entry with `hasExpiry`. */

@@ -2,7 +2,7 @@
 import * as S from "./segment.ts";
 
 const scratch = new Int32Array(S.SEGMENT_WORDS_MAX);
-const scratchPlace = new S.FieldLocation();
+const scratchLocation = new S.FieldLocation();
 
 /**
  * Rewrites a segment at `to`, which may equal `base`, with its live entries packed in slot order.
@@ -25,8 +25,8 @@ export function compactSegment(
   for (let index = 0; index < count; index++) {
     if (index === omitSlot) continue;
     const slot = i32[slots + index];
-    S.readEntry(i32, base, capacity, index, scratchPlace);
-    const { entryWord, entryWords } = scratchPlace;
+    S.readEntry(i32, base, capacity, index, scratchLocation);
+    const { entryWord, entryWords } = scratchLocation;
     heap += entryWords;
     for (let i = 0, at = S.SEGMENT_WORDS_MAX - heap; i < entryWords; i++, at++) {
       scratch[at] = i32[entryWord + i];

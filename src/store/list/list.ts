@@ -30,7 +30,7 @@ const INLINE_BYTES_MAX = 1024;
  */
 const MANY_ELEMENTS = 1_000;
 
-const copied = new ListSegment();
+const copyTarget = new ListSegment();
 const NO_BYTES = new Uint8Array(0);
 
 export class List extends ListLayout {
@@ -72,8 +72,8 @@ export class List extends ListLayout {
     const bytes = this.segment.bytesWith(0, 0, this.segment.isNumbered);
     const record = entries.prepareRecord(shard, key, L.TYPE_LIST, bytes, expiresAtMs);
     if (record === 0) return false;
-    copied.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
-    copied.copyFrom(this.segment, 0, this.segment.count, this.segment.isNumbered);
+    copyTarget.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
+    copyTarget.copyFrom(this.segment, 0, this.segment.count, this.segment.isNumbered);
     this.openForWrite(shard, record, 0, key.hash);
     return true;
   }
@@ -196,7 +196,7 @@ export class List extends ListLayout {
     const { shard } = this, segment = this.segment, lengthBytes = this.#elementLength;
     const isOutside = lengthBytes > INLINE_BYTES_MAX;
     const bytes = isOutside ? P.OUTSIDE_BYTES : lengthBytes;
-    const value = isOutside ? this.#makeOutside(lengthBytes) : 0;
+    const value = isOutside ? this.#storeOutside(lengthBytes) : 0;
     if (isOutside && value === 0) return false;
     if (!this.ensureSpace(number, bytes, isOutside)) {
       if (isOutside && this.#elementBlock === null) freeValue(shard, lengthBytes, value);
@@ -227,7 +227,7 @@ export class List extends ListLayout {
    * Stores the element from `setElement()` outside its segment. Returns its reference, or 0 if out
    * of memory.
    */
-  #makeOutside(lengthBytes: number): number {
+  #storeOutside(lengthBytes: number): number {
     const { shard } = this, block = this.#elementBlock;
     if (block !== null && isBlockLength(lengthBytes)) return block.firstPage + 1;
     const value = allocateValue(shard, this.ownerHash, 0, lengthBytes);
@@ -257,7 +257,7 @@ export class List extends ListLayout {
     const { shard } = this, segment = this.segment, lengthBytes = this.#elementLength;
     const isOutside = lengthBytes > INLINE_BYTES_MAX, { number } = this;
     const bytes = isOutside ? P.OUTSIDE_BYTES : lengthBytes;
-    const value = isOutside ? this.#makeOutside(lengthBytes) : 0;
+    const value = isOutside ? this.#storeOutside(lengthBytes) : 0;
     if (isOutside && value === 0) return false;
     if (!this.#ensureSpaceFor(bytes, isOutside, number)) {
       if (isOutside && this.#elementBlock === null) freeValue(shard, lengthBytes, value);
@@ -307,7 +307,7 @@ export class List extends ListLayout {
       let removed = this.#removeLeaves(count);
       if (removed === 0) {
         removed = Math.min(count, this.segment.count - this.index);
-        if (!this.#removeHere(removed)) return false;
+        if (!this.#removeFromSegment(removed)) return false;
       }
       count -= removed;
     }
@@ -316,14 +316,14 @@ export class List extends ListLayout {
   }
 
   /**
-   * Removes a whole subtree of at most `most` elements, if one starts at the current element.
+   * Removes a whole subtree of at most `countMax` elements, if one starts at the current element.
    * Returns how many elements it had.
    */
-  #removeLeaves(most: number): number {
-    if (!this.isLarge || this.index !== 0 || most < MANY_ELEMENTS) return 0;
+  #removeLeaves(countMax: number): number {
+    if (!this.isLarge || this.index !== 0 || countMax < MANY_ELEMENTS) return 0;
     // Outside elements must be freed one by one, to keep their total size correct.
     if (this.shard.i32[P.headerOf(this.shard, this.ref) + P.OUTSIDE_UNITS] !== 0) return 0;
-    return this.tree.removeSubtree(most, L.TYPE_LIST);
+    return this.tree.removeSubtree(countMax, L.TYPE_LIST);
   }
 
   /** Removes the current element, which must be the first or the last. */
@@ -332,7 +332,7 @@ export class List extends ListLayout {
     if (segment.count > 1 && !this.isOutside) {
       segment.remove(this.index, 1);
       if (this.isLarge) this.tree.changeCount(-1);
-    } else this.#removeHere(1);
+    } else this.#removeFromSegment(1);
     this.shrink();
   }
 
@@ -349,7 +349,7 @@ export class List extends ListLayout {
   }
 
   /** Removes `count` elements of the current segment, starting at the current one. */
-  #removeHere(count: number): boolean {
+  #removeFromSegment(count: number): boolean {
     const segment = this.segment, tree = this.tree;
     if (!segment.mayRemove(this.index, count) && !this.makeNumbered()) return false;
     const index = this.index;

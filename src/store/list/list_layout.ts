@@ -123,8 +123,8 @@ export class ListLayout extends ListReader {
    */
   #canFit(number: number, bytes: number): boolean {
     const segment = this.segment, index = this.index, capacity = segment.end - segment.base;
-    const mayStay = segment.isNumbered || segment.isConsecutive(index, number);
-    if (mayStay && segment.hasRoom(index, bytes)) return true;
+    const isNumberStorable = segment.isNumbered || segment.isConsecutive(index, number);
+    if (isNumberStorable && segment.hasRoom(index, bytes)) return true;
     const most = capacity < LEAF_BYTES_MAX ? LEAF_BYTES_MAX : capacity - (capacity >>> 2);
     return segment.bytesWith(1, bytes, true) <= most;
   }

@@ -29,7 +29,7 @@ export const OUTSIDE_BYTES = 8;
 const REFERENCE = 4;
 
 const segment = new ListSegment();
-const copied = new ListSegment();
+const copyTarget = new ListSegment();
 
 /** Returns the word index of a record's value. */
 export function headerOf(shard: Shard, ref: number): number {
@@ -170,21 +170,21 @@ export function isEmpty(shard: Shard, ref: number): boolean {
 /** Copies a leaf and its outside elements to the part `created`. Returns false if out of memory. */
 export function copyLeaf(shard: Shard, leaf: number, target: Shard, created: number): boolean {
   openLeaf(segment, shard, leaf);
-  openLeaf(copied, target, created);
-  copied.copyFrom(segment, 0, segment.count, segment.isNumbered);
+  openLeaf(copyTarget, target, created);
+  copyTarget.copyFrom(segment, 0, segment.count, segment.isNumbered);
   if (!segment.hasOutside) return true;
   for (let index = 0; index < segment.count; index++) {
     if (!segment.isOutside(index)) continue;
     const lengthBytes = lengthAt(segment, index);
     const value = allocateValue(target, ownerHashOf(target, created), created, lengthBytes);
     if (value === 0) {
-      freeOutside(target, copied, 0, index);
-      copied.clear(false);
+      freeOutside(target, copyTarget, 0, index);
+      copyTarget.clear(false);
       return false;
     }
     const from = valueOf(shard, lengthBytes, referenceAt(segment, index));
     copyPieces(from, valueOf(target, lengthBytes, value), 0, lengthBytes);
-    refer(copied, copied.startOf(index), lengthBytes, value);
+    refer(copyTarget, copyTarget.startOf(index), lengthBytes, value);
   }
   return true;
 }

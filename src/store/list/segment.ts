@@ -54,7 +54,7 @@ export class ListSegment {
   end = 0;
   #first = 0;
   #flags = 0;
-  #step = PLAIN_ENTRY_BYTES;
+  #entrySize = PLAIN_ENTRY_BYTES;
 
   /** Opens the segment of `bytes` bytes at offset `base`. */
   open({ u8, view }: SegmentMemory, base: number, bytes: number): void {
@@ -63,7 +63,9 @@ export class ListSegment {
     this.base = base;
     this.end = base + bytes;
     const flags = this.#flags = view.getInt32(base + FLAGS, true);
-    const step = this.#step = (flags & NUMBERED) === 0 ? PLAIN_ENTRY_BYTES : NUMBERED_ENTRY_BYTES;
+    const step = this.#entrySize = (flags & NUMBERED) === 0
+      ? PLAIN_ENTRY_BYTES
+      : NUMBERED_ENTRY_BYTES;
     const first = view.getUint16(base + FIRST, true), count = view.getUint16(base, true);
     const isValid = (first + count + 1) * step <= bytes - HEADER_BYTES;
     this.#first = isValid ? first : 0;
@@ -75,7 +77,7 @@ export class ListSegment {
     const { view, base } = this;
     this.count = this.#first = 0;
     this.#flags = isFirst ? BACKWARDS : 0;
-    this.#step = PLAIN_ENTRY_BYTES;
+    this.#entrySize = PLAIN_ENTRY_BYTES;
     this.#storeCounts();
     view.setInt32(base + FLAGS, this.#flags, true);
     view.setUint16(this.#entry(0), 0, true);
@@ -107,7 +109,7 @@ export class ListSegment {
   }
 
   #entry(slot: number): number {
-    return this.end - (slot + 1) * this.#step;
+    return this.end - (slot + 1) * this.#entrySize;
   }
 
   /** Returns the offset of a slot's element from the end of the header. */
@@ -190,18 +192,18 @@ export class ListSegment {
    */
   hasRoom(index: number, bytes: number): boolean {
     return this.hasSpaceAtEnd(1, bytes) ||
-      this.#isBefore(index) && this.#first > 0 && this.#offsetOf(this.#first) >= bytes;
+      this.#isBeforeFirstSlot(index) && this.#first > 0 && this.#offsetOf(this.#first) >= bytes;
   }
 
   /** Returns whether `elements` elements, of `bytes` in all, fit after the last slot. */
   hasSpaceAtEnd(elements: number, bytes: number): boolean {
     const last = this.#first + this.count;
     const free = this.#entry(last) - (this.base + HEADER_BYTES + this.#offsetOf(last));
-    return free >= bytes + elements * this.#step;
+    return free >= bytes + elements * this.#entrySize;
   }
 
   /** Returns whether an element inserted at `index` would come before the first slot. */
-  #isBefore(index: number): boolean {
+  #isBeforeFirstSlot(index: number): boolean {
     return this.count > 0 && index === (this.isBackwards ? this.count : 0);
   }
 
@@ -233,12 +235,12 @@ export class ListSegment {
       view.setFloat64(this.base + NUMBER, this.isBackwards ? number + slot : number - slot, true);
     }
     let slot = this.isBackwards ? this.#first + count - index : this.#first + index, offset = 0;
-    if (this.#isBefore(index) && this.#first > 0 && this.#offsetOf(this.#first) >= bytes) {
+    if (this.#isBeforeFirstSlot(index) && this.#first > 0 && this.#offsetOf(this.#first) >= bytes) {
       slot = --this.#first;
       offset = this.#offsetOf(slot + 1) - bytes;
     } else {
       offset = this.#offsetOf(slot);
-      if (slot < this.#first + count) this.#open(slot, bytes);
+      if (slot < this.#first + count) this.#openGap(slot, bytes);
       else view.setUint16(this.#entry(slot + 1), offset + bytes, true);
     }
     view.setUint16(this.#entry(slot), offset | flag, true);
@@ -249,26 +251,26 @@ export class ListSegment {
   }
 
   /** Opens a gap of one slot and `bytes` bytes at `slot`. */
-  #open(slot: number, bytes: number): void {
-    const { u8 } = this, last = this.#first + this.count, step = this.#step;
-    this.#move(slot, bytes);
+  #openGap(slot: number, bytes: number): void {
+    const { u8 } = this, last = this.#first + this.count, step = this.#entrySize;
+    this.#moveElements(slot, bytes);
     u8.copyWithin(this.#entry(last + 1), this.#entry(last), this.#entry(slot) + step);
-    this.#shift(slot + 1, last + 1, bytes);
+    this.#shiftOffsets(slot + 1, last + 1, bytes);
     // The elements moved by one slot, so adjust the base number to keep their numbers unchanged.
     const at = this.base + NUMBER, change = this.isBackwards ? 1 : -1;
     this.view.setFloat64(at, this.view.getFloat64(at, true) + change, true);
   }
 
   /** Moves the bytes of the elements from `slot` on by `change`. */
-  #move(slot: number, change: number): void {
+  #moveElements(slot: number, change: number): void {
     const from = this.base + HEADER_BYTES, start = from + this.#offsetOf(slot);
     const end = from + this.#offsetOf(this.#first + this.count);
     if (start < end) this.u8.copyWithin(start + change, start, end);
   }
 
   /** Adds `change` to the offsets in slots `from` to `last`. */
-  #shift(from: number, last: number, change: number): void {
-    const { view } = this, step = this.#step;
+  #shiftOffsets(from: number, last: number, change: number): void {
+    const { view } = this, step = this.#entrySize;
     for (let slot = from, at = this.#entry(from); slot <= last; slot++, at -= step) {
       view.setUint16(at, view.getUint16(at, true) + change, true);
     }
@@ -285,8 +287,8 @@ export class ListSegment {
     const change = bytes - this.bytesOf(index);
     if (isOutside && !this.hasOutside) this.#setFlags(this.#flags | OUTSIDE);
     if (change !== 0) {
-      this.#move(slot + 1, change);
-      this.#shift(slot + 1, last, change);
+      this.#moveElements(slot + 1, change);
+      this.#shiftOffsets(slot + 1, last, change);
     }
     this.view.setUint16(this.#entry(slot), offset | (isOutside ? OUTSIDE_BIT : 0), true);
     return this.base + HEADER_BYTES + offset;
@@ -313,10 +315,10 @@ export class ListSegment {
     if (slot === this.#first) this.#first += count;
     else if (slot + count < last) {
       const { u8 } = this, bytes = this.#offsetOf(slot + count) - this.#offsetOf(slot);
-      this.#move(slot + count, -bytes);
-      const from = this.#entry(last), to = from + count * this.#step;
-      u8.copyWithin(to, from, this.#entry(slot + count) + this.#step);
-      this.#shift(slot, last - count, -bytes);
+      this.#moveElements(slot + count, -bytes);
+      const from = this.#entry(last), to = from + count * this.#entrySize;
+      u8.copyWithin(to, from, this.#entry(slot + count) + this.#entrySize);
+      this.#shiftOffsets(slot, last - count, -bytes);
     }
     this.count -= count;
     // An empty segment gets its vacated slots back.
@@ -339,7 +341,7 @@ export class ListSegment {
     const { view } = this, count = end - from;
     this.count = count;
     this.#first = slots;
-    this.#step = entryBytes(isNumbered);
+    this.#entrySize = entryBytes(isNumbered);
     this.#storeCounts();
     this.#setFlags((source.#flags & ~NUMBERED) | (isNumbered ? NUMBERED : 0));
     const firstSlot = source.isBackwards

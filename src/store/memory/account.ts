@@ -35,16 +35,16 @@ import {
  * compiled code and the C library add 20 to 40 MB, and the process should not grow by more than
  * 1.25 times the limit.
  */
-const OVERHEAD_PART = 1 / 16;
+const OVERHEAD_FRACTION = 1 / 16;
 /**
  * Memory held for clients can reduce the keys' share to `limit >>> KEYS_SHARE_SHIFT`, which is half
  * of the limit.
  */
-const KEPT_SHIFT = 1;
+const KEYS_SHARE_SHIFT = 1;
 /**
  * Eviction for values that are being received can reduce the keys' share to a quarter of the limit.
  */
-const KEPT_WHILE_RECEIVING_SHIFT = 2;
+const KEYS_SHARE_RECEIVING_SHIFT = 2;
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const USED = ACCOUNT_USED, LIMIT = ACCOUNT_LIMIT, LENT = ACCOUNT_LENT;
@@ -67,7 +67,7 @@ export const DRAINING_OVERDRAFT = 8;
  * A script or transaction may start only if it stays below this many eighths of the overdraft. The
  * rest of the overdraft is its safety margin.
  */
-const HEADROOM_FROM = 4;
+const START_EIGHTHS_MAX = 4;
 
 export class Account {
   /**
@@ -78,9 +78,9 @@ export class Account {
   /**
    * This thread's reservation, in units. It already counts as used, so no other thread can take it.
    */
-  #reserved = 0;
+  #reservedUnits = 0;
   /** The units that this thread has taken since `beginLoan()`, or −1 outside a loan. */
-  #lent = -1;
+  #lentUnits = -1;
 
   constructor(memory: SharedArrayBuffer) {
     this.#words = new Int32Array(memory);
@@ -90,15 +90,16 @@ export class Account {
   take(units: number): boolean {
     // During a loan, raise the limit first, so that no other thread evicts because of this
     // allocation.
-    if (this.#lent >= 0 && this.hasRoom(units)) this.#lend(units);
+    if (this.#lentUnits >= 0 && this.hasRoom(units)) this.#lend(units);
     if (!this.reserve(units)) return false;
-    this.#reserved -= units;
+    this.#reservedUnits -= units;
     return true;
   }
 
   /** Whether `units` more would be within the limit. */
   hasRoom(units: number): boolean {
-    return Atomics.load(this.#words, ACCOUNT_USED) - this.#reserved + units <= this.#ownLimit();
+    return Atomics.load(this.#words, ACCOUNT_USED) - this.#reservedUnits + units <=
+      this.#threadLimit();
   }
 
   /**
@@ -106,22 +107,22 @@ export class Account {
    * if the limit does not allow it.
    */
   reserve(units: number): boolean {
-    const words = this.#words, more = units - this.#reserved;
+    const words = this.#words, more = units - this.#reservedUnits;
     if (more <= 0) return true;
     // Check before adding, because a failed addition briefly denies memory to other threads.
     if (!this.hasRoom(units)) return false;
-    if (Atomics.add(words, ACCOUNT_USED, more) + more > this.#ownLimit()) {
+    if (Atomics.add(words, ACCOUNT_USED, more) + more > this.#threadLimit()) {
       Atomics.sub(words, ACCOUNT_USED, more);
       return false;
     }
-    this.#reserved = units;
+    this.#reservedUnits = units;
     return true;
   }
 
   /** Releases the rest of the reservation. */
   endReserve(): void {
-    if (this.#reserved > 0) this.give(this.#reserved);
-    this.#reserved = 0;
+    if (this.#reservedUnits > 0) this.give(this.#reservedUnits);
+    this.#reservedUnits = 0;
   }
 
   /** Subtracts `units` from the used memory. */
@@ -159,7 +160,7 @@ export class Account {
       Atomics.store(this.#words, word, Math.floor(to / ACCOUNT_UNIT_BYTES));
     set(ACCOUNT_WAL_MAX, logBytesMax);
     set(ACCOUNT_UNWRITTEN_MAX, unwrittenBytesMax);
-    set(ACCOUNT_UNKEYED_MAX, Math.max(0, bytes * OVERHEAD_PART - this.#ringBytes));
+    set(ACCOUNT_UNKEYED_MAX, Math.max(0, bytes * OVERHEAD_FRACTION - this.#ringBytes));
     const keptBytes = Math.min(this.usedBytes, this.limitBytes);
     if (keptBytes > Atomics.load(this.#words, ACCOUNT_PLANNED) * ACCOUNT_UNIT_BYTES) {
       set(ACCOUNT_PLANNED, keptBytes);
@@ -205,7 +206,7 @@ export class Account {
 
   /** Whether a script or transaction that is known to store `bytes` may start. */
   hasHeadroom(bytes: number): boolean {
-    return this.usedBytes + bytes <= this.#overdrawnLimit(HEADROOM_FROM) * ACCOUNT_UNIT_BYTES;
+    return this.usedBytes + bytes <= this.#overdrawnLimit(START_EIGHTHS_MAX) * ACCOUNT_UNIT_BYTES;
   }
 
   /**
@@ -213,23 +214,23 @@ export class Account {
    * copy. Other threads do not evict keys or reject writes because of them.
    */
   beginLoan(): void {
-    this.#lent = 0;
+    this.#lentUnits = 0;
   }
 
   endLoan(): void {
-    if (this.#lent > 0) this.#lend(-this.#lent);
-    this.#lent = -1;
+    if (this.#lentUnits > 0) this.#lend(-this.#lentUnits);
+    this.#lentUnits = -1;
   }
 
   #lend(units: number): void {
-    this.#lent += units;
+    this.#lentUnits += units;
     Atomics.add(this.#words, ACCOUNT_LENT, units);
   }
 
-  #ownLimit(): number {
+  #threadLimit(): number {
     const limit = this.#limit() + Atomics.load(this.#words, ACCOUNT_LENT);
     if (this.overdraft === NO_OVERDRAFT) return limit;
-    return Math.max(limit - Math.max(0, this.#lent), this.#overdrawnLimit(this.overdraft));
+    return Math.max(limit - Math.max(0, this.#lentUnits), this.#overdrawnLimit(this.overdraft));
   }
 
   /**
@@ -350,7 +351,7 @@ export class Account {
   get hasRoomForClients(): boolean {
     const limit = Atomics.load(this.#words, ACCOUNT_LIMIT);
     return this.#overheadUnits() - Atomics.load(this.#words, ACCOUNT_UNKEYED_MAX) <
-      limit >>> KEPT_SHIFT;
+      limit >>> KEYS_SHARE_SHIFT;
   }
 
   /**
@@ -359,21 +360,21 @@ export class Account {
    * held for the WAL is included in the result. It never causes a rejection, because it is freed
    * soon.
    */
-  takenByClients(units: number): number {
+  unitsToEvictForClients(units: number): number {
     const more = units + Atomics.load(this.#words, ACCOUNT_WAL);
-    return this.#limit() - this.#limit(more, KEPT_WHILE_RECEIVING_SHIFT);
+    return this.#limit() - this.#limit(more, KEYS_SHARE_RECEIVING_SHIFT);
   }
 
   /**
    * Returns the units that keys may use, if clients held `more` units in addition to what they hold
    * now.
    */
-  #limit(more = 0, keptShift = KEPT_SHIFT): number {
+  #limit(more = 0, shareShift = KEYS_SHARE_SHIFT): number {
     const limit = Atomics.load(this.#words, ACCOUNT_LIMIT), overhead = this.#overheadUnits() + more;
-    const beyond = overhead - Atomics.load(this.#words, ACCOUNT_UNKEYED_MAX);
-    if (beyond <= 0) return limit;
-    const half = limit >>> KEPT_SHIFT;
-    return Math.max(limit - beyond, Math.min(limit >>> keptShift, limit + half - overhead));
+    const excess = overhead - Atomics.load(this.#words, ACCOUNT_UNKEYED_MAX);
+    if (excess <= 0) return limit;
+    const half = limit >>> KEYS_SHARE_SHIFT;
+    return Math.max(limit - excess, Math.min(limit >>> shareShift, limit + half - overhead));
   }
 
   #overheadUnits(): number {

@@ -84,38 +84,43 @@ function takeSlot(shard: Shard, units: number, isForced: boolean): number {
 
 /** Allocates a free slot of a slightly larger class. Returns 0 if there is none. */
 function allocateNearbySlot(shard: Shard, sizeClass: number): number {
-  const most = CLASS_UNITS[sizeClass] * NEARBY_SIZE_FACTOR;
-  for (let each = sizeClass + 1; CLASS_UNITS[each] <= most; each++) {
+  const unitsMax = CLASS_UNITS[sizeClass] * NEARBY_SIZE_FACTOR;
+  for (let each = sizeClass + 1; CLASS_UNITS[each] <= unitsMax; each++) {
     if (shard.words[L.CLASS_HEADS + each] !== 0) return allocateSlot(shard, CLASS_UNITS[each]);
   }
   return 0;
 }
 
 /**
- * Allocates a free slot of `least` to `most` units without taking a new page, preferring the
+ * Allocates a free slot of `unitsMin` to `unitsMax` units without taking a new page, preferring the
  * smallest that holds `units`. Returns 0 if there is none. This is the fallback for callers that
  * can use another size.
  */
-export function reuseSlot(shard: Shard, units: number, least: number, most: number): number {
+export function reuseSlot(shard: Shard, units: number, unitsMin: number, unitsMax: number): number {
   const heads = shard.words, wanted = CLASS_OF_UNITS[units];
-  for (let each = wanted; each < CLASS_UNITS.length && CLASS_UNITS[each] <= most; each++) {
+  for (let each = wanted; each < CLASS_UNITS.length && CLASS_UNITS[each] <= unitsMax; each++) {
     if (heads[L.CLASS_HEADS + each] !== 0) return allocateSlot(shard, CLASS_UNITS[each]);
   }
-  for (let each = wanted - 1; each >= 0 && CLASS_UNITS[each] >= least; each--) {
+  for (let each = wanted - 1; each >= 0 && CLASS_UNITS[each] >= unitsMin; each--) {
     if (heads[L.CLASS_HEADS + each] !== 0) return allocateSlot(shard, CLASS_UNITS[each]);
   }
   return 0;
 }
 
-/** Counts free slots of `least` to `most` units. Stops after `enough` slots or pages. */
-export function countFreeSlots(shard: Shard, least: number, most: number, enough: number): number {
+/** Counts free slots of `unitsMin` to `unitsMax` units. Stops after `countMax` slots or pages. */
+export function countFreeSlots(
+  shard: Shard,
+  unitsMin: number,
+  unitsMax: number,
+  countMax: number,
+): number {
   const { words, pages } = shard;
   let free = 0, seen = 0;
-  for (let each = CLASS_OF_UNITS[least]; CLASS_UNITS[each] <= most; each++) {
+  for (let each = CLASS_OF_UNITS[unitsMin]; CLASS_UNITS[each] <= unitsMax; each++) {
     const slots = Math.floor(L.PAGE_UNITS / CLASS_UNITS[each]);
-    for (let page = words[L.CLASS_HEADS + each] - 1; page >= 0 && free < enough;) {
+    for (let page = words[L.CLASS_HEADS + each] - 1; page >= 0 && free < countMax;) {
       free += slots - pages[page * L.PAGE_WORDS + L.PAGE_LIVE];
-      if (++seen > enough) return free;
+      if (++seen > countMax) return free;
       page = pages[page * L.PAGE_WORDS + L.PAGE_NEXT] - 1;
     }
   }
@@ -132,19 +137,19 @@ export function freeSlot(shard: Shard, ref: number): void {
   const page = pageOf(shard, ref), meta = page * L.PAGE_WORDS;
   const words = shard.words, pages = shard.pages;
   const sizeClass = pages[meta + L.PAGE_KIND] - 1, size = CLASS_UNITS[sizeClass];
-  const listed = !isFull(pages, meta, size) && words[L.EVACUATING] !== page + 1;
+  const isListed = !isFull(pages, meta, size) && words[L.EVACUATING] !== page + 1;
   shard.i32[ref * 2] = 0;
   shard.i32[ref * 2 + 1] = pages[meta + L.PAGE_SLOTS];
   pages[meta + L.PAGE_SLOTS] = ref;
   pages[meta + L.PAGE_LIVE]--;
   words[L.FREE_SLOT_UNITS] += size;
   if (pages[meta + L.PAGE_LIVE] === 0) {
-    if (listed) unlink(shard, page, sizeClass);
+    if (isListed) unlink(shard, page, sizeClass);
     if (words[L.EVACUATING] === page + 1) words[L.EVACUATING] = 0;
     words[L.FREE_SLOT_UNITS] -= Math.trunc(pages[meta + L.PAGE_FILLED] / size) * size;
     words[L.SLAB_PAGES]--;
     freeSlabPage(shard, page);
-  } else if (!listed && words[L.EVACUATING] !== page + 1) link(shard, page, sizeClass);
+  } else if (!isListed && words[L.EVACUATING] !== page + 1) link(shard, page, sizeClass);
   endMutation();
 }
 

@@ -28,8 +28,8 @@ export interface BankMemory {
 /** Pages in use. */
 const USED = 0;
 /** One above the highest page that was ever in use. */
-const TOUCHED = 1;
-/** Free pages below TOUCHED that were returned to the operating system. */
+const HIGH_WATER = 1;
+/** Free pages below HIGH_WATER that were returned to the operating system. */
 const RELEASED = 2;
 const LINE_WORDS = 16;
 const BITS = LINE_WORDS;
@@ -127,14 +127,14 @@ export class Banks {
     for (let at = header + BITS; at < end; at++) {
       for (let word = taken[at]; word !== -1;) {
         const bit = ~word & (word + 1), before = Atomics.or(taken, at, bit);
-        if ((before & bit) === 0) return this.#note(bank, header, at, bit);
+        if ((before & bit) === 0) return this.#countAllocation(bank, header, at, bit);
         word = before | bit;
       }
     }
     return -1;
   }
 
-  #note(bank: number, header: number, at: number, bit: number): number {
+  #countAllocation(bank: number, header: number, at: number, bit: number): number {
     const taken = this.#taken, page = ((at - header - BITS) << 5) + 31 - Math.clz32(bit);
     Atomics.add(taken, header + USED, 1);
     const released = ((bank << this.pageShift) + page) * L.PAGE_WORDS + L.PAGE_RELEASED;
@@ -142,8 +142,8 @@ export class Banks {
       this.pages[released] = 0;
       Atomics.sub(taken, header + RELEASED, 1);
     }
-    for (let touched = taken[header + TOUCHED]; touched <= page;) {
-      const before = Atomics.compareExchange(taken, header + TOUCHED, touched, page + 1);
+    for (let touched = taken[header + HIGH_WATER]; touched <= page;) {
+      const before = Atomics.compareExchange(taken, header + HIGH_WATER, touched, page + 1);
       if (before === touched) break;
       touched = before;
     }
@@ -152,9 +152,9 @@ export class Banks {
 
   /** Frees a page. Its descriptor must already be cleared. */
   give(page: number): void {
-    const header = (page >>> this.pageShift) * this.#words, own = page & this.pageMask;
+    const header = (page >>> this.pageShift) * this.#words, pageInBank = page & this.pageMask;
     Atomics.sub(this.#taken, header + USED, 1);
-    Atomics.and(this.#taken, header + BITS + (own >>> 5), ~(1 << (own & 31)));
+    Atomics.and(this.#taken, header + BITS + (pageInBank >>> 5), ~(1 << (pageInBank & 31)));
   }
 
   /**
@@ -162,18 +162,21 @@ export class Banks {
    * is not available. The caller then calls `freeReleased()`.
    */
   claim(page: number): boolean {
-    const bank = page >>> this.pageShift, own = page & this.pageMask, bit = 1 << (own & 31);
-    if (own >= this.touchedOf(bank)) return false;
-    return (Atomics.or(this.#taken, bank * this.#words + BITS + (own >>> 5), bit) & bit) === 0;
+    const bank = page >>> this.pageShift,
+      pageInBank = page & this.pageMask,
+      bit = 1 << (pageInBank & 31);
+    if (pageInBank >= this.touchedOf(bank)) return false;
+    return (Atomics.or(this.#taken, bank * this.#words + BITS + (pageInBank >>> 5), bit) & bit) ===
+      0;
   }
 
   /** Frees a claimed page whose memory was returned to the operating system. */
   freeReleased(page: number): void {
-    const header = (page >>> this.pageShift) * this.#words, own = page & this.pageMask;
+    const header = (page >>> this.pageShift) * this.#words, pageInBank = page & this.pageMask;
     const released = page * L.PAGE_WORDS + L.PAGE_RELEASED;
     if (this.pages[released] === 0) Atomics.add(this.#taken, header + RELEASED, 1);
     this.pages[released] = 1;
-    Atomics.and(this.#taken, header + BITS + (own >>> 5), ~(1 << (own & 31)));
+    Atomics.and(this.#taken, header + BITS + (pageInBank >>> 5), ~(1 << (pageInBank & 31)));
   }
 
   /** Returns the memory of consecutive pages of one bank. */
@@ -215,7 +218,7 @@ export class Banks {
 
   /** Returns the number of pages that have ever been allocated. */
   touchedOf(bank: number): number {
-    return this.#taken[bank * this.#words + TOUCHED];
+    return this.#taken[bank * this.#words + HIGH_WATER];
   }
 
   /** Returns the number of resident pages, allocated or free. */
@@ -224,8 +227,8 @@ export class Banks {
   }
 
   isTaken(page: number): boolean {
-    const own = page & this.pageMask;
-    const at = (page >>> this.pageShift) * this.#words + BITS + (own >>> 5);
-    return (Atomics.load(this.#taken, at) & (1 << (own & 31))) !== 0;
+    const pageInBank = page & this.pageMask;
+    const at = (page >>> this.pageShift) * this.#words + BITS + (pageInBank >>> 5);
+    return (Atomics.load(this.#taken, at) & (1 << (pageInBank & 31))) !== 0;
   }
 }

@@ -15,7 +15,7 @@ import { lockRead, unlockRead } from "../shard_lock.ts";
 import type { Shard } from "../shard.ts";
 
 /** Pages allocated per lock acquisition. */
-const PAGES_PER_HOLD = 256;
+const PAGES_PER_LOCK = 256;
 
 /**
  * A cursor over a block's bytes, for which sequential access is cheap. Without a lock or a pin the
@@ -29,11 +29,11 @@ export class Block implements PiecewiseBytes {
    * The page that the last rewind reached. Rewinds start here if possible, because after a partial
    * vectored read or write, access resumes only a little way back.
    */
-  #markPage: number;
-  #markStart = 0;
+  #rewindPage: number;
+  #rewindStart = 0;
 
   constructor(readonly shard: Shard, readonly firstPage: number, readonly lengthBytes: number) {
-    this.#page = this.#markPage = firstPage;
+    this.#page = this.#rewindPage = firstPage;
   }
 
   /**
@@ -56,12 +56,12 @@ export class Block implements PiecewiseBytes {
 
   /** Moves back to the page of `offset`, starting from the last rewind's page if possible. */
   #rewind(offset: number): void {
-    if (offset < this.#markStart) this.#markPage = this.firstPage, this.#markStart = 0;
-    this.#page = this.#markPage;
-    this.#pageStart = this.#markStart;
+    if (offset < this.#rewindStart) this.#rewindPage = this.firstPage, this.#rewindStart = 0;
+    this.#page = this.#rewindPage;
+    this.#pageStart = this.#rewindStart;
     while (offset >= this.#pageStart + L.PAGE_BYTES) this.#next();
-    this.#markPage = this.#page;
-    this.#markStart = this.#pageStart;
+    this.#rewindPage = this.#page;
+    this.#rewindStart = this.#pageStart;
   }
 
   #next(): void {
@@ -159,7 +159,7 @@ export function stageBlock(
     const bank = shard.banks.bankForBlock();
     lockRead(words);
     if (!isUnkeyed) evacuateIfFragmented(shard);
-    for (let i = 0; i < PAGES_PER_HOLD && taken < count; i++, taken++) {
+    for (let i = 0; i < PAGES_PER_LOCK && taken < count; i++, taken++) {
       const page = isUnkeyed ? takeUnkeyedPage(shard, bank) : takeBlockPage(shard, bank);
       if (page < 0) {
         if (first >= 0 && base === null) freeBlockPages(shard, first);

@@ -106,22 +106,22 @@ export function growLong(
 ): number {
   let last = firstPart;
   for (let next = nextPart(shard, last); next !== 0; next = nextPart(shard, last)) last = next;
-  const whole = Math.floor((oldBytes - 1) / PART_VALUE_BYTES) * PART_VALUE_BYTES;
+  const fullPartsBytes = Math.floor((oldBytes - 1) / PART_VALUE_BYTES) * PART_VALUE_BYTES;
   const slotBytes = slotUnits(shard, last) * 8 - HEADER_BYTES;
-  const capacity = Math.min(slotBytes, PART_VALUE_BYTES), wanted = newBytes - whole;
-  const isKept = wanted <= capacity || capacity === PART_VALUE_BYTES;
-  const keptBytes = isKept ? whole + capacity : whole;
+  const capacity = Math.min(slotBytes, PART_VALUE_BYTES), wanted = newBytes - fullPartsBytes;
+  const keepsLastPart = wanted <= capacity || capacity === PART_VALUE_BYTES;
+  const keptBytes = keepsLastPart ? fullPartsBytes + capacity : fullPartsBytes;
   if (newBytes <= keptBytes) return firstPart;
   const hash = ownerHashOf(shard, last), number = partNumber(shard, last);
   const tail = allocateLong(shard, hash, number, newBytes - keptBytes);
   if (tail === 0) return 0;
-  const before = isKept ? last : previousOf(shard, last);
-  if (!isKept) {
+  const before = keepsLastPart ? last : previousOf(shard, last);
+  if (!keepsLastPart) {
     const from = last * 2, to = tail * 2, header = HEADER_BYTES / 4;
     shard.i32.copyWithin(
       to + header,
       from + header,
-      from + header + ((oldBytes - whole + 3) >>> 2),
+      from + header + ((oldBytes - fullPartsBytes + 3) >>> 2),
     );
     freeSlot(shard, last);
   }
@@ -142,9 +142,10 @@ export function dropLong(shard: Shard, firstPart: number): void {
 
 /** Returns the memory that the parts of a value of this length take. */
 export function longBytes(lengthBytes: number): number {
-  const whole = Math.floor(lengthBytes / PART_VALUE_BYTES), rest = lengthBytes % PART_VALUE_BYTES;
+  const fullPartsBytes = Math.floor(lengthBytes / PART_VALUE_BYTES),
+    rest = lengthBytes % PART_VALUE_BYTES;
   const restUnits = rest === 0 ? 0 : CLASS_UNITS[classOfUnits((HEADER_BYTES + rest + 7) >>> 3)];
-  return whole * PART_SLOT_BYTES + restUnits * 8;
+  return fullPartsBytes * PART_SLOT_BYTES + restUnits * 8;
 }
 
 /** Returns whether a part belongs to a long value, and not to a collection's own structure. */

@@ -11,14 +11,14 @@ import { beginMutation, endMutation } from "../mutation.ts";
 export function takeSlabPage(shard: Shard, isForced: boolean): number {
   if (isForced) shard.account.force(L.PAGE_ACCOUNT_UNITS);
   else if (!charge(shard)) return -1;
-  const page = countCharged(shard, shard.banks.take(shard.bank));
+  const page = recordChargedPage(shard, shard.banks.take(shard.bank));
   if (page >= 0) addOwnPage(shard, page);
   return page;
 }
 
 /** Allocates a page for a key's block, preferably in `bank`. Returns −1 if out of memory. */
 export function takeBlockPage(shard: Shard, bank: number): number {
-  return charge(shard) ? countCharged(shard, shard.banks.takeForBlock(bank)) : -1;
+  return charge(shard) ? recordChargedPage(shard, shard.banks.takeForBlock(bank)) : -1;
 }
 
 /** Allocates a page for a block without a key. The caller accounts for it. */
@@ -34,7 +34,7 @@ function charge(shard: Shard): boolean {
   return true;
 }
 
-function countCharged(shard: Shard, page: number): number {
+function recordChargedPage(shard: Shard, page: number): number {
   if (page < 0) shard.account.give(L.PAGE_ACCOUNT_UNITS);
   else shard.words[L.PAGES_USED]++;
   return setOwner(shard, page);
@@ -47,7 +47,7 @@ function setOwner({ pages, number }: Shard, page: number): number {
 
 export function freeSlabPage(shard: Shard, page: number): void {
   removeOwnPage(shard, page);
-  give(shard, page);
+  returnToBank(shard, page);
   shard.words[L.PAGES_USED]--;
   shard.account.give(L.PAGE_ACCOUNT_UNITS);
 }
@@ -56,7 +56,7 @@ export function freeSlabPage(shard: Shard, page: number): void {
  * Returns a page to its bank. The descriptor is cleared first, because another shard may take the
  * page as soon as it is free.
  */
-function give({ banks, pages }: Shard, page: number): void {
+function returnToBank({ banks, pages }: Shard, page: number): void {
   pages[page * L.PAGE_WORDS + L.PAGE_KIND] = 0;
   pages[page * L.PAGE_WORDS + L.PAGE_OWNER] = 0;
   banks.give(page);
@@ -157,7 +157,7 @@ export function freeBlockPages(shard: Shard, firstPage: number): void {
   removeOwnPage(shard, firstPage);
   for (let page = firstPage; page >= 0;) {
     const next = pages[page * L.PAGE_WORDS + L.PAGE_NEXT] - 1;
-    give(shard, page);
+    returnToBank(shard, page);
     page = next;
   }
   if (state === L.BLOCK_STAGED || state === L.BLOCK_LINKED) {

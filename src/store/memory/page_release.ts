@@ -33,7 +33,7 @@ const STEP_PAGES = 32, STEP_BYTES = 2 * 2 ** 20;
  * Pages at the start of a bank that never use huge pages. A huge page wastes up to 2 MiB, and a
  * small cache uses only these pages.
  */
-const SMALL_PAGES = 256;
+const PAGES_WITHOUT_HUGE = 256;
 
 export class PageRelease {
   readonly #shards: readonly Shard[];
@@ -49,7 +49,9 @@ export class PageRelease {
     this.#shards = shards;
     this.#banks = shards[0].banks;
     this.#advice = advice;
-    for (let bank = 0; bank < this.#banks.count; bank++) this.#useHugePages(bank, SMALL_PAGES);
+    for (let bank = 0; bank < this.#banks.count; bank++) {
+      this.#useHugePages(bank, PAGES_WITHOUT_HUGE);
+    }
   }
 
   /** Does a slice of work, if there is any. Returns the delay until the next call, in ms. */
@@ -69,8 +71,8 @@ export class PageRelease {
     for (let bank = 0; bank < banks.count; bank++) {
       hasSpare ||= this.#sparePages(bank) > 0;
       const hugeFrom = this.#hugeFrom[bank];
-      if (hugeFrom > SMALL_PAGES && banks.usedOf(bank) >= hugeFrom * (1 - SPARE_FRACTION)) {
-        this.#useHugePages(bank, SMALL_PAGES);
+      if (hugeFrom > PAGES_WITHOUT_HUGE && banks.usedOf(bank) >= hugeFrom * (1 - SPARE_FRACTION)) {
+        this.#useHugePages(bank, PAGES_WITHOUT_HUGE);
       }
     }
     this.#checks = hasSpare ? this.#checks + 1 : 0;
@@ -113,7 +115,7 @@ export class PageRelease {
     }
     let top = banks.touchedOf(bank);
     while (top > 0 && !banks.isTaken(first + top - 1)) top--;
-    this.#useHugePages(bank, Math.max(SMALL_PAGES, top));
+    this.#useHugePages(bank, Math.max(PAGES_WITHOUT_HUGE, top));
   }
 
   #releaseFree(from: number, end: number): void {

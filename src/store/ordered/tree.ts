@@ -89,7 +89,11 @@ export class OrderedTree {
     let part = this.#root();
     for (let level = this.#height - 1; level >= 0; level--) {
       const last = N.childCount(this.shard, part) - 1;
-      part = this.#enter(level, part, Math.max(0, this.#lastReached(part, -1, last, level, ties)));
+      part = this.#enter(
+        level,
+        part,
+        Math.max(0, this.#lastChildAtOrBefore(part, -1, last, level, ties)),
+      );
     }
     this.leaf = part;
     return part !== 0;
@@ -100,7 +104,7 @@ export class OrderedTree {
    * child before them if the target sorts before them all.
    */
   #breakTie(node: number, key: number, last: number, level: number, ties: TieBreaker): number {
-    return this.#lastReached(
+    return this.#lastChildAtOrBefore(
       node,
       N.lastChildAtMost(this.shard, node, key, true),
       last,
@@ -110,7 +114,13 @@ export class OrderedTree {
   }
 
   /** Returns the last child in `(low, high]` that `ties` accepts, or else `low`. */
-  #lastReached(node: number, low: number, high: number, level: number, ties: TieBreaker): number {
+  #lastChildAtOrBefore(
+    node: number,
+    low: number,
+    high: number,
+    level: number,
+    ties: TieBreaker,
+  ): number {
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
       if (ties.isReached(this.#firstLeaf(node, middle, level))) low = middle;
@@ -212,7 +222,7 @@ export class OrderedTree {
       else {
         // Sum the shorter side, and subtract it from the total.
         const isRoot = level + 1 === this.#height;
-        const all = isRoot ? this.count : N.elementsAt(shard, this.#word(level + 1));
+        const all = isRoot ? this.count : N.elementsAt(shard, this.#pathWord(level + 1));
         sum += all - N.elementsOf(shard, node, index, count);
       }
     }
@@ -221,11 +231,11 @@ export class OrderedTree {
 
   /** The number of elements in the current leaf. */
   get leafCount(): number {
-    return this.#height === 0 ? this.count : N.elementsAt(this.shard, this.#word(0));
+    return this.#height === 0 ? this.count : N.elementsAt(this.shard, this.#pathWord(0));
   }
 
   /** Returns the word index of the path's child entry at a level. */
-  #word(level: number): number {
+  #pathWord(level: number): number {
     return N.childWord(this.shard, this.#nodes[level], this.#indexes[level]);
   }
 
@@ -235,7 +245,7 @@ export class OrderedTree {
   changeCount(change: number): void {
     const { shard } = this;
     for (let level = 0; level < this.#height; level++) {
-      N.addElementsAt(shard, this.#word(level), change);
+      N.addElementsAt(shard, this.#pathWord(level), change);
     }
     shard.i32[this.#header + T.COUNT] += change;
   }
@@ -248,7 +258,7 @@ export class OrderedTree {
   /** Sets the first key of the path's child at `level`, and of the ancestors that start with it. */
   #changeKey(level: number, key: number): void {
     for (; level < this.#height; level++) {
-      N.setKeyAt(this.shard, this.#word(level), key);
+      N.setKeyAt(this.shard, this.#pathWord(level), key);
       if (this.#indexes[level] !== 0) return;
     }
     N.setKeyAt(this.shard, this.#header + T.FIRST_KEY, key);
@@ -296,7 +306,7 @@ export class OrderedTree {
   replaceLeaf(created: number): void {
     const { shard } = this, i32 = shard.i32, old = this.leaf;
     if (this.#height === 0) i32[this.#header + T.ROOT] = created;
-    else N.setPartAt(shard, this.#word(0), created);
+    else N.setPartAt(shard, this.#pathWord(0), created);
     T.setParent(shard, created, T.parentOf(shard, old));
     i32[this.#header + T.UNITS] += slotUnits(shard, created);
     this.leaf = created;
@@ -311,22 +321,22 @@ export class OrderedTree {
   }
 
   /**
-   * Removes the largest subtree that starts at the current leaf and has at most `most` elements.
-   * Returns their number, or 0 if even the leaf has more. An inner node is queued for lazy freeing
-   * as a part of `type`. After a removal there is no current leaf.
+   * Removes the largest subtree that starts at the current leaf and has at most `elementsMax`
+   * elements. Returns their number, or 0 if even the leaf has more. An inner node is queued for
+   * lazy freeing as a part of `type`. After a removal there is no current leaf.
    */
-  removeSubtree(most: number, type: number): number {
+  removeSubtree(elementsMax: number, type: number): number {
     const { shard } = this, i32 = shard.i32, header = this.#header, height = this.#height;
-    if (height === 0 || N.elementsAt(shard, this.#word(0)) > most) return 0;
+    if (height === 0 || N.elementsAt(shard, this.#pathWord(0)) > elementsMax) return 0;
     let level = 0;
     while (
       level + 1 < height && this.#indexes[level] === 0 &&
-      N.elementsAt(shard, this.#word(level + 1)) <= most
+      N.elementsAt(shard, this.#pathWord(level + 1)) <= elementsMax
     ) level++;
-    const word = this.#word(level), part = N.partAt(shard, word);
+    const word = this.#pathWord(level), part = N.partAt(shard, word);
     const elements = N.elementsAt(shard, word);
     for (let above = level; above < this.#height; above++) {
-      N.addElementsAt(shard, this.#word(above), -elements);
+      N.addElementsAt(shard, this.#pathWord(above), -elements);
     }
     i32[header + T.COUNT] -= elements;
     i32[header + T.UNITS] -= T.unitsBelow(shard, part, level);
@@ -373,7 +383,7 @@ export class OrderedTree {
   mergeNeighbour(): void {
     const { shard } = this, node = this.#nodes[0], index = this.#indexes[0] + 1;
     const word = N.childWord(shard, node, index), part = N.partAt(shard, word);
-    N.addElementsAt(shard, this.#word(0), N.elementsAt(shard, word));
+    N.addElementsAt(shard, this.#pathWord(0), N.elementsAt(shard, word));
     N.removeChild(shard, node, index);
     this.#free(part);
     this.#rebalance(0);
@@ -435,7 +445,7 @@ export class OrderedTree {
     T.adoptChildren(shard, created, 0);
     T.setParent(shard, created, T.parentOf(shard, node));
     if (level + 1 === this.#height) shard.i32[this.#header + T.ROOT] = created;
-    else N.setPartAt(shard, this.#word(level + 1), created);
+    else N.setPartAt(shard, this.#pathWord(level + 1), created);
     this.#nodes[level] = created;
     this.#free(node);
     return true;
@@ -450,7 +460,7 @@ export class OrderedTree {
     N.moveChildren(shard, node, half, created);
     T.adoptChildren(shard, created, 0);
     const elements = N.elementsOf(shard, created, 0, count - half);
-    N.addElementsAt(shard, this.#word(level + 1), -elements);
+    N.addElementsAt(shard, this.#pathWord(level + 1), -elements);
     const key = N.keyAt(shard, N.childWord(shard, created, 0));
     N.insertChild(shard, above, at + 1, key, elements, created);
     T.setParent(shard, created, above);

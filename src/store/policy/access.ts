@@ -34,9 +34,9 @@ const COUNTED = 1 << 31;
 export const NOT_NOTED = -1;
 const KIND_SHIFT = 16;
 const KIND_MASK = 3;
-const MEANING_KIND_MASK = 0xff;
+const ENCODING_KIND_MASK = 0xff;
 const TICK_PAIRS = 0xfffe;
-const CELL_MASK = 0xffff;
+const CLOCK_MASK = 0xffff;
 /** A new key's initial counter, so that it is not evicted first. The same as in Redis. */
 const COUNT_START = 5;
 const COUNT_MAX = 255;
@@ -54,31 +54,31 @@ const MINUTE_MS = 60_000;
  */
 const TICK_AGES: readonly [number, number] = [49_152, 61_440];
 const PERIOD_AGES: readonly [number, number] = [192, 240];
-const PERIODS_FORGIVEN = 128;
+const PERIODS_SKIPPED = 128;
 
 // This thread's copy of the LFU settings.
-let growth = LFU_LOG_FACTOR_START, decayMinutes = LFU_DECAY_BY_TURNOVER;
+let lfuLogFactor = LFU_LOG_FACTOR_START, decayMinutes = LFU_DECAY_BY_TURNOVER;
 let decayShift = TURNOVER_DECAY_SHIFT, minutesPeriod = 0;
 
 /**
  * Applies `lfu-log-factor` and `lfu-decay-time` (0 minutes: no decay). Called once per batch under
- * LFU. A new decay time changes `cellMeaning()`.
+ * LFU. A new decay time changes `clockEncoding()`.
  */
 export function setCounting(logFactor: number, minutes: number, nowMs: number): void {
-  growth = logFactor;
+  lfuLogFactor = logFactor;
   decayMinutes = minutes;
   decayShift = minutes === LFU_DECAY_BY_TURNOVER ? TURNOVER_DECAY_SHIFT : 0;
   minutesPeriod = minutes <= 0 ? 0 : (Math.floor(nowMs / (MINUTE_MS * minutes)) & 0xff) << 8;
 }
 
 /** Returns a nonzero ID for the encoding of clocks. Clocks are comparable while it is unchanged. */
-export function cellMeaning(kind: number): number {
+export function clockEncoding(kind: number): number {
   return kind === BY_FREQUENCY ? ((decayMinutes + 1) << KIND_SHIFT) | (kind + 1) : kind + 1;
 }
 
-/** Returns the kind of clock from a result of `cellMeaning()`. */
-export function kindOfMeaning(meaning: number): number {
-  return (meaning & MEANING_KIND_MASK) - 1;
+/** Returns the kind of clock from a result of `clockEncoding()`. */
+export function kindOfEncoding(encoding: number): number {
+  return (encoding & ENCODING_KIND_MASK) - 1;
 }
 
 /** Added to the staleness of unprotected keys, so that they are evicted before protected ones. */
@@ -104,29 +104,35 @@ export function stampWithCount(stamp: number, count: number): number {
 /** Records an access to the key at `slot`. */
 export function noteAccess(shard: Shard, slot: number, stamp: number): void {
   // Write only on a change, or a hot key's cache line would bounce between the workers.
-  const at = clockOf(slot), cell = shard.clocks[at];
-  if (cell === stamp) return;
-  if (stamp >>> 0 <= CELL_MASK) shard.clocks[at] = stamp;
-  else noteOtherwise(shard, slot, at, cell, stamp);
+  const at = clockOf(slot), clock = shard.clocks[at];
+  if (clock === stamp) return;
+  if (stamp >>> 0 <= CLOCK_MASK) shard.clocks[at] = stamp;
+  else noteAccessSlow(shard, slot, at, clock, stamp);
 }
 
 /**
  * The slow path of `noteAccess()`, for policies other than plain LRU. It is separate so that
  * `noteAccess()` is small enough to be inlined.
  */
-function noteOtherwise(shard: Shard, slot: number, at: number, cell: number, stamp: number): void {
-  if (stamp >= 0) noteUse(shard, at, cell, stamp);
-  else if (stamp !== NOT_NOTED) noteCounted(shard, slot, at, cell, stamp);
+function noteAccessSlow(
+  shard: Shard,
+  slot: number,
+  at: number,
+  clock: number,
+  stamp: number,
+): void {
+  if (stamp >= 0) updateClock(shard, at, clock, stamp);
+  else if (stamp !== NOT_NOTED) noteCounted(shard, slot, at, clock, stamp);
 }
 
-function noteCounted(shard: Shard, slot: number, at: number, cell: number, stamp: number): void {
+function noteCounted(shard: Shard, slot: number, at: number, clock: number, stamp: number): void {
   if (kindOf(stamp) === BY_SEGMENT) {
-    const made = (stamp & CELL_MASK) | 1;
+    const updated = (stamp & CLOCK_MASK) | 1;
     // A tick is a small fraction of the cache's turnover, so only the first access in each tick
     // counts. Hot keys, whose counters are saturated anyway, then cost nothing extra.
-    if (cell === made) return;
-    shard.clocks[at] = made;
-  } else noteUse(shard, at, cell, stamp & ~COUNTED);
+    if (clock === updated) return;
+    shard.clocks[at] = updated;
+  } else updateClock(shard, at, clock, stamp & ~COUNTED);
   countUse(shard, shard.buckets[slot]);
 }
 
@@ -134,33 +140,33 @@ function kindOf(stamp: number): number {
   return (stamp >>> KIND_SHIFT) & KIND_MASK;
 }
 
-function noteUse(shard: Shard, at: number, cell: number, stamp: number): void {
+function updateClock(shard: Shard, at: number, clock: number, stamp: number): void {
   if (stamp >>> KIND_SHIFT === BY_VISITS) {
-    if ((cell & 1) === 0) shard.clocks[at] = cell | 1;
+    if ((clock & 1) === 0) shard.clocks[at] = clock | 1;
     return;
   }
-  const count = countAt(cell, stamp), grown = count - COUNT_START;
+  const count = countAt(clock, stamp), increments = count - COUNT_START;
   const isCounted = count < COUNT_MAX &&
-    (grown <= 0 || nextRandom() < RANDOM_RANGE / (grown * growth + 1));
-  const made = (stamp & 0xff00) | (isCounted ? count + 1 : count);
-  if (made !== cell) shard.clocks[at] = made;
+    (increments <= 0 || nextRandom() < RANDOM_RANGE / (increments * lfuLogFactor + 1));
+  const updated = (stamp & 0xff00) | (isCounted ? count + 1 : count);
+  if (updated !== clock) shard.clocks[at] = updated;
 }
 
 /** Returns a clock's LFU counter after decay up to a stamp or tick. */
-export function countAt(cell: number, stamp: number): number {
-  return Math.max(0, (cell & 0xff) - (periodsBetween(cell, stamp) >>> decayShift));
+export function countAt(clock: number, stamp: number): number {
+  return Math.max(0, (clock & 0xff) - (periodsBetween(clock, stamp) >>> decayShift));
 }
 
 /**
  * Returns a clock's eviction score: the highest is evicted first. `stamp` must not be `COUNTED`.
  */
-export function staleness(cell: number, stamp: number): number {
-  if (stamp <= CELL_MASK) return (stamp - cell) & CELL_MASK;
+export function staleness(clock: number, stamp: number): number {
+  if (stamp <= CLOCK_MASK) return (stamp - clock) & CLOCK_MASK;
   if (kindOf(stamp) === BY_SEGMENT) {
-    return ((stamp - cell) & TICK_PAIRS) | ((cell & 1) === 0 ? UNPROTECTED : 0);
+    return ((stamp - clock) & TICK_PAIRS) | ((clock & 1) === 0 ? UNPROTECTED : 0);
   }
   // Equal counters are ordered by the time of the last access.
-  return ((COUNT_MAX - countAt(cell, stamp)) << 8) | periodsBetween(cell, stamp);
+  return ((COUNT_MAX - countAt(clock, stamp)) << 8) | periodsBetween(clock, stamp);
 }
 
 /** Demotes the key at `slot` from the protected segment, as if it had just been added. */
@@ -172,22 +178,22 @@ export function unprotect(shard: Shard, slot: number, stamp: number): void {
  * Returns the clock, moved forward if it is about to wrap. `stamp` must be of the same kind.
  * Calling this for every key once per eighth of the clock's range prevents all wraparound.
  */
-export function rejuvenated(cell: number, stamp: number): number {
+export function rejuvenated(clock: number, stamp: number): number {
   const kind = kindOf(stamp);
   if (kind === BY_FREQUENCY) {
-    const periods = periodsBetween(cell, stamp);
-    if (periods <= PERIOD_AGES[0] || periods >= PERIOD_AGES[1]) return cell;
+    const periods = periodsBetween(clock, stamp);
+    if (periods <= PERIOD_AGES[0] || periods >= PERIOD_AGES[1]) return clock;
     // Apply the decay of the skipped periods now, so that the effective counter is unchanged.
-    const count = Math.max(0, (cell & 0xff) - (PERIODS_FORGIVEN >>> decayShift));
-    return ((cell + (PERIODS_FORGIVEN << 8)) & 0xff00) | count;
+    const count = Math.max(0, (clock & 0xff) - (PERIODS_SKIPPED >>> decayShift));
+    return ((clock + (PERIODS_SKIPPED << 8)) & 0xff00) | count;
   }
-  const age = (stamp - cell) & TICK_PAIRS;
-  if (age <= TICK_AGES[0] || age >= TICK_AGES[1]) return cell;
-  return ((stamp - TICK_AGES[0]) & TICK_PAIRS) | (cell & 1);
+  const age = (stamp - clock) & TICK_PAIRS;
+  if (age <= TICK_AGES[0] || age >= TICK_AGES[1]) return clock;
+  return ((stamp - TICK_AGES[0]) & TICK_PAIRS) | (clock & 1);
 }
 
-function periodsBetween(cell: number, stamp: number): number {
-  return ((stamp >>> 8) - (cell >>> 8)) & 0xff;
+function periodsBetween(clock: number, stamp: number): number {
+  return ((stamp >>> 8) - (clock >>> 8)) & 0xff;
 }
 
 const RANDOM_RANGE = 2 ** 32;

@@ -18,7 +18,7 @@ const TURNOVER_SHIFT = 12;
  */
 const TICKS_PER_PASS_MAX = 512;
 /** Shards report additions in batches of this size, to save Atomics operations. */
-export const ADDED_AT_ONCE = 16;
+export const ADDED_PER_REPORT = 16;
 
 /** `tickStart` lets tests choose the first tick. */
 export function createAccessClockMemory(tickStart = 0): SharedArrayBuffer {
@@ -37,7 +37,7 @@ export class AccessClock {
   /** Returns the current tick, 0 to 65,535. A plain load, called once per batch. */
   at(nowMs: number): number {
     const second = Math.floor(nowMs / 1000) | 0;
-    if (this.#words[SECOND] !== second) this.#toSecond(second);
+    if (this.#words[SECOND] !== second) this.#advanceToSecond(second);
     return this.#words[TICK] & (TICKS - 1);
   }
 
@@ -46,10 +46,10 @@ export class AccessClock {
     return this.#words[TICK] & (TICKS - 1);
   }
 
-  /** Counts ADDED_AT_ONCE new keys of a shard. `entries` estimates the keys of all shards. */
+  /** Counts ADDED_PER_REPORT new keys of a shard. `entries` estimates the keys of all shards. */
   noteAdded(entries: number): void {
     const words = this.#words;
-    const added = Atomics.add(words, ADDED, ADDED_AT_ONCE) + ADDED_AT_ONCE;
+    const added = Atomics.add(words, ADDED, ADDED_PER_REPORT) + ADDED_PER_REPORT;
     if (added < entries >>> TURNOVER_SHIFT) return;
     Atomics.store(words, ADDED, 0);
     this.#tick();
@@ -80,7 +80,7 @@ export class AccessClock {
     return (now - ago) & (TICKS - 1);
   }
 
-  #toSecond(second: number): void {
+  #advanceToSecond(second: number): void {
     const words = this.#words, before = words[SECOND];
     // Only one of the threads that see a new second advances the clock.
     if (Atomics.compareExchange(words, SECOND, before, second) !== before) return;

@@ -10,14 +10,14 @@
 //   - A key's first use is counted when it leaves the window, so a SET costs nothing extra.
 //   - Keys differ in size, but each call selects one key regardless of its size.
 import { clearWindow, isWindowFull, leaveWindow } from "./admission_window.ts";
-import { ADDED_AT_ONCE } from "./access_clock.ts";
+import { ADDED_PER_REPORT } from "./access_clock.ts";
 import { slotOfHash } from "../buckets/bucket_index.ts";
 import {
   clearSketch,
   countUse,
   estimateUses,
+  growOrAgeSketch,
   isSketchDue,
-  tendSketch,
 } from "./frequency_sketch.ts";
 import * as L from "../layout.ts";
 import { expiresAtMsOf, isExpired } from "../record.ts";
@@ -43,7 +43,7 @@ export function setAdmitting(shard: Shard, isOn: boolean): void {
     clearSketch(shard.sketch, shard.words[L.ENTRIES], shard.sketchBlocksMax);
     clearWindow(shard);
   }
-  shard.words[L.ADDED_MASK] = isOn ? 0 : ADDED_AT_ONCE - 1;
+  shard.words[L.ADDED_MASK] = isOn ? 0 : ADDED_PER_REPORT - 1;
 }
 
 /** Whether `maintainSketch()` has work. Takes no lock. */
@@ -53,7 +53,7 @@ export function isAdmissionDue(shard: Shard): boolean {
 
 /** Does a bounded step of growing or ageing the sketch. Requires the write lock. */
 export function maintainSketch(shard: Shard): void {
-  tendSketch(shard.sketch, shard.words[L.ENTRIES], shard.sketchBlocksMax);
+  growOrAgeSketch(shard.sketch, shard.words[L.ENTRIES], shard.sketchBlocksMax);
 }
 
 /**

@@ -9,8 +9,8 @@ import { WINDOW_HEAD, WINDOW_TAIL } from "./frequency_sketch.ts";
  * During eviction the window holds between 1/128 and 3/128 of the keys. Background eviction runs
  * before new keys arrive, so it needs the keys above the minimum as its candidates.
  */
-const LEAST_SHIFT = 7;
-const MOST = 3;
+const WINDOW_MIN_SHIFT = 7;
+const WINDOW_MAX_FACTOR = 3;
 
 interface WindowView {
   /**
@@ -32,20 +32,22 @@ export function enterWindow({ sketch, window }: WindowView, hash: number, entrie
   window[tail & (window.length - 1)] = hash;
   sketch[WINDOW_TAIL] = tail + 1;
   // While memory is free, the oldest keys are admitted without being compared with a victim.
-  const most = Math.min(window.length, windowLeast(entries) * MOST);
-  if (((tail + 1 - sketch[WINDOW_HEAD]) | 0) > most) sketch[WINDOW_HEAD] = tail + 1 - most;
+  const lengthMax = Math.min(window.length, windowSizeMin(entries) * WINDOW_MAX_FACTOR);
+  if (((tail + 1 - sketch[WINDOW_HEAD]) | 0) > lengthMax) {
+    sketch[WINDOW_HEAD] = tail + 1 - lengthMax;
+  }
 }
 
 export function isWindowFull({ sketch }: WindowView, entries: number): boolean {
-  return ((sketch[WINDOW_TAIL] - sketch[WINDOW_HEAD]) | 0) > windowLeast(entries);
+  return ((sketch[WINDOW_TAIL] - sketch[WINDOW_HEAD]) | 0) > windowSizeMin(entries);
 }
 
 /**
  * Returns the minimum window size for `entries` keys. The same number of keys may leave the window
  * in one pass.
  */
-export function windowLeast(entries: number): number {
-  return Math.max(1, entries >>> LEAST_SHIFT);
+export function windowSizeMin(entries: number): number {
+  return Math.max(1, entries >>> WINDOW_MIN_SHIFT);
 }
 
 /** Removes and returns the oldest hash. */

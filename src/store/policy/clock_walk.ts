@@ -7,11 +7,11 @@
 // added key, and almost nothing without additions. It takes no lock, and at worst overwrites a
 // concurrent access.
 import { BY_FREQUENCY } from "../../config/eviction_policies.ts";
-import { accessStamp, kindOfMeaning, rejuvenated } from "./access.ts";
+import { accessStamp, kindOfEncoding, rejuvenated } from "./access.ts";
 import { CHAIN_READ_MAX, nextBucketWord } from "../buckets/bucket_index.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
-import { CLOCK_MEANING, WALK_BUCKET, WALK_TICK } from "./eviction_state.ts";
+import { CLOCK_ENCODING, WALK_BUCKET, WALK_TICK } from "./eviction_state.ts";
 
 const TICKS = 65_536;
 /** Ticks per round. Under LFU a round must fit in 48 one-minute periods at one tick per second. */
@@ -22,7 +22,7 @@ const BUCKETS_MAX = 1024;
 
 /** Scans the buckets that have become due since the last call. `tick` is the current tick. */
 export function rejuvenateClocks(shard: Shard, state: Int32Array, tick: number): void {
-  const kind = kindOfMeaning(state[CLOCK_MEANING]);
+  const kind = kindOfEncoding(state[CLOCK_ENCODING]);
   if (kind < 0) return;
   const count = shard.words[L.BUCKETS], stamp = accessStamp(kind, tick, false);
   const round = kind === BY_FREQUENCY ? ROUND_TICKS_BY_FREQUENCY : ROUND_TICKS;
@@ -45,10 +45,10 @@ function rejuvenateChain(shard: Shard, bucket: number, stamp: number): void {
   let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
   for (let length = 0; base !== 0 && length < CHAIN_READ_MAX; length++) {
     const first = base * 2 + L.BUCKET_CLOCKS;
-    for (let place = 0; place < L.BUCKET_SLOTS; place++) {
-      if (buckets[base + place + L.BUCKET_REFS] === 0) return;
-      const cell = clocks[first + place], made = rejuvenated(cell, stamp);
-      if (made !== cell) clocks[first + place] = made;
+    for (let position = 0; position < L.BUCKET_SLOTS; position++) {
+      if (buckets[base + position + L.BUCKET_REFS] === 0) return;
+      const clock = clocks[first + position], updated = rejuvenated(clock, stamp);
+      if (updated !== clock) clocks[first + position] = updated;
     }
     base = nextBucketWord(shard, base);
   }

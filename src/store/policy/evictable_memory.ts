@@ -68,12 +68,12 @@ export class EvictableMemory {
     if (bytes <= L.PLAIN_VALUE_BYTES_MAX) return candidates > 0;
     const missingBytes = bytes - Math.max(0, account.ceilingBytes - account.usedBytes);
     if (missingBytes <= 0 || candidates === 0) return missingBytes <= 0;
-    const basis = `${policy} ${protection?.id}`, known = this.#shortfall;
+    const basis = `${policy} ${protection?.id}`, cached = this.#shortfall;
     if (
-      known?.basis === basis && performance.now() < known.validUntilMs &&
-      candidates <= known.candidates * KEYS_GROWTH_MAX &&
-      account.usedBytes <= known.usedBytes * USED_GROWTH_MAX &&
-      missingBytes > known.evictableBytes - (known.kept === kept.join() ? known.keptBytes : 0)
+      cached?.basis === basis && performance.now() < cached.validUntilMs &&
+      candidates <= cached.candidates * KEYS_GROWTH_MAX &&
+      account.usedBytes <= cached.usedBytes * USED_GROWTH_MAX &&
+      missingBytes > cached.evictableBytes - (cached.kept === kept.join() ? cached.keptBytes : 0)
     ) return false;
     const startMs = performance.now(), sum = this.#sum(missingBytes, policy, new Set(kept));
     if (sum === null) return true;

@@ -4,7 +4,7 @@
 // It is guarded by the shard's lock. Layout for one shard, in 4-byte words:
 //   0, 1     float64: evicted keys
 //   2        the bucket of the sampling hand
-//   3        the encoding of the access clocks, see `cellMeaning()`; initially 0
+//   3        the encoding of the access clocks, see `clockEncoding()`; initially 0
 //   4 on     SIEVE's state (`sieve_hand.ts`), which leaves 10 to 31 free
 //   10, 11   float64: evicted keys that admission rejected
 //   12, 13   float64: keys admitted in place of a victim
@@ -14,7 +14,7 @@
 import { SIEVE_WORDS } from "./sieve_hand.ts";
 
 export const HAND = 2;
-export const CLOCK_MEANING = 3;
+export const CLOCK_ENCODING = 3;
 export const WALK_BUCKET = 14;
 export const WALK_TICK = 15;
 export const POOL_HAND = 16;

@@ -3,8 +3,8 @@
 // There are three entry points. `makeRoom()` serves a write that failed to allocate: the caller
 // holds that shard's write lock, and retries with growing effort. `reclaim()` frees whole pages
 // across all shards: the caller holds no lock, or is a transaction between `beginTransaction()` and
-// `endTransaction()`. `runAhead()` keeps some memory free in the background, and takes its own
-// locks. Call `begin()` first to set the policy and the time.
+// `endTransaction()`. `runBackgroundStep()` keeps some memory free in the background, and takes its
+// own locks. Call `begin()` first to set the policy and the time.
 //
 // Victims come from `victim_choice.ts`, or from `victim_pool.ts` if there are few keys. Removals
 // are logged through a `VictimSink`, and eviction stops while the WAL has no space for them.
@@ -21,8 +21,8 @@ import {
   isVolatile,
   NO_EVICTION,
 } from "../../config/eviction_policies.ts";
-import { windowLeast } from "./admission_window.ts";
-import { accessStamp, cellMeaning, kindOfMeaning } from "./access.ts";
+import { windowSizeMin } from "./admission_window.ts";
+import { accessStamp, clockEncoding, kindOfEncoding } from "./access.ts";
 import {
   beginEvacuation,
   CLASS_UNITS,
@@ -53,7 +53,7 @@ import { contest, isAdmissionDue, isAdmitting, maintainSketch, setAdmitting } fr
 import { lazyFreeStep } from "../memory/value_memory.ts";
 import { valueTypeOf } from "../value_types.ts";
 import { rejuvenateClocks } from "./clock_walk.ts";
-import { CLOCK_MEANING, type EvictionState, VICTIM_TICK } from "./eviction_state.ts";
+import { CLOCK_ENCODING, type EvictionState, VICTIM_TICK } from "./eviction_state.ts";
 import { hasFewLargeValues, ShardAges } from "./shard_ages.ts";
 import { EvictableMemory } from "./evictable_memory.ts";
 import { candidateCount, needsRecount, recountProtected } from "./protected_keys.ts";
@@ -76,13 +76,13 @@ const VICTIMS_PER_WRITE = 16;
 /** Keys evicted per retry, when the victims are of other sizes and whole pages must be freed. */
 const VICTIMS_PER_TRY = 128;
 /** Keys evicted per lock acquisition by `reclaim()` and in the background: about 20 µs. */
-const VICTIMS_PER_HOLD = 64;
+const VICTIMS_PER_LOCK = 64;
 /**
  * Records moved per compaction step: for a write that is waiting for memory, and per lock
  * acquisition otherwise.
  */
 const MOVES_PER_WRITE = 256;
-const MOVES_PER_HOLD = 1024;
+const MOVES_PER_LOCK = 1024;
 /** After this many tries of one write, the emptiest page is evicted regardless of the policy. */
 const TRIES_BEFORE_PAGE = 6;
 /** `emptiestPage()` compares this many of the emptiest pages, and as many of the oldest pages. */
@@ -96,25 +96,25 @@ const LOCK_TRIES_MAX = 1000;
  * Background eviction starts when free slots fall below 1/128 of a shard's slabs, and stops at
  * 1/64.
  */
-const AHEAD_LOW_SHIFT = 7;
-const AHEAD_HIGH_SHIFT = 6;
+const LOW_WATER_SHIFT = 7;
+const HIGH_WATER_SHIFT = 6;
 /** Slices of the sketch aged per lock acquisition: about 50 µs. */
-const SLICES_PER_HOLD = 8;
+const SLICES_PER_LOCK = 8;
 /** Lock acquisitions per shard in one background step. */
-const HOLDS_PER_TURN = 8;
+const LOCKS_PER_STEP = 8;
 /**
  * Eviction under one lock acquisition stops after freeing this many 8-byte units, which may take
  * only a few long values.
  */
-const FREED_PER_HOLD_UNITS = 2 * L.PAGE_UNITS;
+const FREED_PER_LOCK_UNITS = 2 * L.PAGE_UNITS;
 /** Extra pages freed for a large value, because other threads allocate concurrently. */
 const RECLAIM_SPARE_PAGES = 4;
 
 /** Parts of deleted values that are freed in one step under memory pressure. */
-const PARTS_PER_HOLD = 512;
+const PARTS_PER_LOCK = 512;
 
 /** A large value evicts at most 1/2^shift of a shard's keys before moving to the next shard. */
-const SHARE_PER_HOLD_SHIFT = 4;
+const SHARE_PER_LOCK_SHIFT = 4;
 /** The most pages that are compacted after each eviction from the pool. */
 const COMPACTIONS_PER_VICTIM = 16;
 
@@ -168,7 +168,7 @@ export class Evictor {
   /** Hashes of the current command's keys, which are evicted only as a last resort. */
   spared: readonly number[] = NONE_SPARED;
   /** The inputs of victim selection. See `begin()`. */
-  readonly #by: Choice = {
+  readonly #choice: Choice = {
     policy: NO_EVICTION,
     isAdmitting: false,
     nowMs: 0,
@@ -183,7 +183,7 @@ export class Evictor {
   readonly #sink: VictimSink | null;
   readonly #ages: ShardAges;
   /** The next shard for `reclaim()`. */
-  #next = 0;
+  #nextShard = 0;
   /** The extra shards that a transaction has locked for eviction, and whether it may lock any. */
   readonly #extraShards: Shard[] = [];
   #mayHoldExtra = false;
@@ -198,9 +198,9 @@ export class Evictor {
 
   /** Sets the policy, the time and the admission setting for the calls that follow. */
   begin(policy: number, nowMs: number, isAdmitting: boolean): void {
-    this.#by.policy = policy;
-    this.#by.nowMs = nowMs;
-    this.#by.isAdmitting = isAdmitting;
+    this.#choice.policy = policy;
+    this.#choice.nowMs = nowMs;
+    this.#choice.isAdmitting = isAdmitting;
   }
 
   /** Sets the cache rules. Keys under a rule with `evict=no` are then exempt from eviction. */
@@ -217,12 +217,12 @@ export class Evictor {
    */
   #setExemption(followsDisk: boolean): void {
     const { shards, disk } = this.#store, covers = shards[0].protection?.covers ?? null;
-    this.#by.isExempt = followsDisk ? exemptionWithDisk(disk, covers) : covers;
+    this.#choice.isExempt = followsDisk ? exemptionWithDisk(disk, covers) : covers;
   }
 
   /** Whether the policy or a cache rule forbids evicting some keys. */
   get #isRestricted(): boolean {
-    return this.#by.isExempt !== null || isVolatile(this.#by.policy);
+    return this.#choice.isExempt !== null || isVolatile(this.#choice.policy);
   }
 
   /**
@@ -231,7 +231,7 @@ export class Evictor {
    * Under `noeviction` it returns true.
    */
   canFree(bytes: number, keepsSpared = false): boolean {
-    const kept = keepsSpared ? this.spared : NONE_SPARED, { policy } = this.#by;
+    const kept = keepsSpared ? this.spared : NONE_SPARED, { policy } = this.#choice;
     if (policy === NO_EVICTION || this.evictable.covers(bytes, policy, kept)) return true;
     return this.#finishLazyFreeing() && this.evictable.covers(bytes, policy, kept);
   }
@@ -241,17 +241,19 @@ export class Evictor {
    * were any.
    */
   #finishLazyFreeing(): boolean {
-    const { shards } = this.#store, isWithin = isHolding();
-    if (isWithin ? !this.#mayHoldExtra : shards.some((shard) => shard.isWriteLocked)) return false;
+    const { shards } = this.#store, isInTransaction = isHolding();
+    if (isInTransaction ? !this.#mayHoldExtra : shards.some((shard) => shard.isWriteLocked)) {
+      return false;
+    }
     const pending = shards.filter(hasLazyFreeWork);
     for (const shard of pending) {
-      mutating(() => this.#freePages(shard, () => !hasLazyFreeWork(shard), isWithin));
+      mutating(() => this.#freePages(shard, () => !hasLazyFreeWork(shard), isInTransaction));
     }
     return pending.length > 0;
   }
 
   get isOn(): boolean {
-    return this.#by.policy !== NO_EVICTION;
+    return this.#choice.policy !== NO_EVICTION;
   }
 
   /**
@@ -264,14 +266,16 @@ export class Evictor {
   }
 
   #makeRoom(shard: Shard, tries: number): boolean {
-    if (lazyFreeStep(shard, PARTS_PER_HOLD) > 0) return true;
-    if (this.#by.policy === NO_EVICTION) return false;
-    if (hasFewCandidates(this.#store.shards, this.#by.policy)) return false;
-    if (this.#ranksShards(shard) && this.#ages.isYoung(shard, this.#store.accessClock.tick)) {
+    if (lazyFreeStep(shard, PARTS_PER_LOCK) > 0) return true;
+    if (this.#choice.policy === NO_EVICTION) return false;
+    if (hasFewCandidates(this.#store.shards, this.#choice.policy)) return false;
+    if (
+      this.#prefersOldestShard(shard) && this.#ages.isYoung(shard, this.#store.accessClock.tick)
+    ) {
       return false;
     }
-    const victims = tries === 0 ? this.#atOnce(shard, VICTIMS_PER_WRITE) : VICTIMS_PER_TRY;
-    let removed = this.evict(shard, victims, FREED_PER_HOLD_UNITS);
+    const victims = tries === 0 ? this.#batchSize(shard, VICTIMS_PER_WRITE) : VICTIMS_PER_TRY;
+    let removed = this.evict(shard, victims, FREED_PER_LOCK_UNITS);
     if (this.isStarved) return false;
     if (tries >= TRIES_BEFORE_PAGE) removed += this.#emptyPage(shard);
     else if (tries > 0) removed += this.#compact(shard, MOVES_PER_WRITE);
@@ -314,33 +318,35 @@ export class Evictor {
    * `account.endReserve()`. Otherwise other threads may take it first.
    */
   reclaim(bytes: number, isReserved = false): boolean {
-    const isWithin = isHolding();
-    if (this.#by.policy === NO_EVICTION || (isWithin && !this.#mayHoldExtra)) return false;
+    const isInTransaction = isHolding();
+    if (this.#choice.policy === NO_EVICTION || (isInTransaction && !this.#mayHoldExtra)) {
+      return false;
+    }
     const pages = Math.ceil(bytes / L.PAGE_BYTES + 1);
     // Evict nothing for a value that can never fit.
     if (pages * L.PAGE_BYTES > this.#store.account.limitBytes) return false;
-    if (this.#reclaim(pages, isReserved, isWithin)) return true;
+    if (this.#reclaim(pages, isReserved, isInTransaction)) return true;
     const { spared } = this, { isOn } = this.#store.disk;
     this.#setExemption(false);
-    let isMade = isOn && this.#reclaim(pages, isReserved, isWithin);
+    let isReclaimed = isOn && this.#reclaim(pages, isReserved, isInTransaction);
     this.spared = NONE_SPARED;
-    isMade ||= spared.length > 0 && this.#reclaim(pages, isReserved, isWithin);
+    isReclaimed ||= spared.length > 0 && this.#reclaim(pages, isReserved, isInTransaction);
     this.spared = spared;
     this.#setExemption(isOn);
-    return isMade;
+    return isReclaimed;
   }
 
-  #reclaim(pages: number, isReserved: boolean, isWithin: boolean): boolean {
-    const hasFew = hasFewCandidates(this.#store.shards, this.#by.policy);
+  #reclaim(pages: number, isReserved: boolean, isInTransaction: boolean): boolean {
+    const hasFew = hasFewCandidates(this.#store.shards, this.#choice.policy);
     return mutating(() =>
-      (hasFew && this.#reclaimAcrossShards(pages, isReserved, isWithin)) ||
-      (this.#ranksShards(this.#store.shards[0]) && this.#reclaimOldest(pages, isReserved)) ||
-      this.#reclaimInRounds(pages, isReserved, isWithin)
+      (hasFew && this.#reclaimAcrossShards(pages, isReserved, isInTransaction)) ||
+      (this.#prefersOldestShard(this.#store.shards[0]) && this.#reclaimOldest(pages, isReserved)) ||
+      this.#reclaimInRounds(pages, isReserved, isInTransaction)
     );
   }
 
   get #isPlainLru(): boolean {
-    const { policy, isAdmitting, isExempt } = this.#by;
+    const { policy, isAdmitting, isExempt } = this.#choice;
     return policy === ALLKEYS_LRU && !isAdmitting && isExempt === null;
   }
 
@@ -348,7 +354,7 @@ export class Evictor {
    * Whether eviction should choose the shard with the oldest keys. It does under plain LRU if
    * values are large, which is judged from `shard` alone.
    */
-  #ranksShards(shard: Shard): boolean {
+  #prefersOldestShard(shard: Shard): boolean {
     return hasFewLargeValues(shard) && this.#isPlainLru && this.#store.shards.length > 1 &&
       !isHolding();
   }
@@ -370,7 +376,7 @@ export class Evictor {
     return hasRoom();
   }
 
-  #reclaimAcrossShards(pages: number, isReserved: boolean, isWithin: boolean): boolean {
+  #reclaimAcrossShards(pages: number, isReserved: boolean, isInTransaction: boolean): boolean {
     const { account } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
     const hasRoom = () => isReserved ? account.reserve(units) : account.hasRoom(units);
     // If some keys cannot be evicted, they may keep every page in use. Limit the evictions then, so
@@ -378,8 +384,8 @@ export class Evictor {
     const victimsMax = this.#isRestricted ? pages * VICTIMS_PER_WRITE : Infinity;
     let isFreed = false;
     for (let round = 0; round < ROUNDS_MIN + pages; round++) {
-      if (this.#evictAcrossShards(hasRoom, victimsMax, isWithin)) isFreed = true;
-      if (!this.isStarved || isWithin) break;
+      if (this.#evictAcrossShards(hasRoom, victimsMax, isInTransaction)) isFreed = true;
+      if (!this.isStarved || isInTransaction) break;
       this.#sink!.awaitRoom();
     }
     return isFreed;
@@ -389,27 +395,35 @@ export class Evictor {
    * Evicts in the policy's order over all shards, until `hasRoom()`. Returns whether anything was
    * freed.
    */
-  #evictAcrossShards(hasRoom: () => boolean, victimsMax: number, isWithin: boolean): boolean {
+  #evictAcrossShards(
+    hasRoom: () => boolean,
+    victimsMax: number,
+    isInTransaction: boolean,
+  ): boolean {
     const { shards, accessClock, eviction } = this.#store;
-    const pool = new VictimPool(this.#by, accessClock.tick, eviction[0].words);
+    const pool = new VictimPool(this.#choice, accessClock.tick, eviction[0].words);
     this.isStarved = false;
     let isFreed = false, removed = 0;
     for (const shard of shards) {
-      this.#withLock(shard, isWithin, () => {
-        this.#adoptPolicy(shard);
+      this.#withLock(shard, isInTransaction, () => {
+        this.#applyPolicy(shard);
         pool.add(shard);
         return true;
       });
-      if (hasLazyFreeWork(shard) && this.#freePages(shard, hasRoom, isWithin)) isFreed = true;
+      if (hasLazyFreeWork(shard) && this.#freePages(shard, hasRoom, isInTransaction)) {
+        isFreed = true;
+      }
     }
     const { size } = pool;
     while (removed < victimsMax && !this.isStarved && !(isFreed && hasRoom())) {
       const victim = pool.take();
       if (victim === null) break;
-      if (!this.#withLock(victim.shard, isWithin, () => this.#removeCandidate(victim))) continue;
+      if (!this.#withLock(victim.shard, isInTransaction, () => this.#removeCandidate(victim))) {
+        continue;
+      }
       removed++;
       isFreed = true;
-      this.#freePages(victim.shard, hasRoom, isWithin);
+      this.#freePages(victim.shard, hasRoom, isInTransaction);
     }
     if (removed > 0) accessClock.noteEvicted(removed, size);
     return isFreed;
@@ -417,14 +431,14 @@ export class Evictor {
 
   /** Evicts a candidate from the pool. Returns false if the key no longer exists or must stay. */
   #removeCandidate({ shard, hash }: Candidate): boolean {
-    const onlyExpiring = isVolatile(this.#by.policy);
+    const onlyExpiring = isVolatile(this.#choice.policy);
     let slot = slotOfHash(shard, hash);
     if (slot === 0) return false;
     if (onlyExpiring && expiresAtMsOf(shard, shard.buckets[slot + L.BUCKET_REFS]) === 0) {
       return false;
     }
-    if (this.#by.isAdmitting && isAdmitting(shard)) {
-      slot = contest(shard, this.#store.eviction[shard.number], slot, this.#by);
+    if (this.#choice.isAdmitting && isAdmitting(shard)) {
+      slot = contest(shard, this.#store.eviction[shard.number], slot, this.#choice);
     }
     return this.#remove(shard, slot);
   }
@@ -433,12 +447,12 @@ export class Evictor {
    * Turns the memory of a shard's removed keys into free pages, by lazy freeing and compaction,
    * until `hasRoom()`. Returns whether it did any work.
    */
-  #freePages(shard: Shard, hasRoom: () => boolean, isWithin: boolean): boolean {
+  #freePages(shard: Shard, hasRoom: () => boolean, isInTransaction: boolean): boolean {
     let compactions = 0, steps = 0;
     const step = () =>
-      lazyFreeStep(shard, PARTS_PER_HOLD) > 0 ||
-      (compactions++ < COMPACTIONS_PER_VICTIM && this.#compact(shard, MOVES_PER_HOLD) > 0);
-    while (!hasRoom() && this.#withLock(shard, isWithin, step)) steps++;
+      lazyFreeStep(shard, PARTS_PER_LOCK) > 0 ||
+      (compactions++ < COMPACTIONS_PER_VICTIM && this.#compact(shard, MOVES_PER_LOCK) > 0);
+    while (!hasRoom() && this.#withLock(shard, isInTransaction, step)) steps++;
     return steps > 0;
   }
 
@@ -446,8 +460,8 @@ export class Evictor {
    * Calls `change()` with the shard locked, and returns its result. Returns false if a transaction
    * cannot get the lock.
    */
-  #withLock(shard: Shard, isWithin: boolean, change: () => boolean): boolean {
-    if (isWithin) return this.#tryHold(shard) && change();
+  #withLock(shard: Shard, isInTransaction: boolean, change: () => boolean): boolean {
+    if (isInTransaction) return this.#tryHold(shard) && change();
     this.#store.lockWrite(shard);
     const result = change();
     this.#sink?.publish();
@@ -455,7 +469,7 @@ export class Evictor {
     return result;
   }
 
-  #reclaimInRounds(pages: number, isReserved: boolean, isWithin: boolean): boolean {
+  #reclaimInRounds(pages: number, isReserved: boolean, isInTransaction: boolean): boolean {
     const { shards, account } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
     const rounds = ROUNDS_MIN + pages * 2;
     let removed = 0, freedUnits = 0;
@@ -465,21 +479,26 @@ export class Evictor {
       // Evict no more than was requested. Compaction then turns the free slots into pages.
       let left = (pages + RECLAIM_SPARE_PAGES) * L.PAGE_UNITS;
       for (let i = 0; i < shards.length; i++) {
-        const shard = shards[this.#next++ & this.#store.shardMask];
-        candidates += candidateCount(shard, this.#by.policy);
-        if (!isWithin) this.#store.lockWrite(shard);
+        const shard = shards[this.#nextShard++ & this.#store.shardMask];
+        candidates += candidateCount(shard, this.#choice.policy);
+        if (!isInTransaction) this.#store.lockWrite(shard);
         else if (!this.#tryHold(shard)) continue;
         const used = usedUnits(shard.words);
-        const share = Math.max(1, candidateCount(shard, this.#by.policy) >>> SHARE_PER_HOLD_SHIFT);
-        if (left > 0) removed += this.evict(shard, Math.min(share, VICTIMS_PER_HOLD), left);
+        const share = Math.max(
+          1,
+          candidateCount(shard, this.#choice.policy) >>> SHARE_PER_LOCK_SHIFT,
+        );
+        if (left > 0) removed += this.evict(shard, Math.min(share, VICTIMS_PER_LOCK), left);
         freedUnits += used - usedUnits(shard.words);
         left -= used - usedUnits(shard.words);
-        if (round > 0) removed += this.#compact(shard, MOVES_PER_HOLD);
+        if (round > 0) removed += this.#compact(shard, MOVES_PER_LOCK);
         // Emptying a page ignores the policy's order. A small shard therefore does it only after it
         // has evicted the requested amount in that order.
-        const isOrderSpent = share >= VICTIMS_PER_HOLD || freedUnits >= pages * L.PAGE_UNITS;
-        if (round > 1 && isOrderSpent && !account.hasRoom(units)) removed += this.#emptyPage(shard);
-        if (!isWithin) {
+        const hasEvictedInOrder = share >= VICTIMS_PER_LOCK || freedUnits >= pages * L.PAGE_UNITS;
+        if (round > 1 && hasEvictedInOrder && !account.hasRoom(units)) {
+          removed += this.#emptyPage(shard);
+        }
+        if (!isInTransaction) {
           this.#sink?.publish();
           this.#store.unlockWrite(shard);
         }
@@ -487,7 +506,7 @@ export class Evictor {
           if (isReserved ? account.reserve(units) : account.hasRoom(units)) return true;
         }
         if (!this.isStarved) continue;
-        if (isWithin) return removed > 0;
+        if (isInTransaction) return removed > 0;
         this.#sink!.awaitRoom();
       }
       // In a sparse index, the hand may pass many buckets in a round without finding a key.
@@ -512,59 +531,61 @@ export class Evictor {
   }
 
   /** Runs one step of background work for a shard. Returns whether more remains. */
-  runAhead(shard: Shard): boolean {
+  runBackgroundStep(shard: Shard): boolean {
     if (hasLazyFreeWork(shard)) {
-      this.#store.compactInBackground(shard, this.#by.nowMs);
+      this.#store.compactInBackground(shard, this.#choice.nowMs);
       return true;
     }
-    this.#adoptClocks(shard);
+    this.#convertClocks(shard);
     if (needsRecount(shard)) this.#withLock(shard, false, () => (recountProtected(shard), true));
-    this.#tendAhead(shard);
+    this.#maintainAdmission(shard);
     const state = this.#store.eviction[shard.number].words;
     rejuvenateClocks(shard, state, this.#store.accessClock.tick);
-    this.#store.compactInBackground(shard, this.#by.nowMs);
-    if (this.#by.policy === NO_EVICTION) return false;
+    this.#store.compactInBackground(shard, this.#choice.nowMs);
+    if (this.#choice.policy === NO_EVICTION) return false;
     // While the disk cache is ready, its thread frees memory by moving values to disk instead.
-    if (this.#store.disk.readyUntilMs > this.#by.nowMs) return false;
+    if (this.#store.disk.readyUntilMs > this.#choice.nowMs) return false;
     const words = shard.words, { account } = this.#store;
-    const isShort = () =>
+    const isLowOnMemory = () =>
       !account.hasRoom(0) || !account.hasRoom(L.PAGE_ACCOUNT_UNITS) &&
-        words[L.FREE_SLOT_UNITS] < (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> AHEAD_HIGH_SHIFT;
+        words[L.FREE_SLOT_UNITS] < (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> HIGH_WATER_SHIFT;
     if (account.hasRoom(L.PAGE_ACCOUNT_UNITS)) return false;
-    if (hasFewCandidates(this.#store.shards, this.#by.policy)) {
+    if (hasFewCandidates(this.#store.shards, this.#choice.policy)) {
       // Each key is a large part of the cache, so none is evicted before it has to be.
       const fits = () => account.hasRoom(0);
       if (fits()) return false;
-      if (mutating(() => this.#evictAcrossShards(fits, VICTIMS_PER_HOLD, false))) return !fits();
+      if (mutating(() => this.#evictAcrossShards(fits, VICTIMS_PER_LOCK, false))) return !fits();
       if (this.isStarved) return false;
     }
-    const low = (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> AHEAD_LOW_SHIFT;
+    const low = (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> LOW_WATER_SHIFT;
     if (account.hasRoom(0) && words[L.FREE_SLOT_UNITS] >= low) return false;
-    for (let holds = 0; holds < HOLDS_PER_TURN && isShort(); holds++) {
+    for (let holds = 0; holds < LOCKS_PER_STEP && isLowOnMemory(); holds++) {
       // Freed pages go to any shard, so skip a shard that has already evicted its share. Otherwise
       // the shard that is visited first could lose all its keys.
-      const isSpared = this.#ranksShards(shard)
+      const isSpared = this.#prefersOldestShard(shard)
         ? this.#ages.isYoung(shard, this.#store.accessClock.tick)
-        : isBelowShare(shard, this.#store.shards, this.#by.policy);
+        : isBelowShare(shard, this.#store.shards, this.#choice.policy);
       if (isSpared) return holds > 0;
       this.#store.lockWrite(shard);
-      const count = this.#atOnce(shard, VICTIMS_PER_HOLD);
-      let removed = this.evict(shard, count, FREED_PER_HOLD_UNITS);
+      const count = this.#batchSize(shard, VICTIMS_PER_LOCK);
+      let removed = this.evict(shard, count, FREED_PER_LOCK_UNITS);
       // The limit is exceeded, so free slots are not enough: pages must be released.
-      if (!account.hasRoom(0)) removed += this.#compact(shard, MOVES_PER_HOLD);
+      if (!account.hasRoom(0)) removed += this.#compact(shard, MOVES_PER_LOCK);
       this.#sink?.publish();
       this.#store.unlockWrite(shard);
       if (removed === 0) return false;
     }
-    return isShort();
+    return isLowOnMemory();
   }
 
   /**
    * Returns how many keys to evict at once. With the admission filter on, `count` is limited to the
    * window's size, so that every victim can be compared with a key from the window.
    */
-  #atOnce(shard: Shard, count: number): number {
-    return this.#by.isAdmitting ? Math.min(count, windowLeast(shard.words[L.ENTRIES])) : count;
+  #batchSize(shard: Shard, count: number): number {
+    return this.#choice.isAdmitting
+      ? Math.min(count, windowSizeMin(shard.words[L.ENTRIES]))
+      : count;
   }
 
   /**
@@ -577,7 +598,7 @@ export class Evictor {
     const isCoarse = shards.length > 1 && entries < COARSE_CLOCK_KEYS_MAX;
     // Advance the clock only under SIEVE. LFU counts decay with the clock, and a faster decay costs
     // up to 7 points of hit ratio at this size.
-    if (isCoarse && this.#by.policy === ALLKEYS_SIEVE) {
+    if (isCoarse && this.#choice.policy === ALLKEYS_SIEVE) {
       accessClock.noteEvicted(removed, Math.max(entries, shards.length * KEYS_PER_SHARD_MAX));
     }
     return removed;
@@ -587,21 +608,21 @@ export class Evictor {
     this.isStarved = false;
     const state = this.#store.eviction[shard.number], usedMin = usedUnits(shard.words) - unitsMax;
     // Finish lazy freeing before evicting more.
-    if (lazyFreeStep(shard, PARTS_PER_HOLD) > 0 && usedUnits(shard.words) <= usedMin) return 1;
-    this.#adoptPolicy(shard);
-    const kind = clockKindOf(this.#by.policy, this.#by.isAdmitting);
-    this.#by.tick = this.#store.accessClock.tick;
-    this.#by.stamp = accessStamp(kind, this.#by.tick, false);
+    if (lazyFreeStep(shard, PARTS_PER_LOCK) > 0 && usedUnits(shard.words) <= usedMin) return 1;
+    this.#applyPolicy(shard);
+    const kind = clockKindOf(this.#choice.policy, this.#choice.isAdmitting);
+    this.#choice.tick = this.#store.accessClock.tick;
+    this.#choice.stamp = accessStamp(kind, this.#choice.tick, false);
     if (this.#isPlainLru) {
       return this.#evictStalest(shard, state.words, count, usedMin);
     }
     let removed = 0;
     for (let tries = 0; tries < count; tries++) {
       if (shard.words[L.ENTRIES] === 0 || usedUnits(shard.words) <= usedMin) break;
-      let slot = chooseVictim(shard, state.words, this.#by);
+      let slot = chooseVictim(shard, state.words, this.#choice);
       if (slot === 0) break;
-      if (this.#by.isAdmitting) {
-        slot = contest(shard, state, slot, this.#by);
+      if (this.#choice.isAdmitting) {
+        slot = contest(shard, state, slot, this.#choice);
       }
       if (this.#remove(shard, slot)) removed++;
       else if (this.isStarved) break;
@@ -610,22 +631,24 @@ export class Evictor {
   }
 
   /** Brings a locked shard's clocks and sketch up to date before victims are chosen. */
-  #adoptPolicy(shard: Shard): void {
-    this.#adoptClocks(shard);
+  #applyPolicy(shard: Shard): void {
+    this.#convertClocks(shard);
     if (needsRecount(shard)) recountProtected(shard);
-    if (this.#by.isAdmitting !== isAdmitting(shard)) setAdmitting(shard, this.#by.isAdmitting);
-    if (this.#by.isAdmitting) maintainSketch(shard);
+    if (this.#choice.isAdmitting !== isAdmitting(shard)) {
+      setAdmitting(shard, this.#choice.isAdmitting);
+    }
+    if (this.#choice.isAdmitting) maintainSketch(shard);
   }
 
   /**
    * Grows or ages the sketch, or turns admission on or off. Locks the shard only if there is work.
    */
-  #tendAhead(shard: Shard): void {
-    const isChanged = this.#by.isAdmitting !== isAdmitting(shard);
-    if (!isChanged && !(this.#by.isAdmitting && isAdmissionDue(shard))) return;
+  #maintainAdmission(shard: Shard): void {
+    const isChanged = this.#choice.isAdmitting !== isAdmitting(shard);
+    if (!isChanged && !(this.#choice.isAdmitting && isAdmissionDue(shard))) return;
     this.#store.lockWrite(shard);
-    if (isChanged) setAdmitting(shard, this.#by.isAdmitting);
-    for (let i = 0; this.#by.isAdmitting && i < SLICES_PER_HOLD && isAdmissionDue(shard); i++) {
+    if (isChanged) setAdmitting(shard, this.#choice.isAdmitting);
+    for (let i = 0; this.#choice.isAdmitting && i < SLICES_PER_LOCK && isAdmissionDue(shard); i++) {
       maintainSketch(shard);
     }
     this.#store.unlockWrite(shard);
@@ -636,7 +659,9 @@ export class Evictor {
    * removing the current one, which saves a fifth of what eviction adds to a SET.
    */
   #evictStalest(shard: Shard, state: Int32Array, count: number, usedMin: number): number {
-    const { words, buckets, i32 } = shard, stamp = this.#by.stamp, sampleKeys = sampleKeysOf(shard);
+    const { words, buckets, i32 } = shard,
+      stamp = this.#choice.stamp,
+      sampleKeys = sampleKeysOf(shard);
     let slot = words[L.ENTRIES] > 0 ? chooseStalest(shard, state, stamp, sampleKeys) : 0,
       removed = 0;
     for (let tries = 1; slot !== 0; tries++) {
@@ -665,9 +690,9 @@ export class Evictor {
   /** Removes the key at `slot`. Returns false if it must stay or the WAL has no space. */
   #remove(shard: Shard, slot: number): boolean {
     if (this.spared.length > 0 && this.spared.includes(shard.buckets[slot])) return false;
-    const ref = shard.buckets[slot + L.BUCKET_REFS], { isExempt, nowMs } = this.#by;
+    const ref = shard.buckets[slot + L.BUCKET_REFS], { isExempt, nowMs } = this.#choice;
     if (isExempt !== null && !isExpired(shard, ref, nowMs) && isExempt(shard, ref)) return false;
-    return this.#discard(shard, slot, null);
+    return this.#evictSlot(shard, slot, null);
   }
 
   /**
@@ -675,23 +700,23 @@ export class Evictor {
    * WAL has no space.
    */
   evictFound(shard: Shard, cause: DiskEvictionCause): boolean {
-    const isEvicted = this.#discard(shard, shard.slot, cause);
+    const isEvicted = this.#evictSlot(shard, shard.slot, cause);
     if (!isHolding()) this.#sink?.publish();
     return isEvicted;
   }
 
-  #discard(shard: Shard, slot: number, cause: DiskEvictionCause | null): boolean {
+  #evictSlot(shard: Shard, slot: number, cause: DiskEvictionCause | null): boolean {
     const ref = shard.buckets[slot + L.BUCKET_REFS], sink = this.#sink, { disk } = this.#store;
-    const isGone = isExpired(shard, ref, this.#by.nowMs);
+    const hasExpired = isExpired(shard, ref, this.#choice.nowMs);
     const isUnlogged = isTransient(shard, ref) && !this.#store.ruleState.isMigrating;
-    if (sink !== null && (!isGone || sink.logsExpired === true) && !isUnlogged) {
+    if (sink !== null && (!hasExpired || sink.logsExpired === true) && !isUnlogged) {
       if (!sink.admits(keyBytesOf(shard, ref), shard.buckets[slot])) {
         this.isStarved = true;
         return false;
       }
       sink.removing(shard, ref, shard.buckets[slot]);
     }
-    if (isGone) shard.words[L.EXPIRED_COUNT]++;
+    if (hasExpired) shard.words[L.EXPIRED_COUNT]++;
     else {
       this.#store.eviction[shard.number].noteEvicted();
       if (disk.isOn) cause ??= evictionCause(disk, shard, ref);
@@ -702,21 +727,21 @@ export class Evictor {
       if (mayBeQueue && expiresAtMsOf(shard, ref) === 0) this.#store.onQueueEvicted?.();
     }
     if (shard.words[L.INTERESTS] !== 0) {
-      notifyRecordChange(shard, isGone ? "expired" : "evicted", ref);
+      notifyRecordChange(shard, hasExpired ? "expired" : "evicted", ref);
     }
     removeAt(shard, slot, ref);
     // Free a large value now, because it may make further evictions unnecessary.
-    if (hasLazyFreeWork(shard)) lazyFreeStep(shard, PARTS_PER_HOLD);
+    if (hasLazyFreeWork(shard)) lazyFreeStep(shard, PARTS_PER_LOCK);
     return true;
   }
 
   /** Moves records in order to free a page. Returns 1 if a page is being evacuated, else 0. */
   #compact(shard: Shard, movesMax: number): number {
-    const isBegun = hasLazyFreeWork(shard) || shard.words[L.EVACUATING] !== 0;
+    const isInProgress = hasLazyFreeWork(shard) || shard.words[L.EVACUATING] !== 0;
     // Accept any page if some keys are not evictable. Those keys can keep all pages nearly full,
     // however many other keys are evicted.
     const isAnyPage = this.#isRestricted && shard.words[L.FREE_SLOT_UNITS] >= 2 * L.PAGE_UNITS;
-    if (!isBegun && !beginEvacuation(shard, isAnyPage ? 1 : undefined)) return 0;
+    if (!isInProgress && !beginEvacuation(shard, isAnyPage ? 1 : undefined)) return 0;
     this.#store.moveRecords(shard, movesMax);
     return 1;
   }
@@ -729,7 +754,7 @@ export class Evictor {
     // If some keys are not evictable, the page may have such a key, and could not be emptied.
     if (this.#isRestricted || this.isStarved) return 0;
     // Parts of deleted values may be on any page, and no key refers to them.
-    if (hasLazyFreeWork(shard)) return lazyFreeStep(shard, PARTS_PER_HOLD) > 0 ? 1 : 0;
+    if (hasLazyFreeWork(shard)) return lazyFreeStep(shard, PARTS_PER_LOCK) > 0 ? 1 : 0;
     const { pages, i32 } = shard;
     const page = emptiestPage(shard);
     if (page < 0) return 0;
@@ -754,14 +779,15 @@ export class Evictor {
   }
 
   /** Resets all access clocks of a shard if a policy change has altered their encoding. */
-  #adoptClocks(shard: Shard): void {
+  #convertClocks(shard: Shard): void {
     const state = this.#store.eviction[shard.number].words;
-    const kind = clockKindOf(this.#by.policy, this.#by.isAdmitting), meaning = cellMeaning(kind);
-    const before = state[CLOCK_MEANING], kindBefore = kindOfMeaning(before);
-    if (before === meaning) return;
-    state[CLOCK_MEANING] = meaning;
+    const kind = clockKindOf(this.#choice.policy, this.#choice.isAdmitting),
+      encoding = clockEncoding(kind);
+    const before = state[CLOCK_ENCODING], kindBefore = kindOfEncoding(before);
+    if (before === encoding) return;
+    state[CLOCK_ENCODING] = encoding;
     if (before === 0 || hasTicks(kind) && hasTicks(kindBefore)) return;
-    const fresh = accessStamp(kind, this.#store.accessClock.tick, false);
+    const initialClock = accessStamp(kind, this.#store.accessClock.tick, false);
     // LFU counters survive a change of the decay time.
     const keptBits = kind === BY_FREQUENCY && kindBefore === BY_FREQUENCY ? 0xff : 0;
     const { words, clocks } = shard;
@@ -769,7 +795,7 @@ export class Evictor {
       for (let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS; base !== 0;) {
         const first = base * 2 + L.BUCKET_CLOCKS;
         for (let at = first; at < first + L.BUCKET_SLOTS; at++) {
-          clocks[at] = (fresh & ~keptBits) | (clocks[at] & keptBits);
+          clocks[at] = (initialClock & ~keptBits) | (clocks[at] & keptBits);
         }
         base = nextBucketWord(shard, base);
       }

@@ -27,7 +27,7 @@ const BLOCKS_AT = 44;
 const BLOCK_WORDS = 16;
 const ROW_WORDS = 4;
 const COUNT_MAX = 15;
-const BLOCKS_AT_START = 64;
+const INITIAL_BLOCKS = 64;
 /** Keys per block of 128 counters, which is 4 bytes per key. */
 const ENTRIES_PER_BLOCK = 16;
 /**
@@ -38,20 +38,20 @@ const BLOCKS_MAX = 2 ** 18;
 /** Counters are halved after this many accesses per key. The paper calls this ratio W / C. */
 const SAMPLE_PER_ENTRY = 10;
 /** Blocks halved per lock acquisition: 32 KiB, a few µs. */
-const AGED_AT_ONCE = 512;
+const BLOCKS_HALVED_PER_LOCK = 512;
 /** Threads report accesses in batches of this size, to save Atomics operations. */
-const USES_AT_ONCE = 64;
+const USES_PER_REPORT = 64;
 
 /** One thread's view of the sketch, with the accesses that it has not yet reported. */
 export interface SketchView {
   readonly sketch: Int32Array<SharedArrayBuffer>;
   readonly addressShift: number;
-  usesUntold: number;
+  unreportedUses: number;
 }
 
 /** Returns the most blocks that a shard's sketch may have. `arenaBytes` must be a power of two. */
 export function sketchBlocksMax(arenaBytes: number): number {
-  return Math.max(BLOCKS_AT_START, Math.min(BLOCKS_MAX, arenaBytes / 1024));
+  return Math.max(INITIAL_BLOCKS, Math.min(BLOCKS_MAX, arenaBytes / 1024));
 }
 
 /** Returns the offset of the word after the sketch's last block. */
@@ -62,7 +62,7 @@ export function sketchEnd(arenaBytes: number): number {
 /** Empties the sketch and sizes it for `entries` keys. */
 export function clearSketch(sketch: Int32Array, entries: number, blocksMax: number): void {
   const before = sketch[BLOCK_MASK] + 1;
-  let blocks = BLOCKS_AT_START;
+  let blocks = INITIAL_BLOCKS;
   while (blocks < blocksMax && blocks * ENTRIES_PER_BLOCK < entries) blocks *= 2;
   sketch.fill(0, BLOCKS_AT, BLOCKS_AT + Math.max(before, blocks) * BLOCK_WORDS);
   sketch[BLOCK_MASK] = blocks - 1;
@@ -95,9 +95,9 @@ export function countUse(view: SketchView, hash: number): void {
     if (count2 === least) sketch[at2] = word2 + (1 << shift2);
     if (count3 === least) sketch[at3] = word3 + (1 << shift3);
   }
-  if (++view.usesUntold >= USES_AT_ONCE) {
-    Atomics.add(sketch, USES, view.usesUntold);
-    view.usesUntold = 0;
+  if (++view.unreportedUses >= USES_PER_REPORT) {
+    Atomics.add(sketch, USES, view.unreportedUses);
+    view.unreportedUses = 0;
   }
 }
 
@@ -118,7 +118,7 @@ export function estimateUses(view: SketchView, hash: number): number {
   return ageing !== 0 && number >= ageing - 1 ? least >>> 1 : least;
 }
 
-/** Whether `tendSketch()` has work. */
+/** Whether `growOrAgeSketch()` has work. */
 export function isSketchDue(sketch: Int32Array, entries: number, blocksMax: number): boolean {
   const blocks = sketch[BLOCK_MASK] + 1;
   return sketch[AGEING] !== 0 || blocks < blocksMax && blocks * ENTRIES_PER_BLOCK < entries ||
@@ -128,7 +128,7 @@ export function isSketchDue(sketch: Int32Array, entries: number, blocksMax: numb
 /**
  * Grows the sketch or halves a slice of its counters, if either is due. Requires the write lock.
  */
-export function tendSketch(sketch: Int32Array, entries: number, blocksMax: number): void {
+export function growOrAgeSketch(sketch: Int32Array, entries: number, blocksMax: number): void {
   const blocks = sketch[BLOCK_MASK] + 1;
   if (sketch[AGEING] === 0) {
     if (blocks < blocksMax && blocks * ENTRIES_PER_BLOCK < entries) {
@@ -145,7 +145,7 @@ export function tendSketch(sketch: Int32Array, entries: number, blocksMax: numbe
     Atomics.store(sketch, USES, sample >>> 1);
     sketch[AGEING] = 1;
   }
-  const first = sketch[AGEING] - 1, end = Math.min(blocks, first + AGED_AT_ONCE);
+  const first = sketch[AGEING] - 1, end = Math.min(blocks, first + BLOCKS_HALVED_PER_LOCK);
   const last = BLOCKS_AT + end * BLOCK_WORDS;
   for (let at = BLOCKS_AT + first * BLOCK_WORDS; at < last; at++) {
     sketch[at] = (sketch[at] >>> 1) & 0x77777777;

@@ -29,13 +29,13 @@ const STAMPS_PER_BIN = 64;
 const STAMPS = 32_768;
 const BINS = STAMPS / STAMPS_PER_BIN;
 export const SIEVE_WORDS = BINS_AT + BINS;
-const UNUSED_WEIGHT = 4;
+const UNVISITED_WEIGHT = 4;
 /**
  * A band holds about 1/16 of a shard's keys. The hand wraps around to the oldest key once less than
  * 1/128 of the shard's keys remain ahead of it.
  */
 const BAND_SHIFT = 4;
-const LEAST_SHIFT = 7;
+const BAND_MIN_SHIFT = 7;
 /**
  * The maximum age, in stamps. Ages are capped because 15 bits wrap and the order among the oldest
  * keys hardly matters.
@@ -68,27 +68,27 @@ export function chooseBySieve(
     const first = state[BAND_FIRST], width = state[BAND_WIDTH], chosen = state[BAND_CHOSEN];
     let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS, seen = 0;
     for (; base !== 0; base = nextBucketWord(shard, base)) {
-      for (let place = 0; place < L.BUCKET_SLOTS; place++) {
-        if (buckets[base + place + L.BUCKET_REFS] === 0) break;
-        if (seen++ < skip || isExempt?.(shard, buckets[base + place + L.BUCKET_REFS])) continue;
-        const at = base * 2 + L.BUCKET_CLOCKS + place, cell = clocks[at];
-        let stamp = cell >>> 1;
+      for (let position = 0; position < L.BUCKET_SLOTS; position++) {
+        if (buckets[base + position + L.BUCKET_REFS] === 0) break;
+        if (seen++ < skip || isExempt?.(shard, buckets[base + position + L.BUCKET_REFS])) continue;
+        const at = base * 2 + L.BUCKET_CLOCKS + position, clock = clocks[at];
+        let stamp = clock >>> 1;
         const age = (chosen - stamp) & (STAMPS - 1);
         if (age > AGE_MAX && age < AGE_FUTURE) {
           stamp = (chosen - AGE_MAX) & (STAMPS - 1);
-          clocks[at] = (stamp << 1) | (cell & 1);
+          clocks[at] = (stamp << 1) | (clock & 1);
         }
-        const isUsed = (cell & 1) !== 0;
+        const isVisited = (clock & 1) !== 0;
         if (((stamp - first) & (STAMPS - 1)) < width) {
-          if (!isUsed) {
+          if (!isVisited) {
             // Another key will move into this slot, and must be examined next.
             state[SWEEP_BUCKET] = bucket;
             state[SWEEP_SEEN] = seen - 1;
-            return base + place;
+            return base + position;
           }
           clocks[at] &= 0xfffe;
-          state[BINS_AT + (stamp / STAMPS_PER_BIN | 0)] += UNUSED_WEIGHT;
-        } else state[BINS_AT + (stamp / STAMPS_PER_BIN | 0)] += isUsed ? 1 : UNUSED_WEIGHT;
+          state[BINS_AT + (stamp / STAMPS_PER_BIN | 0)] += UNVISITED_WEIGHT;
+        } else state[BINS_AT + (stamp / STAMPS_PER_BIN | 0)] += isVisited ? 1 : UNVISITED_WEIGHT;
       }
     }
     skip = 0;
@@ -100,10 +100,10 @@ export function chooseBySieve(
 
 /** Ends a sweep and chooses the next band, wrapping around to the oldest keys if necessary. */
 function nextBand(state: Int32Array, entries: number, now: number): void {
-  const behind = (state[BAND_FIRST] + state[BAND_WIDTH]) & (STAMPS - 1);
-  const ahead = (now - behind) & (STAMPS - 1);
+  const bandEnd = (state[BAND_FIRST] + state[BAND_WIDTH]) & (STAMPS - 1);
+  const ahead = (now - bandEnd) & (STAMPS - 1);
   // The hand may have passed the newest key.
-  let first = behind, width = ahead < AGE_FUTURE ? bandWidth(state, behind, ahead, entries) : 0;
+  let first = bandEnd, width = ahead < AGE_FUTURE ? bandWidth(state, bandEnd, ahead, entries) : 0;
   if (width === 0) {
     first = (now - AGE_MAX) & (STAMPS - 1);
     // With an almost empty histogram, as on the first sweep, the band covers all keys.
@@ -119,8 +119,8 @@ function nextBand(state: Int32Array, entries: number, now: number): void {
  * Returns the width of a band from `first`, at most `last` + 1, or 0 if it would hold too few keys.
  */
 function bandWidth(state: Int32Array, first: number, last: number, entries: number): number {
-  const goal = (entries * UNUSED_WEIGHT) >>> BAND_SHIFT;
-  const least = (entries * UNUSED_WEIGHT) >>> LEAST_SHIFT;
+  const goal = (entries * UNVISITED_WEIGHT) >>> BAND_SHIFT;
+  const least = (entries * UNVISITED_WEIGHT) >>> BAND_MIN_SHIFT;
   let found = 0, width = 0;
   while (width <= last) {
     const stamp = (first + width) & (STAMPS - 1);

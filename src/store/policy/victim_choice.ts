@@ -35,7 +35,7 @@ import { candidateCount } from "./protected_keys.ts";
 import { chooseBySieve, type ExemptionTest } from "./sieve_hand.ts";
 
 /** Keys sampled per victim. */
-const WINDOW = 16;
+const SAMPLE_KEYS = 16;
 /**
  * With large values, plain LRU samples one key per this many bytes of mean value size, up to a
  * limit.
@@ -53,7 +53,7 @@ const CHAINS_WITH_DISK_MAX = 1024;
  * The most buckets skipped per victim because they have no expiring key. Skipping is cheap, because
  * the expiry bounds of eight buckets share a cache line.
  */
-const CHAINS_PASSED_MAX = 65_536;
+const CHAINS_SKIPPED_MAX = 65_536;
 /** Attempts to find the key that expires next. Each corrects a bound that was too early. */
 const SOONEST_TRIES_MAX = 64;
 
@@ -71,8 +71,8 @@ export interface Choice {
 }
 
 /** Returns the victim's slot, or 0 if a bounded search finds none. */
-export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): number {
-  const { words, buckets, clocks } = shard, { policy, stamp, nowMs, isExempt } = by;
+export function chooseVictim(shard: Shard, state: Int32Array, choice: Choice): number {
+  const { words, buckets, clocks } = shard, { policy, stamp, nowMs, isExempt } = choice;
   const onlyExpiring = isVolatile(policy);
   if (onlyExpiring && earliestExpiryMs(shard) === 0) return 0;
   if (isExempt !== null && candidateCount(shard, policy) === 0) return 0;
@@ -81,11 +81,11 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
     // If elements of collections expire before any key, the expiry index finds only those elements.
     if (soonest !== 0 && !isExempt?.(shard, buckets[soonest + L.BUCKET_REFS])) return soonest;
   }
-  const isSegmented = clockKindOf(policy, by.isAdmitting) === BY_SEGMENT;
+  const isSegmented = clockKindOf(policy, choice.isAdmitting) === BY_SEGMENT;
   const isRandom = policy === ALLKEYS_RANDOM || policy === VOLATILE_RANDOM;
   const count = words[L.BUCKETS];
   if (policy === ALLKEYS_SIEVE) {
-    const slot = chooseBySieve(shard, state, by.tick, isExempt);
+    const slot = chooseBySieve(shard, state, choice.tick, isExempt);
     // SIEVE's hand may have passed only exempt keys. In that case, fall back to sampling.
     if (slot !== 0 || isExempt === null) return slot;
   }
@@ -97,28 +97,28 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
     : Math.min(count, CHAINS_WITH_DISK_MAX);
   let bucket = isRandom ? nextRandom() % count : state[HAND];
   let best = 0, bestScore = -Infinity, seen = 0;
-  let isProtected = 0, stalest = 0, stalestScore = -1;
-  for (let chains = 0, passed = 0; seen < WINDOW; bucket++) {
+  let protectedCount = 0, stalest = 0, stalestScore = -1;
+  for (let chains = 0, skipped = 0; seen < SAMPLE_KEYS; bucket++) {
     if (chains >= (seen === 0 ? chainsUntilFirst : CHAINS_MAX)) break;
     if (bucket >= count) bucket = 0;
     if (onlyExpiring) {
       // Skip buckets without expiring keys, so that their records are not read.
-      const end = Math.min(count, bucket + CHAINS_PASSED_MAX - passed);
+      const end = Math.min(count, bucket + CHAINS_SKIPPED_MAX - skipped);
       const next = nextBucketUntil(shard, bucket, end, Infinity);
-      passed += next - bucket;
+      skipped += next - bucket;
       bucket = next;
-      if (passed >= CHAINS_PASSED_MAX) break;
+      if (skipped >= CHAINS_SKIPPED_MAX) break;
       if (bucket >= count) {
         bucket = -1;
-        passed++;
+        skipped++;
         continue;
       }
     }
     chains++;
     let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
     for (; base !== 0; base = nextBucketWord(shard, base)) {
-      for (let place = 0; place < L.BUCKET_SLOTS; place++) {
-        const ref = buckets[base + place + L.BUCKET_REFS];
+      for (let position = 0; position < L.BUCKET_SLOTS; position++) {
+        const ref = buckets[base + position + L.BUCKET_REFS];
         if (ref === 0) break;
         if (isExempt !== null && isExempt(shard, ref)) continue;
         let score: number;
@@ -128,20 +128,20 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
           if (expiresAtMs <= nowMs) score = Infinity;
           else if (isRandom) score = nextRandom();
           else if (policy === VOLATILE_TTL) score = -expiresAtMs;
-          else score = staleness(clocks[base * 2 + L.BUCKET_CLOCKS + place], stamp);
+          else score = staleness(clocks[base * 2 + L.BUCKET_CLOCKS + position], stamp);
         } else if (isRandom) score = nextRandom();
-        else score = staleness(clocks[base * 2 + L.BUCKET_CLOCKS + place], stamp);
+        else score = staleness(clocks[base * 2 + L.BUCKET_CLOCKS + position], stamp);
         seen++;
         if (isSegmented && score < UNPROTECTED) {
-          isProtected++;
-          if (score > stalestScore) stalest = base + place, stalestScore = score;
+          protectedCount++;
+          if (score > stalestScore) stalest = base + position, stalestScore = score;
         }
-        if (score > bestScore) best = base + place, bestScore = score;
+        if (score > bestScore) best = base + position, bestScore = score;
       }
     }
   }
   if (!isRandom) state[HAND] = bucket;
-  if (stalest !== 0 && seen - isProtected < UNPROTECTED_MIN) unprotect(shard, stalest, stamp);
+  if (stalest !== 0 && seen - protectedCount < UNPROTECTED_MIN) unprotect(shard, stalest, stamp);
   return best;
 }
 
@@ -152,9 +152,9 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
  */
 export function sampleKeysOf({ words }: Shard): number {
   const entries = words[L.ENTRIES], meanBytes = words[L.PAGES_USED] * L.PAGE_BYTES / entries;
-  if (meanBytes <= LARGE_VALUE_BYTES) return WINDOW;
+  if (meanBytes <= LARGE_VALUE_BYTES) return SAMPLE_KEYS;
   return Math.max(
-    WINDOW,
+    SAMPLE_KEYS,
     Math.min(SAMPLE_KEYS_MAX, entries, meanBytes / BYTES_PER_SAMPLED_KEY) | 0,
   );
 }
@@ -173,10 +173,10 @@ export function chooseStalest(
     let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
     for (; base !== 0; base = nextBucketWord(shard, base)) {
       const first = base * 2 + L.BUCKET_CLOCKS;
-      for (let place = 0; place < L.BUCKET_SLOTS; place++) {
-        if (buckets[base + place + L.BUCKET_REFS] === 0) break;
-        const age = (tick - clocks[first + place]) & 0xffff;
-        if (age > bestAge) best = base + place, bestAge = age;
+      for (let position = 0; position < L.BUCKET_SLOTS; position++) {
+        if (buckets[base + position + L.BUCKET_REFS] === 0) break;
+        const age = (tick - clocks[first + position]) & 0xffff;
+        if (age > bestAge) best = base + position, bestAge = age;
         seen++;
       }
     }

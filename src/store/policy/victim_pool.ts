@@ -83,7 +83,7 @@ export function isBelowShare(shard: Shard, shards: readonly Shard[], policy: num
 /** The candidates of one eviction pass. */
 export class VictimPool {
   readonly #candidates: Candidate[] = [];
-  readonly #by: Choice;
+  readonly #choice: Choice;
   readonly #kind: number;
   /**
    * The first shard's eviction state, which holds SIEVE's hand. Races between threads only move the
@@ -92,9 +92,9 @@ export class VictimPool {
   readonly #state: Int32Array;
   readonly #handAge: number;
 
-  constructor(by: Choice, tick: number, state: Int32Array) {
-    this.#kind = clockKindOf(by.policy, by.isAdmitting);
-    this.#by = { ...by, tick, stamp: accessStamp(this.#kind, tick, false) };
+  constructor(choice: Choice, tick: number, state: Int32Array) {
+    this.#kind = clockKindOf(choice.policy, choice.isAdmitting);
+    this.#choice = { ...choice, tick, stamp: accessStamp(this.#kind, tick, false) };
     this.#state = state;
     this.#handAge = state[POOL_HAND] === 0 ? Infinity : this.#ageOf(state[POOL_HAND] - 1);
   }
@@ -106,7 +106,7 @@ export class VictimPool {
   /** Lists the evictable keys of a shard, whose lock is held. */
   add(shard: Shard): void {
     const { buckets, clocks } = shard, count = shard.words[L.BUCKETS];
-    const onlyExpiring = isVolatile(this.#by.policy);
+    const onlyExpiring = isVolatile(this.#choice.policy);
     for (let bucket = 0, read = 0; read < BUCKETS_MAX; bucket++, read++) {
       if (onlyExpiring && bucket < count) bucket = nextBucketUntil(shard, bucket, count, Infinity);
       if (bucket >= count) return;
@@ -116,7 +116,7 @@ export class VictimPool {
           const ref = buckets[slot + L.BUCKET_REFS];
           if (ref === 0) break;
           const expiresAtMs = onlyExpiring ? expiresAtMsOf(shard, ref) : Infinity;
-          if (expiresAtMs === 0 || this.#by.isExempt?.(shard, ref)) continue;
+          if (expiresAtMs === 0 || this.#choice.isExempt?.(shard, ref)) continue;
           const cell = clocks[clockOf(slot)], age = this.#ageOf(cell);
           const rank = this.#rankOf(cell, age, expiresAtMs);
           this.#candidates.push({ shard, hash: buckets[slot], slot, cell, age, rank });
@@ -144,11 +144,11 @@ export class VictimPool {
   #ageOf(cell: number): number {
     const hasFlag = this.#kind === BY_VISITS || this.#kind === BY_SEGMENT;
     const tick = hasFlag ? cell & ~1 : cell;
-    return ((this.#by.tick - tick + TICKS_AHEAD_MAX) & TICK_MASK) - TICKS_AHEAD_MAX;
+    return ((this.#choice.tick - tick + TICKS_AHEAD_MAX) & TICK_MASK) - TICKS_AHEAD_MAX;
   }
 
   #rankOf(cell: number, age: number, expiresAtMs: number): number {
-    const { policy, nowMs, stamp } = this.#by;
+    const { policy, nowMs, stamp } = this.#choice;
     if (expiresAtMs <= nowMs) return Infinity;
     if (policy === VOLATILE_TTL) return -expiresAtMs;
     if (policy === ALLKEYS_RANDOM || policy === VOLATILE_RANDOM) return nextRandom();
@@ -181,10 +181,10 @@ export class VictimPool {
 
   /** Demotes the least recently used protected key if too many are protected. */
   #limitProtected(): void {
-    const guarded = this.#candidates.filter(({ rank }) => rank < -TICKS_AHEAD_MAX);
-    if (guarded.length <= this.#candidates.length * PROTECTED_SHARE_MAX) return;
-    const oldest = guarded.reduce((a, b) => b.age > a.age ? b : a);
-    unprotect(oldest.shard, oldest.slot, this.#by.stamp);
+    const protectedKeys = this.#candidates.filter(({ rank }) => rank < -TICKS_AHEAD_MAX);
+    if (protectedKeys.length <= this.#candidates.length * PROTECTED_SHARE_MAX) return;
+    const oldest = protectedKeys.reduce((a, b) => b.age > a.age ? b : a);
+    unprotect(oldest.shard, oldest.slot, this.#choice.stamp);
     oldest.rank = 0;
   }
 }

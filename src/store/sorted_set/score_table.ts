@@ -60,7 +60,7 @@ export class ScoreTable {
   next(): boolean {
     const { i32 } = this.#shard, base = this.#base, index = ++this.#index;
     if (index >= this.#count()) return false;
-    const word = base + 1 + index * this.#step();
+    const word = base + 1 + index * this.#entryWords();
     if (i32[word] !== this.#hash) return false;
     this.score = this.#scoreAt(word);
     return true;
@@ -77,7 +77,7 @@ export class ScoreTable {
     let seen = 0, last = from - 1;
     do {
       this.#base = partBase(shard, tree.leaf);
-      const count = this.#count(), step = this.#step();
+      const count = this.#count(), step = this.#entryWords();
       for (let index = this.#indexOf(from); index < count; index++) {
         const word = this.#base + 1 + index * step, hash = shard.i32[word] >>> 0;
         if (seen >= countMin && hash !== last) return last + 1;
@@ -95,7 +95,7 @@ export class ScoreTable {
   }
 
   /** Returns the size of an entry in the current leaf, in words. */
-  #step(): number {
+  #entryWords(): number {
     return (this.#shard.i32[this.#base] & FLOATS) === 0 ? 2 : 3;
   }
 
@@ -109,7 +109,7 @@ export class ScoreTable {
 
   /** Returns how many of the leaf's entries have a lower hash. */
   #indexOf(hash: number): number {
-    const { i32 } = this.#shard, first = this.#base + 1, step = this.#step();
+    const { i32 } = this.#shard, first = this.#base + 1, step = this.#entryWords();
     let low = 0, high = this.#count();
     while (low < high) {
       const middle = (low + high) >>> 1;
@@ -135,7 +135,7 @@ export class ScoreTable {
     if (this.#count() >= SPLIT_ENTRIES && this.#split() && !tree.seek(key, AFTER)) return false;
     this.#base = partBase(shard, tree.leaf);
     if (!this.#ensureSpace(isFloat)) return false;
-    const { i32 } = shard, base = this.#base, step = this.#step(), count = this.#count();
+    const { i32 } = shard, base = this.#base, step = this.#entryWords(), count = this.#count();
     const index = this.#indexOf(hash), word = base + 1 + index * step;
     for (let i = base + count * step; i >= word; i--) i32[i + step] = i32[i];
     i32[base]++;
@@ -187,9 +187,9 @@ export class ScoreTable {
 
   /** Ensures that the leaf can take another entry, and widens its scores if `isFloat`. */
   #ensureSpace(isFloat: boolean): boolean {
-    const shard = this.#shard, tree = this.#tree, step = isFloat ? 3 : this.#step();
+    const shard = this.#shard, tree = this.#tree, step = isFloat ? 3 : this.#entryWords();
     const count = this.#count(), need = 1 + (count + 1) * step;
-    if (step === this.#step() && need <= partWords(shard, tree.leaf)) return true;
+    if (step === this.#entryWords() && need <= partWords(shard, tree.leaf)) return true;
     if (need > PART_WORDS_MAX) return false;
     const wanted = Math.min(PART_WORDS_MAX, need + (need >>> SLACK_SHIFT));
     const created = tree.allocateLeaf(wanted, need);
@@ -202,14 +202,14 @@ export class ScoreTable {
 
   /** Fills the leaf `created` with the entries `[from, end)` of the current leaf. */
   #copy(from: number, end: number, created: number, isFloat: boolean): void {
-    const to = partBase(this.#shard, created), isWide = isFloat || this.#step() === 3;
+    const to = partBase(this.#shard, created), isWide = isFloat || this.#entryWords() === 3;
     this.#shard.i32[to] = (end - from) | (isWide ? FLOATS : 0);
     this.#copyEntries(from, end, to + 1, isWide);
   }
 
   /** Copies the entries `[from, end)` to word `to`, and returns the word after them. */
   #copyEntries(from: number, end: number, to: number, isWide: boolean): number {
-    const { i32 } = this.#shard, step = this.#step(), last = this.#base + 1 + end * step;
+    const { i32 } = this.#shard, step = this.#entryWords(), last = this.#base + 1 + end * step;
     const first = this.#base + 1 + from * step;
     if (isWide === (step === 3)) {
       for (let word = first; word < last; word++) i32[to++] = i32[word];
@@ -229,7 +229,7 @@ export class ScoreTable {
    * cannot.
    */
   #split(): boolean {
-    const tree = this.#tree, shard = this.#shard, { i32 } = shard, step = this.#step();
+    const tree = this.#tree, shard = this.#shard, { i32 } = shard, step = this.#entryWords();
     const count = this.#count(), first = this.#base + 1;
     let half = count >>> 1;
     while (half < count && i32[first + half * step] === i32[first + (half - 1) * step]) half++;
@@ -251,7 +251,7 @@ export class ScoreTable {
   /** Removes one entry with this hash and score. Duplicates are interchangeable. */
   remove(hash: number, score: number): void {
     if (!this.#findScore(hash, score)) throw new Error("a member without an entry for its score");
-    const tree = this.#tree, { i32 } = this.#shard, base = this.#base, step = this.#step();
+    const tree = this.#tree, { i32 } = this.#shard, base = this.#base, step = this.#entryWords();
     const count = this.#count(), index = this.#index;
     this.#isAtHash = false;
     if (count === 1) return tree.removeLeaf();
@@ -284,9 +284,9 @@ export class ScoreTable {
     const to = partBase(shard, created);
     i32[to] = (leftCount + rightCount) | (isFloat ? FLOATS : 0);
     this.#base = left;
-    const beside = this.#copyEntries(0, leftCount, to + 1, isFloat);
+    const rightStart = this.#copyEntries(0, leftCount, to + 1, isFloat);
     this.#base = right;
-    this.#copyEntries(0, rightCount, beside, isFloat);
+    this.#copyEntries(0, rightCount, rightStart, isFloat);
     tree.replaceLeaf(created);
     tree.mergeNeighbour();
   }
@@ -294,10 +294,10 @@ export class ScoreTable {
   /** Changes the current entry's score. Returns false if out of memory. */
   changeFound(score: number): boolean {
     if (!this.#isAtHash) throw new Error("no entry of a member was found");
-    if (widthFor(score) === FLOAT_WIDTH && this.#step() === 2 && !this.#ensureSpace(true)) {
+    if (widthFor(score) === FLOAT_WIDTH && this.#entryWords() === 2 && !this.#ensureSpace(true)) {
       return false;
     }
-    this.#write(this.#base + 1 + this.#index * this.#step(), score);
+    this.#write(this.#base + 1 + this.#index * this.#entryWords(), score);
     return true;
   }
 }

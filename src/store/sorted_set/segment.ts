@@ -467,12 +467,12 @@ export function copyMembers(
   widthMin: number,
 ): void {
   const width = widthOf(i32, base), step = width + 1;
-  let wide = widthMin;
-  for (let index = from; index < end && wide < width; index++) {
-    wide = Math.max(wide, widthFor(scoreAt(i32, base, index)));
+  let newWidth = widthMin;
+  for (let index = from; index < end && newWidth < width; index++) {
+    newWidth = Math.max(newWidth, widthFor(scoreAt(i32, base, index)));
   }
-  if (holdsOversized(i32, base)) return copyLong(i32, base, into, to, wide);
-  const toStep = wide + 1, count = end - from;
+  if (holdsOversized(i32, base)) return copyOversized(i32, base, into, to, newWidth);
+  const toStep = newWidth + 1, count = end - from;
   let heap = 0;
   for (let index = from; index < end; index++) {
     const slot = i32[base + HEADER_WORDS + index * step], length = (slot >>> LENGTH_SHIFT) & 31;
@@ -481,12 +481,12 @@ export function copyMembers(
     heap += words;
     for (let i = 0, at = SEGMENT_WORDS_MAX - heap; i < words; i++) scratch[at + i] = i32[word + i];
     const score = scoreAt(i32, base, index), at = HEADER_WORDS + (index - from) * toStep;
-    writeScore(scratch, at, wide, heap | (length << LENGTH_SHIFT), score);
+    writeScore(scratch, at, newWidth, heap | (length << LENGTH_SHIFT), score);
   }
   const slots = count * toStep, shift = to + toCapacity - SEGMENT_WORDS_MAX;
   for (let i = HEADER_WORDS; i < HEADER_WORDS + slots; i++) into[to + i] = scratch[i];
   for (let i = SEGMENT_WORDS_MAX - heap; i < SEGMENT_WORDS_MAX; i++) into[shift + i] = scratch[i];
-  into[to] = headerOf(count, wide, heap, 0);
+  into[to] = headerOf(count, newWidth, heap, 0);
 }
 
 /**
@@ -509,7 +509,7 @@ export function copyWords(
   return true;
 }
 
-function copyLong(
+function copyOversized(
   i32: Int32Array,
   base: number,
   into: Int32Array,

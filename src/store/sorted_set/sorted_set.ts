@@ -117,11 +117,11 @@ export class SortedSet extends SortedSetLayout {
 
   /** Inserts the member into the member tree. Returns false if out of memory. */
   #addToTree(score: number, width: number): boolean {
-    return this.seekScore(score) ? this.#addHere(score, width) : this.addLeaf(score, true);
+    return this.seekScore(score) ? this.#addAtCursor(score, width) : this.addLeaf(score, true);
   }
 
   /** Inserts the member at the position that `seekScore()` found. */
-  #addHere(score: number, width: number): boolean {
+  #addAtCursor(score: number, width: number): boolean {
     const tree = this.tree, { i32 } = this.shard, { bytes } = this.member;
     if (!S.canTake(i32, this.base, bytes)) {
       const count = S.countOf(i32, this.base), index = this.index;
@@ -173,14 +173,14 @@ export class SortedSet extends SortedSetLayout {
       return true;
     }
     // If only the target leaf changes, the path to the old position stays valid.
-    const isSimple = this.tree.leaf !== leaf &&
+    const isOldPathValid = this.tree.leaf !== leaf &&
       S.canTake(i32, this.base, this.member.bytes) &&
       S.hasRoom(i32, this.base, this.capacity, this.member.bytes, width);
-    if (!this.#addHere(score, width)) {
+    if (!this.#addAtCursor(score, width)) {
       this.table.changeFound(before);
       return false;
     }
-    if (isSimple) {
+    if (isOldPathValid) {
       this.#otherTree = this.tree;
       this.tree = tree;
       this.base = base;

@@ -34,7 +34,7 @@ const MERGED_WORDS_MAX = 1200;
 const RESERVE_FACTOR = 3;
 const RESERVE_EXTRA_PAGES = 16;
 
-const moved = new Member();
+const movedMember = new Member();
 
 export class SortedSetLayout extends SortedSetReader {
   /**
@@ -68,9 +68,10 @@ export class SortedSetLayout extends SortedSetReader {
       return S.countOf(i32, base) < S.MEMBERS_MAX;
     }
     if (!S.canTake(i32, base, memberBytes)) return false;
-    const wide = Math.max(width, S.widthOf(i32, base));
-    const wanted = S.usedWordsAtWidth(i32, base, wide) + wide + 1 + S.heapWordsFor(memberBytes);
-    return wanted <= SMALL_WORDS_MAX && this.resize(wanted, wide);
+    const newWidth = Math.max(width, S.widthOf(i32, base));
+    const wanted = S.usedWordsAtWidth(i32, base, newWidth) + newWidth + 1 +
+      S.heapWordsFor(memberBytes);
+    return wanted <= SMALL_WORDS_MAX && this.resize(wanted, newWidth);
   }
 
   /** Resizes a small set's record to `words`, or compacts it in place if that is enough. */
@@ -157,16 +158,17 @@ export class SortedSetLayout extends SortedSetReader {
   protected ensureLeafSpace(memberBytes: number, width: number): boolean {
     const { i32 } = this.shard, base = this.base;
     if (S.hasRoom(i32, base, this.capacity, memberBytes, width)) return true;
-    const wide = Math.max(width, S.widthOf(i32, base));
-    const wanted = S.usedWordsAtWidth(i32, base, wide) + wide + 1 + S.heapWordsFor(memberBytes);
-    return this.#remakeLeaf(wanted, wanted + (wanted >>> SLACK_SHIFT), wide);
+    const newWidth = Math.max(width, S.widthOf(i32, base));
+    const wanted = S.usedWordsAtWidth(i32, base, newWidth) + newWidth + 1 +
+      S.heapWordsFor(memberBytes);
+    return this.#resizeLeaf(wanted, wanted + (wanted >>> SLACK_SHIFT), newWidth);
   }
 
   /**
    * Moves the leaf to a part of about `wanted` words, and at least `least`, or compacts it in place
    * if that is enough.
    */
-  #remakeLeaf(least: number, wanted: number, width: number): boolean {
+  #resizeLeaf(least: number, wanted: number, width: number): boolean {
     const { shard } = this, { i32 } = shard, base = this.base, capacity = this.capacity;
     const count = S.countOf(i32, base);
     if (least <= capacity && wanted > capacity * SHRINK_FRACTION) {
@@ -186,7 +188,7 @@ export class SortedSetLayout extends SortedSetReader {
   protected shrinkLeaf(): void {
     const used = S.usedWords(this.shard.i32, this.base);
     if (this.capacity <= SHRINK_WORDS_MIN || used >= this.capacity * SHRINK_FRACTION) return;
-    this.#remakeLeaf(used, used + (used >>> SLACK_SHIFT), 0);
+    this.#resizeLeaf(used, used + (used >>> SLACK_SHIFT), 0);
   }
 
   /** Merges the leaf with a neighbour if both are sparse. */
@@ -200,12 +202,12 @@ export class SortedSetLayout extends SortedSetReader {
     if (S.holdsOversized(i32, left) || S.holdsOversized(i32, right)) return;
     const width = Math.max(S.widthOf(i32, left), S.widthOf(i32, right));
     const words = S.usedWordsAtWidth(i32, left, width) + S.usedWordsAtWidth(i32, right, width);
-    if (words > MERGED_WORDS_MAX || !this.#remakeLeaf(words, words, width)) return;
+    if (words > MERGED_WORDS_MAX || !this.#resizeLeaf(words, words, width)) return;
     for (let index = 0; index < count; index++) {
       S.readMember(i32, right, rightWords, index, this.location);
-      moved.copy(i32, this.location.word, this.location.bytes);
+      movedMember.copy(i32, this.location.word, this.location.bytes);
       const score = S.scoreAt(i32, right, index), at = S.countOf(i32, this.base);
-      S.insertAt(i32, this.base, this.capacity, at, moved, score);
+      S.insertAt(i32, this.base, this.capacity, at, movedMember, score);
     }
     tree.mergeNeighbour();
   }
@@ -215,7 +217,7 @@ export class SortedSetLayout extends SortedSetReader {
     const { i32 } = this.shard;
     if (this.isLarge) {
       const { count } = this;
-      if (count < TO_SMALL_MEMBERS && count > 0) this.#becomeSmall();
+      if (count < TO_SMALL_MEMBERS && count > 0) this.#convertToSmall();
       return;
     }
     const used = S.usedWords(i32, this.base);
@@ -255,7 +257,7 @@ export class SortedSetLayout extends SortedSetReader {
   }
 
   /** Converts a large set back to a small one, if its members are short enough. */
-  #becomeSmall(): void {
+  #convertToSmall(): void {
     const { shard, ref } = this, { i32 } = shard, tree = this.tree;
     let words = S.HEADER_WORDS, width = 0;
     for (let exists = tree.seekEnd(false); exists; exists = tree.next()) {
@@ -275,9 +277,9 @@ export class SortedSetLayout extends SortedSetReader {
       this.enterLeaf();
       for (let index = 0; index < S.countOf(i32, this.base); index++) {
         S.readMember(i32, this.base, this.capacity, index, this.location);
-        moved.copy(i32, this.location.word, this.location.bytes);
+        movedMember.copy(i32, this.location.word, this.location.bytes);
         const score = S.scoreAt(i32, this.base, index);
-        S.insertAt(i32, to, toCapacity, count++, moved, score);
+        S.insertAt(i32, to, toCapacity, count++, movedMember, score);
       }
     }
     P.dropParts(shard, ref);

@@ -25,7 +25,7 @@ import {
   type Pending,
 } from "./group_state.ts";
 
-const BLANK = 32;
+const SPACE = 32;
 const LETTER_N = 110;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
@@ -121,22 +121,22 @@ export class RowParser {
     return this.#at < this.#end ? this.#bytes[this.#at] : -1;
   }
 
-  #word(): number {
+  #skipField(): number {
     const start = this.#at;
     let at = start;
-    while (at < this.#end && this.#bytes[at] !== BLANK) at++;
+    while (at < this.#end && this.#bytes[at] !== SPACE) at++;
     if (at === start) this.isValid = false;
     this.#at = Math.min(this.#end, at + 1);
     return at;
   }
 
   skip(): void {
-    this.#word();
+    this.#skipField();
   }
 
   number(): number {
     let text = "";
-    for (let at = this.#at, end = this.#word(); at < end; at++) {
+    for (let at = this.#at, end = this.#skipField(); at < end; at++) {
       text += String.fromCharCode(this.#bytes[at]);
     }
     const number = Number(text);
@@ -163,7 +163,7 @@ export class RowParser {
 
   id(): StreamId {
     const id = new StreamId(), start = this.#at;
-    if (readStreamId(id, this.#bytes, start, this.#word()) !== -1) this.isValid = false;
+    if (readStreamId(id, this.#bytes, start, this.#skipField()) !== -1) this.isValid = false;
     return id;
   }
 

@@ -29,7 +29,7 @@ const MANY_ROWS = 1_000;
 const STEPS_MAX = 6;
 
 const scratch = new Int32Array(L.INLINE_VALUE_BYTES_MAX / 4);
-const before = new RowSegment();
+const sourceLeaf = new RowSegment();
 const target = new RowSegment();
 const first = new RowSegment();
 
@@ -253,8 +253,8 @@ export class RowTree implements TieBreaker {
     const segment = this.#segment, need = segment.wordsWith(words), capacity = segment.words;
     if (need <= capacity - (capacity >>> 2)) {
       scratch.set(segment.i32.subarray(segment.base, segment.base + capacity));
-      before.open(scratch, 0, capacity);
-      segment.copyFrom(before, 0, before.count);
+      sourceLeaf.open(scratch, 0, capacity);
+      segment.copyFrom(sourceLeaf, 0, sourceLeaf.count);
       return true;
     }
     if (need > LEAF_WORDS_MAX || capacity >= LEAF_WORDS_MAX) return false;
@@ -306,7 +306,7 @@ export class RowTree implements TieBreaker {
     while (this.seek(from) && this.key.compareRow(to) <= 0) {
       const end = this.#segment.countRowsTo(to, true);
       if (this.key.piece === 0) removed += end - this.#index;
-      this.#removeHere(this.#index, end);
+      this.#removeFromLeaf(this.#index, end);
     }
     return removed;
   }
@@ -328,7 +328,7 @@ export class RowTree implements TieBreaker {
   /** Removes the row with this key and invalidates the cursor. Returns false if there is none. */
   removeOne(key: RowKey): boolean {
     if (!this.find(key)) return false;
-    this.#removeHere(this.#index, this.#index + 1);
+    this.#removeFromLeaf(this.#index, this.#index + 1);
     return true;
   }
 
@@ -339,7 +339,7 @@ export class RowTree implements TieBreaker {
     return skipped;
   }
 
-  #removeHere(from: number, end: number): void {
+  #removeFromLeaf(from: number, end: number): void {
     const tree = this.#tree, segment = this.#segment;
     if (end - from === segment.count) return tree.removeLeaf();
     segment.remove(from, end);
@@ -357,14 +357,14 @@ export class RowTree implements TieBreaker {
     const { shard } = this, tree = this.#tree, segment = this.#segment;
     if (tree.neighbour !== 0 || tree.toLeftNeighbour()) {
       this.#enterLeaf();
-      openLeaf(before, shard, tree.neighbour);
-      const words = segment.usedWords + before.usedWords;
-      if (words <= LEAF_WORDS_MAX >>> 1 && segment.hasSamePrefix(before)) {
+      openLeaf(sourceLeaf, shard, tree.neighbour);
+      const words = segment.usedWords + sourceLeaf.usedWords;
+      if (words <= LEAF_WORDS_MAX >>> 1 && segment.hasSamePrefix(sourceLeaf)) {
         const leaf = tree.allocateLeaf(words, words);
         if (leaf === 0) return;
         openLeaf(target, shard, leaf);
         target.copyFrom(segment, 0, segment.count);
-        target.append(before, 0, before.count);
+        target.append(sourceLeaf, 0, sourceLeaf.count);
         tree.replaceLeaf(leaf);
         return tree.mergeNeighbour();
       }

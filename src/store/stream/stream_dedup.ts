@@ -76,9 +76,9 @@ export class StreamDedup {
   oldest(countMax: number = Infinity): DedupRecord[] {
     const { rows } = this, found: DedupRecord[] = [];
     for (
-      let is = rows.seek(keyOf(RECORDS, 0, 0));
-      is && found.length < countMax;
-      is = rows.next()
+      let exists = rows.seek(keyOf(RECORDS, 0, 0));
+      exists && found.length < countMax;
+      exists = rows.next()
     ) {
       if (rows.key.space !== SPACE || rows.key.msHigh !== RECORDS) break;
       found.push(this.#readRecord());
@@ -118,8 +118,8 @@ export class StreamDedup {
   /** Stores a record and its two index rows. Returns false and changes nothing if out of memory. */
   put({ sequence, producer, message, id }: DedupRecord): boolean {
     const { rows } = this, { i32, u8, view } = this.#shard;
-    const own = keyOf(RECORDS, 0, sequence), byProducer = producerKey(producer, sequence);
-    if (!rows.put(own, RECORD_WORDS * 4 + producer.length + message.length)) return false;
+    const recordKey = keyOf(RECORDS, 0, sequence), byProducer = producerKey(producer, sequence);
+    if (!rows.put(recordKey, RECORD_WORDS * 4 + producer.length + message.length)) return false;
     writeId(id, i32, rows.word);
     i32[rows.word + 4] = producer.length;
     u8.set(producer, (rows.word + RECORD_WORDS) * 4);
@@ -129,7 +129,7 @@ export class StreamDedup {
       return true;
     }
     rows.removeOne(byProducer);
-    rows.removeOne(own);
+    rows.removeOne(recordKey);
     return false;
   }
 

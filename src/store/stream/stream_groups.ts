@@ -65,7 +65,7 @@ export class StreamGroups {
   #shard!: Shard;
   #header = 0;
   /** A second cursor, which reads the group's pending row while `rows` is at the consumer's. */
-  readonly #details = new RowTree();
+  readonly #groupRows = new RowTree();
 
   readonly #idle: IdleIndex;
 
@@ -103,7 +103,9 @@ export class StreamGroups {
     const { rows } = this;
     if (!rows.find(numberRow(number))) return null;
     const hash = this.#shard.i32[rows.word] >>> 0;
-    return rows.find(named(from, CONSUMERS, group, hash, number)) ? this.#readConsumer() : null;
+    return rows.find(setNamedKey(from, CONSUMERS, group, hash, number))
+      ? this.#readConsumer()
+      : null;
   }
 
   /** Updates the times of the consumer that was just found or stored. */
@@ -121,11 +123,11 @@ export class StreamGroups {
     end: number,
   ): boolean {
     const { rows } = this, { key } = rows, hash = hashName(bytes, start, end);
-    let exists = rows.seek(named(from, space, group, hash, 0));
+    let exists = rows.seek(setNamedKey(from, space, group, hash, 0));
     for (; exists; exists = rows.next()) {
       if (key.space !== space || key.msHigh !== group || key.msLow !== hash) return false;
       if (rows.bytes !== words * 4 + end - start) continue;
-      if (isSame(this.#shard.u8, (rows.word + words) * 4, bytes, start, end)) return true;
+      if (bytesEqual(this.#shard.u8, (rows.word + words) * 4, bytes, start, end)) return true;
     }
     return false;
   }
@@ -163,7 +165,7 @@ export class StreamGroups {
 
   #all<T extends Named>(space: number, group: number, read: () => T): T[] {
     const { rows } = this, { key } = rows, found: T[] = [];
-    let exists = rows.seek(named(from, space, group, 0, 0));
+    let exists = rows.seek(setNamedKey(from, space, group, 0, 0));
     for (; exists && key.space === space && key.msHigh === group; exists = rows.next()) {
       found.push(read());
     }
@@ -179,8 +181,8 @@ export class StreamGroups {
   }
 
   #countOf(space: number, group: number): number {
-    const after = this.rows.countTo(named(to, space, group + 1, 0, 0));
-    return after - this.rows.countTo(named(from, space, group, 0, 0));
+    const after = this.rows.countTo(setNamedKey(to, space, group + 1, 0, 0));
+    return after - this.rows.countTo(setNamedKey(from, space, group, 0, 0));
   }
 
   /** Inserts or updates a group. Returns false if out of memory. */
@@ -207,7 +209,9 @@ export class StreamGroups {
 
   #put(space: number, group: number, number: number, name: Uint8Array, words: number): boolean {
     const { rows } = this, hash = hashName(name, 0, name.length);
-    if (!rows.put(named(to, space, group, hash, number), words * 4 + name.length)) return false;
+    if (!rows.put(setNamedKey(to, space, group, hash, number), words * 4 + name.length)) {
+      return false;
+    }
     this.#shard.u8.set(name, (rows.word + words) * 4);
     return true;
   }
@@ -220,8 +224,8 @@ export class StreamGroups {
       rows.removeOne(numberRow(consumer.number));
     }
     this.#removePendingOf(number);
-    named(to, CONSUMERS, number, WORD_MAX, WORD_MAX);
-    rows.remove(named(from, CONSUMERS, number, 0, 0), to);
+    setNamedKey(to, CONSUMERS, number, WORD_MAX, WORD_MAX);
+    rows.remove(setNamedKey(from, CONSUMERS, number, 0, 0), to);
     this.#remove(GROUPS, 0, group);
   }
 
@@ -243,7 +247,7 @@ export class StreamGroups {
   }
 
   #remove(space: number, group: number, { number, name }: Named): void {
-    named(from, space, group, hashName(name, 0, name.length), number);
+    setNamedKey(from, space, group, hashName(name, 0, name.length), number);
     this.rows.removeOne(from);
     if (space === CONSUMERS) this.rows.removeOne(numberRow(number));
   }
@@ -310,7 +314,7 @@ export class StreamGroups {
     consumer = 0,
     { first = FIRST, last = LAST, countMax = Infinity, untilMs = Infinity }: PendingRange = {},
   ): Pending[] {
-    const { rows } = this, { key } = rows, details = this.#details, found: Pending[] = [];
+    const { rows } = this, { key } = rows, details = this.#groupRows, found: Pending[] = [];
     const space = PENDING + (consumer === 0 ? group : consumer);
     if (consumer !== 0) details.open(this.#shard, this.#header, 0);
     let exists = countMax > 0 && rows.seek(from.at(space, first));
@@ -350,9 +354,9 @@ export class StreamGroups {
   putPending(group: number, pending: Pending): boolean {
     const { id, consumer, deliveries, deliveredAtMs } = pending;
     const { rows } = this, before = this.findPending(group, id);
-    const isOther = before === null || before.consumer !== consumer;
+    const isNewOwner = before === null || before.consumer !== consumer;
     const isOwned = consumer !== NO_CONSUMER;
-    if (isOther && isOwned && !rows.put(to.at(PENDING + consumer, id), 0)) return false;
+    if (isNewOwner && isOwned && !rows.put(to.at(PENDING + consumer, id), 0)) return false;
     if (!rows.put(to.at(PENDING + group, id), PENDING_BYTES)) {
       if (isOwned) rows.removeOne(from.at(PENDING + consumer, id));
       return false;
@@ -361,7 +365,7 @@ export class StreamGroups {
     i32[word] = consumer;
     i32[word + 1] = Math.min(deliveries, DELIVERIES_MAX);
     view.setFloat64((word + 2) * 4, deliveredAtMs, true);
-    if (isOther && before !== null) this.#removeOwner(before);
+    if (isNewOwner && before !== null) this.#removeOwner(before);
     if (this.#mayHaveIndex) this.#idle.update(group, before, pending);
     return true;
   }
@@ -382,7 +386,13 @@ export class StreamGroups {
 }
 
 /** Sets `key` to the row of a group or consumer. */
-function named(key: RowKey, space: number, group: number, hash: number, number: number): RowKey {
+function setNamedKey(
+  key: RowKey,
+  space: number,
+  group: number,
+  hash: number,
+  number: number,
+): RowKey {
   key.space = space;
   key.piece = 0;
   key.set(group, hash, 0, number);
@@ -391,7 +401,7 @@ function named(key: RowKey, space: number, group: number, hash: number, number: 
 
 /** Returns the key of the row that maps a consumer's number to its name hash. Overwrites `from`. */
 function numberRow(number: number): RowKey {
-  return named(from, CONSUMERS, BY_NUMBER, number, 0);
+  return setNamedKey(from, CONSUMERS, BY_NUMBER, number, 0);
 }
 
 /** Returns the FNV-1a hash of a name. Names with the same hash are in adjacent rows. */
@@ -401,7 +411,7 @@ function hashName(bytes: Uint8Array, start: number, end: number): number {
   return hash >>> 0;
 }
 
-function isSame(u8: Uint8Array, at: number, bytes: Uint8Array, start: number, end: number) {
+function bytesEqual(u8: Uint8Array, at: number, bytes: Uint8Array, start: number, end: number) {
   for (; start < end; start++, at++) if (u8[at] !== bytes[start]) return false;
   return true;
 }

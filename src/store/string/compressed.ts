@@ -34,8 +34,8 @@ export function storedEquals(shard: Shard, ref: number, bytes: Uint8Array): bool
   const count = bytes.length;
   if (valueBytesOf(shard, ref) !== count) return false;
   const start = valueStartOf(shard, ref), words = count >>> 2;
-  const given = new Int32Array(bytes.buffer, bytes.byteOffset, words), i32 = shard.i32;
-  for (let i = 0, at = start >>> 2; i < words; i++, at++) if (given[i] !== i32[at]) return false;
+  const expected = new Int32Array(bytes.buffer, bytes.byteOffset, words), i32 = shard.i32;
+  for (let i = 0, at = start >>> 2; i < words; i++, at++) if (expected[i] !== i32[at]) return false;
   for (let i = words * 4; i < count; i++) if (bytes[i] !== shard.u8[start + i]) return false;
   return true;
 }

@@ -44,9 +44,9 @@ export class IndexDefinitions {
 
   /** Removes a definition. Returns false if it does not exist. */
   remove(database: number, name: string): boolean {
-    const wasThere = this.#texts.remove(`${database}${SEPARATOR}${name}`);
-    if (wasThere && this.isEmpty) this.#countInterest(-1);
-    return wasThere;
+    const existed = this.#texts.remove(`${database}${SEPARATOR}${name}`);
+    if (existed && this.isEmpty) this.#countInterest(-1);
+    return existed;
   }
 
   /** Removes the definitions of one database, or of all if `database` is −1. */

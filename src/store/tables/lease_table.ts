@@ -31,7 +31,7 @@ const COUNT = 2;
 const HAND = 3;
 const LISTS = 32;
 const LIST_COUNT = 256;
-const PART_HEADER_WORDS = LISTS + LIST_COUNT;
+const PARTITION_HEADER_WORDS = LISTS + LIST_COUNT;
 
 // Word offsets in a lease. Times are float64.
 const NEXT = 0;
@@ -47,7 +47,7 @@ const ENDS_AT = 8;
 const HOLDER = 10;
 const KEY = 11;
 const LEASE_WORDS = 32;
-const KEY_BYTES_KEPT = (LEASE_WORDS - KEY) * 4;
+const KEY_BYTES_STORED = (LEASE_WORDS - KEY) * 4;
 
 /**
  * The holder of a lease that GETLEASE took. All other leases are implicit, which means that a plain
@@ -59,7 +59,7 @@ const AFTER_MISS = -1;
 const DROP_TRIES_MAX = 256;
 
 /** Events that leave the value as it is. */
-const WITHOUT_CHANGE: ReadonlySet<ChangeEvent> = new Set<ChangeEvent>([
+const EVENTS_KEEPING_VALUE: ReadonlySet<ChangeEvent> = new Set<ChangeEvent>([
   "evicted",
   "expire",
   "expired",
@@ -94,7 +94,7 @@ export class LeaseTable implements ChangeListener {
   readonly #times: Float64Array;
   readonly #bytes: Uint8Array;
   readonly #shards: readonly Shard[];
-  readonly #partWords: number;
+  readonly #partitionWords: number;
 
   constructor(memory: SharedArrayBuffer, shards: readonly Shard[], waits: WaitTable) {
     this.#words = new Int32Array(memory);
@@ -102,7 +102,7 @@ export class LeaseTable implements ChangeListener {
     this.#bytes = new Uint8Array(memory);
     this.#shards = shards;
     this.#waits = waits;
-    this.#partWords = (this.#words.length - HEADER_WORDS) / shards.length;
+    this.#partitionWords = (this.#words.length - HEADER_WORDS) / shards.length;
   }
 
   /** Returns a unique positive token. */
@@ -128,11 +128,16 @@ export class LeaseTable implements ChangeListener {
   forEachRunning(visit: (bytes: Uint8Array, start: number, end: number) => void): void {
     const words = this.#words, nowMs = this.nowMs();
     for (const shard of this.#shards) {
-      const part = this.#partOf(shard), end = this.countIn(shard) === 0 ? 0 : words[part + END];
-      for (let lease = part + PART_HEADER_WORDS; lease < part + end; lease += LEASE_WORDS) {
+      const partition = this.#partitionOf(shard),
+        end = this.countIn(shard) === 0 ? 0 : words[partition + END];
+      for (
+        let lease = partition + PARTITION_HEADER_WORDS;
+        lease < partition + end;
+        lease += LEASE_WORDS
+      ) {
         if (words[lease + TOKEN] === 0 || this.#time(lease, ENDS_AT) <= nowMs) continue;
         const start = (lease + KEY) * 4;
-        visit(this.#bytes, start, start + Math.min(words[lease + KEY_BYTES], KEY_BYTES_KEPT));
+        visit(this.#bytes, start, start + Math.min(words[lease + KEY_BYTES], KEY_BYTES_STORED));
       }
     }
   }
@@ -164,13 +169,13 @@ export class LeaseTable implements ChangeListener {
     shard: Shard,
     key: LeasedKey,
     token: number,
-    lastsMs: number,
+    durationMs: number,
     holder = AFTER_MISS,
   ): number {
-    const filled = this.countIn(shard) * LEASE_WORDS / this.#partWords;
+    const filled = this.countIn(shard) * LEASE_WORDS / this.#partitionWords;
     const isFull = filled >= 1 / 2 && !this.#dropImplicit(shard) &&
       (holder !== AFTER_MISS || filled >= 3 / 4);
-    if (isFull || !this.take(shard, key, token, lastsMs)) return 0;
+    if (isFull || !this.take(shard, key, token, durationMs)) return 0;
     const lease = this.#find(shard, key);
     this.#words[lease + HOLDER] = holder;
     return lease;
@@ -181,12 +186,14 @@ export class LeaseTable implements ChangeListener {
    * client. The hand visits leases roughly from oldest to newest.
    */
   #dropImplicit(shard: Shard): boolean {
-    const words = this.#words, part = this.#partOf(shard), nowMs = this.nowMs();
+    const words = this.#words, partition = this.#partitionOf(shard), nowMs = this.nowMs();
     for (let tries = 0; tries < DROP_TRIES_MAX; tries++) {
-      const next = words[part + HAND] + LEASE_WORDS;
-      const at = next < PART_HEADER_WORDS || next >= words[part + END] ? PART_HEADER_WORDS : next;
-      const lease = part + at, holder = words[lease + HOLDER], hash = words[lease + HASH];
-      words[part + HAND] = at;
+      const next = words[partition + HAND] + LEASE_WORDS;
+      const at = next < PARTITION_HEADER_WORDS || next >= words[partition + END]
+        ? PARTITION_HEADER_WORDS
+        : next;
+      const lease = partition + at, holder = words[lease + HOLDER], hash = words[lease + HASH];
+      words[partition + HAND] = at;
       if (words[lease + TOKEN] === 0 || holder === EXPLICIT) continue;
       const isUnused = holder === AFTER_MISS && !this.#waits.mayAwait(shard, hash);
       if (!isUnused && this.#time(lease, ENDS_AT) > nowMs) continue;
@@ -203,9 +210,10 @@ export class LeaseTable implements ChangeListener {
   }
 
   /**
-   * Grants a lease for `lastsMs`, replacing any other holder. Returns false if the table is full.
+   * Grants a lease for `durationMs`, replacing any other holder. Returns false if the table is
+   * full.
    */
-  take(shard: Shard, key: LeasedKey, token: number, lastsMs: number): boolean {
+  take(shard: Shard, key: LeasedKey, token: number, durationMs: number): boolean {
     const words = this.#words, nowMs = this.nowMs(), found = this.#find(shard, key);
     const lease = found === 0 ? this.#add(shard, key) : found;
     if (lease === 0) return false;
@@ -213,7 +221,7 @@ export class LeaseTable implements ChangeListener {
     words[lease + TOKEN] = token;
     words[lease + HOLDER] = EXPLICIT;
     this.#setTime(lease, TAKEN_AT, nowMs);
-    this.#setTime(lease, ENDS_AT, nowMs + lastsMs);
+    this.#setTime(lease, ENDS_AT, nowMs + durationMs);
     return true;
   }
 
@@ -222,8 +230,8 @@ export class LeaseTable implements ChangeListener {
     const lease = this.#find(shard, key), words = this.#words;
     if (lease === 0) return false;
     // Tokens wrap, so compare their distances from the latest.
-    const behind = (words[lease + TOKEN] - token) >>> 0;
-    return behind <= (words[lease + TOKEN] - words[lease + FIRST_TOKEN]) >>> 0;
+    const tokenAge = (words[lease + TOKEN] - token) >>> 0;
+    return tokenAge <= (words[lease + TOKEN] - words[lease + FIRST_TOKEN]) >>> 0;
   }
 
   /** Returns how long this token has held the lease, or −1 if it is not the holder. */
@@ -234,21 +242,21 @@ export class LeaseTable implements ChangeListener {
   }
 
   /**
-   * Extends the lease to `lastsMs` from now, or ends it if that is 0. Returns false if the token is
-   * not the holder.
+   * Extends the lease to `durationMs` from now, or ends it if that is 0. Returns false if the token
+   * is not the holder.
    */
-  renew(shard: Shard, key: LeasedKey, token: number, lastsMs: number): boolean {
+  renew(shard: Shard, key: LeasedKey, token: number, durationMs: number): boolean {
     const lease = this.#find(shard, key);
     if (lease === 0 || this.#words[lease + TOKEN] !== (token | 0)) return false;
-    if (lastsMs === 0) this.end(shard, key);
-    else this.#setTime(lease, ENDS_AT, this.nowMs() + lastsMs);
+    if (durationMs === 0) this.end(shard, key);
+    else this.#setTime(lease, ENDS_AT, this.nowMs() + durationMs);
     return true;
   }
 
   /** Ends the key's lease and invalidates all its tokens. */
   end(shard: Shard, key: LeasedKey): void {
     const list = this.#listOf(shard, key.hash);
-    this.#removeWhere(shard, list, (lease) => this.#isOf(lease, key));
+    this.#removeWhere(shard, list, (lease) => this.#matchesKey(lease, key));
   }
 
   /** Ends the leases of all keys of a database that may start with `prefix`. */
@@ -258,7 +266,7 @@ export class LeaseTable implements ChangeListener {
       if (words[lease + DATABASE] !== database || words[lease + KEY_BYTES] < prefix.length) {
         return false;
       }
-      const start = (lease + KEY) * 4, count = Math.min(prefix.length, KEY_BYTES_KEPT);
+      const start = (lease + KEY) * 4, count = Math.min(prefix.length, KEY_BYTES_STORED);
       for (let i = 0; i < count; i++) if (bytes[start + i] !== prefix[i]) return false;
       return true;
     });
@@ -273,7 +281,7 @@ export class LeaseTable implements ChangeListener {
 
   /** Returns the number of leases in the shard. May also be called without the lock. */
   countIn(shard: Shard): number {
-    return this.#words[this.#partOf(shard) + COUNT];
+    return this.#words[this.#partitionOf(shard) + COUNT];
   }
 
   // ---- changes that this thread makes -----------------------------------------------------------
@@ -283,7 +291,7 @@ export class LeaseTable implements ChangeListener {
   }
 
   changed(event: ChangeEvent, database: number, bytes: Uint8Array, hash: number | null): void {
-    if (hash === null || WITHOUT_CHANGE.has(event)) return;
+    if (hash === null || EVENTS_KEEPING_VALUE.has(event)) return;
     const shard = this.#shards[hash & (this.#shards.length - 1)];
     const key = { hash, database, bytes }, lease = this.#find(shard, key);
     if (lease === 0) return;
@@ -310,86 +318,88 @@ export class LeaseTable implements ChangeListener {
   #find(shard: Shard, key: LeasedKey): number {
     const words = this.#words;
     let lease = words[this.#listOf(shard, key.hash)];
-    while (lease !== 0 && !this.#isOf(lease, key)) lease = words[lease + NEXT];
+    while (lease !== 0 && !this.#matchesKey(lease, key)) lease = words[lease + NEXT];
     return lease;
   }
 
-  #isOf(lease: number, { hash, database, bytes }: LeasedKey): boolean {
+  #matchesKey(lease: number, { hash, database, bytes }: LeasedKey): boolean {
     const words = this.#words, start = (lease + KEY) * 4;
     if (words[lease + HASH] !== hash || words[lease + DATABASE] !== database) return false;
     if (words[lease + KEY_BYTES] !== bytes.length) return false;
-    const count = Math.min(bytes.length, KEY_BYTES_KEPT);
+    const count = Math.min(bytes.length, KEY_BYTES_STORED);
     for (let i = 0; i < count; i++) if (this.#bytes[start + i] !== bytes[i]) return false;
     return true;
   }
 
   #add(shard: Shard, { hash, database, bytes }: LeasedKey): number {
-    const words = this.#words, part = this.#partOf(shard), list = this.#listOf(shard, hash);
+    const words = this.#words,
+      partition = this.#partitionOf(shard),
+      list = this.#listOf(shard, hash);
     const lease = this.#allocate(shard);
     if (lease === 0) return 0;
     words[lease + HASH] = hash;
     words[lease + DATABASE] = database;
     words[lease + KEY_BYTES] = bytes.length;
-    this.#bytes.set(bytes.subarray(0, KEY_BYTES_KEPT), (lease + KEY) * 4);
+    this.#bytes.set(bytes.subarray(0, KEY_BYTES_STORED), (lease + KEY) * 4);
     words[lease + NEXT] = words[list];
     words[list] = lease;
-    words[part + COUNT]++;
+    words[partition + COUNT]++;
     countInterest(shard, hash, 1);
     return lease;
   }
 
   #allocate(shard: Shard): number {
-    const words = this.#words, part = this.#partOf(shard);
-    const end = words[part + END] || PART_HEADER_WORDS;
-    if (words[part + FREE] === 0 && end + LEASE_WORDS > this.#partWords) {
+    const words = this.#words, partition = this.#partitionOf(shard);
+    const end = words[partition + END] || PARTITION_HEADER_WORDS;
+    if (words[partition + FREE] === 0 && end + LEASE_WORDS > this.#partitionWords) {
       // When the partition is full, drop all expired leases, however recent.
       const nowMs = this.nowMs();
       this.#removeEach(shard, (lease) => this.#time(lease, ENDS_AT) <= nowMs);
-      if (words[part + FREE] === 0) return 0;
+      if (words[partition + FREE] === 0) return 0;
     }
-    const free = words[part + FREE];
+    const free = words[partition + FREE];
     if (free !== 0) {
-      words[part + FREE] = words[free + NEXT];
+      words[partition + FREE] = words[free + NEXT];
       return free;
     }
-    words[part + END] = end + LEASE_WORDS;
-    return part + end;
+    words[partition + END] = end + LEASE_WORDS;
+    return partition + end;
   }
 
-  #removeEach(shard: Shard, isOver: (lease: number) => boolean): void {
+  #removeEach(shard: Shard, shouldRemove: (lease: number) => boolean): void {
     if (this.countIn(shard) === 0) return;
-    const first = this.#partOf(shard) + LISTS;
+    const first = this.#partitionOf(shard) + LISTS;
     for (let list = first; list < first + LIST_COUNT; list++) {
-      this.#removeWhere(shard, list, isOver);
+      this.#removeWhere(shard, list, shouldRemove);
     }
   }
 
   /**
-   * Removes the leases of one list for which `isOver()` is true. `list` is the offset of the word
-   * that points to the first lease.
+   * Removes the leases of one list for which `shouldRemove()` is true. `list` is the offset of the
+   * word that points to the first lease.
    */
-  #removeWhere(shard: Shard, list: number, isOver: (lease: number) => boolean): void {
-    const words = this.#words, part = this.#partOf(shard);
+  #removeWhere(shard: Shard, list: number, shouldRemove: (lease: number) => boolean): void {
+    const words = this.#words, partition = this.#partitionOf(shard);
     for (let before = list, lease = words[list]; lease !== 0; lease = words[before]) {
-      if (!isOver(lease)) {
+      if (!shouldRemove(lease)) {
         before = lease + NEXT;
         continue;
       }
       words[before] = words[lease + NEXT];
       words[lease + TOKEN] = 0;
-      words[lease + NEXT] = words[part + FREE];
-      words[part + FREE] = lease;
-      words[part + COUNT]--;
+      words[lease + NEXT] = words[partition + FREE];
+      words[partition + FREE] = lease;
+      words[partition + COUNT]--;
       countInterest(shard, words[lease + HASH], -1);
     }
   }
 
   #listOf(shard: Shard, hash: number): number {
-    return this.#partOf(shard) + LISTS + ((hash >>> shard.addressShift) & (LIST_COUNT - 1));
+    return this.#partitionOf(shard) + LISTS + ((hash >>> shard.addressShift) & (LIST_COUNT - 1));
   }
 
-  #partOf({ number }: Shard): number {
-    return HEADER_WORDS + number * this.#partWords;
+  #partitionOf({ number }: Shard): number {
+    return HEADER_WORDS + number * this.#partitionWords;
   }
 
   #time(lease: number, word: number): number {

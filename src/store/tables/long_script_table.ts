@@ -6,14 +6,14 @@ import { WORKERS_MAX } from "../../config/flags.ts";
 // in Unix ms; the call as JSON, with each argument in Latin-1.
 const STATE = 0;
 const WRITTEN = 1;
-const ENDING = 2;
+const KILL_REQUESTED = 2;
 const CALL_LENGTH = 3;
 const SINCE_BYTES = 16;
 const CALL_BYTES = 24;
 const PAGE_BYTES = 4096;
 export const SCRIPT_CALL_BYTES_MAX = PAGE_BYTES - CALL_BYTES;
 
-const NOTHING = 0;
+const NOT_RUNNING = 0;
 export const RUNNING_SCRIPT = 1;
 export const RUNNING_FUNCTION = 2;
 
@@ -58,20 +58,20 @@ export class LongScriptTable {
   note(worker: number, hasWritten: boolean): boolean {
     const at = worker * PAGE_BYTES / 4;
     Atomics.store(this.#words, at + WRITTEN, hasWritten ? 1 : 0);
-    return Atomics.load(this.#words, at + ENDING) !== 0;
+    return Atomics.load(this.#words, at + KILL_REQUESTED) !== 0;
   }
 
   /** Removes the worker's script from the table. */
   clear(worker: number): void {
     const at = worker * PAGE_BYTES / 4;
-    for (const word of [STATE, WRITTEN, ENDING]) Atomics.store(this.#words, at + word, 0);
+    for (const word of [STATE, WRITTEN, KILL_REQUESTED]) Atomics.store(this.#words, at + word, 0);
   }
 
   list(): LongScript[] {
     const words = this.#words, found: LongScript[] = [];
     for (let worker = 0; worker < WORKERS_MAX; worker++) {
       const start = worker * PAGE_BYTES, at = start / 4, kind = Atomics.load(words, at + STATE);
-      if (kind === NOTHING) continue;
+      if (kind === NOT_RUNNING) continue;
       const from = start + CALL_BYTES,
         text = this.#bytes.slice(from, from + words[at + CALL_LENGTH]);
       found.push({
@@ -79,7 +79,7 @@ export class LongScriptTable {
         kind,
         hasWritten: Atomics.load(words, at + WRITTEN) !== 0,
         sinceMs: this.#numbers[(start + SINCE_BYTES) / 8],
-        call: callOf(text),
+        call: parseCall(text),
       });
     }
     return found;
@@ -87,7 +87,7 @@ export class LongScriptTable {
 
   /** Asks the worker to kill its script. */
   end({ worker }: LongScript): void {
-    Atomics.store(this.#words, worker * PAGE_BYTES / 4 + ENDING, 1);
+    Atomics.store(this.#words, worker * PAGE_BYTES / 4 + KILL_REQUESTED, 1);
   }
 }
 
@@ -95,7 +95,7 @@ export class LongScriptTable {
  * Parses a stored call. Returns an empty list if the text is torn, because another script has
  * started on that worker.
  */
-function callOf(text: Uint8Array): readonly string[] {
+function parseCall(text: Uint8Array): readonly string[] {
   try {
     return JSON.parse(decoder.decode(text));
   } catch {

@@ -20,7 +20,7 @@ const EVICTED = 7;
 /** A tombstone's text length. */
 const TOMBSTONE = -1;
 const HEADER_BYTES = 64;
-const HEAD_BYTES = 16;
+const TEXT_HEADER_BYTES = 16;
 /** The table's address space, which becomes resident on use. */
 export const STRING_TABLE_BYTES = 67_108_864;
 const WAIT_MS = 100;
@@ -47,7 +47,7 @@ export class StringTable {
   readonly #words: Int32Array;
   readonly #bytes: Uint8Array;
   /** The offset of each text that this thread has indexed, in ascending order. */
-  readonly #places = new Map<string, number>();
+  readonly #offsets = new Map<string, number>();
   #knownEnd = HEADER_BYTES;
   #knownCompactions = 0;
 
@@ -67,13 +67,13 @@ export class StringTable {
   }
 
   get names(): string[] {
-    return this.#locked(() => [...this.#places.keys()]);
+    return this.#locked(() => [...this.#offsets.keys()]);
   }
 
   /** The names of the texts that are never evicted. */
-  get keptNames(): string[] {
-    const isKept = (name: string) => this.#words[this.#places.get(name)! / 4 + 3] === 0;
-    return this.#locked(() => [...this.#places.keys()].filter(isKept));
+  get pinnedNames(): string[] {
+    const isPinned = (name: string) => this.#words[this.#offsets.get(name)! / 4 + 3] === 0;
+    return this.#locked(() => [...this.#offsets.keys()].filter(isPinned));
   }
 
   get usedBytes(): number {
@@ -105,41 +105,44 @@ export class StringTable {
   }
 
   has(name: string): boolean {
-    return this.#locked(() => this.#places.has(name));
+    return this.#locked(() => this.#offsets.has(name));
   }
 
   /** Returns a copy of the text, or null if it does not exist. */
   find(name: string): Uint8Array<ArrayBuffer> | null {
     return this.#locked(() => {
-      const at = this.#places.get(name);
+      const at = this.#offsets.get(name);
       if (at === undefined) return null;
-      const start = at + HEAD_BYTES + this.#words[at / 4 + 1];
+      const start = at + TEXT_HEADER_BYTES + this.#words[at / 4 + 1];
       return new Uint8Array(this.#bytes.subarray(start, start + this.#words[at / 4 + 2]));
     });
   }
 
   /**
-   * Adds or replaces a text. With `mayGo` it may be evicted, in LRU order. Returns false if the
-   * table is full.
+   * Adds or replaces a text. With `isEvictable` it may be evicted, in LRU order. Returns false if
+   * the table is full.
    */
-  put(name: string, text: Uint8Array, mayGo = false): boolean {
+  put(name: string, text: Uint8Array, isEvictable = false): boolean {
     const encoded = encoder.encode(name);
-    const length = (HEAD_BYTES + encoded.length + text.length + 3) & ~3;
+    const length = (TEXT_HEADER_BYTES + encoded.length + text.length + 3) & ~3;
     return this.#locked(() => {
       this.#remove(name);
       if (this.#knownEnd + length > this.#bytes.length && this.#words[DEAD] > 0) {
         this.#keepOnly(() => true);
       }
-      if (mayGo && this.#words[EVICTABLE] >= EVICTABLE_TEXTS_MAX) this.#evictHalf();
+      if (isEvictable && this.#words[EVICTABLE] >= EVICTABLE_TEXTS_MAX) this.#evictHalf();
       while (this.#knownEnd + length > this.#bytes.length && this.#words[EVICTABLE] > 0) {
         this.#evictHalf();
       }
       const at = this.#knownEnd;
       if (at + length > this.#bytes.length) return false;
-      this.#words.set([length, encoded.length, text.length, mayGo ? this.#useStamp : 0], at / 4);
-      if (mayGo) this.#words[EVICTABLE]++;
-      this.#bytes.set(encoded, at + HEAD_BYTES);
-      this.#bytes.set(text, at + HEAD_BYTES + encoded.length);
+      this.#words.set(
+        [length, encoded.length, text.length, isEvictable ? this.#useStamp : 0],
+        at / 4,
+      );
+      if (isEvictable) this.#words[EVICTABLE]++;
+      this.#bytes.set(encoded, at + TEXT_HEADER_BYTES);
+      this.#bytes.set(text, at + TEXT_HEADER_BYTES + encoded.length);
       Atomics.store(this.#words, END, at + length);
       Atomics.add(this.#words, CHANGES, 1);
       return true;
@@ -149,7 +152,7 @@ export class StringTable {
   /** Pins a text, so that it is never evicted. */
   keep(name: string): void {
     this.#locked(() => {
-      const at = this.#places.get(name);
+      const at = this.#offsets.get(name);
       if (at === undefined || this.#words[at / 4 + 3] === 0) return;
       this.#words[at / 4 + 3] = 0;
       this.#words[EVICTABLE]--;
@@ -159,7 +162,7 @@ export class StringTable {
   /** Marks a text as recently used. Returns false if it does not exist. */
   touch(name: string): boolean {
     return this.#locked(() => {
-      const at = this.#places.get(name);
+      const at = this.#offsets.get(name);
       if (at === undefined) return false;
       if (this.#words[at / 4 + 3] !== 0) this.#words[at / 4 + 3] = this.#useStamp;
       return true;
@@ -172,22 +175,26 @@ export class StringTable {
   }
 
   #remove(name: string): boolean {
-    const words = this.#words, at = this.#places.get(name), end = this.#knownEnd;
+    const words = this.#words, at = this.#offsets.get(name), end = this.#knownEnd;
     if (at === undefined) return false;
-    const nameBytes = words[at / 4 + 1], length = (HEAD_BYTES + nameBytes + 3) & ~3;
+    const nameBytes = words[at / 4 + 1], length = (TEXT_HEADER_BYTES + nameBytes + 3) & ~3;
     const deadBytes = words[DEAD] + words[at / 4] + length;
     if (deadBytes * 2 > end - HEADER_BYTES || end + length > this.#bytes.length) {
       this.#keepOnly((each) => each !== name);
       return true;
     }
     words.set([length, nameBytes, TOMBSTONE, 0], end / 4);
-    this.#bytes.copyWithin(end + HEAD_BYTES, at + HEAD_BYTES, at + HEAD_BYTES + nameBytes);
+    this.#bytes.copyWithin(
+      end + TEXT_HEADER_BYTES,
+      at + TEXT_HEADER_BYTES,
+      at + TEXT_HEADER_BYTES + nameBytes,
+    );
     if (words[at / 4 + 3] !== 0) words[EVICTABLE]--;
     words[DEAD] = deadBytes;
     Atomics.store(words, END, end + length);
     Atomics.add(words, GENERATION, 1);
     Atomics.add(words, CHANGES, 1);
-    this.#readOn();
+    this.#updateIndex();
     return true;
   }
 
@@ -206,7 +213,7 @@ export class StringTable {
   /** Evicts the older half of the evictable texts, rounded up. Requires the lock. */
   #evictHalf(): void {
     const now = this.#useStamp, evictable: { name: string; age: number }[] = [];
-    for (const [name, at] of this.#places) {
+    for (const [name, at] of this.#offsets) {
       const stamp = this.#words[at / 4 + 3];
       if (stamp !== 0) evictable.push({ name, age: (now - stamp) >>> 0 });
     }
@@ -220,13 +227,13 @@ export class StringTable {
     return this.#words[EVICTED] >>> 0;
   }
 
-  /** Compacts the table, keeping the texts for which `stays` is true. Requires the lock. */
-  #keepOnly(stays: (name: string) => boolean): void {
+  /** Compacts the table, keeping the texts for which `shouldKeep` is true. Requires the lock. */
+  #keepOnly(shouldKeep: (name: string) => boolean): void {
     const words = this.#words;
     let to = HEADER_BYTES;
     words[EVICTABLE] = 0;
-    for (const [name, at] of this.#places) {
-      if (!stays(name)) continue;
+    for (const [name, at] of this.#offsets) {
+      if (!shouldKeep(name)) continue;
       if (words[at / 4 + 3] !== 0) words[EVICTABLE]++;
       const length = words[at / 4];
       this.#bytes.copyWithin(to, at, at + length);
@@ -237,26 +244,26 @@ export class StringTable {
     Atomics.store(words, END, to);
     Atomics.add(words, GENERATION, 1);
     Atomics.add(words, CHANGES, 1);
-    this.#readOn();
+    this.#updateIndex();
   }
 
   /** Indexes the texts that were appended since the last call. Requires the lock. */
-  #readOn(): void {
+  #updateIndex(): void {
     const words = this.#words;
     if (words[COMPACTIONS] !== this.#knownCompactions) {
       this.#knownCompactions = words[COMPACTIONS];
       this.#knownEnd = HEADER_BYTES;
-      this.#places.clear();
+      this.#offsets.clear();
     }
     for (let at = this.#knownEnd; at < words[END]; at += words[at / 4]) {
-      if (words[at / 4 + 2] === TOMBSTONE) this.#places.delete(this.#nameAt(at));
-      else this.#places.set(this.#nameAt(at), at);
+      if (words[at / 4 + 2] === TOMBSTONE) this.#offsets.delete(this.#nameAt(at));
+      else this.#offsets.set(this.#nameAt(at), at);
     }
     this.#knownEnd = words[END];
   }
 
   #nameAt(at: number): string {
-    const start = at + HEAD_BYTES;
+    const start = at + TEXT_HEADER_BYTES;
     return decoder.decode(this.#bytes.slice(start, start + this.#words[at / 4 + 1]));
   }
 
@@ -266,7 +273,7 @@ export class StringTable {
       Atomics.wait(words, LOCK, 1, WAIT_MS);
     }
     try {
-      this.#readOn();
+      this.#updateIndex();
       return use();
     } finally {
       Atomics.store(words, LOCK, 0);

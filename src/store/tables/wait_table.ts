@@ -18,8 +18,8 @@ import type { Shard } from "../shard.ts";
  * Address space per shard, enough for 130,000 clients that wait for one key. With more than 16
  * shards, the address space of 16 is divided among them.
  */
-const PART_BYTES = 2 ** 24;
-const PARTS_MAX = 16;
+const PARTITION_BYTES = 2 ** 24;
+const PARTITIONS_MAX = 16;
 /** The value types that clients can wait for. */
 const AWAITED_TYPES = [L.TYPE_STRING, L.TYPE_LIST, L.TYPE_SORTED_SET, L.TYPE_STREAM];
 const TICKETS = 0;
@@ -34,7 +34,7 @@ const SIZE_BITS_MAX = 17;
 const COUNT = 15;
 const LISTS = 16;
 const LIST_COUNT = 1024;
-const PART_HEADER_WORDS = LISTS + LIST_COUNT * 2;
+const PARTITION_HEADER_WORDS = LISTS + LIST_COUNT * 2;
 
 // Word offsets in an entry.
 const NEXT = 0;
@@ -53,10 +53,10 @@ const WORKER = 10;
 const ROW = 11;
 const KEY_ARGUMENT = 12;
 const ARGUMENTS = 13;
-const HEAD_WORDS = 14;
+const ENTRY_HEADER_WORDS = 14;
 
 export function waitTableBytes(shardCount: number): number {
-  return Math.min(shardCount, PARTS_MAX) * PART_BYTES;
+  return Math.min(shardCount, PARTITIONS_MAX) * PARTITION_BYTES;
 }
 
 export function createWaitMemory(tableBytes: number): SharedArrayBuffer {
@@ -88,12 +88,12 @@ export interface WaitEntry {
 export class WaitTable {
   readonly #words: Int32Array;
   readonly #bytes: Uint8Array;
-  readonly #partWords: number;
+  readonly #partitionWords: number;
 
   constructor(memory: SharedArrayBuffer, shardCount: number) {
     this.#words = new Int32Array(memory);
     this.#bytes = new Uint8Array(memory);
-    this.#partWords = (this.#words.length - HEADER_WORDS) / shardCount;
+    this.#partitionWords = (this.#words.length - HEADER_WORDS) / shardCount;
   }
 
   /** Returns the next ticket. Tickets increase until they wrap, and are never 0. */
@@ -107,7 +107,10 @@ export class WaitTable {
   /** Inserts a client in ticket order. Returns its entry, or 0 if the partition is full. */
   add(shard: Shard, entry: WaitEntry): number {
     const { key, ticket, args } = entry, words = this.#words;
-    const size = args.reduce((sum, { length }) => sum + 1 + ((length + 3) >>> 2), HEAD_WORDS);
+    const size = args.reduce(
+      (sum, { length }) => sum + 1 + ((length + 3) >>> 2),
+      ENTRY_HEADER_WORDS,
+    );
     const at = this.#allocate(shard, size);
     if (at === 0) return 0;
     const list = this.#listOf(shard, key.hash, key.type);
@@ -120,7 +123,7 @@ export class WaitTable {
     words[at + ROW] = entry.row;
     words[at + KEY_ARGUMENT] = entry.keyArgument;
     words[at + ARGUMENTS] = args.length;
-    let word = at + HEAD_WORDS;
+    let word = at + ENTRY_HEADER_WORDS;
     for (const arg of args) {
       words[word] = arg.length;
       this.#bytes.set(arg, (word + 1) * 4);
@@ -133,13 +136,13 @@ export class WaitTable {
     this.#link(at, list, before);
     if (entry.firstEntry === 0) Atomics.store(words, at + CLAIM, ticket);
     countInterest(shard, key.hash, 1);
-    words[this.#partOf(shard) + COUNT]++;
+    words[this.#partitionOf(shard) + COUNT]++;
     return at;
   }
 
   /** A quick check of whether any client may be waiting for a key with this hash. */
   mayAwait(shard: Shard, hash: number): boolean {
-    if (this.#words[this.#partOf(shard) + COUNT] === 0) return false;
+    if (this.#words[this.#partitionOf(shard) + COUNT] === 0) return false;
     for (let i = 0; i < AWAITED_TYPES.length; i++) {
       if (this.#words[this.#listOf(shard, hash, AWAITED_TYPES[i])] !== 0) return true;
     }
@@ -153,12 +156,12 @@ export class WaitTable {
 
   /** Returns the client that has waited longest for this key and type. */
   first(shard: Shard, key: AwaitedKey): number {
-    return this.#matching(this.#words[this.#listOf(shard, key.hash, key.type)], key);
+    return this.#findMatching(this.#words[this.#listOf(shard, key.hash, key.type)], key);
   }
 
   /** Returns the next client after `entry` that waits for the same key and type. */
   next(entry: number, key: AwaitedKey): number {
-    return this.#matching(this.#words[entry + NEXT], key);
+    return this.#findMatching(this.#words[entry + NEXT], key);
   }
 
   /** Removes the entry from its list, if it is still linked. */
@@ -170,14 +173,14 @@ export class WaitTable {
     words[next === 0 ? list + 1 : next + PREVIOUS] = previous;
     words[entry + LIST] = 0;
     countInterest(shard, words[entry + HASH], -1);
-    words[this.#partOf(shard) + COUNT]--;
+    words[this.#partitionOf(shard) + COUNT]--;
   }
 
   /** Frees an entry after its wait has ended. Only the worker that added it may call this. */
   free(shard: Shard, entry: number): void {
     this.unlink(shard, entry);
     const words = this.#words,
-      list = this.#partOf(shard) + FREE + words[entry + SIZE_BITS] - SIZE_BITS_MIN;
+      list = this.#partitionOf(shard) + FREE + words[entry + SIZE_BITS] - SIZE_BITS_MIN;
     words[entry + NEXT] = words[list];
     words[list] = entry;
   }
@@ -197,7 +200,7 @@ export class WaitTable {
   /** Returns copies of the command's arguments. */
   argsOf(entry: number): Uint8Array<ArrayBuffer>[] {
     const words = this.#words, args: Uint8Array<ArrayBuffer>[] = [];
-    let word = entry + HEAD_WORDS;
+    let word = entry + ENTRY_HEADER_WORDS;
     for (let i = 0; i < words[entry + ARGUMENTS]; i++) {
       const start = (word + 1) * 4;
       args.push(new Uint8Array(this.#bytes.subarray(start, start + words[word])));
@@ -229,7 +232,7 @@ export class WaitTable {
 
   // ---- lists and space --------------------------------------------------------------------------
 
-  #matching(entry: number, { hash, database, bytes, type }: AwaitedKey): number {
+  #findMatching(entry: number, { hash, database, bytes, type }: AwaitedKey): number {
     const words = this.#words;
     for (; entry !== 0; entry = words[entry + NEXT]) {
       if (words[entry + HASH] !== hash || words[entry + DATABASE] !== database) continue;
@@ -249,7 +252,7 @@ export class WaitTable {
 
   /** The word with an argument's length. Its bytes follow. */
   #argumentWord(entry: number, index: number): number {
-    let word = entry + HEAD_WORDS;
+    let word = entry + ENTRY_HEADER_WORDS;
     for (let i = 0; i < index; i++) word += 1 + ((this.#words[word] + 3) >>> 2);
     return word;
   }
@@ -257,7 +260,7 @@ export class WaitTable {
   /** Returns the offset of the head and tail words of the list for this hash and type. */
   #listOf(shard: Shard, hash: number, type: number): number {
     const number = ((hash >>> shard.addressShift) + type) & (LIST_COUNT - 1);
-    return this.#partOf(shard) + LISTS + number * 2;
+    return this.#partitionOf(shard) + LISTS + number * 2;
   }
 
   #link(entry: number, list: number, before: number): void {
@@ -271,22 +274,22 @@ export class WaitTable {
 
   /** Allocates `size` words, rounded up to a power of two. Returns 0 if there is no space. */
   #allocate(shard: Shard, size: number): number {
-    const words = this.#words, part = this.#partOf(shard);
+    const words = this.#words, partition = this.#partitionOf(shard);
     const bits = Math.max(SIZE_BITS_MIN, 32 - Math.clz32(size - 1));
     if (bits > SIZE_BITS_MAX) return 0;
-    const list = part + FREE + bits - SIZE_BITS_MIN, free = words[list];
+    const list = partition + FREE + bits - SIZE_BITS_MIN, free = words[list];
     if (free !== 0) {
       words[list] = words[free + NEXT];
       return free;
     }
-    const end = words[part + END] || PART_HEADER_WORDS;
-    if (end + 2 ** bits > this.#partWords) return 0;
-    words[part + END] = end + 2 ** bits;
-    words[part + end + SIZE_BITS] = bits;
-    return part + end;
+    const end = words[partition + END] || PARTITION_HEADER_WORDS;
+    if (end + 2 ** bits > this.#partitionWords) return 0;
+    words[partition + END] = end + 2 ** bits;
+    words[partition + end + SIZE_BITS] = bits;
+    return partition + end;
   }
 
-  #partOf({ number }: Shard): number {
-    return HEADER_WORDS + number * this.#partWords;
+  #partitionOf({ number }: Shard): number {
+    return HEADER_WORDS + number * this.#partitionWords;
   }
 }

@@ -26,7 +26,7 @@ export function storeCache(
   const { store } = access, number = EVICTION_POLICIES.indexOf(policy);
   const evictor = new Evictor(store, null), kind = clockKindOf(number, isAdmitting);
   evictor.begin(number, NOW_MS, isAdmitting);
-  if (isAdmitting) store.shards.forEach((shard) => evictor.runAhead(shard));
+  if (isAdmitting) store.shards.forEach((shard) => evictor.runBackgroundStep(shard));
   let size = 0;
   const use: PlainCache = (name) => {
     const key = access.key(`key:${name}`), shard = access.shardOf(key);

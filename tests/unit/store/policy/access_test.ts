@@ -36,7 +36,7 @@ function openClocked(policy: EvictionPolicy, tickStart: number, isAdmitting: boo
   const evictor = new Evictor(store, null), number = EVICTION_POLICIES.indexOf(policy);
   const kind = clockKindOf(number, isAdmitting), shard = store.shards[0];
   evictor.begin(number, NOW_MS, isAdmitting);
-  evictor.runAhead(shard);
+  evictor.runBackgroundStep(shard);
   const stamp = () => accessStamp(kind, store.accessClock.tick, isAdmitting);
   return {
     access,
@@ -45,7 +45,7 @@ function openClocked(policy: EvictionPolicy, tickStart: number, isAdmitting: boo
       for (let i = 0; i < count; i++) store.accessClock.noteAdded(0);
     },
     /** One step of background work. */
-    turn: () => evictor.runAhead(shard),
+    turn: () => evictor.runBackgroundStep(shard),
     put: (name: string) => assert.ok(access.put(name, new Uint8Array(8), { clock: stamp() })),
     use: (name: string) =>
       assert.notEqual(access.getKey(access.key(name), NOW_MS, stamp()), null, name),

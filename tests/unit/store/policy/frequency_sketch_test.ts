@@ -5,12 +5,12 @@ import {
   clearSketch,
   countUse,
   estimateUses,
+  growOrAgeSketch,
   isSketchDue,
   sketchBlocksMax,
   sketchBytes,
   sketchEnd,
   type SketchView,
-  tendSketch,
 } from "../../../../src/store/policy/frequency_sketch.ts";
 import { randomFrom } from "../../../support/store/store_access.ts";
 import { zipfTrace } from "../../../support/data/traces.ts";
@@ -19,7 +19,7 @@ const ARENA_BYTES = 2 ** 22, BLOCKS_MAX = sketchBlocksMax(ARENA_BYTES);
 
 function makeSketch(entries: number): SketchView {
   const memory = new SharedArrayBuffer(sketchEnd(ARENA_BYTES) * 4);
-  const view = { sketch: new Int32Array(memory), addressShift: 2, usesUntold: 0 };
+  const view = { sketch: new Int32Array(memory), addressShift: 2, unreportedUses: 0 };
   clearSketch(view.sketch, entries, BLOCKS_MAX);
   return view;
 }
@@ -34,7 +34,7 @@ function hashOf(key: number): number {
 function ageOnce({ sketch }: SketchView, entries: number): number {
   let slices = 0;
   for (; isSketchDue(sketch, entries, BLOCKS_MAX) && slices < 1000; slices++) {
-    tendSketch(sketch, entries, BLOCKS_MAX);
+    growOrAgeSketch(sketch, entries, BLOCKS_MAX);
   }
   return slices;
 }
@@ -70,7 +70,7 @@ Deno.test("estimateUses() gives unused keys less than 1 on average", () => {
   for (let key = 0; key < 50_000; key++) assert.ok(estimateUses(view, hashOf(key)) <= 15);
 });
 
-Deno.test("tendSketch() halves all counts after ten accesses per key, consistently between slices", () => {
+Deno.test("growOrAgeSketch() halves all counts after ten accesses per key, consistently between slices", () => {
   const entries = 40_000, view = makeSketch(entries), { sketch } = view;
   const before = new Map<number, number>();
   for (let key = 0; key < entries; key++) {
@@ -89,7 +89,7 @@ Deno.test("tendSketch() halves all counts after ten accesses per key, consistent
   for (const [key] of before) before.set(key, estimateUses(view, hashOf(key)));
   let slices = 0;
   while (isSketchDue(sketch, entries, BLOCKS_MAX)) {
-    tendSketch(sketch, entries, BLOCKS_MAX);
+    growOrAgeSketch(sketch, entries, BLOCKS_MAX);
     slices++;
     for (const [key, count] of before) {
       assert.equal(estimateUses(view, hashOf(key)), count >>> 1, `key ${key}, slice ${slices}`);
@@ -98,7 +98,7 @@ Deno.test("tendSketch() halves all counts after ten accesses per key, consistent
   assert.ok(slices > 1, "the sketch is too small to be halved in slices");
 });
 
-Deno.test("tendSketch() grows the sketch with the cache, and preserves every count", () => {
+Deno.test("growOrAgeSketch() grows the sketch with the cache, and preserves every count", () => {
   const view = makeSketch(0), { sketch } = view, random = randomFrom(5);
   const bytes = sketchBytes(sketch), counts = new Map<number, number>();
   for (let i = 0; i < 400; i++) {
