@@ -39,16 +39,16 @@ const GROUP_CATEGORIES: Partial<Record<CommandGroup, Category>> = {
 const NONE: readonly never[] = [];
 
 export class Command implements AclCommand {
-  /** The index in `COMMANDS`, assigned when the table is built. */
+  /** The command's index in `COMMANDS`, assigned when the table is built. */
   number = -1;
   readonly name: string;
   readonly arity: number;
   readonly kind: Kind;
-  /** Keys, key prefixes and shard channels. */
+  /** The specifications of all arguments that are keys, key prefixes or shard channels. */
   readonly keySpecs: readonly KeySpec[];
-  /** Only those specifications that name keys: these are hashed and locked. */
+  /** The subset of `keySpecs` that describes keys. Only these arguments are hashed and locked. */
   readonly keys: readonly KeySpec[];
-  /** The position of the first key if it is fixed, otherwise 0; and the distance between keys. */
+  /** The position of the first key, or 0 if it varies. `keyStep` is the distance between keys. */
   readonly firstKey: number;
   readonly keyStep: number;
   /**
@@ -61,7 +61,7 @@ export class Command implements AclCommand {
   readonly isWrite: boolean;
   /** True for writes, and for scripts that are not read-only. */
   readonly mayWrite: boolean;
-  /** Whether it is rejected while memory use exceeds the limit. Other writes may exceed it. */
+  /** Whether the command is rejected while memory use exceeds the limit. Other writes still run. */
   readonly deniesOom: boolean;
   readonly isSlow: boolean;
   readonly isProtected: boolean;
@@ -84,8 +84,8 @@ export class Command implements AclCommand {
   readonly #flags: readonly CommandFlag[];
 
   /**
-   * `subcommands` are keyed by their own name in lower case, and are null unless the command is a
-   * container.
+   * `subcommands` maps each subcommand's lower-case name to the subcommand. It is null unless the
+   * command is a container, such as CLIENT.
    */
   constructor(
     readonly definition: CommandDefinition,

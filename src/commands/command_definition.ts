@@ -11,9 +11,11 @@ export const UNLOCKED = 0;
 export const READ = 1;
 /** Changes one key with its shard locked. The handler runs again if it asks for a retry. */
 export const CHANGE = 2;
-/** Reads several keys through `each()`, atomically in groups of `KEYS_PER_GROUP`. */
+/** Reads several keys through `each()`. Each group of `KEYS_PER_GROUP` keys is read atomically. */
 export const READ_EACH = 3;
-/** Changes several keys through `each()`, atomically in groups of `KEYS_PER_GROUP`. */
+/**
+ * Changes several keys through `each()`. Each group of `KEYS_PER_GROUP` keys changes atomically.
+ */
 export const CHANGE_EACH = 4;
 /** Changes several keys with all their shards locked. */
 export const CHANGE_ALL = 5;
@@ -23,7 +25,7 @@ export const CHANGE_ALL = 5;
  */
 export const READ_ALL = 6;
 
-/** How the engine locks for a command. */
+/** How the engine locks a command's keys. */
 export type Kind =
   | typeof UNLOCKED
   | typeof READ
@@ -65,48 +67,48 @@ export type RedisFlag = typeof REDIS_FLAGS[number];
 
 /** Flags that only this server has. COMMAND does not list them. */
 export type EngineFlag =
-  /** Its run time grows with the input, so it is timed on its own. */
+  /** The command's run time grows with its input, so it is timed individually. */
   | "slow"
   /** Like `slow`, but only if its optional count argument is given. */
   | "slow_with_count"
-  /** It queries other threads and replies later. EXEC sends the query before it locks. */
+  /** The command queries other threads and replies later. EXEC sends the query before it locks. */
   | "asks_workers"
-  /** It needs the Lua interpreter. */
+  /** The command needs the Lua interpreter. */
   | "lua"
-  /** It may write, depending on the script that it runs. */
+  /** The command may write, depending on the script that it runs. */
   | "may_write"
-  /** It only reads, but other clients can observe the read, so it needs write permission. */
+  /** The command only reads, but needs write permission because other clients can observe it. */
   | "acts_as_write"
-  /** It writes, but a missing key still raises a `keymiss` event. */
+  /** The command writes, but a missing key still raises a `keymiss` event. */
   | "reports_misses"
-  /** It appends to a value, so a large result is built outside the lock. */
+  /** The command appends to a value, so a large result is built outside the lock. */
   | "appends"
-  /** It logs the whole value of its first key again, whatever its size. */
+  /** The command writes the whole value of its first key to the WAL, whatever its size. */
   | "copies_value"
-  /** Its effects hold no more than its arguments and a number. */
+  /** The command writes no more to the WAL than its arguments and one number. */
   | "small_effects"
-  /** It may access keys that `keys` cannot find. EXEC and scripts lock every shard for it. */
+  /** The command may access keys that `keys` omits, so EXEC and scripts lock every shard for it. */
   | "undeclared_keys"
-  /** It never accesses the keyspace, so a script that calls it needs no further lock. */
+  /** The command never accesses the keyspace, so a script needs no further lock to call it. */
   | "no_keyspace"
-  /** MULTI runs it instead of queueing it. */
+  /** Inside MULTI, the command runs immediately instead of being queued. */
   | "not_queued"
-  /** A RESP2 client may send it while subscribed. */
+  /** A RESP2 client may send the command while subscribed. */
   | "while_subscribed"
-  /** CLIENT PAUSE ALL does not delay it. */
+  /** CLIENT PAUSE ALL does not delay the command. */
   | "while_paused"
   /**
-   * CLIENT PAUSE WRITE delays it although it changes no key, as Redis does for commands that it
-   * replicates.
+   * CLIENT PAUSE WRITE delays the command although it changes no key, as Redis does for commands
+   * that it replicates.
    */
   | "paused_as_write"
-  /** It is rejected unless `enable-debug-command` allows it. */
+  /** The command is rejected unless `enable-debug-command` allows it. */
   | "protected"
-  /** It depends on the client's connection, so it is never forwarded to another node. */
+  /** The command depends on the client's connection, so it is never forwarded to another node. */
   | "no_forward"
-  /** Any node runs it, whatever the slot of its arguments. */
+  /** Any node may run the command, whatever the hash slot of its arguments. */
   | "any_slot"
-  /** Every shard group runs it, and the integer replies are added up. */
+  /** Every shard group runs the command, and their integer replies are added up. */
   | "all_groups";
 
 export type CommandFlag = RedisFlag | EngineFlag;
@@ -165,14 +167,14 @@ export const OWN_SINCE = "0.1.0";
 
 /** An argument that is stored as a name and therefore has a length limit. */
 export interface NameLimit {
-  /** Its name in the error message, such as `consumer name`. */
+  /** What the error message calls the argument, such as `consumer name`. */
   readonly label: string;
   readonly at: KeySpec;
   readonly bytesMax: number;
 }
 
 export interface CommandDefinition {
-  /** Lower case. A subcommand is named `container|subcommand`. */
+  /** The name in lower case. A subcommand is named `container|subcommand`. */
   readonly name: string;
   /** The arguments after the name, in the notation of `command_syntax.ts`. */
   readonly syntax?: string;
@@ -185,10 +187,13 @@ export interface CommandDefinition {
   readonly names?: readonly NameLimit[];
   /** Returns the positions of the arguments that SLOWLOG and MONITOR redact. */
   readonly secrets?: (invocation: Invocation) => readonly number[];
-  /** The argument that is stored as a value and may be large. −1 means the one after each key. */
+  /**
+   * The index of the argument that is stored as a value and may be large. −1 means that a value
+   * follows each key.
+   */
   readonly valueArgument?: number;
 
-  /** The default is UNLOCKED. */
+  /** How the engine locks the command's keys. The default is UNLOCKED. */
   readonly kind?: Kind;
   readonly flags?: readonly CommandFlag[];
   /** Redis flags that apply here, but that COMMAND omits because Redis does. */
@@ -199,23 +204,23 @@ export interface CommandDefinition {
   readonly categories?: readonly Category[];
   /** For a container: the ACL categories of its HELP subcommand, in addition to `slow`. */
   readonly helpCategories?: readonly Category[];
-  /** The dashboard counts it under this heading instead of the one that follows from its group. */
+  /** The heading under which the dashboard counts the command, if not that of its group. */
   readonly family?: "delete" | "expiry";
-  /** A proxying node may split it by slot, and then merges the replies in this way. */
+  /** Set if a proxying node may split the command by hash slot. Says how the replies are merged. */
   readonly mergeReplies?: "concatenate" | "sum" | "ok";
   readonly prefetch?: typeof ONE_FIELD | typeof ALL_FIELDS;
   /**
-   * For a read that `coalesce` and `soft-ttl` apply to: the type that it reads, and the commands
-   * that store that type.
+   * Set for a read that the cache rules `coalesce` and `soft-ttl` apply to. Names the value type
+   * that it reads, and the commands that store that type.
    */
   readonly cachedRead?: { readonly type: number; readonly writers: readonly string[] };
-  /** For a write: whether the call compares its key's value with one that the client has read. */
+  /** For a write: returns whether this call is a compare-and-set or compare-and-delete. */
   readonly comparesValue?: (c: CommandContext) => boolean;
   /** For READ_EACH: the number of replies per key, if it is not one. */
   readonly repliesPerKey?: number;
 
   readonly group: CommandGroup;
-  /** The Redis version that introduced it, or OWN_SINCE. */
+  /** The Redis version that introduced the command, or OWN_SINCE. */
   readonly since: string;
   readonly deprecated?: readonly [since: string, replacedBy: string];
   readonly complexity?: string;
@@ -228,7 +233,10 @@ export interface CommandDefinition {
    */
   readonly example?: string;
 
-  /** Loads code that the handler needs. The command waits unless this returns null. */
+  /**
+   * Loads code that the handler needs. Returns null if the code is ready, and otherwise a promise
+   * that the command waits for.
+   */
   readonly load?: (c: CommandContext) => Promise<void> | null;
   /**
    * Runs the command and replies. For the kinds `*_EACH` it runs after the last key. Optional for a
@@ -244,13 +252,13 @@ export interface CommandDefinition {
   /** For the kinds `*_EACH`: runs for the key at argument `index`. */
   readonly each?: (c: CommandContext, index: number) => void;
   /**
-   * For a blocking command: whether it would unblock the client now. Its keys are locked. Without
-   * this function, any value of the awaited type unblocks the client.
+   * For a blocking command: returns whether the blocked client can be served now. The command's
+   * keys are locked. Without this function, any value of the awaited type unblocks the client.
    */
   readonly hasReply?: (c: CommandContext) => boolean;
   /**
-   * Set if `hasReply` depends only on the key and on these arguments. A false result then holds for
-   * all clients that share them.
+   * The indexes of the only arguments, besides the key, that `hasReply` depends on. If it returns
+   * false for one client, it need not be called for others with the same arguments.
    */
   readonly hasReplyArguments?: readonly number[];
 }

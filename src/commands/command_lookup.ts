@@ -2,7 +2,7 @@
 
 /** Clears the ASCII case bit in each of four bytes. */
 const FOLD = 0xdfdfdfdf | 0;
-/** Words per bucket: the name's first 8 bytes, its length, and its row + 1 (0 if empty). */
+/** Words per bucket: the name's first 8 bytes, its length, and its index + 1 (0 if empty). */
 const BUCKET_WORDS = 4;
 
 /**
@@ -16,10 +16,10 @@ export class CommandLookup {
   readonly #mask: number;
   readonly #shift: number;
   readonly #bytesMax: number;
-  /** Per row: the offset from which the name must be compared byte by byte. */
+  /** For each name, the offset from which it must be compared byte by byte. */
   readonly #checkFrom: Int32Array;
 
-  /** `names` must be ASCII. A name's index is its row. Throws on duplicates, ignoring case. */
+  /** Builds the table from ASCII `names`. Throws on duplicates, ignoring case. */
   constructor(names: readonly string[]) {
     this.#names = names.map((name) => name.toUpperCase());
     this.#bytesMax = Math.max(...names.map((name) => name.length));
@@ -32,8 +32,8 @@ export class CommandLookup {
   }
 
   /**
-   * Returns the row of the name `bytes[start..end)`, or −1. `view` must cover the same bytes and be
-   * readable up to 8 bytes past `end`.
+   * Returns the index in `names` of the name `bytes[start..end)`, or −1. `view` must cover the same
+   * bytes and be readable up to 8 bytes past `end`.
    */
   find(view: DataView, bytes: Uint8Array, start: number, end: number): number {
     const length = end - start;

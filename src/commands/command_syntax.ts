@@ -33,7 +33,7 @@ const KEY_SPEC = /#(\d)/y;
 const SINCE = /@(\d+\.\d+\.\d+)/y;
 const DEPRECATED_SINCE = /@-(\d+\.\d+\.\d+)/y;
 
-/** Throws a SyntaxError that names the position if the text is malformed. */
+/** Parses a command's `syntax`. Throws a SyntaxError with the offset if the text is malformed. */
 export function parseSyntax(text: string): CommandArgument[] {
   return text === "" ? [] : new SyntaxParser(text).parse();
 }

@@ -26,12 +26,12 @@ export class CommandTable implements AclCommands {
     this.#byName = new Map(this.all.map((command) => [command.name, command]));
   }
 
-  /** The command named `name` or `container|subcommand`, in lower case. */
+  /** Returns the command with this lower-case name or `container|subcommand`, or null. */
   find(name: string): Command | null {
     return this.#byName.get(name) ?? null;
   }
 
-  /** As `find()`, for a command that must exist. */
+  /** Returns the command with this name. Throws if there is none. */
   get(name: string): Command {
     const command = this.find(name);
     if (command === null) throw new Error(`Cannot find command: there is none named ${name}`);
@@ -39,8 +39,8 @@ export class CommandTable implements AclCommands {
   }
 
   /**
-   * The command or subcommand that the request at argument `first` names, or null if either name is
-   * unknown. A container without arguments resolves to itself.
+   * Returns the command or subcommand named by the request that starts at argument `first`, or null
+   * if either name is unknown. A container without arguments resolves to itself.
    */
   resolve(batch: RequestBatch, first: number, argCount: number): Command | null {
     const { view, bytes, argStart, argEnd } = batch;

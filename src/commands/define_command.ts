@@ -40,7 +40,7 @@ export function defineContainer(
   return new Command(definition, byName);
 }
 
-/** The subcommands that COMMAND and the manual list: all but HELP. */
+/** Returns the subcommands that COMMAND and the manual list, which are all except HELP. */
 export function listedSubcommands({ subcommands }: Command): Command[] {
   return [...subcommands ?? []].filter(([name]) => name !== "help").map(([, command]) => command);
 }

@@ -6,13 +6,15 @@ export class LateModule<Exports> {
 
   constructor(readonly importModule: () => Promise<Exports>) {}
 
-  /** Available only to handlers whose definition waits for `load()`. */
+  /** The module's exports. Throws unless `load()` has finished. */
   get exports(): Exports {
     if (this.#exports === null) throw new Error("a handler ran before its module was loaded");
     return this.#exports;
   }
 
-  /** Returns null if the module is ready. */
+  /**
+   * Starts the import if necessary. Returns null if the module is ready, and otherwise a promise.
+   */
   readonly load = (): Promise<void> | null => {
     if (this.#exports !== null) return null;
     return this.#loading ??= this.importModule().then((exports) => void (this.#exports = exports));

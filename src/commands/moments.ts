@@ -1,11 +1,13 @@
-// Parses the time arguments of commands into Unix times in ms.
+// Parsing of time arguments (EX, PX, EXAT, PXAT) into expiry times in ms.
 import { fromWallMs } from "../clock.ts";
 import { INT64_MAX, INT64_MIN, parseBigInteger } from "../bytes/number_format.ts";
 import type { CommandContext } from "./context/context.ts";
 
 const SECONDS_MAX = INT64_MAX / 1000n;
 const SECONDS_MIN = INT64_MIN / 1000n;
-/** Below this, the result stays under 2^53 and is exact. Larger arguments are parsed as BigInt. */
+/**
+ * Arguments below this give a result under 2^53, which is exact. Larger ones are parsed as BigInt.
+ */
 const EXACT_MAX = 2 ** 42;
 
 /** The unit and the origin of a time argument. */

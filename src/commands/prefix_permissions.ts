@@ -5,7 +5,7 @@ import type { CommandContext } from "./context/context.ts";
 
 export const READS: KeyAccess = { reads: true, writes: false };
 export const CHANGES: KeyAccess = { reads: true, writes: true };
-/** The prefix of every key. */
+/** A list with only the empty prefix, which matches every key. */
 export const EVERY_KEY: readonly Uint8Array[] = [new Uint8Array(0)];
 
 /**

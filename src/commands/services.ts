@@ -21,13 +21,19 @@ export interface UserFile {
 
 /** Sends Pub/Sub messages to the other nodes of a cluster. */
 export interface MessageRelay {
-  /** Returns a promise if so much is queued that a publisher should wait for it. */
+  /**
+   * Queues a message for the other nodes. Returns null, or a promise that the publisher must wait
+   * for because the queue is full.
+   */
   publish(kind: number, channel: Uint8Array, data: Uint8Array): Promise<unknown> | null;
 }
 
 /** Sends commands to the shard groups of a cluster. */
 export interface ShardGroups {
-  /** Returns the group's reply in RESP3, which is an error if the group is unavailable. */
+  /**
+   * Runs a command on a shard group. Returns its RESP3 reply, or an error reply if the group is
+   * unavailable.
+   */
   ask(
     session: Session,
     group: number,
@@ -50,11 +56,10 @@ export interface Services extends ServerFacts {
   readonly monitor: MonitorFeed;
   /** Pub/Sub channels and their subscribers. */
   readonly messages: Messages;
-  /** Absent if the disk cache is off. */
+  /** The disk cache's reader, or undefined if the disk cache is off. */
   readonly diskReader?: ValueReader | undefined;
-  /** Search indexes. */
   readonly searches: Searches;
-  /** Null on a standalone server. */
+  /** The Pub/Sub relay and the link to other shard groups. Both are null on a standalone server. */
   readonly relay: MessageRelay | null;
   readonly shardGroups: ShardGroups | null;
   readonly bus: Bus;
@@ -63,7 +68,7 @@ export interface Services extends ServerFacts {
   readonly processId: number;
   /** Operating system and architecture. */
   readonly systemName: string;
-  /** `uring`, `epoll` or `runtime`. */
+  /** The name of the network backend: `uring`, `epoll` or `runtime`. */
   readonly ioBackend: string;
   /** Writes a line to the server log. */
   log(level: "debug" | "info" | "warning" | "error", text: string): void;
@@ -78,7 +83,7 @@ export interface Services extends ServerFacts {
   readonly users: Users;
   /** This worker's ACL LOG. */
   readonly denials: DenialLog;
-  /** Null without --aclfile. */
+  /** The ACL file, or null without --aclfile. */
   readonly userFile: UserFile | null;
   /** Creates an in-process client. Set once the worker has an engine. */
   openClient?: () => InternalClient;

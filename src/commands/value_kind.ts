@@ -2,7 +2,7 @@
 import type { RestoredValue } from "../rdb/payload.ts";
 import type { CommandContext } from "./context/context.ts";
 
-/** Its methods operate on the value that the context found last. */
+/** The operations of one value type. They act on the value that the context looked up last. */
 export interface ValueKind {
   /** The name that TYPE and SCAN's TYPE option use. */
   readonly name: string;
@@ -13,8 +13,8 @@ export interface ValueKind {
   /** Returns the name that OBJECT ENCODING reports. */
   encoding(c: CommandContext): string;
   /**
-   * Returns the DUMP payload, or null if all elements have expired. Undefined means that the caller
-   * must not reply, because the handler will be retried or the reply is deferred.
+   * Returns the DUMP payload, or null if all elements have expired. Returns undefined if the
+   * handler will be retried or the reply is deferred, and the caller must then not reply.
    */
   dump(c: CommandContext): Uint8Array | null | undefined;
   /** Whether a decoded RESTORE payload is of this type. */
@@ -31,6 +31,9 @@ export interface ValueKind {
    * Returns false if memory is full or the handler must be retried. The caller must not reply then.
    */
   copy(c: CommandContext, fromIndex: number, toIndex: number, expiresAtMs: number): boolean;
-  /** Returns the WAL bytes for the whole value, beyond the standard reservation. Needs the lock. */
+  /**
+   * Returns the WAL space needed to log the whole value, beyond the space that every command
+   * reserves. The shard must be locked.
+   */
   logBytes(c: CommandContext): number;
 }

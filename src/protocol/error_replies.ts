@@ -11,7 +11,7 @@ export const VALUE_CORRUPT = "ERR the compressed value of this key is corrupt";
 export const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
 /** The error for a WAL that cannot be written, in Redis's wording for an AOF failure. */
 export function walFailed(reason: string): string {
-  // A cluster node chooses the error code itself.
+  // The reason may already be a complete error, because a cluster node chooses its own error code.
   if (/^(?:READONLY|CLUSTERDOWN|MISCONF) /.test(reason)) return reason;
   return `MISCONF Errors writing to the AOF file: ${reason}`;
 }
@@ -45,7 +45,10 @@ const INSTEAD: ReadonlyMap<string, string> = new Map([
   ["psync", NO_SOURCE],
 ]);
 
-/** Quotes 128 characters of the name, and about 128 of all arguments together, as Redis does. */
+/**
+ * Returns the error for an unknown command. As in Redis, it quotes up to 128 characters of the
+ * name, and about 128 of all arguments together.
+ */
 export function unknownCommand(name: string, args: readonly string[]): string {
   let shown = "";
   for (const arg of args) {
@@ -185,7 +188,7 @@ export const MONITOR_IN_MULTI = "ERR MONITOR isn't allowed for DENY BLOCKING cli
 export const WATCHES_FULL = "OOM not enough memory for more watched keys";
 export const WATCHED_TOO_MANY = "ERR too many watched keys";
 
-/** EXEC is rejected because one of its queued commands would be rejected. */
+/** The error for an EXEC that fails because one of its queued commands would be rejected. */
 export function execAborted(reason: string): string {
   return `EXECABORT Transaction discarded because of: ${reason}`;
 }
@@ -194,7 +197,7 @@ export function transactionTooLarge(bytesMax: number): string {
   return `ERR transaction is too large: more than ${bytesMax} bytes are queued`;
 }
 
-/** For a subcommand that checks its own arguments and finds them wrong. */
+/** The error for a subcommand whose handler finds the wrong arguments. */
 export function wrongSubcommand(container: string, subcommand: string): string {
   return `ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try ${container} HELP.`;
 }
@@ -209,7 +212,9 @@ export function isRoutingError(refusal: string): boolean {
 }
 
 export const NO_SUCH_LEVEL = "ERR the consistency level must be ONE, QUORUM, ALL or STRONG";
-/** A replica may not yet have a write that the primary has acknowledged. */
+/**
+ * Replicas reject these levels, because they may lack a write that the primary has acknowledged.
+ */
 export const ONLY_PRIMARY =
   "READONLY only the primary serves commands at consistency level ALL or STRONG";
 
@@ -222,7 +227,10 @@ export function channelTooLong(bytes: number, bytesMax: number): string {
   return `ERR channel is too long: ${bytes} bytes, at most ${bytesMax} (--max-key-bytes)`;
 }
 
-/** For subscribed RESP2 clients, which could not tell a reply from a message. */
+/**
+ * The error for other commands from a RESP2 subscriber, which could not tell a reply from a
+ * message.
+ */
 export function notWhileSubscribed(name: string): string {
   return `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`;
 }
@@ -235,12 +243,12 @@ export const KEYS_TOO_MANY = "ERR Number of keys can't be greater than number of
 export const KEYS_NEGATIVE = "ERR Number of keys can't be negative";
 export const SCRIPTS_FULL = "OOM not enough memory for another script";
 
-/** For SCRIPT KILL while a function is running, and vice versa. */
+/** The error for SCRIPT KILL while a function is running, and vice versa. */
 export function busyWith(kind: "SCRIPT" | "FUNCTION"): string {
   return `BUSY Redis is busy running a script. You can only call ${kind} KILL or SHUTDOWN NOSAVE.`;
 }
 
-/** A script that has not written was stopped. Redis would let it continue. */
+/** The error for a slow script that was stopped before it wrote. Redis would let it continue. */
 export function scriptTooLong(msMax: number): string {
   return `ERR the script ran for more than busy-reply-threshold, ${msMax} ms`;
 }
@@ -249,12 +257,14 @@ export function scriptInterrupted(msMax: number): string {
   return `ERR the script reached the hard time limit of ${msMax} ms; its earlier writes remain`;
 }
 
-/** The reply of a single command exceeds the client output limit. */
+/** The error for a single reply that exceeds the client output limit. */
 export function replyTooLarge(bytesMax: number): string {
   return `TOOLARGE the reply exceeds client-output-bytes-max, which is ${bytesMax} bytes`;
 }
 
-/** Like `replyTooLarge()`, for an atomic reply, whose limit may be raised to half of maxmemory. */
+/**
+ * The error for an atomic reply that exceeds its limit, which may be raised to half of maxmemory.
+ */
 export function atomicReplyTooLarge(
   settings: { readonly clientOutputBytesMax: number; readonly atomicReplyBytesMax: number },
 ): string {
@@ -264,18 +274,21 @@ export function atomicReplyTooLarge(
     : `TOOLARGE the reply exceeds client-output-bytes-max and half of maxmemory, which is ${bytesMax} bytes`;
 }
 
-/** The reply of KEYS exceeds the client output limit. */
+/** The error for a reply of KEYS that exceeds the client output limit. */
 export function keysTooLarge(bytesMax: number): string {
   return `TOOLARGE the keys exceed client-output-bytes-max, which is ${bytesMax} bytes: use SCAN`;
 }
 
-/** SORT's working set exceeds its limit. */
+/** The error for a SORT whose elements or weights exceed their memory limit. */
 export function sortTooLarge(bytesMax: number): string {
   return `TOOLARGE the elements to sort, or their weights, exceed ${bytesMax} bytes`;
 }
 
 export const INDEX_DENIED = "NOPERM User does not have the required permissions to query the index";
-/** SORT's BY and GET patterns can access any key, so they need access to all keys. */
+/**
+ * The error for a BY or GET pattern from a user who may not read all keys. A pattern can name any
+ * key.
+ */
 export function patternDenied(option: "BY" | "GET"): string {
   return `ERR ${option} option of SORT denied due to insufficient ACL permissions.`;
 }
@@ -288,7 +301,7 @@ export function nameTooLong(label: string, bytes: number, bytesMax: number): str
   return `ERR ${label} is too long: ${bytes} bytes, at most ${bytesMax}`;
 }
 
-/** For a handler that threw an exception. */
+/** The error for a handler that threw an exception. */
 export const INTERNAL_ERROR = "ERR internal error while running the command; see the server log";
 
 export const DISK_VALUES_TOO_LARGE =

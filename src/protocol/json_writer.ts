@@ -14,11 +14,14 @@ import type { ReplyWriter } from "./reply_writer.ts";
  * Strings up to this length are checked while they are copied. Longer ones are decoded and quoted.
  */
 const LOOP_BYTES_MAX = 16_384;
-/** Space for one element's quotes, brackets and separators, and for word stores that overshoot. */
+/** Space for one element's quotes, brackets and separators, and for 4-byte stores past its end. */
 const FRAME_BYTES_MAX = 16;
 const SAFE_MAX = BigInt(Number.MAX_SAFE_INTEGER);
 
-/** Marks a map whose current entry is written as two members. */
+/**
+ * The value of `#isMap` while a map's current entry is written as two members. See
+ * `#beginUnquoted()`.
+ */
 const SPLIT_ENTRY = 2;
 
 const QUOTE = 34;
@@ -40,7 +43,7 @@ export interface JsonFrame {
   readonly end: string;
 }
 
-/** `{"result":1}`, `{"error":"ERR syntax error"}`. */
+/** The envelope `{"result":1}` or `{"error":"ERR syntax error"}`. */
 export const RESULT_FRAME: JsonFrame = { result: '{"result":', error: '{"error":', end: "}" };
 
 /** No envelope. */
@@ -258,7 +261,7 @@ export class JsonWriter implements ReplyWriter {
   }
 
   bigNumber(digits: string): void {
-    // A script can pass any text.
+    // Check the digits, because a script can return any text as a big number.
     const number = Number(digits),
       isExact = Number.isSafeInteger(number) && String(number) === digits;
     if (isExact && !this.#isName()) this.#word(digits);
@@ -318,9 +321,9 @@ export class JsonWriter implements ReplyWriter {
   }
 
   /**
-   * Begins an element that may not be a JSON string. As the key of entry n of a map, it becomes the
-   * member `key:n`, and its value the member `value:n`. Quoting it instead would double its escapes
-   * at each level of nesting.
+   * Begins an element that is not written as a JSON string, and so cannot be a member name. If it
+   * is the key of a map's entry n, the entry is written as the two members `key:n` and `value:n`.
+   * Quoting the element instead would double its escapes at each level of nesting.
    */
   #beginUnquoted(): void {
     this.#beginElement();

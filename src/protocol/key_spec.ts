@@ -22,7 +22,10 @@ export interface Invocation {
 export const RANGE = 0;
 /** The argument at `first` is the number of keys that follow it. */
 export const COUNTED = 1;
-/** Value number `last`, counted from 0, of the last `keyword` option. Options start at `first`. */
+/**
+ * One value of the last `keyword` option. `last` is its index among the option's values, and the
+ * options start at `first`.
+ */
 export const OPTION = 2;
 /** The first half of the arguments after the `keyword` option, as in XREAD. */
 export const STREAMS = 3;
@@ -41,13 +44,13 @@ export interface KeySpec {
   readonly step: number;
   readonly keyword: string;
   /**
-   * The options that take values, each with their number, so that a value is never mistaken for the
+   * Each option that takes values, with their number, so that a value is never mistaken for the
    * keyword.
    */
   readonly options: readonly (readonly [name: string, values: number])[];
   /** Redis's key specification flags, separated by spaces: `RW access delete`. */
   readonly flags: string;
-  /** The flags of one invocation, for commands whose options decide how the key is used. */
+  /** Returns the flags for one invocation, if the command's options decide how the key is used. */
   readonly flagsFor: ((invocation: Invocation) => string) | null;
   /** False if COMMAND reports the position as unknown. */
   readonly isPositionListed: boolean;
@@ -83,7 +86,10 @@ export function countedKeys(position: number, flags: string, step = 1): KeySpec 
   return createSpec({ search: COUNTED, first: position, step, flags });
 }
 
-/** `keyword key` among the options that start at `first`. `options` includes the keyword. */
+/**
+ * Describes `keyword key` among the options that start at `first`. `options` must include
+ * `keyword`.
+ */
 export function keyAfter(
   keyword: string,
   first: number,
@@ -122,7 +128,10 @@ export function nameRange(first: number, last: number = first): KeySpec {
   return createSpec({ target: "name", first, last });
 }
 
-/** The name that is value number `value`, counted from 0, of an option. */
+/**
+ * Describes a name that follows the option `keyword`. `value` is its index among the option's
+ * values.
+ */
 export function nameAfter(
   keyword: string,
   value: number,
@@ -241,7 +250,10 @@ export function flagsOf(spec: KeySpec, invocation: Invocation): string {
   return spec.flagsFor === null ? spec.flags : spec.flagsFor(invocation);
 }
 
-/** For `secrets` in a definition: every argument from `position` on. */
+/**
+ * Returns a `secrets` function for a command definition that redacts all arguments from `position`
+ * on.
+ */
 export function argumentsFrom(position: number): (invocation: Invocation) => number[] {
   return ({ argCount }) => Array.from({ length: argCount - position }, (_, i) => position + i);
 }

@@ -17,8 +17,8 @@ export class RawWriter implements ReplyWriter {
   #markNumber = NaN;
 
   constructor(readonly out: ReplyBuffer) {
-    // Copy the value unless one is queued already. A body has only one value, so copies cannot
-    // accumulate.
+    // Copy a large value unless the buffer already has a segment. A body has only one value, so
+    // copies cannot accumulate.
     out.copiedBytesMax = 1;
   }
 

@@ -11,8 +11,8 @@ import {
 } from "../limits.ts";
 
 /**
- * Before a value that is sent in place, up to this many pending bytes are copied out of the chunk,
- * so that the chunk can be reused.
+ * When a value is to be sent in place, up to this many preceding bytes are copied out of the
+ * current chunk, so that the chunk can be reused.
  */
 const COPIED_PREFIX_BYTES_MAX = 1024;
 
@@ -86,9 +86,9 @@ class ErrorTexts {
 }
 
 /**
- * Each worker has one, and the connection takes its contents after each batch. The output is the
- * `segments` in order, followed by the first `position` bytes of `chunk`.
- * Invariant: `position + ensured bytes <= capacity`.
+ * The replies that a worker has written but not sent. The connection takes them after each batch.
+ * The output is the `segments` in order, followed by the first `position` bytes of `chunk`. After
+ * `ensure(n)`, `position + n <= capacity`.
  */
 export class ReplyBuffer {
   bytes: Uint8Array<ArrayBuffer>;
@@ -197,7 +197,8 @@ export class ReplyBuffer {
   /** Appends a value to be sent in place. */
   pushSource(source: ValueSource): void {
     if (this.position <= COPIED_PREFIX_BYTES_MAX) {
-      // Copy a short header out, because a pooled chunk per large value could add up to gigabytes.
+      // Copy the short header to a chunk of its own size. Keeping a pooled chunk for each large
+      // value could add up to gigabytes.
       if (this.position > 0) {
         const chunk = createChunk(this.position);
         chunk.bytes.set(this.bytes.subarray(0, this.position));
@@ -243,8 +244,8 @@ export class ReplyBuffer {
   takeChunk(): Chunk {
     let taken = this.chunk;
     if (this.position <= REPLY_CHUNK_BYTES && this.capacity > REPLY_CHUNK_BYTES) {
-      // A client that does not read holds on to its chunk, so do not give it a large chunk for a
-      // few bytes.
+      // Copy short output to a small chunk, because a client that does not read holds on to its
+      // chunk.
       taken = this.pool.take(0);
       taken.bytes.set(this.bytes.subarray(0, this.position));
       this.pool.release(this.chunk);
@@ -265,8 +266,7 @@ export class ReplyBuffer {
   }
 
   /**
-   * Starts a new chunk: a large one after long replies, because the next replies are usually long
-   * too.
+   * Starts a new chunk. It is large if the last output was long, because the next usually is too.
    */
   #begin(): void {
     this.#use(this.pool.take(this.position > REPLY_CHUNK_BYTES ? LARGE_CHUNK_BYTES : 0));

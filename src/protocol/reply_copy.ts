@@ -6,10 +6,11 @@ import type { ReplyBuffer } from "./reply_buffer.ts";
 
 /** Up to this length, a byte loop beats a view and a native copy, which cost 44 to 77 ns. */
 const BYTE_LOOP_MAX = 48;
-/** The same threshold for a word loop that reads shared memory. */
+/** Up to this length, a loop over 4-byte words beats a native copy from shared memory. */
 const WORD_LOOP_MAX = 768;
 /**
- * Longer values are split across chunks. Contiguous space would waste the rest of the current one.
+ * The longest value that is kept in one chunk. Longer ones are split across chunks, because
+ * requiring contiguous space would waste the rest of the current chunk.
  */
 export const PIECE_BYTES_MAX = 65_536;
 /** Strings up to this length try an ASCII fast path first. */
@@ -37,8 +38,8 @@ export function copyBytes(out: ReplyBuffer, bytes: Uint8Array, start: number, en
 
 /**
  * Appends `length` bytes from offset `start`, a multiple of 4. `words`, `bytes` and the optional
- * `memory` are views of the same memory. The caller ensures space as for `copyBytes()`. Up to 3
- * extra bytes may be written into the chunk's slack.
+ * `memory` are views of the same memory. Up to PIECE_BYTES_MAX, the caller must have ensured the
+ * space. Up to 3 extra bytes may be written into the chunk's padding.
  */
 export function copyWords(
   out: ReplyBuffer,

@@ -11,9 +11,7 @@ export interface DroppingWriter extends ReplyWriter {
   createBuffered(): ReplyWriter;
 }
 
-/**
- * There is one implementation per protocol. Each call appends one reply or an aggregate's header.
- */
+/** Encodes replies for one protocol. Each call appends one reply or the header of an aggregate. */
 export interface ReplyWriter {
   readonly out: ReplyBuffer;
   /**
@@ -21,7 +19,10 @@ export interface ReplyWriter {
    * mark.
    */
   mark(): void;
-  /** Discards everything since the mark. May be repeated. Call this, never `out.rewind()`. */
+  /**
+   * Discards everything since the mark, and may be called repeatedly. Use this instead of
+   * `out.rewind()`, which would not restore the writer's own state.
+   */
   rewind(): void;
   /**
    * Creates a writer of the same protocol with its own buffer, whose replies can later be moved to
@@ -67,13 +68,16 @@ export interface ReplyWriter {
   array(count: number): void;
   /** The header of a push message in RESP3, or of an array in RESP2. */
   push(count: number): void;
-  /** Resumes a paused array that has `count` elements left. A count of 0 exits the array. */
+  /** Resumes an array whose reply was interrupted, with `count` elements left. 0 ends the array. */
   continueArray?(count: number): void;
   /** A map header. `count` pairs of elements follow. */
   map(count: number): void;
   /** A set header. `count` elements follow. */
   set(count: number): void;
-  /** The header of a list of pairs. Each is `pair()` and two elements. RESP2 flattens the list. */
+  /**
+   * The header of a list of `count` pairs. Write each as `pair()` followed by two elements. RESP2
+   * flattens the list.
+   */
   pairs(count: number): void;
   pair(): void;
   /** A double, which may be infinite or NaN. */
@@ -87,6 +91,9 @@ export interface ReplyWriter {
   verbatim(text: string): void;
   /** Selects RESP version 2 or 3 for the following replies. Other protocols ignore it. */
   useVersion(version: number): void;
-  /** For RESP writers. A script chooses its version independently of the client. */
+  /**
+   * Whether a RESP writer uses RESP3. This can differ from the client's version, because a script
+   * chooses its own.
+   */
   readonly isResp3?: boolean;
 }

@@ -10,7 +10,7 @@ export const BATCH_COMMANDS_MAX = 512;
 /** A batch with this many arguments accepts no further request. One request may exceed it. */
 export const BATCH_ARGUMENTS_SOFT_MAX = 4096;
 
-/** An argument that was received directly into the store instead of the read buffer. */
+/** An argument that was staged: received directly into the store instead of the read buffer. */
 interface StagedArgument {
   readonly lengthBytes: number;
   /** Frees its memory, unless a key now owns it. */
@@ -18,9 +18,9 @@ interface StagedArgument {
 }
 
 /**
- * One per worker, refilled for each read batch. Argument `i` of command `c` is
- * `bytes[argStart[f + i] .. argEnd[f + i])` with `f = commandArg[c]`; there are
- * `commandArg[c + 1] - f` of them, the name included.
+ * The requests of one read. Each worker reuses one batch. Argument `i` of command `c` is
+ * `bytes[argStart[f + i] .. argEnd[f + i])` with `f = commandArg[c]`. The command has
+ * `commandArg[c + 1] - f` arguments, the name included.
  */
 export class RequestBatch {
   /** The read buffer. It must be readable for at least 8 bytes past every `argEnd`. */
@@ -62,7 +62,10 @@ export class RequestBatch {
   openBulkStart = 0;
   openBulkBytes = 0;
 
-  /** Set by the connection before parsing: the offset at which `stagedValue` belongs, or −1. */
+  /**
+   * The read buffer offset at which `stagedValue` would have been received, or −1. The connection
+   * sets both before parsing.
+   */
   stagedAt = -1;
   stagedValue: StagedArgument | null = null;
   /**
@@ -72,7 +75,8 @@ export class RequestBatch {
   stagedArg = -1;
 
   /**
-   * The originals of lines that were modified in place. A command that has to wait is parsed again.
+   * The original bytes of lines that were modified in place. They are needed because a command that
+   * has to wait is parsed again.
    */
   readonly #savedLines: { readonly at: number; readonly line: Uint8Array }[] = [];
 
@@ -140,7 +144,8 @@ export interface ParseLimits {
   readonly outOfLineBytesMin: number;
   readonly inlineReply: 0 | 1 | 2;
   /**
-   * False until the client authenticates. It may send only small requests, which are parsed singly.
+   * Whether the client has authenticated. Until then it may send only small requests, and they are
+   * parsed one at a time.
    */
   readonly authenticated: boolean;
 }

@@ -12,7 +12,10 @@ import {
 import { parseResp } from "./resp_parser.ts";
 import { splitText } from "./text_parser.ts";
 
-/** How to treat a non-RESP line. AUTO goes by its ending: CRLF is inline, a bare LF is text. */
+/**
+ * How to treat a line that is not RESP. With AUTO, a line that ends in CRLF is an inline command,
+ * and one that ends in a bare LF uses the text protocol.
+ */
 export const INLINE_REPLY_AUTO = 0;
 export const INLINE_REPLY_RESP = 1;
 export const INLINE_REPLY_TEXT = 2;

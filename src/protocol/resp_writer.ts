@@ -47,7 +47,7 @@ const TWO_DIGITS_HEAD = 0x0d303000; // "?00\r"
 /** The length of a header such as `$5\r\n`. */
 const SHORT_HEADER_BYTES = 4;
 /**
- * Space for a header (type byte, integer, CRLF), a trailing CRLF, and word stores that overshoot.
+ * Space for a header (type byte, integer, CRLF), a trailing CRLF, and 4-byte stores past the end.
  */
 const FRAME_BYTES_MAX = INTEGER_BYTES_MAX + 12;
 
@@ -56,7 +56,10 @@ export class RespWriter implements ReplyWriter {
 
   constructor(readonly out: ReplyBuffer) {}
 
-  /** Returns a plain RespWriter, even for a SilentWriter. Another class would slow all handlers. */
+  /**
+   * Creates a writer with its own buffer. It is a plain RespWriter even for a SilentWriter, because
+   * another class would make reply calls polymorphic and slow down all handlers.
+   */
   createBuffered(): RespWriter {
     return new RespWriter(new ReplyBuffer(this.out.pool));
   }
@@ -128,7 +131,8 @@ export class RespWriter implements ReplyWriter {
     const out = this.out;
     const length = clampLength(words, start, lengthBytes);
     if (length < 10) {
-      // Short values, such as hash fields, come in large numbers. Inlining them saves a fifth.
+      // Short values, such as hash fields, are common. Writing them inline saves a fifth of the
+      // time.
       out.ensure(FRAME_BYTES_MAX);
       const view = out.view, at = out.position, word = start >> 2;
       view.setInt32(at, DIGIT_LINE + DOLLAR + (length << 8), true);

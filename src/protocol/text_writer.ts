@@ -15,7 +15,7 @@ import type { ReplyWriter } from "./reply_writer.ts";
 
 const SPACE = 32;
 const LF = 10;
-/** Space for a leading blank, a trailing LF, and word stores that overshoot. */
+/** Space for a leading blank, a trailing LF, and 4-byte stores past the end. */
 const FRAME_BYTES_MAX = 8;
 const UNKNOWN_COMMAND = "ERR unknown command";
 const GENERIC_CODE = "ERR ";

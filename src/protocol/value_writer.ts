@@ -31,7 +31,10 @@ export type ReplyValue =
   | ArrayHeader
   | SourceValue;
 
-/** Collects a flat list, in which elements follow their header. `out` only records error texts. */
+/**
+ * Collects replies as a flat list, in which an array's elements follow its header. `out` is used
+ * only to record error texts.
+ */
 export class ValueWriter implements ReplyWriter {
   values: ReplyValue[] = [];
   #markValues = 0;

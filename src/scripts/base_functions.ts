@@ -40,7 +40,7 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
     return false;
   };
   const load = (l: LuaState, text: Uint8Array, name: string): number => {
-    // With a leading space, Lua parses bytecode as source text and rejects it.
+    // Prepend a space to bytecode, so that Lua parses it as source text and rejects it.
     const source = text[0] === ESCAPE ? joinBytes([Uint8Array.of(BLANK), text]) : text;
     const error = lua.compile(l, source, name);
     if (error === null) return 1;
@@ -104,7 +104,8 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
       return 1;
     },
     /**
-     * Returns a Redis error table as its message, as in Redis versions whose errors were strings.
+     * If the call fails with a Redis error table, returns only its message, as in the Redis
+     * versions whose errors were strings.
      */
     pcall: (l) => {
       api.luaL_checkany(l, 1);
@@ -163,7 +164,8 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
 
 /** C's lrand48() generator, so that a seed produces the same numbers everywhere. */
 class Random {
-  // Each thread has its own random seed, because scripts also use these numbers to generate names.
+  // The generator's state. Each thread seeds it randomly, because scripts use these numbers to
+  // generate names.
   #state = BigInt(Math.floor(Math.random() * 2 ** 48));
 
   seed(seed: number): void {

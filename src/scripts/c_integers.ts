@@ -27,8 +27,8 @@ export function checkInt(api: LuaApi, l: LuaState, argument: number): number {
 }
 
 /**
- * `strtoul()` of a whole text, which may have white space around it. Null if it is not a number in
- * `base`.
+ * Parses all of `text` like `strtoul()`, allowing white space around it. Returns null if it is not
+ * a number in `base`.
  */
 export function parseUnsignedLong(text: string, base: number): number | null {
   const match = UNSIGNED_TEXT.exec(text);

@@ -20,8 +20,8 @@ export class FunctionLoader {
   /** The functions that the loading library has registered so far. Null outside FUNCTION LOAD. */
   #found: RegisteredFunction[] | null = null;
   /**
-   * The length of each function's name and description, by its callback. Functions can share one
-   * long Lua string.
+   * The total length of each function's name and description, by callback. These copies count
+   * against the memory limit, because many functions can share one long Lua string.
    */
   readonly #textLengths = new Map<number, number>();
   #textLength = 0;
@@ -44,7 +44,7 @@ export class FunctionLoader {
     return found;
   }
 
-  /** Call it when a function is unloaded. */
+  /** Stops counting a function's name and description as memory use, when it is unloaded. */
   forget(callback: number): void {
     this.#textLength -= this.#textLengths.get(callback) ?? 0;
     this.#textLengths.delete(callback);

@@ -9,7 +9,10 @@ import { GLOBALS, type LuaFunction, type LuaState, STRING, TABLE } from "./lua_a
 import type { LuaMachine } from "./lua_machine.ts";
 
 interface Wrapped {
-  /** The export of `integer_arguments.wat` that takes the calls; `narrow` by default. */
+  /**
+   * The function exported by `integer_arguments.wat` that handles the calls. The default is
+   * `narrow`.
+   */
   readonly wrapper?: "unlessSmall" | "unlessUnary";
   /** The first and the last integer argument, counted from 1. */
   readonly first?: number;
@@ -17,11 +20,11 @@ interface Wrapped {
   /** Calls with fewer arguments have no integer argument. */
   readonly countMin?: number;
   /**
-   * The arguments are string positions, which have 64 bits and so are clamped. Others are C's
-   * `int`, and wrap.
+   * Whether the arguments are string positions, which have 64 bits in Redis and are clamped here.
+   * Other arguments are C `int`s, which wrap around.
    */
   readonly isPosition?: boolean;
-  /** Replaces the original where narrowing the arguments is not enough. */
+  /** A 64-bit version of the function, for calls where converting the arguments is not enough. */
   readonly wide?: (lua: LuaMachine, l: LuaState, original: LuaFunction) => number;
 }
 
@@ -45,7 +48,9 @@ const WRAPPED: Readonly<Record<string, Wrapped>> = {
   "table.remove": { first: 2, last: 2 },
 };
 
-/** `%%`, or flags, width, precision and conversion within the limits that Lua sets. */
+/**
+ * Matches one item of a `string.format` format: `%%`, or flags, width, precision and conversion.
+ */
 const FORMAT_ITEM = /%(?:%|([-+ #0]{0,5})(\d{0,2})(?:\.(\d{0,2}))?([^]))/g;
 const NO_HEX_DIGITS = /^\s*[+-]?0x(?!\.?[\da-f])/i;
 const INTEGER_CONVERSIONS = "diouxX";
@@ -84,8 +89,8 @@ export function wrapIntegerArguments(lua: LuaMachine): void {
 }
 
 /**
- * Formats the integer items here and passes them on as `%s`, so that all other items and all errors
- * remain Lua's.
+ * `string.format` with 64-bit integers. It formats the integer items itself and passes them to the
+ * original as `%s`, so that Lua still handles all other items and all errors.
  */
 function format(lua: LuaMachine, l: LuaState, original: LuaFunction): number {
   const { api } = lua;

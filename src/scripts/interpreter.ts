@@ -23,8 +23,9 @@ import { LuaToReply } from "./lua_to_reply.ts";
 import { PLAIN_NAMES, SANDBOX } from "./sandbox.ts";
 
 /**
- * Instructions between two readings of the clock: about 10 µs, or seconds if each copies a long
- * string. The host is asked about the time limit after READINGS_PER_CHECK readings or CHECK_MS.
+ * The hook reads the clock after this many Lua instructions. They take about 10 µs, or seconds if
+ * each copies a long string. The time limit is checked after READINGS_PER_CHECK readings, or when
+ * CHECK_MS have passed.
  */
 const STEPS_PER_CHECK = 1000;
 const READINGS_PER_CHECK = 100;
@@ -46,8 +47,9 @@ const LOG_LEVELS = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3
 const PROPAGATION = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 };
 
 /**
- * Registry references: the functions' globals, the Lua function that switches them, and the globals
- * used while a library loads.
+ * The state for function libraries. `globals` and `loading` are registry references to the globals
+ * that functions see when they run and while their library loads. `show` refers to the Lua function
+ * that switches between the two.
  */
 interface FunctionTables {
   readonly loader: FunctionLoader;
@@ -58,11 +60,13 @@ interface FunctionTables {
 
 /** The results of static analysis that affect how a script is run. */
 export interface ScriptTraits {
-  /** It may write to shared tables in a way that bypasses their metatables. */
+  /** Whether the script may write to shared tables in a way that bypasses their metatables. */
   readonly mayWriteSharedTables: boolean;
-  /** It does not modify KEYS and ARGV, so the next script can reuse the tables. */
+  /**
+   * Whether the script leaves KEYS and ARGV unmodified, so that the next one can reuse the tables.
+   */
   readonly keepsArguments: boolean;
-  /** It receives keys and arguments as parameters instead of globals. */
+  /** Whether the script is a function, which receives keys and arguments as parameters. */
   readonly isFunction?: boolean;
 }
 
@@ -86,7 +90,9 @@ export class Interpreter {
   readonly #hook: number;
   #isStopping = false;
   #readings = 0;
-  /** 0 until the running script has read the clock. */
+  /**
+   * The time of the last time limit check, or 0 until the hook first fires for the running script.
+   */
   #checkedAtMs = 0;
   /** Registry references: the error handler, the cleanup function, and the table of globals. */
   readonly #errorHandler: number;
@@ -341,8 +347,8 @@ export class Interpreter {
   }
 
   /**
-   * Handles a JavaScript exception. If the interpreter ran out of stack or memory, marks it as
-   * spent and returns the message. Anything else is a bug and is rethrown.
+   * Handles a JavaScript exception from Lua. If the interpreter ran out of stack or memory, sets
+   * `needsReplacement` and returns the error message. Anything else is a bug and is rethrown.
    */
   #handleFatalError(error: unknown): string {
     if (this.#state.isCalling) throw error;
@@ -381,7 +387,8 @@ export class Interpreter {
   #checkTimeLimit(l: LuaState, stepsToNext = 1): void {
     const reason = this.#host.stopReason();
     if (reason === null) return;
-    // Do not reset a running count, or a loop that matches a pattern each time would never reach 0.
+    // Do not restart a countdown that is already running. In a loop that matches a pattern in each
+    // iteration, it would never reach 0.
     if (!this.#isStopping || stepsToNext === 1) this.#setHook(l, stepsToNext);
     this.#isStopping = true;
     this.#lua.api.lua_checkstack(l, ERROR_SLOTS);

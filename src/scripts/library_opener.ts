@@ -95,7 +95,7 @@ function setTexts(lua: LuaMachine, texts: Readonly<Record<string, string>>): voi
   }
 }
 
-/** 7.0.15 is 0x07000f. */
+/** Encodes a version with one byte per part. For example, 7.0.15 is 0x07000f. */
 function versionNumber(version: string): number {
   return version.split(".").reduce((sum, part) => sum * 256 + Number(part), 0);
 }

@@ -8,10 +8,11 @@ import { joinBytes } from "../bytes/piecewise_bytes.ts";
 import { unsigned } from "./lua_functions.ts";
 
 /**
- * The import that the patch calls. It is otherwise unused, because the `os` library is not opened.
+ * The import through which the patch calls the host. It is otherwise unused, because Lua's `os`
+ * library is not opened.
  */
 export const LONG_CALL = "_emscripten_system";
-/** The address of that counter, an int32. Lua's C code does not use this address. */
+/** The address of the int32 counter that the patch decrements. Lua's C code does not use it. */
 export const CALLS_LEFT_AT = 16;
 /**
  * The host receives either a `lua_State *` tagged with IS_COROUTINE, or a `MatchState *`, which
@@ -41,7 +42,7 @@ const PATCHED: readonly PatchedFunction[] = [
 const HEADER_BYTES = 8;
 const CODE_SECTION = 10;
 
-/** `left--; if (left === 0) host(argument);` */
+/** Returns the WebAssembly code for `left--; if (left === 0) host(argument);`. */
 function counterCode(argument: readonly number[]): Uint8Array {
   return Uint8Array.from([
     ...[0x41, CALLS_LEFT_AT, 0x41, CALLS_LEFT_AT, 0x28, 2, 0], // i32.const, i32.const, i32.load

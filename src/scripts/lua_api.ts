@@ -19,7 +19,10 @@ export const FUNCTION = 6;
 
 export const HOOK_COUNT = 8;
 
-/** Pointers are numbers. Strings without a length parameter are NUL-terminated. */
+/**
+ * The exports of the Lua module. Pointers are numbers, and strings without a length parameter are
+ * NUL-terminated.
+ */
 export interface LuaApi {
   readonly memory: WebAssembly.Memory;
   readonly __indirect_function_table: WebAssembly.Table;

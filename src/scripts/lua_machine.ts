@@ -26,7 +26,9 @@ const SCRATCH_BYTES = PAGE_BYTES;
  * but each step may scan a whole string.
  */
 const STEPS_PER_CALL = 1_000;
-/** Space in the scratch buffer for a string's length prefix and for copies that overshoot. */
+/**
+ * Space in the scratch buffer for a string's length prefix, and for copies that write past its end.
+ */
 const TEXT_OVERHEAD_BYTES = 16;
 /** The size of the out-parameter through which Lua returns a string's length. */
 const LENGTH_BYTES = 8;
@@ -88,8 +90,8 @@ export class LuaMachine {
     }
     const called: Function2[] = [];
     Object.assign(imports.env, {
-      // With WebAssembly exceptions instead, a script error takes twice as long and nothing is
-      // faster.
+      // Catches Lua's longjmp in JavaScript. With WebAssembly exceptions instead, a script error
+      // takes twice as long and nothing is faster.
       invoke_vii: (tableIndex: number, a: number, b: number): void => {
         const { api } = this, stack = api.stackSave();
         try {
@@ -281,7 +283,10 @@ export class LuaMachine {
     return this.api.lua_tolstring(l, index, this.#lengthAt);
   }
 
-  /** Like `at()` for a required argument. Raises an error for any other type. */
+  /**
+   * Returns the address of a string or number argument, and sets `length`. Raises an error for any
+   * other type.
+   */
   checkedAt(l: LuaState, argument: number): number {
     return this.api.luaL_checklstring(l, argument, this.#lengthAt);
   }

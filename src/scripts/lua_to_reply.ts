@@ -10,8 +10,8 @@ const STACK_SLOTS = 4;
 /** The maximum nesting depth, which also ends the recursion for a table that contains itself. */
 const DEPTH_MAX = 500;
 /**
- * Tables that share their subtables can hold billions of values, so the time limit applies here
- * too.
+ * How often the time limit is checked. A result whose tables share subtables can expand to billions
+ * of values.
  */
 const VALUES_PER_TIME_CHECK = 65_536;
 const INT64_MIN = -(2n ** 63n);
@@ -22,7 +22,7 @@ export class LuaToReply {
   #depth = 0;
   #bytesMax = 0;
   #values = 0;
-  /** Why the last reply was abandoned, unless the reason was its size. */
+  /** The error from `checkTime` that aborted the last reply, or null. */
   stopReason: string | null = null;
 
   /** `checkTime` returns an error if the script has to end. */

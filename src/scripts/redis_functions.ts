@@ -189,7 +189,7 @@ export function createRedisFunctions(
       state.version = version;
       return 0;
     },
-    /** Only validates its argument: effects are always logged. */
+    /** Only validates its argument, because a script's effects are always logged. */
     set_repl: (l) => {
       requireRunning(l, "redis.set_repl");
       if (api.lua_gettop(l) !== 1) {
@@ -217,7 +217,7 @@ export function createRedisFunctions(
       api.lua_pushboolean(l, host.isAllowed(batch) ? 1 : 0);
       return 1;
     },
-    /** There is no debugger. */
+    /** These do nothing, because there is no Lua debugger. */
     breakpoint: (l) => {
       api.lua_pushboolean(l, 0);
       return 1;

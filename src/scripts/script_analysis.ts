@@ -79,7 +79,7 @@ function isField(tokens: readonly LuaToken[], i: number): boolean {
 class KeyReader {
   readonly #tokens: readonly LuaToken[];
   readonly #rangeOf: (command: string) => KeyRange | null;
-  /** Whether the script may have redefined one of the READS_KEYS functions. */
+  /** Whether the script may have redefined `ipairs`, `pairs` or `unpack`. */
   readonly #isRenamed: boolean;
   /** The bracket depth at each token. */
   readonly #depths: Int32Array;
@@ -195,7 +195,8 @@ class KeyReader {
       const before = tokens[i - 1]?.text ?? "",
         isValue = BEFORE_VALUE.test(before) ||
           (before === "," && this.#isInValues(i));
-      // A function parameter also follows a bracket, but it shadows the variable.
+      // A function parameter also follows `(`, so it looks like a value, but it shadows the
+      // variable.
       if (!isValue || this.#is(i + 1, "=") || this.#isParameter(i)) this.#keyNames.delete(text);
     });
   }
@@ -246,7 +247,7 @@ class KeyReader {
       at--;
     }
     if (!this.#is(at, "(")) return false;
-    // `function (`, `function name (`, `function a.b:c (`
+    // Look back for `function (`, `function name (` or `function a.b:c (`.
     for (at--; at >= 0; at--) {
       const { kind, text } = this.#tokens[at];
       if (text === "function") return true;
@@ -288,7 +289,7 @@ class KeyReader {
       this.#keyNames.has(this.#tokens[start].text);
   }
 
-  /** `unpack(KEYS)` */
+  /** Whether the tokens `[start, end)` are `unpack(KEYS)`. */
   #isAllKeys(start: number, end: number): boolean {
     const words = this.#tokens.slice(start, end).map(({ text }) => text);
     return words.join(" ") === "unpack ( KEYS )";

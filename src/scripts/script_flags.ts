@@ -15,7 +15,7 @@ export interface ScriptFlags {
   readonly codeStart: number;
 }
 
-/** In Redis's order. */
+/** The valid flags of scripts and functions, in Redis's order. */
 export const SCRIPT_FLAGS: readonly string[] = [
   "no-writes",
   "allow-oom",

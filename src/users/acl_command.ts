@@ -9,7 +9,7 @@ export interface AclCommand {
   readonly name: string;
   readonly categories: readonly string[];
   readonly keySpecs: readonly KeySpec[];
-  /** The key at `firstKey` is the only one. */
+  /** Whether the key at `firstKey` is the only one. */
   readonly hasOneKey: boolean;
   readonly firstKey: number;
   /** False for commands such as AUTH, which every user may run. */

@@ -41,7 +41,7 @@ export class CommandNames {
     return this.#categories.get(name) ?? (FOREIGN_CATEGORIES.has(name) ? [] : null);
   }
 
-  /** Whether it is a command without subcommands. */
+  /** Whether `name` is a known command without subcommands. */
   isPlain(name: string): boolean {
     return this.#known.has(name) && !this.#containers.has(name);
   }

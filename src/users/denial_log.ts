@@ -24,11 +24,12 @@ const MERGE_WINDOW_MS = 60_000;
 const OBJECT_BYTES_MAX = 1024;
 
 export class DenialLog {
-  /** Newest first. */
+  /** The entries, newest first. */
   #entries: DenialEntry[] = [];
 
   /**
-   * `entriesMax` changes at run time. `takeId` is shared by all workers. `count` is called for each
+   * `entriesMax` returns the current size limit of the log. `describe` returns a client's CLIENT
+   * LIST line. `takeId` returns an ID that is unique across workers. `count` is called for each
    * denial.
    */
   constructor(

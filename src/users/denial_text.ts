@@ -2,7 +2,10 @@
 import { type Denial, DENIED_COMMAND, DENIED_KEY } from "./user_permissions.ts";
 import type { DenialReason } from "./denial_log.ts";
 
-/** Only the verbose form, which ACL DRYRUN returns, names the key or channel. */
+/**
+ * Returns the message for a denial. Only the verbose form, for ACL DRYRUN, names the key or
+ * channel.
+ */
 export function denialMessage(
   { reason, command, object }: Denial,
   user: string,

@@ -1,5 +1,5 @@
-// Names from Redis and Valkey that this server lacks. Rules may contain them, so that their ACL
-// files load unchanged.
+// Commands and ACL categories of Redis and Valkey that this server lacks. Rules may name them, so
+// that ACL files from those servers load unchanged.
 
 const COMMANDS: ReadonlySet<string> = new Set(
   [
@@ -28,7 +28,10 @@ export const FOREIGN_CATEGORIES: ReadonlySet<string> = new Set([
   "topk",
 ]);
 
-/** `name` is in lower case, and may be `container|subcommand`. */
+/**
+ * Returns whether `name` may be a command that only Redis or Valkey has. `name` is in lower case,
+ * and may be `container|subcommand`.
+ */
 export function isForeignCommand(name: string): boolean {
   return COMMANDS.has(name) || COMMANDS.has(name.split("|", 1)[0]) || FAMILIES.test(name);
 }

@@ -10,7 +10,10 @@ export function digestOf(password: string): string {
   return sha256Hex(new TextEncoder().encode(password));
 }
 
-/** Appends the default user unless `rules` defines it. The other lines keep their numbers. */
+/**
+ * Returns `rules` with a line for the default user appended, unless they already define it.
+ * Appending preserves the line numbers.
+ */
 export function usersText(requirepass: string, rules: string | null): string {
   if (rules !== null && DEFAULT_LINE.test(rules)) return rules;
   const password = requirepass === "" ? "nopass" : `#${digestOf(requirepass)}`;
@@ -30,7 +33,8 @@ export function configuredRules(
 ): string {
   const lines: string[] = [];
   for (const { words, line } of users) {
-    // A quoted password may contain spaces, which an ACL file cannot express.
+    // Replace a quoted password that contains spaces with its hash, because an ACL file has no
+    // quoting.
     const rules = words.map((word, i) =>
       i > 0 && /^[<>]/.test(word) && SPACE.test(word)
         ? `${word[0] === ">" ? "#" : "!"}${digestOf(word.slice(1))}`

@@ -31,7 +31,10 @@ export class Selector {
    * keyed by the name without its sign.
    */
   #rules = new Map<string, string>();
-  /** For each command, the keys of `#rules` that name a part of it, such as `config|get`. */
+  /**
+   * For each command, the keys of `#rules` for its subcommands or first arguments, such as
+   * `config|get`.
+   */
   #parts = new Map<string, Set<string>>();
   /** Whether all commands were allowed before `#rules`. */
   #beganWithAll = false;
@@ -96,7 +99,7 @@ export class Selector {
       case "nocommands":
       case "-@all":
         return this.#resetCommands(false);
-      // Valkey writes this rule for every user.
+      // Accept and ignore this rule, which Valkey writes for every user.
       case "alldbs":
         return null;
     }

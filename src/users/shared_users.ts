@@ -6,7 +6,7 @@ const MEMORY_BYTES = 67_108_864;
 /** The text starts after the counter for ACL LOG entry IDs. */
 const TEXT_START = 64;
 
-/** Throws a RangeError if the initial text is too long. */
+/** Creates the shared memory with the initial rules. Throws a RangeError if they are too long. */
 export function createUsersMemory(text: string): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(MEMORY_BYTES);
   if (!new SharedUsers(memory).change(() => text)) {

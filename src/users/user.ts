@@ -21,7 +21,10 @@ export class User {
   passwords = new Set<string>();
   /** Kept only for compatibility. RESTORE payloads are always validated. */
   payloadFlag: "sanitize-payload" | "skip-sanitize-payload" = "sanitize-payload";
-  /** The first is the root selector. A command may run if any one selector permits all of it. */
+  /**
+   * The user's selectors, starting with the root selector. A command may run if a single selector
+   * permits the command and all its keys and channels.
+   */
   selectors: Selector[] = [new Selector()];
 
   constructor(readonly name: string) {}
@@ -95,8 +98,8 @@ export class User {
     if (!rule.endsWith(")")) return "Syntax error";
     const selector = new Selector();
     for (const each of rule.slice(1, -1).split(" ")) {
-      // When the rules are written back as text, whitespace would end the rule, and a parenthesis
-      // would end the selector.
+      // Reject rules that could not be parsed again from the user's text form, where whitespace
+      // ends a rule and a parenthesis ends a selector.
       if (SPACE.test(each) || each.endsWith(")")) return "Syntax error";
       const problem = each === "" ? null : selector.apply(each, names);
       if (problem !== null) return problem;

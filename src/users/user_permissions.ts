@@ -1,5 +1,5 @@
-// The permissions of a restricted user, prepared for a check on every command. An unrestricted user
-// has no such object and pays nothing.
+// The permissions of a restricted user, precomputed so that they can be checked for every command.
+// An unrestricted user has no such object, and is not checked.
 import { globMatches } from "../bytes/glob.ts";
 import {
   type ArgumentBytes,
@@ -116,8 +116,8 @@ export class UserPermissions {
   }
 
   /**
-   * Whether a write command may change the key at argument `at`, before the rest of the request has
-   * arrived.
+   * Whether the write command `name` may change the key at argument `at`. This can be checked
+   * before the rest of the request has arrived.
    */
   mayChange(name: string, batch: ArgumentBytes, at: number): boolean {
     return this.#selectors.some((selector) =>
@@ -133,8 +133,8 @@ export class UserPermissions {
   }
 
   /**
-   * Whether one selector permits both the invocation and this access to every key with one of the
-   * prefixes.
+   * Whether a single selector permits both the invocation and `access` to every key that starts
+   * with one of `prefixes`.
    */
   mayUsePrefixes(
     command: AclCommand,
@@ -145,7 +145,10 @@ export class UserPermissions {
     return this.prefixTest(command, invocation, access)(prefixes);
   }
 
-  /** Returns `mayUsePrefixes()` for one invocation, for prefixes that are only known later. */
+  /**
+   * Returns a function that does the check of `mayUsePrefixes()` for this invocation. Use it when
+   * the prefixes are known only later.
+   */
   prefixTest(
     command: AclCommand,
     invocation: Invocation,

@@ -10,8 +10,8 @@ import { ACL_SELECTORS_MAX } from "../limits.ts";
 
 export const DEFAULT_USER = "default";
 /**
- * Recently accepted passwords are cached and compared directly, because hashing one takes longer
- * than a key lookup.
+ * The most users whose accepted password is cached. A cached password is compared directly, because
+ * hashing it takes longer than a key lookup.
  */
 const CHECKS_MAX = 256;
 const CHECKED_BYTES_MAX = 1024;
@@ -221,7 +221,7 @@ export class Users {
     });
   }
 
-  /** What ACL SAVE writes. */
+  /** All users in the format of an ACL file, as ACL SAVE writes them. */
   get text(): string {
     return this.all.map(({ line }) => `${line}\n`).join("");
   }
@@ -240,7 +240,7 @@ export class Users {
       return [...lines.keys()].join("\n");
     });
     if (!fits) return "OOM not enough memory for more users";
-    // Keep the users that were just built, so that `renew()` need not parse them.
+    // Keep the users that were just built, so that `refresh()` need not parse them again.
     this.#lines = lines;
     this.refresh();
     return problem;

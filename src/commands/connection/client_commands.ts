@@ -63,7 +63,7 @@ function list(c: CommandContext): void {
   ));
 }
 
-/** Orders the lines by `ids` if given, and otherwise by ascending ID. */
+/** Formats the reply of CLIENT LIST, in the order of `ids` or else by ascending ID. */
 function listText(clients: ClientListAnswer, ids?: readonly number[]): string {
   const lines = new Map(clients.map(({ id, line }) => [id, line]));
   const order = ids ?? [...lines.keys()].sort((a, b) => a - b);

@@ -99,7 +99,10 @@ const CRITERIA = {
   },
 } as const satisfies Record<string, Criterion>;
 
-/** Plain data, because it is sent to the other workers. A client must pass all conditions. */
+/**
+ * The conditions that a client must all meet. They are plain data, because they are sent to the
+ * other workers.
+ */
 export type ClientFilter = readonly {
   readonly criterion: keyof typeof CRITERIA;
   readonly operand: Operand;
@@ -149,7 +152,7 @@ function readIds(c: CommandContext, from: number, isKill: boolean): number[] | E
   if (isKill && !(ids.length > 0 && ids.every((id) => id > 0))) {
     return new Error("ERR client-id should be greater than 0");
   }
-  // A single argument after the IDs cannot be another filter, which needs two.
+  // A filter takes two arguments, so a single argument after the IDs is a malformed ID.
   const isMalformed = ids.length === 0 || !isKill && from + ids.length === c.argCount - 1;
   return isMalformed ? new Error("ERR Invalid client ID") : ids;
 }

@@ -2,7 +2,8 @@
 import type { Session } from "../../session.ts";
 
 /**
- * Returns the line without its terminator. Fields for which mayfly has no equivalent are constant.
+ * Returns a client's line without its terminator. Fields that have no equivalent in mayfly are
+ * constant.
  */
 export function clientLine(session: Session, nowMs: number, workerIndex = 0): string {
   const { input, output } = session.bufferedBytes();
@@ -26,7 +27,8 @@ export function clientLine(session: Session, nowMs: number, workerIndex = 0): st
     "watch": transaction?.watchCount ?? 0,
     "qbuf": input,
     "qbuf-free": readBufferBytes - input,
-    // Arguments stay in the read buffer, and reply buffers belong to the worker.
+    // The zeros are because arguments stay in the read buffer, and reply buffers belong to the
+    // worker.
     "argv-mem": 0,
     "multi-mem": queuedBytes,
     "rbs": 0,
@@ -49,14 +51,15 @@ export function clientLine(session: Session, nowMs: number, workerIndex = 0): st
     "read-events": traffic?.reads ?? 0,
     ...capabilities ? { capa: capabilities } : {},
   };
-  // A socket's path may contain spaces, and a user's name control characters.
+  // Replace spaces and control characters, which a socket path or a user name may contain.
   return Object.entries(fields)
     .map(([name, value]) => `${name}=${String(value).replace(/[\s\p{Cc}]/gu, "_")}`).join(" ");
 }
 
 /**
- * O: MONITOR, P: subscribed, x: in MULTI, b: blocked, t: tracking, R: its tracking redirection is
- * broken, B: broadcast tracking, e: NO-EVICT, T: NO-TOUCH, N: none of these.
+ * Returns the letters of the `flags` field. O: MONITOR, P: subscribed, x: in MULTI, b: blocked, t:
+ * tracking, R: broken tracking redirection, B: broadcast tracking, e: NO-EVICT, T: NO-TOUCH, N:
+ * none of these.
  */
 export function flagsOf(session: Session): string {
   const { isWaiting, isMonitor, subscriptions, transaction, tracking } = session;

@@ -1,5 +1,5 @@
-// CLIENT subcommands that change how clients are served: REPLY, PAUSE, NO-EVICT, NO-TOUCH,
-// CONSISTENCY and UNBLOCK.
+// CLIENT subcommands that change how clients are served: REPLY, PAUSE, UNPAUSE, NO-EVICT, NO-TOUCH,
+// CONSISTENCY, UNBLOCK and REPLAY.
 import { NO_SUCH_LEVEL, SYNTAX, wrongSubcommand } from "../../protocol/error_replies.ts";
 import { fromWallMs } from "../../clock.ts";
 import { REPLY_OFF, REPLY_ON, REPLY_SKIP } from "../../session.ts";
@@ -33,13 +33,14 @@ function pause(c: CommandContext): void {
   }
   if (timeoutMs < 0) return c.reply.error("ERR timeout is negative");
   const { settings, bus } = c.services;
-  // PAUSE WRITE weakens a running PAUSE ALL, except in a transaction. Outside a transaction, Redis
-  // would have delayed this command until the pause ended.
+  // PAUSE WRITE normally replaces a running PAUSE ALL, because Redis would have delayed this
+  // command until that pause ended. In a transaction, the PAUSE ALL stays in force.
   const staysAll = c.isInTransaction && settings.pauseOfAllEndsAtMs > c.nowMs;
   settings.pause(c.nowMs + timeoutMs, onlyWrites && !staysAll);
   c.runners.announceSettings();
   if (c.isInTransaction || bus.outbox.others.length === 0) return c.reply.ok();
-  // Workers answer between batches, so no write is in progress once the client has its reply.
+  // Wait for every worker to answer. Workers answer only between batches, so no write is still
+  // running when the client gets its reply.
   const ok = (): Finish => (reply) => reply.ok();
   c.park(bus.ask("client-pause", null).then(ok, ok));
 }

@@ -3,7 +3,10 @@ import { CLIENT_NAME_BYTES_MAX } from "../../limits.ts";
 import { nameTooLong } from "../../protocol/error_replies.ts";
 import type { CommandContext } from "../context/context.ts";
 
-/** Replies with an error if the argument is too long for the name of a client or its library. */
+/**
+ * Returns true, after replying with an error, if argument `index` is too long for the name of a
+ * client or its library.
+ */
 export function isNameTooLong(c: CommandContext, index: number): boolean {
   const bytes = c.argLength(index);
   if (bytes <= CLIENT_NAME_BYTES_MAX) return false;

@@ -148,7 +148,6 @@ function flagsOf({ options, isCaching, isBroken }: Tracker): string[] {
   return flags;
 }
 
-/** Compares bytewise. */
 function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i++) if (a[i] !== b[i]) return a[i] - b[i];

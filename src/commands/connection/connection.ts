@@ -57,10 +57,14 @@ function auth(c: CommandContext): void {
   else refusePassword(c);
 }
 
-/** Delays the error reply, and so the client's next command, to throttle password guessing. */
+/**
+ * Replies WRONGPASS after a delay, which throttles password guessing because it also delays the
+ * client's next command.
+ */
 function refusePassword(c: CommandContext): void {
   const waiting = c.services.wrongPassword();
-  // EXEC cannot wait, and a client in a transaction has already authenticated.
+  // Reply at once in a transaction, because EXEC cannot wait. Such a client is already
+  // authenticated.
   if (c.isInTransaction) c.reply.error(errors.WRONG_PASSWORD);
   else c.park(waiting.then(() => (reply) => reply.error(errors.WRONG_PASSWORD)));
 }

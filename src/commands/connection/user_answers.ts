@@ -12,9 +12,9 @@ export function registerUserAnswers(services: Services): void {
 }
 
 /**
- * Reloads the permissions of all sessions. Disconnects clients whose user was deleted or may no
- * longer have their subscriptions. Returns true if that applies to the caller, which must then be
- * closed after its reply.
+ * Reloads the permissions of all sessions. Disconnects each client whose user was deleted or has
+ * lost permission for its subscriptions. The client `callerId` is not disconnected. The result is
+ * true if it must be closed after its reply.
  */
 export function renewSessions(services: Services, callerId: number): boolean {
   const { users, sessions } = services;

@@ -4,8 +4,8 @@ import type { EffectLog } from "../../wal/effects.ts";
 import type { CommandContext } from "./context.ts";
 
 /**
- * The deletion stops if the WAL fails or the node stops being the primary. `writeFailure()` then
- * has the reason.
+ * Creates a bulk deletion that yields to other clients. It stops if the WAL fails or the node stops
+ * being the primary, and `writeFailure()` then returns the reason.
  */
 export function createBulkDelete(c: CommandContext): BulkDelete {
   const { store, services, runners } = c, { clock } = runners;

@@ -38,7 +38,8 @@ export interface Transactions {
 }
 
 /**
- * How a script is called: by its SHA-1 (`isNamed`), and through an `_RO` command (`isReadOnly`).
+ * How a script is called. `isNamed` is true for a call by SHA-1, and `isReadOnly` for EVAL_RO and
+ * EVALSHA_RO.
  */
 export interface ScriptCall {
   readonly isNamed: boolean;
@@ -55,7 +56,10 @@ export interface FunctionLibrary {
   }[];
 }
 
-/** How new libraries treat existing ones. `keeps` rejects a library whose name is taken. */
+/**
+ * What happens to existing libraries when new ones are added. `keeps` rejects a new library whose
+ * name is taken, `replaces` overwrites the old one, and `clears` first removes all libraries.
+ */
 export type LibraryPolicy = "keeps" | "replaces" | "clears";
 
 export interface Scripts {
@@ -85,7 +89,7 @@ export interface Scripts {
 
 /** A key on which a client blocks. */
 export interface WaitedKey {
-  /** Its argument index in the running command. */
+  /** The key's argument index in the running command. */
   readonly index: number;
   /**
    * The arguments, after the name, of the command that runs for the client when the key is ready.
@@ -99,8 +103,8 @@ export interface WaitRequest {
   /** 0 means no timeout. */
   readonly timeoutMs: number;
   /**
-   * The type of value to wait for. With TYPE_STRING the client is also woken while the key is
-   * missing.
+   * The type of value to wait for. A client that waits for TYPE_STRING (GETLEASE) may also be woken
+   * while the key is missing.
    */
   readonly type: number;
   /**
@@ -109,9 +113,9 @@ export interface WaitRequest {
    */
   readonly command: string;
   readonly keys: readonly WaitedKey[];
-  /** The reply is a map, which RESP2 clients receive as an array of pairs. */
+  /** Whether the reply is a map, which RESP2 clients receive as an array of pairs. */
   readonly hasPairs?: boolean;
-  /** The passing of time can unblock the client although the key does not change. */
+  /** Whether the wait must be polled, because time alone can unblock the client. */
   readonly isPolled?: boolean;
   readonly onTimeout: Finish;
 }
@@ -119,22 +123,25 @@ export interface WaitRequest {
 /** The interface for blocking commands. */
 export interface Waits {
   /**
-   * Blocks the client until a key is ready or the timeout passes. For CHANGE_ALL commands that
-   * found nothing, outside transactions and scripts.
+   * Blocks the client until a key is ready or the timeout passes. A command that found no data
+   * calls this with its keys locked, and never in a transaction or script.
    */
   begin(c: CommandContext, request: WaitRequest): void;
   /**
-   * Checks the clients blocked on the key at argument `index` although its value is unchanged. Its
-   * shard is locked.
+   * Checks whether the clients blocked on the key at argument `index` can be served, although its
+   * value has not changed. The key's shard must be locked.
    */
   note(c: CommandContext, index: number): void;
-  /** Like `note()`, for callers that hold no lock. `database` is the store's number. */
+  /**
+   * Checks the clients blocked on `key`, for callers that hold no lock. `database` is the store's
+   * internal database number.
+   */
   wake(key: Uint8Array, database: number): void;
-  /** Checks every blocked client of every worker. */
+  /** Checks whether any blocked client, on any worker, can be served. */
   wakeAll(): void;
 }
 
-/** A read of one value, in pieces of a few tens of microseconds. */
+/** A read of one large value, split into pieces that each take a few tens of microseconds. */
 export interface LongRead {
   readonly pieces: number;
   /**
@@ -144,16 +151,17 @@ export interface LongRead {
    */
   read(from: number, to: number): boolean | void;
   /**
-   * Work that remains after the last piece and does not need the value. Called until it returns
-   * true.
+   * Does one step of any work that remains after the last piece and does not need the value. It is
+   * called until it returns true.
    */
   end?(reply: ReplyWriter): boolean;
 }
 
 export interface LongReads {
   /**
-   * Runs a long read as the last step of a READ command, under the lock. It yields to other clients
-   * where possible, and stays atomic. The handler must not have replied yet, and may run again.
+   * Runs a long read, which is atomic but yields to other clients where possible. Call this under
+   * the lock, as the last step of a READ handler that has not replied yet. The handler may be run
+   * again.
    */
   run(c: CommandContext, read: LongRead): void;
 }
@@ -169,11 +177,11 @@ export interface Runners {
   readonly isReplica: boolean;
   /** Counts the hits and misses of a command that replies later. */
   countLookups(hits: number, misses: number): void;
-  /** Counts the commands that precede the running one now, instead of at the end of the batch. */
+  /** Adds the batch's earlier commands to the metrics now, instead of at the end of the batch. */
   flushCounts(): void;
   /**
-   * Call after changing the pause or the cache rules. Every worker then checks the commands that
-   * wait for them.
+   * Makes every worker check its waiting commands again. Call this after changing the client pause
+   * or the cache rules.
    */
   announceSettings(): void;
   /** Resolves when no CLIENT PAUSE forbids changes. */
@@ -183,12 +191,16 @@ export interface Runners {
 export class CommandContext extends KeyAccess {
   /** The command that was admitted last. */
   command!: AclCommand;
-  /** For replies that are sent even after CLIENT REPLY OFF. */
+  /** The writer for replies that are sent even after CLIENT REPLY OFF. */
   loudReply!: ReplyWriter;
-  /** For the kinds `*_EACH`: a sum over the keys. It is rolled back when a group is read again. */
+  /**
+   * A counter that `each()` handlers add to, such as the number of keys that DEL has deleted. It is
+   * rolled back when a group of keys is read again.
+   */
   count = 0;
   /**
-   * Set by a read under the lock: work on its pinned values, to be done after the lock is released.
+   * A callback that the engine runs after it releases the lock. A read sets it to process copied or
+   * pinned values without the lock.
    */
   afterUnlock: (() => void) | null = null;
   readonly string = new StringAccess(this);
@@ -219,14 +231,14 @@ export class CommandContext extends KeyAccess {
     );
   }
 
-  /** The command replies later. The connection's next command waits for that. */
+  /** Suspends the command until `task` provides its reply. The client's next command waits too. */
   park(task: Promise<Finish>): void {
     this.wait = Wait.forReply(WORK, task);
   }
 
   /**
-   * For `prepare()`, which must then return false: the command runs again after the task. Not
-   * allowed in a transaction.
+   * Suspends the command until `task` resolves, and then runs it again. Call this only from
+   * `prepare()`, which must then return false, and never in a transaction.
    */
   parkBefore(task: Promise<void>): void {
     this.wait = Wait.toRetry(WORK, task);

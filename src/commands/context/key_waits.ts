@@ -30,9 +30,9 @@ export const NO_TIMEOUT: Uint8Array = new TextEncoder().encode("0");
 const ONE: Uint8Array = new TextEncoder().encode("1");
 
 /**
- * Returns how many of `count` keys to put into a wait request. A list that is too long is truncated
- * to a length that still exceeds the worker's memory limit, so the request is rejected without
- * building the whole list.
+ * Returns how many of `count` keys to put into a wait request. If the keys would exceed the
+ * worker's memory limit for clients, returns just enough to exceed it, so that the request is
+ * rejected without building the whole list.
  */
 export function keysToList({ services }: CommandContext, count: number): number {
   const bytesMax = services.settings.clientStateBytesMax(services.config.workerCount);
@@ -40,8 +40,8 @@ export function keysToList({ services }: CommandContext, count: number): number 
 }
 
 /**
- * Describes the keys at arguments `[from, end)`. Each gets its own command, which has the key
- * between the given arguments.
+ * Returns the keys at arguments `[from, end)` for a wait request. The command that runs when a key
+ * is ready has the arguments `before`, the key, and `after`.
  */
 function waitedKeys(
   c: CommandContext,

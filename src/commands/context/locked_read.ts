@@ -1,9 +1,10 @@
-// For write commands that only read unless they have a STORE option, such as SORT and GEORADIUS.
+// A locked read for write commands that only read unless they have a STORE option, such as SORT and
+// GEORADIUS.
 import type { CommandContext } from "./context.ts";
 
 /**
- * Runs `read` from `prepare()` with the shard of argument 1 locked for reading, then any
- * `afterUnlock` work.
+ * Runs `read` under the read lock of the key at argument 1, and then any `afterUnlock` callback.
+ * Call this from `prepare()`.
  */
 export function runReading<T>(c: CommandContext, read: () => T): T {
   const shard = c.lockRead(1);

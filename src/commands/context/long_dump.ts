@@ -1,4 +1,5 @@
-// The reply of DUMP, and building the payload of a large value in pieces.
+// The reply of DUMP. The payload of a large value is built in pieces, between which other clients
+// can run.
 import { LongFooter } from "../../rdb/footer.ts";
 import { RDB_VERSION, withFooterSpace } from "../../rdb/payload.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
@@ -16,8 +17,8 @@ export function replyPayload(reply: ReplyWriter, payload: Uint8Array): void {
 }
 
 /**
- * Replies with a payload of about `bytes`, which `write` produces as a `LongRead` of `pieces`
- * pieces. Each attempt gets a new writer.
+ * Replies with a DUMP payload of about `bytes` bytes, as a long read of `pieces` pieces. `write`
+ * serializes a range of pieces. Each attempt gets a new writer.
  */
 export function dumpLong(
   c: CommandContext,
@@ -37,8 +38,8 @@ export function dumpLong(
 }
 
 /**
- * Like `dumpLong()`, for more than LONG_READ_ELEMENTS elements. `write` receives ranges of elements
- * `[from, end)`.
+ * Replies with the DUMP payload of a collection of `count` elements, which must exceed
+ * LONG_READ_ELEMENTS. `write` serializes the elements `[from, end)`.
  */
 export function dumpElements(
   c: CommandContext,

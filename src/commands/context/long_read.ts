@@ -2,12 +2,12 @@
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext, LongRead } from "./context.ts";
 
-/** A piece takes well under a millisecond. */
+/** Reading this many elements takes well under a millisecond. */
 const ELEMENTS_PER_PIECE = 128;
 
 /**
- * Reads more than LONG_READ_ELEMENTS elements of a value. `read` is like `LongRead.read()`, but
- * receives ranges of elements instead of pieces.
+ * Reads `count` elements as a long read. `count` must exceed LONG_READ_ELEMENTS. `read` is called
+ * with successive ranges of elements `[from, to)`.
  */
 export function readElements(c: CommandContext, count: number, read: LongRead["read"]): void {
   c.runners.longReads.run(c, {

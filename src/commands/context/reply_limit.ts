@@ -8,8 +8,8 @@ export function isReplyTooLarge({ reply: { out }, services }: CommandContext): b
 }
 
 /**
- * Replaces the running command's reply with `TOOLARGE`. Under a lock the reply must have no pinned
- * values.
+ * Replaces the running command's reply with a TOOLARGE error. If the caller holds a lock, the
+ * discarded reply must not contain pinned values.
  */
 export function failReplyTooLarge({ reply, services }: CommandContext): void {
   reply.rewind();
@@ -17,8 +17,8 @@ export function failReplyTooLarge({ reply, services }: CommandContext): void {
 }
 
 /**
- * Like `failReplyTooLarge()`, for a read. A lock-free read may be one of a group, so it first runs
- * again alone under the lock.
+ * Replaces a read's reply with a TOOLARGE error once the lock is released. A lock-free read is
+ * first run again under the lock, because it may have been run in a group with other reads.
  */
 export function failReadTooLarge(c: CommandContext): void {
   if (c.isLocked) c.afterUnlock = () => failReplyTooLarge(c);

@@ -6,20 +6,20 @@ import type { CommandContext, Finish } from "./context.ts";
 
 const TURN_MS = 2;
 /**
- * While other commands are queued, a new one starts with this fraction of a slice, because many may
- * arrive at once.
+ * The fraction of a time slice that a new command starts with while others are queued. It is small,
+ * because many commands may arrive at once.
  */
 const FIRST_SLICE_PART = 1 / 8;
 export const DISCONNECTED = "ERR the client has disconnected";
 
-/** This worker's paused commands, oldest first. */
+/** The callbacks that resume this worker's suspended commands, oldest first. */
 const queue: (() => void)[] = [];
 let isServingQueue = false;
 
 /**
- * Runs `work` as the last step of a command that holds no lock, and replies with its result. The
- * work must not use the context, which serves other commands meanwhile. It is cancelled if the
- * client disconnects. In a transaction it runs without yielding.
+ * Runs `work` in time slices and replies with its result. Call this as the last step of a command
+ * that holds no lock. The work must not use the context, which serves other commands meanwhile. It
+ * is cancelled if the client disconnects. In a transaction it runs without yielding.
  */
 export function inTurns(c: CommandContext, work: WaitingWork<Finish>, turnMs = TURN_MS): void {
   const first = begin(c, work, isServingQueue ? turnMs * FIRST_SLICE_PART : turnMs);
@@ -31,8 +31,8 @@ export function inTurns(c: CommandContext, work: WaitingWork<Finish>, turnMs = T
 }
 
 /**
- * Like `inTurns()`, for a command's `prepare()`. Returns false if the work continues later. When it
- * ends, `keep` is called to save the result, and the command runs again.
+ * Runs `work` in time slices from a command's `prepare()`. Returns true if it finished at once.
+ * Otherwise `keep` is called to save the result when the work ends, and the command runs again.
  */
 export function inTurnsBefore(c: CommandContext, work: WaitingWork, keep: () => void): boolean {
   if (begin(c, work, TURN_MS).done) return true;
@@ -41,8 +41,8 @@ export function inTurnsBefore(c: CommandContext, work: WaitingWork, keep: () => 
 }
 
 /**
- * Like `inTurns()`, for a command that is already waiting. Yields first. Resolves to undefined if
- * the client has disconnected.
+ * Runs `work` in time slices for a command that is already suspended, yielding before the first
+ * slice. Resolves to the result, or to undefined if the client has disconnected.
  */
 export async function withTurns<Result>(
   services: Services,
@@ -67,8 +67,8 @@ function begin<Result>(
 }
 
 /**
- * Resolves when it is this command's turn. Other clients run between any two turns, so they wait
- * for only one slice however many commands are queued.
+ * Resolves when this command may run its next time slice. Other clients run between any two slices,
+ * so they wait for only one however many commands are queued.
  */
 function ownTurn(services: Services): Promise<void> {
   const turn = new Promise<void>((resolve) => queue.push(resolve));

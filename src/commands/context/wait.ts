@@ -21,7 +21,10 @@ export type Finish = (reply: ReplyWriter) => void;
 export interface WaitKind {
   /** Whether the client counts in `blocked_clients`. */
   readonly isBlocked: boolean;
-  /** Whether a promise may end it. The native event loop notices only timers and inbox messages. */
+  /**
+   * Whether a promise may end the wait. The JavaScript event loop must then run, because the native
+   * event loop notices only timers and inbox messages.
+   */
   readonly needsRuntime: boolean;
   /**
    * What happens when a TCP client stops sending, by a disconnect or a half-close, which look the
@@ -36,35 +39,35 @@ export interface WaitKind {
 }
 
 /**
- * Work in this or another thread or node: a long scan, loading code, a forwarded command, or a
- * yield to other clients.
+ * A wait for work in this thread, another thread or another node: a long scan, loading code, a
+ * forwarded command, or a yield to other clients.
  */
 export const WORK: WaitKind = { isBlocked: false, needsRuntime: true, atInputEnd: "unwatched" };
-/** Memory, WAL space, or the end of a slot's handover. */
+/** A wait for memory, WAL space, or the end of a slot's handover. */
 export const RESOURCE: WaitKind = { isBlocked: false, needsRuntime: true, atInputEnd: "continue" };
-/** The end of CLIENT PAUSE. */
+/** A wait for the end of CLIENT PAUSE. */
 export const PAUSE: WaitKind = { isBlocked: true, needsRuntime: false, atInputEnd: "continue" };
-/** Replicas or the disk, for WAIT and WAITAOF. */
+/** A wait for replicas or the disk, in WAIT and WAITAOF. */
 export const SYNC: WaitKind = { isBlocked: true, needsRuntime: true, atInputEnd: "time out" };
-/** A value that another client computes under a `coalesce` rule. */
+/** A wait for a value that another client computes under a `coalesce` rule. */
 export const COALESCED: WaitKind = { isBlocked: true, needsRuntime: false, atInputEnd: "retry" };
-/** A change of a key, for BLPOP, XREAD, GETLEASE and similar commands. */
+/** A wait for a key to change, in BLPOP, XREAD, GETLEASE and similar commands. */
 export const KEYS: WaitKind = { isBlocked: true, needsRuntime: false, atInputEnd: "close" };
 
-/** The longest delay of a timer. A longer timeout uses several. */
+/** The longest delay that `setTimeout()` accepts. A longer timeout uses several timers in turn. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export class Wait {
   /** Resolves when the wait has ended. Never rejects. */
   readonly done: Promise<void>;
   isOver = false;
-  /** After the end: writes the reply, or is null if there is none. */
+  /** The function that writes the reply once the wait has ended, or null if there is no reply. */
   finish: Finish | null = null;
-  /** The reply after a timeout. CLIENT UNBLOCK only ends waits that have one. */
+  /** Writes the reply after a timeout. CLIENT UNBLOCK ends only waits for which this is set. */
   onTimeout: Finish | null = null;
   /**
-   * Called by `cancel()`. Returns false if another thread has already produced the result, which
-   * `end()` delivers.
+   * Called by `cancel()` to claim the right to end the wait. Returns false if another thread has
+   * already produced the result, which `end()` will then deliver.
    */
   claim: (() => boolean) | null = null;
   /** Turns a rejection of the task into the reply. */
@@ -85,12 +88,15 @@ export class Wait {
     this.done = new Promise((resolve) => this.#resolve = resolve);
   }
 
-  /** The command has run, and its reply comes from `task` or `end()`. */
+  /** Creates a wait for a command that has run. Its reply comes from `task` or `end()`. */
   static forReply(kind: WaitKind, task?: Promise<Finish | void>): Wait {
     return new Wait(kind, false).#follow(task);
   }
 
-  /** The command has changed nothing, and runs again after `task` or `end()`. */
+  /**
+   * Creates a wait for a command that has changed nothing yet. The command runs again after `task`
+   * resolves or `end()` is called.
+   */
   static toRetry(kind: WaitKind, task?: Promise<unknown>): Wait {
     return new Wait(kind, true).#follow(task);
   }
@@ -132,7 +138,7 @@ export class Wait {
     return this.#timesOutAtMs !== Infinity;
   }
 
-  /** Cancels the wait with `onTimeout` after at most `ms`. */
+  /** Sets a timeout of `ms`, unless an earlier one is set. `onTimeout` then writes the reply. */
   limit(ms: number): void {
     const atMs = performance.now() + ms;
     if (this.isOver || atMs >= this.#timesOutAtMs) return;

@@ -28,13 +28,13 @@ export interface SearchForm {
 }
 
 export interface SearchRequest {
-  /** Null if the key does not exist. */
+  /** The area to search, or null if the key does not exist. */
   readonly area: SearchArea | null;
   readonly hasDistance: boolean;
   readonly hasHash: boolean;
   readonly hasPosition: boolean;
   readonly order: "asc" | "desc" | "none";
-  /** COUNT, or 0 for all. */
+  /** The value of COUNT, or 0 for no limit. */
   readonly count: number;
   /** ANY: stop at the first `count` matches instead of finding the nearest. */
   readonly isAny: boolean;

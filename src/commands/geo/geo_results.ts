@@ -9,7 +9,7 @@ import type { SearchRequest } from "./geo_request.ts";
 import type { SearchArea } from "./search_area.ts";
 import type { Work } from "../../runtime/pacing.ts";
 
-/** One step takes about 0.3 ms. */
+/** Testing this many members takes about 0.3 ms. */
 const MEMBERS_PER_STEP = 1024;
 const SAFE_MAX = 2 ** 53;
 

@@ -95,8 +95,8 @@ function searchCommand(form: SearchForm) {
 }
 
 /**
- * GEORADIUS and GEORADIUSBYMEMBER write only with STORE or STOREDIST. Otherwise the whole command
- * runs here, under a read lock.
+ * Returns the `prepare()` of GEORADIUS and GEORADIUSBYMEMBER. Without STORE or STOREDIST these
+ * commands only read, so `prepare()` runs the whole command under a read lock.
  */
 function prepareCommand(form: SearchForm) {
   return (c: CommandContext): boolean => {

@@ -42,7 +42,7 @@ export interface AccessOptions extends FieldBlock {
   needsKey: boolean | null;
   needsFields: boolean | null;
   hasExpiryOption: boolean;
-  /** 0 for no TTL, or KEEP_EXPIRY. */
+  /** The fields' new expiry time, 0 for no TTL, or KEEP_EXPIRY. */
   expiresAtMs: number;
 }
 
@@ -75,8 +75,8 @@ export function readFieldExpiry(
 }
 
 /**
- * For commands without options, whose block directly follows the key. Returns the first field's
- * argument.
+ * Parses a FIELDS block that directly follows the key and ends the command. Returns the argument
+ * index of the first field.
  */
 export function readFields(c: CommandContext): number {
   const count = argPosition(c, 3);
@@ -160,7 +160,7 @@ export function readAccessOptions(
       options.hasExpiryOption = true;
       if (form === null) options.expiresAtMs = isSet ? KEEP_EXPIRY : 0;
       else if (++i === c.argCount) return fail(c, "ERR missing expire time");
-      // 0 would mean no TTL.
+      // Use at least 1, because 0 would mean no TTL.
       else options.expiresAtMs = Math.max(1, readFieldExpiry(c, i, form, name));
       if (Number.isNaN(options.expiresAtMs)) return null;
     } else if (isSet && (c.argIs(i, "FXX") || c.argIs(i, "FNX"))) {

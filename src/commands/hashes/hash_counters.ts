@@ -28,7 +28,7 @@ import { KEEP_EXPIRY } from "../../keyspace/hash_access.ts";
 
 const digits = new Uint8Array(INTEGER_BYTES_MAX + 12);
 
-/** HINCRBY key field increment. Allocates only a view while the sum is within ±2^53. */
+/** HINCRBY key field increment. Uses BigInt only if the sum is outside ±2^53. */
 function hincrby(c: CommandContext): void {
   const increment = c.argSafeInteger(3);
   const given = increment === increment

@@ -56,10 +56,10 @@ function encoding({ hash, services: { settings } }: CommandContext): string {
 function dump(c: CommandContext): Uint8Array | null | undefined {
   const { hash } = c;
   hash.openPeeked();
-  // Without the lock, the size may be torn.
+  // Estimate the size only under the lock, because a lock-free read of it may be torn.
   const bytes = c.isLocked ? hash.bytesBound(PAYLOAD_BYTES_PER_FIELD) + PAYLOAD_BYTES : undefined;
-  // A hash with a few long fields is also a long read: one piece, whose checksum takes most of the
-  // time.
+  // A hash with a few long fields also uses a long read, of one piece, because computing the
+  // checksum takes most of the time.
   const pieces = hash.pieces || (bytes !== undefined && bytes > LONG_READ_BYTES ? 1 : 0);
   if (pieces > 0 && hash.persistentCount >= 0) {
     dumpLong(c, bytes!, pieces, (writer, from, end) => writePieces(c, writer, from, end));

@@ -19,13 +19,15 @@ import { readCursor } from "../keys/scan.ts";
 import { failReadTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 
 const EMPTY = new Uint8Array(0);
-/** With WITHVALUES, Redis halves the range of `count`. */
+/** The largest `count` with WITHVALUES, for which Redis halves the int64 range. */
 const PAIRS_MAX = 2n ** 62n - 1n;
-/** To pick a third of the fields or more, a full scan is cheaper than sampling until all differ. */
+/**
+ * If at least 1/3 of the fields are wanted, one full scan is cheaper than repeated random draws.
+ */
 const FULL_SCAN_RATIO = 3;
 /**
- * Limit on random draws per requested field. Under a third of the fields are picked, so two draws
- * usually suffice.
+ * The limit on random draws per requested field. Less than a third of the fields are wanted, so two
+ * draws usually suffice.
  */
 const DRAWS_MAX = 200;
 
@@ -40,8 +42,8 @@ function hscan(c: CommandContext): void {
   if (options === null) return;
   const { countMin, hasValues } = options;
   let next = Math.min(cursor, Number.MAX_SAFE_INTEGER), fields = 0, scanned = 0;
-  // Many clients treat an empty reply as the end, so continue until a match or
-  // SCANNED_ELEMENTS_MAX.
+  // Many clients treat an empty reply as the end of the scan, so continue until a field matches or
+  // SCANNED_ELEMENTS_MAX fields have been examined.
   do {
     next = hash.scan(next, countMin);
     if (c.needsLock) return;
@@ -140,7 +142,8 @@ function replyDistinct(c: CommandContext, count: number, hasValues: boolean): vo
   const { hash } = c, drawn = new Map<number, { name: Uint8Array; value: Uint8Array }>();
   for (let draws = count * DRAWS_MAX; draws > 0 && drawn.size < count; draws--) {
     if (!hash.openRandom()) break;
-    // A field is identified by its address, which an empty name may share with its neighbor.
+    // Identify a field by the address of its name. An empty name may share its address with the
+    // next field, so it gets −1.
     const address = hash.nameBytes === 0 ? -1 : hash.nameStart;
     if (drawn.has(address)) continue;
     drawn.set(address, { name: hash.nameCopy(), value: hasValues ? hash.valueCopy() : EMPTY });

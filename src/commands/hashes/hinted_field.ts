@@ -1,5 +1,6 @@
-// Fast paths for single-field hash commands, used when the look-ahead has already located the key
-// and the field. This covers nearly all such commands in a pipeline.
+// Fast paths for single-field hash commands. They use the hint (the location of the key and the
+// field) that the engine records when it prefetches a batch. Nearly all such commands in a pipeline
+// have a hint.
 //
 // If the hint is missing or stale, each function fails without side effects, and the command does a
 // normal lookup.

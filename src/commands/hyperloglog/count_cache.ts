@@ -1,11 +1,12 @@
-// This worker's recent results of PFCOUNT. Redis stores the count in the value, but in mayfly a
-// read must not write, and computing the count takes many times as long as comparing the sketch.
+// A per-worker cache of recent PFCOUNT results. Redis caches the count in the value, but in mayfly
+// a read must not write. Comparing a sketch with a cached copy is many times faster than computing
+// its count.
 
-/** At most 1 MiB of sketches. */
+/** The number of cache entries, which together hold at most 1 MiB of sketches. */
 const CELLS = 64;
 const cells = new Array<{ readonly sketch: Uint8Array; readonly count: number } | undefined>(CELLS);
 
-/** Returns the count of exactly this sketch, or −1. `keyHash` only selects the cell. */
+/** Returns the cached count for exactly this sketch, or −1. `keyHash` selects the cache entry. */
 export function recallCount(keyHash: number, sketch: Uint8Array): number {
   const cell = cells[(keyHash >>> 8) % CELLS];
   return cell !== undefined && isEqual(cell.sketch, sketch) ? cell.count : -1;
@@ -20,7 +21,9 @@ function isEqual(a: Uint8Array, b: Uint8Array): boolean {
   return at === a.length;
 }
 
-/** The sketch must not change afterwards. */
+/**
+ * Caches a sketch's count. The cache keeps `sketch`, so the caller must not change it afterwards.
+ */
 export function rememberCount(keyHash: number, sketch: Uint8Array, count: number): void {
   cells[(keyHash >>> 8) % CELLS] = { sketch, count };
 }

@@ -11,7 +11,7 @@ const INDEX_MASK = (1 << INDEX_BITS) - 1;
 
 export class ElementHash {
   /**
-   * The element's register. `run` is 1 plus the number of trailing zeros in the rest of the hash.
+   * The element's register, and the value for it: 1 + the trailing zeros in the rest of the hash.
    */
   index = 0;
   run = 0;

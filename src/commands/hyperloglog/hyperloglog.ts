@@ -58,7 +58,7 @@ function store(c: CommandContext, sketch: Sketch, before: Uint8Array | null): bo
   return true;
 }
 
-/** Updates a sketch that was already dense in place, and logs only the changed range. */
+/** Stores a sketch that was already dense. Writes and logs only the changed bytes. */
 function storeRegisters(c: CommandContext, sketch: Sketch): boolean {
   const { changedFrom, changedTo } = sketch;
   if (changedTo > 0 && !c.hasLogSpace(changedTo - changedFrom)) return false;

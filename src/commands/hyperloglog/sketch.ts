@@ -97,7 +97,7 @@ function valueRun(value: number, length: number): number {
 
 /** A mutable copy of a sketch. A change may reallocate its bytes. */
 export class Sketch {
-  /** Has spare capacity after `#length`. */
+  /** The sketch in the first `#length` bytes, followed by spare capacity. */
   #bytes: Uint8Array;
   #length: number;
   readonly #sparseBytesMax: number;

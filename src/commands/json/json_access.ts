@@ -14,12 +14,12 @@ const REUSED_BYTES_MAX = 4 * 2 ** 20;
 let reused = new Uint8Array(0);
 
 /**
- * Returns a copy of the current document, valid until the next call. If this returns null, the
- * handler must return.
+ * Returns a copy of the current key's document, valid until the next call. Returns null if the
+ * document cannot be read now, and the handler must then return without replying.
  */
 export function readDocument(c: CommandContext): Uint8Array | null {
   if (!c.isLocked) {
-    // The scanner cannot handle torn bytes.
+    // Run again under the lock, because the JSON scanner cannot handle torn bytes.
     c.needsLock = true;
     return null;
   }
@@ -43,8 +43,8 @@ export function withDocument(c: CommandContext, use: (root: JsonNode) => void): 
 }
 
 /**
- * Replies with the message of a JsonError, and then returns undefined. `run` must throw before it
- * replies.
+ * Returns the result of `run`. If `run` throws a JsonError, replies with its message and returns
+ * undefined. `run` must not throw after it has begun to reply.
  */
 export function orError<Result>(c: CommandContext, run: () => Result): Result | undefined {
   try {
@@ -56,7 +56,7 @@ export function orError<Result>(c: CommandContext, run: () => Result): Result | 
   }
 }
 
-/** The limit on the JSON text of one reply. */
+/** Returns the size limit for the JSON text of one reply, and the error for exceeding it. */
 export function replyLimit({ services: { settings } }: CommandContext): SizeLimit {
   const { valueBytesMax: bytesMax, atomicReplyBytesMax } = settings;
   return atomicReplyBytesMax < bytesMax
@@ -77,8 +77,8 @@ export function totalBytes(nodes: readonly JsonNode[], { bytesMax, error }: Size
 }
 
 /**
- * Maps the matches of a path. A path may match one value many times, which is then scanned only
- * once.
+ * Returns `valueOf` for each match of a path. A path may match one value many times, but `valueOf`
+ * is called only once for it.
  */
 export function mapMatches<Value>(
   matches: readonly JsonNode[],

@@ -40,7 +40,10 @@ function reading(
   };
 }
 
-/** CHANGE_ALL, because its `prepare()` parses the arguments before the lock is taken. */
+/**
+ * Returns the common part of a write command's definition. The kind is CHANGE_ALL so that
+ * `prepare()` can parse the arguments before the lock is taken.
+ */
 function writing(name: keyof typeof Handlers.writes): Part {
   return {
     ...COMMON,
@@ -52,7 +55,7 @@ function writing(name: keyof typeof Handlers.writes): Part {
   };
 }
 
-/** A write that shrinks its document, and therefore runs at full memory. */
+/** Like `writing()`, for a command that only shrinks its document and may run at full memory. */
 function shrinking(name: keyof typeof Handlers.writes): Part {
   return { ...writing(name), keys: [keyAt(1, "RW delete")], flags: ["slow"] };
 }

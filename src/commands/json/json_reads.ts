@@ -23,7 +23,9 @@ import {
 const OPEN = 91, CLOSE = 93;
 const NOTHING = new Uint8Array(0);
 const LAYOUT_OPTIONS = ["INDENT", "NEWLINE", "SPACE"] as const;
-/** Each level of a document repeats the indentation. */
+/**
+ * The longest INDENT, NEWLINE or SPACE text. It is limited because a reply repeats it many times.
+ */
 const LAYOUT_BYTES_MAX = 1024;
 
 /** JSON.GET key [INDENT text] [NEWLINE text] [SPACE text] [FORMAT format] [path ...] */
@@ -77,7 +79,9 @@ function replyExpanded(
   });
 }
 
-/** Several paths give an object with a member for each. */
+/**
+ * Returns the JSON text for JSON.GET. For several paths it is an object with one member per path.
+ */
 function serialize(root: JsonNode, paths: readonly ParsedPath[], limit: SizeLimit): Uint8Array {
   const isLegacy = paths.every((path) => path.isLegacy);
   if (paths.length === 1) {
@@ -153,7 +157,7 @@ export function beginMget(c: CommandContext, keys: number): boolean {
 export function mgetOne(c: CommandContext, index: number): void {
   if (c.find(index) === 0 || c.type !== TYPE_JSON) return c.reply.nil();
   const path = parsePath(c.argText(c.argCount - 1));
-  // The engine checks the limit only between groups of keys.
+  // Check the reply limit here, because the engine checks it only between groups of keys.
   if (isReplyTooLarge(c)) return c.reply.error(atomicReplyTooLarge(c.services.settings));
   if (path.isRoot) return replyWhole(c, path);
   const text = json.readDocument(c);

@@ -17,13 +17,16 @@ export type Reply = (reply: ReplyWriter) => void;
 
 /** A document that a command is changing. */
 export class Draft {
-  /** Null if the key does not exist. */
+  /** The document's root, or null if the key does not exist. */
   readonly root: JsonNode | null;
   readonly edits: TextEdits;
-  /** Replaces the document, whatever the edits are. Null deletes the key. */
+  /** If set, this text replaces the whole document and `edits` is ignored. Null deletes the key. */
   whole: Uint8Array | null | undefined;
 
-  /** `steps` counts the work of the whole command. */
+  /**
+   * Starts a draft of the document `text`, which is null for a missing key. `steps` is the work
+   * counter that all drafts of one command share.
+   */
   constructor(text: Uint8Array | null, readonly steps: StepCounter) {
     this.root = text === null ? null : JsonNode.root(text);
     this.edits = new TextEdits(text ?? new Uint8Array(0));
@@ -37,7 +40,9 @@ export interface Change {
    * exists.
    */
   readonly isBlind?: boolean;
-  /** Throws a JsonError to reject the command. */
+  /**
+   * Applies the change to `draft` and returns the reply. Throws a JsonError to reject the command.
+   */
   apply(draft: Draft): Reply;
 }
 
@@ -57,8 +62,8 @@ interface Outcome {
 const UNREAD = Uint8Array.of(48);
 
 /**
- * The running command. The engine calls `prepareUpdate()` and `runUpdate()` without another command
- * in between.
+ * The update of the running command. One variable suffices, because no other command runs between
+ * `prepareUpdate()` and `runUpdate()`.
  */
 let running: Update | null = null;
 /**
@@ -101,7 +106,8 @@ function repeatedOutcome(c: CommandContext, [{ keyIndex }]: readonly Change[]): 
 }
 
 /**
- * Applies the changes to copies of the documents. If this returns null, the handler must return.
+ * Applies the changes to copies of the documents. Returns null if the handler must return at once,
+ * because it has replied with an error or will be retried.
  */
 function compute(c: CommandContext, changes: readonly Change[]): Outcome | null {
   const documents = new Map<string, NewDocument>(), isSingle = changes.length === 1;
@@ -115,7 +121,8 @@ function compute(c: CommandContext, changes: readonly Change[]): Outcome | null 
     if (earlier !== undefined) text = isBlind ? UNREAD : joinBytes(earlier.pieces);
     else if (ref === 0 || isBlind) text = ref === 0 ? null : UNREAD;
     else if ((text = readDocument(c)) === null) return null;
-    // JSON.MSET copies a document again for each change to it.
+    // Count the copy against the work limit, because JSON.MSET copies a document for each change to
+    // it.
     if (earlier !== undefined) steps.spend(0, text!.length / 4);
     const draft = new Draft(isSingle ? text : text?.slice() ?? null, steps);
     reply = apply(draft);

@@ -126,7 +126,7 @@ export function merge(c: CommandContext): Update {
       if (patch.bytes.length * (starts.size || matches.length) > valueBytesMax) {
         throw documentTooLong();
       }
-      // Each match gets its own copy of the patch.
+      // Limit the total size of the results, because each match gets its own copy of the patch.
       let bytesLeft = Math.max(maxmemoryBytes, GATHERED_VALUE_BYTES_MIN);
       for (const node of matches) {
         if (deletes && node.parent!.isObject) edits.remove(node);
@@ -143,7 +143,7 @@ export function merge(c: CommandContext): Update {
   });
 }
 
-/** JSON.DEL key [path]. It deletes the key if it leaves the root empty. */
+/** JSON.DEL key [path]. The key is deleted if the root is deleted or becomes empty. */
 export function del(c: CommandContext): Update {
   const path = pathAt(c, 2, 3);
   return single("json.del", (draft) => {
@@ -241,7 +241,10 @@ export function strappend(c: CommandContext): Update {
   });
 }
 
-/** Inserts the arguments from `first` on at `index`, or appends them if it is undefined. */
+/**
+ * Returns an update that inserts the arguments from `first` on into each matching array, at `index`
+ * or else at the end.
+ */
 function insertion(c: CommandContext, event: ChangeEvent, first: number, index?: number): Update {
   const values = Array.from(
     { length: c.argCount - first },
@@ -282,7 +285,7 @@ export function arrpop(c: CommandContext): Update {
     if (element !== null) edits.remove(element);
     return element?.bytes ?? null;
   }, (result) => {
-    // A path may match one array many times.
+    // Check the reply limit, because a path may match one array many times and repeat its element.
     const { bytesMax, error } = json.replyLimit(c);
     const popped = [result].flat();
     if (popped.reduce((sum, each) => sum + (each?.length ?? 0), 0) > bytesMax) {

@@ -5,7 +5,10 @@ import type { CommandContext } from "../context/context.ts";
 
 export const NEEDS_RESP3 = "ERR FORMAT argument is not supported on RESP2";
 
-/** EXPAND1 leaves arrays and objects as JSON text. */
+/**
+ * The value of FORMAT. EXPAND converts arrays and objects to RESP. EXPAND1 leaves them as JSON
+ * text.
+ */
 export type Expansion = "EXPAND" | "EXPAND1";
 
 /**
@@ -34,7 +37,7 @@ export function writeExpanded(reply: ReplyWriter, node: JsonNode, expansion: Exp
   }
 }
 
-/** The format of JSON.RESP. */
+/** Replies with a JSON value in the format of JSON.RESP. */
 export function writeNode(reply: ReplyWriter, node: JsonNode): void {
   const { type, isObject } = node;
   if (type === "null") reply.nil();

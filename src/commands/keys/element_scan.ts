@@ -11,7 +11,7 @@ export const SCANNED_ELEMENTS_MAX = 10_000;
 
 export interface ScanOptions {
   readonly countMin: number;
-  /** Null matches all names. */
+  /** The MATCH pattern, or null to match all names. */
   readonly pattern: Uint8Array | null;
   readonly hasValues: boolean;
 }

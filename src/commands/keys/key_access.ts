@@ -1,4 +1,5 @@
-// A key's idle time and access frequency, decoded from its access clock under the current policy.
+// A key's idle time and access frequency, decoded from its access clock: the 16 bits of access data
+// that the index keeps for each key.
 import { BY_RECENCY, clockKindOf } from "../../config/eviction_policies.ts";
 import { accessStamp, countAt, stampWithCount } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -6,7 +7,7 @@ import type { CommandContext } from "../context/context.ts";
 /** Returns the seconds since the current key was last accessed. Not valid under an LFU policy. */
 export function idleS(c: CommandContext): number {
   const cell = c.store.accessClockOf(c.shard);
-  // Other policies use the lowest bit as a flag, so round down to an even tick.
+  // Other kinds of clock use the lowest bit as a flag, so round down to an even tick.
   const tick = clockKind(c) === BY_RECENCY ? cell : cell & ~1;
   return c.store.accessClock.idleS(tick, c.nowMs);
 }
@@ -22,7 +23,8 @@ export function clockKind({ services: { settings } }: CommandContext): number {
 }
 
 /**
- * Returns the access stamp for an idle time and an LFU counter (0 to 255, or −1 for a new key's).
+ * Encodes an idle time and an LFU counter as an access stamp, for RESTORE. `useCount` is 0 to 255,
+ * or −1 for the initial counter of a new key.
  */
 export function accessStampFor(c: CommandContext, idleS: number, useCount: number): number {
   const tick = c.store.accessClock.tickBefore(idleS, c.nowMs);

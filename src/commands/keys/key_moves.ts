@@ -27,7 +27,10 @@ function rename(onlyAbsent: boolean): (c: CommandContext) => void {
   };
 }
 
-/** Moves the key at argument 1 to `toIndex`. If it returns false, the caller must not reply. */
+/**
+ * Moves the key at argument 1 to the key at `toIndex`. Returns false if the value could not be
+ * copied, and the caller must then not reply.
+ */
 function moveTo(
   c: CommandContext,
   toIndex: number,

@@ -7,13 +7,13 @@ import { record, type Shard, type Store } from "../../store/store.ts";
 import { globMatches } from "../../bytes/glob.ts";
 import { NameList } from "../../keyspace/name_list.ts";
 
-/** Hash chains scanned per lock hold: about a thousand keys. */
+/** The number of hash chains scanned each time the lock is taken. They hold about 1,000 keys. */
 const CHAINS_PER_STEP = 256;
-/** The minimum average chain length outside a resize. Converts a key count to a chain count. */
+/** The minimum average number of keys per chain, except during a resize. */
 const KEYS_PER_CHAIN = 4;
 
 export interface KeyFilter {
-  /** Null for all keys. */
+  /** The glob pattern that keys must match, or null for all keys. */
   readonly pattern: Uint8Array | null;
   /** A record type, or 0 for all types. */
   readonly type: number;

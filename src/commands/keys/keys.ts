@@ -39,14 +39,14 @@ function replyDeleted(c: CommandContext): void {
 function existsOne(c: CommandContext, index: number): void {
   if (!exists(c, index)) return;
   c.count++;
-  // Clients such as LMCache expect to read the value after EXISTS. If the disk cache is about to
-  // overwrite the value, the key is therefore evicted first.
+  // Clients such as LMCache expect to read the value after EXISTS has found it. If the disk cache
+  // is about to overwrite the value, evict the key first, so that EXISTS does not report it.
   if (c.isOnDisk && !c.isInTransaction) c.diskValues.requestIfDue(c.shard, c.ref);
 }
 
 /**
- * Like `find()`, but a hash whose fields have all expired counts as missing, even though it has not
- * been removed yet.
+ * Returns whether the key exists. A hash whose fields have all expired counts as missing, even if
+ * it has not been removed yet.
  */
 function exists(c: CommandContext, index: number): boolean {
   if (c.find(index) === 0) return false;
@@ -60,7 +60,7 @@ function replyCount(c: CommandContext): void {
   c.reply.integer(c.count);
 }
 
-/** EXPIRE key seconds [NX | XX | GT | LT], PEXPIRE key milliseconds [NX | XX | GT | LT] */
+/** EXPIRE key seconds [NX | XX | GT | LT], and likewise PEXPIRE, EXPIREAT and PEXPIREAT */
 function expire(name: string, form: TimeForm): (c: CommandContext) => void {
   return (c) => {
     const condition = readCondition(c);
@@ -110,7 +110,10 @@ function readCondition(c: CommandContext): Condition | null {
   return condition;
 }
 
-/** `currentExpiry` is the current expiry time. 0 means none, which counts as infinitely late. */
+/**
+ * Returns whether NX, XX, GT and LT allow the new expiry time. A `currentExpiry` of 0 means no TTL,
+ * which counts as infinitely late.
+ */
 export function meetsExpiryCondition(
   { nx, xx, gt, lt }: Condition,
   moment: number,

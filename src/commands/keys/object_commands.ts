@@ -114,12 +114,14 @@ function stats(c: CommandContext): void {
   }
 }
 
-/** Returns a percentage. */
 function share(part: number, whole: number): number {
   return whole === 0 ? 0 : part / whole * 100;
 }
 
-/** Each round compacts all shards and blocks this worker's other clients, for a few ms in total. */
+/**
+ * The limit on compaction rounds. Each round covers all shards, and together they block this
+ * worker's other clients for a few ms.
+ */
 const PURGE_ROUNDS_MAX = 8;
 
 /** MEMORY PURGE: compacts fragmented memory. */

@@ -16,8 +16,8 @@ export const COUNT_MAX = 100_000;
 /** SCAN examines at least this many keys and hash chains before it returns an empty page. */
 const EMPTY_PAGE_WORK_MIN = 100_000;
 /**
- * The minimum work before SCAN returns a short page. Empty chains count as work too, but a small
- * index still needs only one call.
+ * The number of keys and hash chains that SCAN examines before it returns fewer keys than COUNT.
+ * Empty chains count too, so this is high enough to scan a small index in one call.
  */
 const SHORT_PAGE_WORK_MIN = 1_000;
 /** SCAN ends a page once its keys take this many bytes, whatever COUNT is. */
@@ -51,7 +51,8 @@ function scan(c: CommandContext): void {
     else return c.reply.error(SYNTAX);
   }
   const { database } = c.session;
-  // As in Redis, scanning an empty database ends at once. So does a cursor that we never issued.
+  // As in Redis, the scan of an empty database ends at once. So does a scan with an unknown type,
+  // or with a cursor that this server cannot have issued.
   const isOver = type < 0 || cursor > Number.MAX_SAFE_INTEGER ||
     c.store.entryCounts(database).entries === 0;
   const walk = new KeyScan(c.store, database, c.nowMs, { pattern, type }, isOver ? 0 : cursor);

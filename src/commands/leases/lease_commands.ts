@@ -27,8 +27,8 @@ const options = { leaseMs: LEASE_MS, waitMs: 0, isTied: false, token: 0 };
 function getlease(c: CommandContext): void {
   if (!readOptions(c)) return;
   if (options.token === 0) return answer(c);
-  // This call runs on behalf of a blocked client. The namespace metrics would otherwise miss its
-  // lookup.
+  // This call runs on behalf of a blocked client. Report its lookup explicitly, because the
+  // namespace metrics would otherwise not count it.
   const { hits, misses } = c;
   answer(c);
   c.leases.noteAnswer(c.argBytes(1), c.hits - hits, c.misses - misses);
@@ -94,7 +94,7 @@ function leasedKey(c: CommandContext): LeasedKey {
 }
 
 function takeLease(c: CommandContext, key: LeasedKey, exists: boolean): void {
-  // A replica could not store the value.
+  // A replica grants no lease, because the client could not store the value there.
   if (c.runners.isReplica) return c.reply.error(READ_ONLY_REPLICA);
   // A compressed value must be decompressed first, and the command then runs again.
   if (exists && c.openRead() < 0) return;
@@ -104,11 +104,12 @@ function takeLease(c: CommandContext, key: LeasedKey, exists: boolean): void {
   else replyState(c.reply, LEASE, token);
   const endsAtMs = leases.nowMs() + leaseMs;
   if (options.token === 0 && options.isTied) c.leases.tie(c.session, key, token, endsAtMs);
-  // The lease went to a blocked client. Others may still be blocked, and must notice its expiry.
+  // The lease went to a blocked client. Watch for its expiry, because other clients may still be
+  // blocked on the key.
   if (options.token !== 0) c.leases.watch(key, endsAtMs, 0);
 }
 
-/** The fast path: a short value without a soft TTL. */
+/** Replies with a hit on the fast path, for a short value without a soft TTL. */
 function replyFresh(c: CommandContext): void {
   const { reply, expiresAtMs } = c;
   reply.array(4);
@@ -156,7 +157,7 @@ function wait(c: CommandContext, key: LeasedKey, endsAtMs: number): void {
   });
   const { wait } = c;
   if (wait === null) return;
-  // The lookup is counted as a hit or a miss when the client is unblocked.
+  // Undo the miss, because the lookup is counted again when the client is unblocked.
   c.misses--;
   leases.watch(key, endsAtMs, 1);
   leases.noteWaiters(key.bytes, 1);
@@ -170,8 +171,8 @@ function wait(c: CommandContext, key: LeasedKey, endsAtMs: number): void {
     if (!keepsCopies || finish === null) return;
     wait.finish = (reply) => {
       finish(reply);
-      // The write that stored the value has ended the key's tracking, so the client must not cache
-      // it.
+      // Invalidate the client's cached copy, because the write that stored the value has ended the
+      // tracking of this key.
       tracking.dropRead(session, key.bytes);
     };
   });

@@ -11,7 +11,7 @@ function delprefix(c: CommandContext): void {
   for (let i = 1; i < c.argCount; i++) prefixes.push(c.argBytes(i).slice());
   if (prefixes.some(({ length }) => length === 0)) return c.reply.error(EMPTY_PREFIX);
   const { database } = c.session, deletion = createBulkDelete(c);
-  // End the leases first. A value stored under an older lease could otherwise survive the scan.
+  // End the leases first. Otherwise a lease holder could store an outdated value behind the scan.
   endLeases(c, prefixes);
   const hasPrefix = (shard: Shard, ref: number) => {
     const start = record.keyStartOf(shard, ref), length = record.keyBytesOf(shard, ref);

@@ -5,7 +5,7 @@ import { COUNT_TOO_SMALL, NUMKEYS_NOT_POSITIVE, SYNTAX } from "../../protocol/er
 import { argPosition } from "../strings/string_ranges.ts";
 import { popElements } from "./lists.ts";
 
-/** A longer element exceeds the WAL space that every command reserves. */
+/** The longest element that fits the WAL space that every command reserves. */
 const RESERVED_ELEMENT_BYTES_MAX = 16_384;
 
 /** Results of `moveElement()` and `popFirstList()`. */

@@ -39,7 +39,8 @@ interface Search {
   /** RANK: the first match to report, counted from 1. A negative rank searches from the tail. */
   rank: number;
   /**
-   * COUNT: the number of matches, or 0 for all. −1 if absent, in which case the reply is a scalar.
+   * COUNT: the number of matches to report, or 0 for all. It is −1 without COUNT, and the reply is
+   * then a single index instead of an array.
    */
   count: number;
   /** MAXLEN: the number of elements to compare, or 0 for all. */

@@ -1,8 +1,9 @@
 // FT.AGGREGATE, and the pages of its cursors.
 //
-// A cursor lists the documents of its rows, in order. Each page reads them again, and repeats the
-// query's test and its APPLY and FILTER steps. The cursor stores whole rows only if they are not
-// documents of this node: rows from GROUPBY, and rows from other shard groups.
+// A cursor is stored as lines of text, one for each remaining row. A line usually only identifies a
+// document. Each page then reads its documents again, checks that they still match the query, and
+// repeats the APPLY and FILTER steps. A line holds a whole row only if the row is not a document of
+// this node, because it comes from GROUPBY or from another shard group.
 import { latin1 } from "../../bytes/latin1.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import { ALL_FIELDS, DocumentColumns, SCORE } from "../../search/aggregate/columns.ts";
@@ -22,7 +23,10 @@ import { mapOf, type Tree } from "./search_replies.ts";
 
 /** The defaults of RediSearch. The idle time is also the most that a client can ask for. */
 const CURSOR_DEFAULTS: CursorOptions = { pageRows: 1000, idleMs: 300_000 };
-/** A page ends early at this share of the budget, so that large documents can be paged too. */
+/**
+ * A page ends early when it takes this share of the query's memory budget, so that large documents
+ * can be paged too.
+ */
 const PAGE_BUDGET_SHARE = 1 / 16;
 const LINE_BYTES = 64;
 
@@ -34,7 +38,9 @@ export function planAggregate(
   return new Aggregation(args, definition, isDistributed);
 }
 
-/** FT.CURSOR READ. `count` is 0 for the cursor's own page size. */
+/**
+ * Returns the next page of a cursor, for FT.CURSOR READ. `count` is 0 for the cursor's page size.
+ */
 export function* readCursor(context: QueryContext, id: number, count: number): Work<Finish> {
   const { index, searches, budget } = context, store = new CursorStore(index);
   const cursor = store.open(id, searches.nowMs()), pageRows = count || cursor.pageRows;
@@ -56,7 +62,7 @@ class Aggregation implements QueryPlan {
   readonly #columns: DocumentColumns;
   readonly #cursor: CursorOptions | null = null;
   /**
-   * The hidden column with each row's line in the cursor's list of documents, or −1 if the cursor
+   * The index of the hidden column that holds each row's line for the cursor, or −1 if the cursor
    * stores whole rows.
    */
   readonly #lineColumn: number = -1;
@@ -97,7 +103,7 @@ class Aggregation implements QueryPlan {
     if (cursor === null) return;
     this.#cursor = { ...cursor, language: options.language };
     if (isDistributed || pipeline.seen.has("GROUPBY")) return;
-    // Scores change with every write, so the line keeps the score by which the row was sorted.
+    // Store the score by which the row was sorted, because scores change with every write.
     this.#lineColumn = columns.defineHidden(({ id, created, score }) =>
       columns.usesScore ? `${id} ${created} ${score}` : `${id} ${created}`
     );

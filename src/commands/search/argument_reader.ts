@@ -4,13 +4,14 @@ import { SearchError } from "../../search/definition.ts";
 import { numberOf } from "../../search/text/tokenizer.ts";
 import type { CommandContext } from "../context/context.ts";
 
-/** No option is longer, so longer arguments need not be decoded to compare them. */
+/** The length of the longest option. No more of an argument is decoded to compare it with one. */
 const OPTION_BYTES_MAX = 32;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
- * Copies the arguments, so that they remain valid while the command is parked. They share a buffer,
- * because each buffer costs an allocation outside the heap, and are aligned for vectors.
+ * Copies the arguments, so that they remain valid while the command waits. The copies share one
+ * buffer, because each buffer costs an allocation outside the heap. They are 8-byte aligned, so
+ * that they can be read as vectors.
  */
 export function copyArguments(c: CommandContext): Uint8Array[] {
   let length = 0;
@@ -91,7 +92,7 @@ export class ArgumentReader {
     return textOf(this.bytes());
   }
 
-  /** Reads one of `choices`, ignoring case, and returns it as it is spelled there. */
+  /** Reads one of `choices`, ignoring case. Returns it in the spelling of `choices`. */
   choice<const Choice extends string>(choices: readonly Choice[]): Choice {
     const text = this.text().toUpperCase();
     return choices.find((each) => each.toUpperCase() === text) ??
@@ -116,14 +117,14 @@ export class ArgumentReader {
     );
   }
 
-  /** `count argument ...` */
+  /** Reads `count argument ...` and returns the arguments. */
   list(countMax?: number): Uint8Array[] {
     const count = this.integer(0, countMax);
     if (count > this.args.length - this.at) this.#failMissing();
     return this.args.slice(this.at, this.at += count);
   }
 
-  /** `count name value ...` */
+  /** Reads `count name value ...` and returns the pairs. */
   pairs(): [string, Uint8Array][] {
     const list = this.list();
     if (list.length % 2 !== 0) {

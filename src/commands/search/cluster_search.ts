@@ -30,7 +30,7 @@ import {
   type ShardResult,
 } from "./shard_protocol.ts";
 
-/** A shard group's result is in memory several times, including as parsed JSON and as hits. */
+/** The copies of a shard group's result that count as memory use, such as parsed JSON and hits. */
 const RESULT_COPIES = 3;
 const MINUS = 45, LINE_FEED = 10;
 const encoder = new TextEncoder();
@@ -42,7 +42,7 @@ export class ClusterSearch {
     this.#client = clientOf(c);
   }
 
-  /** Null if this node has all keys. */
+  /** Returns a coordinator for the command, or null if this node has all keys. */
   static of(c: CommandContext): ClusterSearch | null {
     if (c.services.cluster?.slots.isShared !== true) return null;
     if (!c.isInTransaction) return new ClusterSearch(c);
@@ -60,7 +60,10 @@ export class ClusterSearch {
     return groups.map(({ number }) => number).sort((a, b) => a - b);
   }
 
-  /** Throws the group's error. Returns the content of a bulk reply. */
+  /**
+   * Runs an FT._SHARD subcommand on a shard group, and returns the text of its bulk reply. Throws
+   * if the group replies with an error.
+   */
   async #ask(group: number, subcommand: string, ...args: (string | Uint8Array)[]): Promise<string> {
     const words = ["FT._SHARD", subcommand, ...args].map((arg) =>
       typeof arg === "string" ? encoder.encode(arg) : arg
@@ -86,10 +89,14 @@ export class ClusterSearch {
     return list;
   }
 
-  /** Runs a command that changes an index. `isEverywhere` is for one that also deletes keys. */
+  /**
+   * Runs a command that changes an index on the first group, and copies the result to the others.
+   * With `isEverywhere`, every group runs the command, because it also deletes keys.
+   */
   async change(args: readonly Uint8Array[], isEverywhere: boolean): Promise<Finish> {
     const [first, ...others] = this.#groups;
-    // This fails before anything has changed if a group is unavailable.
+    // Synchronize first, so that an unavailable group fails the command before anything has
+    // changed.
     await this.synchronize();
     await this.#ask(first, "CHANGE", ...args);
     if (isEverywhere) await Promise.all(others.map((group) => this.#ask(group, "CHANGE", ...args)));
@@ -98,7 +105,8 @@ export class ClusterSearch {
   }
 
   /**
-   * `checked` is the local index for which the user's permissions were checked, if there is one.
+   * Runs a query on every shard group and merges the results. `checked` is the local index for
+   * which the user's permissions were checked, or null if this node does not have the index.
    */
   async query(
     args: readonly Uint8Array[],
@@ -161,7 +169,8 @@ export class ClusterSearch {
       timer.timeoutMs = plan.timeoutMs;
       return plan.finish({ hits, summaries: results.map(({ summary }) => summary), context });
     };
-    // Each group has counted the query.
+    // `isInfo` keeps the merge out of the statistics, because each group has already counted the
+    // query.
     const work = answer(this.#client, { index, heldBytes, isInfo: true, start });
     const { services, session } = this.#client;
     const finish = await withTurns(services, session, work, QUERY_TURN_MS);

@@ -20,7 +20,7 @@ const DEFAULT_NEAREST = 10, DEFAULT_ROWS = 10;
 const SCORE_DIGITS = 12;
 
 interface FusedHit extends Hit {
-  /** From the text search and from the vector search. */
+  /** The document's score in the text search and in the vector search, if that search found it. */
   readonly scores: (number | undefined)[];
 }
 
@@ -147,7 +147,9 @@ function similarityQuery(options: HybridArguments, definition: IndexDefinition):
   };
 }
 
-/** From 0 to 1 for normalized vectors, where 1 is the nearest. */
+/**
+ * Converts a hit's distance to a similarity. For normalized vectors it is 0 to 1, and 1 is nearest.
+ */
 function similarityOf({ distances: [exact] }: Hit, { field }: VectorQuery): number {
   const distance = reportedDistance(exact, field);
   return field.metric === "L2" ? 1 / (1 + distance) : 1 - distance / 2;

@@ -10,7 +10,10 @@ import { fail } from "./argument_reader.ts";
 
 const encoder = new TextEncoder();
 
-/** Client libraries recognize a missing index by one of these three phrases. */
+/**
+ * Returns the error for a missing index. It has three phrases, because client libraries differ in
+ * which one they look for.
+ */
 export function noSuchIndex(name: string): string {
   return `ERR Unknown index name: ${name}: no such index (Index not found: ${name})`;
 }
@@ -30,7 +33,10 @@ export function checkPermissions(
   if (c.session.permissions !== null && !mayAccess(c, access)(definition)) fail(INDEX_DENIED);
 }
 
-/** Returns a test for the keys of an index, which stays valid while the command waits. */
+/**
+ * Returns a function that tests whether the user has `access` to all keys of an index. Unlike the
+ * context, the function stays valid while the command waits.
+ */
 export function mayAccess(
   c: CommandContext,
   access: KeyAccess,

@@ -35,32 +35,33 @@ const NO_DEFINITION = new Uint8Array(0);
 const OK: Finish = (reply) => reply.ok();
 const encoder = new TextEncoder();
 
-/** Definitions by index name. Null drops an index. */
+/** New definitions by index name. A null definition drops the index. */
 export type Definitions = ReadonlyMap<string, IndexDefinition | null>;
 export type Outcome = Finish | Promise<Finish>;
 
 /** A command whose arguments and permissions have been checked. */
 export interface IndexChange {
   /**
-   * What to store. It runs again with all shards locked, and throws a SearchError to reject the
-   * command.
+   * Returns the definitions to store. It is called again with all shards locked, and throws a
+   * SearchError to reject the command.
    */
   definitions(): Definitions;
   readonly skipsScan?: boolean;
-  /** For FT.DROPINDEX DD. */
+  /** For FT.DROPINDEX DD: the index whose documents are deleted first. */
   readonly emptiedIndex?: SearchIndex;
 }
 
 type Parser = (c: CommandContext, args: readonly Uint8Array[]) => IndexChange;
 
-/** By command name. */
+/** The parsers of the commands that change indexes, by command name. */
 export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
   "ft.create"(c, args) {
     const { definition, skipsScan } = readDefinition(new ArgumentReader(args)),
       name = textOf(args[1]);
     const find = finder(c);
     checkPermissions(c, definition, READS);
-    // A new index hides an alias of the same name, and so redirects the clients that use the alias.
+    // A new index hides an alias of the same name and so redirects its clients. The user must
+    // therefore be allowed to change the index that has the alias.
     const mayChange = mayAccess(c, CHANGES);
     const check = () => {
       const old = find(name);
@@ -97,7 +98,10 @@ export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
   "ft.aliasdel": (c, args) => moveAlias(c, textOf(args[1]), null, true),
 };
 
-/** Captures the session's database now, because the context is reused while this command waits. */
+/**
+ * Returns a function that finds an index in the session's current database. It does not use the
+ * context, which serves other commands while this one waits.
+ */
 function finder(
   { services: { searches }, session: { database } }: CommandContext,
 ): (name: string) => SearchIndex | null {
@@ -207,8 +211,8 @@ function encode(definitions: Definitions): { name: string; text: Uint8Array }[] 
 }
 
 /**
- * All shards are locked, so that an index sees every later write. Returns the names of the changed
- * indexes.
+ * Stores and logs the new definitions, and returns the names of the changed indexes. It locks all
+ * shards, so that an index sees every later write.
  */
 function publish(
   { store, effects, services: { searches } }: CommandContext,
@@ -243,7 +247,7 @@ function publish(
   return names;
 }
 
-/** Returns false if it stopped early. */
+/** Deletes the keys of all documents in an index. Returns false if the deletion stopped early. */
 async function deleteDocuments(c: CommandContext, index: SearchIndex): Promise<boolean> {
   const { store, services: { searches } } = c, deletion = createBulkDelete(c);
   await searches.fill(index);

@@ -15,7 +15,7 @@ const MEBIBYTE = 2 ** 20;
 /** The size of a posting, plus the matching term entry in the document's record. */
 const POSTING_BYTES = (1 + TERM_WORDS) * 4;
 
-/** What a tag of FT.TAGVALS takes in addition to its text. */
+/** The memory charged for each tag of FT.TAGVALS, in addition to its text. */
 const TAG_BYTES = 64;
 const WORD_BYTES = 4, KEY_BRANCH_BYTES = 16;
 
@@ -121,7 +121,9 @@ export function planInfo(
   };
 }
 
-/** In RESP2 a field's flags follow its pairs in the same array. */
+/**
+ * Describes a field for FT.INFO. In RESP2 its flags follow its name-value pairs in the same array.
+ */
 function describe(field: IndexField, isResp3: boolean): Tree {
   const pairs = mapOf({ identifier: field.name, attribute: field.alias, type: field.type });
   const flags = [...field.flags];

@@ -1,6 +1,6 @@
 // The steps of FT.AGGREGATE and FT.HYBRID. They run in the order in which they are written, and
-// refer to the columns of the steps before them. Names and expressions have one character for each
-// byte, like values.
+// refer to the columns of the steps before them. Names, expressions and values are Latin-1 strings,
+// with one character for each byte.
 import { latin1 } from "../../bytes/latin1.ts";
 import { ALL_FIELDS, Columns, type DocumentColumns } from "../../search/aggregate/columns.ts";
 import { parseExpression } from "../../search/aggregate/expression.ts";
@@ -27,7 +27,7 @@ const STEPS_MAX = 100;
 export type Cell = null | string | readonly Cell[];
 export type NamedRow = readonly (readonly [name: string, value: Cell])[];
 
-/** Adjacent SORTBY and LIMIT are one step. */
+/** One step that sorts and limits rows. Adjacent SORTBY and LIMIT options are combined into one. */
 interface Arrangement {
   sortBy: readonly SortColumn[];
   sortedMax: number;
@@ -42,7 +42,10 @@ export class Pipeline {
    * counted.
    */
   total = 0;
-  /** The steps are compiled once the whole query is known, because its parameters may come last. */
+  /**
+   * The functions that compile the steps. They run once all arguments have been read, because
+   * PARAMS may come last.
+   */
   readonly #steps: (() => void)[] = [];
   readonly #stages: Stage[] = [];
   /** The stages of APPLY and FILTER. */
@@ -52,12 +55,15 @@ export class Pipeline {
   #documentColumns!: DocumentColumns;
   #columns!: Columns;
   #arrangement: Arrangement | null = null;
-  /** The stage of a SORTBY without a limit since the last GROUPBY. A later LIMIT applies to it. */
+  /**
+   * The latest SORTBY stage if it has no limit and no GROUPBY follows it. A later LIMIT applies to
+   * it.
+   */
   #unlimitedSort: { readonly index: number; readonly sortBy: readonly SortColumn[] } | null = null;
 
   constructor(readonly reader: ArgumentReader) {}
 
-  /** Reads the values of an option. Returns false if it is not a step. */
+  /** Parses the arguments of a step, such as GROUPBY. Returns false if `option` is not a step. */
   read(option: string): boolean {
     const step = this.#step(option);
     if (step === null) return false;
@@ -68,7 +74,7 @@ export class Pipeline {
     return true;
   }
 
-  /** With `countsAll`, `total` does not depend on LIMIT. */
+  /** Compiles the steps. With `countsAll`, `total` also counts the rows that LIMIT drops. */
   compile(columns: DocumentColumns, countsAll: boolean): void {
     this.#columns = this.#documentColumns = columns;
     this.#countsAll = countsAll;
@@ -92,7 +98,10 @@ export class Pipeline {
     return this.#rowStages.reduce((flow, stage) => stage(flow, { budget, omittedCount: 0 }), rows);
   }
 
-  /** The fields from LOAD * that have no column of their own come last. */
+  /**
+   * Returns a row as name-value pairs. Fields from LOAD * that have no column of their own come
+   * last.
+   */
   named(row: Row): NamedRow {
     const names = this.#names, pairs: [string, Cell][] = [];
     names.forEach((name, column) => {
@@ -136,7 +145,7 @@ export class Pipeline {
     }
   }
 
-  /** `*` or `count name [AS name] ...` */
+  /** Parses the arguments of LOAD: `*` or `count name [AS name] ...`. */
   #load(): () => void {
     const names: [name: string, as: string][] = [], isAll = this.reader.accept("*");
     if (!isAll && !/^\d*$/.test(this.reader.next)) {
@@ -155,7 +164,7 @@ export class Pipeline {
     };
   }
 
-  /** `count @name ... [REDUCE function count argument ... [AS name]] ...` */
+  /** Parses GROUPBY's `count @name ... [REDUCE function count argument ... [AS name]] ...`. */
   #groupBy(): () => void {
     const { reader } = this, names = this.#list().map((word) => columnName(word, "GROUPBY"));
     const reducers: { name: string; words: string[]; as: string }[] = [];
@@ -188,7 +197,10 @@ export class Pipeline {
     };
   }
 
-  /** `count @name [ASC | DESC] ... [MAX count]`. Some clients include MAX in the count. */
+  /**
+   * Parses SORTBY's `count @name [ASC | DESC] ... [MAX count]`. Some clients include MAX in the
+   * count.
+   */
   #sortBy(): () => void {
     const words = this.#list(), sortBy: { name: string; isDescending: boolean }[] = [];
     if (words.at(-2)?.toUpperCase() === "MAX") this.reader.at -= words.splice(-2).length;

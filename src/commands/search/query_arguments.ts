@@ -17,7 +17,9 @@ export class QueryArguments extends QueryOptions {
   timeoutMs = 0;
   hasCount = false;
 
-  /** Reads the values of an option. Returns false if it is not a common one. */
+  /**
+   * Parses the arguments of a common option, such as PARAMS. Returns false for any other option.
+   */
   read(option: string, reader: ArgumentReader): boolean {
     if (option === "PARAMS") {
       for (const [name, value] of reader.pairs()) this.parameters.set(name, value);

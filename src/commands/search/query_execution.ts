@@ -25,7 +25,7 @@ import { type ReplyFormat, replyFormatOf, ResultList } from "./result_list.ts";
 import { planSearch } from "./search_plan.ts";
 import { encodeHit, type ShardResult } from "./shard_protocol.ts";
 
-/** By command name. */
+/** The planner of each query command, by command name. */
 export const PLANNERS: Readonly<Record<string, Planner>> = {
   "ft.search": planSearch,
   "ft.aggregate": planAggregate,
@@ -35,9 +35,12 @@ export const PLANNERS: Readonly<Record<string, Planner>> = {
   "ft.aliaslist": planAliasList,
 };
 
-/** These only describe the index, so they neither wait for its first scan nor count as queries. */
+/**
+ * The commands that only describe an index. They neither wait for its initial scan nor count as
+ * queries.
+ */
 const INFO_PLANNERS: ReadonlySet<Planner> = new Set([planInfo, planAliasList]);
-/** What an argument takes in addition to its bytes. */
+/** The memory charged for each argument, in addition to its bytes. */
 const ARGUMENT_BYTES = 128;
 /**
  * A hit for another node is in memory three times: as JSON text, in the joined reply, and in the
@@ -60,15 +63,18 @@ export function clientOf(c: CommandContext): QueryClient {
 
 export interface QueryTask {
   readonly index: SearchIndex;
-  /** The memory that it holds even while it waits. */
+  /** The memory that the task holds even while it waits, such as its arguments. */
   readonly heldBytes: number;
-  /** It neither waits for the index's first scan nor counts as a query. */
+  /** If true, the task neither waits for the index's initial scan nor counts as a query. */
   readonly isInfo: boolean;
-  /** It is called again if the query has had to wait for memory. */
+  /** Returns the task's work. It is called again if the query has had to wait for memory. */
   start(context: QueryContext, timer: QueryTimer): Work<Finish>;
 }
 
-/** With `isPart`, it replies with a ShardResult for the slots that this group owns. */
+/**
+ * Plans and runs a query. With `isPart`, the query covers only the hash slots that this shard group
+ * owns, and the reply is a ShardResult.
+ */
 export function runPlanned(
   c: CommandContext,
   index: SearchIndex,
@@ -118,8 +124,8 @@ function* shardQuery(
     });
     parts.push(`{"total":${run.total},"hits":[${hits}]}`);
   }
-  // The keys of a slot that has moved meanwhile may have been deleted. The coordinator then asks
-  // again.
+  // If a slot has moved meanwhile, its keys may have been deleted here. Report no slots in that
+  // case, so that the coordinator asks again.
   const covered = slots.version === version ? rangesOf((slot) => owned[slot] === 1) : [];
   const rest = { slots: covered, summary } satisfies Omit<NonNullable<ShardResult>, "hits">;
   return (reply) => reply.bulkText(`{"hits":[${parts}],${JSON.stringify(rest).slice(1)}`);
@@ -131,14 +137,14 @@ export function runTask(c: CommandContext, task: QueryTask): void {
   const query = answer(clientOf(c), task);
   if (!isInfo && c.isInTransaction) searches.fillNow(index, services.reportAlive);
   if (isInfo || index.isFilled || c.isInTransaction) return inTurns(c, query, QUERY_TURN_MS);
-  // A result from a partly scanned index would look complete.
+  // Wait for the initial scan, because a result from a partly built index would look complete.
   c.park(
     searches.fill(index).then(() => withTurns(services, session, query, QUERY_TURN_MS))
       .then((finish) => finish ?? ((reply) => reply.error(DISCONNECTED))),
   );
 }
 
-/** Runs a task within the budget of queries, and turns its errors into replies. */
+/** Runs a task within the memory budget for queries, and turns its errors into replies. */
 export function* answer(client: QueryClient, task: QueryTask): WaitingWork<Finish> {
   const { services: { searches, settings }, session } = client, { index } = task;
   const budget = new QueryBudget(index.memory.words, settings.queryBudgetBytes);

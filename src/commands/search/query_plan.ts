@@ -16,15 +16,21 @@ import type { Searches } from "../../search/searches.ts";
 import type { Finish } from "../context/context.ts";
 import type { ResultList } from "./result_list.ts";
 
-/** Other clients wait at most this long for a query. Most vector searches then need no pause. */
+/**
+ * The time slice of a query, and so the longest that other clients wait for one. Most vector
+ * searches finish within one slice.
+ */
 export const QUERY_TURN_MS = 1;
 
-/** A longer step was interrupted by the OS or the compiler, so TIMEOUT counts only this much. */
+/**
+ * The most that one step counts towards TIMEOUT. A longer step was interrupted by the operating
+ * system or the compiler.
+ */
 const CHARGED_STEP_MS_MAX = 0.5;
 
 export interface QueryPlan<Summary = unknown> {
   readonly requests: readonly SearchRequest[];
-  /** 0 for none. */
+  /** The value of TIMEOUT, or 0 for no limit. */
   readonly timeoutMs: number;
   /** Computes any other result that a shard group contributes. It must be JSON-serializable. */
   summarize?(index: SearchIndex, snapshot: () => IndexSnapshot): Work<Summary>;
@@ -32,14 +38,14 @@ export interface QueryPlan<Summary = unknown> {
 }
 
 export interface QueryResults<Summary> {
-  /** For each request. */
+  /** The hits of each of the plan's requests. */
   readonly hits: readonly Hits[];
-  /** From each shard group. */
+  /** The result of `summarize()` from each shard group. */
   readonly summaries: readonly Summary[];
   readonly context: QueryContext;
 }
 
-/** One attempt to run a query. */
+/** The state of one attempt to run a query. */
 export interface QueryContext {
   /** The index on this node. */
   readonly index: SearchIndex;
@@ -48,7 +54,10 @@ export interface QueryContext {
   readonly results: ResultList;
 }
 
-/** `isDistributed` says that the hits come from several shard groups. */
+/**
+ * Parses a query command into a plan. `isDistributed` is true if the hits come from several shard
+ * groups.
+ */
 export type Planner = (
   args: readonly Uint8Array[],
   definition: IndexDefinition,
@@ -82,8 +91,8 @@ export class QueryTimer {
 }
 
 /**
- * Combines the hits of the shard groups, and puts the nearest of a KNN query into the requested
- * order.
+ * Merges the hits of the shard groups. For a KNN query it selects the nearest across all groups,
+ * and then sorts them in the requested order.
  */
 export class MergedHits implements Hits {
   total = 0;
@@ -124,7 +133,10 @@ function* firstOf(
   return yield* first.drain();
 }
 
-/** Uses a stream's items until `isDone` returns true after one, yielding between steps. */
+/**
+ * Calls `use` for each item of `flow`, and yields between steps. Stops early once `isDone` returns
+ * true. Null items are skipped.
+ */
 export function* forEach<Item>(
   flow: Iterable<Item | null>,
   use: (item: Item) => void,

@@ -6,9 +6,15 @@ import type { CommandContext, Finish } from "../context/context.ts";
 import { isResp3 } from "./index_access.ts";
 import { mapOf, type Tree, treeBytes, writeTree } from "./search_replies.ts";
 
-/** A shorter reply is written at the end, which saves a buffer of its own. */
+/**
+ * Elements are encoded once they take this much memory. A shorter reply is encoded at the end, and
+ * so needs no buffer of its own.
+ */
 const PENDING_BYTES_MAX = 65_536;
-/** Replies in other protocols are encoded at the end, and then copied or escaped. */
+/**
+ * The copies of an element that count as memory use if the writer cannot encode it in advance. Such
+ * replies are encoded at the end, and then copied or escaped.
+ */
 const UNBUFFERED_COPIES = 3;
 
 /** How a client wants its replies. */
@@ -65,7 +71,9 @@ export class ResultList {
     this.#pending = [];
   }
 
-  /** The reply of FT.SEARCH and FT.AGGREGATE, or a page of a cursor. */
+  /**
+   * Returns the reply of FT.SEARCH or FT.AGGREGATE. With `cursorId`, it is one page of a cursor.
+   */
   finish(total: number, cursorId?: number): Finish {
     return (reply) => {
       if (cursorId !== undefined) reply.array(2);

@@ -15,9 +15,9 @@ import { numberOf } from "../../search/text/tokenizer.ts";
 import { LANGUAGES } from "../../search/text/word_forms.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
 
-/** A field's number must fit one byte of a term's key. */
+/** A field's number must fit in one byte, because it is part of the dictionary key of each term. */
 const FIELDS_MAX = 250;
-/** Each vector field has an area in the index's slot. */
+/** The limit exists because an index's shared state has a fixed area for each vector field. */
 const VECTOR_FIELDS_MAX = 16;
 const DIMENSIONS_MAX = 32_768;
 const PREFIXES_MAX = 100;
@@ -77,7 +77,7 @@ export function readDefinition(reader: ArgumentReader): SchemaChange {
     else if (option === "SCORE_FIELD") scoreName = reader.text();
     else if (option === "FILTER") filter = reader.text();
     else if (option === "SKIPINITIALSCAN") skipsScan = true;
-    // Every index lists all its documents.
+    // INDEXALL is ignored, because every index already lists all its documents.
     else if (option === "INDEXALL") reader.choice(["ENABLE", "DISABLE"]);
     else if (INDEX_OPTIONS.includes(option)) options.add(option);
     else if (UNSUPPORTED.includes(option)) fail(`ERR FT.CREATE does not support ${option}`);
@@ -97,7 +97,7 @@ export function readDefinition(reader: ArgumentReader): SchemaChange {
     ...scoreName === null ? {} : { scoreField: attributeOf(scoreName, isJson) },
     ...filter === null ? {} : { filter },
   };
-  // This rejects an invalid expression before writers depend on it.
+  // Compile the filter now, to reject an invalid expression before any write has to evaluate it.
   if (filter !== null) new DocumentFilter(filter, definition);
   return { definition, skipsScan };
 }
@@ -131,7 +131,9 @@ function readFields(
   return fields;
 }
 
-/** As in RediSearch, sortable values of JSON documents keep their case. */
+/**
+ * Adds UNF to sortable TEXT and TAG fields of JSON indexes, because RediSearch keeps their case.
+ */
 function withImpliedFlags(field: IndexField, isJson: boolean): IndexField {
   const { flags } = field, isText = field.type === "TEXT" || field.type === "TAG";
   const impliesUnf = isJson && isText && flags.includes("SORTABLE") && !flags.includes("UNF");
@@ -187,14 +189,17 @@ function attributeOf(name: string, isJson: boolean): Attribute {
 
 function readPath(source: string): JsonPath {
   const segments = /^\$\w/.test(source) ? dotlessPath(source) : parsePath(source).segments;
-  // Writers index documents without loading the regular expression engine.
+  // Reject regular expressions, because writes index documents without loading the regex engine.
   if (/"kind":"call","name":"(?:match|search)"/.test(JSON.stringify(segments))) {
     fail("ERR the path of an indexed field cannot use a regular expression");
   }
   return segments;
 }
 
-/** RediSearch reads `$a` as `$.a`. As a legacy path it names the member `$a`, which matches too. */
+/**
+ * Parses a path without a dot after `$`, such as `$a`. RediSearch reads that as `$.a`, but as a
+ * legacy path it names the member `$a`. The result matches both.
+ */
 function dotlessPath(source: string): JsonPath {
   const [first, ...rest] = parsePath(`$.${source.slice(1)}`).segments;
   const [legacy] = parsePath(source).segments;

@@ -43,7 +43,7 @@ function commandName(args: readonly Uint8Array[]): string {
 }
 
 export const handlers = {
-  /** The commands in PLANNERS. */
+  /** Runs one of the query commands in PLANNERS. */
   query(c: CommandContext): Outcome | void {
     const args = copyArguments(c),
       planner = PLANNERS[commandName(args)],
@@ -57,7 +57,7 @@ export const handlers = {
     return cluster.query(args, planner, index);
   },
 
-  /** The commands in INDEX_CHANGES. */
+  /** Runs one of the commands in INDEX_CHANGES. */
   change(c: CommandContext): Outcome {
     const args = copyArguments(c), name = commandName(args), cluster = ClusterSearch.of(c);
     if (cluster === null) return applyChange(c, INDEX_CHANGES[name](c, args));

@@ -1,4 +1,4 @@
-// FT.SEARCH.
+// The arguments, query plan and reply of FT.SEARCH.
 import { Buffer } from "node:buffer";
 import { latin1 } from "../../bytes/latin1.ts";
 import { resolveAttribute } from "../../search/aggregate/columns.ts";
@@ -35,7 +35,7 @@ class SearchArguments extends QueryArguments {
   hasScores = false;
   hasPayloads = false;
   hasSortKeys = false;
-  /** Null for the whole document. */
+  /** The fields that RETURN names, or null to return the whole document. */
   returned: Returned[] | null = null;
   sortBy: string | null = null;
   isDescending = false;
@@ -74,8 +74,8 @@ class SearchArguments extends QueryArguments {
 }
 
 /**
- * The arguments of FILTER (a field and two bounds) or GEOFILTER. In dialect 1, an unknown field
- * matches nothing and an empty number is 0.
+ * Converts the arguments of FILTER (a field and two bounds) or GEOFILTER to a filter. In dialect 1,
+ * an unknown field matches nothing and an empty number is 0.
  */
 function conditionOf(
   [name, ...given]: string[],
@@ -96,7 +96,9 @@ function conditionOf(
   return numberFilter(definition, fieldNumber(definition, name, "NUMERIC"), from, to);
 }
 
-/** If two entries have the same name in the reply, the first wins. */
+/**
+ * Parses the list of RETURN. If two entries have the same name in the reply, the first one wins.
+ */
 function readReturned(list: readonly Uint8Array[]): Returned[] {
   const returned = new Map<string, Returned>();
   for (let at = 0; at < list.length; at++) {

@@ -12,10 +12,10 @@ export interface EncodedList {
   writeTo(reply: ReplyWriter): void;
 }
 
-/** What a node of a tree takes in addition to its bytes. */
+/** The memory charged for each node of a Tree, in addition to its bytes. */
 const NODE_BYTES = 128;
 
-/** A Map is a flat array in RESP2. */
+/** A reply as nested values. A Map is sent as a flat array in RESP2. */
 export type Tree =
   | null
   | number
@@ -43,7 +43,7 @@ export function writeTree(reply: ReplyWriter, tree: Tree, isResp3: boolean): voi
   }
 }
 
-/** Properties that are undefined are left out. */
+/** Converts an object to a Map for a reply, omitting undefined properties. */
 export function mapOf(properties: Readonly<Record<string, Tree | undefined>>): Map<Tree, Tree> {
   const map = new Map<Tree, Tree>();
   for (const name in properties) {
@@ -52,7 +52,7 @@ export function mapOf(properties: Readonly<Record<string, Tree | undefined>>): M
   return map;
 }
 
-/** The memory that a tree takes. */
+/** Returns an estimate of the memory that a tree takes. */
 export function treeBytes(tree: Tree): number {
   if (typeof tree === "string" || tree instanceof Uint8Array) return NODE_BYTES + tree.length;
   let bytes = NODE_BYTES;

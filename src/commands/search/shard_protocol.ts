@@ -6,9 +6,12 @@ import { encodeDefinition, type IndexDefinition } from "../../search/definition.
 import { JsonNumber } from "../../search/query/document_content.ts";
 import type { Hit } from "../../search/query/hit.ts";
 
-/** One group's share of a query. Null if its definition of the index is missing or different. */
+/**
+ * One shard group's result for a query, or null if its definition of the index is missing or
+ * differs from the coordinator's.
+ */
 export type ShardResult = null | {
-  /** The hash slots that it owned during the whole query. */
+  /** The hash slots that the group owned during the whole query. */
   readonly slots: readonly SlotRange[];
   readonly hits: readonly { readonly total: number; readonly hits: readonly WireHit[] }[];
   readonly summary: unknown;
@@ -17,7 +20,7 @@ export type ShardResult = null | {
 /** The indexes of a database, the newest first. */
 export type DefinitionList = readonly (readonly [name: string, definition: IndexDefinition])[];
 
-/** Bytes are Base64, and numbers are strings, because JSON has no infinity. */
+/** A hit as JSON. Bytes are in Base64. Numbers are strings, because JSON has no infinity. */
 type WireHit = readonly [
   key: string,
   numbers: readonly string[],
@@ -48,8 +51,8 @@ export function encodeHit({ key, created, score, sortKey, distances, values, all
 }
 
 /**
- * `tieBreak` is below 1, and orders documents of different groups that have the same sequence
- * number.
+ * Decodes one shard group's hits. `tieBreak` is a fraction below 1 that is added to their sequence
+ * numbers, to order documents of different groups that have the same number.
  */
 export function* decodeHits(hits: readonly WireHit[], tieBreak: number): Generator<Hit, void> {
   for (const hit of hits) yield decodeHit(hit, tieBreak);

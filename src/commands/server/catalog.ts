@@ -90,7 +90,9 @@ function namedCommands(c: CommandContext, table: CommandTable): (Command | null)
   });
 }
 
-/** `table` is called when a command runs, because the table contains these commands too. */
+/**
+ * Defines COMMAND. `table` is a function because the table is built later, and includes COMMAND.
+ */
 export function defineCatalog(table: () => CommandTable): Command {
   const subcommands = [
     defineCommand({

@@ -61,7 +61,10 @@ export function writeInfo(reply: ReplyWriter, command: Command): void {
   for (const subcommand of subcommands) writeInfo(reply, subcommand);
 }
 
-/** Redis has no notation for key prefixes, so COMMAND omits them. */
+/**
+ * Returns the key specifications that COMMAND lists. Redis has no notation for key prefixes, so
+ * they are omitted.
+ */
 export function listedKeySpecs({ keySpecs }: Command): KeySpec[] {
   return keySpecs.filter(({ target }) => target !== "prefix");
 }

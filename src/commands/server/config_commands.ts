@@ -32,11 +32,12 @@ const SECRET_PARAMETERS = [
   "TLS-KEY-FILE-PASS",
   "TLS-CLIENT-KEY-FILE-PASS",
 ];
-/** The limit is several times the number of parameters. */
+/** The most arguments of CONFIG GET and CONFIG SET: several times the number of parameters. */
 const ARGUMENTS_MAX = 4096;
 const TOO_MANY_ARGUMENTS = `ERR CONFIG takes at most ${ARGUMENTS_MAX} arguments`;
 /**
- * For names, and for all values except cache rules. The longest is a password of 512 characters.
+ * The longest parameter name or value, except for cache rules. The longest valid value is a
+ * password of 512 characters.
  */
 const ARGUMENT_BYTES_MAX = 4096;
 const encoder = new TextEncoder();
@@ -77,7 +78,8 @@ function set(c: CommandContext): void {
   const setsPassword = pairs.some(isPasswordPair);
   if (setsPassword) pairs.sort((a, b) => Number(isPasswordPair(a)) - Number(isPasswordPair(b)));
   const { parameters, settings } = c.services;
-  // The store has no limit while loading, because the data may exceed maxmemory until the end.
+  // Reject a change of maxmemory during loading. The store has no limit then, because the data may
+  // exceed maxmemory until loading ends.
   const isLoading = settings.state === ProcessState.STARTING;
   if (isLoading && pairs.some(([name]) => name.toLowerCase() === "maxmemory")) {
     return c.reply.error(MAXMEMORY_WHILE_LOADING);
@@ -87,7 +89,7 @@ function set(c: CommandContext): void {
   );
   const reason = setParameters(known, pairs);
   if (reason !== null) return c.reply.error(`ERR ${reason}`);
-  // The store enforces the limit of its memory account, so that must follow the setting.
+  // Apply maxmemory to the store, which enforces its own copy of the limit.
   if (!isLoading && c.store.account.limitBytes !== settings.maxmemoryBytes) {
     c.store.account.limitBytes = settings.maxmemoryBytes;
   }
@@ -102,8 +104,9 @@ function set(c: CommandContext): void {
 }
 
 /**
- * Returns `requirepass`, which changes the default user's password as ACL SETUSER does. An empty
- * value removes the password, as in Redis. CONFIG GET hides it.
+ * Returns the parameter `requirepass`. Setting it changes the default user's password as ACL
+ * SETUSER does, and an empty value removes the password, as in Redis. CONFIG GET reports it as
+ * empty.
  */
 function passwordParameter({ services }: CommandContext): Parameter {
   return {
@@ -141,7 +144,7 @@ function sizeError(c: CommandContext): string | null {
     if (c.argLength(i + 1) > bytesMax) {
       return `ERR ${failed(name, `the value is longer than ${bytesMax} bytes`)}`;
     }
-    // A second `cache-rule` is rejected anyway, so it need not be allowed the larger size.
+    // Only the first `cache-rule` may be large, because a second one is rejected anyway.
     if (isRules) rulesBytesMax = ARGUMENT_BYTES_MAX;
   }
   return null;

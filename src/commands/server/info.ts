@@ -10,7 +10,10 @@ import { nodeReplicationLines } from "../cluster/replication_info.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { Services } from "../services.ts";
 
-/** In the order of the reply. A new section of the metric table appears before the last two. */
+/**
+ * The titles of all sections, in the order of the reply. A new section in the metric table appears
+ * before Cluster and Keyspace.
+ */
 export const SECTION_TITLES: readonly string[] = [
   ...new Set([
     ..."Server Clients Memory Persistence Stats Expiry Replication CPU Modules Search".split(" "),
@@ -79,7 +82,7 @@ export function wantedTitles(asked: readonly string[]): string[] {
   );
 }
 
-/** Line breaks in a value, such as a path or an error message, become spaces. */
+/** Formats the sections of INFO. Line breaks in a value, such as a path, become spaces. */
 export function infoText(
   sections: readonly (readonly [title: string, lines: readonly InfoLine[]])[],
 ): string {

@@ -1,4 +1,4 @@
-// LOLWUT.
+// LOLWUT, which replies with ASCII art and the server's version.
 import { VERSION } from "../../version.ts";
 import type { CommandContext } from "../context/context.ts";
 import { type Command, defineCommand } from "../define_command.ts";

@@ -6,7 +6,6 @@ import type { CommandContext, Finish } from "../context/context.ts";
 /** The timeout of the bus request. It is long, because a large snapshot may take minutes. */
 const SNAPSHOT_MS_MAX = 3_600_000;
 const OFF = "ERR persistence is disabled: the server was started with --persistence off";
-/** Redis's error text. */
 const RUNNING = "ERR Background save already in progress";
 
 /** Returns whether writes are persisted, to the WAL or to a cluster's replication log. */

@@ -27,11 +27,14 @@ export class RdbTransfer {
     this.#client = services.openClient!();
   }
 
-  /** Returns early if the client leaves. A failure disconnects it before the final mark. */
+  /**
+   * Sends the file. Returns early if the client disconnects. After a failure the client is
+   * disconnected without the final mark, so it knows that the file is incomplete.
+   */
   async send(hasKeys: boolean): Promise<void> {
     const mark = crypto.getRandomValues(new Uint8Array(20)).toHex();
     this.#push(encoder.encode(`$EOF:${mark}\r\n`));
-    // Without it, a replica would redirect every read.
+    // Without READONLY, a replica would redirect every read to its primary.
     if (this.services.cluster !== null) await this.#run([["READONLY"]]);
     const [, libraries] = await this.#run([["CLIENT", "NO-TOUCH", "ON"], ["FUNCTION", "DUMP"]]);
     for (const code of readFunctions(libraries as Uint8Array, Infinity) as Uint8Array[]) {
@@ -54,7 +57,8 @@ export class RdbTransfer {
     const visit = (_: Shard, ref: number) => {
       if (record.databaseOf(shard, ref) !== database) return;
       const start = record.keyStartOf(shard, ref), end = start + record.keyBytesOf(shard, ref);
-      // A scan repeats keys if the index shrinks, and Redis rejects a file with a duplicate.
+      // Skip keys that have already been sent. A scan repeats keys if the index shrinks, and Redis
+      // rejects a file with a duplicate key.
       const address = store.hash(shard.view, start, end, database) >>> shard.addressShift;
       if (isScannedBefore(address, cursor)) return;
       (record.isIndirect(shard, ref) ? large : small).push(shard.u8.slice(start, end));
@@ -87,7 +91,10 @@ export class RdbTransfer {
     }
   }
 
-  /** Returns strings as bytes. A key of another node yields null. */
+  /**
+   * Runs commands through the internal client, and returns their replies, with strings as bytes. A
+   * MOVED error yields null. Any other error also aborts the transfer.
+   */
   async #run(commands: Parameters<InternalClient>[0]): Promise<(Uint8Array | number | null)[]> {
     const cursor = new ReplyCursor(await this.#client(commands));
     return commands.map(([name]) => {
@@ -112,7 +119,8 @@ export class RdbTransfer {
 }
 
 /**
- * Cursors are incremented with their bits reversed, so the lowest differing bit decides the order.
+ * Returns whether a scan that has reached `cursor` has already visited `address`. Cursors count
+ * with their bits reversed, so the lowest differing bit decides the order.
  */
 function isScannedBefore(address: number, cursor: number): boolean {
   const different = address ^ cursor;

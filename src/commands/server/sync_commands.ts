@@ -10,9 +10,12 @@ const NEEDS_ALL_KEYS = "NOPERM SYNC needs read access to all keys";
 /** Options that do not change what is sent. */
 const IGNORED = /^(?:capa|rdb-only|ip-address|version|rdb-no-compress|rdb-no-checksum)$/;
 
-/** What clients have declared with REPLCONF. */
+/** What each client has declared with REPLCONF: that it is a replica, or wants only functions. */
 const declared = new WeakMap<Session, "replica" | "functions">();
-/** Each transfer buffers a whole value, so a worker runs one at a time. */
+/**
+ * The end of this worker's queue of transfers. They run one at a time, because each buffers a whole
+ * value.
+ */
 let lastTransfer: Promise<unknown> = Promise.resolve();
 
 /** REPLCONF option value [option value ...] */
@@ -21,7 +24,7 @@ function replconf(c: CommandContext): void {
   for (let i = 1; i < c.argCount; i += 2) {
     const option = c.argExcerpt(i).toLowerCase();
     if (option === "listening-port") {
-      // A replica would load the file and then wait for changes that never come.
+      // Reject replicas, which would load the file and then wait for changes that never come.
       declared.set(c.session, "replica");
       return c.reply.error(NO_REPLICAS);
     }

@@ -27,8 +27,8 @@ type Sources = readonly (MemberSet | null)[];
 type Operation = (c: CommandContext, sources: Sources) => MemberRefs | null;
 
 /**
- * Calls `use` with the smallest set positioned at each common member, until it returns false.
- * Returns false if the read must be retried under the lock.
+ * Calls `use` for each member that is in all sources, until it returns false. `use` receives the
+ * smallest set, positioned at the member. Returns false if the read must be retried under the lock.
  */
 function eachCommon(
   c: CommandContext,
@@ -64,7 +64,7 @@ function intersection(c: CommandContext, sources: Sources): MemberRefs | null {
 function union(c: CommandContext, sources: Sources): MemberRefs | null {
   const sets = sources.filter((set) => set !== null);
   if (!sets.every((set) => c.members.mayIterate(set))) return null;
-  // Without the lock a count may be torn, but a small set's count is still bounded.
+  // A lock-free read may see a torn count. It reads only small sets, whose count is still bounded.
   const found = new MemberRefs(c.store, sets.reduce((most, set) => Math.max(most, set.count), 0));
   for (const set of sets) {
     for (set.rewind(); set.next();) {

@@ -22,12 +22,12 @@ import { replyMember } from "../../keyspace/set_access.ts";
 import { failReadTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 
 /**
- * To pick a third of the members or more, a full scan is cheaper than sampling until all differ.
+ * If at least 1/3 of the members are wanted, one full scan is cheaper than repeated random draws.
  */
 const FULL_SCAN_RATIO = 3;
 /**
- * Limit on random draws per requested member. Under a third of the members are picked, so two draws
- * usually suffice.
+ * The limit on random draws per requested member. Less than a third of the members are wanted, so
+ * two draws usually suffice.
  */
 const DRAWS_MAX = 200;
 
@@ -133,8 +133,8 @@ function sscan(c: CommandContext): void {
     if (matchesPattern(options, memory.u8, start, end)) matches.push(memory, start, end - start);
   };
   let next = Math.min(cursor, Number.MAX_SAFE_INTEGER), scanned = 0;
-  // Many clients treat an empty reply as the end, so continue until a match or
-  // SCANNED_ELEMENTS_MAX.
+  // Many clients treat an empty reply as the end of the scan, so continue until a member matches or
+  // SCANNED_ELEMENTS_MAX members have been examined.
   do {
     next = set.scan(next, options.countMin, collect);
     scanned += options.countMin;

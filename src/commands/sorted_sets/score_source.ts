@@ -14,7 +14,7 @@ import { LOG_BYTES_PER_MEMBER } from "../../keyspace/sorted_set_access.ts";
 import { KEPT_CURSORS, SourceCursors } from "../../keyspace/source_cursors.ts";
 import { REPEATED_MEMBERS_MAX } from "../../limits.ts";
 
-/** Memory that holds members. It must be readable for 3 bytes past the end of each. */
+/** Views of memory that holds members. At least 3 bytes after each member must be readable. */
 interface Memory {
   readonly u8: Uint8Array;
   readonly view: DataView;

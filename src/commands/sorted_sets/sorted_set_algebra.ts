@@ -31,7 +31,7 @@ const AGGREGATES: Readonly<Record<string, Aggregate>> = {
   SUM: (a, b) => nanToZero(a + b),
   MIN: (a, b) => Math.min(a, b),
   MAX: (a, b) => Math.max(a, b),
-  // Sums the weights: each score counts as 1.
+  // COUNT adds up the weights, because each score counts as 1.
   COUNT: (a, b) => nanToZero(a + b),
 };
 
@@ -45,7 +45,7 @@ interface Request {
   readonly weights: readonly number[] | null;
   readonly aggregate: Aggregate;
   readonly hasScores: boolean;
-  /** 0 for no limit. */
+  /** The LIMIT of ZINTERCARD, or 0 for no limit. */
   readonly limit: number;
 }
 
@@ -134,7 +134,8 @@ function union(store: Store, request: Request): MemberRefs {
 }
 
 /**
- * Calls `use` with the smallest source positioned at each common member, until it returns false.
+ * Calls `use` for each member that is in all sources, until it returns false. `use` receives the
+ * smallest source, positioned at the member, and the aggregated score.
  */
 function eachCommon(request: Request, use: (source: ScoreSource, score: number) => boolean): void {
   const [{ source: smallest, weight: smallestWeight }, ...others] = bySize(request);

@@ -144,7 +144,7 @@ function zmpop(c: CommandContext): void {
 }
 
 /**
- * To pick a third of the members or more, a full scan is cheaper than sampling until all differ.
+ * If at least 1/3 of the members are wanted, one full scan is cheaper than repeated random draws.
  */
 const FULL_SCAN_RATIO = 3;
 
@@ -210,8 +210,8 @@ function zscan(c: CommandContext): void {
     }
   };
   let next = cursor, scanned = 0;
-  // Many clients treat an empty reply as the end, so continue until a match or
-  // SCANNED_ELEMENTS_MAX.
+  // Many clients treat an empty reply as the end of the scan, so continue until a member matches or
+  // SCANNED_ELEMENTS_MAX members have been examined.
   do {
     next = sortedSet.scan(next, scan.countMin, collect);
     scanned += scan.countMin;

@@ -20,7 +20,7 @@ interface RangeOptions {
   isReverse: boolean;
   hasScores: boolean;
   offset: number;
-  /** Negative for no limit. */
+  /** The count of LIMIT. A negative number means no limit. */
   limit: number;
 }
 

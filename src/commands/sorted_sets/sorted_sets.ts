@@ -30,7 +30,7 @@ const OPTIONS: readonly (readonly [string, number])[] = [
 function zadd(c: CommandContext): void {
   let options = 0, from = 2;
   for (; from < c.argCount; from++) {
-    // Usually the first argument is already a score.
+    // Skip the option lookup for a one-byte argument, which can only be a score.
     const option = c.argLength(from) > 1 ? optionAt(c, from) : 0;
     if (option === 0) break;
     options |= option;

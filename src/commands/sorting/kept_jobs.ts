@@ -1,4 +1,5 @@
-// Holds the result of a SORT ... STORE that has yielded, until the command runs again to store it.
+// The saved results of SORT ... STORE commands that have yielded. Each is kept until its command
+// runs again to store it.
 import { latin1 } from "../../bytes/latin1.ts";
 import type { Session } from "../../session.ts";
 import type { CommandContext } from "../context/context.ts";

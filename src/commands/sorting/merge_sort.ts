@@ -1,11 +1,14 @@
 // A stable merge sort of indexes that yields between short steps.
 import type { Work } from "../../runtime/pacing.ts";
 
-/** The items sorted, and merged, in one step. Either takes a fraction of a millisecond. */
+/** The number of items sorted, or merged, in one step. Either takes a fraction of a millisecond. */
 const RUN_ITEMS = 512;
 const MERGED_PER_STEP = 4096;
 
-/** Returns the indexes below `count`. Only the first `wanted` of them are in order. */
+/**
+ * Sorts the indexes 0 to `count` − 1 with `compareItems`. Only the first `wanted` elements of the
+ * result are valid.
+ */
 export function* sortedIndexes(
   count: number,
   wanted: number,

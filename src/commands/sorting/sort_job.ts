@@ -1,5 +1,5 @@
-// One SORT as long work: it copies the elements, weighs and sorts them, and looks up the values
-// that GET names.
+// One SORT command as work that yields between steps. It copies the elements, looks up their
+// weights, sorts them, and looks up the values that GET names.
 import { parseDouble } from "../../bytes/double_text.ts";
 import { SORTED_BYTES_MAX, SORTED_VALUES_BYTES_MIN } from "../../limits.ts";
 import { NOT_SORTABLE, sortTooLarge } from "../../protocol/error_replies.ts";
@@ -12,9 +12,9 @@ import type { SortRequest } from "./sort_request.ts";
 import { ValueLookup } from "./value_lookup.ts";
 import { ValueTexts } from "./value_texts.ts";
 
-/** A lookup takes about a microsecond. */
+/** The number of lookups between yields. Each takes about a microsecond. */
 const LOOKUPS_PER_STEP = 256;
-/** The overhead of each value, even a missing one: its offset and its flag. */
+/** The memory overhead of each value, even a missing one, for its offset and its absent flag. */
 const BYTES_PER_TEXT = 9;
 
 /** The result of a sort. Its item `i` is at index `indexAt(i)` of `texts`. */
@@ -34,7 +34,7 @@ export class SortJob {
   readonly lookup: ValueLookup;
   readonly #valuesBytesMax: number;
 
-  /** Without `mayWait`, `work` never waits for the disk cache. */
+  /** Prepares the sort. If `mayWait` is false, values in the disk cache count as missing. */
   constructor(c: CommandContext, readonly request: SortRequest, mayWait = true) {
     const { maxmemoryBytes } = c.services.settings;
     this.#valuesBytesMax = Math.min(

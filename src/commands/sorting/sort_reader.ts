@@ -25,7 +25,10 @@ import type { Work } from "../../runtime/pacing.ts";
 /** The elements and bytes copied per lock acquisition, which takes about 0.2 ms. */
 const ELEMENTS_PER_SLICE = 1024;
 const BYTES_PER_SLICE = 1_048_576;
-/** Allocated before a slice takes the lock. It is enough for short elements. */
+/**
+ * The buffer space that is allocated before each slice takes the lock. It suffices for a slice of
+ * short elements.
+ */
 const RESERVED_BYTES = 65_536;
 /** After this many restarts, a key that keeps changing is read under a single lock acquisition. */
 const TRIES_MAX = 3;
@@ -58,7 +61,7 @@ export class SortReader {
   readonly #key: KeyRange;
   readonly #nowMs: number;
   readonly #request: SortRequest;
-  /** Whether a transaction holds all shards, so that nothing can change between slices. */
+  /** Whether SORT runs in a transaction or script, which keeps all shards locked between slices. */
   readonly #isHeld: boolean;
   readonly #cursors: Cursors;
   #elements = new ValueTexts();
@@ -93,7 +96,10 @@ export class SortReader {
     this.#cursors = cursors;
   }
 
-  /** Starts watching the key, so that `isCurrent()` works even after a read of only one slice. */
+  /**
+   * Starts watching the key for changes, which `isCurrent()` reports. A read of a single slice
+   * would otherwise not watch it.
+   */
   watch(): void {
     if (!this.#isHeld) this.#watch ??= this.#store.watch(this.#shard, this.#key, this.#nowMs);
   }
@@ -123,7 +129,7 @@ export class SortReader {
       store.unlockRead(shard);
       if (result !== null) return result;
       if (isUnchanged && this.#watch !== null) continue;
-      // The key needs several slices, or has changed. Start again, and watch it.
+      // The key has changed, or needs several slices but was not watched. Watch it and start again.
       this.release();
       tries++;
       this.#elements = new ValueTexts();
@@ -159,7 +165,8 @@ export class SortReader {
       if (elements.lengthBytes <= SORTED_BYTES_MAX) elements.append(set.bytes, set.start, set.end);
     });
     if (elements.lengthBytes > SORTED_BYTES_MAX) return sortTooLarge(SORTED_BYTES_MAX);
-    // A set has no order, so STORE and scripts always sort it: their result must be deterministic.
+    // A set has no order, so sort it for STORE, transactions and scripts, whose result must be
+    // deterministic.
     const isOrdered = !isSorted && (storeIndex > 0 || this.#isHeld);
     return this.#cursor === 0 ? this.#end(elements.count, 0, isOrdered) : null;
   }

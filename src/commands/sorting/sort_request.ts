@@ -13,7 +13,9 @@ import { argPosition } from "../strings/string_ranges.ts";
 import { type KeyPattern, parseKeyPattern } from "./key_pattern.ts";
 
 export interface SortRequest {
-  /** False after a BY pattern without an asterisk, which keeps the stored order. */
+  /**
+   * Whether to sort. A BY pattern without an asterisk sets it to false, to keep the stored order.
+   */
   isSorted: boolean;
   /** The pattern of the weights, or null to sort by the elements themselves. */
   by: KeyPattern | null;
@@ -21,7 +23,7 @@ export interface SortRequest {
   /** Whether to compare bytes instead of numbers. */
   isAlphabetic: boolean;
   offset: number;
-  /** Negative means no limit. */
+  /** The count of LIMIT. A negative number means no limit. */
   limit: number;
   /** The GET patterns. If there are none, the result has the elements themselves. */
   readonly gets: KeyPattern[];

@@ -20,12 +20,10 @@ import { lengthBytesOf, SortJob } from "./sort_job.ts";
 import { readSortRequest, type SortRequest } from "./sort_request.ts";
 import { runNow, type WaitingWork } from "../../runtime/pacing.ts";
 
-/** The options that take values, for the key finder. */
+/** The number of values that each option takes, so that the key spec can skip them. */
 const SORT_OPTIONS = { BY: 1, LIMIT: 2, GET: 1, STORE: 1 };
 const SORTABLE = [TYPE_LIST, TYPE_SET, TYPE_SORTED_SET];
-/**
- * The maximum number of times that a key sorted in place is read again after a concurrent change.
- */
+/** The maximum number of restarts of `SORT key STORE key` when another client changes the key. */
 const READ_AGAIN_MAX = 3;
 
 /**
@@ -90,7 +88,8 @@ function prepareSort(c: CommandContext): boolean {
   if (!inTurnsBefore(c, job.work, keepSorted(c, job))) return false;
   readAgain = 0;
   c.runners.countLookups(job.lookup.hits, job.lookup.misses);
-  // A microtask runs after the locks are released, however the command ends.
+  // Release the reader in a microtask, which runs after the locks are released however the command
+  // ends.
   queueMicrotask(() => job.reader.release());
   if (typeof job.result !== "string") return true;
   c.reply.error(job.result);
@@ -120,7 +119,7 @@ function storeSorted(c: CommandContext): void {
 }
 
 /**
- * Sorts a key again that changed while it was being sorted in place, so that the change is not
+ * Sorts again if the key of `SORT key STORE key` has changed meanwhile, so that the change is not
  * lost. Returns false if the handler must return without a reply and will run again.
  */
 function sortAgain(c: CommandContext): boolean {

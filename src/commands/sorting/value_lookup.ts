@@ -28,13 +28,13 @@ export class ValueLookup {
   #bytes = new Uint8Array(KEY_BYTES_START);
   #view = new DataView(this.#bytes.buffer);
 
-  /** `stamp` is the access clock to record on the keys that are read. */
+  /** `stamp` is the access stamp to record, for eviction, on the keys that are read. */
   constructor(
     readonly store: Store,
     readonly database: number,
     readonly nowMs: number,
     readonly stamp: number,
-    /** Null if the command cannot wait. Values on disk then count as missing. */
+    /** The disk cache's reader. If it is null, values on disk count as missing. */
     readonly diskReader: ValueReader | null,
   ) {
     this.#hash = store.createHash();

@@ -228,7 +228,7 @@ function xautoclaim(c: CommandContext): void {
 
 const START = new StreamId();
 
-/** The delivery count that each mode of XNACK leaves. */
+/** The modes of XNACK, each with a function from the old delivery count to the new one. */
 const RELEASE_MODES: readonly (readonly [word: string, count: (deliveries: number) => number])[] = [
   [
     "SILENT",
@@ -270,7 +270,7 @@ function xnack(c: CommandContext): void {
     if (before === null && !(isForced && stream.has(id))) continue;
     const deliveries = retries >= 0 ? retries : countOf(before?.deliveries ?? 0);
     const pending = { id, consumer: NO_CONSUMER, deliveries, deliveredAtMs: nowMs };
-    // Only FORCE needs memory.
+    // This can fail only with FORCE, because updating an existing pending entry needs no memory.
     if (!stream.groups.putPending(group.number, pending)) {
       if (released === 0) return void access.requestMemory(0);
       break;

@@ -1,7 +1,8 @@
-// Idempotent producers: XADD IDMP and IDMPAUTO, XCFGSET and XIDMPRECORD.
+// Deduplication for idempotent producers: XADD IDMP and IDMPAUTO, XCFGSET and XIDMPRECORD.
 //
-// A record's age is the timestamp in its entry's ID. Expired records are ignored, and later writes
-// delete them.
+// A stream keeps a record of each recent message, which maps its producer ID and idempotent ID to
+// its entry's ID. A record's age follows from the timestamp in that ID. Expired records are
+// ignored, and later writes delete them.
 import { sha256Hex } from "../../bytes/digest.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
@@ -20,9 +21,12 @@ import { CHANGE, type Command, defineCommand, keyAt } from "../define_command.ts
 import { argPosition } from "../strings/string_ranges.ts";
 import { readId } from "./stream_arguments.ts";
 
-/** How many expired records each new one deletes. More than one, so that a backlog shrinks. */
+/** The most expired records deleted when one is added. It exceeds 1 so that a backlog shrinks. */
 const EXPIRED_PER_ADD_MAX = 8;
-/** Up to this many records are counted singly, which is exact also after XIDMPRECORD of old IDs. */
+/**
+ * Up to this many records, XINFO checks each one for expiry. That count is exact even if
+ * XIDMPRECORD has added old IDs out of order.
+ */
 const SCANNED_RECORDS_MAX = 100;
 const NAME_TOO_LONG =
   `ERR producer ID and idempotent ID may have at most ${DEDUP_NAME_BYTES_MAX} bytes`;
@@ -148,7 +152,7 @@ export function dumpProducers(c: CommandContext): StreamProducers | null {
 /** Restores the deduplication state into a new stream. Returns false if memory is short. */
 export function restoreProducers(c: CommandContext, producers: StreamProducers): boolean {
   const { dedup } = c.stream.stream, defaults = effectiveState(c);
-  // XADD rejects longer names, so their records could never match.
+  // Drop records with names that XADD would reject as too long, because they could never match.
   const records = producers.records.filter(({ producer, message }) =>
     Math.max(producer.length, message.length) <= DEDUP_NAME_BYTES_MAX
   );
@@ -198,7 +202,7 @@ function xcfgset(c: CommandContext): void {
   reply.ok();
 }
 
-/** XIDMPRECORD key producer message id. Redis writes it to its append-only file. */
+/** XIDMPRECORD key producer message id. Redis writes this command to its append-only file. */
 function xidmprecord(c: CommandContext): void {
   const { stream: access, reply } = c, id = new StreamId();
   if (!readId(c, 4, id)) return;

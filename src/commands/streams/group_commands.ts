@@ -26,7 +26,7 @@ const KEY = 2;
 const GROUP = 3;
 const CONSUMER = 4;
 const ID = 4;
-/** The argument counts when every option is given once. */
+/** The argument counts of XGROUP CREATE and XGROUP SETID when every option is given once. */
 const CREATE_ARGUMENTS_MAX = 8, SETID_ARGUMENTS_MAX = 7;
 
 interface GroupOptions {

@@ -36,7 +36,7 @@ import { failReplyTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 
 const LAST = new StreamId().setMax();
-/** Positions in the command that runs for a blocked client. */
+/** The argument indexes of the group and the idle time in the command that `wait()` builds. */
 const GROUP_ARGUMENT = 2;
 const IDLE_ARGUMENT = 5;
 const encoder = new TextEncoder();
@@ -46,8 +46,8 @@ interface StreamRead {
   readonly keyIndex: number;
   readonly group: Group;
   /**
-   * Deliver the consumer's pending entries after this ID again. Null for `>`, which reads new
-   * entries.
+   * The ID after which the consumer's pending entries are delivered again. It is null for `>`,
+   * which reads new entries.
    */
   readonly seen: StreamId | null;
   /** With CLAIM: the idle entries, oldest first. */
@@ -98,7 +98,8 @@ function planReads(c: CommandContext, given: ReadArguments): StreamRead[] | null
     if (!readId(c, at, seen)) return null;
     const { groups } = c.stream.stream, name = groupIndex + 1;
     const consumer = groups.findConsumer(group.number, c.bytes, c.argStart(name), c.argEnd(name));
-    // The same key may come earlier in this command, and add pending entries.
+    // Include `added`, because an earlier read of the same key in this command may add pending
+    // entries.
     const pending = added + (consumer === null ? 0 : groups.pendingCount(consumer.number));
     all.push({ keyIndex, group, seen, idle: [], ids: [], repeatsMax: Math.min(countMax, pending) });
   }
@@ -171,7 +172,8 @@ function xreadgroup(c: CommandContext): void {
     const isActive = idle.length > 0 || ids.length > 0 && !noAck;
     const consumer = findOrAddConsumer(c, keyIndex, group, groupIndex + 1, isActive);
     if (consumer === null) {
-      // Entries that were delivered from earlier streams must reach the client.
+      // There is no memory for the consumer. Retry only if nothing has been delivered yet, because
+      // entries that were delivered from earlier streams must reach the client.
       if (!hasChanged && isServed(read)) return;
       c.retry.clear();
     }

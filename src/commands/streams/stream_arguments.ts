@@ -92,7 +92,7 @@ export function referencePolicy(c: CommandContext, index: number): ReferencePoli
 const LIMIT_DEFAULT = 10_000;
 
 export interface AddArguments {
-  /** Null for no trimming. */
+  /** The trimming options, or null if there are none. */
   readonly trimming: TrimOptions | null;
   readonly noMkStream: boolean;
   /** The argument index of the ID or `*`. For `*`, `id` is 0-0. */
@@ -100,7 +100,7 @@ export interface AddArguments {
   readonly id: StreamId;
   /** The result of `readStreamId()`, or 0 for `*`. */
   readonly idKind: number;
-  /** The argument after IDMP or IDMPAUTO, or 0. */
+  /** The argument index of the producer ID that follows IDMP or IDMPAUTO, or 0. */
   readonly producerIndex: number;
 }
 
@@ -121,8 +121,8 @@ const AUTO_ID: AddArguments = {
 export function readAddOrTrimArguments(c: CommandContext, isAdding: boolean): AddArguments | null {
   const { reply, argCount } = c;
   if (isAdding && isCharacter(c, 2, "*")) return AUTO_ID;
-  // When Redis logs this command, it substitutes the generated ID, replaces `~` with `=`, and keeps
-  // the other options.
+  // Accept the commands in Redis's log during an import. Redis logs XADD with the generated ID and
+  // with `=` instead of `~`, but keeps options that are then invalid.
   const isLogged = Boolean(c.session.replayAtMs);
   const id = new StreamId(), minId = new StreamId();
   const fail = (error: string) => {
@@ -182,7 +182,7 @@ export function readAddOrTrimArguments(c: CommandContext, isAdding: boolean): Ad
   return { trimming, noMkStream, idIndex: i, id, idKind, producerIndex };
 }
 
-/** For `names` in the definition of a command that stores the name. */
+/** Returns the length limit of a group name, for `names` in a command definition. */
 export function groupName(at: KeySpec): NameLimit {
   return { label: "group name", at, bytesMax: STREAM_NAME_BYTES_MAX };
 }

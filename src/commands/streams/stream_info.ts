@@ -68,7 +68,7 @@ function replyCommonFields(c: CommandContext): void {
     reply.bulkText(value);
   };
   number("length", length);
-  // There is no radix tree here. Report what Redis would have for small entries.
+  // mayfly has no radix tree, so report the numbers that Redis would have for small entries.
   number("radix-tree-keys", nodes);
   number("radix-tree-nodes", nodes + 1);
   text("last-generated-id", stream.readLastId(id).text);

@@ -84,8 +84,8 @@ function recordOf(c: CommandContext, stream: Stream): RestoredStream {
 }
 
 /**
- * Returns false after an error reply, or if the command has to run again with more memory or WAL
- * space.
+ * Creates a stream from a RESTORE payload. Returns false after replying with an error, or if the
+ * command must run again with more memory or WAL space.
  */
 function restore(c: CommandContext, value: RestoredStream, expiresAtMs: number): boolean {
   const { stream: access } = c, { stream, content } = access;

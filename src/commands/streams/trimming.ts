@@ -31,7 +31,8 @@ export interface TrimPlan {
 }
 
 /**
- * Returns null if nothing is to be removed. `entriesAdded` includes an entry that XADD is adding.
+ * Plans which entries to trim. Returns null if there are none. `entriesAdded` includes an entry
+ * that XADD is adding.
  */
 export function planTrim(
   stream: Stream,
@@ -63,7 +64,7 @@ function acknowledgedRuns(
   const last = groups.map(({ lastId }) => lastId).reduce((a, b) => a.compare(b) < 0 ? a : b);
   const runs: Run[] = [];
   let run: Run | null = null;
-  // Looking up a pending entry moves the cursor, so each step seeks.
+  // Seek again for each entry, because looking up a pending entry moves the cursor.
   for (let left = countMax, next = new StreamId(); left > 0 && stream.seek(next);) {
     const id = stream.id.clone();
     if (id.compare(last) > 0 || maxLength < 0 && id.compare(minId) >= 0) break;
@@ -121,10 +122,11 @@ function countToTrim(stream: Stream, trimming: TrimOptions, entriesAdded: number
   if (most >= length) return length;
   if (!stream.seek(START)) return 0;
   const node = Math.max(1, Math.min(NODE_ENTRIES, Math.floor(NODE_BYTES / stream.pieceBytes)));
-  // A node keeps the boundaries that it had when its entries were added.
+  // Count node boundaries from the first entry ever added, because in Redis a node keeps its
+  // boundaries when older entries are removed.
   const before = entriesAdded - length;
   const inWholeNodes = (entries: number) => Math.floor((before + entries) / node) * node - before;
   if (policy === "KEEPREF") return inWholeNodes(most);
-  // Redis examines the entries one by one here, but only in the nodes that fit the limit.
+  // With DELREF or ACKED, Redis removes entries one by one, but only from nodes within the limit.
   return limit === 0 || limit >= length ? count : Math.min(count, inWholeNodes(limit));
 }

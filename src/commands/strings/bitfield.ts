@@ -26,7 +26,7 @@ interface Operation {
   readonly name: "GET" | "SET" | "INCRBY";
   readonly isSigned: boolean;
   readonly bits: number;
-  /** In bits. */
+  /** The field's offset in bits. */
   readonly offset: number;
   readonly operand: bigint;
   readonly overflow: Overflow;
@@ -57,7 +57,7 @@ function bitfield(c: CommandContext): void {
   if (bytesMin > c.services.settings.valueBytesMax) return c.reply.error(BIT_OFFSET);
   const grows = bytesMin > (exists ? c.valueBytes : 0);
   const span = bytesMin - from;
-  // The whole changed span is logged, and it can be much longer than the arguments.
+  // Reserve WAL space for the whole changed span, which can be much longer than the arguments.
   if (span > INLINE_VALUE_BYTES_MAX && bytesMin <= LONG_VALUE_BYTES_MAX && !c.hasLogSpace(span)) {
     return;
   }
@@ -206,7 +206,7 @@ function applyOverflow(wanted: bigint, { bits, isSigned, overflow }: Operation):
   return isSigned ? BigInt.asIntN(bits, wanted) : wanted & mask(bits);
 }
 
-/** BITFIELD only reads if it has nothing but GET and OVERFLOW operations. */
+/** Returns BITFIELD's key flags. The key is read-only if all operations are GET or OVERFLOW. */
 function bitfieldKeyFlags({ batch, first, argCount }: Invocation): string {
   const end = first + argCount;
   for (let at = first + 2; at < end;) {

@@ -16,7 +16,7 @@ const OPERATIONS = ["AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"] 
 type Operation = typeof OPERATIONS[number];
 /** How a source byte is merged into the result byte. */
 type Step = "SET" | "NOT" | "AND" | "OR" | "XOR" | "AND_NOT" | "NOT_AND";
-/** These combine the first source with the union of all others. */
+/** The last step of the operations that combine the first source with the union of all others. */
 const LAST_STEPS: Readonly<Partial<Record<Operation, Step>>> = {
   DIFF: "NOT_AND",
   DIFF1: "AND_NOT",
@@ -36,7 +36,10 @@ interface Source {
 
 const ABSENT: Source = { value: new FlatBytes(new Uint8Array(0)), page: -1 };
 
-/** The sources of the staged result. One variable suffices: a worker runs one command at a time. */
+/**
+ * The sources from which `stageResult()` computed its result. One variable suffices, because a
+ * worker runs one command at a time.
+ */
 let stagedSources: readonly Source[] = [];
 
 /** BITOP operation destkey key [key ...] */
@@ -90,7 +93,10 @@ function currentSource(c: CommandContext): Source {
   return { value: c.value, page };
 }
 
-/** Computes the result without locks. The sources stay pinned until it is stored or discarded. */
+/**
+ * Computes the result into a new block without holding locks. The sources stay pinned until the
+ * result is stored or discarded.
+ */
 function stageResult(c: CommandContext, operation: Operation): boolean {
   const sources: Source[] = [], pins: PinnedBlock[] = [], byKey = new Map<string, Source>();
   for (let index = FIRST_SOURCE; index < c.argCount; index++) {
@@ -111,7 +117,8 @@ function stageResult(c: CommandContext, operation: Operation): boolean {
     byKey.set(key, sources.at(-1)!);
   }
   const lengthBytes = longest(sources);
-  // Stage at least one byte. If the sources have shrunk, the retry combines them under the locks.
+  // Allocate at least one byte. If the sources have shrunk, the retry combines them under the
+  // locks.
   const block = c.string.stageBlock(DESTINATION, Math.max(1, lengthBytes), pins);
   if (block === null) return false;
   stagedSources = sources;
@@ -157,7 +164,7 @@ function combine(
   const repeated = new Uint8Array(operation === "ONE" ? into.length : 0), shared = repeated.slice();
   for (let n = first + 1; n < sources.length; n++) {
     const { value } = sources[n];
-    // Keep up the heartbeat: a thousand sources of 64 MiB take a minute.
+    // Send a heartbeat, because combining a thousand sources of 64 MiB takes a minute.
     c.services.reportAlive();
     if (operation === "ONE") {
       shared.set(into);

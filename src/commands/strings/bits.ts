@@ -10,7 +10,7 @@ import { scanString, type StringScan } from "./string_scan.ts";
 /** As in Redis, any offset within 512 MiB may be read, regardless of the value size limit. */
 const BIT_OFFSETS_MAX = 2 ** 32;
 
-/** 1 MiB, which takes 0.1 to 0.4 ms to scan. */
+/** The bits scanned between yields: 1 MiB, which takes 0.1 to 0.4 ms. */
 const BITS_PER_STEP = 2 ** 23;
 
 /** Parses argument `index` as a bit offset. Returns −1 after replying with an error. */
@@ -74,7 +74,8 @@ function bitsPerUnit(c: CommandContext, index: number): number {
 }
 
 /**
- * Creates a search that passes the bits `[from, to)` to `isFound` in steps, until it returns true.
+ * Creates a scan that calls `isFound` for successive parts of the bits `[from, to)`, until it
+ * returns true.
  */
 function createBitScan(
   from: number,

@@ -107,7 +107,10 @@ function readOptions(c: CommandContext): boolean {
   return true;
 }
 
-/** Redis reports a malformed increment or bound before it looks at the key. */
+/**
+ * Checks the increment or bound at argument `index`, which Redis does before it looks up the key.
+ * Returns false after replying with an error.
+ */
 function isValidNumber(c: CommandContext, index: number, name: string): boolean {
   if (index === 0 || !Number.isNaN(c.argSafeInteger(index))) return true;
   if (!options.isFloat) return bigArgument(c, index, name) !== null;
@@ -221,7 +224,7 @@ function addFloat(c: CommandContext, expiresAtMs: number): void {
   const old = exists ? parseLongDoubleBytes(c.valueCopy()) : LONG_DOUBLE_ZERO;
   if (old === null) return c.reply.error(NOT_A_FLOAT);
   if (old === INFINITE) return c.reply.error(VALUE_INFINITE);
-  // Both bounds are the same infinity.
+  // The bounds do not cross, so both are the same infinity, and every sum is out of bounds.
   if (infinitySign(c, lower) > 0 || infinitySign(c, upper) < 0) {
     if (options.saturates) return c.reply.error(APPLIED_INFINITE);
     return replyFloats(c, old, LONG_DOUBLE_ZERO);

@@ -17,8 +17,8 @@ const EMPTY = new FlatBytes(new Uint8Array(0));
 /** The two values, copied or pinned during the read and compared after it. */
 const values: (FlatBytes | PinnedBlock)[] = [EMPTY, EMPTY];
 /**
- * Every pin taken. A value can be pinned repeatedly, because the keys are read again if one is
- * compressed.
+ * The pins to release when the command ends. A value may be pinned more than once, because both
+ * keys are read again if one is compressed.
  */
 const pins: PinnedBlock[] = [];
 let areStrings = true;

@@ -84,7 +84,7 @@ function beginMgetx(c: CommandContext, keys: number): void {
 }
 
 function mgetxOne(c: CommandContext, index: number): void {
-  // Fast path: a short value whose key the look-ahead has already located.
+  // Fast path: a short value whose key the engine located when it prefetched the batch.
   if (c.findHintedString(index)) {
     c.replyHintedString();
     return replyTtl(c, 1);

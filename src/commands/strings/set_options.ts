@@ -20,7 +20,7 @@ export interface SetOptions {
   /** IFEQ, IFNE, IFDEQ or IFDNE. `operandIndex` is the argument index of its operand. */
   condition: ValueCondition | null;
   operandIndex: number;
-  /** 0 for no expiry. May be in the past. */
+  /** The expiry time, which may be in the past, or 0 for none. */
   expiresAtMs: number;
   /** The time at which the value becomes stale, or 0 for no soft TTL. */
   softEndsAtMs: number;
@@ -102,7 +102,10 @@ function readSoftAndHardExpiry(
   return true;
 }
 
-/** Returns false unless argument `index` is a condition that contradicts no earlier one. */
+/**
+ * Stores the condition (such as IFEQ) at argument `index` in `options`. Returns false if the
+ * argument is not a condition, or conflicts with an earlier option.
+ */
 function readCondition(c: CommandContext, index: number, options: SetOptions): boolean {
   const condition = valueCondition(c, index);
   if (condition === null || options.onlyAbsent || options.onlyPresent) return false;

@@ -10,7 +10,7 @@ import type { ValueKind } from "../value_kind.ts";
 
 /** The longest string that Redis reports as `embstr`. */
 const EMBEDDED_BYTES_MAX = 44;
-/** Copying this much takes well under a millisecond. */
+/** The bytes that DUMP copies between yields, which takes well under a millisecond. */
 const PIECE_BYTES = 262_144;
 const EMPTY = new Uint8Array();
 
@@ -39,13 +39,13 @@ function logBytes({ valueBytes }: CommandContext): number {
 
 function dump(c: CommandContext): Uint8Array | undefined {
   if (c.isOnDisk) {
-    // DUMP does not count as a read. Otherwise an export would promote values, and push out those
-    // that it has yet to read.
+    // DUMP does not count as a read of the disk cache. Otherwise an export would move values into
+    // memory, and so evict values that it has yet to read.
     const value = c.diskCopy()?.value;
     return value == null ? undefined : stringPayload(joinPieces(value, 0, value.lengthBytes));
   }
   if (c.valueBytes > LONG_READ_BYTES) {
-    // This requires the lock, because a lock-free read of the length may be torn.
+    // `openRead()` requires the lock here, because a lock-free read of the length may be torn.
     if (c.openRead() >= 0) dumpPieces(c);
     return undefined;
   }

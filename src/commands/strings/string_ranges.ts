@@ -19,7 +19,7 @@ import type { CommandContext } from "../context/context.ts";
 const EMPTY = new Uint8Array(0);
 /** Values of this length or more are not parsed as floats. */
 const FLOAT_BYTES_MAX = 5_120;
-/** Positions are clamped to this. It exceeds every length and is exact as a double. */
+/** The bound to which positions are clamped. It exceeds every length and is exact as a double. */
 const POSITION_MAX = 2 ** 52;
 
 /** Parses argument `index` as an int64 clamped to ±2^52. Returns NaN if it is not an integer. */

@@ -14,11 +14,11 @@ export interface StringScan {
 }
 
 /**
- * Runs a search over the string that `find()` found. It must be the last step of a READ command.
+ * Runs a scan over the string that `find()` found. Call this as the last step of a READ command.
  *
- * A lock-free read, which may see torn bytes, searches immediately, as does a read of a short
- * value. Other values are copied or pinned, and searched after the lock is released. The
- * search of a pinned block yields to other clients.
+ * A lock-free read, which may see torn bytes, scans immediately, as does a read of a short value.
+ * Other values are copied or pinned, and scanned after the lock is released. The scan of a pinned
+ * block yields to other clients.
  */
 export function scanString(c: CommandContext, begin: (value: StringValue) => StringScan): void {
   const length = c.openRead();

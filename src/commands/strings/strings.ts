@@ -240,7 +240,7 @@ function strlen(c: CommandContext): void {
   else if (c.requireString()) c.reply.integer(c.valueBytes);
 }
 
-/** SET reads the old value only with the GET option. */
+/** Returns SET's key flags. SET needs read access only with the GET option. */
 function setKeyFlags({ batch, first, argCount }: Invocation): string {
   for (let at = first + 3; at < first + argCount; at++) {
     if (isWord(batch, at, "GET")) return "RW access update";

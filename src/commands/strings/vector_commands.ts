@@ -54,7 +54,8 @@ function* readVectors(
   for (;; yield null) {
     const isDone = reader.step();
     if (services.diskReader && !isInTransaction) yield* reader.readFromDisk(services.diskReader);
-    // Check after reading, because a migrating slot's keys are deleted only after it has moved.
+    // Check the slot after reading. A migrated slot's keys are deleted only after it has moved, so
+    // the keys were complete if the slot is still here.
     const rejection = movedAwayError(services.cluster, slot);
     if (rejection !== null) return (reply) => reply.error(rejection);
     if (isDone) break;

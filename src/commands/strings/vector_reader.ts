@@ -113,7 +113,7 @@ export class VectorReader {
     return this.#next === this.#count;
   }
 
-  /** Reads the vectors of `onDisk`, all at once. */
+  /** Reads the vectors listed in `onDisk` from the disk cache, concurrently. */
   *readFromDisk(diskReader: ValueReader): WaitingWork {
     const reads = this.onDisk.splice(0).map(({ index, reference }) => {
       const vector = this.vectors.subarray(

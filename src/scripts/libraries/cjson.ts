@@ -120,7 +120,10 @@ export class CjsonLibrary {
 
   // ---- options ----
 
-  /** Checks the argument count and pads the arguments with nil. Always returns 1. */
+  /**
+   * Prepares a call of an option function: checks the argument count and pads the arguments with
+   * nil. Always returns 1, so that callers can chain it with `&&`.
+   */
   #begin(l: LuaState, argumentsMax: number): number {
     const lua = this.#lua, { api } = lua;
     if (api.lua_gettop(l) > argumentsMax) {
@@ -216,7 +219,7 @@ export class CjsonLibrary {
     to.text("}");
   }
 
-  /** Whether the table on top of the stack has the metatable of `decode_array_with_array_mt`. */
+  /** Whether `decode_array_with_array_mt` has marked the table on top of the stack as an array. */
   #isMarkedArray(l: LuaState): boolean {
     const { api } = this.#lua;
     if (api.lua_getmetatable(l, -1) === 0) return false;

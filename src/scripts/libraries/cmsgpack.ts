@@ -141,7 +141,10 @@ class Packer {
   }
 }
 
-/** With `isPart`, the first result is the offset at which to continue, or −1 at the end. */
+/**
+ * Decodes the MessagePack string in argument 1, and pushes its values. With `isPart`, the first
+ * result is the offset at which to continue, or −1 at the end.
+ */
 function unpack(
   lua: LuaMachine,
   l: LuaState,

@@ -47,7 +47,9 @@ const MINUS = 45;
 const KEPT_BYTES_MAX = 65_536;
 const encoder = new TextEncoder();
 
-/** The metatable field by which an empty array stays an array when it is encoded again. */
+/**
+ * The metatable field that marks a decoded array, so that an empty one is encoded as `[]` again.
+ */
 export const ARRAY_MARK = "__is_cjson_array";
 
 export class JsonParser {
