@@ -28,7 +28,7 @@ export class CommandLookup {
     this.#shift = 32 - bits;
     this.#mask = 2 ** bits - 1;
     this.#table = new Int32Array(2 ** bits * BUCKET_WORDS);
-    this.#names.forEach((name, row) => this.#insert(name, row));
+    this.#names.forEach((name, nameIndex) => this.#insert(name, nameIndex));
   }
 
   /**
@@ -46,16 +46,22 @@ export class CommandLookup {
     }
     const table = this.#table, mask = this.#mask;
     for (let bucket = bucketOf(first, second, this.#shift);; bucket = (bucket + 1) & mask) {
-      const at = bucket * BUCKET_WORDS, row = table[at + 3] - 1;
-      if (row < 0) return -1;
+      const at = bucket * BUCKET_WORDS, nameIndex = table[at + 3] - 1;
+      if (nameIndex < 0) return -1;
       if (table[at] !== first || table[at + 1] !== second || table[at + 2] !== length) continue;
-      const from = this.#checkFrom[row];
-      if (length <= from || this.#restMatches(row, bytes, start, end, from)) return row;
+      const from = this.#checkFrom[nameIndex];
+      if (length <= from || this.#restMatches(nameIndex, bytes, start, end, from)) return nameIndex;
     }
   }
 
-  #restMatches(row: number, bytes: Uint8Array, start: number, end: number, from: number): boolean {
-    const name = this.#names[row];
+  #restMatches(
+    nameIndex: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    from: number,
+  ): boolean {
+    const name = this.#names[nameIndex];
     for (let i = from; i < end - start; i++) {
       let byte = bytes[start + i];
       if (byte >= 97 && byte <= 122) byte -= 32;
@@ -64,7 +70,7 @@ export class CommandLookup {
     return true;
   }
 
-  #insert(name: string, row: number): void {
+  #insert(name: string, nameIndex: number): void {
     const view = new DataView(new ArrayBuffer(Math.max(8, name.length)));
     for (let i = 0; i < name.length; i++) view.setUint8(i, name.charCodeAt(i));
     const first = view.getInt32(0, true) & FOLD, second = view.getInt32(4, true) & FOLD;
@@ -75,7 +81,7 @@ export class CommandLookup {
       }
       bucket = (bucket + 1) & this.#mask;
     }
-    this.#table.set([first, second, name.length, row + 1], bucket * BUCKET_WORDS);
+    this.#table.set([first, second, name.length, nameIndex + 1], bucket * BUCKET_WORDS);
   }
 }
 

@@ -36,10 +36,10 @@ export function readExpiryTime(c: CommandContext, index: number, form: TimeForm)
   if (small < EXACT_MAX && small > -EXACT_MAX) {
     return fromMs + (form.isSeconds ? small * 1000 : small);
   }
-  const given = parseBigInteger(c.bytes, c.argStart(index), c.argEnd(index));
-  if (given === null) return NO_INTEGER;
-  if (form.isSeconds && (given > SECONDS_MAX || given < SECONDS_MIN)) return OUT_OF_RANGE;
-  const ms = form.isSeconds ? given * 1000n : given;
-  const moment = ms + BigInt(Math.floor(fromMs));
-  return moment > INT64_MAX ? OUT_OF_RANGE : Number(moment);
+  const time = parseBigInteger(c.bytes, c.argStart(index), c.argEnd(index));
+  if (time === null) return NO_INTEGER;
+  if (form.isSeconds && (time > SECONDS_MAX || time < SECONDS_MIN)) return OUT_OF_RANGE;
+  const ms = form.isSeconds ? time * 1000n : time;
+  const atMs = ms + BigInt(Math.floor(fromMs));
+  return atMs > INT64_MAX ? OUT_OF_RANGE : Number(atMs);
 }

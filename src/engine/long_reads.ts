@@ -5,7 +5,7 @@
 import type { Command } from "../commands/command.ts";
 import type { CommandContext, Finish, LongRead, LongReads } from "../commands/context/context.ts";
 import { readWhole } from "../commands/context/long_read.ts";
-import { withTurns } from "../commands/context/turns.ts";
+import { continueInTimeSlices } from "../commands/context/turns.ts";
 import { atomicReplyTooLarge } from "../protocol/error_replies.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { LONG_READ_TRIES_MAX, LONG_READ_TURN_MS } from "../limits.ts";
@@ -101,7 +101,7 @@ export class LongReader implements LongReads {
     this.disk?.release(session);
     const end = read?.end?.bind(read);
     if (end !== undefined) {
-      await withTurns(
+      await continueInTimeSlices(
         services,
         session,
         untilDone(() => end(reply)),

@@ -38,7 +38,7 @@ export function wrongArity(name: string): string {
 const NO_REPLICA = "use mayfly import to copy keys from Redis, and --cluster for replication";
 const NO_SOURCE = "use mayfly export to write an RDB file for Redis";
 /** Advice on what to use instead of unsupported commands that Redis users often try. */
-const INSTEAD: ReadonlyMap<string, string> = new Map([
+const ALTERNATIVES: ReadonlyMap<string, string> = new Map([
   ["replicaof", NO_REPLICA],
   ["slaveof", NO_REPLICA],
   ["sync", NO_SOURCE],
@@ -55,7 +55,7 @@ export function unknownCommand(name: string, args: readonly string[]): string {
     if (shown.length >= NAME_SHOWN_MAX) break;
     shown += `'${arg.slice(0, NAME_SHOWN_MAX - shown.length)}' `;
   }
-  const instead = INSTEAD.get(name.toLowerCase());
+  const instead = ALTERNATIVES.get(name.toLowerCase());
   const rest = args.length === 0 ? "" : `, with args beginning with: ${shown}`;
   const advice = instead === undefined ? "" : `${rest === "" ? " " : ""}(${instead})`;
   return `ERR unknown command '${name.slice(0, NAME_SHOWN_MAX)}'${rest}${advice}`;
@@ -206,9 +206,9 @@ export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot
 export const TRY_AGAIN = "TRYAGAIN Multiple keys request during rehashing of slot";
 export const SLOT_NOT_SERVED = "CLUSTERDOWN Hash slot not served";
 /** Whether the error means that this node does not serve the command's keys. */
-export function isRoutingError(refusal: string): boolean {
-  return refusal.startsWith("MOVED ") || refusal.startsWith("CLUSTERDOWN ") ||
-    refusal === CROSS_SLOT;
+export function isRoutingError(error: string): boolean {
+  return error.startsWith("MOVED ") || error.startsWith("CLUSTERDOWN ") ||
+    error === CROSS_SLOT;
 }
 
 export const NO_SUCH_LEVEL = "ERR the consistency level must be ONE, QUORUM, ALL or STRONG";

@@ -73,12 +73,12 @@ export class JsonWriter implements ReplyWriter {
   /** The stack of open arrays and maps: elements remaining, elements written, and the type. */
   #depth = 0;
   readonly #left: number[] = [0];
-  readonly #done: number[] = [0];
+  readonly #written: number[] = [0];
   readonly #isMap: number[] = [0];
   #markCount = 0;
   #markDepth = 0;
   readonly #markLeft: number[] = [0];
-  readonly #markDone: number[] = [0];
+  readonly #markWritten: number[] = [0];
   readonly #markIsMap: number[] = [0];
 
   constructor(readonly out: ReplyBuffer) {}
@@ -117,7 +117,7 @@ export class JsonWriter implements ReplyWriter {
     this.#markDepth = this.#depth;
     for (let i = 1; i <= this.#depth; i++) {
       this.#markLeft[i] = this.#left[i];
-      this.#markDone[i] = this.#done[i];
+      this.#markWritten[i] = this.#written[i];
       this.#markIsMap[i] = this.#isMap[i];
     }
   }
@@ -128,7 +128,7 @@ export class JsonWriter implements ReplyWriter {
     this.#depth = this.#markDepth;
     for (let i = 1; i <= this.#depth; i++) {
       this.#left[i] = this.#markLeft[i];
-      this.#done[i] = this.#markDone[i];
+      this.#written[i] = this.#markWritten[i];
       this.#isMap[i] = this.#markIsMap[i];
     }
   }
@@ -293,13 +293,14 @@ export class JsonWriter implements ReplyWriter {
     }
     const depth = ++this.#depth;
     this.#left[depth] = elements;
-    this.#done[depth] = 0;
+    this.#written[depth] = 0;
     this.#isMap[depth] = isMap;
   }
 
   /** Whether the next element is a member name in an object. */
   #isName(): boolean {
-    return this.#depth > 0 && this.#isMap[this.#depth] === 1 && (this.#done[this.#depth] & 1) === 0;
+    return this.#depth > 0 && this.#isMap[this.#depth] === 1 &&
+      (this.#written[this.#depth] & 1) === 0;
   }
 
   /** Writes the separator or frame prefix that precedes the next element. */
@@ -309,7 +310,7 @@ export class JsonWriter implements ReplyWriter {
       this.#beginReply(0);
       return;
     }
-    const done = this.#done[depth];
+    const done = this.#written[depth];
     if (done === 0) return;
     if (this.#isMap[depth] === SPLIT_ENTRY) {
       this.#isMap[depth] = 1;
@@ -329,7 +330,7 @@ export class JsonWriter implements ReplyWriter {
     this.#beginElement();
     if (!this.#isName()) return;
     this.#isMap[this.#depth] = SPLIT_ENTRY;
-    this.#literal(utf8(`"key:${this.#done[this.#depth] >> 1}":`));
+    this.#literal(utf8(`"key:${this.#written[this.#depth] >> 1}":`));
   }
 
   #beginReply(frameIndex: 0 | 1): void {
@@ -348,7 +349,7 @@ export class JsonWriter implements ReplyWriter {
     const out = this.out;
     while (this.#depth > 0) {
       const depth = this.#depth;
-      this.#done[depth]++;
+      this.#written[depth]++;
       if (--this.#left[depth] > 0) return;
       out.ensure(1);
       out.bytes[out.position++] = this.#isMap[depth] === 1 ? CLOSE_MAP : CLOSE_ARRAY;

@@ -25,12 +25,12 @@ export interface Chunk {
 }
 
 /**
- * Allocates a chunk of `sizeBytes`, plus padding for word stores. With `isNear` it is allocated in
- * the thread's WebAssembly memory, because copies from the store to there are fastest.
+ * Allocates a chunk of `sizeBytes`, plus padding for word stores. With `isInWasmMemory` it is
+ * allocated in the thread's WebAssembly memory, because copies from the store to there are fastest.
  */
-export function createChunk(sizeBytes: number, isNear = false): Chunk {
+export function createChunk(sizeBytes: number, isInWasmMemory = false): Chunk {
   const count = sizeBytes + WORD_PADDING_BYTES;
-  const bytes = isNear ? createFastCopyBytes(count) : new Uint8Array(count);
+  const bytes = isInWasmMemory ? createFastCopyBytes(count) : new Uint8Array(count);
   return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, count), prefix: bytes };
 }
 

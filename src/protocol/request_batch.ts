@@ -109,10 +109,10 @@ export class RequestBatch {
   reserveArguments(count: number): void {
     if (count <= this.argStart.length) return;
     const size = Math.max(count, this.argStart.length * 2);
-    this.argStart = grown(this.argStart, size);
-    this.argEnd = grown(this.argEnd, size);
-    this.argHash = grown(this.argHash, size);
-    this.argSlot = grown(this.argSlot, size);
+    this.argStart = copyWithSize(this.argStart, size);
+    this.argEnd = copyWithSize(this.argEnd, size);
+    this.argHash = copyWithSize(this.argHash, size);
+    this.argSlot = copyWithSize(this.argSlot, size);
   }
 
   /** Shrinks the argument arrays after a huge request. */
@@ -126,7 +126,7 @@ export class RequestBatch {
   }
 }
 
-function grown(old: Int32Array, size: number): Int32Array<ArrayBuffer> {
+function copyWithSize(old: Int32Array, size: number): Int32Array<ArrayBuffer> {
   const next = new Int32Array(size);
   next.set(old);
   return next;

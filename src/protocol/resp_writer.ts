@@ -77,7 +77,7 @@ export class RespWriter implements ReplyWriter {
   }
 
   ok(): void {
-    fiveBytes(this.out, OK_HEAD);
+    writeFiveBytes(this.out, OK_HEAD);
   }
 
   status(text: string): void {
@@ -172,13 +172,13 @@ export class RespWriter implements ReplyWriter {
   }
 
   nil(): void {
-    if (this.#isResp3) nullLine(this.out);
-    else fiveBytes(this.out, NIL_HEAD);
+    if (this.#isResp3) writeNull(this.out);
+    else writeFiveBytes(this.out, NIL_HEAD);
   }
 
   nilArray(): void {
-    if (this.#isResp3) nullLine(this.out);
-    else fiveBytes(this.out, NIL_ARRAY_HEAD);
+    if (this.#isResp3) writeNull(this.out);
+    else writeFiveBytes(this.out, NIL_ARRAY_HEAD);
   }
 
   array(count: number): void {
@@ -260,7 +260,7 @@ export class RespWriter implements ReplyWriter {
 }
 
 /** Writes `_\r\n`. The 4-byte store writes one byte more than the position advances. */
-function nullLine(out: ReplyBuffer): void {
+function writeNull(out: ReplyBuffer): void {
   out.ensure(4);
   out.view.setInt32(out.position, NULL_LINE, true);
   out.position += 3;
@@ -292,7 +292,7 @@ function crlf(out: ReplyBuffer, position: number): void {
   out.position = position + 2;
 }
 
-function fiveBytes(out: ReplyBuffer, head: number): void {
+function writeFiveBytes(out: ReplyBuffer, head: number): void {
   out.ensure(5);
   const position = out.position;
   out.view.setInt32(position, head, true);

@@ -3,7 +3,7 @@ import type { LuaState } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
 
 const START_BYTES = 1024;
-const KEPT_BYTES_MAX = 65_536;
+const REUSED_BYTES_MAX = 65_536;
 /** Up to this length, a loop is faster than a view and a native copy. */
 const BYTE_LOOP_MAX = 48;
 
@@ -18,7 +18,7 @@ export class ByteWriter {
   restart(l: LuaState): this {
     this.l = l;
     this.length = 0;
-    if (this.bytes.length > KEPT_BYTES_MAX) {
+    if (this.bytes.length > REUSED_BYTES_MAX) {
       this.bytes = new Uint8Array(START_BYTES);
       this.view = new DataView(this.bytes.buffer);
     }

@@ -18,7 +18,7 @@ const NAME = /^\w+$/;
 export class FunctionLoader {
   readonly #lua: LuaMachine;
   /** The functions that the loading library has registered so far. Null outside FUNCTION LOAD. */
-  #found: RegisteredFunction[] | null = null;
+  #registered: RegisteredFunction[] | null = null;
   /**
    * The total length of each function's name and description, by callback. These copies count
    * against the memory limit, because many functions can share one long Lua string.
@@ -35,12 +35,12 @@ export class FunctionLoader {
   }
 
   begin(): void {
-    this.#found = [];
+    this.#registered = [];
   }
 
   end(): RegisteredFunction[] {
-    const found = this.#found!;
-    this.#found = null;
+    const found = this.#registered!;
+    this.#registered = null;
     return found;
   }
 
@@ -52,7 +52,7 @@ export class FunctionLoader {
 
   /** `redis.register_function(name, callback)`, or with one table of named arguments. */
   #register(l: LuaState): number {
-    const lua = this.#lua, { api } = lua, found = this.#found, count = api.lua_gettop(l);
+    const lua = this.#lua, { api } = lua, found = this.#registered, count = api.lua_gettop(l);
     if (found === null) {
       failWithTable(lua, l, "redis.register_function can only be called on FUNCTION LOAD command");
     }
@@ -148,7 +148,7 @@ export class FunctionLoader {
 
   /** Reads the flags from the table on top of the stack, and returns them in Redis's order. */
   #flags(l: LuaState): readonly string[] {
-    const lua = this.#lua, { api } = lua, given = new Set<string>();
+    const lua = this.#lua, { api } = lua, flagSet = new Set<string>();
     if (api.lua_type(l, -1) !== TABLE) {
       failWithTable(
         lua,
@@ -162,8 +162,8 @@ export class FunctionLoader {
       api.lua_settop(l, -2);
       if (type === NIL) break;
       if (!SCRIPT_FLAGS.includes(flag.toLowerCase())) failWithTable(lua, l, "unknown flag given");
-      given.add(flag.toLowerCase());
+      flagSet.add(flag.toLowerCase());
     }
-    return SCRIPT_FLAGS.filter((flag) => given.has(flag));
+    return SCRIPT_FLAGS.filter((flag) => flagSet.has(flag));
   }
 }

@@ -88,14 +88,16 @@ export class LuaMachine {
     for (const { module: from, name } of WebAssembly.Module.imports(module)) {
       (imports[from] ??= {})[name] = from === "env" ? refused : denied;
     }
-    const called: Function2[] = [];
+    const functionCache: Function2[] = [];
     Object.assign(imports.env, {
       // Catches Lua's longjmp in JavaScript. With WebAssembly exceptions instead, a script error
       // takes twice as long and nothing is faster.
       invoke_vii: (tableIndex: number, a: number, b: number): void => {
         const { api } = this, stack = api.stackSave();
         try {
-          (called[tableIndex] ??= api.__indirect_function_table.get(tableIndex) as Function2)(a, b);
+          (functionCache[tableIndex] ??= api.__indirect_function_table.get(
+            tableIndex,
+          ) as Function2)(a, b);
         } catch (error) {
           if (error !== JUMP) throw error;
           api.stackRestore(stack);
@@ -123,7 +125,7 @@ export class LuaMachine {
     });
     this.api = new WebAssembly.Instance(module, imports).exports as unknown as LuaApi;
     this.#call = createScriptCall(this.api);
-    this.#view();
+    this.#refreshViews();
     this.api.__wasm_call_ctors();
     this.words[CALLS_LEFT_AT >> 2] = STEPS_PER_CALL;
     this.#scratch = this.api.malloc(SCRATCH_BYTES);
@@ -309,7 +311,7 @@ export class LuaMachine {
   reserveSlack(end: number, slackBytes: number): void {
     if (end + slackBytes <= this.bytes.length) return;
     this.api.memory.grow(1);
-    this.#view();
+    this.#refreshViews();
   }
 
   /** Returns a copy of the string at `index`, or null if it is not a string or number. */
@@ -372,7 +374,7 @@ export class LuaMachine {
 
   // ---- memory ----
 
-  #view(): void {
+  #refreshViews(): void {
     const buffer = this.api.memory.buffer as ArrayBuffer;
     this.bytes = new Uint8Array(buffer);
     this.view = new DataView(buffer);
@@ -387,7 +389,7 @@ export class LuaMachine {
     } catch {
       return 0;
     }
-    this.#view();
+    this.#refreshViews();
     return 1;
   }
 }

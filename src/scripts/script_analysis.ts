@@ -39,7 +39,7 @@ const KEYWORD =
 
 /** Longer scripts are not analysed, and get the worst-case result. */
 const TEXT_CHARACTERS_MAX = 65_536;
-const WORST: ScriptAnalysis = {
+const WORST_CASE: ScriptAnalysis = {
   usesOnlyDeclaredKeys: false,
   keepsArguments: false,
   mayWriteSharedTables: true,
@@ -54,7 +54,7 @@ export function analyzeScript(
   rangeOf: (command: string) => KeyRange | null,
 ): ScriptAnalysis {
   const tokens = text.length > TEXT_CHARACTERS_MAX ? null : luaTokens(text);
-  if (tokens === null) return WORST;
+  if (tokens === null) return WORST_CASE;
   const reader = new KeyReader(tokens, rangeOf);
   return {
     usesOnlyDeclaredKeys: reader.usesOnlyDeclaredKeys(),
@@ -80,7 +80,7 @@ class KeyReader {
   readonly #tokens: readonly LuaToken[];
   readonly #rangeOf: (command: string) => KeyRange | null;
   /** Whether the script may have redefined `ipairs`, `pairs` or `unpack`. */
-  readonly #isRenamed: boolean;
+  readonly #mayRedefineReaders: boolean;
   /** The bracket depth at each token. */
   readonly #depths: Int32Array;
   /** Local variables that only ever hold elements of KEYS, and the tokens that declare them. */
@@ -90,7 +90,7 @@ class KeyReader {
   constructor(tokens: readonly LuaToken[], rangeOf: (command: string) => KeyRange | null) {
     this.#tokens = tokens;
     this.#rangeOf = rangeOf;
-    this.#isRenamed = tokens.some(({ text }, i) =>
+    this.#mayRedefineReaders = tokens.some(({ text }, i) =>
       READS_KEYS.test(text) && !isField(tokens, i) &&
       (tokens[i + 1]?.text !== "(" || tokens[i - 1]?.text === "function")
     );
@@ -132,7 +132,7 @@ class KeyReader {
     if (before === "#") return true;
     if (this.#is(i + 1, ")")) {
       const reader = this.#tokens[i - 2]?.text ?? "";
-      if (before !== "(" || !READS_KEYS.test(reader) || this.#isRenamed) return false;
+      if (before !== "(" || !READS_KEYS.test(reader) || this.#mayRedefineReaders) return false;
       return reader === "unpack" || (this.#isWord(i - 3, "in") && this.#isWord(i + 2, "do"));
     }
     const end = this.#elementEnd(i);

@@ -23,7 +23,8 @@ export function createTextSearch(lua: LuaMachine, tableIndex: number): LuaFuncti
     const soughtBytes = lua.length;
     const isPlain = api.lua_toboolean(l, 4) !== 0 || !hasMagic(lua.bytes, soughtAt, soughtBytes);
     if (!isPlain) return plainFind(l);
-    const asked = optionalLong(api, l, 3, 1), from = asked < 0 ? asked + textBytes + 1 : asked;
+    const position = optionalLong(api, l, 3, 1),
+      from = position < 0 ? position + textBytes + 1 : position;
     const last = textAt + textBytes - soughtBytes;
     let bytesLeft = BYTES_PER_CHECK;
     for (let at = textAt + Math.max(from - 1, 0); at <= last; at++) {
@@ -45,11 +46,11 @@ export function createTextSearch(lua: LuaMachine, tableIndex: number): LuaFuncti
     api.lua_pushnil(l);
     return 1;
   };
-  const [searched] = lua.addFunctions([search]), table = api.__indirect_function_table;
+  const [searchIndex] = lua.addFunctions([search]), table = api.__indirect_function_table;
   const code = Uint8Array.from(atob(TEXT_SEARCH_CODE), (each) => each.charCodeAt(0));
   const { exports } = new WebAssembly.Instance(new WebAssembly.Module(code), {
     lua: { ...api },
-    host: { place: tableIndex, search: table.get(searched)! },
+    host: { place: tableIndex, search: table.get(searchIndex)! },
   });
   return exports.find as LuaFunction;
 }

@@ -51,10 +51,10 @@ export class Selector {
     copy.#keys = new Map(this.#keys);
     copy.#channels = new Set(this.#channels);
     copy.#rules = new Map(this.#rules);
-    copy.#parts = copied(this.#parts);
+    copy.#parts = copySets(this.#parts);
     copy.#beganWithAll = this.#beganWithAll;
     copy.#allowed = new Set(this.#allowed);
-    copy.#firstArguments = copied(this.#firstArguments);
+    copy.#firstArguments = copySets(this.#firstArguments);
     return copy;
   }
 
@@ -243,6 +243,6 @@ function addTo(sets: Map<string, Set<string>>, name: string, item: string): void
   else known.add(item);
 }
 
-function copied(sets: ReadonlyMap<string, ReadonlySet<string>>): Map<string, Set<string>> {
+function copySets(sets: ReadonlyMap<string, ReadonlySet<string>>): Map<string, Set<string>> {
   return new Map(Array.from(sets, ([name, items]) => [name, new Set(items)]));
 }

@@ -13,8 +13,8 @@ export const DEFAULT_USER = "default";
  * The most users whose accepted password is cached. A cached password is compared directly, because
  * hashing it takes longer than a key lookup.
  */
-const CHECKS_MAX = 256;
-const CHECKED_BYTES_MAX = 1024;
+const CACHED_PASSWORDS_MAX = 256;
+const CACHED_PASSWORD_BYTES_MAX = 1024;
 
 export class Users {
   readonly #shared: SharedUsers;
@@ -25,7 +25,7 @@ export class Users {
   /** The users by their line of rules, so that only changed lines are parsed again. */
   #lines: ReadonlyMap<string, User> = new Map();
   #permissions = new WeakMap<User, UserPermissions>();
-  readonly #checks = new Map<string, (given: Uint8Array) => boolean>();
+  readonly #passwordChecks = new Map<string, (candidate: Uint8Array) => boolean>();
 
   /** `commands` is called lazily, for the first rule that names a command. */
   constructor(memory: SharedArrayBuffer, commands: () => AclCommands) {
@@ -52,7 +52,7 @@ export class Users {
     this.#lines = lines;
     this.#users = new Map([...lines.values()].map((user) => [user.name, user]));
     this.#version = version;
-    this.#checks.clear();
+    this.#passwordChecks.clear();
   }
 
   /**
@@ -84,12 +84,12 @@ export class Users {
     }
     const rules = joinSelectors(words);
     if (typeof rules === "string") return "Unmatched parenthesis in acl selector";
-    const user = createUser(name, hasChannels), refused = this.#apply(user, rules, hasChannels);
-    if (refused !== null) {
+    const user = createUser(name, hasChannels), invalid = this.#apply(user, rules, hasChannels);
+    if (invalid !== null) {
       // Do not quote the rule, which may be a mistyped password.
       return `Error in rule ${
-        rules.indexOf(refused.rule) + 1
-      } of user '${name}': ${refused.problem}`;
+        rules.indexOf(invalid.rule) + 1
+      } of user '${name}': ${invalid.problem}`;
     }
     return user;
   }
@@ -152,18 +152,21 @@ export class Users {
     return permissions;
   }
 
-  isPassword(name: string, given: Uint8Array): boolean {
-    if (this.#checks.get(name)?.(given) === true) return true;
+  isPassword(name: string, candidate: Uint8Array): boolean {
+    if (this.#passwordChecks.get(name)?.(candidate) === true) return true;
     const user = this.find(name);
     // Hash the password even for an unknown user, so that the timing does not reveal which users
     // exist.
-    const digest = sha256Hex(given);
+    const digest = sha256Hex(candidate);
     if (user === undefined || !user.isOn) return false;
     if (user.isNoPass) return true;
     let matches = false;
-    for (const hash of user.passwords) if (isSame(hash, digest)) matches = true;
-    if (matches && given.length <= CHECKED_BYTES_MAX && this.#checks.size < CHECKS_MAX) {
-      this.#checks.set(name, createPasswordCheck(given));
+    for (const hash of user.passwords) if (isEqualInConstantTime(hash, digest)) matches = true;
+    if (
+      matches && candidate.length <= CACHED_PASSWORD_BYTES_MAX &&
+      this.#passwordChecks.size < CACHED_PASSWORDS_MAX
+    ) {
+      this.#passwordChecks.set(name, createPasswordCheck(candidate));
     }
     return matches;
   }
@@ -186,9 +189,9 @@ export class Users {
       if (added > 0 && added + (isCleared ? 0 : user.selectors.length - 1) > ACL_SELECTORS_MAX) {
         return `ERR a user may have at most ${ACL_SELECTORS_MAX} selectors`;
       }
-      const refused = this.#apply(user, rules, hasChannels);
-      if (refused !== null) {
-        return `ERR Error in ACL SETUSER modifier '${oneLine(refused.rule)}': ${refused.problem}`;
+      const invalid = this.#apply(user, rules, hasChannels);
+      if (invalid !== null) {
+        return `ERR Error in ACL SETUSER modifier '${oneLine(invalid.rule)}': ${invalid.problem}`;
       }
       users.set(name, user);
       return null;
@@ -254,7 +257,7 @@ function createUser(name: string, hasChannels: boolean): User {
   return user;
 }
 
-function isSame(one: string, other: string): boolean {
+function isEqualInConstantTime(one: string, other: string): boolean {
   let difference = one.length ^ other.length;
   for (let i = 0; i < one.length; i++) difference |= one.charCodeAt(i) ^ other.charCodeAt(i);
   return difference === 0;
@@ -265,13 +268,15 @@ function oneLine(rule: string): string {
 }
 
 /** Returns a constant-time check for this password. An empty password never matches. */
-function createPasswordCheck(password: Uint8Array): (given: Uint8Array) => boolean {
+function createPasswordCheck(password: Uint8Array): (candidate: Uint8Array) => boolean {
   const expected = password.slice();
-  return (given) => {
+  return (candidate) => {
     // A length mismatch does not exit early, so the time depends only on the given password's
     // length.
-    let difference = expected.length ^ given.length;
-    for (let i = 0; i < given.length; i++) difference |= given[i] ^ expected[i % expected.length];
+    let difference = expected.length ^ candidate.length;
+    for (let i = 0; i < candidate.length; i++) {
+      difference |= candidate[i] ^ expected[i % expected.length];
+    }
     return expected.length > 0 && difference === 0;
   };
 }

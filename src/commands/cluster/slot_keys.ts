@@ -5,7 +5,7 @@ import { latin1 } from "../../bytes/latin1.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { record } from "../../store/store.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { inTurns } from "../context/turns.ts";
+import { runInTimeSlices } from "../context/turns.ts";
 import type { Work } from "../../runtime/pacing.ts";
 
 /** The index chains that are scanned under one lock: a few hundred keys. */
@@ -16,7 +16,7 @@ const NO_SUCH_SLOT = "ERR Invalid slot";
 export function countKeysInSlot(c: CommandContext): void {
   const slot = c.argInteger(2);
   if (!(slot >= 0 && slot < SLOTS)) return c.reply.error(NO_SUCH_SLOT);
-  inTurns(c, findKeys(c, slot, Infinity, (reply, keys) => reply.integer(keys.length)));
+  runInTimeSlices(c, findKeys(c, slot, Infinity, (reply, keys) => reply.integer(keys.length)));
 }
 
 /** CLUSTER GETKEYSINSLOT slot count */
@@ -25,7 +25,7 @@ export function getKeysInSlot(c: CommandContext): void {
   if (!(slot >= 0 && slot < SLOTS && count >= 0)) {
     return c.reply.error(`${NO_SUCH_SLOT} or number of keys`);
   }
-  inTurns(
+  runInTimeSlices(
     c,
     findKeys(c, slot, count, (reply, keys) => {
       reply.array(keys.length);

@@ -56,7 +56,7 @@ function list(c: CommandContext): void {
   const filter = readClientFilter(c, false);
   if (filter === null) return;
   const ids = filter.find(({ criterion, isNegated }) => criterion === "ID" && !isNegated)?.operand;
-  const answers = c.services.bus.ask<ClientListAnswer>("client-list", question(c, filter));
+  const answers = c.services.bus.ask<ClientListAnswer>("client-list", clientRequest(c, filter));
   c.park(answers.then(
     (lists) => (reply) => reply.verbatim(listText(lists.flat(), ids as number[] | undefined)),
     (error: Error) => (reply) => reply.error(`ERR ${error.message}`),
@@ -79,7 +79,7 @@ function kill(c: CommandContext): void {
     : readClientFilter(c, true);
   if (filter === null) return;
   const session = c.session;
-  const answers = c.services.bus.ask<ClientKillAnswer>("client-kill", question(c, filter));
+  const answers = c.services.bus.ask<ClientKillAnswer>("client-kill", clientRequest(c, filter));
   c.park(answers.then(
     (all) => (reply) => {
       const count = all.reduce((total, each) => total + each.count, 0);
@@ -98,7 +98,7 @@ function capa(c: CommandContext): void {
   c.reply.ok();
 }
 
-function question(c: CommandContext, filter: ClientFilter): ClientRequest {
+function clientRequest(c: CommandContext, filter: ClientFilter): ClientRequest {
   return { filter, callerId: c.session.id, nowMs: c.nowMs };
 }
 

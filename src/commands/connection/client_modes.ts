@@ -35,8 +35,8 @@ function pause(c: CommandContext): void {
   const { settings, bus } = c.services;
   // PAUSE WRITE normally replaces a running PAUSE ALL, because Redis would have delayed this
   // command until that pause ended. In a transaction, the PAUSE ALL stays in force.
-  const staysAll = c.isInTransaction && settings.pauseOfAllEndsAtMs > c.nowMs;
-  settings.pause(c.nowMs + timeoutMs, onlyWrites && !staysAll);
+  const keepsPauseAll = c.isInTransaction && settings.pauseOfAllEndsAtMs > c.nowMs;
+  settings.pause(c.nowMs + timeoutMs, onlyWrites && !keepsPauseAll);
   c.runners.announceSettings();
   if (c.isInTransaction || bus.outbox.others.length === 0) return c.reply.ok();
   // Wait for every worker to answer. Workers answer only between batches, so no write is still
@@ -97,8 +97,11 @@ function consistency(c: CommandContext): void {
   // The level has no effect on a standalone server, where only the fsync policy delays replies.
   if (services.cluster !== null) {
     if (!(session.consistency instanceof ConsistencyChoice)) {
-      const usual = defaultLevel(services.config);
-      session.consistency = new ConsistencyChoice(usual, c.loudReply.out.isEmpty ? null : usual);
+      const serverDefault = defaultLevel(services.config);
+      session.consistency = new ConsistencyChoice(
+        serverDefault,
+        c.loudReply.out.isEmpty ? null : serverDefault,
+      );
     }
     (session.consistency as ConsistencyChoice).choose(level, isForNext);
   }

@@ -27,8 +27,10 @@ export function answerClientList(
   { filter, nowMs }: ClientRequest,
   workerIndex = 0,
 ): ClientListAnswer {
-  const chosen = [...sessions.values()].filter((session) => matchesFilter(session, filter, nowMs));
-  return chosen.map((session) => ({
+  const matching = [...sessions.values()].filter((session) =>
+    matchesFilter(session, filter, nowMs)
+  );
+  return matching.map((session) => ({
     id: session.id,
     line: clientLine(session, nowMs, workerIndex),
   }));
@@ -38,9 +40,11 @@ export function answerClientKill(
   sessions: Sessions,
   { filter, callerId, nowMs }: ClientRequest,
 ): ClientKillAnswer {
-  const chosen = [...sessions.values()].filter((session) => matchesFilter(session, filter, nowMs));
-  for (const session of chosen) if (session.id !== callerId) session.kill();
-  return { count: chosen.length, includesCaller: chosen.some((each) => each.id === callerId) };
+  const matching = [...sessions.values()].filter((session) =>
+    matchesFilter(session, filter, nowMs)
+  );
+  for (const session of matching) if (session.id !== callerId) session.kill();
+  return { count: matching.length, includesCaller: matching.some((each) => each.id === callerId) };
 }
 
 /** Registers this worker's handlers for `client-list` and `client-kill`. */

@@ -22,23 +22,23 @@ function trackerOf({ tracking }: Session): Tracker | null {
 /** CLIENT TRACKING ON | OFF [REDIRECT id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP] */
 function tracking(c: CommandContext): void {
   const { services: { messages }, session, reply } = c;
-  const asked = { isBroadcast: false, isOptIn: false, isOptOut: false, isNoLoop: false };
+  const requested = { isBroadcast: false, isOptIn: false, isOptOut: false, isNoLoop: false };
   const prefixes: Uint8Array[] = [];
   let redirectId = 0;
   for (let i = 3; i < c.argCount; i++) {
-    const isMore = i + 1 < c.argCount;
-    if (c.argIs(i, "REDIRECT") && isMore) {
+    const hasMore = i + 1 < c.argCount;
+    if (c.argIs(i, "REDIRECT") && hasMore) {
       if (redirectId !== 0) {
         return reply.error("ERR A client can only redirect to a single other client");
       }
       redirectId = c.argInteger(++i);
       if (redirectId !== redirectId) return c.failNotInteger();
       if (redirectId <= 0) return reply.error(NO_SUCH_TARGET);
-    } else if (c.argIs(i, "PREFIX") && isMore) prefixes.push(c.argBytes(++i).slice());
-    else if (c.argIs(i, "BCAST")) asked.isBroadcast = true;
-    else if (c.argIs(i, "OPTIN")) asked.isOptIn = true;
-    else if (c.argIs(i, "OPTOUT")) asked.isOptOut = true;
-    else if (c.argIs(i, "NOLOOP")) asked.isNoLoop = true;
+    } else if (c.argIs(i, "PREFIX") && hasMore) prefixes.push(c.argBytes(++i).slice());
+    else if (c.argIs(i, "BCAST")) requested.isBroadcast = true;
+    else if (c.argIs(i, "OPTIN")) requested.isOptIn = true;
+    else if (c.argIs(i, "OPTOUT")) requested.isOptOut = true;
+    else if (c.argIs(i, "NOLOOP")) requested.isNoLoop = true;
     else return reply.error(SYNTAX);
   }
   if (c.argIs(2, "OFF")) {
@@ -49,8 +49,8 @@ function tracking(c: CommandContext): void {
   const tooLong = prefixes.find(({ length }) => length > keyBytesMax);
   if (tooLong !== undefined) return reply.error(nameTooLong("prefix", tooLong.length, keyBytesMax));
   if (!c.argIs(2, "ON")) return reply.error(SYNTAX);
-  const options = { ...asked, prefixes }, refusal = optionsError(options, trackerOf(session));
-  if (refusal !== null) return reply.error(`ERR ${refusal}`);
+  const options = { ...requested, prefixes }, conflict = optionsError(options, trackerOf(session));
+  if (conflict !== null) return reply.error(`ERR ${conflict}`);
   if (redirectId === 0 && session.isOneRequest) {
     reply.error("ERR CLIENT TRACKING needs a connection that stays open: use TCP or WebSocket");
   } else if (redirectId === 0) {
@@ -69,28 +69,35 @@ function tracking(c: CommandContext): void {
 }
 
 /** Returns the error for options that conflict with each other or the current mode, or null. */
-function optionsError(asked: TrackingOptions, known: Tracker | null): string | null {
-  const { isBroadcast, isOptIn, isOptOut, prefixes } = asked, before = known?.options;
+function optionsError(requested: TrackingOptions, existing: Tracker | null): string | null {
+  const { isBroadcast, isOptIn, isOptOut, prefixes } = requested, oldOptions = existing?.options;
   if (!isBroadcast && prefixes.length > 0) return "PREFIX option requires BCAST mode to be enabled";
-  if (before !== undefined && before.isBroadcast !== isBroadcast) {
+  if (oldOptions !== undefined && oldOptions.isBroadcast !== isBroadcast) {
     return `You can't switch BCAST mode on/off ${MODE_SWITCH_HINT}`;
   }
   if (isBroadcast && (isOptIn || isOptOut)) return "OPTIN and OPTOUT are not compatible with BCAST";
   if (isOptIn && isOptOut) return "You can't specify both OPTIN mode and OPTOUT mode";
-  if (before !== undefined && ((isOptIn && before.isOptOut) || (isOptOut && before.isOptIn))) {
+  if (
+    oldOptions !== undefined &&
+    ((isOptIn && oldOptions.isOptOut) || (isOptOut && oldOptions.isOptIn))
+  ) {
     return `You can't switch OPTIN/OPTOUT mode ${MODE_SWITCH_HINT}`;
   }
-  return overlapError(prefixes, before?.prefixes ?? []);
+  return overlapError(prefixes, oldOptions?.prefixes ?? []);
 }
 
 /** Returns the error for overlapping prefixes, which would invalidate a key twice, or null. */
-function overlapError(asked: readonly Uint8Array[], known: readonly Uint8Array[]): string | null {
-  const colliding = overlappingPrefixes([...known, ...asked]);
-  const prefix = asked.find((each) => colliding.has(each));
+function overlapError(
+  requested: readonly Uint8Array[],
+  existing: readonly Uint8Array[],
+): string | null {
+  const colliding = overlappingPrefixes([...existing, ...requested]);
+  const prefix = requested.find((each) => colliding.has(each));
   if (prefix === undefined) return null;
   const collides = (each: Uint8Array) => beginsWith(each, prefix) || beginsWith(prefix, each);
-  const old = known.find(collides), text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
-  const other = old ?? asked.find((each) => each !== prefix && collides(each))!;
+  const old = existing.find(collides),
+    text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
+  const other = old ?? requested.find((each) => each !== prefix && collides(each))!;
   const which = old === undefined ? "another provided" : "an existing";
   return `Prefix '${text(prefix)}' overlaps with ${which} prefix '${text(other)}'. ` +
     "Prefixes for a single client must not overlap.";

@@ -54,14 +54,14 @@ function auth(c: CommandContext): void {
   if (c.argCount > 3) c.reply.error(errors.SYNTAX);
   else if (c.argCount === 2 && !c.services.users.hasPassword) c.reply.error(errors.NO_PASSWORD_SET);
   else if (authenticate(c, c.argCount === 3 ? 1 : 0, c.argCount - 1)) c.reply.ok();
-  else refusePassword(c);
+  else rejectPassword(c);
 }
 
 /**
  * Replies WRONGPASS after a delay, which throttles password guessing because it also delays the
  * client's next command.
  */
-function refusePassword(c: CommandContext): void {
+function rejectPassword(c: CommandContext): void {
   const waiting = c.services.wrongPassword();
   // Reply at once in a transaction, because EXEC cannot wait. Such a client is already
   // authenticated.
@@ -114,7 +114,7 @@ function hello(c: CommandContext): void {
     } else return c.reply.error(`ERR Syntax error in HELLO option '${c.argExcerpt(i)}'`);
   }
   if (userIndex !== 0 && !authenticate(c, userIndex, userIndex + 1)) {
-    return refusePassword(c);
+    return rejectPassword(c);
   }
   if (!c.session.isAuthenticated) return c.reply.error(errors.NOT_AUTHENTICATED_HELLO);
   if (nameIndex !== 0) c.session.name = c.argText(nameIndex);

@@ -34,7 +34,7 @@ const ONE: Uint8Array = new TextEncoder().encode("1");
  * worker's memory limit for clients, returns just enough to exceed it, so that the request is
  * rejected without building the whole list.
  */
-export function keysToList({ services }: CommandContext, count: number): number {
+export function waitKeyCount({ services }: CommandContext, count: number): number {
   const bytesMax = services.settings.clientStateBytesMax(services.config.workerCount);
   return Math.min(count, Math.floor(bytesMax / BLOCKED_KEY_BYTES) + 1);
 }
@@ -50,7 +50,7 @@ function waitedKeys(
   before: readonly Uint8Array[],
   after: readonly Uint8Array[],
 ): WaitedKey[] {
-  return Array.from({ length: keysToList(c, end - from) }, (_, i) => ({
+  return Array.from({ length: waitKeyCount(c, end - from) }, (_, i) => ({
     index: from + i,
     args: [...before, c.argBytes(from + i).slice(), ...after],
     keyArgument: before.length + 1,

@@ -6,12 +6,12 @@ import type { CommandContext } from "./context.ts";
  * Runs `read` under the read lock of the key at argument 1, and then any `afterUnlock` callback.
  * Call this from `prepare()`.
  */
-export function runReading<T>(c: CommandContext, read: () => T): T {
+export function withReadLock<T>(c: CommandContext, read: () => T): T {
   const shard = c.lockRead(1);
   const result = read();
   c.unlockRead(shard);
-  const rest = c.afterUnlock;
+  const afterUnlock = c.afterUnlock;
   c.afterUnlock = null;
-  rest?.();
+  afterUnlock?.();
   return result;
 }

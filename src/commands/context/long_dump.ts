@@ -8,10 +8,10 @@ import type { CommandContext } from "./context.ts";
 import { elementOf, piecesOf } from "./long_read.ts";
 
 /** Payloads from this size are sent without being copied into the reply buffer. */
-const SOURCE_BYTES_MIN = 65_536;
+const UNCOPIED_BYTES_MIN = 65_536;
 
 export function replyPayload(reply: ReplyWriter, payload: Uint8Array): void {
-  if (payload.length < SOURCE_BYTES_MIN) return reply.bulk(payload, 0, payload.length);
+  if (payload.length < UNCOPIED_BYTES_MIN) return reply.bulk(payload, 0, payload.length);
   const piece = (at: number, bytesMax: number) => payload.subarray(at, at + bytesMax);
   reply.bulkSource({ lengthBytes: payload.length, piece, release: () => {} });
 }

@@ -4,12 +4,12 @@ import type { Session } from "../../session.ts";
 import type { Services } from "../services.ts";
 import type { CommandContext, Finish } from "./context.ts";
 
-const TURN_MS = 2;
+const SLICE_MS = 2;
 /**
  * The fraction of a time slice that a new command starts with while others are queued. It is small,
  * because many commands may arrive at once.
  */
-const FIRST_SLICE_PART = 1 / 8;
+const FIRST_SLICE_FRACTION = 1 / 8;
 export const DISCONNECTED = "ERR the client has disconnected";
 
 /** The callbacks that resume this worker's suspended commands, oldest first. */
@@ -21,11 +21,15 @@ let isServingQueue = false;
  * that holds no lock. The work must not use the context, which serves other commands meanwhile. It
  * is cancelled if the client disconnects. In a transaction it runs without yielding.
  */
-export function inTurns(c: CommandContext, work: WaitingWork<Finish>, turnMs = TURN_MS): void {
-  const first = begin(c, work, isServingQueue ? turnMs * FIRST_SLICE_PART : turnMs);
+export function runInTimeSlices(
+  c: CommandContext,
+  work: WaitingWork<Finish>,
+  sliceMs = SLICE_MS,
+): void {
+  const first = runFirstSlice(c, work, isServingQueue ? sliceMs * FIRST_SLICE_FRACTION : sliceMs);
   if (first.done) return first.value(c.reply);
   c.park(
-    withTurns(c.services, c.session, work, turnMs)
+    continueInTimeSlices(c.services, c.session, work, sliceMs)
       .then((finish) => finish ?? ((reply) => reply.error(DISCONNECTED))),
   );
 }
@@ -34,9 +38,13 @@ export function inTurns(c: CommandContext, work: WaitingWork<Finish>, turnMs = T
  * Runs `work` in time slices from a command's `prepare()`. Returns true if it finished at once.
  * Otherwise `keep` is called to save the result when the work ends, and the command runs again.
  */
-export function inTurnsBefore(c: CommandContext, work: WaitingWork, keep: () => void): boolean {
-  if (begin(c, work, TURN_MS).done) return true;
-  c.parkBefore(withTurns(c.services, c.session, work, TURN_MS).then(keep));
+export function prepareInTimeSlices(
+  c: CommandContext,
+  work: WaitingWork,
+  keep: () => void,
+): boolean {
+  if (runFirstSlice(c, work, SLICE_MS).done) return true;
+  c.parkBefore(continueInTimeSlices(c.services, c.session, work, SLICE_MS).then(keep));
   return false;
 }
 
@@ -44,18 +52,18 @@ export function inTurnsBefore(c: CommandContext, work: WaitingWork, keep: () => 
  * Runs `work` in time slices for a command that is already suspended, yielding before the first
  * slice. Resolves to the result, or to undefined if the client has disconnected.
  */
-export async function withTurns<Result>(
+export async function continueInTimeSlices<Result>(
   services: Services,
   session: Session,
   work: WaitingWork<Result>,
   sliceMs: number,
 ): Promise<Result | undefined> {
-  const pause = () => ownTurn(services);
+  const pause = () => waitForTimeSlice(services);
   await pause();
   return await runPaced(work, { sliceMs, pause, isCancelled: () => session.isClosing });
 }
 
-function begin<Result>(
+function runFirstSlice<Result>(
   { isInTransaction, services }: CommandContext,
   work: WaitingWork<Result>,
   sliceMs: number,
@@ -70,7 +78,7 @@ function begin<Result>(
  * Resolves when this command may run its next time slice. Other clients run between any two slices,
  * so they wait for only one however many commands are queued.
  */
-function ownTurn(services: Services): Promise<void> {
+function waitForTimeSlice(services: Services): Promise<void> {
   const turn = new Promise<void>((resolve) => queue.push(resolve));
   if (!isServingQueue) void serveQueue(services);
   return turn;

@@ -13,7 +13,7 @@ const UNITS: readonly (readonly [name: string, metres: number])[] = [
 ];
 const DISTANCE_DIGITS = 4;
 /** From this magnitude on, `toFixed()` uses exponential notation. */
-const PLAIN_MAX = 1e21;
+const FIXED_NOTATION_MAX = 1e21;
 
 /** Parses argument `index` as a double. Returns NaN after replying with `error`. */
 export function readNumber(c: CommandContext, index: number, error = NOT_A_FLOAT): number {
@@ -41,15 +41,15 @@ export function readPosition(c: CommandContext, index: number): Position | null 
   if (Math.abs(longitude) <= LONGITUDE_MAX && Math.abs(latitude) <= LATITUDE_MAX) {
     return { longitude, latitude };
   }
-  const shown = `${sixDigits(longitude)},${sixDigits(latitude)}`;
+  const shown = `${formatSixDecimals(longitude)},${formatSixDecimals(latitude)}`;
   c.reply.error(`ERR invalid longitude,latitude pair ${shown}`);
   return null;
 }
 
-function sixDigits(value: number): string {
+function formatSixDecimals(value: number): string {
   if (!Number.isFinite(value)) return value > 0 ? "inf" : "-inf";
   if (Object.is(value, -0)) return "-0.000000";
-  return Math.abs(value) < PLAIN_MAX ? value.toFixed(6) : `${BigInt(value)}.000000`;
+  return Math.abs(value) < FIXED_NOTATION_MAX ? value.toFixed(6) : `${BigInt(value)}.000000`;
 }
 
 export function replyDistance(reply: ReplyWriter, distance: number): void {

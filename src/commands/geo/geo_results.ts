@@ -64,7 +64,7 @@ export class GeoResults {
     const extraFields = Number(hasDistance) + Number(hasHash) + Number(hasPosition);
     reply.array(count);
     for (let i = 0; i < count; i++) {
-      const at = this.#at(i), number = this.#indexes[at];
+      const at = this.#resultIndexAt(i), number = this.#indexes[at];
       if (extraFields > 0) reply.array(1 + extraFields);
       reply.bulk(members.bytes, members.startOf(number), members.endOf(number));
       if (hasDistance) replyDistance(reply, this.#distances[at] / this.area.unit);
@@ -77,7 +77,7 @@ export class GeoResults {
   chosen(): ScoredMembers {
     const chosen = new ScoredMembers(), { members, count } = this;
     for (let i = 0; i < count; i++) {
-      const at = this.#at(i), number = this.#indexes[at];
+      const at = this.#resultIndexAt(i), number = this.#indexes[at];
       const score = this.request.storesDistance
         ? this.#distances[at] / this.area.unit
         : members.scoreOf(number);
@@ -86,7 +86,7 @@ export class GeoResults {
     return chosen;
   }
 
-  #at(rank: number): number {
+  #resultIndexAt(rank: number): number {
     return this.#order === null ? rank : this.#order[rank];
   }
 }

@@ -9,9 +9,9 @@ import {
   READ,
 } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { inTurns } from "../context/turns.ts";
+import { runInTimeSlices } from "../context/turns.ts";
 import { replyTooLarge } from "../../protocol/error_replies.ts";
-import { runReading } from "../context/locked_read.ts";
+import { withReadLock } from "../context/locked_read.ts";
 import { ScoredMembers } from "../../keyspace/scored_members.ts";
 import { type Cell, scoreEndOf, scoreOf } from "./geohash.ts";
 import { GeoResults } from "./geo_results.ts";
@@ -26,7 +26,11 @@ const UNSLICED_MEMBERS_MAX = 1024;
  * Copies the members of the cells that cover the area. Returns null if the handler must be retried
  * under the lock.
  */
-function gather(c: CommandContext, area: SearchArea, request: SearchRequest): GeoResults | null {
+function collectCandidates(
+  c: CommandContext,
+  area: SearchArea,
+  request: SearchRequest,
+): GeoResults | null {
   const { sortedSet: { set } } = c, found = new GeoResults(area, request);
   let last: Cell | null = null, left = request.isAny ? request.count : Infinity;
   for (const [i, cell] of area.cells().entries()) {
@@ -51,20 +55,20 @@ function gather(c: CommandContext, area: SearchArea, request: SearchRequest): Ge
 /** Searches the open sorted set, and replies with the results or stores them. */
 function search(c: CommandContext, request: SearchRequest): void {
   const { area, storeIndex } = request, { reply } = c;
-  const found = area === null ? null : gather(c, area, request);
+  const found = area === null ? null : collectCandidates(c, area, request);
   if (area !== null && found === null) return;
   if (storeIndex > 0) return store(c, storeIndex, found);
   if (found === null) return reply.array(0);
   if (found.members.count > UNSLICED_MEMBERS_MAX && c.isLocked) {
     const { clientOutputBytesMax } = c.services.settings;
-    c.afterUnlock = () => inTurns(c, replyInTurns(found, clientOutputBytesMax));
+    c.afterUnlock = () => runInTimeSlices(c, sortAndReply(found, clientOutputBytesMax));
     return;
   }
   runNow(found.filterAndSort());
   found.replyTo(reply);
 }
 
-function* replyInTurns(found: GeoResults, bytesMax: number): Work<Finish> {
+function* sortAndReply(found: GeoResults, bytesMax: number): Work<Finish> {
   yield* found.filterAndSort();
   return (reply) => {
     reply.mark();
@@ -101,7 +105,7 @@ function searchCommand(form: SearchForm) {
 function prepareCommand(form: SearchForm) {
   return (c: CommandContext): boolean => {
     const { hits, misses } = c;
-    const storeIndex = runReading(c, () => {
+    const storeIndex = withReadLock(c, () => {
       if (c.sortedSet.find(form.source) < 0) return 0;
       const request = readSearch(c, form);
       if (request === null) return 0;

@@ -41,25 +41,25 @@ export function cellAt(
 
 /** Returns the lowest score in the cell. */
 export function scoreOf({ x, y, steps }: Cell): number {
-  return bitsOf(x, y) * 2 ** (SCORE_BITS - 2 * steps);
+  return interleave(x, y) * 2 ** (SCORE_BITS - 2 * steps);
 }
 
 /** Returns the exclusive upper bound of the cell's scores. */
 export function scoreEndOf({ x, y, steps }: Cell): number {
-  return (bitsOf(x, y) + 1) * 2 ** (SCORE_BITS - 2 * steps);
+  return (interleave(x, y) + 1) * 2 ** (SCORE_BITS - 2 * steps);
 }
 
-function bitsOf(x: number, y: number): number {
-  const low = (spread(y) | spread(x) << 1) >>> 0;
-  const high = (spread(y / HALF_WORD) | spread(x / HALF_WORD) << 1) >>> 0;
+function interleave(x: number, y: number): number {
+  const low = (spreadToEvenBits(y) | spreadToEvenBits(x) << 1) >>> 0;
+  const high = (spreadToEvenBits(y / HALF_WORD) | spreadToEvenBits(x / HALF_WORD) << 1) >>> 0;
   return high * WORD + low;
 }
 
 /** Decodes a score to the centre of its cell. */
 export function positionOf(score: number): Position {
   const [high, low] = wordsOf(score);
-  const x = gather(low >>> 1) + gather(high >>> 1) * HALF_WORD;
-  const y = gather(low) + gather(high) * HALF_WORD;
+  const x = packEvenBits(low >>> 1) + packEvenBits(high >>> 1) * HALF_WORD;
+  const y = packEvenBits(low) + packEvenBits(high) * HALF_WORD;
   const { west, east, south, north } = boundsOf({ x, y, steps: STEPS_MAX });
   return {
     longitude: Math.max(-LONGITUDE_MAX, Math.min(LONGITUDE_MAX, (west + east) / 2)),
@@ -80,7 +80,7 @@ export function boundsOf({ x, y, steps }: Cell) {
 
 /** Returns the standard geohash string for a score. It uses latitudes of ±90°, unlike the score. */
 export function geohashOf(score: number): string {
-  const { x, y } = cellAt(positionOf(score), STEPS_MAX, POLE), bits = bitsOf(x, y);
+  const { x, y } = cellAt(positionOf(score), STEPS_MAX, POLE), bits = interleave(x, y);
   let text = "";
   for (let left = SCORE_BITS - CHARACTER_BITS; left >= 0; left -= CHARACTER_BITS) {
     text += ALPHABET[Math.floor(bits / 2 ** left) % ALPHABET.length];
@@ -99,7 +99,7 @@ function wordsOf(score: number): [number, number] {
 }
 
 /** Spreads the low 16 bits to the even bit positions. */
-function spread(value: number): number {
+function spreadToEvenBits(value: number): number {
   let bits = value & 0xffff;
   bits = (bits | bits << 8) & 0x00ff00ff;
   bits = (bits | bits << 4) & 0x0f0f0f0f;
@@ -107,8 +107,8 @@ function spread(value: number): number {
   return (bits | bits << 1) & 0x55555555;
 }
 
-/** Packs the even bits into the low 16 bits. The inverse of `spread()`. */
-function gather(value: number): number {
+/** Packs the even bits into the low 16 bits. The inverse of `spreadToEvenBits()`. */
+function packEvenBits(value: number): number {
   let bits = value & 0x55555555;
   bits = (bits | bits >>> 1) & 0x33333333;
   bits = (bits | bits >>> 2) & 0x0f0f0f0f;

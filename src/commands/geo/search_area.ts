@@ -114,12 +114,13 @@ export class SearchArea {
     const { center } = this, bounds = this.#bounds();
     let steps = stepsFor(this.#radius, center.latitude), middle = cellAt(center, steps);
     if (steps > 1 && !this.#isCovered(middle, bounds)) middle = cellAt(center, --steps);
-    const own = boundsOf(middle);
+    const middleBounds = boundsOf(middle);
     const found: Cell[] = [];
     for (const [east, north] of NEIGHBOURS) {
       const isOutside = steps >= 2 && (
-        north < 0 && own.south < bounds.south || north > 0 && own.north > bounds.north ||
-        east < 0 && own.west < bounds.west || east > 0 && own.east > bounds.east
+        north < 0 && middleBounds.south < bounds.south ||
+        north > 0 && middleBounds.north > bounds.north ||
+        east < 0 && middleBounds.west < bounds.west || east > 0 && middleBounds.east > bounds.east
       );
       if (!isOutside) found.push(neighbour(middle, east, north));
     }

@@ -58,14 +58,14 @@ export function readFieldExpiry(
   form: TimeForm,
   name: string,
 ): number {
-  const given = parseBigInteger(c.bytes, c.argStart(index), c.argEnd(index));
+  const time = parseBigInteger(c.bytes, c.argStart(index), c.argEnd(index));
   const fromMs = form.isRelative ? c.nowMs : fromWallMs(0);
-  if (given === null) c.reply.error(NOT_AN_INTEGER);
-  else if (given < 0n) c.reply.error(NEGATIVE_EXPIRE);
+  if (time === null) c.reply.error(NOT_AN_INTEGER);
+  else if (time < 0n) c.reply.error(NEGATIVE_EXPIRE);
   else {
-    const atMs = fromMs + Number(given) * (form.isSeconds ? 1000 : 1);
+    const atMs = fromMs + Number(time) * (form.isSeconds ? 1000 : 1);
     if (atMs <= FIELD_EXPIRES_AT_MS_MAX) {
-      return form.isRelative && given > 0n ? c.jitteredExpiry(atMs) : atMs;
+      return form.isRelative && time > 0n ? c.jitteredExpiry(atMs) : atMs;
     }
     // Valkey accepts and logs later expiry times, so clamp them when replaying its log.
     if (c.session.replayAtMs) return FIELD_EXPIRES_AT_MS_MAX;
@@ -92,12 +92,12 @@ function readBlock(
   c: CommandContext,
   at: number,
   step: number,
-  badCount: string,
+  countError: string,
   into: FieldBlock,
 ): boolean {
   const count = at + 1 < c.argCount ? argPosition(c, at + 1) : NaN;
   if (into.from !== 0) c.reply.error(FIELDS_TWICE);
-  else if (!(count >= 1 && count <= COUNT_MAX)) c.reply.error(badCount);
+  else if (!(count >= 1 && count <= COUNT_MAX)) c.reply.error(countError);
   else if (at + 2 + count * step > c.argCount) c.reply.error("ERR wrong number of arguments");
   else {
     into.from = at + 2;
@@ -136,7 +136,7 @@ export function readAccessOptions(
   c: CommandContext,
   name: "hgetex" | "hsetex",
 ): AccessOptions | null {
-  const isSet = name === "hsetex", noTime = isSet ? "KEEPTTL" : "PERSIST";
+  const isSet = name === "hsetex", keepOrPersistWord = isSet ? "KEEPTTL" : "PERSIST";
   const options: AccessOptions = {
     from: 0,
     end: 0,
@@ -150,11 +150,11 @@ export function readAccessOptions(
     if (c.argIs(i, "FIELDS")) {
       if (!readBlock(c, i, isSet ? 2 : 1, "ERR invalid number of fields", options)) return null;
       i = options.end - 1;
-    } else if (form !== null || c.argIs(i, noTime)) {
+    } else if (form !== null || c.argIs(i, keepOrPersistWord)) {
       if (options.hasExpiryOption) {
         return fail(
           c,
-          `ERR Only one of EX, PX, EXAT, PXAT or ${noTime} arguments can be specified`,
+          `ERR Only one of EX, PX, EXAT, PXAT or ${keepOrPersistWord} arguments can be specified`,
         );
       }
       options.hasExpiryOption = true;

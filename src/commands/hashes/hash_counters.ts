@@ -31,16 +31,16 @@ const digits = new Uint8Array(INTEGER_BYTES_MAX + 12);
 /** HINCRBY key field increment. Uses BigInt only if the sum is outside ±2^53. */
 function hincrby(c: CommandContext): void {
   const increment = c.argSafeInteger(3);
-  const given = increment === increment
+  const bigIncrement = increment === increment
     ? null
     : parseBigInteger(c.bytes, c.argStart(3), c.argEnd(3));
-  if (increment !== increment && given === null) return c.failNotInteger();
+  if (increment !== increment && bigIncrement === null) return c.failNotInteger();
   const { hash } = c, found = hash.findForWrite(1);
   if (found < 0) return;
   const exists = found !== 0 && hash.findField(2);
   const sum = (exists ? hash.valueInteger() : 0) + increment;
   // The slow path handles numbers beyond 2^53 and values that are not integers.
-  if (!Number.isSafeInteger(sum)) return addBig(c, exists, given ?? BigInt(increment));
+  if (!Number.isSafeInteger(sum)) return addBig(c, exists, bigIncrement ?? BigInt(increment));
   if (store(c, digits.subarray(0, writeInteger(digits, 0, sum)))) c.reply.integer(sum);
 }
 

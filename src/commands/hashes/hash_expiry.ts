@@ -29,21 +29,21 @@ function hexpire(name: string, form: TimeForm): (c: CommandContext) => void {
     const atMs = readFieldExpiry(c, 2, form, name);
     const options = atMs === atMs ? readExpireOptions(c) : null;
     if (options === null) return;
-    const { condition, from, end } = options, isDue = atMs <= c.nowMs;
+    const { condition, from, end } = options, isPast = atMs <= c.nowMs;
     if (found === 0) return replyNoFields(c, end - from);
-    if (!isDue && !hash.admitFields(1, from, end - from)) return;
+    if (!isPast && !hash.admitFields(1, from, end - from)) return;
     reply.array(end - from);
     for (let i = from; i < end; i++) {
       if (!hash.findField(i)) reply.integer(NO_FIELD);
       else if (!meetsExpiryCondition(condition, atMs, hash.fieldExpiresAtMs)) {
         reply.integer(UNCHANGED);
-      } else if (isDue) {
+      } else if (isPast) {
         hash.remove(i);
         reply.integer(DELETED);
       } else if (hash.setFieldExpiry(i, atMs)) reply.integer(CHANGED);
       else break;
     }
-    hash.commit(isDue ? "hdel" : "hexpire", 1);
+    hash.commit(isPast ? "hdel" : "hexpire", 1);
   };
 }
 
@@ -69,7 +69,7 @@ function replyNoFields({ reply }: CommandContext, count: number): void {
 }
 
 /** HTTL key FIELDS numfields field [field ...], HPTTL, HEXPIRETIME, HPEXPIRETIME */
-function hashTimes(msPerUnit: number, isRelative: boolean): (c: CommandContext) => void {
+function fieldTtlCommand(msPerUnit: number, isRelative: boolean): (c: CommandContext) => void {
   return (c) => {
     const { hash, reply } = c, found = hash.find(1);
     if (found < 0) return;
@@ -125,7 +125,7 @@ function hgetex(c: CommandContext): void {
   const options = readAccessOptions(c, "hgetex");
   if (options === null) return;
   const { expiresAtMs: atMs, hasExpiryOption: isChanging, from, end } = options;
-  const isPersist = isChanging && atMs === 0, isDue = atMs > 0 && atMs <= c.nowMs;
+  const isPersist = isChanging && atMs === 0, isPast = atMs > 0 && atMs <= c.nowMs;
   if (!fitsReply(c, from, end)) return reply.error(atomicReplyTooLarge(c.services.settings));
   reply.array(end - from);
   for (let i = from; i < end; i++) {
@@ -134,12 +134,12 @@ function hgetex(c: CommandContext): void {
       continue;
     }
     hash.replyValue();
-    if (isDue) hash.remove(i);
+    if (isPast) hash.remove(i);
     else if (
       isChanging && (atMs !== 0 || hash.fieldExpiresAtMs !== 0) && !hash.setFieldExpiry(i, atMs)
     ) break;
   }
-  if (found !== 0) hash.commit(isDue ? "hdel" : isPersist ? "hpersist" : "hexpire", 1);
+  if (found !== 0) hash.commit(isPast ? "hdel" : isPersist ? "hpersist" : "hexpire", 1);
 }
 
 /**
@@ -266,7 +266,7 @@ export const HASH_EXPIRY_COMMANDS: readonly Command[] = [
     complexity: "O(N)",
     tips: "nondeterministic_output",
     summary: "Return the TTL of fields in seconds",
-    run: hashTimes(1000, true),
+    run: fieldTtlCommand(1000, true),
   }),
   defineCommand({
     name: "hpttl",
@@ -281,7 +281,7 @@ export const HASH_EXPIRY_COMMANDS: readonly Command[] = [
     complexity: "O(N)",
     tips: "nondeterministic_output",
     summary: "Return the TTL of fields in milliseconds",
-    run: hashTimes(1, true),
+    run: fieldTtlCommand(1, true),
   }),
   defineCommand({
     name: "hexpiretime",
@@ -295,7 +295,7 @@ export const HASH_EXPIRY_COMMANDS: readonly Command[] = [
     since: "7.4.0",
     complexity: "O(N)",
     summary: "Return the expiry of fields as a Unix time in seconds",
-    run: hashTimes(1000, false),
+    run: fieldTtlCommand(1000, false),
   }),
   defineCommand({
     name: "hpexpiretime",
@@ -309,7 +309,7 @@ export const HASH_EXPIRY_COMMANDS: readonly Command[] = [
     since: "7.4.0",
     complexity: "O(N)",
     summary: "Return the expiry of fields as a Unix time in milliseconds",
-    run: hashTimes(1, false),
+    run: fieldTtlCommand(1, false),
   }),
   defineCommand({
     name: "hpersist",

@@ -53,22 +53,22 @@ function hscan(c: CommandContext): void {
       const isMatch = options.pattern === null ||
         matchesPattern(options, hash.readName(), hash.names.start, hash.names.end);
       if (!isMatch) continue;
-      if (fields === chosen.length) chosen = grown(chosen);
-      chosen[fields++] = i;
+      if (fields === matchIndexes.length) matchIndexes = doubleCapacity(matchIndexes);
+      matchIndexes[fields++] = i;
     }
   } while (fields === 0 && next !== 0 && scanned < SCANNED_ELEMENTS_MAX);
   replyScanHeader(c, next, hasValues ? fields * 2 : fields);
   for (let i = 0; i < fields; i++) {
-    hash.openScanned(chosen[i]);
+    hash.openScanned(matchIndexes[i]);
     hash.replyName();
     if (hasValues) hash.replyValue();
   }
 }
 
 /** Indexes of the scanned fields that match. Reused, because it can grow large. */
-let chosen = new Int32Array(64);
+let matchIndexes = new Int32Array(64);
 
-function grown(array: Int32Array<ArrayBuffer>): Int32Array<ArrayBuffer> {
+function doubleCapacity(array: Int32Array<ArrayBuffer>): Int32Array<ArrayBuffer> {
   const larger = new Int32Array(array.length * 2);
   larger.set(array);
   return larger;

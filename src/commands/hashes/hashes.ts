@@ -95,7 +95,7 @@ function hmget(c: CommandContext): void {
 }
 
 /** HGETALL key, HKEYS key, HVALS key */
-function readCommand(what: number) {
+function readCommand(parts: number) {
   return (c: CommandContext): void => {
     const { hash } = c, found = hash.find(1);
     if (found < 0) return;
@@ -103,25 +103,25 @@ function readCommand(what: number) {
     if (pieces > 0) {
       return c.runners.longReads.run(c, {
         pieces,
-        read: (from, end) => replyPieces(c, what, from, end),
+        read: (from, end) => replyPieces(c, parts, from, end),
       });
     }
-    replyHeader(c, what, found === 0 ? 0 : hash.count());
-    if (found !== 0) hash.replyAll(what);
+    replyHeader(c, parts, found === 0 ? 0 : hash.count());
+    if (found !== 0) hash.replyAll(parts);
   };
 }
 
 /** Replies with the pieces `[from, end)` of a long read. Returns false if the read must restart. */
-function replyPieces(c: CommandContext, what: number, from: number, end: number): boolean {
+function replyPieces(c: CommandContext, parts: number, from: number, end: number): boolean {
   const { hash } = c;
   if (!hash.resume()) return false;
-  if (from === 0) replyHeader(c, what, hash.count());
-  hash.replyAll(what, from, end);
+  if (from === 0) replyHeader(c, parts, hash.count());
+  hash.replyAll(parts, from, end);
   return true;
 }
 
-function replyHeader({ reply }: CommandContext, what: number, count: number): void {
-  if (what === (NAMES | VALUES)) reply.map(count);
+function replyHeader({ reply }: CommandContext, parts: number, count: number): void {
+  if (parts === (NAMES | VALUES)) reply.map(count);
   else reply.array(count);
 }
 

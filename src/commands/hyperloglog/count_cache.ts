@@ -3,13 +3,15 @@
 // its count.
 
 /** The number of cache entries, which together hold at most 1 MiB of sketches. */
-const CELLS = 64;
-const cells = new Array<{ readonly sketch: Uint8Array; readonly count: number } | undefined>(CELLS);
+const CACHE_ENTRIES = 64;
+const cache = new Array<{ readonly sketch: Uint8Array; readonly count: number } | undefined>(
+  CACHE_ENTRIES,
+);
 
 /** Returns the cached count for exactly this sketch, or −1. `keyHash` selects the cache entry. */
-export function recallCount(keyHash: number, sketch: Uint8Array): number {
-  const cell = cells[(keyHash >>> 8) % CELLS];
-  return cell !== undefined && isEqual(cell.sketch, sketch) ? cell.count : -1;
+export function findCachedCount(keyHash: number, sketch: Uint8Array): number {
+  const entry = cache[(keyHash >>> 8) % CACHE_ENTRIES];
+  return entry !== undefined && isEqual(entry.sketch, sketch) ? entry.count : -1;
 }
 
 function isEqual(a: Uint8Array, b: Uint8Array): boolean {
@@ -24,6 +26,6 @@ function isEqual(a: Uint8Array, b: Uint8Array): boolean {
 /**
  * Caches a sketch's count. The cache keeps `sketch`, so the caller must not change it afterwards.
  */
-export function rememberCount(keyHash: number, sketch: Uint8Array, count: number): void {
-  cells[(keyHash >>> 8) % CELLS] = { sketch, count };
+export function cacheCount(keyHash: number, sketch: Uint8Array, count: number): void {
+  cache[(keyHash >>> 8) % CACHE_ENTRIES] = { sketch, count };
 }

@@ -43,7 +43,7 @@ export class ElementHash {
     this.#fold();
     this.#multiply();
     this.#fold();
-    this.#read();
+    this.#setRegister();
   }
 
   #mix(low: number, high: number): void {
@@ -72,7 +72,7 @@ export class ElementHash {
     this.#low = Math.imul(low, M_LOW);
   }
 
-  #read(): void {
+  #setRegister(): void {
     this.index = this.#low & INDEX_MASK;
     const low = (this.#low >>> INDEX_BITS) | (this.#high << (32 - INDEX_BITS));
     // A sentinel above the highest bit bounds the run of zeros.

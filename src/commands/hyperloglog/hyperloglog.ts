@@ -13,7 +13,7 @@ import {
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { cardinalityOf } from "./cardinality.ts";
-import { recallCount, rememberCount } from "./count_cache.ts";
+import { cacheCount, findCachedCount } from "./count_cache.ts";
 import { ElementHash } from "./element_hash.ts";
 import {
   BYTES_MAX,
@@ -112,11 +112,11 @@ function countOne(c: CommandContext): void {
   const bytes = readSketch(c), { hash: keyHash } = c.key(1);
   if (bytes === null) return;
   let count = cachedCount(bytes);
-  if (count < 0) count = recallCount(keyHash, bytes);
+  if (count < 0) count = findCachedCount(keyHash, bytes);
   if (count < 0) {
     const registers = new Uint8Array(REGISTERS);
     if (!mergeRegisters(registers, bytes)) return c.reply.error(CORRUPTED_SKETCH);
-    rememberCount(keyHash, bytes, count = cardinalityOf(registers));
+    cacheCount(keyHash, bytes, count = cardinalityOf(registers));
   }
   c.reply.integer(count);
 }

@@ -82,9 +82,9 @@ function runBytes(bytes: Uint8Array, at: number): number {
 }
 
 function runLength(bytes: Uint8Array, at: number): number {
-  const head = bytes[at];
-  if ((head & VALUE) !== 0) return (head & 3) + 1;
-  return (head & WIDE) !== 0 ? ((head & 63) << 8 | bytes[at + 1]) + 1 : (head & 63) + 1;
+  const header = bytes[at];
+  if ((header & VALUE) !== 0) return (header & 3) + 1;
+  return (header & WIDE) !== 0 ? ((header & 63) << 8 | bytes[at + 1]) + 1 : (header & 63) + 1;
 }
 
 function runValue(bytes: Uint8Array, at: number): number {
@@ -159,9 +159,9 @@ export class Sketch {
     if (isDense(this.#bytes)) return true;
     const registers = new Uint8Array(REGISTERS);
     if (!mergeRegisters(registers, this.bytes)) return false;
-    const head = this.#bytes.subarray(0, HEADER_BYTES);
+    const header = this.#bytes.subarray(0, HEADER_BYTES);
     this.#bytes = new Uint8Array(DENSE_BYTES + 1);
-    this.#bytes.set(head);
+    this.#bytes.set(header);
     this.#bytes[ENCODING] = DENSE;
     this.#length = DENSE_BYTES;
     for (let i = 0; i < REGISTERS; i++) if (registers[i] !== 0) this.#setDense(i, registers[i]);

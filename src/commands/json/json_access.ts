@@ -11,7 +11,7 @@ import { atomicReplyTooLarge } from "../../protocol/error_replies.ts";
 export const NO_KEY = "ERR could not perform this operation on a key that doesn't exist";
 /** Documents up to this size share a buffer, because page faults cost more than scanning does. */
 const REUSED_BYTES_MAX = 4 * 2 ** 20;
-let reused = new Uint8Array(0);
+let reusedBuffer = new Uint8Array(0);
 
 /**
  * Returns a copy of the current key's document, valid until the next call. Returns null if the
@@ -26,10 +26,12 @@ export function readDocument(c: CommandContext): Uint8Array | null {
   const length = c.openRead();
   if (length < 0) return null;
   if (length > REUSED_BYTES_MAX || record.isCompressed(c.shard, c.ref)) return c.valueCopy();
-  if (reused.length < length) reused = new Uint8Array(Math.min(REUSED_BYTES_MAX, length * 2));
+  if (reusedBuffer.length < length) {
+    reusedBuffer = new Uint8Array(Math.min(REUSED_BYTES_MAX, length * 2));
+  }
   const { value } = c;
-  for (let at = 0; at < length;) at += copyPiece(value, at, length - at, reused, at);
-  return reused.subarray(0, length);
+  for (let at = 0; at < length;) at += copyPiece(value, at, length - at, reusedBuffer, at);
+  return reusedBuffer.subarray(0, length);
 }
 
 /** Runs `use` on the document that was found, after the shard has been unlocked. */
@@ -87,10 +89,10 @@ export function mapMatches<Value>(
   if (matches.every((node, i) => i === 0 || node.start > matches[i - 1].start)) {
     return matches.map(valueOf);
   }
-  const known = new Map<number, Value>();
+  const valuesByOffset = new Map<number, Value>();
   return matches.map((node) => {
-    if (!known.has(node.start)) known.set(node.start, valueOf(node));
-    return known.get(node.start)!;
+    if (!valuesByOffset.has(node.start)) valuesByOffset.set(node.start, valueOf(node));
+    return valuesByOffset.get(node.start)!;
   });
 }
 

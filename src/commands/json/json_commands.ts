@@ -23,11 +23,13 @@ const COMMON = {
   load: JSON_HANDLERS.load,
 } as const;
 
-type Part = Pick<CommandDefinition, "keys" | "kind" | "flags" | "run" | "prepare"> & typeof COMMON;
+type SharedDefinition =
+  & Pick<CommandDefinition, "keys" | "kind" | "flags" | "run" | "prepare">
+  & typeof COMMON;
 
-function reading(
+function readCommand(
   name: Exclude<keyof typeof Handlers.reads, "beginMget" | "mgetOne" | "stringBytes" | "writeNode">,
-): Part {
+): SharedDefinition {
   return {
     ...COMMON,
     keys: [keyAt(1, "RO access")],
@@ -44,7 +46,7 @@ function reading(
  * Returns the common part of a write command's definition. The kind is CHANGE_ALL so that
  * `prepare()` can parse the arguments before the lock is taken.
  */
-function writing(name: keyof typeof Handlers.writes): Part {
+function writeCommand(name: keyof typeof Handlers.writes): SharedDefinition {
   return {
     ...COMMON,
     keys: [keyAt(1, "RW update")],
@@ -55,14 +57,16 @@ function writing(name: keyof typeof Handlers.writes): Part {
   };
 }
 
-/** Like `writing()`, for a command that only shrinks its document and may run at full memory. */
-function shrinking(name: keyof typeof Handlers.writes): Part {
-  return { ...writing(name), keys: [keyAt(1, "RW delete")], flags: ["slow"] };
+/**
+ * Like `writeCommand()`, for a command that only shrinks its document and may run at full memory.
+ */
+function shrinkCommand(name: keyof typeof Handlers.writes): SharedDefinition {
+  return { ...writeCommand(name), keys: [keyAt(1, "RW delete")], flags: ["slow"] };
 }
 
 export const JSON_COMMANDS: readonly Command[] = [
   defineCommand({
-    ...writing("set"),
+    ...writeCommand("set"),
     name: "json.set",
     syntax: "key path value [condition(NX | XX)] [FPHA=precision(BF16 | FP16 | FP32 | FP64)]",
     arity: -4,
@@ -71,7 +75,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Set the value at a path, keeping the key's TTL",
   }),
   defineCommand({
-    ...writing("mset"),
+    ...writeCommand("mset"),
     name: "json.mset",
     syntax: "{triplet(key path value)}...",
     arity: -4,
@@ -81,7 +85,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Set values in several documents atomically",
   }),
   defineCommand({
-    ...writing("merge"),
+    ...writeCommand("merge"),
     name: "json.merge",
     syntax: "key path value",
     arity: 4,
@@ -90,7 +94,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Apply a merge patch (RFC 7396) to the values at a path",
   }),
   defineCommand({
-    ...shrinking("del"),
+    ...shrinkCommand("del"),
     name: "json.del",
     syntax: "key [path]",
     arity: -2,
@@ -99,7 +103,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Delete the values at a path",
   }),
   defineCommand({
-    ...shrinking("del"),
+    ...shrinkCommand("del"),
     name: "json.forget",
     syntax: "key [path]",
     arity: -2,
@@ -108,7 +112,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Delete the values at a path, like JSON.DEL",
   }),
   defineCommand({
-    ...shrinking("clear"),
+    ...shrinkCommand("clear"),
     name: "json.clear",
     syntax: "key [path]",
     arity: -2,
@@ -117,7 +121,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Empty the arrays and objects at a path, and set numbers to 0",
   }),
   defineCommand({
-    ...writing("toggle"),
+    ...writeCommand("toggle"),
     name: "json.toggle",
     syntax: "key [path]",
     arity: -2,
@@ -127,7 +131,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Invert the booleans at a path",
   }),
   defineCommand({
-    ...writing("numincrby"),
+    ...writeCommand("numincrby"),
     name: "json.numincrby",
     syntax: "key path value:double",
     arity: 4,
@@ -137,7 +141,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Add to the numbers at a path",
   }),
   defineCommand({
-    ...writing("nummultby"),
+    ...writeCommand("nummultby"),
     name: "json.nummultby",
     syntax: "key path value:double",
     arity: 4,
@@ -147,7 +151,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Multiply the numbers at a path",
   }),
   defineCommand({
-    ...writing("numpowby"),
+    ...writeCommand("numpowby"),
     name: "json.numpowby",
     syntax: "key path value:double",
     arity: 4,
@@ -157,7 +161,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Raise the numbers at a path to a power",
   }),
   defineCommand({
-    ...writing("strappend"),
+    ...writeCommand("strappend"),
     name: "json.strappend",
     syntax: "key [path] value",
     arity: -3,
@@ -167,7 +171,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Append to the strings at a path",
   }),
   defineCommand({
-    ...writing("arrappend"),
+    ...writeCommand("arrappend"),
     name: "json.arrappend",
     syntax: "key path value...",
     arity: -4,
@@ -177,7 +181,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Append values to the arrays at a path",
   }),
   defineCommand({
-    ...writing("arrinsert"),
+    ...writeCommand("arrinsert"),
     name: "json.arrinsert",
     syntax: "key path index:integer value...",
     arity: -5,
@@ -187,7 +191,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Insert values into the arrays at a path",
   }),
   defineCommand({
-    ...shrinking("arrpop"),
+    ...shrinkCommand("arrpop"),
     name: "json.arrpop",
     syntax: "key [FORMAT=format(STRINGS | EXPAND1 | EXPAND)] [path] [index:integer]",
     arity: -2,
@@ -197,7 +201,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Remove and return an element of the arrays at a path",
   }),
   defineCommand({
-    ...shrinking("arrtrim"),
+    ...shrinkCommand("arrtrim"),
     name: "json.arrtrim",
     syntax: "key path start:integer stop:integer",
     arity: 5,
@@ -207,7 +211,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Trim the arrays at a path to a range",
   }),
   defineCommand({
-    ...reading("get"),
+    ...readCommand("get"),
     name: "json.get",
     cachedRead: { type: TYPE_JSON, writers: ["json.set"] },
     syntax:
@@ -218,7 +222,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Return the values at one or more paths as JSON",
   }),
   defineCommand({
-    ...reading("type"),
+    ...readCommand("type"),
     name: "json.type",
     syntax: "key [path]",
     arity: -2,
@@ -227,7 +231,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Return the types of the values at a path",
   }),
   defineCommand({
-    ...reading("strlen"),
+    ...readCommand("strlen"),
     name: "json.strlen",
     syntax: "key [path]",
     arity: -2,
@@ -236,7 +240,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Return the lengths of the strings at a path",
   }),
   defineCommand({
-    ...reading("arrlen"),
+    ...readCommand("arrlen"),
     name: "json.arrlen",
     syntax: "key [path]",
     arity: -2,
@@ -245,7 +249,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Return the lengths of the arrays at a path",
   }),
   defineCommand({
-    ...reading("arrindex"),
+    ...readCommand("arrindex"),
     name: "json.arrindex",
     syntax: "key path value [start:integer] [stop:integer]",
     arity: -4,
@@ -254,7 +258,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Return the first index of a value in the arrays at a path",
   }),
   defineCommand({
-    ...reading("objlen"),
+    ...readCommand("objlen"),
     name: "json.objlen",
     syntax: "key [path]",
     arity: -2,
@@ -263,7 +267,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Return the number of members of the objects at a path",
   }),
   defineCommand({
-    ...reading("objkeys"),
+    ...readCommand("objkeys"),
     name: "json.objkeys",
     syntax: "key [path]",
     arity: -2,
@@ -272,7 +276,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "Return the member names of the objects at a path",
   }),
   defineCommand({
-    ...reading("resp"),
+    ...readCommand("resp"),
     name: "json.resp",
     syntax: "key [path]",
     arity: -2,
@@ -304,7 +308,7 @@ export const JSON_COMMANDS: readonly Command[] = [
     summary: "A container for JSON debugging commands",
   }, [
     defineCommand({
-      ...reading("debugMemory"),
+      ...readCommand("debugMemory"),
       name: "json.debug|memory",
       syntax: "key [path]",
       arity: -3,

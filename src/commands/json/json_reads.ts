@@ -178,7 +178,7 @@ function optionalPath(c: CommandContext, index: number): ParsedPath {
  * Replies with one result per match, or nil for a match of another type. A legacy path replies with
  * the result of its first match.
  */
-function inspect<Value>(
+function replyForMatches<Value>(
   c: CommandContext,
   path: ParsedPath,
   type: JsonType,
@@ -216,22 +216,22 @@ export function stringBytes(node: JsonNode): number {
 
 /** JSON.STRLEN key [path] */
 export function strlen(c: CommandContext): void {
-  inspect(c, optionalPath(c, 2), "string", stringBytes);
+  replyForMatches(c, optionalPath(c, 2), "string", stringBytes);
 }
 
 /** JSON.ARRLEN key [path] */
 export function arrlen(c: CommandContext): void {
-  inspect(c, optionalPath(c, 2), "array", (node) => node.length);
+  replyForMatches(c, optionalPath(c, 2), "array", (node) => node.length);
 }
 
 /** JSON.OBJLEN key [path] */
 export function objlen(c: CommandContext): void {
-  inspect(c, optionalPath(c, 2), "object", (node) => node.length);
+  replyForMatches(c, optionalPath(c, 2), "object", (node) => node.length);
 }
 
 /** JSON.OBJKEYS key [path] */
 export function objkeys(c: CommandContext): void {
-  inspect(c, optionalPath(c, 2), "object", namesOf, (names) => {
+  replyForMatches(c, optionalPath(c, 2), "object", namesOf, (names) => {
     c.reply.array(names.length);
     for (const name of names.children()) c.reply.bulkText(name.string);
   });
@@ -254,7 +254,7 @@ export function arrindex(c: CommandContext): void {
   if (c.argCount > 6) throw new JsonError(SYNTAX);
   const wanted = compactJson(c.argBytes(3)).root;
   const start = json.integerArgument(c, 4, 0), stop = json.integerArgument(c, 5, 0);
-  inspect(c, parsePath(c.argText(2)), "array", (node) => {
+  replyForMatches(c, parsePath(c.argText(2)), "array", (node) => {
     const { length } = node;
     const from = start < 0 ? Math.max(0, length + start) : Math.min(start, length - 1);
     const to = stop <= 0 ? length + stop : stop;

@@ -59,43 +59,43 @@ interface Outcome {
 }
 
 /** Stands in for a document whose content does not matter. */
-const UNREAD = Uint8Array.of(48);
+const PLACEHOLDER_DOCUMENT = Uint8Array.of(48);
 
 /**
  * The update of the running command. One variable suffices, because no other command runs between
  * `prepareUpdate()` and `runUpdate()`.
  */
-let running: Update | null = null;
+let currentUpdate: Update | null = null;
 /**
  * The outcome of an attempt that had to wait for memory, and the document that it was computed
  * from.
  */
-let attempt: { readonly outcome: Outcome; readonly text: Uint8Array } | null = null;
+let lastAttempt: { readonly outcome: Outcome; readonly text: Uint8Array } | null = null;
 
 export function prepareUpdate(c: CommandContext, parse: (c: CommandContext) => Update): boolean {
-  attempt = null;
-  running = orError(c, () => parse(c)) ?? null;
-  return running !== null;
+  lastAttempt = null;
+  currentUpdate = orError(c, () => parse(c)) ?? null;
+  return currentUpdate !== null;
 }
 
 export function runUpdate(c: CommandContext): void {
-  const { event, changes } = running!;
-  const outcome = orError(c, () => repeatedOutcome(c, changes) ?? compute(c, changes));
+  const { event, changes } = currentUpdate!;
+  const outcome = orError(c, () => reusableOutcome(c, changes) ?? compute(c, changes));
   if (outcome != null) {
     if (outcome.removesKey) c.remove(1, "json.del");
     const { documents } = outcome;
     if (documents.length === 0 || putDocuments(c, documents, event)) outcome.reply(c.reply);
   }
-  if (!c.retry.isRequested) running = attempt = null;
+  if (!c.retry.isRequested) currentUpdate = lastAttempt = null;
 }
 
 /**
  * Returns the previous attempt's outcome if the document is unchanged. Storing a large document
  * takes two attempts, and comparing it is ten times faster than scanning it again.
  */
-function repeatedOutcome(c: CommandContext, [{ keyIndex }]: readonly Change[]): Outcome | null {
-  if (attempt === null || c.findForWrite(keyIndex) === 0 || c.type !== TYPE_JSON) return null;
-  const { outcome, text } = attempt;
+function reusableOutcome(c: CommandContext, [{ keyIndex }]: readonly Change[]): Outcome | null {
+  if (lastAttempt === null || c.findForWrite(keyIndex) === 0 || c.type !== TYPE_JSON) return null;
+  const { outcome, text } = lastAttempt;
   if (!record.isBlock(c.shard, c.ref) || c.valueBytes !== text.length) return null;
   if (outcome.documents[0]?.expiresAtMs !== c.expiresAtMs) return null;
   for (let at = 0, { value } = c; at < text.length;) {
@@ -113,13 +113,13 @@ function compute(c: CommandContext, changes: readonly Change[]): Outcome | null 
   const documents = new Map<string, NewDocument>(), isSingle = changes.length === 1;
   let reply!: Reply, removesKey = false, text: Uint8Array | null = null;
   const steps = new StepCounter(JSON_COMMAND_STEPS_MAX);
-  attempt = null;
+  lastAttempt = null;
   for (const { keyIndex, isBlind, apply } of changes) {
     const name = isSingle ? "" : latin1(c.argBytes(keyIndex)), earlier = documents.get(name);
     const ref = c.findOfTypeForWrite(keyIndex, TYPE_JSON);
     if (ref < 0) return null;
-    if (earlier !== undefined) text = isBlind ? UNREAD : joinBytes(earlier.pieces);
-    else if (ref === 0 || isBlind) text = ref === 0 ? null : UNREAD;
+    if (earlier !== undefined) text = isBlind ? PLACEHOLDER_DOCUMENT : joinBytes(earlier.pieces);
+    else if (ref === 0 || isBlind) text = ref === 0 ? null : PLACEHOLDER_DOCUMENT;
     else if ((text = readDocument(c)) === null) return null;
     // Count the copy against the work limit, because JSON.MSET copies a document for each change to
     // it.
@@ -135,7 +135,7 @@ function compute(c: CommandContext, changes: readonly Change[]): Outcome | null 
     documents.set(name, { keyIndex, pieces, lengthBytes, expiresAtMs });
   }
   const outcome = { documents: [...documents.values()], removesKey, reply };
-  if (isSingle && text !== null) attempt = { outcome, text };
+  if (isSingle && text !== null) lastAttempt = { outcome, text };
   return outcome;
 }
 

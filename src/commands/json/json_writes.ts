@@ -24,7 +24,7 @@ const NOT_AT_ROOT = "ERR new objects must be created at the root";
 const OK: Reply = (reply) => reply.ok(), NIL: Reply = (reply) => reply.nil();
 const encoder = new TextEncoder();
 
-function single(event: ChangeEvent, apply: Change["apply"], isBlind = false): Update {
+function singleKeyUpdate(event: ChangeEvent, apply: Change["apply"], isBlind = false): Update {
   return { event, changes: [{ keyIndex: 1, isBlind, apply }] };
 }
 
@@ -51,7 +51,7 @@ export function set(c: CommandContext): Update {
   const value = round === undefined
     ? parsed
     : new CompactJson(operations.roundFloatArrays(parsed.root, round), parsed.depth);
-  return single(
+  return singleKeyUpdate(
     "json.set",
     (draft) => assign(draft, path, value, condition) ? OK : NIL,
     path.isRoot,
@@ -111,7 +111,7 @@ export function merge(c: CommandContext): Update {
     deletes = patch.root.type === "null";
   const merged = (node: JsonNode | null) =>
     new CompactJson(operations.mergePatch(node, patch.root), patch.depth);
-  return single("json.merge", (draft) => {
+  return singleKeyUpdate("json.merge", (draft) => {
     const { root, edits } = draft;
     if (path.isRoot) draft.whole = merged(root).bytes;
     else if (root === null) throw new JsonError(NOT_AT_ROOT);
@@ -146,7 +146,7 @@ export function merge(c: CommandContext): Update {
 /** JSON.DEL key [path]. The key is deleted if the root is deleted or becomes empty. */
 export function del(c: CommandContext): Update {
   const path = pathAt(c, 2, 3);
-  return single("json.del", (draft) => {
+  return singleKeyUpdate("json.del", (draft) => {
     const matches = draft.root === null ? [] : outermost(path.select(draft.root));
     const isEmptied = matches.length > 0 &&
       (path.isRoot ||
@@ -160,7 +160,7 @@ export function del(c: CommandContext): Update {
 /** JSON.CLEAR key [path] */
 export function clear(c: CommandContext): Update {
   const path = pathAt(c, 2, 3);
-  return single("json.clear", ({ root, edits }) => {
+  return singleKeyUpdate("json.clear", ({ root, edits }) => {
     if (root === null) throw new JsonError(json.NO_KEY);
     const cleared = outermost(path.select(root)).filter((node) =>
       node.isNumber ? Number(node.source) !== 0 : (node.isArray || node.isObject) && !node.isEmpty
@@ -184,7 +184,7 @@ function changeEach<Result extends json.Result>(
   replyOf = (result: Result | (Result | null)[]): Reply => (reply) =>
     json.writeResult(reply, result),
 ): Update {
-  return single(event, ({ root, edits }) => {
+  return singleKeyUpdate(event, ({ root, edits }) => {
     if (root === null) throw new JsonError(json.NO_KEY);
     const matches = path.select(root);
     let last: Result | undefined;
@@ -310,12 +310,12 @@ export function arrtrim(c: CommandContext): Update {
     const [from, to] = [start, stop].map((index) =>
       index < 0 ? Math.max(0, length + index) : index
     );
-    const kept = Math.max(0, Math.min(to, length - 1) - from + 1);
+    const keptCount = Math.max(0, Math.min(to, length - 1) - from + 1);
     const remove = (first: number, last: number) => {
       if (first <= last) edits.remove(node.element(first)!, node.element(last)!);
     };
-    if (kept > 0) remove(0, from - 1);
-    remove(kept > 0 ? from + kept : 0, length - 1);
-    return kept;
+    if (keptCount > 0) remove(0, from - 1);
+    remove(keptCount > 0 ? from + keptCount : 0, length - 1);
+    return keptCount;
   });
 }

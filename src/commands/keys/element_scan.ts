@@ -17,7 +17,7 @@ export interface ScanOptions {
 }
 
 /** The option with which each command omits the values. */
-const OMISSIONS = { HSCAN: "NOVALUES", ZSCAN: "NOSCORES" } as const;
+const NO_VALUES_OPTIONS = { HSCAN: "NOVALUES", ZSCAN: "NOSCORES" } as const;
 
 /**
  * Reads `[MATCH pattern] [COUNT count] [NOVALUES | NOSCORES]` from argument 3 on. Returns null
@@ -40,7 +40,9 @@ export function readScanOptions(
       if (pattern.length > PATTERN_BYTES_MAX) error = PATTERN_TOO_LONG;
       else if (pattern.length === 1 && pattern[0] === STAR) pattern = null;
     } else {
-      const [owner, option] = Object.entries(OMISSIONS).find(([, word]) => c.argIs(i, word)) ?? [];
+      const [owner, option] = Object.entries(NO_VALUES_OPTIONS).find(([, word]) =>
+        c.argIs(i, word)
+      ) ?? [];
       if (owner === command) hasValues = false;
       else {error = owner === undefined
           ? SYNTAX

@@ -5,12 +5,12 @@ import { type Command, defineCommand, defineContainer, OWN_SINCE } from "../defi
 import type { CommandContext, Finish } from "../context/context.ts";
 
 /** The forecast in progress on this worker. Concurrent callers share its result. */
-let running: Promise<ForecastCounts> | null = null;
+let runningForecast: Promise<ForecastCounts> | null = null;
 
 /** EXPIRY FORECAST */
 function forecast(c: CommandContext): void {
-  running ??= countForecast(c.store, c.nowMs).finally(() => running = null);
-  c.park(running.then((counts): Finish => (reply) => {
+  runningForecast ??= countForecast(c.store, c.nowMs).finally(() => runningForecast = null);
+  c.park(runningForecast.then((counts): Finish => (reply) => {
     const byHorizon = counts.byHorizon();
     reply.map(byHorizon.length);
     for (const { horizon, keys, bytes } of byHorizon) {

@@ -6,9 +6,9 @@ import type { CommandContext } from "../context/context.ts";
 
 /** Returns the seconds since the current key was last accessed. Not valid under an LFU policy. */
 export function idleS(c: CommandContext): number {
-  const cell = c.store.accessClockOf(c.shard);
+  const accessBits = c.store.accessClockOf(c.shard);
   // Other kinds of clock use the lowest bit as a flag, so round down to an even tick.
-  const tick = clockKind(c) === BY_RECENCY ? cell : cell & ~1;
+  const tick = clockKind(c) === BY_RECENCY ? accessBits : accessBits & ~1;
   return c.store.accessClock.idleS(tick, c.nowMs);
 }
 

@@ -65,15 +65,17 @@ function expire(name: string, form: TimeForm): (c: CommandContext) => void {
   return (c) => {
     const condition = readCondition(c);
     if (condition === null) return;
-    const given = readExpiryTime(c, 2, form);
-    if (given !== given) return c.reply.error(NOT_AN_INTEGER);
-    if (given === OUT_OF_RANGE) return c.reply.error(invalidExpire(name));
-    const moment = form.isRelative ? c.jitteredExpiry(given) : given;
-    if (c.findForWrite(1) === 0 || !meetsExpiryCondition(condition, moment, c.expiresAtMs)) {
+    const requestedAtMs = readExpiryTime(c, 2, form);
+    if (requestedAtMs !== requestedAtMs) return c.reply.error(NOT_AN_INTEGER);
+    if (requestedAtMs === OUT_OF_RANGE) return c.reply.error(invalidExpire(name));
+    const newExpiresAtMs = form.isRelative ? c.jitteredExpiry(requestedAtMs) : requestedAtMs;
+    if (
+      c.findForWrite(1) === 0 || !meetsExpiryCondition(condition, newExpiresAtMs, c.expiresAtMs)
+    ) {
       return c.reply.integer(0);
     }
-    if (moment <= c.nowMs) c.remove(1);
-    else if (!c.setExpiry(1, moment)) return;
+    if (newExpiresAtMs <= c.nowMs) c.remove(1);
+    else if (!c.setExpiry(1, newExpiresAtMs)) return;
     c.reply.integer(1);
   };
 }
@@ -116,13 +118,13 @@ function readCondition(c: CommandContext): Condition | null {
  */
 export function meetsExpiryCondition(
   { nx, xx, gt, lt }: Condition,
-  moment: number,
+  newExpiresAtMs: number,
   currentExpiry: number,
 ): boolean {
   if (nx && currentExpiry !== 0) return false;
   if (xx && currentExpiry === 0) return false;
-  if (gt && (currentExpiry === 0 || moment <= currentExpiry)) return false;
-  return !(lt && currentExpiry !== 0 && moment >= currentExpiry);
+  if (gt && (currentExpiry === 0 || newExpiresAtMs <= currentExpiry)) return false;
+  return !(lt && currentExpiry !== 0 && newExpiresAtMs >= currentExpiry);
 }
 
 /** TTL key, PTTL key. Replies −2 if the key is missing, and −1 if it has no TTL. */

@@ -97,13 +97,13 @@ function stats(c: CommandContext): void {
     ["keys.count", keys],
     ["keys.bytes-per-key", keys === 0 ? 0 : Math.round(totals.usedBytes / keys)],
     ["dataset.bytes", dataset],
-    ["dataset.percentage", share(dataset, totals.usedBytes), "double"],
+    ["dataset.percentage", percentage(dataset, totals.usedBytes), "double"],
     ["free-pages.bytes", totals.freePageBytes],
     ["free-slots.bytes", totals.freeSlotBytes],
     ["log-waiting.bytes", totals.logWaitingBytes],
     ["client-values.bytes", totals.clientValueBytes],
     ["allocator.resident", rss],
-    ["fragmentation", share(totals.freeSlotBytes, totals.usedBytes), "double"],
+    ["fragmentation", percentage(totals.freeSlotBytes, totals.usedBytes), "double"],
     ["rss-overhead.bytes", Math.max(0, rss - totals.usedBytes)],
   );
   c.reply.map(rows.length);
@@ -114,7 +114,7 @@ function stats(c: CommandContext): void {
   }
 }
 
-function share(part: number, whole: number): number {
+function percentage(part: number, whole: number): number {
   return whole === 0 ? 0 : part / whole * 100;
 }
 

@@ -6,7 +6,7 @@ import type { CommandContext, Finish } from "../context/context.ts";
 import { PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import type { NameList } from "../../keyspace/name_list.ts";
 import { KeyScan } from "./key_scan.ts";
-import { inTurns } from "../context/turns.ts";
+import { runInTimeSlices } from "../context/turns.ts";
 import { VALUE_KINDS } from "../value_kinds.ts";
 import type { Work } from "../../runtime/pacing.ts";
 
@@ -55,25 +55,27 @@ function scan(c: CommandContext): void {
   // or with a cursor that this server cannot have issued.
   const isOver = type < 0 || cursor > Number.MAX_SAFE_INTEGER ||
     c.store.entryCounts(database).entries === 0;
-  const walk = new KeyScan(c.store, database, c.nowMs, { pattern, type }, isOver ? 0 : cursor);
-  walk.isOver = isOver;
-  inTurns(c, scanSome(walk, count));
+  const keyScan = new KeyScan(c.store, database, c.nowMs, { pattern, type }, isOver ? 0 : cursor);
+  keyScan.isOver = isOver;
+  runInTimeSlices(c, scanPage(keyScan, count));
 }
 
-function* scanSome(walk: KeyScan, count: number): Work<Finish> {
-  const { found } = walk;
-  for (; !walk.isOver && found.usedBytes <= SCAN_BYTES_MAX; yield null) {
-    const work = walk.examined + walk.chains;
+function* scanPage(keyScan: KeyScan, count: number): Work<Finish> {
+  const { found } = keyScan;
+  for (; !keyScan.isOver && found.usedBytes <= SCAN_BYTES_MAX; yield null) {
+    const work = keyScan.examined + keyScan.chains;
     // Many clients treat an empty page as the end, so return one only after examining many keys.
-    if (found.count === 0 ? work >= Math.max(count, EMPTY_PAGE_WORK_MIN) : walk.examined >= count) {
+    if (
+      found.count === 0 ? work >= Math.max(count, EMPTY_PAGE_WORK_MIN) : keyScan.examined >= count
+    ) {
       break;
     }
     if (found.count > 0 && work >= Math.max(count * 10, SHORT_PAGE_WORK_MIN)) break;
-    walk.step(Math.max(1, count - walk.examined));
+    keyScan.step(Math.max(1, count - keyScan.examined));
   }
   return (reply) => {
     reply.array(2);
-    reply.bulkText(String(walk.cursor));
+    reply.bulkText(String(keyScan.cursor));
     replyKeys(reply, found);
   };
 }
@@ -84,17 +86,17 @@ function keys(c: CommandContext): void {
   if (pattern.length > PATTERN_BYTES_MAX) return c.reply.error(PATTERN_TOO_LONG);
   const { clientOutputBytesMax } = c.services.settings;
   const filter = { pattern: matchesAll(pattern) ? null : pattern.slice(), type: 0 };
-  inTurns(
+  runInTimeSlices(
     c,
     listKeys(new KeyScan(c.store, c.session.database, c.nowMs, filter, 0), clientOutputBytesMax),
   );
 }
 
-function* listKeys(walk: KeyScan, bytesMax: number): Work<Finish> {
+function* listKeys(keyScan: KeyScan, bytesMax: number): Work<Finish> {
   for (;; yield null) {
-    walk.step(KEYS_STEP);
-    if (walk.isOver) return (reply) => replyKeys(reply, walk.found);
-    if (walk.found.usedBytes > bytesMax) return (reply) => reply.error(keysTooLarge(bytesMax));
+    keyScan.step(KEYS_STEP);
+    if (keyScan.isOver) return (reply) => replyKeys(reply, keyScan.found);
+    if (keyScan.found.usedBytes > bytesMax) return (reply) => reply.error(keysTooLarge(bytesMax));
   }
 }
 

@@ -26,15 +26,15 @@ const options = { leaseMs: LEASE_MS, waitMs: 0, isTied: false, token: 0 };
 /** GETLEASE key [LEASE ms] [WAIT ms] [TIED]. Replies with state, value, token and TTL in ms. */
 function getlease(c: CommandContext): void {
   if (!readOptions(c)) return;
-  if (options.token === 0) return answer(c);
+  if (options.token === 0) return replyValueOrLease(c);
   // This call runs on behalf of a blocked client. Report its lookup explicitly, because the
   // namespace metrics would otherwise not count it.
   const { hits, misses } = c;
-  answer(c);
+  replyValueOrLease(c);
   c.leases.noteAnswer(c.argBytes(1), c.hits - hits, c.misses - misses);
 }
 
-function answer(c: CommandContext): void {
+function replyValueOrLease(c: CommandContext): void {
   if (c.findHintedString(1)) return replyFresh(c);
   const exists = c.find(1) !== 0;
   if (exists) {
@@ -71,10 +71,10 @@ function readOptions(c: CommandContext): boolean {
     const isLease = c.argIs(i, "LEASE"), isWait = c.argIs(i, "WAIT");
     // TOKEN is internal. It passes the token that a blocked client was assigned when it blocked.
     const isToken = c.session.id === 0 && c.argIs(i, "TOKEN");
-    if (!(isLease || isWait || isToken) || i + 1 === c.argCount) return failed(c, SYNTAX);
+    if (!(isLease || isWait || isToken) || i + 1 === c.argCount) return fail(c, SYNTAX);
     const number = c.argSafeInteger(++i);
-    if (number !== number) return failed(c, NOT_AN_INTEGER);
-    if (number < (isWait ? 0 : 1)) return failed(c, LEASE_TIME);
+    if (number !== number) return fail(c, NOT_AN_INTEGER);
+    if (number < (isWait ? 0 : 1)) return fail(c, LEASE_TIME);
     if (isLease) options.leaseMs = number;
     else if (isWait) options.waitMs = number;
     else options.token = number;
@@ -82,7 +82,7 @@ function readOptions(c: CommandContext): boolean {
   return true;
 }
 
-function failed(c: CommandContext, text: string): false {
+function fail(c: CommandContext, text: string): false {
   c.reply.error(text);
   return false;
 }
@@ -162,13 +162,13 @@ function wait(c: CommandContext, key: LeasedKey, endsAtMs: number): void {
   leases.watch(key, endsAtMs, 1);
   leases.noteWaiters(key.bytes, 1);
   if (isTied) leases.tie(session, key, token, Infinity);
-  const { tracking } = c.services.messages, keepsCopies = session.tracking?.notesReads === true;
+  const { tracking } = c.services.messages, isTracking = session.tracking?.notesReads === true;
   wait.onEnd(() => {
     leases.unwatch(key);
     leases.noteWaiters(key.bytes, -1);
     if (isTied) leases.settle(session, key, token);
     const { finish } = wait;
-    if (!keepsCopies || finish === null) return;
+    if (!isTracking || finish === null) return;
     wait.finish = (reply) => {
       finish(reply);
       // Invalidate the client's cached copy, because the write that stored the value has ended the
@@ -186,14 +186,14 @@ function hasReply(c: CommandContext): boolean {
 
 /** LEASE key token ms. Replies 1, or 0 if the token is no longer valid. */
 function lease(c: CommandContext): void {
-  const token = c.argSafeInteger(2), lastsMs = c.argSafeInteger(3);
-  if (token !== token || lastsMs !== lastsMs) return c.failNotInteger();
-  if (lastsMs < 0) return c.reply.error(LEASE_TIME);
+  const token = c.argSafeInteger(2), durationMs = c.argSafeInteger(3);
+  if (token !== token || durationMs !== durationMs) return c.failNotInteger();
+  if (durationMs < 0) return c.reply.error(LEASE_TIME);
   const { leases } = c.store, key = leasedKey(c), shard = c.store.shardOf(key.hash);
-  if (!leases.renew(shard, key, token, lastsMs)) return c.reply.integer(0);
-  const endsAtMs = lastsMs === 0 ? 0 : leases.nowMs() + lastsMs;
+  if (!leases.renew(shard, key, token, durationMs)) return c.reply.integer(0);
+  const endsAtMs = durationMs === 0 ? 0 : leases.nowMs() + durationMs;
   c.leases.retie(c.session, token, endsAtMs);
-  if (lastsMs === 0) c.runners.waits.note(c, 1);
+  if (durationMs === 0) c.runners.waits.note(c, 1);
   else if (c.store.waits.isAwaited(shard, { ...key, type: 0 })) c.leases.watch(key, endsAtMs, 0);
   c.reply.integer(1);
 }

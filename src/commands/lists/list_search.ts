@@ -24,11 +24,11 @@ function linsert(c: CommandContext): void {
 
 /**
  * Returns the index of the first element equal to argument `index`, or −1 if there is none among
- * the first `most`.
+ * the first `countMax`.
  */
-function findElement({ list }: CommandContext, index: number, most: number): number {
+function findElement({ list }: CommandContext, index: number, countMax: number): number {
   list.list.seek(0);
-  for (let position = 0; position < most; position++) {
+  for (let position = 0; position < countMax; position++) {
     if (list.isArgument(index)) return position;
     list.list.next();
   }
@@ -82,11 +82,11 @@ function lpos(c: CommandContext): void {
   const { rank, count, scanMax } = search, isOne = count < 0, found = list.find(1);
   if (found < 0) return;
   const elements = list.list, length = found === 0 ? 0 : elements.count;
-  const most = scanMax === 0 ? length : Math.min(scanMax, length), positions: number[] = [];
-  if (!c.mayIterate(most)) return;
+  const countMax = scanMax === 0 ? length : Math.min(scanMax, length), positions: number[] = [];
+  if (!c.mayIterate(countMax)) return;
   const isForward = rank > 0, wanted = isOne ? 1 : count === 0 ? Infinity : count;
-  if (most > 0) elements.seek(isForward ? 0 : length - 1);
-  for (let i = 0, left = Math.abs(rank) - 1; i < most && positions.length < wanted; i++) {
+  if (countMax > 0) elements.seek(isForward ? 0 : length - 1);
+  for (let i = 0, left = Math.abs(rank) - 1; i < countMax && positions.length < wanted; i++) {
     if (list.isArgument(2) && left-- <= 0) positions.push(isForward ? i : length - 1 - i);
     if (isForward) elements.next();
     else elements.previous();
@@ -98,16 +98,16 @@ function lpos(c: CommandContext): void {
 
 /** LREM key count element. A negative count removes from the tail. */
 function lrem(c: CommandContext): void {
-  const { list, reply } = c, given = argPosition(c, 2);
-  if (given !== given) return c.failNotInteger();
-  if (given < 0 && c.argText(2) === INT64_MIN) return reply.error(NOT_NEGATABLE);
+  const { list, reply } = c, signedCount = argPosition(c, 2);
+  if (signedCount !== signedCount) return c.failNotInteger();
+  if (signedCount < 0 && c.argText(2) === INT64_MIN) return reply.error(NOT_NEGATABLE);
   const found = list.findForWrite(1);
   if (found < 0) return;
   if (found === 0) return reply.integer(0);
   const { count } = list.list,
-    isForward = given >= 0,
-    wanted = given === 0 ? count : Math.abs(given);
-  const removed = collect(c, count, wanted, isForward);
+    isForward = signedCount >= 0,
+    wanted = signedCount === 0 ? count : Math.abs(signedCount);
+  const removed = collectMatchRanges(c, count, wanted, isForward);
   if (removed === 0 || list.removeRanges(1, "lrem")) reply.integer(removed);
 }
 
@@ -115,7 +115,7 @@ function lrem(c: CommandContext): void {
  * Finds up to `wanted` elements equal to argument 3, and stores their indexes in `list.ranges` as
  * ascending (start, length) pairs. Returns the number found.
  */
-function collect(
+function collectMatchRanges(
   { list }: CommandContext,
   count: number,
   wanted: number,

@@ -11,14 +11,14 @@ import type { Hits } from "../../search/query/hit.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { DISCONNECTED, withTurns } from "../context/turns.ts";
+import { continueInTimeSlices, DISCONNECTED } from "../context/turns.ts";
 import { fail, textOf } from "./argument_reader.ts";
 import { noSuchIndex } from "./index_access.ts";
 import { answer, clientOf, type QueryClient } from "./query_execution.ts";
 import {
   MergedHits,
   type Planner,
-  QUERY_TURN_MS,
+  QUERY_SLICE_MS,
   type QueryContext,
   type QueryPlan,
   type QueryTimer,
@@ -91,15 +91,17 @@ export class ClusterSearch {
 
   /**
    * Runs a command that changes an index on the first group, and copies the result to the others.
-   * With `isEverywhere`, every group runs the command, because it also deletes keys.
+   * With `runsOnAllGroups`, every group runs the command, because it also deletes keys.
    */
-  async change(args: readonly Uint8Array[], isEverywhere: boolean): Promise<Finish> {
+  async change(args: readonly Uint8Array[], runsOnAllGroups: boolean): Promise<Finish> {
     const [first, ...others] = this.#groups;
     // Synchronize first, so that an unavailable group fails the command before anything has
     // changed.
     await this.synchronize();
     await this.#ask(first, "CHANGE", ...args);
-    if (isEverywhere) await Promise.all(others.map((group) => this.#ask(group, "CHANGE", ...args)));
+    if (runsOnAllGroups) {
+      await Promise.all(others.map((group) => this.#ask(group, "CHANGE", ...args)));
+    }
     await this.synchronize();
     return (reply) => reply.ok();
   }
@@ -173,7 +175,7 @@ export class ClusterSearch {
     // query.
     const work = answer(this.#client, { index, heldBytes, isInfo: true, start });
     const { services, session } = this.#client;
-    const finish = await withTurns(services, session, work, QUERY_TURN_MS);
+    const finish = await continueInTimeSlices(services, session, work, QUERY_SLICE_MS);
     if (finish === undefined) throw new SearchError(DISCONNECTED);
     return finish;
   }

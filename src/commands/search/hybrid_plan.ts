@@ -107,7 +107,7 @@ class HybridArguments extends QueryArguments {
   }
 }
 
-function withoutVectors(
+function parseNonVectorQuery(
   clause: "SEARCH" | "VSIM FILTER",
   text: string,
   definition: IndexDefinition,
@@ -138,7 +138,7 @@ function similarityQuery(options: HybridArguments, definition: IndexDefinition):
   }
   const filter = vectorFilter === null
     ? ALL
-    : withoutVectors("VSIM FILTER", vectorFilter, definition, options).filter;
+    : parseNonVectorQuery("VSIM FILTER", vectorFilter, definition, options).filter;
   if (!isRange) return { filter, nearest: vector, vectors: [vector] };
   return {
     filter: { kind: "and", of: [{ kind: "range", vector }, filter] },
@@ -158,7 +158,7 @@ function similarityOf({ distances: [exact] }: Hit, { field }: VectorQuery): numb
 export function planHybrid(args: readonly Uint8Array[], definition: IndexDefinition): QueryPlan {
   const options = new HybridArguments(new ArgumentReader(args)),
     { pipeline, names, window } = options;
-  const text = withoutVectors("SEARCH", options.text, definition, options),
+  const text = parseNonVectorQuery("SEARCH", options.text, definition, options),
     similar = similarityQuery(options, definition);
   const columns = new DocumentColumns(definition, []), isLoaded = pipeline.seen.has("LOAD");
   const rounded = (score?: number) =>

@@ -58,7 +58,7 @@ export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
   "ft.create"(c, args) {
     const { definition, skipsScan } = readDefinition(new ArgumentReader(args)),
       name = textOf(args[1]);
-    const find = finder(c);
+    const find = createIndexFinder(c);
     checkPermissions(c, definition, READS);
     // A new index hides an alias of the same name and so redirects its clients. The user must
     // therefore be allowed to change the index that has the alias.
@@ -76,7 +76,7 @@ export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
   },
 
   "ft.alter"(c, args) {
-    const { name } = openIndex(c, textOf(args[1]), CHANGES), get = getter(c, name);
+    const { name } = openIndex(c, textOf(args[1]), CHANGES), get = createDefinitionGetter(c, name);
     return {
       definitions: () => new Map([[name, readAlteration(new ArgumentReader(args), get())]]),
     };
@@ -88,7 +88,8 @@ export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
     if (deletesKeys && c.isInTransaction) {
       fail("ERR FT.DROPINDEX DD is not allowed in a transaction");
     }
-    const index = openIndex(c, textOf(args[1]), CHANGES), get = getter(c, index.name);
+    const index = openIndex(c, textOf(args[1]), CHANGES),
+      get = createDefinitionGetter(c, index.name);
     const definitions = () => (get(), new Map([[index.name, null]]));
     return deletesKeys ? { definitions, emptiedIndex: index } : { definitions };
   },
@@ -102,15 +103,15 @@ export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
  * Returns a function that finds an index in the session's current database. It does not use the
  * context, which serves other commands while this one waits.
  */
-function finder(
+function createIndexFinder(
   { services: { searches }, session: { database } }: CommandContext,
 ): (name: string) => SearchIndex | null {
   return (name) => searches.find(database, name);
 }
 
 /** Returns a getter for the index's latest definition. It throws if the index has been dropped. */
-function getter(c: CommandContext, name: string): () => IndexDefinition {
-  const find = finder(c), id = find(name)?.definition.id;
+function createDefinitionGetter(c: CommandContext, name: string): () => IndexDefinition {
+  const find = createIndexFinder(c), id = find(name)?.definition.id;
   return () => {
     const definition = find(name)?.definition;
     return definition !== undefined && definition.id === id ? definition : fail(noSuchIndex(name));
@@ -123,8 +124,8 @@ function moveAlias(
   to: string | null,
   mayExist: boolean,
 ): IndexChange {
-  const find = finder(c), target = to === null ? null : openIndex(c, to, CHANGES).name;
-  const getTarget = target === null ? null : getter(c, target), owner = find(alias);
+  const find = createIndexFinder(c), target = to === null ? null : openIndex(c, to, CHANGES).name;
+  const getTarget = target === null ? null : createDefinitionGetter(c, target), owner = find(alias);
   if (owner !== null && mayExist) checkPermissions(c, owner.definition, CHANGES);
   return {
     definitions() {
@@ -164,7 +165,7 @@ export function applyChange(c: CommandContext, change: IndexChange): Outcome {
       0,
     );
   const commit = (): Outcome => {
-    const names = publish(c, database, change, isInTransaction);
+    const names = storeDefinitions(c, database, change, isInTransaction);
     const scans = names.flatMap((name) => {
       const index = searches.find(database, name);
       if (index === null || index.isFilled) return [];
@@ -214,7 +215,7 @@ function encode(definitions: Definitions): { name: string; text: Uint8Array }[] 
  * Stores and logs the new definitions, and returns the names of the changed indexes. It locks all
  * shards, so that an index sees every later write.
  */
-function publish(
+function storeDefinitions(
   { store, effects, services: { searches } }: CommandContext,
   database: number,
   change: IndexChange,
@@ -269,9 +270,9 @@ function* deleteEach(store: Store, index: SearchIndex, deletion: BulkDelete): De
     const { key, hash } = found, shard = store.shardOf(hash);
     store.lockRead(shard);
     const ref = record.findHinted(shard, hash, database, viewOfKey(key), 0, key.length, 0);
-    const doomed = ref === 0 ? [] : [copyKey(store, shard, ref)];
+    const keysToDelete = ref === 0 ? [] : [copyKey(store, shard, ref)];
     store.unlockRead(shard);
-    if (!(yield* deletion.deleteKeys(shard, doomed, isDocument))) return false;
+    if (!(yield* deletion.deleteKeys(shard, keysToDelete, isDocument))) return false;
   }
   return true;
 }

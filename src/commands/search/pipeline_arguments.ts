@@ -28,7 +28,7 @@ export type Cell = null | string | readonly Cell[];
 export type NamedRow = readonly (readonly [name: string, value: Cell])[];
 
 /** One step that sorts and limits rows. Adjacent SORTBY and LIMIT options are combined into one. */
-interface Arrangement {
+interface SortAndLimit {
   sortBy: readonly SortColumn[];
   sortedMax: number;
   limit: { readonly offset: number; readonly count: number } | null;
@@ -54,7 +54,7 @@ export class Pipeline {
   #countsAll = false;
   #documentColumns!: DocumentColumns;
   #columns!: Columns;
-  #arrangement: Arrangement | null = null;
+  #sortAndLimit: SortAndLimit | null = null;
   /**
    * The latest SORTBY stage if it has no limit and no GROUPBY follows it. A later LIMIT applies to
    * it.
@@ -79,7 +79,7 @@ export class Pipeline {
     this.#columns = this.#documentColumns = columns;
     this.#countsAll = countsAll;
     for (const step of this.#steps) step();
-    this.#endArrangement();
+    this.#endSortAndLimit();
     this.#names = this.#columns.names;
   }
 
@@ -215,17 +215,17 @@ export class Pipeline {
         ...this.#columns.find(name),
         isDescending,
       }));
-      const before = this.#arrangement;
+      const before = this.#sortAndLimit;
       if (before?.sortBy.length && (before.limit !== null || before.sortedMax > 0)) {
-        this.#endArrangement();
+        this.#endSortAndLimit();
       }
-      Object.assign(this.#arranging(), { sortBy: columns, sortedMax });
+      Object.assign(this.#pendingSortAndLimit(), { sortBy: columns, sortedMax });
     };
   }
 
-  #limit(limit: NonNullable<Arrangement["limit"]>): void {
-    const sort = this.#arrangement === null ? this.#unlimitedSort : null;
-    if (sort === null) this.#arranging().limit = limit;
+  #limit(limit: NonNullable<SortAndLimit["limit"]>): void {
+    const sort = this.#sortAndLimit === null ? this.#unlimitedSort : null;
+    if (sort === null) this.#pendingSortAndLimit().limit = limit;
     else {this.#stages[sort.index] = arrange(
         sort.sortBy,
         limit.offset,
@@ -235,23 +235,23 @@ export class Pipeline {
     this.#unlimitedSort = null;
   }
 
-  #arranging(): Arrangement {
-    return this.#arrangement ??= { sortBy: [], sortedMax: 0, limit: null };
+  #pendingSortAndLimit(): SortAndLimit {
+    return this.#sortAndLimit ??= { sortBy: [], sortedMax: 0, limit: null };
   }
 
-  #endArrangement(): void {
-    if (this.#arrangement === null) return;
-    const { sortBy, sortedMax, limit } = this.#arrangement;
+  #endSortAndLimit(): void {
+    if (this.#sortAndLimit === null) return;
+    const { sortBy, sortedMax, limit } = this.#sortAndLimit;
     const countMax = sortedMax || (sortBy.length > 0 ? DEFAULT_SORTED_ROWS : Infinity);
     const { offset, count } = limit ?? { offset: 0, count: countMax };
     const isUnlimited = limit === null && sortedMax === 0;
     this.#unlimitedSort = isUnlimited ? { index: this.#stages.length, sortBy } : null;
     this.#stages.push(arrange(sortBy, offset, count, this.#countsAll));
-    this.#arrangement = null;
+    this.#sortAndLimit = null;
   }
 
   #add(stage: Stage): void {
-    this.#endArrangement();
+    this.#endSortAndLimit();
     this.#stages.push(stage);
   }
 

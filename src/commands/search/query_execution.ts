@@ -7,7 +7,7 @@ import { SearchRun } from "../../search/query/search_run.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import type { Session } from "../../session.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { DISCONNECTED, inTurns, withTurns } from "../context/turns.ts";
+import { continueInTimeSlices, DISCONNECTED, runInTimeSlices } from "../context/turns.ts";
 import type { Services } from "../services.ts";
 import { planAggregate } from "./aggregate_plan.ts";
 import { planHybrid } from "./hybrid_plan.ts";
@@ -16,7 +16,7 @@ import { planAliasList, planInfo, planTagValues } from "./info_plans.ts";
 import {
   forEach,
   type Planner,
-  QUERY_TURN_MS,
+  QUERY_SLICE_MS,
   type QueryContext,
   type QueryPlan,
   QueryTimer,
@@ -75,7 +75,7 @@ export interface QueryTask {
  * Plans and runs a query. With `isPart`, the query covers only the hash slots that this shard group
  * owns, and the reply is a ShardResult.
  */
-export function runPlanned(
+export function planAndRunQuery(
   c: CommandContext,
   index: SearchIndex,
   planner: Planner,
@@ -136,10 +136,12 @@ export function runTask(c: CommandContext, task: QueryTask): void {
   const { services, session } = c, { searches } = services, { index, isInfo } = task;
   const query = answer(clientOf(c), task);
   if (!isInfo && c.isInTransaction) searches.fillNow(index, services.reportAlive);
-  if (isInfo || index.isFilled || c.isInTransaction) return inTurns(c, query, QUERY_TURN_MS);
+  if (isInfo || index.isFilled || c.isInTransaction) {
+    return runInTimeSlices(c, query, QUERY_SLICE_MS);
+  }
   // Wait for the initial scan, because a result from a partly built index would look complete.
   c.park(
-    searches.fill(index).then(() => withTurns(services, session, query, QUERY_TURN_MS))
+    searches.fill(index).then(() => continueInTimeSlices(services, session, query, QUERY_SLICE_MS))
       .then((finish) => finish ?? ((reply) => reply.error(DISCONNECTED))),
   );
 }

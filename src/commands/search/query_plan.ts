@@ -20,7 +20,7 @@ import type { ResultList } from "./result_list.ts";
  * The time slice of a query, and so the longest that other clients wait for one. Most vector
  * searches finish within one slice.
  */
-export const QUERY_TURN_MS = 1;
+export const QUERY_SLICE_MS = 1;
 
 /**
  * The most that one step counts towards TIMEOUT. A longer step was interrupted by the operating
@@ -108,13 +108,13 @@ export class MergedHits implements Hits {
       this.total = parts.reduce((sum, { total }) => sum + total, 0);
       return;
     }
-    let hits = yield* firstOf(
+    let hits = yield* topHits(
       flow,
       nearest?.count ?? count,
       nearest === null ? comparing(order!) : byDistance,
     );
     this.total = nearest === null ? parts.reduce((sum, { total }) => sum + total, 0) : hits.length;
-    if (nearest !== null && order !== null) hits = yield* firstOf(hits, count, comparing(order));
+    if (nearest !== null && order !== null) hits = yield* topHits(hits, count, comparing(order));
     yield* hits;
   }
 }
@@ -123,7 +123,7 @@ function* flowOf(parts: readonly Hits[]): Generator<Hit | null, void> {
   for (const part of parts) yield* part.flow;
 }
 
-function* firstOf(
+function* topHits(
   flow: Iterable<Hit | null>,
   count: number,
   order: (a: Hit, b: Hit) => number,

@@ -12,7 +12,7 @@ import { ClusterSearch } from "./cluster_search.ts";
 import { checkPermissions, mayAccess, openIndex } from "./index_access.ts";
 import { applyChange, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
 import { RESULTS_MAX } from "./query_arguments.ts";
-import { PLANNERS, runPlanned, runTask } from "./query_execution.ts";
+import { planAndRunQuery, PLANNERS, runTask } from "./query_execution.ts";
 import type { QueryContext } from "./query_plan.ts";
 import { type DefinitionList, fingerprintOf } from "./shard_protocol.ts";
 
@@ -50,7 +50,7 @@ export const handlers = {
       cluster = ClusterSearch.of(c);
     if (cluster === null) {
       const index = openIndex(c, c.argText(1), READS);
-      return runPlanned(c, index, planner, args);
+      return planAndRunQuery(c, index, planner, args);
     }
     const index = c.services.searches.find(c.session.database, c.argText(1));
     if (index !== null) checkPermissions(c, index.definition, READS);
@@ -102,7 +102,7 @@ export const handlers = {
     if (index === null || fingerprintOf(index.definition) !== textOf(fingerprint)) {
       return (reply) => reply.bulkText("null");
     }
-    runPlanned(c, index, PLANNERS[commandName(args)], args, true);
+    planAndRunQuery(c, index, PLANNERS[commandName(args)], args, true);
   },
 
   /** FT._SHARD DEFINITIONS */

@@ -25,7 +25,7 @@ import { Decimal, mapOf, type Tree } from "./search_replies.ts";
 
 const encoder = new TextEncoder();
 
-interface Returned {
+interface ReturnField {
   readonly name: string;
   readonly as: Uint8Array;
 }
@@ -36,7 +36,7 @@ class SearchArguments extends QueryArguments {
   hasPayloads = false;
   hasSortKeys = false;
   /** The fields that RETURN names, or null to return the whole document. */
-  returned: Returned[] | null = null;
+  returned: ReturnField[] | null = null;
   sortBy: string | null = null;
   isDescending = false;
   limit = { offset: 0, count: 10 };
@@ -51,7 +51,7 @@ class SearchArguments extends QueryArguments {
       else if (option === "WITHPAYLOADS") this.hasPayloads = true;
       else if (option === "WITHSORTKEYS") this.hasSortKeys = true;
       else if (option === "LIMIT") this.limit = readLimit(reader);
-      else if (option === "RETURN") this.returned = readReturned(reader.list());
+      else if (option === "RETURN") this.returned = readReturnFields(reader.list());
       else if (option === "INKEYS") this.filters.push({ kind: "keys", keys: reader.list() });
       else if (option === "INFIELDS") this.textFields = reader.list().map(textOf);
       else if (option === "SORTBY") {
@@ -78,12 +78,12 @@ class SearchArguments extends QueryArguments {
  * an unknown field matches nothing and an empty number is 0.
  */
 function conditionOf(
-  [name, ...given]: string[],
+  [name, ...operands]: string[],
   definition: IndexDefinition,
   dialect: number,
 ): Filter {
   if (dialect === 1 && fieldByAlias(definition, name) === undefined) return NO_MATCH;
-  const words = given.map((word, i) => {
+  const words = operands.map((word, i) => {
     if (word !== "" || i >= 2) return word;
     return dialect === 1 ? "0" : fail("ERR Numeric/Geo filter value/s cannot be empty");
   });
@@ -99,8 +99,8 @@ function conditionOf(
 /**
  * Parses the list of RETURN. If two entries have the same name in the reply, the first one wins.
  */
-function readReturned(list: readonly Uint8Array[]): Returned[] {
-  const returned = new Map<string, Returned>();
+function readReturnFields(list: readonly Uint8Array[]): ReturnField[] {
+  const returned = new Map<string, ReturnField>();
   for (let at = 0; at < list.length; at++) {
     const name = list[at].subarray(textOf(list[at])[0] === "@" ? 1 : 0);
     const isRenamed = at + 2 < list.length && /^AS$/i.test(textOf(list[at + 1]));

@@ -26,11 +26,11 @@ function replyTexts(reply: ReplyWriter, texts: readonly string[]): void {
  * Decodes the arguments from index `from` on. Returns null after replying with an error if one is
  * not valid UTF-8.
  */
-function textsFrom(c: CommandContext, from: number): string[] | null {
+function decodeArguments(c: CommandContext, from: number): string[] | null {
   const texts: string[] = [];
   for (let i = from; i < c.argCount; i++) {
     try {
-      texts.push(strict.decode(c.argBytes(i)));
+      texts.push(strictDecoder.decode(c.argBytes(i)));
     } catch {
       c.reply.error("ERR user names and ACL rules must be valid UTF-8");
       return null;
@@ -72,7 +72,7 @@ function setUser(c: CommandContext): void {
   if (bytes > ACL_RULES_BYTES_MAX) {
     return c.reply.error(`ERR the ACL rules are longer than ${ACL_RULES_BYTES_MAX} bytes`);
   }
-  const texts = textsFrom(c, 2);
+  const texts = decodeArguments(c, 2);
   if (texts === null) return;
   const problem = c.services.users.set(texts[0], texts.slice(1), hasChannels(c));
   if (problem !== null) c.reply.error(problem);
@@ -81,7 +81,7 @@ function setUser(c: CommandContext): void {
 
 /** ACL DELUSER username [username ...] */
 function deleteUsers(c: CommandContext): void {
-  const names = textsFrom(c, 2);
+  const names = decodeArguments(c, 2);
   if (names === null) return;
   if (names.includes(DEFAULT_USER)) {
     return c.reply.error("ERR The 'default' user cannot be removed");
@@ -125,9 +125,9 @@ function categories(c: CommandContext): void {
   const names = c.services.users.names();
   if (c.argCount > 3) return c.reply.error(wrongSubcommand("ACL", c.argText(1)));
   if (c.argCount === 2) return replyTexts(c.reply, names.commands.categories);
-  const text = c.argText(2), among = names.inCategory(text.toLowerCase());
-  if (among === null) c.reply.error(`ERR Unknown category '${text}'`);
-  else replyTexts(c.reply, among);
+  const text = c.argText(2), commandNames = names.inCategory(text.toLowerCase());
+  if (commandNames === null) c.reply.error(`ERR Unknown category '${text}'`);
+  else replyTexts(c.reply, commandNames);
 }
 
 /** ACL GENPASS [bits] */
@@ -370,4 +370,4 @@ export const ACL_COMMANDS: readonly Command[] = [defineContainer({
   summary: "Access control commands",
 }, ACL_SUBCOMMANDS)];
 
-const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

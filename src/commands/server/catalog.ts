@@ -26,19 +26,19 @@ function replyAll({ reply }: CommandContext, table: CommandTable): void {
 function list(c: CommandContext, table: CommandTable): void {
   const { topLevel } = table;
   const all = [...topLevel, ...topLevel.flatMap(listedSubcommands)];
-  let chosen = all;
+  let matching = all;
   if (c.argCount > 2) {
     if (c.argCount !== 5 || !c.argIs(2, "FILTERBY")) return c.reply.error(SYNTAX);
-    if (c.argIs(3, "MODULE")) chosen = [];
+    if (c.argIs(3, "MODULE")) matching = [];
     else if (c.argIs(3, "ACLCAT")) {
       const category = c.argText(4).toLowerCase();
-      chosen = all.filter(({ categories }) => categories.some((each) => each === category));
+      matching = all.filter(({ categories }) => categories.some((each) => each === category));
     } else if (c.argIs(3, "PATTERN") && c.argLength(4) <= PATTERN_BYTES_MAX) {
-      chosen = all.filter(({ name }) => globMatches(c.argBytes(4), encoder.encode(name), true));
+      matching = all.filter(({ name }) => globMatches(c.argBytes(4), encoder.encode(name), true));
     } else return c.reply.error(SYNTAX);
   }
-  c.reply.array(chosen.length);
-  for (const { name } of chosen) c.reply.bulkText(name);
+  c.reply.array(matching.length);
+  for (const { name } of matching) c.reply.bulkText(name);
 }
 
 /** COMMAND GETKEYS command [arg ...], COMMAND GETKEYSANDFLAGS command [arg ...] */

@@ -47,21 +47,21 @@ const encoder = new TextEncoder();
  */
 function get(c: CommandContext): void {
   if (c.argCount - 2 > ARGUMENTS_MAX) return c.reply.error(TOO_MANY_ARGUMENTS);
-  const patterns: Uint8Array[] = [], plain = new Map<string, string>();
+  const patterns: Uint8Array[] = [], literalNames = new Map<string, string>();
   for (let i = 2; i < c.argCount; i++) {
     if (c.argLength(i) > PATTERN_BYTES_MAX) continue;
     const text = c.argText(i);
     if (/[*?[]/.test(text)) patterns.push(c.argBytes(i));
-    else plain.set(text.toLowerCase(), text);
+    else literalNames.set(text.toLowerCase(), text);
   }
   const { parameters, settings } = c.services;
-  const chosen = withRedisParameters(parameters, settings).filter(({ name }) => {
+  const matching = withRedisParameters(parameters, settings).filter(({ name }) => {
     const bytes = encoder.encode(name);
-    return plain.has(name) || patterns.some((pattern) => globMatches(pattern, bytes, true));
+    return literalNames.has(name) || patterns.some((pattern) => globMatches(pattern, bytes, true));
   });
-  c.reply.map(chosen.length);
-  for (const parameter of chosen) {
-    c.reply.bulkText(plain.get(parameter.name) ?? parameter.name);
+  c.reply.map(matching.length);
+  for (const parameter of matching) {
+    c.reply.bulkText(literalNames.get(parameter.name) ?? parameter.name);
     c.reply.bulkText(parameter.get());
   }
 }
@@ -69,8 +69,8 @@ function get(c: CommandContext): void {
 /** CONFIG SET parameter value [parameter value ...]. Sets all or none. */
 function set(c: CommandContext): void {
   if ((c.argCount & 1) !== 0) return c.reply.error(SYNTAX);
-  const excess = sizeError(c);
-  if (excess !== null) return c.reply.error(excess);
+  const sizeProblem = sizeError(c);
+  if (sizeProblem !== null) return c.reply.error(sizeProblem);
   const pairs: [string, string][] = [];
   for (let i = 2; i < c.argCount; i += 2) pairs.push([c.argText(i), c.argText(i + 1)]);
   // The password is set last, because it could not be restored if a later pair were rejected.

@@ -31,10 +31,10 @@ const ON_DEMAND: ReadonlySet<string> = new Set([
   "Namespaces",
   "Search",
 ]);
-const ASKS_ALL = /^(?:all|everything)$/;
+const ALL_SECTIONS = /^(?:all|everything)$/;
 
 /** The lines that precede a section's metrics. */
-const FACTS: Readonly<Record<string, (c: CommandContext) => InfoLine[]>> = {
+const LEADING_LINES: Readonly<Record<string, (c: CommandContext) => InfoLine[]>> = {
   Server: serverLines,
   Expiry: expirySettingLines,
   Replication: replicationLines,
@@ -47,16 +47,17 @@ const FACTS: Readonly<Record<string, (c: CommandContext) => InfoLine[]>> = {
 
 /** INFO [section ...] */
 export function replyInfo(c: CommandContext): void {
-  const asked: string[] = [];
-  for (let i = 1; i < c.argCount; i++) asked.push(c.argText(i));
+  const requested: string[] = [];
+  for (let i = 1; i < c.argCount; i++) requested.push(c.argText(i));
   const source = currentMetrics(c);
   c.reply.verbatim(infoText(
-    wantedTitles(asked).filter((title) => title !== "Disk" || c.store.disk.status !== "off").map((
-      title,
-    ) => [
-      title,
-      [...FACTS[title]?.(c) ?? [], ...infoLines(source, title)],
-    ]),
+    wantedTitles(requested).filter((title) => title !== "Disk" || c.store.disk.status !== "off")
+      .map((
+        title,
+      ) => [
+        title,
+        [...LEADING_LINES[title]?.(c) ?? [], ...infoLines(source, title)],
+      ]),
   ));
 }
 
@@ -73,9 +74,9 @@ export function currentMetrics(c: CommandContext): MetricSource {
  * Returns the sections that the arguments select, ignoring case. No argument selects the default
  * sections.
  */
-export function wantedTitles(asked: readonly string[]): string[] {
-  const words = asked.map((word) => word.toLowerCase());
-  if (words.some((word) => ASKS_ALL.test(word))) return [...SECTION_TITLES];
+export function wantedTitles(requested: readonly string[]): string[] {
+  const words = requested.map((word) => word.toLowerCase());
+  if (words.some((word) => ALL_SECTIONS.test(word))) return [...SECTION_TITLES];
   const wantsDefault = words.length === 0 || words.includes("default");
   return SECTION_TITLES.filter((title) =>
     words.includes(title.toLowerCase()) || (wantsDefault && !ON_DEMAND.has(title))

@@ -19,7 +19,7 @@ const EXPONENT_LAST = 35;
  * LATENCY LATEST. For each event: its name, the time and ms of its last spike, and the worst ms.
  */
 function latest(c: CommandContext): void {
-  ask(c, { resets: null }, (reply, events) => {
+  queryWorkers(c, { resets: null }, (reply, events) => {
     reply.array(events.length);
     for (const { event, maxMs, moments } of events) {
       const last = moments.at(-1)!;
@@ -35,7 +35,7 @@ function latest(c: CommandContext): void {
 /** LATENCY HISTORY event */
 function history(c: CommandContext): void {
   const name = c.argText(2).toLowerCase();
-  ask(c, { resets: null }, (reply, events) => {
+  queryWorkers(c, { resets: null }, (reply, events) => {
     const moments = events.find(({ event }) => event === name)?.moments ?? [];
     reply.array(moments.length);
     for (const { atS, ms } of moments) {
@@ -50,15 +50,15 @@ function history(c: CommandContext): void {
 function reset(c: CommandContext): void {
   const resets: string[] = [];
   for (let i = 2; i < c.argCount; i++) resets.push(c.argText(i));
-  ask(c, { resets }, (reply, events) => reply.integer(events.length));
+  queryWorkers(c, { resets }, (reply, events) => reply.integer(events.length));
 }
 
 /** LATENCY GRAPH event */
 function graph(c: CommandContext): void {
-  const asked = c.argText(2), nowS = Math.floor(toWallMs(c.nowMs) / 1000);
-  ask(c, { resets: null }, (reply, events) => {
-    const found = events.find(({ event }) => event === asked.toLowerCase());
-    if (found === undefined) reply.error(`ERR No samples available for event '${asked}'`);
+  const requested = c.argText(2), nowS = Math.floor(toWallMs(c.nowMs) / 1000);
+  queryWorkers(c, { resets: null }, (reply, events) => {
+    const found = events.find(({ event }) => event === requested.toLowerCase());
+    if (found === undefined) reply.error(`ERR No samples available for event '${requested}'`);
     else reply.verbatim(latencyGraph(found, nowS));
   });
 }
@@ -67,7 +67,7 @@ function graph(c: CommandContext): void {
 function doctor(c: CommandContext): void {
   const nowS = Math.floor(toWallMs(c.nowMs) / 1000),
     thresholdMs = c.services.settings.latencyThresholdMs;
-  ask(c, { resets: null }, (reply, events) => {
+  queryWorkers(c, { resets: null }, (reply, events) => {
     reply.verbatim(latencyAdvice(events, thresholdMs, nowS));
   });
 }
@@ -82,8 +82,11 @@ function histogram(c: CommandContext): void {
       if (each === name || each.startsWith(`${name}|`)) chosen.add(number);
     });
   }
-  const asked = c.argCount === 2 ? commandNames.map((_, number) => number) : [...chosen];
-  const reported = asked.map((number) => ({ number, latency: metrics.commands.latency(number) }))
+  const requested = c.argCount === 2 ? commandNames.map((_, number) => number) : [...chosen];
+  const reported = requested.map((number) => ({
+    number,
+    latency: metrics.commands.latency(number),
+  }))
     .filter(({ latency }) => latency.timed > 0);
   c.reply.map(reported.length);
   for (const { number, latency } of reported) {
@@ -121,7 +124,7 @@ function cumulative(latency: Latency): [us: number, count: number][] {
   return steps;
 }
 
-function ask(
+function queryWorkers(
   c: CommandContext,
   question: LatencyQuestion,
   finish: (reply: ReplyWriter, events: readonly EventHistory[]) => void,

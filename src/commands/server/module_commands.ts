@@ -16,7 +16,7 @@ function listModules({ reply }: CommandContext): void {
   }
 }
 
-const refuseModule = (c: CommandContext) => c.reply.error(errors.NO_MODULES);
+const rejectModuleCommand = (c: CommandContext) => c.reply.error(errors.NO_MODULES);
 
 const MODULE_SUBCOMMANDS: readonly Command[] = [
   defineCommand({
@@ -41,7 +41,7 @@ const MODULE_SUBCOMMANDS: readonly Command[] = [
     since: "4.0.0",
     complexity: "O(1)",
     summary: "Not supported: modules cannot be loaded",
-    run: refuseModule,
+    run: rejectModuleCommand,
   }),
   defineCommand({
     name: "module|loadex",
@@ -53,7 +53,7 @@ const MODULE_SUBCOMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "O(1)",
     summary: "Not supported: modules cannot be loaded",
-    run: refuseModule,
+    run: rejectModuleCommand,
   }),
   defineCommand({
     name: "module|unload",
@@ -65,7 +65,7 @@ const MODULE_SUBCOMMANDS: readonly Command[] = [
     since: "4.0.0",
     complexity: "O(1)",
     summary: "Not supported: modules cannot be unloaded",
-    run: refuseModule,
+    run: rejectModuleCommand,
   }),
 ];
 

@@ -5,8 +5,9 @@ import type { CommandContext, Finish } from "../context/context.ts";
 
 /** The timeout of the bus request. It is long, because a large snapshot may take minutes. */
 const SNAPSHOT_MS_MAX = 3_600_000;
-const OFF = "ERR persistence is disabled: the server was started with --persistence off";
-const RUNNING = "ERR Background save already in progress";
+const PERSISTENCE_OFF =
+  "ERR persistence is disabled: the server was started with --persistence off";
+const SAVE_IN_PROGRESS = "ERR Background save already in progress";
 
 /** Returns whether writes are persisted, to the WAL or to a cluster's replication log. */
 export function isPersistenceOn({ services }: CommandContext): boolean {
@@ -25,7 +26,7 @@ export function requestSnapshot(c: CommandContext): Promise<string | null> {
 
 /** Replies once the snapshot is complete. */
 function parkForSnapshot(c: CommandContext): void {
-  if (!isPersistenceOn(c)) return c.reply.error(OFF);
+  if (!isPersistenceOn(c)) return c.reply.error(PERSISTENCE_OFF);
   c.park(
     requestSnapshot(c).then((error): Finish => (reply) => {
       if (error === null) reply.ok();
@@ -43,9 +44,9 @@ function save(c: CommandContext): void {
 function bgsave(c: CommandContext): void {
   const isScheduled = c.argCount === 2 && c.argIs(1, "SCHEDULE");
   if (c.argCount > 2 || (c.argCount === 2 && !isScheduled)) return c.reply.error(SYNTAX);
-  if (!isPersistenceOn(c)) return c.reply.error(OFF);
-  if (isRunning(c)) {
-    if (!isScheduled) return c.reply.error(RUNNING);
+  if (!isPersistenceOn(c)) return c.reply.error(PERSISTENCE_OFF);
+  if (isSnapshotRunning(c)) {
+    if (!isScheduled) return c.reply.error(SAVE_IN_PROGRESS);
     void requestSnapshot(c);
     return c.reply.status("Background saving scheduled");
   }
@@ -55,8 +56,8 @@ function bgsave(c: CommandContext): void {
 
 /** BGREWRITEAOF */
 function bgrewriteaof(c: CommandContext): void {
-  if (!isPersistenceOn(c)) return c.reply.error(OFF);
-  const isLater = isRunning(c) || c.isInTransaction;
+  if (!isPersistenceOn(c)) return c.reply.error(PERSISTENCE_OFF);
+  const isLater = isSnapshotRunning(c) || c.isInTransaction;
   void requestSnapshot(c);
   c.reply.status(`Background append only file rewriting ${isLater ? "scheduled" : "started"}`);
 }
@@ -73,7 +74,7 @@ export function lastSaveS({ services }: Pick<CommandContext, "services">): numbe
   return Math.floor(atMs / 1000);
 }
 
-function isRunning(c: CommandContext): boolean {
+function isSnapshotRunning(c: CommandContext): boolean {
   return (c.services.ring?.number("snapshotRunningSinceMs") ?? 0) !== 0;
 }
 

@@ -18,13 +18,13 @@ function get(c: CommandContext): void {
   if (c.argCount > 3) {
     return c.reply.error(wrongSubcommand("SLOWLOG", c.argText(1)));
   }
-  const asked = c.argCount === 3 ? c.argInteger(2) : DEFAULT_ENTRY_COUNT;
-  if (!(asked >= -1)) {
+  const requestedCount = c.argCount === 3 ? c.argInteger(2) : DEFAULT_ENTRY_COUNT;
+  if (!(requestedCount >= -1)) {
     return c.reply.error("ERR count should be greater than or equal to -1");
   }
   const entriesMax = c.services.settings.slowLogEntriesMax;
-  const newest = asked < 0 ? entriesMax : Math.min(asked, entriesMax);
-  ask(c, { newest, resets: false }, (reply, answers) => {
+  const newest = requestedCount < 0 ? entriesMax : Math.min(requestedCount, entriesMax);
+  queryWorkers(c, { newest, resets: false }, (reply, answers) => {
     const { entries } = mergeSlowLogs(answers, newest, entriesMax);
     reply.array(entries.length);
     for (const entry of entries) replyEntry(reply, entry);
@@ -45,17 +45,17 @@ function replyEntry(reply: ReplyWriter, entry: SlowEntry): void {
 /** SLOWLOG LEN */
 function len(c: CommandContext): void {
   const entriesMax = c.services.settings.slowLogEntriesMax;
-  ask(c, { newest: 0, resets: false }, (reply, answers) => {
+  queryWorkers(c, { newest: 0, resets: false }, (reply, answers) => {
     reply.integer(mergeSlowLogs(answers, 0, entriesMax).count);
   });
 }
 
 /** SLOWLOG RESET */
 function reset(c: CommandContext): void {
-  ask(c, { newest: 0, resets: true }, (reply) => reply.ok());
+  queryWorkers(c, { newest: 0, resets: true }, (reply) => reply.ok());
 }
 
-function ask(
+function queryWorkers(
   c: CommandContext,
   question: Omit<SlowLogQuestion, "before">,
   finish: (reply: ReplyWriter, answers: readonly SlowLogAnswer[]) => void,

@@ -8,10 +8,10 @@ import { EVERY_KEY, mayUsePrefixes, READS } from "../prefix_permissions.ts";
 const NO_REPLICAS = "ERR Redis replication is not supported; SYNC only serves redis-cli --rdb";
 const NEEDS_ALL_KEYS = "NOPERM SYNC needs read access to all keys";
 /** Options that do not change what is sent. */
-const IGNORED = /^(?:capa|rdb-only|ip-address|version|rdb-no-compress|rdb-no-checksum)$/;
+const IGNORED_OPTIONS = /^(?:capa|rdb-only|ip-address|version|rdb-no-compress|rdb-no-checksum)$/;
 
 /** What each client has declared with REPLCONF: that it is a replica, or wants only functions. */
-const declared = new WeakMap<Session, "replica" | "functions">();
+const declaredRoles = new WeakMap<Session, "replica" | "functions">();
 /**
  * The end of this worker's queue of transfers. They run one at a time, because each buffers a whole
  * value.
@@ -25,15 +25,15 @@ function replconf(c: CommandContext): void {
     const option = c.argExcerpt(i).toLowerCase();
     if (option === "listening-port") {
       // Reject replicas, which would load the file and then wait for changes that never come.
-      declared.set(c.session, "replica");
+      declaredRoles.set(c.session, "replica");
       return c.reply.error(NO_REPLICAS);
     }
     if (option === "rdb-filter-only") {
       if (!c.argIs(i + 1, "FUNCTIONS")) {
         return c.reply.error(`ERR Unsupported rdb-filter-only option: ${c.argExcerpt(i + 1)}`);
       }
-      declared.set(c.session, "functions");
-    } else if (!IGNORED.test(option)) {
+      declaredRoles.set(c.session, "functions");
+    } else if (!IGNORED_OPTIONS.test(option)) {
       return c.reply.error(`ERR Unrecognized REPLCONF option: ${c.argExcerpt(i)}`);
     }
   }
@@ -42,7 +42,7 @@ function replconf(c: CommandContext): void {
 
 /** SYNC. Sends an RDB file, and closes the connection. */
 function sync(c: CommandContext): void {
-  const { session, services, store } = c, role = declared.get(session);
+  const { session, services, store } = c, role = declaredRoles.get(session);
   if (!mayUsePrefixes(c, EVERY_KEY, READS, NEEDS_ALL_KEYS)) return;
   const isPlainTcp = session.traffic !== undefined && !c.isText && !session.speaksJson;
   if (role === "replica" || !isPlainTcp || services.openClient === undefined) {

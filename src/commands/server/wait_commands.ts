@@ -65,14 +65,14 @@ function replySynced(isSynced: boolean): Finish {
 }
 
 /**
- * Replies whether everything written so far is on disk. If `isWanted`, requests an fsync and waits
- * for it.
+ * Replies whether everything written so far is on disk. If `waitsForFsync`, requests an fsync and
+ * waits for it.
  */
-async function endWhenSynced(wait: Wait, ring: Ring, isWanted: boolean): Promise<void> {
+async function endWhenSynced(wait: Wait, ring: Ring, waitsForFsync: boolean): Promise<void> {
   const { tail, failures } = ring, isIntact = () => !ring.isFailed && ring.failures === failures;
-  if (isWanted && !ring.isSynced(tail)) ring.request(REQUEST_SYNC);
+  if (waitsForFsync && !ring.isSynced(tail)) ring.request(REQUEST_SYNC);
   for (let seen = ring.synced; isIntact() && !ring.isSynced(tail); seen = ring.synced) {
-    if (!isWanted || wait.isOver) return wait.end(replySynced(false));
+    if (!waitsForFsync || wait.isOver) return wait.end(replySynced(false));
     await ring.syncedChanged(seen, POLL_MS);
   }
   wait.end(replySynced(isIntact()));

@@ -30,7 +30,7 @@ type Operation = (c: CommandContext, sources: Sources) => MemberRefs | null;
  * Calls `use` for each member that is in all sources, until it returns false. `use` receives the
  * smallest set, positioned at the member. Returns false if the read must be retried under the lock.
  */
-function eachCommon(
+function forEachCommonMember(
   c: CommandContext,
   sources: Sources,
   use: (set: MemberSet) => boolean,
@@ -54,7 +54,7 @@ function isInAll({ bytes, view, start, end }: MemberSet, others: readonly Member
 
 function intersection(c: CommandContext, sources: Sources): MemberRefs | null {
   const found = new MemberRefs(c.store, 0);
-  const isDone = eachCommon(c, sources, (set) => {
+  const isDone = forEachCommonMember(c, sources, (set) => {
     found.addMember(set);
     return true;
   });
@@ -147,7 +147,7 @@ function sintercard(c: CommandContext): void {
   const sources = c.members.sources(2, 1 + keys);
   if (sources === null) return;
   let count = 0;
-  if (eachCommon(c, sources, () => ++count !== limit)) c.reply.integer(count);
+  if (forEachCommonMember(c, sources, () => ++count !== limit)) c.reply.integer(count);
 }
 
 export const SET_ALGEBRA_COMMANDS: readonly Command[] = [

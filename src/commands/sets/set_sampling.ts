@@ -51,7 +51,7 @@ function sample(c: CommandContext, count: number): NameList {
   return chosen;
 }
 
-function replyChosen(c: CommandContext, chosen: NameList): void {
+function replyMembers(c: CommandContext, chosen: NameList): void {
   for (chosen.rewind(); chosen.next();) {
     const { memory, start, end } = chosen;
     c.reply.bulkWords(memory.i32, memory.u8, start, end - start);
@@ -69,7 +69,7 @@ function spop(c: CommandContext): void {
   const chosen = sample(c, count);
   if (!members.removeListed(1, chosen, "spop")) return;
   if (hasCount) c.reply.set(chosen.count);
-  replyChosen(c, chosen);
+  replyMembers(c, chosen);
 }
 
 /** Parses SPOP's count. Returns NaN after replying with an error. */
@@ -92,7 +92,7 @@ function srandmember(c: CommandContext): void {
   if (count < 0) return replyWithRepeats(c, -count);
   const chosen = sample(c, count);
   if (hasCount) reply.array(chosen.count);
-  replyChosen(c, chosen);
+  replyMembers(c, chosen);
 }
 
 /** Parses SRANDMEMBER's count. Returns NaN after replying with an error. */
@@ -140,7 +140,7 @@ function sscan(c: CommandContext): void {
     scanned += options.countMin;
   } while (matches.count === 0 && next !== 0 && scanned < SCANNED_ELEMENTS_MAX);
   replyScanHeader(c, next, matches.count);
-  replyChosen(c, matches);
+  replyMembers(c, matches);
 }
 
 export const SET_SAMPLING_COMMANDS: readonly Command[] = [

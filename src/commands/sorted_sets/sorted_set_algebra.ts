@@ -109,7 +109,9 @@ function compute(store: Store, operation: Operation, request: Request): MemberRe
 }
 
 /** Orders the sources smallest first, as Redis does, so that sums of scores round the same way. */
-function bySize({ sources, weights }: Request): { source: ScoreSource | null; weight: number }[] {
+function sourcesBySize(
+  { sources, weights }: Request,
+): { source: ScoreSource | null; weight: number }[] {
   return sources.map((source, i) => ({ source, weight: weights?.[i] ?? 1 }))
     .sort((a, b) => (a.source?.count ?? 0) - (b.source?.count ?? 0));
 }
@@ -119,7 +121,7 @@ function weightedScore({ aggregate }: Request, weight: number, score: number): n
 }
 
 function union(store: Store, request: Request): MemberRefs {
-  const weighted = bySize(request), { aggregate } = request;
+  const weighted = sourcesBySize(request), { aggregate } = request;
   const members = new MemberRefs(store, weighted.at(-1)!.source?.count ?? 0);
   for (const { source, weight } of weighted) {
     source?.forEach((score) => {
@@ -137,8 +139,11 @@ function union(store: Store, request: Request): MemberRefs {
  * Calls `use` for each member that is in all sources, until it returns false. `use` receives the
  * smallest source, positioned at the member, and the aggregated score.
  */
-function eachCommon(request: Request, use: (source: ScoreSource, score: number) => boolean): void {
-  const [{ source: smallest, weight: smallestWeight }, ...others] = bySize(request);
+function forEachCommonMember(
+  request: Request,
+  use: (source: ScoreSource, score: number) => boolean,
+): void {
+  const [{ source: smallest, weight: smallestWeight }, ...others] = sourcesBySize(request);
   smallest?.forEach((score) => {
     let sum = weightedScore(request, smallestWeight, score);
     for (const { source, weight } of others) {
@@ -151,8 +156,8 @@ function eachCommon(request: Request, use: (source: ScoreSource, score: number) 
 }
 
 function intersection(store: Store, request: Request): MemberRefs {
-  const members = new MemberRefs(store, bySize(request)[0].source?.count ?? 0);
-  eachCommon(request, (source, score) => {
+  const members = new MemberRefs(store, sourcesBySize(request)[0].source?.count ?? 0);
+  forEachCommonMember(request, (source, score) => {
     source.addTo(members, score);
     return true;
   });
@@ -212,7 +217,7 @@ function zintercard(c: CommandContext): void {
   const request = readRequest(c, 1, "card");
   if (request === null) return;
   let count = 0;
-  eachCommon(request, () => ++count !== request.limit);
+  forEachCommonMember(request, () => ++count !== request.limit);
   c.reply.integer(count);
 }
 

@@ -14,8 +14,8 @@ export interface KeyPattern {
 }
 
 /** Parses `prefix*suffix->field`. Copies the bytes. */
-export function parseKeyPattern(given: Uint8Array): KeyPattern {
-  const pattern = given.slice(), asterisk = pattern.indexOf(ASTERISK);
+export function parseKeyPattern(argument: Uint8Array): KeyPattern {
+  const pattern = argument.slice(), asterisk = pattern.indexOf(ASTERISK);
   if (asterisk < 0) {
     const isElement = pattern.length === 1 && pattern[0] === NUMBER_SIGN;
     return { isElement, key: null, field: null };

@@ -26,10 +26,11 @@ export function* sortedIndexes(
   let into = new Int32Array(count);
   for (let width = RUN_ITEMS; width < count; width *= 2, [from, into] = [into, from]) {
     // Only the first `wanted` items of each run matter.
-    const kept = Math.min(width, wanted);
+    const usedPerRun = Math.min(width, wanted);
     for (let start = 0; start < count; start += 2 * width) {
       let left = start, right = Math.min(start + width, count), at = start;
-      const leftEnd = Math.min(left + kept, count), rightEnd = Math.min(right + kept, count);
+      const leftEnd = Math.min(left + usedPerRun, count),
+        rightEnd = Math.min(right + usedPerRun, count);
       const end = start + Math.min(wanted, leftEnd - left + rightEnd - right);
       for (; at < end; yield null) {
         for (const stepEnd = Math.min(end, at + MERGED_PER_STEP); at < stepEnd; at++) {

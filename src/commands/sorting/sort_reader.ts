@@ -62,7 +62,7 @@ export class SortReader {
   readonly #nowMs: number;
   readonly #request: SortRequest;
   /** Whether SORT runs in a transaction or script, which keeps all shards locked between slices. */
-  readonly #isHeld: boolean;
+  readonly #isInTransaction: boolean;
   readonly #cursors: Cursors;
   #elements = new ValueTexts();
   #watch: KeyWatch | null = null;
@@ -74,16 +74,16 @@ export class SortReader {
   /** Prepares to read the key at argument 1. */
   constructor(c: CommandContext, request: SortRequest) {
     const { store } = c,
-      given = c.key(1),
+      key = c.key(1),
       bytes = new Uint8Array(c.argLength(1) + WORD_PADDING_BYTES);
     bytes.set(c.argBytes(1));
     const end = c.argLength(1), view = new DataView(bytes.buffer);
-    this.#key = { ...given, view, start: 0, end, slotHint: 0 };
+    this.#key = { ...key, view, start: 0, end, slotHint: 0 };
     this.#store = store;
-    this.#shard = store.shardOf(given.hash);
+    this.#shard = store.shardOf(key.hash);
     this.#nowMs = c.nowMs;
     this.#request = request;
-    this.#isHeld = c.isInTransaction;
+    this.#isInTransaction = c.isInTransaction;
     let cursors = cursorsOf.get(store);
     if (cursors === undefined) {
       cursors = {
@@ -101,7 +101,9 @@ export class SortReader {
    * would otherwise not watch it.
    */
   watch(): void {
-    if (!this.#isHeld) this.#watch ??= this.#store.watch(this.#shard, this.#key, this.#nowMs);
+    if (!this.#isInTransaction) {
+      this.#watch ??= this.#store.watch(this.#shard, this.#key, this.#nowMs);
+    }
   }
 
   /** Returns whether the key is unchanged since `watch()`. The shard must be locked. */
@@ -120,7 +122,7 @@ export class SortReader {
   *read(): Work<SortSource | string> {
     const store = this.#store, shard = this.#shard;
     for (let tries = 0;; yield null) {
-      this.#isSingleSlice = this.#isHeld || tries > TRIES_MAX;
+      this.#isSingleSlice = this.#isInTransaction || tries > TRIES_MAX;
       // Nothing is reserved for the first slice, which is often short and the only one.
       if (this.#elements.count > 0) this.#elements.reserve(ELEMENTS_PER_SLICE, RESERVED_BYTES);
       store.lockRead(shard);
@@ -167,8 +169,8 @@ export class SortReader {
     if (elements.lengthBytes > SORTED_BYTES_MAX) return sortTooLarge(SORTED_BYTES_MAX);
     // A set has no order, so sort it for STORE, transactions and scripts, whose result must be
     // deterministic.
-    const isOrdered = !isSorted && (storeIndex > 0 || this.#isHeld);
-    return this.#cursor === 0 ? this.#end(elements.count, 0, isOrdered) : null;
+    const forcesSort = !isSorted && (storeIndex > 0 || this.#isInTransaction);
+    return this.#cursor === 0 ? this.#end(elements.count, 0, forcesSort) : null;
   }
 
   /** Reads a slice of a list or sorted set. If no sorting is needed, copies only LIMIT's range. */
@@ -229,14 +231,14 @@ export class SortReader {
    * Returns the finished copy. The value has `count` elements, and the copy starts at index
    * `first`.
    */
-  #end(count: number, first: number, isOrdered = false): SortSource {
+  #end(count: number, first: number, forcesSort = false): SortSource {
     const [from, to] = this.#limitRange(count), { isSorted, isAlphabetic } = this.#request;
     return {
       elements: this.#elements,
       from: from - first,
       to: to - first,
-      isSorted: isSorted || isOrdered,
-      isAlphabetic: isAlphabetic || isOrdered,
+      isSorted: isSorted || forcesSort,
+      isAlphabetic: isAlphabetic || forcesSort,
     };
   }
 }

@@ -11,11 +11,11 @@ import {
   READ,
 } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { inTurns, inTurnsBefore } from "../context/turns.ts";
+import { prepareInTimeSlices, runInTimeSlices } from "../context/turns.ts";
 import { replyTooLarge, SORT_KEY_MODIFIED, WRONG_TYPE } from "../../protocol/error_replies.ts";
 import { isSameKey } from "../keys/key_moves.ts";
-import { runReading } from "../context/locked_read.ts";
-import { keepSorted, takeSorted } from "./kept_jobs.ts";
+import { withReadLock } from "../context/locked_read.ts";
+import { createJobSaver, takeSavedJob } from "./kept_jobs.ts";
 import { lengthBytesOf, SortJob } from "./sort_job.ts";
 import { readSortRequest, type SortRequest } from "./sort_request.ts";
 import { runNow, type WaitingWork } from "../../runtime/pacing.ts";
@@ -24,7 +24,7 @@ import { runNow, type WaitingWork } from "../../runtime/pacing.ts";
 const SORT_OPTIONS = { BY: 1, LIMIT: 2, GET: 1, STORE: 1 };
 const SORTABLE = [TYPE_LIST, TYPE_SET, TYPE_SORTED_SET];
 /** The maximum number of restarts of `SORT key STORE key` when another client changes the key. */
-const READ_AGAIN_MAX = 3;
+const RESTARTS_MAX = 3;
 
 /**
  * Looks up the key at argument 1. Returns false after replying with an error if its type is wrong.
@@ -66,27 +66,27 @@ function sortReadOnly(c: CommandContext): void {
   const request = readSortRequest(c, false);
   if (request === null) return;
   if (!c.isLocked) c.needsLock = true;
-  else if (isSortable(c)) c.afterUnlock = () => inTurns(c, sortAndReply(c, request));
+  else if (isSortable(c)) c.afterUnlock = () => runInTimeSlices(c, sortAndReply(c, request));
 }
 
 /** The job that the running SORT stores, and how often its key has been read again. */
-let stored: SortJob | null = null;
-let readAgain = 0;
+let currentJob: SortJob | null = null;
+let restarts = 0;
 
 /** SORT key [BY pattern] ... [STORE destination]. Does everything except storing the result. */
 function prepareSort(c: CommandContext): boolean {
   const request = readSortRequest(c, true);
   if (request === null) return false;
-  const { storeIndex } = request, kept = storeIndex === 0 ? null : takeSorted(c);
-  if (kept === null && !runReading(c, () => isSortable(c))) return false;
+  const { storeIndex } = request, savedJob = storeIndex === 0 ? null : takeSavedJob(c);
+  if (savedJob === null && !withReadLock(c, () => isSortable(c))) return false;
   if (storeIndex === 0) {
-    inTurns(c, sortAndReply(c, request));
+    runInTimeSlices(c, sortAndReply(c, request));
     return false;
   }
-  const job = stored = kept ?? new SortJob(c, request);
+  const job = currentJob = savedJob ?? new SortJob(c, request);
   if (isSameKey(c, 1, storeIndex)) job.reader.watch();
-  if (!inTurnsBefore(c, job.work, keepSorted(c, job))) return false;
-  readAgain = 0;
+  if (!prepareInTimeSlices(c, job.work, createJobSaver(c, job))) return false;
+  restarts = 0;
   c.runners.countLookups(job.lookup.hits, job.lookup.misses);
   // Release the reader in a microtask, which runs after the locks are released however the command
   // ends.
@@ -98,9 +98,9 @@ function prepareSort(c: CommandContext): boolean {
 
 /** Stores what `prepareSort()` has sorted. */
 function storeSorted(c: CommandContext): void {
-  const { storeIndex } = stored!.request;
-  if (isSameKey(c, 1, storeIndex) && !stored!.reader.isCurrent() && !sortAgain(c)) return;
-  const sorted = stored!.result;
+  const { storeIndex } = currentJob!.request;
+  if (isSameKey(c, 1, storeIndex) && !currentJob!.reader.isCurrent() && !sortAgain(c)) return;
+  const sorted = currentJob!.result;
   if (typeof sorted === "string") return c.reply.error(sorted);
   const { count, texts } = sorted, { list } = c;
   if (count > 0) {
@@ -123,17 +123,17 @@ function storeSorted(c: CommandContext): void {
  * lost. Returns false if the handler must return without a reply and will run again.
  */
 function sortAgain(c: CommandContext): boolean {
-  const { request } = stored!, { by, gets } = request;
-  if (readAgain++ < READ_AGAIN_MAX) {
+  const { request } = currentJob!, { by, gets } = request;
+  if (restarts++ < RESTARTS_MAX) {
     return c.retry.after(() => {
-      const job = stored = new SortJob(c, request, false);
+      const job = currentJob = new SortJob(c, request, false);
       job.reader.watch();
       queueMicrotask(() => job.reader.release());
       runNow(job.work, c.services.reportAlive);
       return true;
     });
   }
-  const job = stored = new SortJob(c, request, false);
+  const job = currentJob = new SortJob(c, request, false);
   queueMicrotask(() => job.reader.release());
   // Keys of other shards cannot be read while this one is locked.
   const needsOthers = by?.key != null || gets.some(({ key }) => key !== null);

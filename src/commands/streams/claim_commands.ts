@@ -165,9 +165,9 @@ function claim(
   { stream: access }: CommandContext,
   group: Group,
   consumer: Consumer,
-  what: Omit<Pending, "consumer">,
+  entry: Omit<Pending, "consumer">,
 ): boolean {
-  const pending = { ...what, consumer: consumer.number };
+  const pending = { ...entry, consumer: consumer.number };
   if (!access.stream.groups.putPending(group.number, pending)) return false;
   access.notePending(group, pending);
   return true;

@@ -177,24 +177,24 @@ function findStream(c: CommandContext): boolean {
 function xcfgset(c: CommandContext): void {
   const { stream: access, reply, argCount } = c;
   if (!findStream(c)) return;
-  const given: { durationS?: number; recordsMax?: number } = {};
+  const changes: { durationS?: number; recordsMax?: number } = {};
   for (let i = 2; i < argCount; i += 2) {
     const option = OPTIONS.find(({ word }) => c.argIs(i, word));
     if (option === undefined || i + 1 === argCount) return reply.error(SYNTAX);
     const { word, field, max, unit } = option, value = argPosition(c, i + 1);
-    if (field in given) return reply.error(`ERR ${word} specified multiple times`);
+    if (field in changes) return reply.error(`ERR ${word} specified multiple times`);
     if (value !== value) return c.failNotInteger();
     if (value < 1 || value > max) {
       return reply.error(`ERR ${word} must be between 1 and ${max} ${unit}`);
     }
-    given[field] = value;
+    changes[field] = value;
   }
   if (argCount === 2) return reply.error("ERR At least one parameter must be specified");
   const { dedup } = access.stream, before = effectiveState(c);
-  if (OPTIONS.every(({ field }) => (given[field] ?? before[field]) === before[field])) {
+  if (OPTIONS.every(({ field }) => (changes[field] ?? before[field]) === before[field])) {
     return reply.ok();
   }
-  if (!putState(c, { ...dedup.state, ...given })) return void access.requestMemory(0);
+  if (!putState(c, { ...dedup.state, ...changes })) return void access.requestMemory(0);
   // As in Redis, a new setting clears the records.
   dedup.removeThrough(before.added);
   access.noteRemoved(streamRows.dedupRecordName(0), String(before.added));

@@ -96,9 +96,9 @@ function deleteCommand(acknowledges: boolean): (c: CommandContext) => void {
   return (c) => {
     const { stream: access, reply } = c, { stream } = access;
     if (access.findForWrite(1) < 0) return;
-    const given = readDeletion(c, acknowledges ? 3 : 2);
-    if (given === null) return;
-    const { policy, first, end } = given, group = acknowledges ? access.group(2) : null;
+    const deletion = readDeletion(c, acknowledges ? 3 : 2);
+    if (deletion === null) return;
+    const { policy, first, end } = deletion, group = acknowledges ? access.group(2) : null;
     if (!access.exists || acknowledges && group === null) {
       reply.array(end - first);
       for (let i = first; i < end; i++) reply.integer(NOT_FOUND);

@@ -17,7 +17,7 @@ import {
   streamKeys,
 } from "../define_command.ts";
 import type { CommandContext, WaitedKey } from "../context/context.ts";
-import { keysToList, waitForKeys } from "../context/key_waits.ts";
+import { waitForKeys, waitKeyCount } from "../context/key_waits.ts";
 import { toWallMs } from "../../clock.ts";
 import { findOrAddConsumer, replyDeliveries } from "./consumers.ts";
 import { replyEntry, replyFields, replyId } from "../../keyspace/stream_entry.ts";
@@ -69,8 +69,8 @@ function findGroup(c: CommandContext, keyIndex: number, groupIndex: number): Gro
 }
 
 /** Parses the IDs and plans the read of each stream. Returns null after replying with an error. */
-function planReads(c: CommandContext, given: ReadArguments): StreamRead[] | null {
-  const { firstKey, streams, groupIndex, countMax, claimIdleMs } = given, all: StreamRead[] = [];
+function planReads(c: CommandContext, options: ReadArguments): StreamRead[] | null {
+  const { firstKey, streams, groupIndex, countMax, claimIdleMs } = options, all: StreamRead[] = [];
   // If a key is repeated, its second read continues after the entries that the first read delivers.
   const lastIds = new Map<string, StreamId>(), claimedKeys = new Set<string>();
   let added = 0;
@@ -146,9 +146,10 @@ function newIds(
  * STREAMS key [key ...] id [id ...]
  */
 function xreadgroup(c: CommandContext): void {
-  const given = readArguments(c, "xreadgroup"), all = given === null ? null : planReads(c, given);
-  if (given === null || all === null) return;
-  const { groupIndex, noAck } = given;
+  const options = readArguments(c, "xreadgroup"),
+    all = options === null ? null : planReads(c, options);
+  if (options === null || all === null) return;
+  const { groupIndex, noAck } = options;
   let logBytes = 0;
   for (const { keyIndex, ids, repeatsMax } of all) {
     const names = c.argLength(groupIndex) + c.argLength(groupIndex + 1) + c.argLength(keyIndex);
@@ -180,8 +181,8 @@ function xreadgroup(c: CommandContext): void {
     if (isServed(read)) {
       replyStreamKey(c, keyIndex);
       if (consumer === null) c.reply.array(0);
-      else if (seen !== null) replyPending(c, group, consumer, seen, given);
-      else if (deliver(c, group, consumer, read, given) === 0 && !hasChanged) {
+      else if (seen !== null) replyPending(c, group, consumer, seen, options);
+      else if (deliver(c, group, consumer, read, options) === 0 && !hasChanged) {
         c.stream.end(keyIndex);
         return void c.stream.requestMemory(0);
       }
@@ -190,8 +191,8 @@ function xreadgroup(c: CommandContext): void {
     c.stream.end(keyIndex);
   }
   if (served > 0) return;
-  if (given.blockMs < 0) c.reply.nilArray();
-  else wait(c, given);
+  if (options.blockMs < 0) c.reply.nilArray();
+  else wait(c, options);
 }
 
 /**
@@ -282,8 +283,8 @@ function replyPending(
   }
 }
 
-function wait(c: CommandContext, given: ReadArguments): void {
-  const { countMax, blockMs, claimIdleMs, noAck, groupIndex, firstKey, streams } = given;
+function wait(c: CommandContext, options: ReadArguments): void {
+  const { countMax, blockMs, claimIdleMs, noAck, groupIndex, firstKey, streams } = options;
   const keys: WaitedKey[] = [], encode = (word: string) => encoder.encode(word);
   const words = [
     encode("GROUP"),
@@ -296,7 +297,7 @@ function wait(c: CommandContext, given: ReadArguments): void {
   if (countMax !== Infinity) words.push(encode("COUNT"), encode(String(countMax)));
   if (noAck) words.push(encode("NOACK"));
   words.push(encode("STREAMS"));
-  for (let index = firstKey; index < firstKey + keysToList(c, streams); index++) {
+  for (let index = firstKey; index < firstKey + waitKeyCount(c, streams); index++) {
     const args = [...words, c.argBytes(index).slice(), encode(">")];
     keys.push({ index, args, keyArgument: words.length + 1 });
   }

@@ -57,15 +57,15 @@ function readPendingArguments(c: CommandContext): PendingArguments | null {
 function xpending(c: CommandContext): void {
   const { stream: access, reply, argCount } = c;
   if (argCount !== 3 && (argCount < 6 || argCount > 9)) return reply.error(SYNTAX);
-  const asked = argCount === 3 ? null : readPendingArguments(c);
-  if (asked === null && argCount !== 3) return;
+  const options = argCount === 3 ? null : readPendingArguments(c);
+  if (options === null && argCount !== 3) return;
   if (access.find(1) < 0) return;
   // Always take the lock, because names and counts are read from many parts of the stream.
   if (!c.mayIterate(Infinity)) return;
   const group = access.group(2);
   if (group === null) return reply.error(errors.noGroup(c.argText(1), c.argText(2)));
-  if (asked === null) replySummary(c, group);
-  else replyPending(c, group, asked);
+  if (options === null) replySummary(c, group);
+  else replyPending(c, group, options);
 }
 
 function replySummary({ stream: { stream }, reply }: CommandContext, { number }: Group): void {
@@ -90,8 +90,9 @@ function replySummary({ stream: { stream }, reply }: CommandContext, { number }:
   }
 }
 
-function replyPending(c: CommandContext, { number }: Group, asked: PendingArguments): void {
-  const { reply, nowMs, stream: { stream: { groups } } } = c, { consumerIndex, minIdleMs } = asked;
+function replyPending(c: CommandContext, { number }: Group, options: PendingArguments): void {
+  const { reply, nowMs, stream: { stream: { groups } } } = c,
+    { consumerIndex, minIdleMs } = options;
   let consumer = 0;
   if (consumerIndex > 0) {
     const start = c.argStart(consumerIndex), end = c.argEnd(consumerIndex);
@@ -99,7 +100,7 @@ function replyPending(c: CommandContext, { number }: Group, asked: PendingArgume
     if (consumer === 0) return reply.array(0);
   }
   const untilMs = minIdleMs === 0 ? Infinity : nowMs - minIdleMs;
-  const found = groups.pending(number, consumer, { ...asked, untilMs });
+  const found = groups.pending(number, consumer, { ...options, untilMs });
   const names = consumerNames(c, number);
   reply.array(found.length);
   for (const pending of found) {

@@ -53,7 +53,7 @@ function info(c: CommandContext): void {
   reply.map(isFull ? 15 : 16);
   replyCommonFields(c);
   if (isFull) replyFull(c, countMax);
-  else replyEnds(c);
+  else replyGroupsAndEndEntries(c);
 }
 
 function replyCommonFields(c: CommandContext): void {
@@ -84,7 +84,7 @@ function replyCommonFields(c: CommandContext): void {
   number("iids-duplicates", duplicates);
 }
 
-function replyEnds({ reply, stream: { stream } }: CommandContext): void {
+function replyGroupsAndEndEntries({ reply, stream: { stream } }: CommandContext): void {
   reply.bulkText("groups");
   reply.integer(stream.groups.count);
   reply.bulkText("first-entry");

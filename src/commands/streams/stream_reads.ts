@@ -3,7 +3,7 @@ import { StreamId } from "../../bytes/stream_id.ts";
 import { TYPE_STREAM } from "../../store/store.ts";
 import { type Command, defineCommand, READ_ALL, streamKeys } from "../define_command.ts";
 import type { CommandContext, WaitedKey } from "../context/context.ts";
-import { keysToList, waitForKeys } from "../context/key_waits.ts";
+import { waitForKeys, waitKeyCount } from "../context/key_waits.ts";
 import {
   READ_OPTIONS,
   type ReadArguments,
@@ -22,7 +22,7 @@ const encoder = new TextEncoder();
 /**
  * Parses the ID for each stream, resolving `$` and `+`. Returns null after replying with an error.
  */
-function seenIds(c: CommandContext, { firstKey, streams }: ReadArguments): StreamId[] | null {
+function readStartIds(c: CommandContext, { firstKey, streams }: ReadArguments): StreamId[] | null {
   const ids: StreamId[] = [], { stream: access } = c;
   for (let key = firstKey; key < firstKey + streams; key++) {
     const found = access.find(key), id = new StreamId(), at = key + streams;
@@ -51,10 +51,10 @@ function countAfter(c: CommandContext, seen: StreamId, first: StreamId, countMax
 
 /** XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...] */
 function xread(c: CommandContext): void {
-  const given = readArguments(c, "xread"), { stream: access } = c, first = new StreamId();
-  const ids = given === null ? null : seenIds(c, given);
-  if (given === null || ids === null) return;
-  const { firstKey, streams, countMax, blockMs } = given, { hits, misses } = c;
+  const readOptions = readArguments(c, "xread"), { stream: access } = c, first = new StreamId();
+  const ids = readOptions === null ? null : readStartIds(c, readOptions);
+  if (readOptions === null || ids === null) return;
+  const { firstKey, streams, countMax, blockMs } = readOptions, { hits, misses } = c;
   const counts = ids.map((id, i) => {
     access.find(firstKey + i);
     return countAfter(c, id, first, countMax);
@@ -81,7 +81,7 @@ function xread(c: CommandContext): void {
   if (blockMs < 0 || c.isInTransaction) return c.reply.nilArray();
   // Block only under the lock, so that no entry can be added before the client is registered.
   if (!c.isLocked) c.needsLock = true;
-  else wait(c, given, ids, streams);
+  else wait(c, readOptions, ids, streams);
 }
 
 function wait(
@@ -92,7 +92,7 @@ function wait(
 ): void {
   const options = countMax === Infinity ? [] : ["COUNT", String(countMax)], keys: WaitedKey[] = [];
   const words = [...options, "STREAMS"].map((word) => encoder.encode(word));
-  for (let i = 0; i < keysToList(c, streams); i++) {
+  for (let i = 0; i < waitKeyCount(c, streams); i++) {
     const index = firstKey + i, id = encoder.encode(ids[i].text);
     const args = [...words, c.argBytes(index).slice(), id];
     keys.push({ index, args, keyArgument: words.length + 1 });

@@ -50,9 +50,9 @@ function chooseNextId(c: CommandContext, { id, idKind }: AddArguments): boolean 
  * [MAXLEN | MINID [= | ~] threshold [LIMIT count]] * | id field value [field value ...]
  */
 function xadd(c: CommandContext): void {
-  const given = readAddOrTrimArguments(c, true), { stream: access, reply, argCount } = c;
-  if (given === null) return;
-  const { trimming, noMkStream, idIndex, id, idKind, producerIndex } = given,
+  const options = readAddOrTrimArguments(c, true), { stream: access, reply, argCount } = c;
+  if (options === null) return;
+  const { trimming, noMkStream, idIndex, id, idKind, producerIndex } = options,
     firstField = idIndex + 1;
   if (argCount - firstField < 2 || (argCount - firstField) % 2 === 1) {
     return reply.error(wrongArity("xadd"));
@@ -72,7 +72,7 @@ function xadd(c: CommandContext): void {
   if (found === 0) last.setMin();
   else stream.readLastId(last);
   if (last.compare(LAST) === 0) return reply.error(errors.IDS_EXHAUSTED);
-  if (!chooseNextId(c, given)) return;
+  if (!chooseNextId(c, options)) return;
   content.takeArguments(c, firstField);
   const { bytes, end, words } = content,
     logBytes = name === null ? end : end + recordLogBytes(name);
@@ -111,11 +111,11 @@ const LAST = new StreamId().setMax();
 
 /** XTRIM key MAXLEN | MINID [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED] */
 function xtrim(c: CommandContext): void {
-  const given = readAddOrTrimArguments(c, false), { stream: access, reply } = c;
-  const found = given === null ? -1 : access.findForWrite(1);
+  const options = readAddOrTrimArguments(c, false), { stream: access, reply } = c;
+  const found = options === null ? -1 : access.findForWrite(1);
   if (found < 0) return;
   const { stream } = access;
-  const plan = found === 0 ? null : planTrim(stream, given!.trimming!, stream.entriesAdded);
+  const plan = found === 0 ? null : planTrim(stream, options!.trimming!, stream.entriesAdded);
   if (plan !== null && !hasLogSpaceFor(c, plan, 0)) return;
   const removed = plan === null ? 0 : trim(c, plan);
   if (removed > 0) {

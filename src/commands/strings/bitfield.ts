@@ -107,9 +107,9 @@ function readOperations(c: CommandContext, isReadOnly: boolean): Operation[] | n
   for (let i = 2; i < c.argCount;) {
     const left = c.argCount - i - 1;
     if (c.argIs(i, "OVERFLOW") && left >= 1) {
-      const given = OVERFLOWS.find((each) => c.argIs(i + 1, each));
-      if (given === undefined) return fail(BITFIELD_OVERFLOW);
-      overflow = given;
+      const parsed = OVERFLOWS.find((each) => c.argIs(i + 1, each));
+      if (parsed === undefined) return fail(BITFIELD_OVERFLOW);
+      overflow = parsed;
       i += 2;
       continue;
     }
@@ -145,13 +145,13 @@ function readType(c: CommandContext, index: number): { isSigned: boolean; bits: 
  */
 function readOffset(c: CommandContext, index: number, bits: number): number {
   const isFieldIndex = c.argLength(index) > 0 && c.argBytes(index)[0] === 35; // '#'
-  const given = parseBigInteger(
+  const parsed = parseBigInteger(
     c.bytes,
     c.argStart(index) + (isFieldIndex ? 1 : 0),
     c.argEnd(index),
   );
-  if (given === null || given < 0n) return -1;
-  const offset = isFieldIndex ? given * BigInt(bits) : given;
+  if (parsed === null || parsed < 0n) return -1;
+  const offset = isFieldIndex ? parsed * BigInt(bits) : parsed;
   return offset >= BIT_OFFSETS_MAX ? -1 : Number(offset);
 }
 
@@ -173,8 +173,8 @@ function readField(c: CommandContext, { offset, bits, isSigned }: Operation): bi
 
 function writeField(c: CommandContext, { offset, bits }: Operation, value: bigint): void {
   const { first, count, trailingBits } = byteSpanOf(offset, bits);
-  const kept = readBytes(c, first, count) & ~(mask(bits) << BigInt(trailingBits));
-  let rest = kept | ((value & mask(bits)) << BigInt(trailingBits));
+  const otherBits = readBytes(c, first, count) & ~(mask(bits) << BigInt(trailingBits));
+  let rest = otherBits | ((value & mask(bits)) << BigInt(trailingBits));
   for (let at = first + count - 1; at >= first; at--, rest >>= 8n) {
     c.piece(at, 1)[0] = Number(rest & 255n);
   }

@@ -88,10 +88,10 @@ function readOptions(c: CommandContext): boolean {
       false;
   options.form = null;
   for (let i = 2; i < c.argCount; i++) {
-    const asked = timeForm(c, i), isLast = i + 1 === c.argCount;
+    const optionForm = timeForm(c, i), isLast = i + 1 === c.argCount;
     const isTimed = options.form !== null || options.persists;
-    if (asked !== null && !isTimed && !isLast) {
-      options.form = asked;
+    if (optionForm !== null && !isTimed && !isLast) {
+      options.form = optionForm;
       options.time = ++i;
     } else if (options.by === 0 && !isLast && c.argIs(i, "BYINT")) options.by = ++i;
     else if (options.by === 0 && !isLast && c.argIs(i, "BYFLOAT")) {
@@ -114,9 +114,9 @@ function readOptions(c: CommandContext): boolean {
 function isValidNumber(c: CommandContext, index: number, name: string): boolean {
   if (index === 0 || !Number.isNaN(c.argSafeInteger(index))) return true;
   if (!options.isFloat) return bigArgument(c, index, name) !== null;
-  const given = parseLongDoubleBytes(c.argBytes(index));
-  if (given === INFINITE && index === options.by) return fail(c, INCREMENT_INFINITE);
-  return given !== null || fail(c, `ERR ${name} is not a valid float`);
+  const parsed = parseLongDoubleBytes(c.argBytes(index));
+  if (parsed === INFINITE && index === options.by) return fail(c, INCREMENT_INFINITE);
+  return parsed !== null || fail(c, `ERR ${name} is not a valid float`);
 }
 
 /**
@@ -190,9 +190,9 @@ function addBig(c: CommandContext, exists: boolean, expiresAtMs: number): void {
 
 /** Parses argument `index` as an int64. Returns null after replying with an error. */
 function bigArgument(c: CommandContext, index: number, name: string): bigint | null {
-  const given = parseBigInteger(c.bytes, c.argStart(index), c.argEnd(index));
-  if (given === null) c.reply.error(`ERR ${name} is not an integer or out of range`);
-  return given;
+  const parsed = parseBigInteger(c.bytes, c.argStart(index), c.argEnd(index));
+  if (parsed === null) c.reply.error(`ERR ${name} is not an integer or out of range`);
+  return parsed;
 }
 
 function valueBigInteger(c: CommandContext): bigint | null {
@@ -250,8 +250,8 @@ function addFloat(c: CommandContext, expiresAtMs: number): void {
 
 /** Parses a float bound. Returns null if it is infinite or absent. */
 function floatBound(c: CommandContext, index: number): LongDouble | null {
-  const given = index === 0 ? null : parseLongDoubleBytes(c.argBytes(index));
-  return given === INFINITE ? null : given;
+  const parsed = index === 0 ? null : parseLongDoubleBytes(c.argBytes(index));
+  return parsed === INFINITE ? null : parsed;
 }
 
 /** Returns 1 or −1 for an infinite bound, otherwise 0. */
@@ -284,10 +284,10 @@ function replyFloats(c: CommandContext, value: LongDouble, applied: LongDouble):
 // ---- expiry ----
 
 /** Returns the counter's new expiry time, or 0 for none. Call it after `findForWrite()`. */
-function expiryFor(c: CommandContext, exists: boolean, givenMs: number): number {
+function expiryFor(c: CommandContext, exists: boolean, requestedAtMs: number): number {
   const oldMs = exists ? c.expiresAtMs : 0;
-  if (givenMs !== 0 && options.onlyWithoutTtl && oldMs !== 0) options.form = null;
-  if (options.form !== null) return givenMs;
+  if (requestedAtMs !== 0 && options.onlyWithoutTtl && oldMs !== 0) options.form = null;
+  if (options.form !== null) return requestedAtMs;
   if (options.persists) {
     // Raise the `persist` event only if the key had a TTL.
     options.persists = oldMs !== 0;

@@ -21,10 +21,12 @@ function addArgument(sign: 1 | -1): (c: CommandContext) => void {
     const small = c.argSafeInteger(2);
     // `-small` could be −0, which would be stored with its sign.
     if (small === small) return add(c, sign === 1 ? small : 0 - small);
-    const given = parseBigInteger(c.bytes, c.argStart(2), c.argEnd(2));
-    if (given === null) c.failNotInteger();
-    else if (sign === -1 && given === INT64_MIN) c.reply.error(DECREMENT_OVERFLOW);
-    else if (c.findForWrite(1) === 0 || c.requireString()) addBig(c, sign === 1 ? given : -given);
+    const bigDelta = parseBigInteger(c.bytes, c.argStart(2), c.argEnd(2));
+    if (bigDelta === null) c.failNotInteger();
+    else if (sign === -1 && bigDelta === INT64_MIN) c.reply.error(DECREMENT_OVERFLOW);
+    else if (c.findForWrite(1) === 0 || c.requireString()) {
+      addBig(c, sign === 1 ? bigDelta : -bigDelta);
+    }
   };
 }
 

@@ -57,10 +57,13 @@ function readOptions(c: CommandContext, from: number): boolean {
   form = null;
   let timeIndex = 0;
   for (let i = from; i < c.argCount; i++) {
-    const asked = timeForm(c, i);
+    const optionForm = timeForm(c, i);
     // An option may be repeated; the last one counts.
-    if (asked !== null && asked === (form ?? asked) && !options.keepsExpiry && i + 1 < c.argCount) {
-      form = asked;
+    if (
+      optionForm !== null && optionForm === (form ?? optionForm) && !options.keepsExpiry &&
+      i + 1 < c.argCount
+    ) {
+      form = optionForm;
       timeIndex = ++i;
     } else if (c.argIs(i, "KEEPTTL") && form === null) options.keepsExpiry = true;
     else if (c.argIs(i, "NX") && !options.onlyPresent) options.onlyAbsent = true;

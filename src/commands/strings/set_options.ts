@@ -40,13 +40,13 @@ export function readSetOptions(c: CommandContext, from: number, options: SetOpti
   options.operandIndex = options.softEndsAtMs = options.leaseIndex = 0;
   let form: TimeForm | null = null, timeIndex = 0, softForm: TimeForm | null = null, softIndex = 0;
   for (let i = from; i < c.argCount; i++) {
-    const asked = timeForm(c, i);
-    if (asked !== null) {
+    const optionForm = timeForm(c, i);
+    if (optionForm !== null) {
       // An expiry option may be repeated, and the last one wins. Different ones conflict.
-      if (options.keepsExpiry || (form !== null && form !== asked) || i + 1 === c.argCount) {
+      if (options.keepsExpiry || (form !== null && form !== optionForm) || i + 1 === c.argCount) {
         return fail(c, SYNTAX);
       }
-      form = asked;
+      form = optionForm;
       timeIndex = ++i;
     } else if (c.argIs(i, "NX") && !options.onlyPresent && options.condition === null) {
       options.onlyAbsent = true;
@@ -93,11 +93,11 @@ function readSoftAndHardExpiry(
     options.softEndsAtMs = c.jitteredExpiry(softMs);
     return true;
   }
-  const givenMs = readExactExpiry(c, timeIndex, form, "set");
-  if (givenMs === 0) return false;
-  if (softMs >= givenMs) return fail(c, SOFT_TTL_TOO_LONG);
-  options.expiresAtMs = form.isRelative ? c.jitteredExpiry(givenMs) : givenMs;
-  const fraction = (options.expiresAtMs - c.nowMs) / (givenMs - c.nowMs);
+  const hardMs = readExactExpiry(c, timeIndex, form, "set");
+  if (hardMs === 0) return false;
+  if (softMs >= hardMs) return fail(c, SOFT_TTL_TOO_LONG);
+  options.expiresAtMs = form.isRelative ? c.jitteredExpiry(hardMs) : hardMs;
+  const fraction = (options.expiresAtMs - c.nowMs) / (hardMs - c.nowMs);
   options.softEndsAtMs = c.nowMs + Math.max(1, Math.floor((softMs - c.nowMs) * fraction));
   return true;
 }
@@ -134,8 +134,8 @@ export function readExactExpiry(
   name: string,
 ): number {
   const atMs = readExpiryTime(c, index, form);
-  const given = atMs - (form.isRelative ? c.nowMs : fromWallMs(0));
-  if (atMs > 0 && given > 0 && atMs !== OUT_OF_RANGE) return atMs;
+  const argumentMs = atMs - (form.isRelative ? c.nowMs : fromWallMs(0));
+  if (atMs > 0 && argumentMs > 0 && atMs !== OUT_OF_RANGE) return atMs;
   c.reply.error(atMs !== atMs ? NOT_AN_INTEGER : invalidExpire(name));
   return 0;
 }

@@ -3,7 +3,7 @@
 import { FlatBytes } from "../../bytes/piecewise_bytes.ts";
 import { INLINE_VALUE_BYTES_MAX, type StringValue } from "../../store/store.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { inTurns } from "../context/turns.ts";
+import { runInTimeSlices } from "../context/turns.ts";
 import type { Work } from "../../runtime/pacing.ts";
 
 /** An incremental computation over a string. */
@@ -30,7 +30,7 @@ export function scanString(c: CommandContext, begin: (value: StringValue) => Str
     c.afterUnlock = () => scanNow(c, begin(copy));
     return;
   }
-  c.afterUnlock = () => inTurns(c, scanPinned(begin(pinned), pinned));
+  c.afterUnlock = () => runInTimeSlices(c, scanPinned(begin(pinned), pinned));
 }
 
 function* scanPinned(search: StringScan, pinned: { release(): void }): Work<Finish> {

@@ -72,7 +72,7 @@ function setWithOptions(c: CommandContext): void {
       const error = operandError(c, condition, operandIndex);
       if (error !== null) return c.reply.error(error);
     }
-    if (repliesOld && !replyOld(c)) return;
+    if (repliesOld && !replyOldValue(c)) return;
     const isConditionUnmet = condition !== null &&
       (exists ? !isConditionMet(c, condition, operandIndex) : condition.wantsEqual);
     if (isConditionUnmet || (exists ? onlyAbsent : onlyPresent)) {
@@ -131,7 +131,7 @@ function isReadable(c: CommandContext): boolean {
  * Replies with the value that `findForWrite()` found, or with nil. Returns false if it is not a
  * string or cannot be read yet.
  */
-function replyOld(c: CommandContext): boolean {
+function replyOldValue(c: CommandContext): boolean {
   if (c.ref === 0) {
     c.misses++;
     c.reply.nil();
@@ -169,13 +169,13 @@ function setWithTtl(name: string, form: TimeForm): (c: CommandContext) => void {
 /** GETSET key value */
 function getset(c: CommandContext): void {
   c.findForWrite(1);
-  if (replyOld(c)) c.string.put(1, 2, c.defaultExpiry(1));
+  if (replyOldValue(c)) c.string.put(1, 2, c.defaultExpiry(1));
 }
 
 /** GETDEL key */
 function getdel(c: CommandContext): void {
   const exists = c.findForWrite(1) !== 0;
-  if (replyOld(c) && exists) c.remove(1);
+  if (replyOldValue(c) && exists) c.remove(1);
 }
 
 /** MSET key value [key value ...] */
@@ -197,10 +197,13 @@ function msetnx(c: CommandContext): void {
 function getex(c: CommandContext): void {
   let form: TimeForm | null = null, timeIndex = 0, isPersist = false;
   for (let i = 2; i < c.argCount; i++) {
-    const asked = timeForm(c, i);
+    const optionForm = timeForm(c, i);
     // An expiry option may be repeated, and the last one wins. Different ones conflict.
-    if (asked !== null && !isPersist && (form === null || form === asked) && i + 1 < c.argCount) {
-      form = asked;
+    if (
+      optionForm !== null && !isPersist && (form === null || form === optionForm) &&
+      i + 1 < c.argCount
+    ) {
+      form = optionForm;
       timeIndex = ++i;
     } else if (c.argIs(i, "PERSIST") && form === null) isPersist = true;
     else return c.reply.error(SYNTAX);
@@ -209,10 +212,10 @@ function getex(c: CommandContext): void {
   if (exists && !isReadable(c)) return;
   const expiresAtMs = form === null || !exists ? 0 : readExpiry(c, timeIndex, form, "getex");
   if (form !== null && exists && expiresAtMs === 0) return;
-  const isKept = !exists || (form === null && (!isPersist || c.expiresAtMs === 0));
-  const hasExpired = !isKept && expiresAtMs !== 0 && expiresAtMs <= c.nowMs;
-  if (!isKept && !hasExpired && !c.setExpiry(1, expiresAtMs)) return;
-  replyOld(c);
+  const keepsTtl = !exists || (form === null && (!isPersist || c.expiresAtMs === 0));
+  const hasExpired = !keepsTtl && expiresAtMs !== 0 && expiresAtMs <= c.nowMs;
+  if (!keepsTtl && !hasExpired && !c.setExpiry(1, expiresAtMs)) return;
+  replyOldValue(c);
   if (hasExpired) c.remove(1);
 }
 

@@ -9,7 +9,7 @@ import {
 } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, keyPrefixes, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { inTurns } from "../context/turns.ts";
+import { runInTimeSlices } from "../context/turns.ts";
 import { movedAwayError, slotOfPrefix } from "../cluster/slot_owner.ts";
 import { ID_BYTES, VectorReader } from "./vector_reader.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
@@ -43,7 +43,7 @@ function vecget(c: CommandContext): void {
     c.nowMs,
     c.readClock,
   );
-  inTurns(c, readVectors(c, reader, slotOfPrefix(prefix)));
+  runInTimeSlices(c, readVectors(c, reader, slotOfPrefix(prefix)));
 }
 
 function* readVectors(

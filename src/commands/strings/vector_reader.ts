@@ -42,7 +42,7 @@ export class VectorReader {
   readonly onDisk: { readonly index: number; readonly reference: DiskReference }[] = [];
 
   readonly #store: Store;
-  readonly #loader: KeyPrefetcher;
+  readonly #prefetcher: KeyPrefetcher;
   readonly #ids: DataView;
   readonly #vectorBytes: number;
   readonly #database: number;
@@ -72,7 +72,7 @@ export class VectorReader {
     stamp: number,
   ) {
     this.#store = store;
-    this.#loader = store.createPrefetcher(GROUP_KEYS);
+    this.#prefetcher = store.createPrefetcher(GROUP_KEYS);
     this.#ids = new DataView(ids.slice().buffer);
     this.#vectorBytes = vectorBytes;
     this.#database = database;
@@ -99,7 +99,7 @@ export class VectorReader {
       const end = this.#ends[i] = writeBigInteger(keys, start + prefixBytes, id);
       this.#hashes[i] = this.#store.hash(key.view, start, end, this.#database);
     }
-    this.#loader.prefetchRecords(this.#hashes, this.#slots, IN_ORDER, count);
+    this.#prefetcher.prefetchRecords(this.#hashes, this.#slots, IN_ORDER, count);
     for (let i = 0; i < count; i++) {
       key.hash = this.#hashes[i];
       key.slotHint = this.#slots[i];
@@ -138,8 +138,8 @@ export class VectorReader {
       shard = store.shardOf(this.#key.hash),
       vectorBytes = this.#vectorBytes;
     for (let tries = 0; tries < READ_TRIES_MAX; tries++) {
-      const begun = store.beginRead(shard);
-      if ((begun & 1) !== 0) continue;
+      const version = store.beginRead(shard);
+      if ((version & 1) !== 0) continue;
       const ref = store.find(shard, this.#key, this.#nowMs, this.#stamp);
       let state = MISSING;
       if (ref !== 0 && record.typeOf(shard, ref) === TYPE_STRING) {
@@ -151,7 +151,7 @@ export class VectorReader {
           this.vectors.set(shard.u8.subarray(start, start + vectorBytes), to);
         }
       }
-      if (store.validateRead(shard, begun)) return state;
+      if (store.validateRead(shard, version)) return state;
       this.vectors.fill(0, to, to + vectorBytes);
     }
     store.lockRead(shard);

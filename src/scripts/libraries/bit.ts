@@ -8,10 +8,10 @@ import type { LibraryFactory } from "./library.ts";
 const TO_BITS = 2 ** 52 + 2 ** 51;
 
 export const createBitLibrary: LibraryFactory = (lua) => {
-  const { api } = lua, moved = new DataView(new ArrayBuffer(8));
+  const { api } = lua, conversion = new DataView(new ArrayBuffer(8));
   const bits = (l: number, argument: number): number => {
-    moved.setFloat64(0, api.lua_tonumber(l, argument) + TO_BITS, true);
-    const found = moved.getInt32(0, true);
+    conversion.setFloat64(0, api.lua_tonumber(l, argument) + TO_BITS, true);
+    const found = conversion.getInt32(0, true);
     if (found === 0 && api.lua_isnumber(l, argument) === 0) {
       api.luaL_typerror(l, argument, lua.name("number"));
     }

@@ -184,7 +184,7 @@ export class CjsonLibrary {
     else if (type === TABLE) this.#table(l, to, depth + 1);
     else if (type === NIL || (type === LIGHT_USERDATA && api.lua_touserdata(l, -1) === 0)) {
       to.text("null");
-    } else this.#refuse(l, type, "type not supported");
+    } else this.#failToEncode(l, type, "type not supported");
   }
 
   #table(l: LuaState, to: ByteWriter, depth: number): void {
@@ -211,7 +211,7 @@ export class CjsonLibrary {
       const type = api.lua_type(l, -2);
       if (type === NUMBER) to.text(`"${this.#numberText(l, -2)}"`);
       else if (type === STRING) this.#string(l, to, -2);
-      else this.#refuse(l, type, "table key must be a number or string");
+      else this.#failToEncode(l, type, "table key must be a number or string");
       to.byte(COLON);
       this.#value(l, to, depth);
       api.lua_settop(l, -2);
@@ -244,7 +244,7 @@ export class CjsonLibrary {
       api.lua_settop(l, -2);
     }
     if (sparseRatio === 0 || max <= items * sparseRatio || max <= sparseSafe) return max;
-    if (convertsSparse === 0) this.#refuse(l, TABLE, "excessively sparse array");
+    if (convertsSparse === 0) this.#failToEncode(l, TABLE, "excessively sparse array");
     return -1;
   }
 
@@ -266,12 +266,12 @@ export class CjsonLibrary {
     const value = this.#lua.api.lua_tonumber(l, index),
       { encodesInvalid, precision } = this.#options;
     if (Number.isFinite(value)) return formatGeneral(value, precision);
-    if (encodesInvalid === 0) this.#refuse(l, NUMBER, "must not be NaN or Inf");
+    if (encodesInvalid === 0) this.#failToEncode(l, NUMBER, "must not be NaN or Inf");
     if (encodesInvalid === 2) return "null";
     return value !== value ? "nan" : value > 0 ? "inf" : "-inf";
   }
 
-  #refuse(l: LuaState, type: number, reason: string): never {
+  #failToEncode(l: LuaState, type: number, reason: string): never {
     return this.#lua.fail(l, `Cannot serialise ${TYPE_NAMES[type]}: ${reason}`);
   }
 }

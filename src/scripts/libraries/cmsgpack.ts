@@ -57,7 +57,7 @@ class Packer {
   #string(l: LuaState): void {
     const lua = this.#lua, at = lua.at(l, -1), count = lua.length;
     if (count < 32) this.to.byte(0xa0 | count);
-    else this.#head(count, 0xd9, 0xda, 0xdb);
+    else this.#header(count, 0xd9, 0xda, 0xdb);
     this.to.add(lua.bytes, at, at + count);
   }
 
@@ -67,7 +67,7 @@ class Packer {
     if (Number.isInteger(value) && value >= -INT64_END && value < INT64_END) {
       if (value >= 0) {
         if (value < 128) to.byte(value);
-        else if (value < 2 ** 32) this.#head(value, 0xcc, 0xcd, 0xce);
+        else if (value < 2 ** 32) this.#header(value, 0xcc, 0xcd, 0xce);
         else this.#wide(0xcf, (view, at) => view.setBigUint64(at, BigInt(value)));
       } else if (value >= -32) to.byte(value & 0xff);
       else if (value >= -(2 ** 31)) this.#negative(value);
@@ -95,7 +95,7 @@ class Packer {
   }
 
   /** Writes a type byte and `count` in 1, 2 or 4 bytes. `type8` is 0 if there is no 1-byte form. */
-  #head(count: number, type8: number, type16: number, type32: number): void {
+  #header(count: number, type8: number, type16: number, type32: number): void {
     const { to } = this, size = type8 !== 0 && count < 256 ? 1 : count < 65_536 ? 2 : 4;
     to.byte(size === 1 ? type8 : size === 2 ? type16 : type32);
     const at = to.take(size);
@@ -109,8 +109,8 @@ class Packer {
     if (api.lua_checkstack(l, 4) === 0) lua.fail(l, "stack overflow");
     const { items, isArray } = this.#shape(l);
     if (items < 16) this.to.byte((isArray ? 0x90 : 0x80) | items);
-    else if (isArray) this.#head(items, 0, 0xdc, 0xdd);
-    else this.#head(items, 0, 0xde, 0xdf);
+    else if (isArray) this.#header(items, 0, 0xdc, 0xdd);
+    else this.#header(items, 0, 0xde, 0xdf);
     if (isArray) {
       for (let i = 1; i <= items; i++) {
         api.lua_rawgeti(l, -1, i);

@@ -28,7 +28,7 @@ const PUNCTUATION: Readonly<Record<number, Token>> = {
   125: "T_OBJ_END",
 };
 /** PUNCTUATION as an array, which is faster to index. */
-const SINGLE = Array.from({ length: 256 }, (_, byte) => PUNCTUATION[byte] ?? null);
+const PUNCTUATION_BY_BYTE = Array.from({ length: 256 }, (_, byte) => PUNCTUATION[byte] ?? null);
 const ESCAPED: Readonly<Record<number, number>> = {
   34: 34,
   47: 47,
@@ -44,7 +44,7 @@ const BACKSLASH = 92;
 const LETTER_U = 117;
 const MINUS = 45;
 /** A buffer of up to this size is reused. */
-const KEPT_BYTES_MAX = 65_536;
+const REUSED_BYTES_MAX = 65_536;
 const encoder = new TextEncoder();
 
 /**
@@ -57,11 +57,11 @@ export class JsonParser {
   readonly #lua: LuaMachine;
   /** A NUL-terminated copy of the input. Escapes are decoded in place. */
   #bytes = new Uint8Array(0);
-  #kept = this.#bytes;
+  #reusedBuffer = this.#bytes;
   #at = 0;
   #depth = 0;
   #depthMax = 0;
-  #takesInvalid = true;
+  #allowsInvalidNumbers = true;
   /** The offset and value of the last token. */
   #tokenAt = 0;
   #number = 0;
@@ -74,23 +74,26 @@ export class JsonParser {
   }
 
   /**
-   * Parses `bytes` and pushes the value. `takesInvalid` accepts numbers such as inf, nan and 0x10.
+   * Parses `bytes` and pushes the value. `allowsInvalidNumbers` accepts numbers such as inf, nan
+   * and 0x10.
    */
-  parse(l: LuaState, bytes: Uint8Array, depthMax: number, takesInvalid: boolean): void {
+  parse(l: LuaState, bytes: Uint8Array, depthMax: number, allowsInvalidNumbers: boolean): void {
     if (bytes.length >= 2 && (bytes[0] === 0 || bytes[1] === 0)) {
       this.#lua.fail(l, "JSON parser does not support UTF-16 or UTF-32");
     }
-    this.#bytes = bytes.length < this.#kept.length ? this.#kept : new Uint8Array(bytes.length + 1);
-    if (this.#bytes.length <= KEPT_BYTES_MAX) this.#kept = this.#bytes;
+    this.#bytes = bytes.length < this.#reusedBuffer.length
+      ? this.#reusedBuffer
+      : new Uint8Array(bytes.length + 1);
+    if (this.#bytes.length <= REUSED_BYTES_MAX) this.#reusedBuffer = this.#bytes;
     this.#bytes.set(bytes);
     this.#bytes[bytes.length] = 0;
     this.#at = this.#depth = 0;
     this.#depthMax = depthMax;
-    this.#takesInvalid = takesInvalid;
+    this.#allowsInvalidNumbers = allowsInvalidNumbers;
     this.#value(l, this.#next());
     const rest = this.#next();
-    this.#bytes = this.#kept;
-    if (rest !== "T_END") this.#refuse(l, "the end", rest);
+    this.#bytes = this.#reusedBuffer;
+    if (rest !== "T_END") this.#failExpected(l, "the end", rest);
   }
 
   #value(l: LuaState, token: Token): void {
@@ -101,7 +104,7 @@ export class JsonParser {
     else if (token === "T_NULL") api.lua_pushlightuserdata(l, 0);
     else if (token === "T_OBJ_BEGIN") this.#object(l);
     else if (token === "T_ARR_BEGIN") this.#array(l);
-    else this.#refuse(l, "value", token);
+    else this.#failExpected(l, "value", token);
   }
 
   #object(l: LuaState): void {
@@ -109,15 +112,15 @@ export class JsonParser {
     this.#descend(l);
     for (let token = this.#next(), isFirst = true;; isFirst = false) {
       if (isFirst && token === "T_OBJ_END") break;
-      if (token !== "T_STRING") this.#refuse(l, "object key string", token);
+      if (token !== "T_STRING") this.#failExpected(l, "object key string", token);
       this.#lua.push(l, this.#bytes, this.#textStart, this.#textEnd);
       token = this.#next();
-      if (token !== "T_COLON") this.#refuse(l, "colon", token);
+      if (token !== "T_COLON") this.#failExpected(l, "colon", token);
       this.#value(l, this.#next());
       api.lua_rawset(l, -3);
       token = this.#next();
       if (token === "T_OBJ_END") break;
-      if (token !== "T_COMMA") this.#refuse(l, "comma or object end", token);
+      if (token !== "T_COMMA") this.#failExpected(l, "comma or object end", token);
       token = this.#next();
     }
     this.#depth--;
@@ -138,7 +141,7 @@ export class JsonParser {
       api.lua_rawseti(l, -2, i);
       token = this.#next();
       if (token === "T_ARR_END") break;
-      if (token !== "T_COMMA") this.#refuse(l, "comma or array end", token);
+      if (token !== "T_COMMA") this.#failExpected(l, "comma or array end", token);
       token = this.#next();
     }
     this.#depth--;
@@ -160,7 +163,7 @@ export class JsonParser {
     const bytes = this.#bytes;
     let byte = bytes[this.#at];
     while (byte === 32 || byte === 9 || byte === 10 || byte === 13) byte = bytes[++this.#at];
-    const single = SINGLE[byte];
+    const single = PUNCTUATION_BY_BYTE[byte];
     this.#tokenAt = this.#at;
     if (single !== null) {
       if (single !== "T_END") this.#at++;
@@ -168,7 +171,7 @@ export class JsonParser {
     }
     if (byte === QUOTE) return this.#string();
     if (byte === MINUS || (byte >= 48 && byte <= 57)) {
-      return !this.#takesInvalid && this.#isInvalid()
+      return !this.#allowsInvalidNumbers && this.#isInvalid()
         ? this.#fail("invalid number")
         : this.#digits();
     }
@@ -181,8 +184,8 @@ export class JsonParser {
       this.#at += 4;
       return "T_NULL";
     }
-    const mayBe = "+iInN".includes(String.fromCharCode(byte));
-    return mayBe && this.#takesInvalid && this.#isInvalid()
+    const mayBeNumber = "+iInN".includes(String.fromCharCode(byte));
+    return mayBeNumber && this.#allowsInvalidNumbers && this.#isInvalid()
       ? this.#digits()
       : this.#fail("invalid token");
   }
@@ -277,7 +280,7 @@ export class JsonParser {
     return "T_ERROR";
   }
 
-  #refuse(l: LuaState, expected: string, found: Token): never {
+  #failExpected(l: LuaState, expected: string, found: Token): never {
     return this.#lua.fail(
       l,
       `Expected ${expected} but found ${found === "T_ERROR" ? this.#error : found} ` +

@@ -144,15 +144,15 @@ function unpack(lua: LuaMachine, l: LuaState): number {
   const bytes = lua.bytes.slice(start, start + end), view = new DataView(bytes.buffer);
   const from = optionalLong(api, l, 3, 1);
   if (from === 0) api.luaL_argerror(l, 3, lua.name("offset must be 1 or greater"));
-  const isShort = () => api.luaL_argerror(l, 2, lua.name("data string too short"));
-  if (from < 0) isShort();
+  const failTooShort = () => api.luaL_argerror(l, 2, lua.name("data string too short"));
+  if (from < 0) failTooShort();
   let at = from - 1, results = 0;
   api.lua_settop(l, 2);
   while (format.next()) {
     const { option, isLittle } = format;
     let { sizeBytes } = format;
     at += format.padding(at);
-    if (at + sizeBytes > end) isShort();
+    if (at + sizeBytes > end) failTooShort();
     if (api.lua_checkstack(l, 2) === 0) lua.fail(l, "stack overflow (too many results)");
     results++;
     if (format.isInteger) {
@@ -167,7 +167,7 @@ function unpack(lua: LuaMachine, l: LuaState): number {
         sizeBytes = Math.trunc(api.lua_tonumber(l, -1));
         api.lua_settop(l, -2);
         results--;
-        if (!(sizeBytes >= 0 && at + sizeBytes <= end)) isShort();
+        if (!(sizeBytes >= 0 && at + sizeBytes <= end)) failTooShort();
       }
       lua.push(l, bytes, at, at + sizeBytes);
     } else if (option === "s") {

@@ -1,11 +1,11 @@
 // Time slicing of concurrent long commands: other clients wait for only one slice at a time.
 import assert from "node:assert/strict";
-import { withTurns } from "../../../src/commands/context/turns.ts";
+import { continueInTimeSlices } from "../../../src/commands/context/turns.ts";
 import type { Services } from "../../../src/commands/services.ts";
 import { untilDone } from "../../../src/runtime/pacing.ts";
 import type { Session } from "../../../src/session.ts";
 
-Deno.test("withTurns() resumes one of several commands each time other clients have been served", async () => {
+Deno.test("continueInTimeSlices() resumes one of several commands each time other clients have been served", async () => {
   const log: string[] = [];
   const services = {
     reportAlive: () => {},
@@ -18,7 +18,7 @@ Deno.test("withTurns() resumes one of several commands each time other clients h
       return --steps === 0;
     };
     // No time at all: each step is a turn.
-    return withTurns(services, session, untilDone(step), 0);
+    return continueInTimeSlices(services, session, untilDone(step), 0);
   };
   await Promise.all([run("a", 3), run("b", 1), run("-", 5, gone), run("c", 2)]);
   assert.equal(log.filter((each) => each !== "others").join(""), "abcaca");
