@@ -11,7 +11,7 @@ const PIPELINE = 16;
 const MGET_KEYS = 100;
 /** Prepared commands per kind: enough that a key is rarely reused while still in the CPU cache. */
 const PREPARED_COMMANDS = isToy ? 64 : 65_536;
-/** Commands, or MGET keys, per timed call: enough to hide the timer's overhead. */
+/** Commands (for MGET, keys) per timed call: enough to hide the timer's overhead. */
 const COMMANDS_PER_CALL = isToy ? 32 : 1_024;
 const VALUE = "v".repeat(VALUE_BYTES);
 const OK_BYTES = "+OK\r\n".length;
@@ -66,7 +66,10 @@ function createPath(): EnginePath {
   return path;
 }
 
-/** One call runs COMMANDS_PER_CALL commands (keys, for MGET). Divide the time shown by that. */
+/**
+ * Registers a benchmark. Each timed call runs about COMMANDS_PER_CALL commands (for MGET, keys), so
+ * divide the reported time by the count in its name.
+ */
 function bench(
   name: string,
   perBatch: number,

@@ -105,7 +105,7 @@ function filledWith(count: number): Filled {
   return found;
 }
 
-/** One call does BATCH operations. Divide the time shown by that. */
+/** Registers a benchmark. Each timed call does BATCH operations, so divide its time by BATCH. */
 function bench(
   name: string,
   count: number,

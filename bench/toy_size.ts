@@ -2,7 +2,7 @@
 
 const variable = "MAYFLY_BENCH_TOY";
 
-/** A plain `deno bench` has no permissions, and runs at full size. */
+/** True if the variable is set. A plain `deno bench` may not read it, and runs at full size. */
 export const isToy: boolean =
   Deno.permissions.querySync({ name: "env", variable }).state === "granted" &&
   Deno.env.get(variable) !== undefined;

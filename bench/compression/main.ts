@@ -21,7 +21,7 @@ import { RESULTS } from "./results.ts";
 
 const SIZES = [1024, 4096, 16_384, 49_152];
 const CONNECTIONS = 10;
-/** The number of distinct values per kind and size, and limits on the keys that hold them. */
+/** The number of distinct values per kind and size, and limits on the bytes and count of keys. */
 const VALUES = 250;
 const KEYS_BYTES = 24 * 1024 * 1024;
 const KEYS_MAX = 10_000;

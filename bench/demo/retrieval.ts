@@ -12,7 +12,7 @@ function randomVector(): Uint8Array {
   return new Uint8Array(numbers.buffer);
 }
 
-/** Queries until the result is disposed of. */
+/** Creates the index, and queries it until the returned object is disposed of. */
 export async function startRetrieval(port: number): Promise<AsyncDisposable> {
   const client = await connect(port);
   const replies = await client.pipeline([

@@ -9,7 +9,7 @@ export interface Traffic {
   readonly prompts: number;
 }
 
-/** Latency is the time until the end of an answer. */
+/** The result of a run. Latency is measured until the end of the streamed answer. */
 export interface Measurement {
   readonly requests: number;
   readonly p50Ms: number;

@@ -20,7 +20,7 @@ import { SizedServer } from "./sized_server.ts";
 
 const IS_TOY = Deno.env.get("MAYFLY_BENCH_TOY") === "1";
 const TOY_SIZE = 10;
-/** A setup runs only once, so shorter times are mostly noise. */
+/** The least time reported for a setup. It runs only once, so shorter times are mostly noise. */
 const SETUP_MS_MIN = 20;
 
 const unknown = Deno.args.find((part) => !SCENARIOS.some(({ name }) => name.includes(part)));
@@ -64,7 +64,7 @@ async function runScenario({ name, size, setup, retains = "N", scripts }: Scenar
   for (const server of servers) server.close();
 }
 
-/** The CPU time of a setup, and the memory that it retains. */
+/** Runs a setup, and returns its CPU time and the memory that it retains. */
 async function fill(server: SizedServer, setup: string): Promise<Cost> {
   const retainedBytes = () => {
     // The second collection accounts for the array buffers that the first one freed.
@@ -75,7 +75,7 @@ async function fill(server: SizedServer, setup: string): Promise<Cost> {
   const bytesBefore = retainedBytes(), startMs = cpuMs();
   await server.check(setup);
   const cpuUs = Math.max(SETUP_MS_MIN, cpuMs() - startMs) * 1000;
-  // The client holds on to its last request.
+  // The client keeps its last request in memory, so replace that request with a short one.
   await server.check("PING");
   return { cpuUs, bytes: retainedBytes() - bytesBefore };
 }

@@ -7,20 +7,27 @@ export const FACTOR = 10;
 export type Complexity = "1" | "log N" | "N" | "N log N";
 
 /**
- * Cache misses and chunked replies can cost 2.5 times as much per element. The next higher
- * complexity class costs `FACTOR` times as much.
+ * The factor by which growth may exceed the expected ratio. Cache misses and chunked replies can
+ * cost 2.5 times as much per element, whereas the next higher complexity class costs `FACTOR` times
+ * as much.
  */
 const TOLERANCE = 3;
 const ROUND_MS = 8;
 const ROUNDS_MIN = 4;
-/** A row that looks too steep gets more rounds, since compilation and GC can only add time. */
+/**
+ * A script that seems to grow too fast gets more rounds, since compilation and GC can only add
+ * time.
+ */
 const ROUNDS_MAX = 12;
 /**
  * Short scripts are pipelined up to this length, so that the client's own cost does not hide the
  * scripts' cost.
  */
 const PIPELINE_BYTES = 512;
-/** Smaller amounts are within the granularity of heap statistics and arena pages. */
+/**
+ * Memory use is rounded up to this, because heap statistics and arena pages are too coarse to
+ * measure less.
+ */
 const BYTES_MIN = 262_144;
 
 export interface Cost {
@@ -84,15 +91,15 @@ function summarize(rounds: readonly Cost[]): Cost {
   return { cpuUs: Math.min(...rounds.map(({ cpuUs }) => cpuUs)), bytes };
 }
 
-/** Heap, array buffers and store. Includes garbage that has not been collected yet. */
+/** Returns the bytes of heap, array buffers and store, including uncollected garbage. */
 export function usedBytes(server: SizedServer): number {
   const { heapUsed, external } = Deno.memoryUsage();
   return heapUsed + external + server.storeBytes;
 }
 
 /**
- * The cost of one run. Its bytes are too low if the run allocates more than the young generation
- * holds.
+ * Returns the cost of one run of the requests. The byte count is too low if the run allocates more
+ * than the young generation holds.
  */
 async function measureRound(server: SizedServer, requests: readonly Request[]): Promise<Cost> {
   const [first] = requests, isPipeline = requests.length === 1 && !first.isFromOther;
@@ -114,7 +121,7 @@ async function measureRound(server: SizedServer, requests: readonly Request[]): 
   return { cpuUs: spentMs * 1000 / runs, bytes };
 }
 
-/** Does nothing without `--v8-flags=--expose-gc`. */
+/** Forces a garbage collection. Does nothing without `--v8-flags=--expose-gc`. */
 export function collectGarbage(type: "minor" | "major"): void {
   (globalThis as { gc?: (options: { type: string }) => void }).gc?.({ type });
 }

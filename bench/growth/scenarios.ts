@@ -5,12 +5,15 @@ import type { Complexity } from "./measurement.ts";
 
 export interface Scenario {
   readonly name: string;
-  /** N at 1×. */
+  /** The smaller of the two sizes N at which the scripts run. */
   readonly size: number;
   readonly setup: string;
   /** How the memory that the setup retains may grow; linearly by default. */
   readonly retains?: Complexity;
-  /** Each script leaves the dataset at its size, so that it can be repeated. */
+  /**
+   * Scripts by their expected complexity. Each must leave the dataset's size unchanged, so that it
+   * can be repeated.
+   */
   readonly scripts: Partial<Record<Complexity, readonly string[]>>;
 }
 

@@ -10,12 +10,15 @@
 import { encodeCommands } from "../../tests/support/engine/engine_client.ts";
 
 export interface Request {
-  /** RESP, as Latin-1. */
+  /** The request in RESP, with one character per byte. */
   readonly text: string;
   readonly isFromOther: boolean;
 }
 
-/** The requests of a script. Consecutive commands of the main client form one pipeline. */
+/**
+ * Returns a script's requests for one size. Consecutive commands of the main client form one
+ * pipeline.
+ */
 export function expand(script: string, size: number): Request[] {
   const requests: { text: string; isFromOther: boolean }[] = [];
   for (const command of script.split("; ")) {

@@ -1,4 +1,4 @@
-// An engine in this thread, filled to one size, on which scripts run.
+// An in-process engine that runs the growth benchmark's scripts at one dataset size.
 import { EngineClient, errorOf, parseReplies } from "../../tests/support/engine/engine_client.ts";
 import { EnginePath } from "../../tests/support/engine/engine_path.ts";
 import { expand, type Request } from "./script.ts";

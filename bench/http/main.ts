@@ -158,7 +158,7 @@ async function run(rounds: number, seconds: number, only: string): Promise<void>
   }
 }
 
-/** Retries for five seconds, until the server is listening. */
+/** Posts a JSON body. Retries for five seconds, because the server may not be listening yet. */
 async function post(url: string, body: string): Promise<void> {
   for (let tries = 0;; tries++) {
     try {

@@ -35,7 +35,7 @@ export const fetchPolling: Fetcher = async (client, key, ttlMs, model) => {
   }
 };
 
-/** `expiryOptions` converts a TTL into the expiry options of SET. */
+/** Returns a GETLEASE fetcher. `expiryOptions` converts a TTL into the options of its SET. */
 function leased(expiryOptions: (ttlMs: number) => readonly string[]): Fetcher {
   return async (client, key, ttlMs, model) => {
     const reply = await client.command("GETLEASE", key, "LEASE", LEASE_MS, "WAIT", "30000", "TIED");

@@ -1,5 +1,5 @@
-// Model calls per needed value, for each way in which clients can share the work. The sockets are
-// real, and the model is a timer.
+// `deno task bench:leases`: counts model calls per needed value, for each strategy by which clients
+// avoid duplicate work. The server and sockets are real, and the model is simulated by a timer.
 import { Command } from "commander";
 import { connect, type RespClient } from "../../tests/support/clients/resp_client.ts";
 import { startServer } from "../../tests/support/servers/server.ts";

@@ -1,6 +1,6 @@
 // Random ranks by Zipf's law.
 
-/** Draws from 0 to `count - 1`. The first rank is twice as frequent as the second. */
+/** Returns a generator of ranks from 0 to `count - 1`. Rank 0 is twice as frequent as rank 1. */
 export function createZipf(count: number): () => number {
   const sums = new Float64Array(count);
   for (let i = 0, sum = 0; i < count; i++) sums[i] = sum += 1 / (i + 1);

@@ -57,7 +57,7 @@ interface Server {
 /** Starts a server with the `serve` task's flags and, if given, another Deno configuration file. */
 async function start(configPath: string | null): Promise<Server> {
   const port = freePort(), httpPort = freePort();
-  // From source, because the configuration replaces modules.
+  // Run from source, because an import map cannot replace modules inside the bundle.
   const serve = [...runtimeFlags(), SOURCE_ENTRY, "serve"];
   const config = configPath === null ? [] : ["--config", configPath, "--lock", `${ROOT}deno.lock`];
   const flags = ["--persistence", "off", "--workers", "1"];

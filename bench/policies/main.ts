@@ -62,7 +62,8 @@ const PRINTED_LRU: readonly (readonly [buffers: number, ratio: number])[] = [
 /** Accesses per round trip. A key that misses twice within one counts as a single miss. */
 const BLOCK = 32;
 /**
- * The attempts, and the tolerance, for finding a maxmemory at which Redis holds the wanted keys.
+ * The search for a maxmemory at which Redis holds the wanted number of keys: its maximum attempts,
+ * and its tolerance as a fraction of that number.
  */
 const LIMIT_TRIES_MAX = 10, LIMIT_PART = 0.02;
 const VALUE = "x".repeat(64);

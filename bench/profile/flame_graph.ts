@@ -10,8 +10,8 @@ const WIDTH = 1600, ROW = 17, CHARACTER_WIDTH = 7, WIDTH_MIN = 0.5;
 const KERNEL = " [kernel]";
 
 /**
- * The stacks of `perf script -F comm,ip,sym,dso`, each from its thread's name to the running
- * function.
+ * Parses the output of `perf script -F comm,ip,sym,dso`. Each stack starts with its thread's name
+ * and ends with the running function.
  */
 export function parseStacks(text: string): string[][] {
   return text.split("\n\n").filter((sample) => sample.trim() !== "").map((sample) => {
@@ -27,7 +27,7 @@ function frameName(line: string): string {
   return symbol.replace(/^JS:[*^~+']*/, "").replace(/file:\S*\//, "");
 }
 
-/** The functions that ran most often, with their share of all samples. */
+/** Returns the functions that were sampled most often, with their share of all samples. */
 export function busiestFunctions(stacks: readonly string[][], count: number): [string, number][] {
   return [...Map.groupBy(stacks, (stack) => stack.at(-1)!)]
     .map(([name, own]): [string, number] => [name, own.length / stacks.length])

@@ -8,7 +8,7 @@ import { median } from "../peers/report/statistics.ts";
 import { runChild } from "../peers/servers/children.ts";
 
 const CLIENTS = 200, DISTINCT = 10, MISSES = 1000, TOKENS = 300;
-/** The pace of a fast model. */
+/** The time between two tokens of a fast model. */
 const TOKEN_MS = 20;
 const [TOKEN] = answerEvents("chat/completions", "id", ["word"]);
 let lastPrompt = 0;
@@ -55,7 +55,7 @@ export async function measureDelays(model: MockModel, proxy: ProxyClient): Promi
   console.log(`delay added to a token, first client and 3 followers: ${added.join(", ")} ms`);
 }
 
-/** Returns each client's median time from the model's write to its own read. */
+/** Returns, for each client, the median time from the model writing a token to reading it. */
 async function tokenDelaysMs(model: MockModel, url: string, clients: number): Promise<number[]> {
   const request = chat(`${++lastPrompt}`, { stream: true }), readers = [];
   model.calls = [];
@@ -80,7 +80,10 @@ async function tokenDelaysMs(model: MockModel, url: string, clients: number): Pr
   return readers.map(({ delaysMs }) => median(delaysMs));
 }
 
-/** In the baseline the same streams bypass the proxy, so that the machine is equally busy. */
+/**
+ * Measures GET latency while answers stream through the proxy. In the baseline the same streams
+ * bypass the proxy, so that the machine is equally busy.
+ */
 export async function measureGets(
   model: MockModel,
   proxy: ProxyClient,

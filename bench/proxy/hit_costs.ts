@@ -20,7 +20,7 @@ export interface Target {
   readonly pid: number;
 }
 
-/** What an SDK sends besides its body. */
+/** The headers that an SDK typically sends. */
 const HEADERS = {
   "content-type": "application/json",
   accept: "application/json",
@@ -28,10 +28,10 @@ const HEADERS = {
   "user-agent": "OpenAI/Python",
   "x-stainless-retry-count": "0",
 };
-/** Makes an answer of about 2 KB. */
+/** The number of words in an answer of about 2 KB. */
 const WORDS = 150;
 
-/** Returns null if nginx is not installed. */
+/** Starts nginx as a caching proxy for `upstream`. Returns null if nginx is not installed. */
 export async function startNginx(folder: string, upstream: string): Promise<Target | null> {
   const program = findProgram("nginx");
   if (program === null) return null;
@@ -80,7 +80,7 @@ export async function measureHits(
       `wrk.method = "POST"\n${headers.join("")}wrk.body = [==[${body}]==]\n`,
     );
     const costsUs = targets.map((): number[] => []);
-    // The first round fills the caches, and lets the compiler work.
+    // The first round fills the caches, and warms up the JIT compiler.
     for (let round = -1; round < rounds; round++) {
       for (const [i, { url, pid }] of targets.entries()) {
         const beforeUs = processCpuUs(pid), calls = model.callCount;

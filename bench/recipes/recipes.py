@@ -1,4 +1,4 @@
-# Times the recipes of docs/inference.md beside what clients do without them, in turns; prints a table of medians.
+# Times the recipes of docs/inference.md against the usual approaches, and prints their medians.
 import os
 import pathlib
 import statistics
@@ -28,7 +28,7 @@ recipes = load()
 
 
 def server_cpu():
-    """Seconds, of all its threads."""
+    """Returns the CPU time of all the server's threads, in seconds."""
     fields = pathlib.Path(f"/proc/{server}/stat").read_text().rsplit(")", 1)[1].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 

@@ -10,8 +10,8 @@ const WORDS_PER_TEXT = 12, VOCABULARY = 50_000;
 const RARE_DOCUMENTS = 10;
 const DOCUMENT_BYTES = 2 ** 20;
 /**
- * Each write logs the whole document, and the kernel's cost for that varies fourfold from second to
- * second.
+ * Many rounds are needed, because each write logs the whole document, and the kernel's cost for
+ * that varies fourfold from second to second.
  */
 const JSON_ROUNDS = 15;
 

@@ -9,7 +9,7 @@ import {
 import { processCpuUs } from "../peers/servers/process_cpu.ts";
 
 const COMMANDS_PER_PIPELINE = 100;
-/** The kernel counts CPU time in steps of 10 ms. */
+/** The minimum CPU time of a round. It is long because the kernel counts in steps of 10 ms. */
 const ROUND_US = 400_000;
 const WARM_UP_US = 8_000_000;
 const TIMEOUT_MS = 600_000;
@@ -54,7 +54,7 @@ export class MeasuredServer implements Disposable {
     await this.#repeat(commands, WARM_UP_US);
   }
 
-  /** The CPU time of one of the commands, sent one at a time: the median of several rounds. */
+  /** Returns the CPU time per command, without pipelining, as the median of several rounds. */
   async costMs(commands: readonly Argument[][], rounds = 3): Promise<number> {
     const costsMs = [];
     for (let round = 0; round < rounds; round++) {

@@ -26,7 +26,7 @@ const K = 10;
 const FIRST_QUERIES = 300;
 const WIDTHS = [10, 25, 50, 100, 200, 400, 800];
 const EXACT = "HYBRID_POLICY ADHOC_BF";
-/** The field `n` is uniform from 0 to 999. */
+/** Filters by the share of documents that pass. The fields `n` and `t` are uniform in 0 to 999. */
 const FILTERS = { "0.1 %": "@t:{0}", "1 %": "@n:[0 9]", "10 %": "@n:[0 99]", "50 %": "@n:[0 499]" };
 
 export async function measureVectors(options: VectorOptions): Promise<void> {
@@ -146,14 +146,14 @@ export async function measureVectors(options: VectorOptions): Promise<void> {
   if (options.restart) await measureRestart(flags, searches()[0]);
 }
 
-/** The cost of the first queries, which includes compiling their code. */
+/** Returns the CPU time per query of the first queries, which includes compiling their code. */
 async function firstCost(server: MeasuredServer, commands: readonly Argument[][]): Promise<string> {
   const startUs = server.cpuUs;
   for (let i = 0; i < FIRST_QUERIES; i++) await server.ask(...commands[i % commands.length]);
   return `${((server.cpuUs - startUs) / FIRST_QUERIES / 1000).toFixed(3)} ms of CPU`;
 }
 
-/** For each vector, a range query whose radius just includes its K nearest. */
+/** Returns a range query for each vector, with a radius that just includes its K nearest. */
 async function rangesOf(server: MeasuredServer, queries: Uint8Array[]): Promise<Argument[][]> {
   const commands = [];
   for (const query of queries) {
@@ -216,7 +216,7 @@ async function measure(
   );
 }
 
-/** The 99th percentile of GET, one at a time, until `work` is done. */
+/** Sends GETs one at a time until `work` is done, and returns their p99 latency. */
 async function getLatencyMs(port: number, work: Promise<unknown>): Promise<number> {
   using reader = await MeasuredServer.connect(port);
   const timesMs: number[] = [];

@@ -1,5 +1,5 @@
-// When two observations of a generated call count as equal, and the differences from Redis 8.8 that
-// remain.
+// The rules for comparing the results of a generated call, and the known differences from Redis
+// 8.8.
 import type { Observation } from "./observed_server.ts";
 
 type Call = readonly string[];

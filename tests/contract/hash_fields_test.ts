@@ -41,7 +41,7 @@ async function eventsOf(port: number): Promise<unknown[]> {
 }
 
 Deno.test({
-  name: "hashes of up to 512 short fields keep Redis's order, and raise its events",
+  name: "hashes of up to 512 short fields have the same order and events as in Redis",
   ...needsReference(),
   async fn() {
     using data = new DataDirectory();

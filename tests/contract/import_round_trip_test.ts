@@ -1,7 +1,7 @@
 // suite: long
-// Generated calls run on Redis 8.8 and Valkey 9.1, and their data is imported from the RDB file, the
-// append-only files and the replication stream. Each import must equal what the server itself makes
-// of the same bytes. MAYFLY_FUZZ_RUNS sets the number of sequences, of 50 calls each.
+// Generated calls run on Redis 8.8 and Valkey 9.1, and their data is imported from the RDB file,
+// the append-only files and the replication stream. Each import must equal what the source server
+// loads from the same bytes. MAYFLY_FUZZ_RUNS sets the number of sequences, of 50 calls each.
 import assert from "node:assert/strict";
 import { commandsFor } from "../../src/cli/transfer/value_commands.ts";
 import { connect, plain } from "../support/clients/resp_client.ts";

@@ -1,5 +1,5 @@
-// What a kill must not split, resurrect or reorder: large records, earlier values of a key, and
-// concurrent writes to one key.
+// Recovery after a kill. Large records stay atomic, earlier values of a key do not come back, and
+// concurrent writes to one key keep their order.
 //
 // MAYFLY_TEST_SEED determines when the servers are killed.
 

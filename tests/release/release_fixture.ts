@@ -1,5 +1,6 @@
-// Has a released server write its data for tests/fixtures: a data directory, or for a name that ends in .gz the JetStream
-// streams of two clusters. It writes the cases of the last entry of RELEASES.
+// Runs a released server to write a fixture for tests/fixtures. The fixture is a data directory, or
+// the JetStream streams of two clusters if its name ends in .gz. It writes the cases of the last
+// entry of RELEASES.
 //
 //   deno run -A tests/release/release_fixture.ts CHECKOUT_OF_THE_RELEASE tests/fixtures/release-X.Y.Z
 //   deno run -A tests/release/release_fixture.ts CHECKOUT_OF_THE_RELEASE tests/fixtures/release-X.Y.Z-jetstream.json.gz

@@ -4,11 +4,11 @@ import { cpSync, rmSync } from "node:fs";
 import { ROOT, runtimeFlags } from "./runtime_flags.ts";
 import { currentBundle } from "./server_bundle.ts";
 
-/** `package.json` and the launcher also refer to this path. */
+/** The output folder. `package.json` and the launcher also refer to this path. */
 const OUTPUT = `${ROOT}dist/npm`;
 
 const bundle = await currentBundle(ROOT);
-// The names of chunks change with their contents.
+// Remove the previous build, because its chunks have other names and would not be overwritten.
 rmSync(OUTPUT, { recursive: true, force: true });
 cpSync(ROOT + bundle, OUTPUT, { recursive: true });
 const denoArguments = ["run", "--no-config", ...runtimeFlags()];

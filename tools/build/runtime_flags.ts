@@ -6,12 +6,12 @@ import { fileURLToPath } from "node:url";
 /** The folder of deno.json, with a trailing separator. */
 export const ROOT: string = fileURLToPath(new URL("../../", import.meta.url));
 
-/** deno.json has no field for these. */
+/** V8 options. They are passed on the command line, because deno.json has no field for them. */
 export const V8_FLAGS: readonly string[] = [
-  // Saves memory in every thread, as does the young generation of 1 MiB.
+  // Omitting the Maglev compiler and using a 1 MiB young generation save memory in every thread.
   "--no-maglev",
   "--max-semi-space-size=1",
-  // Otherwise each large reservation causes a full collection in every thread.
+  // Without this flag, each large memory reservation causes a full collection in every thread.
   "--incremental-marking-soft-trigger=90",
   // Lets a quiet worker return its garbage; see src/runtime/heap_release.ts.
   "--expose-gc",

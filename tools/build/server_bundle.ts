@@ -9,10 +9,11 @@ import { existsSync } from "node:fs";
 
 const FOLDER = "dist/serve";
 /**
- * A server that is still running loads parts of its bundle later, so older ones stay for a while.
+ * The number of bundles to keep. A running server loads parts of its bundle lazily, so an older
+ * bundle must not be deleted at once.
  */
 const BUNDLES_KEPT = 8;
-/** Includes the download of the bundler. */
+/** The time limit for bundling, including the download of the bundler. */
 const BUNDLE_MS_MAX = 120_000;
 
 /**
@@ -71,8 +72,8 @@ async function bundle(root: string, output: string): Promise<void> {
 }
 
 /**
- * Deno loads every module named in a literal `import()` at startup, in each thread. A computed name
- * keeps the import lazy.
+ * Rewrites `import("x")` to a computed name, which keeps the import lazy. Deno loads every module
+ * named in a literal `import()` at startup, in each thread.
  */
 function hideDynamicImports(root: string, folder: string): void {
   for (const path of filesIn(root, folder)) {
@@ -85,14 +86,14 @@ function hideDynamicImports(root: string, folder: string): void {
   }
 }
 
-/** A hash of everything that the bundle depends on. */
+/** Returns a hash of everything that the bundle depends on. */
 function fingerprintOf(root: string): string {
   const hash = createHash("sha256").update(Deno.version.deno);
   const add = (path: string) => hash.update(`${path}\0`).update(Deno.readFileSync(root + path));
   const addFolder = (folder: string) => {
     const entries = [...Deno.readDirSync(root + folder)].sort((a, b) => a.name < b.name ? -1 : 1);
     for (const { name, isDirectory } of entries) {
-      // Editors keep swap files and dangling lock links under such names.
+      // Skip dot files, because editors use such names for swap files and dangling lock links.
       if (!name.startsWith(".")) (isDirectory ? addFolder : add)(`${folder}/${name}`);
     }
   };

@@ -1,7 +1,7 @@
 // Chooses the server's entry module: the current bundle, or the source if no bundle can be built.
-// As a program, it prints the V8 flags and that module for the tasks `serve` and `mayfly`. Those
-// tasks fall back to the source themselves if this program fails: without a module,
-// `deno run serve` would start the task again, without end.
+// As a program, it prints the V8 flags and that module for the tasks `serve` and `mayfly`. If this
+// program fails, those tasks substitute the source entry. Without an entry module, their command
+// would become `deno run serve`, which starts the same task again, endlessly.
 
 import { existsSync } from "node:fs";
 import { ROOT, V8_ARGUMENT } from "./runtime_flags.ts";

@@ -14,8 +14,8 @@ const SUMMARY_TESTS_MAX = 3;
 const SUMMARY_LINE_LENGTH_MAX = 200;
 
 /**
- * The title, the error and the failing line of the first failed tests, indented. They are repeated
- * at the very end of the output, which is all that some CI systems keep.
+ * Returns the title, the error and the failing line of the first failed tests, indented. They are
+ * repeated at the very end of the output, which is all that some CI systems keep.
  */
 export function failureSummary(report: string): string[] {
   const failures = report.split(/^(?=.+ => \S+:\d+:\d+\nerror: )/m).slice(1, SUMMARY_TESTS_MAX + 1);

@@ -27,7 +27,7 @@ export interface GateArguments extends Selection {
   readonly requirePrograms: boolean;
 }
 
-/** The options, or a text to print: the help, or an error followed by the help. */
+/** Returns the parsed options, or a text to print: the help, preceded by any usage error. */
 export function readGateArguments(
   args: readonly string[],
 ): GateArguments | { readonly text: string; readonly isHelp: boolean } {

@@ -10,9 +10,9 @@ const SLOWEST_COUNT = 5;
 const LAST_LINES_COUNT = 8;
 
 export interface ReportOptions {
-  /** A test that is skipped for a missing program counts as a failure. */
+  /** True if a test that is skipped for a missing program counts as a failure. */
   readonly requirePrograms: boolean;
-  /** The user gave a title filter, so a file may run no tests. */
+  /** True if a file may run no tests, because the user gave a title filter. */
   readonly mayBeEmpty: boolean;
   readonly os: string;
 }
@@ -56,7 +56,7 @@ export class GateReport {
     return `${this.passed} passed, ${this.failed} failed, ${this.skipped} skipped`;
   }
 
-  /** Failures, the slowest steps, skips with what to install, and the totals as the last line. */
+  /** Returns the closing report: failures, slowest steps, skips, install advice, and totals. */
   lines(): string[] {
     const slowest = this.#durations.toSorted((a, b) => b.seconds - a.seconds)
       .slice(0, SLOWEST_COUNT).map(({ name, seconds }) => `${name} ${seconds.toFixed(0)} s`);

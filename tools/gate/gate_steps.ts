@@ -30,10 +30,13 @@ const MODE_SUITES: Readonly<Record<Mode, readonly Suite[]>> = {
   ok: ["quick", "test", "long"],
 };
 
-/** Catches hangs: several times what the slowest step takes on two busy cores. */
+/**
+ * A step's time limit, to catch hangs. It is several times what the slowest step takes on two busy
+ * cores.
+ */
 const TIMEOUT_MS = 900_000;
 
-/** The server's fallbacks for Deno's internal functions run only with this variable set. */
+/** Makes the server use Deno's public API in place of its internals, to test those fallbacks. */
 const PUBLIC_RUNTIME_ENV = { MAYFLY_PUBLIC_RUNTIME: "yes" };
 export const PUBLIC_RUNTIME_TESTS = [
   "http/http",
@@ -44,8 +47,8 @@ export const PUBLIC_RUNTIME_TESTS = [
   .map((name) => `tests/e2e/${name}_test.ts`);
 
 /**
- * The TCP tests run on the back end that the server chooses, which is io_uring where that works,
- * and on these.
+ * The I/O back ends on which the TCP tests are repeated. Their first run uses the server's own
+ * choice, which is io_uring where that works.
  */
 const OTHER_BACKENDS = Deno.build.os === "linux" ? ["epoll", "runtime"] : [];
 export const BACKEND_TESTS = [
@@ -77,7 +80,7 @@ const BARRIER_TESTS = [
 /** Tests and benchmarks have their own dependency list, so that the server does not download it. */
 const CONFIG = "--config=tests/deno.json";
 
-/** Runs before all other steps, whose time limits do not allow for downloads. */
+/** Installs the packages. It runs first, because the steps' time limits allow for no downloads. */
 export const INSTALL_ARGS = ["install", CONFIG];
 
 const TOY_ENV = { MAYFLY_BENCH_TOY: "1" };
@@ -95,8 +98,9 @@ const BENCHMARKS = [
 ];
 
 /**
- * The selected steps in the order in which they start. A filter selects tests only. Throws if a
- * path matches no file of the task, because a typo must not look like a pass.
+ * Returns the selected steps in starting order. A path or title filter skips the static checks and
+ * the benchmarks. Throws if a path matches no file of the task, because a typo must not look like a
+ * pass.
  */
 export function gateSteps(selection: Selection, files: readonly TestFile[]): Step[] {
   const { mode, paths, title } = selection, suites = MODE_SUITES[mode];
@@ -119,7 +123,7 @@ export function gateSteps(selection: Selection, files: readonly TestFile[]): Ste
   return [...suites.includes("quick") ? CHECKS : [], ...tests, ...mode === "ok" ? BENCHMARKS : []];
 }
 
-/** The title filter that selects the file's tests of `suites`; none if all belong to them. */
+/** Returns the title filter for the file's tests in `suites`, or undefined if all are in them. */
 function titlesOf(file: TestFile, suites: readonly Suite[]): string | undefined {
   if (!file.hasLongTests) return undefined;
   if (!suites.includes(file.suite)) return LONG_TITLES;

@@ -71,12 +71,18 @@ function testCases(junit: string): TestCase[] {
   return found;
 }
 
-/** Deno names a step `<test> > <step>`. A title may contain ` > ` too, so the parent must exist. */
+/**
+ * Returns true if the case is a step of another test. Deno names a step `<test> > <step>`, but a
+ * title may contain ` > ` too, so this checks that the parent exists.
+ */
 function isStep(one: TestCase, all: readonly TestCase[]): boolean {
   return all.some((other) => other.file === one.file && one.name.startsWith(`${other.name} > `));
 }
 
-/** Deduplicated, because Deno prints the same heading under ERRORS and under FAILURES. */
+/**
+ * Returns a line for each distinct match. Deno prints the same heading under ERRORS and under
+ * FAILURES.
+ */
 function lines(text: string, pattern: RegExp, prefix: string): string[] {
   return [...new Set([...text.matchAll(pattern)].map((match) => `${prefix} ${match[1]}`))];
 }

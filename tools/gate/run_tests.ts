@@ -27,7 +27,7 @@ function printProgress(line: string): void {
   Deno.stdout.writeSync(new TextEncoder().encode(text));
 }
 
-/** Deno shows the progress of downloads itself. */
+/** Installs the tests' packages, and returns true on success. Deno prints the progress itself. */
 async function installPackages(): Promise<boolean> {
   const command = new Deno.Command(Deno.execPath(), { args: INSTALL_ARGS, stdin: "null" });
   return (await command.spawn().status).success;

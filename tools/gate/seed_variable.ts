@@ -6,7 +6,7 @@ export const DEFAULT_SEED = 20_251;
 const SEED_MAX = 2 ** 31 - 1;
 const FRESH_SEED_MAX = 1_000_000_000;
 
-/** The seed that a value of the variable selects. Throws if it selects none. */
+/** Returns the seed for a value of the variable. Throws if the value is invalid. */
 export function parseSeed(text: string | undefined): number {
   if (text === undefined || text === "") return DEFAULT_SEED;
   if (text === "random") return 1 + Math.floor(Math.random() * FRESH_SEED_MAX);

@@ -3,11 +3,14 @@
 interface Packages {
   readonly apt?: string;
   readonly brew?: string;
-  /** From conda-forge, where the system's package is too old. */
+  /** The conda-forge package, for programs whose system package is too old. */
   readonly conda?: string;
 }
 
-/** Keyed by the name passed to `needs()`, or that `tests/support/needs.ts` derives for a module. */
+/**
+ * The packages of each program. The key is the name passed to `needs()`, or the name that
+ * `tests/support/needs.ts` derives for a Python or PHP module.
+ */
 export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "chromium": { apt: "chromium" },
   "curl": { apt: "curl", brew: "curl" },

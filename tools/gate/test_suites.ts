@@ -1,7 +1,7 @@
 // Finds the test files and assigns each to a suite, by its folder or by a `// suite: NAME` line.
 // A single test moves to the long suite by a title that starts with "[long] ".
 
-/** `quick` is part of `test`; `long` is not. */
+/** The test suites. `deno task test` runs `quick` and `test`, but not `long`. */
 export const SUITES = ["quick", "test", "long"] as const;
 export type Suite = (typeof SUITES)[number];
 
@@ -16,14 +16,14 @@ export interface TestFile {
 export const LONG_TITLES = "/^\\[/";
 export const OTHER_TITLES = "/^[^\\[]/";
 
-/** Files in any other folder belong to `test`. */
+/** The default suite by folder of `tests/`. Files in any other folder belong to `test`. */
 const FOLDER_SUITES: Readonly<Record<string, Suite>> = {
   unit: "quick",
   crash: "long",
   sim: "long",
 };
 
-/** Throws if the file's `// suite:` line names an unknown suite. */
+/** Classifies a test file. Throws if its `// suite:` line names an unknown suite. */
 export function testFile(path: string, source: string): TestFile {
   return { path, suite: suiteOf(path, source), hasLongTests: /["'`]\[long\] /.test(source) };
 }

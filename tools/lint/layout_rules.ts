@@ -126,7 +126,7 @@ const ROOT_LEAVES: readonly string[] = ["limits.ts", "clock.ts", "session.ts", "
   .map((name) => `src/${name}`);
 
 /**
- * Platform differences and the scheduler, which every file may import, the root's leaves included.
+ * The files for platform differences and scheduling. Every file may import them, even ROOT_LEAVES.
  */
 const PORTABILITY: readonly string[] = [
   "pacing.ts",
@@ -138,8 +138,8 @@ const PORTABILITY: readonly string[] = [
   .map((name) => `src/runtime/${name}`);
 
 /**
- * The files of `protocol` and `wal` that the layers below may import: interfaces, and the ring that
- * the engine appends to, with its shared state. Additions should be deliberate.
+ * The files of `protocol` and `wal` that the layers in SEAM_USERS may import: interfaces, and the
+ * ring that the engine appends to, with its shared state. Additions should be deliberate.
  */
 const SEAMS: ReadonlySet<string> = new Set([
   "src/protocol/error_replies.ts",
@@ -161,7 +161,7 @@ const SEAM_USERS: readonly string[] = [
   "users",
 ];
 
-/** Wire formats that import nothing, and the layers that may import each from outside its own. */
+/** Wire format files, which import nothing, and the other layers that may import each of them. */
 const WIRE_FORMATS: Readonly<Record<string, readonly string[]>> = {
   "src/cluster/bigint_json.ts": ["cluster/nats", "cluster/migration"],
   "src/cluster/node_command.ts": ["cluster/nats", "server"],
@@ -188,7 +188,7 @@ const HOST_MODULES =
   /^node:(?:fs|net|os|process|child_process|worker_threads|http2?|https|dgram|tls|dns)(?:\/|$)/;
 
 const VAGUE_NAMES = /^(?:index|util|utils|helper|helpers|type|types|common|misc)$/;
-/** Assembled from pieces, so that this file passes its own rule. */
+/** Markers of unfinished work. They are concatenated, so that this file passes its own rule. */
 const UNFINISHED = new RegExp(`\\b(?:${["TO" + "DO", "FIX" + "ME", "X".repeat(3)].join("|")})\\b`);
 
 const IMPORTS = /(?:\bfrom\s*|\bimport\s*(?:\(\s*)?)(["'])((?:(?!\1)[^\\\n])+)\1/g;

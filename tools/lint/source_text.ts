@@ -23,7 +23,7 @@ export function splitSource(source: string): SourceText {
   /** One entry per open `${`: how many braces are open inside it. */
   const templates: number[] = [];
   let at = 0;
-  let before = ""; // the code so far on this stretch, for telling division from a regular expression
+  let before = ""; // The preceding code, to tell a division from a regular expression.
 
   while (at < chars.length) {
     const two = chars[at]! + (chars[at + 1] ?? "");

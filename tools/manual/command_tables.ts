@@ -45,12 +45,12 @@ const TITLES: Readonly<Record<typeof GROUPS[number], string>> = {
   server: "Server",
   cluster: "Cluster",
 };
-/** The other groups would only repeat Redis's documentation. */
+/** The groups whose tables have descriptions. The others would only repeat Redis's manual. */
 const DESCRIBED_GROUPS: readonly string[] = ["json", "search", "server"];
 /** Matches the `since` of commands that Redis does not have. */
 const OWN_VERSION = /^0\./;
 
-/** Too long for a table. The page lists the filters separately. */
+/** Abbreviations of syntaxes that are too long for a table. The page lists their filters. */
 const SHORT_SYNTAX: Readonly<Record<string, string>> = {
   "client|list": "[filter value ...]",
   "client|kill": "<ip:port | filter value [filter value ...]>",
@@ -90,7 +90,7 @@ function tableRow(row: Command, isDescribed: boolean): string {
   return `| ${code(name)}${own} | ${syntax === "" ? "" : code(syntax)} |${description}`;
 }
 
-/** `key value [NX | XX] [EX seconds | PX milliseconds]`: the notation of Redis's documentation. */
+/** Formats arguments as Redis's documentation does: `key value [NX | XX] [EX seconds]`. */
 function syntaxOf(all: readonly CommandArgument[]): string {
   return all.map(syntaxOfArgument).join(" ");
 }

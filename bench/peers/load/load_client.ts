@@ -26,7 +26,8 @@ if (import.meta.main) {
 }
 
 /**
- * Prints `ready` once all connections work. When standard input closes, prints how many were lost.
+ * Holds idle connections. Prints `ready` once all are open, and the number of lost connections when
+ * standard input closes.
  */
 async function hold(spec: LoadSpec): Promise<void> {
   const connections = await openConnections(spec);

@@ -1,14 +1,11 @@
-// Runs a `closed` load specification on the closed-loop generator.
+// The load generator's closed loop: each connection sends a batch and waits for its replies.
 import { runClosedLoop } from "../../../src/cli/client/closed_loop.ts";
 import { loadResult, openConnections } from "./load_connection.ts";
 import type { LoadResult, LoadSpec } from "./load_generator.ts";
 import { keyPicker, ManyGetWriter, RequestWriter } from "./requests.ts";
 import { LatencyHistogram } from "../report/statistics.ts";
 
-/**
- * Runs the specification's warm-up and then its recorded seconds. A batch's latency counts for each
- * of its requests.
- */
+/** Runs the warm-up and then the measurement. Each request is recorded with its batch's latency. */
 export async function runClosed(spec: LoadSpec): Promise<LoadResult> {
   const connections = await openConnections(spec);
   const histogram = new LatencyHistogram();
@@ -39,7 +36,8 @@ export async function runClosed(spec: LoadSpec): Promise<LoadResult> {
   });
 }
 
-// Returns a function that refills one buffer per batch. That is safe once the last was answered.
+// Returns a function that encodes the next batch. It reuses one buffer, which is safe because the
+// previous batch has been answered by then.
 function batchWriter(spec: LoadSpec, seed: number): () => Uint8Array {
   const nextKey = keyPicker(seed, spec.keyCount);
   if (spec.keysPerGet > 1) {

@@ -16,7 +16,10 @@ const READ_BYTES_FEW = 64 * 1024;
 const READ_BYTES_MANY = 512;
 const MANY_CONNECTIONS = 1000;
 
-/** Uses the server's fast socket, so that the generator does not become the bottleneck. */
+/**
+ * A connection that uses mayfly's own fast socket class, so that the generator does not become the
+ * bottleneck.
+ */
 export type LoadConnection = AnyLoadConnection<Socket>;
 
 /** Opens all connections and completes a request on each, so that none is left in the backlog. */

@@ -27,7 +27,7 @@ export interface LoadSpec {
   readonly setPercent: number;
   /** Requests per second over all connections, `paced` only. */
   readonly ratePerS: number;
-  /** The warm-up, which is not recorded, and the recorded time after it. */
+  /** The duration of the unrecorded warm-up, and of the measurement after it. */
   readonly warmSeconds: number;
   readonly seconds: number;
   /** A request that each connection sends once, at the start. */
@@ -49,7 +49,7 @@ export interface LoadResult {
   readonly errors: number;
   readonly firstError: string;
   readonly wrongLengths: number;
-  /** Requests dropped because the server had 64 unanswered on their connection. */
+  /** Requests not sent because their connection already had 64 unanswered requests. */
   readonly stalled: number;
   /** Requests dropped because the generator itself fell behind. */
   readonly late: number;
@@ -85,7 +85,7 @@ export async function generateLoad(spec: LoadSpec): Promise<LoadResult> {
   ) as LoadResult;
 }
 
-/** Connections that stay open until `release()`, which returns how many the server has closed. */
+/** Idle connections. `release()` closes them, and returns how many the server had closed. */
 export interface HeldConnections {
   release(): Promise<number>;
 }

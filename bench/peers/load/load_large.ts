@@ -9,7 +9,10 @@ import { LatencyHistogram } from "../report/statistics.ts";
 
 const READ_BYTES = 1 << 20;
 
-/** Loops until the time is up, and at least once. One operation is one write and one read. */
+/**
+ * Writes and reads the value until the time is up, and at least once. One operation is one write
+ * and one read.
+ */
 export async function runLargeValues(spec: LoadSpec): Promise<LoadResult> {
   const socket = await openSocket(spec.port);
   const connection: LoadConnection = {

@@ -6,7 +6,7 @@ const CELLS = 3;
 // Deno's timers fire after 1 to 2 ms, whereas Atomics.wait is accurate to 0.1 ms.
 const TICK_MS = 0.25;
 
-/** `next()` resolves at the next tick, or immediately if a tick was missed. */
+/** A source of ticks. `next()` resolves at the next tick, or immediately if a tick was missed. */
 export class LoadTicker {
   readonly #cells = new Int32Array(new SharedArrayBuffer(CELLS * 4));
   readonly #worker = new Worker(import.meta.url, { type: "module" });

@@ -7,9 +7,9 @@ export interface RedisBenchmarkSpec {
   readonly pipeline: number;
   readonly operations: number;
   readonly keyCount: number;
-  /** The value size for its built-in tests. */
+  /** The value size for redis-benchmark's built-in tests. */
   readonly valueBytes?: number;
-  /** `get` and `set` are its built-in tests. An array is a custom command. */
+  /** The name of a built-in test, or the words of a custom command. */
   readonly command: "get" | "set" | readonly string[];
   /**
    * Appends an argument of this length via stdin, since a command-line argument is limited to 128
@@ -26,7 +26,7 @@ export interface RedisBenchmarkResult {
   readonly latencyUsP99: number;
 }
 
-// After the name: rps, then avg, min, p50, p95, p99 and max latency in ms.
+// The CSV columns after the test's name: rps, then avg, min, p50, p95, p99 and max latency in ms.
 const COLUMNS_AFTER_NAME = 7;
 
 /**

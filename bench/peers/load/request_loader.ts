@@ -16,7 +16,7 @@ export function request(words: readonly string[]): string {
   return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
 }
 
-/** `<name>:<index>` as redis-benchmark writes it. */
+/** Returns `<name>:<index>`, with the index padded to 12 digits as redis-benchmark does. */
 export function numberedKey(name: string, index: number): string {
   return `${name}:${String(index).padStart(NUMBER_DIGITS, "0")}`;
 }

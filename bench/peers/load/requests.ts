@@ -10,7 +10,7 @@ const CR = 13, LF = 10, ZERO = 48;
 export const KEY_BYTES = 16;
 const KEY_PREFIX_BYTES = 4;
 
-/** Key number `index` as redis-benchmark writes it, padded with zeros to `keyBytes`. */
+/** Returns the name of key `index` in redis-benchmark's format, padded with zeros to `keyBytes`. */
 export function keyText(index: number, keyBytes = KEY_BYTES): string {
   return `key:${String(index).padStart(keyBytes - KEY_PREFIX_BYTES, "0")}`;
 }
@@ -87,7 +87,7 @@ export class RequestWriter {
     return at + this.#set.length;
   }
 
-  /** Like `writeSet()`, with the value `valueText(index)`. Slower, and meant for loading. */
+  /** Writes a SET of `valueText(index)` and returns where it ends. Slower than `writeSet()`. */
   writeSetOwnValue(into: Uint8Array, at: number, index: number): number {
     const end = this.writeSet(into, at, index);
     const from = at + this.#setValueAt;
@@ -112,7 +112,7 @@ function respExpiry(expiresAtMs: number): string {
   return `$4\r\nPXAT\r\n$${text.length}\r\n${text}\r\n`;
 }
 
-/** One request for many keys at once: RESP's MGET, memcached's get with several keys. */
+/** Encodes multi-key reads: MGET in RESP, and `get` with several keys for memcached. */
 export class ManyGetWriter {
   readonly #template: Uint8Array;
   readonly #keyEnds: number[] = [];

@@ -24,7 +24,7 @@ export interface Bar {
 }
 
 const KIB = 1024;
-/** In `against`: whichever of these has the lower figure in each run. */
+/** A value for `against` that selects, in each run, the server of BEST_OF with the lower figure. */
 const BEST = "best", BEST_OF = ["redis", "valkey"];
 
 function toRedis(
@@ -169,8 +169,8 @@ export function figuresByRun(
 }
 
 /**
- * Checks a server against the targets of the groups that ran. Errors use the maximum, not the
- * median.
+ * Checks a server against the targets of the groups that ran. Error counts are judged by their
+ * maximum over the runs, and other metrics by their median.
  */
 export function judge(
   samples: readonly Sample[],

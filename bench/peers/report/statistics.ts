@@ -1,6 +1,6 @@
 // Medians, paired ratios and a latency histogram for the load benchmark.
 
-/** Returns NaN for no values. */
+/** Returns the median, or NaN if there are no values. */
 export function median(values: readonly number[]): number {
   if (values.length === 0) return NaN;
   const sorted = [...values].sort((a, b) => a - b);
@@ -57,8 +57,8 @@ export class LatencyHistogram {
   }
 
   /**
-   * The latency in microseconds that `fraction` (0 to 1) of the requests did not exceed; NaN when
-   * there are none.
+   * Returns the latency in µs that `fraction` (0 to 1) of the requests did not exceed, or NaN if
+   * none were recorded.
    */
   percentileUs(fraction: number): number {
     if (this.#total === 0) return NaN;

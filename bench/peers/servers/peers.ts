@@ -14,7 +14,7 @@ export interface StartOptions {
    * file.
    */
   readonly fsync?: "everysec" | "always" | "snapshot";
-  /** Servers that are started with the same name share their data directory. Default: a new one. */
+  /** Names the data directory, so that a later server can reuse it. By default it is a new one. */
   readonly dataName?: string;
 }
 

@@ -30,7 +30,9 @@ export interface MachineTicks {
   readonly steal: number;
 }
 
-/** `total` leaves out guest time, which the kernel already counts as user time. */
+/**
+ * Parses /proc/stat. `total` leaves out guest time, which the kernel already counts as user time.
+ */
 export function machineTicksFromStat(statText: string): MachineTicks {
   const ticks = statText.split("\n", 1)[0].trim().split(/\s+/).slice(1, 9).map(Number);
   if (ticks.length < 8 || ticks.some(Number.isNaN)) {

@@ -11,7 +11,7 @@ const STREAMS = 1_000;
 /** The number of collections that are filled before the first run. */
 const FILLED = 4;
 const SMALL_ELEMENTS = 20;
-/** There is one small collection for every this many elements of the large one. */
+/** The number of small collections is the large collection's element count divided by this. */
 const SMALL_PART = 10;
 const ELEMENTS_PER_REQUEST = 100;
 

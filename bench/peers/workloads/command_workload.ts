@@ -6,7 +6,10 @@ import { sendRequests } from "../load/request_loader.ts";
 import type { Bench } from "./workload.ts";
 
 const FIRST_OPERATIONS_MAX = 20_000;
-/** Limits the bytes of the calibration run, and those in flight: large values use fewer clients. */
+/**
+ * Limits the bytes that the calibration run moves, and the bytes in flight. Large values therefore
+ * use fewer clients.
+ */
 const MOVED_BYTES_MAX = 64 << 20;
 
 export interface CustomCommand {
@@ -18,11 +21,11 @@ export interface CustomCommand {
   readonly valueBytes?: number;
   /** The approximate size of one request plus its reply, if that is large. */
   readonly movedBytes?: number;
-  /** Sent the same number of times before each run, to create what the command removes. */
+  /** A command that creates what the measured one removes. It runs first, equally often. */
   readonly before?: readonly string[];
-  /** Skipped on servers that lack the command. */
+  /** True if some servers may lack the command. Those servers are skipped. */
   readonly isNew?: boolean;
-  /** Sent before each run, so that the command's data does not accumulate. */
+  /** Commands to send before each run, so that the measured command's data does not accumulate. */
   readonly clearing?: readonly (readonly string[])[];
 }
 
@@ -37,7 +40,7 @@ export interface CommandWorkload {
   check(server: RunningServer): Promise<void>;
 }
 
-/** All servers run side by side, and only the one being measured is under load. */
+/** Measures each command on each server. All servers stay up, and one at a time is under load. */
 export async function runCommandWorkload(bench: Bench, workload: CommandWorkload): Promise<void> {
   const { group } = workload;
   const executable = await findRedisBenchmark();

@@ -47,7 +47,10 @@ export const EXPIRY_GROUP: WorkloadGroup = {
   },
 };
 
-/** Runs two storms on one server. During the first, JIT compilation competes with the clients. */
+/**
+ * Measures two mass expiries ("storms") on one server. During the first, JIT compilation competes
+ * with the clients.
+ */
 async function measureStorms(bench: Bench, peer: Peer, run: number): Promise<void> {
   const { sizes } = bench;
   await withServer(bench, peer, "expiry storm", { workers: 1 }, async (server) => {

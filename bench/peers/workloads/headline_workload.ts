@@ -14,7 +14,7 @@ import { type Bench, settledRssBytes, withServer, type WorkloadGroup } from "./w
 
 /** Later runs need only this fraction of the warm-up, because the code is already compiled. */
 const LATER_WARMING = 1 / 6;
-/** In multiples of `Sizes.settleMs`: 15 s at full size. */
+/** The wait after FLUSHALL, in multiples of `Sizes.settleMs`: 15 s at full size. */
 const FLUSH_WAIT_TIMES = 15;
 
 export const HEADLINE_GROUP: WorkloadGroup = {
@@ -35,7 +35,7 @@ export const HEADLINE_GROUP: WorkloadGroup = {
   },
 };
 
-/** All servers run side by side and take turns. */
+/** Starts every server once for scenarios with the same settings, and measures them in turn. */
 async function runTogether(bench: Bench, scenarios: readonly Scenario[]): Promise<void> {
   const servers: RunningServer[] = [], { sizes } = bench;
   let name = "", workload = scenarios[0].name;

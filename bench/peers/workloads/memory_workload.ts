@@ -18,7 +18,8 @@ export const MEMORY_GROUP: WorkloadGroup = {
 };
 
 /**
- * One server is filled, half emptied and refilled. Another is loaded directly with the final data.
+ * Measures fragmentation. One server is filled, half emptied and refilled, and its memory is
+ * compared with a second server that is loaded directly with the final data.
  */
 async function measurePeer(bench: Bench, peer: Peer, run: number): Promise<void> {
   const keys = bench.sizes.manyKeys;
@@ -67,7 +68,7 @@ async function measurePeer(bench: Bench, peer: Peer, run: number): Promise<void>
   });
 }
 
-// Marks exactly half of the keys, the same ones for every server: a shuffle with a fixed seed.
+// Returns a flag per key, set for exactly half. The seed is fixed, so all servers get the same.
 function randomHalf(keys: number): Uint8Array {
   const marks = new Uint8Array(keys).fill(1, 0, keys >> 1);
   const draw = keyPicker(0x1b873593, 0x1_0000_0000);

@@ -8,13 +8,13 @@ const SECONDS_SLACK = 60;
 
 export interface Pace {
   /**
-   * redis-benchmark takes a request count. A run with this count calibrates the counts of the timed
-   * runs.
+   * The request count of the calibration run. redis-benchmark takes a count and not a duration, so
+   * the calibration's throughput determines the counts of the timed runs.
    */
   readonly firstOperations: number;
   readonly warmSeconds: number;
   readonly seconds: number;
-  /** An unmeasured command that is sent the same number of times before each run. */
+  /** An unmeasured command that is sent before each run, as often as the measured one. */
   readonly before?: readonly string[];
 }
 

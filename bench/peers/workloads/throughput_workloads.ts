@@ -108,7 +108,7 @@ export const THROUGHPUT_GROUPS: readonly WorkloadGroup[] = GROUPS.map((group) =>
   run: (bench: Bench) => runGroup(group, bench),
 }));
 
-/** All servers run side by side, and their measurements are interleaved: A B A B, not A A B B. */
+/** Runs one group. All servers stay up, and are measured alternately: A B A B, not A A B B. */
 async function runGroup(group: ThroughputGroup, bench: Bench): Promise<void> {
   const range: KeyRange = {
     first: 0,

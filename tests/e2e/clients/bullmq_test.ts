@@ -1,4 +1,4 @@
-// BullMQ, the job queue of Node: jobs that are retried, delayed, in the order of priorities, and that wait for others.
+// BullMQ, a Node job queue, against a real server: retries, delays, priorities and child jobs.
 //
 // Its scripts keep jobs in hashes, lists and sorted sets, its workers wait in BZPOPMIN, and events are a stream.
 import assert from "node:assert/strict";

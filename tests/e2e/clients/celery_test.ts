@@ -1,11 +1,11 @@
-// Celery, the job queue of Python, where Python has it: a worker and jobs of all kinds.
+// Celery, a Python job queue, against a real server. Skipped if Celery is not installed.
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { needsPythonModule, pythonWith } from "../../support/needs.ts";
 import { startServer } from "../../support/servers/server.ts";
 
 Deno.test({
-  name: "Celery's worker gets its jobs, and their results come back",
+  name: "a Celery worker runs its jobs and returns their results",
   ...needsPythonModule("celery"),
   fn: async () => {
     await using server = await startServer({ workers: 2 });

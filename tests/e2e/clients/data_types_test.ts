@@ -1,5 +1,5 @@
-// Sets, sorted sets, lists, streams, positions and HyperLogLogs by the client libraries ioredis and redis (node-redis): what
-// applications call, and the forms in which they get the replies, in RESP2 and RESP3.
+// Sets, sorted sets, lists, streams, geo and HyperLogLog commands through ioredis and node-redis,
+// in RESP2 and RESP3.
 import assert from "node:assert/strict";
 import { Redis } from "ioredis";
 import { createClient } from "redis";
@@ -8,7 +8,7 @@ import { type RunningServer, startServer } from "../../support/servers/server.ts
 const ROME = [12.4964, 41.9028], PARIS = [2.3522, 48.8566];
 const WAIT_SECONDS = 5;
 
-Deno.test("ioredis and node-redis have every family of data types", async (t) => {
+Deno.test("ioredis and node-redis can use every data type", async (t) => {
   await using server = await startServer({ workers: 2 });
   for (const version of [2, 3] as const) {
     await t.step(`ioredis in RESP${version}`, () => useIoredis(server, version));

@@ -1,4 +1,4 @@
-# Runs the recipes of docs/inference.md as they are there; prints "ok" if each does what the page says.
+# Runs the recipes of docs/inference.md verbatim. Prints "ok" if each behaves as documented.
 import sys
 import threading
 import time

@@ -13,7 +13,7 @@ function createClient(port: number, more: Record<string, unknown> = {}): Redis {
 }
 
 for (const protocol of [2, 3]) {
-  Deno.test(`ioredis speaks to the server in RESP${protocol}`, async (t) => {
+  Deno.test(`ioredis works in RESP${protocol}`, async (t) => {
     await using server = await startServer({ workers: 2 });
     const client = createClient(server.port, { protocol });
     try {
@@ -31,11 +31,11 @@ for (const protocol of [2, 3]) {
         assert.match(String(await client.client("LIST")), /lib-name=ioredis/);
         await assert.rejects(client.call("NOSUCH", "x"), /unknown command/);
       });
-      await t.step("bytes of every kind", async () => {
+      await t.step("binary keys and values", async () => {
         await client.set(BYTES, BYTES);
         assert.deepEqual(await client.getBuffer(BYTES), BYTES);
       });
-      await t.step("hashes, and the time to live of their fields", async () => {
+      await t.step("hashes and field TTLs", async () => {
         assert.equal(await client.hset("h", { a: 1, b: "zwei" }), 2);
         assert.deepEqual(await client.hgetall("h"), { a: "1", b: "zwei" });
         assert.deepEqual(await client.hgetall("nobody"), {});
@@ -86,7 +86,7 @@ for (const protocol of [2, 3]) {
         assert.equal(await client.multi().set("t", "lost").exec(), null);
         assert.equal(await client.get("t"), "9");
       });
-      await t.step("a stream over all keys", async () => {
+      await t.step("a streamed scan of all keys", async () => {
         const found = new Set<string>();
         for await (const keys of client.scanStream({ match: "p:*", count: 100 })) {
           for (const key of keys as string[]) found.add(key);

@@ -13,7 +13,7 @@ function keyvOf(server: RunningServer, RESP: 2 | 3): Keyv {
 }
 
 for (const version of [2, 3] as const) {
-  Deno.test(`@keyv/redis keeps, reads, expires and clears in RESP${version}`, async () => {
+  Deno.test(`@keyv/redis stores, reads, expires and clears in RESP${version}`, async () => {
     await using server = await startServer({ workers: 2 });
     const keyv = keyvOf(server, version);
     try {

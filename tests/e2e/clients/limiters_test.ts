@@ -1,4 +1,5 @@
-// Limiters of calls, as applications use them: rate-limiter-flexible, and express-rate-limit with rate-limit-redis.
+// Rate limiting libraries against a real server: rate-limiter-flexible, and express-rate-limit with
+// rate-limit-redis.
 import assert from "node:assert/strict";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -36,7 +37,7 @@ Deno.test("rate-limiter-flexible admits exactly its limit, across clients of all
   }
 });
 
-Deno.test("express-rate-limit counts in the cache by rate-limit-redis", async () => {
+Deno.test("express-rate-limit keeps its counters in the server through rate-limit-redis", async () => {
   await using server = await startServer({ workers: 2 });
   const client = createClient({ socket: { port: server.port } });
   client.on("error", () => {});

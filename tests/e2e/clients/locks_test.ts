@@ -1,4 +1,5 @@
-// Libraries of locks, as applications use them: redlock, redis-semaphore. Their scripts release and extend locks.
+// The lock libraries redlock and redis-semaphore against a real server. Their scripts release and
+// extend locks.
 import assert from "node:assert/strict";
 import { Redis } from "ioredis";
 import Redlock from "redlock";
@@ -31,7 +32,7 @@ async function countWith(
   }
 }
 
-Deno.test("redlock's locks keep others out, are extended, and released by their holder alone", async () => {
+Deno.test("redlock's locks are exclusive, can be extended, and are released only by their holder", async () => {
   await using server = await startServer({ workers: 2 });
   const settings = { retryCount: 10_000, retryDelay: 5, retryJitter: 5 };
   await countWith(server.port, async (client, use) => {
@@ -55,7 +56,7 @@ Deno.test("redlock's locks keep others out, are extended, and released by their 
   }
 });
 
-Deno.test("redis-semaphore's Mutex keeps others out, and refreshes its lock", async () => {
+Deno.test("redis-semaphore's Mutex is exclusive, and refreshes its lock", async () => {
   await using server = await startServer({ workers: 2 });
   await countWith(server.port, async (client, use) => {
     const options = { acquireTimeout: 60_000, lockTimeout: TTL_MS, retryInterval: 5 };
@@ -79,7 +80,7 @@ Deno.test("redis-semaphore's Mutex keeps others out, and refreshes its lock", as
   }
 });
 
-Deno.test("redis-semaphore's Semaphore admits up to its limit, and another client for each that leaves", async () => {
+Deno.test("redis-semaphore's Semaphore admits up to its limit, and one more client for each release", async () => {
   await using server = await startServer({ workers: 2 });
   const clients = Array.from({ length: HOLDERS }, () => new Redis(server.port)), limit = 2;
   let inside = 0, most = 0;

@@ -1,4 +1,4 @@
-# The recipes of docs/inference.md by their names, as the page has them.
+# Loads the recipes of docs/inference.md, by name.
 import pathlib
 import re
 

@@ -1,5 +1,5 @@
-// Programs that live on messages: node-redis with a cache of its own, publish and subscribe of two libraries, and socket.io
-// over several servers.
+// Libraries that depend on pushed messages: node-redis's client-side cache, Pub/Sub between two
+// libraries, and socket.io over several servers.
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -21,7 +21,7 @@ function isSame(a: Uint8Array | undefined, b: Uint8Array): boolean {
   return a?.length === b.length && a.every((byte, i) => byte === b[i]);
 }
 
-Deno.test("Triton's cache, RedisVL's embeddings and LMCache's blocks come back as they were", async () => {
+Deno.test("Triton's cache, RedisVL's embeddings and LMCache's blocks are returned unchanged", async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port, { timeoutMs: 30_000 });
 

@@ -16,7 +16,7 @@ async function connected(port: number, RESP: 2 | 3) {
 }
 
 for (const version of [2, 3] as const) {
-  Deno.test(`node-redis speaks to the server in RESP${version}`, async (t) => {
+  Deno.test(`node-redis works in RESP${version}`, async (t) => {
     await using server = await startServer({ workers: 2 });
     const client = await connected(server.port, version);
     try {
@@ -38,12 +38,12 @@ for (const version of [2, 3] as const) {
         assert.ok(Number(stats["keys.count"]) > 0);
         await assert.rejects(client.sendCommand(["NOSUCH", "x"]), /unknown command/);
       });
-      await t.step("bytes of every kind", async () => {
+      await t.step("binary keys and values", async () => {
         await client.set(BYTES, BYTES);
         const binary = client.withTypeMapping({ [RESP_TYPES.BLOB_STRING]: Buffer });
         assert.deepEqual(await binary.get(BYTES), BYTES);
       });
-      await t.step("hashes, and the time to live of their fields", async () => {
+      await t.step("hashes and field TTLs", async () => {
         assert.equal(await client.hSet("h", { a: 1, b: "zwei" }), 2);
         assert.deepEqual({ ...await client.hGetAll("h") }, { a: "1", b: "zwei" });
         assert.deepEqual({ ...await client.hGetAll("nobody") }, {});
@@ -83,7 +83,7 @@ for (const version of [2, 3] as const) {
         await client.set("text", "x");
         await assert.rejects(client.hGet("text", "a"), /WRONGTYPE/);
       });
-      await t.step("calls at once, which it pipelines", async () => {
+      await t.step("concurrent calls, which it pipelines", async () => {
         const keys = Array.from({ length: 1000 }, (_, i) => `p:${i}`);
         await Promise.all(keys.map((key, i) => client.set(key, String(i))));
         const values = await Promise.all(keys.map((key) => client.get(key)));

@@ -1,4 +1,4 @@
-# What a feature store and an LLM proxy's cache ask through redis-py; prints "ok" if all of it was as it should be.
+# The redis-py calls of a feature store and an LLM proxy's cache. Prints "ok" if all checks pass.
 import sys
 import redis
 

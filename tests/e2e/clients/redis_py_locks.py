@@ -1,4 +1,4 @@
-# redis-py's locks and scripts: says ok, or ends with what was not as it should be.
+# Checks redis-py's locks and scripts. Prints "ok", or exits with the failed check.
 import sys
 import threading
 

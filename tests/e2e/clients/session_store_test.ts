@@ -1,4 +1,4 @@
-// Stores of web sessions: connect-redis over node-redis, and PHP's own with locks.
+// Web session stores: connect-redis over node-redis, and PHP's session handler with locking.
 import assert from "node:assert/strict";
 import { RedisStore } from "connect-redis";
 import type { SessionData } from "express-session";

@@ -233,7 +233,7 @@ Deno.test("a bad rule stops the start, and CONFIG SET keeps the old rules", asyn
   assert.deepEqual(await ask(client, "CONFIG GET cache-rule"), before);
 });
 
-Deno.test("after kill -9 and without rules, no older value is back and max-age still holds", async () => {
+Deno.test("after kill -9 and without rules, no older value reappears and max-age still holds", async () => {
   using directory = new DataDirectory();
   const flags = directory.flags("always");
   {

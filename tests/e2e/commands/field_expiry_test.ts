@@ -1,4 +1,4 @@
-// Fields that end before their hash does, as clients see them go: by reads, by writes, in the background, and moved.
+// Hash field expiry as clients see it: on reads, on writes, in the background, and after a move.
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
@@ -79,7 +79,7 @@ Deno.test("EXISTS and TYPE ignore a hash whose fields have all expired, before i
   assert.equal(await ask(client, "EXISTS", "all"), 1);
 });
 
-Deno.test("a hash is gone with its last field, for reads at once and in the background", async () => {
+Deno.test("a hash expires with its last field, both on reads and in the background", async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
   await client.command("HSET", "read", "a", "1", "b", "2");

@@ -1,6 +1,6 @@
 // suite: long
-// Hashes under several workers: what commands of many connections do at once to the same hashes is neither lost nor torn,
-// a full server lets whole hashes go, and a scan misses nothing while others write.
+// Hashes under several workers. Concurrent changes are neither lost nor torn, a full server evicts
+// whole hashes, and HSCAN misses no field while other clients write.
 import assert from "node:assert/strict";
 import { connect, ErrorReply, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
@@ -77,7 +77,7 @@ Deno.test("workers lose no HINCRBY, and HMGET sees both fields of one HSET", asy
   });
 });
 
-Deno.test("HSCAN misses no field that stays, while workers let the hash grow and shrink", async () => {
+Deno.test("HSCAN misses no lasting field while other workers grow and shrink the hash", async () => {
   await withServer(["--maxmemory", "256mb"], async (_server, clients) => {
     const [scanner, ...writers] = clients as [RespClient, ...RespClient[]];
     const stays = Array.from({ length: 2_000 }, (_, i) => `stays:${i}`);

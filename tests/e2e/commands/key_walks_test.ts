@@ -1,4 +1,5 @@
-// Commands that walk more keys or bytes than one turn takes: others are served meanwhile, and no reply looks like the end.
+// Commands that scan for longer than one time slice. They yield to other clients, and a scan
+// continues until it has something to return.
 import assert from "node:assert/strict";
 import {
   connect,

@@ -1,4 +1,4 @@
-// Leases of a real server: clients of every protocol that wait, on any worker, and those that leave.
+// Leases on a real server: waiting and disconnecting clients, on every protocol and worker.
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
@@ -33,7 +33,7 @@ async function askOverSocket(server: RunningServer, command: readonly string[]):
   return result;
 }
 
-Deno.test("clients of TCP, HTTP and WebSocket have what another one computes", async () => {
+Deno.test("TCP, HTTP and WebSocket clients receive the value that the lease holder computes", async () => {
   await using server = await startServer({ workers: 2 });
   using holder = await connect(server.port);
   const clients = await Promise.all(Array.from({ length: 6 }, () => connect(server.port)));

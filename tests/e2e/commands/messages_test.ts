@@ -79,7 +79,7 @@ Deno.test("messages of any length reach the subscribers of all workers", async (
   for (const client of listeners) client.close();
 });
 
-Deno.test("PUBLISH within MULTI and in scripts sends once all of it has run", async () => {
+Deno.test("PUBLISH within MULTI and in scripts is delivered only after all their commands have run", async () => {
   await using server = await startServer({ workers: 2 });
   using publisher = await connect(server.port);
   using listener = await subscribed(server.port, "done");

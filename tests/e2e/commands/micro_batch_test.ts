@@ -56,7 +56,7 @@ Deno.test("grouped writes have the same results as single ones", async () => {
   assert.equal(oneByOne.at(-1), "last");
 });
 
-Deno.test("a large value of one write is never taken for that of the next in its group", async () => {
+Deno.test("grouped writes never mix up their large values", async () => {
   await using server = await startServer({ workers: 1 });
   using client = await connect(server.port);
   const large = "v".repeat(20_000);

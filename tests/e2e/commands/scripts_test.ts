@@ -103,7 +103,7 @@ Deno.test("an endless script is stopped at the time limit, also within pcall", a
   assert.equal(plain(await client.command("EVAL", "return 'still here'", "0")), "still here");
 });
 
-Deno.test("[long] SCRIPT KILL ends a script of another worker; one that has written runs to the hard limit", async () => {
+Deno.test("[long] SCRIPT KILL ends another worker's script, but one that has written runs to the hard limit", async () => {
   await using server = await startServer({ workers: 2 });
   await withClients(server.port, async ([busy, ...others]) => {
     let isEnded = false;
@@ -124,7 +124,7 @@ Deno.test("[long] SCRIPT KILL ends a script of another worker; one that has writ
   assert.match(server.output().stderr, /ERROR .*a script was interrupted after 20000 ms/);
 });
 
-Deno.test("scripts take and return values of 20 MB, and end at the limit among many of them", async () => {
+Deno.test("scripts take and return values of 20 MB, and fail at the memory limit with many of them", async () => {
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
   using client = await connect(server.port);
   const value = new Uint8Array(20 << 20).fill(0xfe, 1000);
@@ -137,7 +137,7 @@ Deno.test("scripts take and return values of 20 MB, and end at the limit among m
   assert.match(textOf(await client.command("EVAL", many, "1", "h")), /busy-reply-threshold/);
 });
 
-Deno.test("a script that exhausts its memory fails, and the next one has the memory again", async () => {
+Deno.test("a script that exhausts its memory fails, and the next one can use that memory", async () => {
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "128mb"] });
   using client = await connect(server.port);
   const scripts = [

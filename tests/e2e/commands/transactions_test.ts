@@ -1,4 +1,4 @@
-// Transactions over real servers: whole for every other client, kept whole by the log, over HTTP and WebSocket too.
+// Transactions on real servers: atomic for other clients and across a crash, on every protocol.
 import assert from "node:assert/strict";
 import { connect, ErrorReply, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
@@ -10,7 +10,7 @@ const WAIT_MS = 10_000;
 /** A cache that is full soon, and lets nothing go. */
 const FULL_FLAGS = ["--maxmemory", "16mb", "--maxmemory-policy", "noeviction"];
 
-Deno.test("[long] transfers with WATCH of clients of all workers keep the sum that readers with EXEC see", async () => {
+Deno.test("[long] transfers under WATCH on all workers preserve the total that readers see in EXEC", async () => {
   await using server = await startServer({ workers: 3 });
   using setUp = await connect(server.port);
   const names = Array.from({ length: ACCOUNTS }, (_, i) => `account:${i}`);
@@ -243,7 +243,7 @@ Deno.test("a list of commands over HTTP may hold a transaction, which ends with 
   );
 });
 
-Deno.test("a client of WebSocket has its own transactions", async () => {
+Deno.test("a WebSocket client has its own transactions", async () => {
   await using server = await startServer({ workers: 1 });
   const open = async () => {
     const socket = new WebSocket(`ws://127.0.0.1:${server.httpPort}/ws`);

@@ -1,5 +1,5 @@
-// Several workers on one port and one store: what one wrote all see, whole, and each knows of the
-// connections of the others.
+// Several workers on one port and one store. Writes are atomic and visible on all workers, and each
+// worker can list the others' connections.
 
 import assert from "node:assert/strict";
 import {
@@ -45,7 +45,7 @@ Deno.test("workers share the connections of one port and INFO shows how", async 
   assert.equal((await readInfo(pool[0]!)).number("connected_clients"), pool.length);
 });
 
-Deno.test("workers serve over a few hundred connections; the kernel shares pools out at random", async () => {
+Deno.test("all workers get a share of a few hundred connections", async () => {
   const base = await clientsPerWorker(pool[0]!);
   const spreads: string[] = [];
   const totals = new Array<number>(WORKERS).fill(0);

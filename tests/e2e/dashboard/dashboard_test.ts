@@ -183,7 +183,7 @@ Deno.test({
   },
 });
 
-Deno.test('{"subscribe": "dashboard"} tells the past at once, then each second what is new', async () => {
+Deno.test('{"subscribe": "dashboard"} sends the history at once, and then new samples every second', async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
   type Message = { dashboard: { samples?: { atMs: number[] }; facts?: { workerCount: number } } };

@@ -1,4 +1,5 @@
-// HTTP and WebSocket of real server processes: large and endless bodies, slow clients, passwords, ports, the end.
+// HTTP and WebSocket on real servers: large and endless bodies, slow clients, passwords, ports and
+// shutdown.
 import assert from "node:assert/strict";
 import { postCommand, SocketPeer } from "../../support/clients/http_client.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";

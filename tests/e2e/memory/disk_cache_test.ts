@@ -164,7 +164,7 @@ Deno.test("a file that is too large for its disk is refused before any space is 
   assert.match(server.output().stderr, /cannot be used \(it needs \d+ bytes, and \d+ are free\)/);
 });
 
-Deno.test("clients that do not read their large values cannot keep others from the disk", async () => {
+Deno.test("clients that do not read their large values cannot block others' disk reads", async () => {
   using data = new DataDirectory();
   await using server = await startServer({
     workers: 1,

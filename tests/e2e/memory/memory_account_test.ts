@@ -24,7 +24,7 @@ async function fill(client: RespClient, growthBytes: number): Promise<number> {
   }
 }
 
-Deno.test("used_memory and RSS of the process grow alike, within 10 %, from 256 MiB on", async () => {
+Deno.test("used_memory and RSS grow within 10 % of each other, above 256 MiB", async () => {
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
   const client = await connect(server.port, { timeoutMs: 60_000 });
   // What the runtime needs once commands run is no part of it.

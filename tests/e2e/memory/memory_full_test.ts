@@ -58,7 +58,7 @@ async function empty(): Promise<void> {
   await untilInfo(client, "pinned_blocks", 0);
 }
 
-Deno.test("server refuses a value larger than maxmemory, keeps reading, and takes its pages back", async () => {
+Deno.test("server refuses a value larger than maxmemory, keeps reading, and frees its pages", async () => {
   assert.equal(plain(await client.command("SET", "k", "v")), "+OK");
   const pages = await infoNumber(client, "used_memory_pages");
   const large = payload(20 * MIB, 1);
@@ -95,7 +95,7 @@ Deno.test("server refuses a value larger than maxmemory, keeps reading, and take
   await empty();
 });
 
-Deno.test("[long] server full of small keys reads, deletes and stores again", async () => {
+Deno.test("[long] a server full of small keys serves reads and deletions, and then accepts writes", async () => {
   const value = payload(64, 5), stored = await fill("s", value);
   assert.ok(stored > 100_000, `${stored} keys of 64 bytes in 16 MiB`);
   assert.equal(plain(await client.command("DBSIZE")), stored);

@@ -17,7 +17,7 @@ function anonymousMib(pid: number): number {
 }
 
 Deno.test({
-  name: "a full server of 128 MB with its log fits into 256 MiB, after large values over HTTP, too",
+  name: "a full server of 128 MB with a WAL fits into 256 MiB, even after large values over HTTP",
   ...needsLinux("/proc"),
   fn: fitsSmallContainer,
 });

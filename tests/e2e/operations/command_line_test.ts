@@ -160,7 +160,7 @@ async function assertHidesPassword(server: RunningServer): Promise<void> {
 }
 
 Deno.test({
-  name: "mayfly takes its password from the environment and shows it nowhere",
+  name: "mayfly takes its password from the environment and never reveals it",
   ...needsLinux("/proc"),
   fn: async () => {
     await using server = await startServer({ workers: 1, env: { MAYFLY_REQUIREPASS: PASSWORD } });
@@ -169,7 +169,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "mayfly takes its password from a file and shows it nowhere",
+  name: "mayfly takes its password from a file and never reveals it",
   ...needsLinux("/proc"),
   fn: async () => {
     const path = await Deno.makeTempFile();

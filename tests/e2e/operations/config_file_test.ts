@@ -1,4 +1,4 @@
-// --config: a file of settings below flags and variables, refused with its line, and CONFIG REWRITE into it.
+// The --config file: its precedence, its errors with line numbers, and CONFIG REWRITE.
 
 import assert from "node:assert/strict";
 import { needsUnix } from "../../support/needs.ts";
@@ -71,7 +71,7 @@ Deno.test(
   },
 );
 
-Deno.test("server keeps its password, and CONFIG REWRITE the file, whichever editor saved it", async () => {
+Deno.test("the password is read, and CONFIG REWRITE preserves the file, whichever editor saved it", async () => {
   const text = "# cache\r\nrequirepass secret\r\nmax-clients 50\r\n", marked = `\ufeff${text}`;
   const utf16 = new Uint8Array(Uint16Array.from(marked, (each) => each.charCodeAt(0)).buffer);
   for (const bytes of [new TextEncoder().encode(marked), utf16]) {

@@ -1,5 +1,4 @@
-// Who may speak to the server: passwords from each source, and the refusal of remote clients while
-// there is none.
+// Authentication: passwords from each source, and protected mode when there is no password.
 
 import assert from "node:assert/strict";
 import { needsPlatform } from "../../support/needs.ts";
@@ -55,7 +54,7 @@ Deno.test("server requires the password in MAYFLY_REQUIREPASS", async () => {
   assert.equal(lines, "ERROR: NOAUTH Authentication required.\nOK\n1\n");
 });
 
-Deno.test("CONFIG SET requirepass changes the password for all workers, with others or not at all", async () => {
+Deno.test("CONFIG SET requirepass changes the password for all workers, atomically with other settings", async () => {
   await using server = await startServer({ workers: 2 });
   using admin = await connect(server.port);
   const set = async (...pairs: string[]) => plain(await admin.command("CONFIG", "SET", ...pairs));
@@ -202,7 +201,7 @@ Deno.test("the CONFIG SET that the protected mode error recommends works", async
   assert.equal(await status(), "403");
 });
 
-Deno.test("wrong passwords are counted and slowed over every protocol, and right ones are not", async () => {
+Deno.test("wrong passwords are counted and throttled over every protocol, and right ones are not", async () => {
   await using server = await startServer({ workers: 1, env: { MAYFLY_REQUIREPASS: PASSWORD } });
   const TRIES = 20, LEAST_MS = 45;
   const guess = async () => {

@@ -1,9 +1,9 @@
-// `mayfly ping` finds a server that was moved by MAYFLY_PORT, as a container's health check has to.
+// `mayfly ping` takes its port from MAYFLY_PORT, which a container's health check relies on.
 
 import assert from "node:assert/strict";
 import { freePort, runMayfly, startServer } from "../../support/servers/server.ts";
 
-Deno.test("mayfly ping takes the port from MAYFLY_PORT, and --port before it", async () => {
+Deno.test("mayfly ping takes the port from MAYFLY_PORT, unless --port is given", async () => {
   await using server = await startServer();
   const [right, wrong] = [String(server.port), String(freePort())];
   const found = await runMayfly(["ping"], { env: { MAYFLY_PORT: right } });

@@ -1,4 +1,4 @@
-// OpenTelemetry by the runtime's own switches: a collector in this process gets the server's spans.
+// Deno's built-in OpenTelemetry support: a collector in this process receives the server's spans.
 import assert from "node:assert/strict";
 import { freePort, startServer } from "../../support/servers/server.ts";
 

@@ -1,5 +1,4 @@
-// The programs that people use against the server: redis-cli in its modes, redis-benchmark. Where
-// one is not installed, its tests are skipped with the reason.
+// redis-cli and redis-benchmark against the server. A missing program's tests are skipped.
 
 import assert from "node:assert/strict";
 import { needs } from "../../support/needs.ts";
@@ -148,7 +147,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "redis-cli --pipe inserts a mass of commands",
+  name: "redis-cli --pipe performs a mass insertion",
   ...needs("redis-cli"),
   fn: async () => {
     await refill(0);

@@ -1,4 +1,4 @@
-// The manual's examples, run as they are there, against servers on other ports.
+// The manual's examples, run verbatim against servers on other ports.
 import assert from "node:assert/strict";
 import { type Example, examples, PAGES, readPage } from "../../support/manual.ts";
 import { needs } from "../../support/needs.ts";

@@ -32,7 +32,7 @@ const ENTRIES: readonly (readonly [string, string | Uint8Array, number])[] = [
 /** SWAPDB 3 7: what lies in 3 is found in 7. */
 const TABLE = [0, 1, 2, 7, 4, 5, 6, 3, 8, 9, 10, 11, 12, 13, 14, 15];
 
-Deno.test("there is a directory of each format version, this one's too", () => {
+Deno.test("every format version has a fixture directory, including the current one", () => {
   const found = Array.from(Deno.readDirSync(FIXTURES)).filter(({ name }) => /^data-v/.test(name));
   assert.deepEqual(
     found.map(({ name }) => name).sort(),

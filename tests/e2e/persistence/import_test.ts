@@ -1,4 +1,4 @@
-// `mayfly import`: files of redis-server and a running one, brought to a server that has some of the keys already.
+// `mayfly import` from RDB files and a running Redis, into a server that already has some keys.
 import assert from "node:assert/strict";
 import { needs } from "../../support/needs.ts";
 import { startRedis } from "../../support/servers/redis_server.ts";

@@ -48,7 +48,7 @@ Deno.test("released entries, active times and producers survive a crash after WA
 });
 
 Deno.test({
-  name: "such a stream moves to Redis 8.8 and back without loss",
+  name: "a stream with Redis 8's state moves to Redis 8.8 and back without loss",
   ...needsReference(),
   async fn() {
     await using redis = await startReference();

@@ -1,4 +1,4 @@
-// Files that the server's user may not read: one line that says so, and exit code 1.
+// Files that the server's user may not read. Each causes a one-line error and exit code 1.
 import assert from "node:assert/strict";
 import { needsUnix } from "../../support/needs.ts";
 import { mayflyArguments, ROOT } from "../../support/servers/serve_task.ts";
@@ -31,7 +31,7 @@ const CASES: readonly [what: string, args: (path: string) => string[]][] = [
 ];
 
 Deno.test(
-  "mayfly ends with 1 and one line on each file that it may not read",
+  "mayfly exits with 1 and a one-line error for each file that it may not read",
   needsUnix("file modes"),
   async () => {
     const folder = await Deno.makeTempDir();

@@ -86,7 +86,7 @@ const PROTOCOL_ERRORS: readonly [what: string, input: string, reply: string][] =
 ];
 
 for (const [what, input, reply] of PROTOCOL_ERRORS) {
-  Deno.test(`server answers and closes that connection alone on ${what}`, async () => {
+  Deno.test(`server replies and closes only that connection on ${what}`, async () => {
     const before = await infoNumber(witness, "protocol_errors");
     const repliesBefore = await infoNumber(witness, "total_error_replies");
     using client = await connect(server.port);
@@ -157,7 +157,7 @@ Deno.test("server takes a key at its limit and refuses one a byte longer", async
   assert.equal(plain(await client.command("DEL", atLimit)), 1);
 });
 
-Deno.test("server takes a value at its limit, and not by APPEND a byte more", async () => {
+Deno.test("server accepts a value at its limit, and refuses to APPEND one more byte", async () => {
   using client = await connect(server.port);
   const value = payload(VALUE_BYTES_MAX, 1);
   assert.equal(plain(await client.command("SET", "limit", value)), "+OK");
@@ -294,7 +294,7 @@ function murmur2(bytes: Uint8Array, seed: number): number {
   return (h ^ (h >>> 15)) >>> 0;
 }
 
-Deno.test("server keeps short chains under keys that collide in murmur whatever its seed", async () => {
+Deno.test("bucket chains stay short for keys that collide under MurmurHash with any seed", async () => {
   const keys = murmurCollisions(12);
   for (const seed of [0, 1, 0x12345678, 0xdeadbeef]) {
     assert.equal(new Set(keys.map((key) => murmur2(key, seed))).size, 1, "they do collide");

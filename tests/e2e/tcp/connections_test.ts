@@ -72,7 +72,7 @@ Deno.test({
   },
 });
 
-Deno.test("server refuses one connection too many and takes the next when one has gone", async () => {
+Deno.test("server refuses a connection above the limit, and accepts one after a client disconnects", async () => {
   await using server = await startServer({ workers: 2, flags: ["--max-clients", "3"] });
   using first = await connect(server.port);
   await untilInfo(first, "connected_clients", 1); // the launcher's own has gone
@@ -98,7 +98,7 @@ Deno.test("server refuses one connection too many and takes the next when one ha
 });
 
 Deno.test(
-  "server with too few open files takes fewer clients, and has files left for log and snapshot",
+  "server with too few open files accepts fewer clients, and reserves files for WAL and snapshots",
   needsUnix("ulimit"),
   async () => {
     using data = new DataDirectory();
@@ -188,7 +188,7 @@ Deno.test({
   },
 });
 
-Deno.test("server outlives clients that connect and vanish in every way", async () => {
+Deno.test("server survives clients that connect and disconnect abruptly in every way", async () => {
   await using server = await startServer({ workers: 1 });
   using witness = await connect(server.port);
   for (let round = 0; round < 20; round++) {
@@ -226,7 +226,7 @@ Deno.test("server forgets a thousand clients that CLIENT KILL ends", async () =>
 });
 
 Deno.test(
-  "[long] server outlives running out of descriptors and accepts again when some are free",
+  "[long] server survives running out of descriptors and accepts again when some are free",
   needsUnix("ulimit"),
   async () => {
     await using server = await startServer({ workers: 1, openFilesMax: 150 });

@@ -54,7 +54,7 @@ function test(name: string, fn: () => Promise<void>): void {
   });
 }
 
-test("SET and GET carry 64 MiB whole", async () => {
+test("SET and GET transfer 64 MiB intact", async () => {
   const value = payload(LARGEST, 1);
   assert.equal(plain(await client.command("SET", "big", value)), "+OK");
   assert.equal(plain(await client.command("STRLEN", "big")), LARGEST);
@@ -62,7 +62,7 @@ test("SET and GET carry 64 MiB whole", async () => {
   assert.ok(await infoNumber(client, "used_memory") < LARGEST * 1.1, "one copy in the store");
 });
 
-test("values at each boundary come whole, and in parts, by every way of reading and changing them", async () => {
+test("values at each size boundary stay intact under every full and partial read and write", async () => {
   const locksBefore = await infoNumber(client, "read_locks");
   for (const edge of [8_000, 16_384, 65_536, 131_072, 458_752]) {
     for (const bytes of [edge - 1, edge, edge + 1]) {
@@ -102,7 +102,7 @@ test("values at each boundary come whole, and in parts, by every way of reading 
   assert.ok(locks <= 20, `${locks} reads took the lock`);
 });
 
-test("SET takes its options behind a large value", async () => {
+test("SET accepts options after a large value", async () => {
   const value = payload(3 * MIB, 2);
   assert.equal(plain(await client.command("SET", "k", value, "EX", "10")), "+OK");
   const ttl = plain(await client.command("PTTL", "k")) as number;
@@ -148,7 +148,7 @@ test("a large value goes to the database that a SELECT before it chose", async (
   assertSameBytes(got, value);
 });
 
-test("a client that goes while it sends 64 MiB leaves nothing behind", async () => {
+test("a client that disconnects while it sends 64 MiB leaks no memory", async () => {
   for (const sentBytes of [100_000, 10 * MIB, LARGEST - 1, LARGEST, LARGEST + 1]) {
     {
       using gone = await connect(server.port);
@@ -162,7 +162,7 @@ test("a client that goes while it sends 64 MiB leaves nothing behind", async () 
   assert.equal(plain(await client.command("EXISTS", "gone")), 0);
 });
 
-test("a client that is killed while it sends 64 MiB leaves nothing behind", async () => {
+test("a client that is killed while it sends 64 MiB leaks no memory", async () => {
   using victim = await connect(server.port);
   const id = String(plain(await victim.command("CLIENT", "ID")));
   await victim.send(`*3\r\n$3\r\nSET\r\n$4\r\ngone\r\n$${LARGEST}\r\n${"v".repeat(MIB)}`);
@@ -172,7 +172,7 @@ test("a client that is killed while it sends 64 MiB leaves nothing behind", asyn
   await untilInfo(client, "client_value_bytes", 0);
 });
 
-test("a client that goes while it reads 64 MiB lets the value go", async () => {
+test("a client that disconnects while it reads 64 MiB unpins the value", async () => {
   const value = payload(LARGEST, 6);
   assert.equal(plain(await client.command("SET", "big", value)), "+OK");
   {
@@ -211,7 +211,7 @@ test("a slow reader gets the old value whole while its key is overwritten and de
 });
 const LARGEST_REFUSED = "-ERR string exceeds maximum allowed size (proto-max-bulk-len)";
 
-test("a reader of a value that grows by APPEND gets it as it was", async () => {
+test("a read in progress is unaffected by an APPEND to its value", async () => {
   const old = payload(20 * MIB + 5, 12), tail = payload(MIB, 13);
   assert.equal(plain(await client.command("SET", "big", old)), "+OK");
   using slow = await connect(server.port, { timeoutMs: TIMEOUT_MS });
@@ -245,7 +245,7 @@ test("APPEND builds several MiB in steps of any size and in one go", async () =>
   assertSameBytes(await client.command("GETDEL", "absent"), whole);
 });
 
-test("MSET and MGET carry several large values beside small ones", async () => {
+test("MSET and MGET handle a mix of large and small values", async () => {
   const sizes = [3 * MIB, 10, 100_000, 16_384, 16_385, 0, 70_000, MIB];
   const values = sizes.map((size, i) => payload(size, 20 + i));
   const pairs = values.flatMap((value, i) => [`m${i}`, value]);
@@ -261,7 +261,7 @@ test("MSET and MGET carry several large values beside small ones", async () => {
 });
 const MSET_ARITY = "-ERR wrong number of arguments for 'mset' command";
 
-test("MSET of 1,500 values of 20,000 bytes is gathered without copying it over and over", async () => {
+test("MSET of 1,500 values of 20,000 bytes is received without repeated copying", async () => {
   const value = payload(20_000, 29), keys = Array.from({ length: 1500 }, (_, i) => `g${i}`);
   const serverCpuMs = async () => (await readInfo(client)).number("used_cpu_user") * 1000;
   const startMs = await serverCpuMs();
@@ -274,7 +274,7 @@ test("MSET of 1,500 values of 20,000 bytes is gathered without copying it over a
   }
 });
 
-test("MGET carries hundreds of large values in its replies' own memory", async () => {
+test("MGET returns hundreds of large values within the memory for replies", async () => {
   const value = payload(500_000, 30), count = 400;
   assert.equal(plain(await client.command("SET", "v", value)), "+OK");
   const rssBefore = await infoNumber(client, "used_memory_rss");
@@ -293,7 +293,7 @@ test("MGET carries hundreds of large values in its replies' own memory", async (
   got.forEach((each, i) => assertSameBytes(each, value, `value ${i}`));
 });
 
-test("GETSET and GETDEL give the old large value back", async () => {
+test("GETSET and GETDEL return the old large value", async () => {
   const first = payload(2 * MIB, 31), second = payload(3 * MIB, 32);
   assert.equal(plain(await client.command("GETSET", "k", first)), null);
   assertSameBytes(await client.command("GETSET", "k", second), first);
@@ -330,7 +330,7 @@ test("one read batch may hold large values between small commands", async () => 
   }
 });
 
-test("server goes on behind a large value where the commands after it let others have their turn", async () => {
+test("server continues a pipeline after a large value when the later commands yield", async () => {
   const value = payload(3 * MIB, 9), set = encodeCommand(["SET", "large", value]);
   using other = await connect(server.port);
   const after = ["DEBUG SLEEP 0.02", "GET large", "DEBUG SLEEP 0.02", "STRLEN large", "PING"];

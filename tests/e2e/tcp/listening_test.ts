@@ -1,4 +1,4 @@
-// Other ways in than TCP and RESP: the unix socket, and the words of text that other systems' clients expect.
+// The unix socket, and the text dialects that clients of other systems expect.
 
 import assert from "node:assert/strict";
 import { needsUnix } from "../../support/needs.ts";
@@ -20,7 +20,7 @@ async function connectUnix(path: string): Promise<RespClient> {
 }
 
 Deno.test(
-  "server listens on --unix-socket, shows its clients and removes it at its end",
+  "server listens on --unix-socket, lists its clients, and removes it on shutdown",
   needsUnix("Unix sockets"),
   async () => {
     await inFolder(async (folder) => {
@@ -80,7 +80,7 @@ async function talk(port: number, lines: string): Promise<string> {
   return await new Response(socket.readable).text();
 }
 
-Deno.test("server speaks text in the words of --text-dialect", async () => {
+Deno.test("text replies follow --text-dialect", async () => {
   const long = "x".repeat(257), longest = "y".repeat(256);
   const lines = [
     "GET nobody",

@@ -1,6 +1,7 @@
 // suite: long
-// Whole and broken requests of every command with random arguments: no crash, no hang, no reply that a client
-// cannot read. MAYFLY_FUZZ_MS sets for how long, MAYFLY_TEST_SEED replays one run.
+// Valid and corrupted requests for every command, with random arguments. None may cause a crash, a
+// hang or an unreadable reply. MAYFLY_FUZZ_MS sets the duration, and MAYFLY_TEST_SEED replays a
+// run.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { COMMANDS } from "../../../src/commands/table.ts";
@@ -69,7 +70,7 @@ const request = fc.tuple(
   fc.array(fc.nat({ max: 5000 }), { maxLength: 5 }),
 );
 
-Deno.test("random requests, whole and damaged, get replies that can be read", async () => {
+Deno.test("random valid and corrupted requests get well-formed replies", async () => {
   await using server = await startServer({
     workers: 2,
     flags: ["--inline-reply", "resp", "--maxmemory", "64mb"],

@@ -1,5 +1,5 @@
-// One connection's bytes however they are cut: the same replies for whole, single and random pieces,
-// for RESP, inline and text in turn, and for a client that shuts its sending half.
+// Replies do not depend on how the input is split: whole, byte by byte or at random. Covers RESP,
+// inline and text requests on one connection, and half-closed clients.
 
 import assert from "node:assert/strict";
 import { payload } from "../../support/data/payload.ts";
@@ -85,7 +85,7 @@ function assertReplies(actual: string): void {
   assert.fail(`replies differ at ${at}: ${around(actual)} instead of ${around(REPLIES)}`);
 }
 
-Deno.test("server gives the same replies to whole input, styles mixed on one connection", async () => {
+Deno.test("server answers RESP, inline and text requests that arrive at once on one connection", async () => {
   assertReplies(await converse(() => REQUESTS.length));
 });
 
@@ -112,7 +112,7 @@ Deno.test("server gives the same replies to input cut at random", async () => {
   }
 });
 
-Deno.test("server answers all of a pipeline whose client has shut its sending half", async () => {
+Deno.test("server answers the whole pipeline of a half-closed client", async () => {
   using client = await connect(server.port);
   const count = 20_000;
   assert.equal(plain(await client.command("SET", "k", "v".repeat(200))), "+OK");
@@ -140,7 +140,7 @@ Deno.test("server runs the commands before QUIT and none after it", async () => 
   assert.equal(plain(await other.command("GET", "q")), "2");
 });
 
-Deno.test("server answers lines as CONFIG SET inline-reply says, also on connections that exist", async () => {
+Deno.test("server answers lines as CONFIG SET inline-reply says, also on existing connections", async () => {
   using client = await connect(server.port), other = await connect(server.port);
   const answer = async (line: string, reply: string) => {
     await client.send(line);

@@ -1,6 +1,6 @@
 // suite: long
-// Pipelines of reads and writes by many clients at once: each gets every reply, in its order, whatever the other
-// worker changes meanwhile.
+// Concurrent pipelines of reads and writes. Each client gets all its replies in order, while
+// another worker changes the same shards.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { SEED } from "../../support/seed.ts";
@@ -20,7 +20,7 @@ function randomOf(seed: number): () => number {
   };
 }
 
-Deno.test("each command of a pipeline has its reply while the other worker changes the same shards", async () => {
+Deno.test("each command of a pipeline gets its reply while the other worker changes the same shards", async () => {
   await using server = await startServer({ workers: 2 });
   const seed = SEED;
   await Promise.all(Array.from({ length: CLIENTS }, async (_, number) => {

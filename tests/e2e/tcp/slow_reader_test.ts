@@ -180,7 +180,7 @@ Deno.test("clients that stall on long replies are evicted, and the others are se
   for (const client of stalled) client.close();
 });
 
-Deno.test("[long] long replies to many clients that read wait for each other, and none is cut", async () => {
+Deno.test("[long] long replies to many reading clients take turns, and none is truncated", async () => {
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "64mb"] });
   using other = await connect(server.port);
   const fields = Array.from({ length: 80 }, (_, i) => [`f${i}`, new Uint8Array(100_000)]);

@@ -1,4 +1,4 @@
-// TLS over TCP and HTTP: with a certificate that is renewed while clients connect, and with clients that need one.
+// TLS over TCP and HTTP: certificate renewal while clients connect, and client certificates.
 import assert from "node:assert/strict";
 import { connect as connectTls } from "node:tls";
 import { makeCertificates, renewCertificate } from "../../support/servers/certificates.ts";
@@ -154,7 +154,7 @@ Deno.test({
   },
 });
 
-Deno.test("client tools refuse options of TLS that would have no effect", async () => {
+Deno.test("client tools refuse TLS options that would have no effect", async () => {
   const cases: [string[], RegExp][] = [
     [["--tls-ca-cert-file", "a"], /require --tls/],
     [["--tls", "--tls-cert-file", "a"], /must be used together/],
@@ -170,7 +170,7 @@ Deno.test("client tools refuse options of TLS that would have no effect", async 
   }
 });
 
-Deno.test("ports for TLS without what they need are refused", async () => {
+Deno.test("TLS ports are refused if a required option is missing", async () => {
   const start = (...flags: string[]) => runMayfly(["serve", "--persistence", "off", ...flags]);
   const files = ["--tls-cert-file", "/nowhere/a.pem", "--tls-key-file", "/nowhere/b.pem"];
   const cases: [string[], number, RegExp][] = [

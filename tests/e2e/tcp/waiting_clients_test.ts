@@ -1,4 +1,4 @@
-// Clients that wait for lists and sorted sets, over several workers: who gets what, and when a wait ends.
+// Blocking list and sorted set commands across workers: who is served, and when a wait ends.
 import assert from "node:assert/strict";
 import { connect, plain, type Reply, type RespClient } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
@@ -117,7 +117,7 @@ Deno.test("clients that wait for lists and sorted sets", async (t) => {
     },
   );
 
-  await t.step("over HTTP a client waits as well, and no longer once it has left", async () => {
+  await t.step("an HTTP client blocks too, until it disconnects", async () => {
     const ask = async (signal: AbortSignal | null, ...command: string[]) => {
       const body = JSON.stringify(command), url = `http://127.0.0.1:${server.httpPort}/v1/command`;
       const headers = { "content-type": "application/json" };

@@ -1,4 +1,4 @@
-// The disk thread's work in the test's own thread, for a path that was started with `--disk-cache`.
+// Does the disk thread's work in the test's thread, for an engine started with `--disk-cache`.
 import { Demoter, type DemoterOptions } from "../../../src/disk_cache/demoter.ts";
 import type { LoggedPath } from "./logged_path.ts";
 import type { Disk } from "../../../src/wal/disk/disk_interface.ts";

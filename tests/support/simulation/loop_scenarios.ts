@@ -1,5 +1,5 @@
-// What a native event loop must do. Run as a program with the name of a back end; prints a line per
-// passed scenario.
+// Test scenarios for the native event loops. Run it as a program with the name of a back end, and
+// it prints a line for each passed scenario.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { REPLY_CHUNKS_KEPT_MAX } from "../../../src/limits.ts";

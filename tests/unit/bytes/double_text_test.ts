@@ -1,4 +1,4 @@
-// parseDouble() and parseBound() against what strtod() makes of the same text.
+// parseDouble() and parseBound() compared with strtod().
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { parseBound, parseDouble } from "../../../src/bytes/double_text.ts";

@@ -1,4 +1,4 @@
-// Settings of any text, by flags, variables and a file: a configuration or an error, and nothing thrown.
+// Arbitrary text in flags, variables and files yields a configuration or an error, never a throw.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { environmentName, type FlagName, FLAGS } from "../../../src/config/flags.ts";

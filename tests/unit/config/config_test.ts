@@ -1,4 +1,4 @@
-// Command line and environment to Config, with nothing of the machine but arguments.
+// parseConfig(): from command line and environment to a Config, with the machine's facts injected.
 
 import assert from "node:assert/strict";
 import type { Config } from "../../../src/config/config.ts";

@@ -1,4 +1,4 @@
-// Lines of flags and values alone mean the same to the short reader and to the library's.
+// The fast parser for plain command lines must agree with the full parser.
 
 import assert from "node:assert/strict";
 import { readCommandLine } from "../../../src/config/command_line.ts";

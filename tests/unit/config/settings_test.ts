@@ -1,4 +1,4 @@
-// Run-time settings in shared cells, and CONFIG GET and SET over them.
+// Run-time settings in shared memory, and CONFIG GET and SET over them.
 
 import assert from "node:assert/strict";
 import type { Config } from "../../../src/config/config.ts";
@@ -44,7 +44,7 @@ function get(parameters: Parameters, name: string): string {
   return parameters.find((parameter) => parameter.name === name)!.get();
 }
 
-Deno.test("Settings shares each cell between views of the same memory", () => {
+Deno.test("Settings shares each value between views of the same memory", () => {
   const { first, second } = open();
   assert.equal(second.maxmemoryBytes, 4 * GIB);
   assert.equal(second.state, ProcessState.STARTING);
@@ -71,7 +71,7 @@ Deno.test("Settings shares each cell between views of the same memory", () => {
   assert.throws(() => first.maxmemoryBytes = 1.5, /received 1.5/);
 });
 
-Deno.test("Settings has a cell for each setting that CONFIG SET changes, with the flag's value at the start", () => {
+Deno.test("Settings holds every setting that CONFIG SET changes, initialized from its flag", () => {
   const parsed = parseConfig(
     [
       "--ttl-jitter",

@@ -148,7 +148,7 @@ test("a value that changes while it is written to disk stays in memory", async (
   }
 });
 
-test("moving a value is no change for WATCH", async () => {
+test("moving a value to disk does not trigger WATCH", async () => {
   const server = new Server();
   await server.ask("SET", "a", valueOf("a"));
   await server.ask("WATCH", "a");
@@ -306,7 +306,7 @@ test("keys on disk take at most half of the memory", async () => {
   await server.check();
 });
 
-test("stale small keys do not keep large values from memory and disk", async () => {
+test("stale small keys do not crowd large values out of memory and disk", async () => {
   const server = new Server("--maxmemory 8mb");
   await server.fill("small", 5000, 2000);
   await server.fill("a", 1000, 20_000);
@@ -314,7 +314,7 @@ test("stale small keys do not keep large values from memory and disk", async () 
   await server.check();
 });
 
-test("the disk thread's rest among small keys ends when large values replace them", async () => {
+test("the disk thread stops backing off when large values replace small keys", async () => {
   const server = new Server("--maxmemory 8mb"), { demoter } = server.mover;
   await server.fill("small", 5000, 2000);
   assert.ok(demoter.step()! > 0);

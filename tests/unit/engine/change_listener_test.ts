@@ -141,7 +141,7 @@ Deno.test("a listener is notified of each evicted key", () => {
   }
 });
 
-Deno.test("a removed listener leaves no interest behind, and a watch on the same key remains", () => {
+Deno.test("removing a listener unregisters it fully, and keeps a watch on the same key", () => {
   const path = new EnginePath(), { store } = path.engine, listener = new Listener(path);
   path.replies("WATCH a\r\n");
   store.unlisten(listener);

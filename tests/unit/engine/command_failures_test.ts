@@ -95,7 +95,7 @@ for (const [where, wrap] of Object.entries(WRAPPERS)) {
   });
 }
 
-Deno.test("an exception while a blocked client is served is its reply, and spares the writer", async () => {
+Deno.test("an exception while serving a blocked client fails its command, and not the writer's", async () => {
   const { run, connect, assertRecovered } = await createServer(), blocked = connect()("BLPOP l 0");
   {
     using _ = failing("blpop");
@@ -105,7 +105,7 @@ Deno.test("an exception while a blocked client is served is its reply, and spare
   await assertRecovered();
 });
 
-Deno.test("an exception in a command that replies later is its reply", async () => {
+Deno.test("an exception in a deferred command becomes its error reply", async () => {
   const fail = () => {
     throw new Error("injected");
   };

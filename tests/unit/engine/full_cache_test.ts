@@ -61,7 +61,7 @@ Deno.test("EXEC over a full cache finds memory in all shards that it holds", () 
   assert.equal(path.replies("EXISTS 0:0\r\n"), ":0\r\n", "the cache was not full");
 });
 
-Deno.test("EXEC finds memory where a few large values of other shards have all of it", () => {
+Deno.test("EXEC finds memory when a few large values in other shards use all of it", () => {
   const path = new EnginePath(null, ["--maxmemory", "16mb"]), { account } = path.engine.store;
   const part = "v".repeat(60_000),
     run = (...words: string[]) => {

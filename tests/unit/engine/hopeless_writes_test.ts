@@ -1,5 +1,6 @@
 // suite: test
-// Writes that cannot fit beside the keys that must stay: they evict nothing, and scan nothing twice.
+// Writes that cannot fit even after all evictable keys are gone. They evict nothing, and scan
+// nothing twice.
 import assert from "node:assert/strict";
 import { candidateCount, needsRecount } from "../../../src/store/policy/protected_keys.ts";
 import { ALLKEYS_LRU, VOLATILE_TTL } from "../../../src/config/eviction_policies.ts";
@@ -85,7 +86,7 @@ for (const [name, { flags, jobTtl }] of Object.entries(SETUPS)) {
     assert.equal(await cache.run(command("EXISTS", "job:0", "job:499")), ":2\r\n");
   });
 
-  Deno.test(`refusals are cheap and end with their cause under ${name}`, async () => {
+  Deno.test(`rejections are cheap, and stop when their cause is gone, under ${name}`, async () => {
     const cache = new Cache(flags);
     assert.match(await cache.fill("job:", 70_000, 220, jobTtl), /OOM/);
     const startMs = cpuMs(), refusals = await cache.fill("job:more:", 3000, 2000, jobTtl);

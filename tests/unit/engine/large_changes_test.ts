@@ -147,7 +147,7 @@ for (const isLogged of [false, true]) {
   });
 }
 
-Deno.test("what transactions change and evict in a full cache is the same after a restart", async () => {
+Deno.test("the changes and evictions of transactions in a full cache survive a restart", async () => {
   const seed = SEED;
   const random = randomFrom(seed);
   const flags = ["--maxmemory", "4mb", "--maxmemory-policy", "allkeys-random"];

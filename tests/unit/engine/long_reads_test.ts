@@ -130,7 +130,7 @@ Deno.test("a long read ends when its client has gone", async () => {
   assert.ok(engine.store.shards.every((shard) => !engine.store.isObserved(shard)), "watched yet");
 });
 
-Deno.test("a handler that throws within a long read leaves no shard locked, and others read on", async () => {
+Deno.test("a handler that throws within a long read leaves no shard locked, and other reads continue", async () => {
   const { engine, client, other, turns } = await workerWithHash(() => Promise.resolve());
   const { shards } = engine.store, row = COMMANDS.get("hgetall");
   const { run } = row,

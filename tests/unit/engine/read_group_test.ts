@@ -1,4 +1,5 @@
-// Reads that are confirmed together: the same replies and counts as one by one, whatever changes meanwhile.
+// Lock-free reads that are validated as a group. Replies and counts must equal those of single
+// reads, despite concurrent writes.
 
 import assert from "node:assert/strict";
 import { COUNTER, type Counter } from "../../../src/telemetry/metrics.ts";

@@ -1,4 +1,4 @@
-// Clients that wait for keys, on one worker: who gets what, and how a wait ends.
+// Blocked clients on one worker: the order in which they are served, and how a wait ends.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import { ParkingClient } from "../../support/engine/parking_client.ts";
@@ -13,7 +13,7 @@ async function settled(waits: readonly Promise<string>[]): Promise<(string | nul
 
 const bulk = (text: string) => `$${text.length}\r\n${text}\r\n`;
 
-Deno.test("a key that clients wait for goes to the one that has waited longest", async () => {
+Deno.test("a key serves the blocked client that has waited longest", async () => {
   const path = new EnginePath(), { engine } = path;
   const waits = [1, 2, 3].map((id) => new ParkingClient(engine, id).take(["queue"]));
   assert.deepEqual(await settled(waits), [null, null, null]);

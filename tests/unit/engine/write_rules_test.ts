@@ -79,7 +79,7 @@ for (const [type, [create, modify]] of Object.entries(CREATIONS)) {
     assert.equal(await server.run("EXISTS db:b db:c"), 0);
   });
 
-  Deno.test(`a ${type} leaves persistence with a removal, and enters it with its whole value`, async () => {
+  Deno.test(`a ${type} logs a deletion when it becomes transient, and its whole value when persistent again`, async () => {
     const server = new Server("db:* evict=no");
     await server.runAll(create.replace("KEY", "kv:a"));
     server.setRules("kv:* persist=no");

@@ -1,4 +1,4 @@
-// Log records from a thread to lines, for people and for machines.
+// The server log: from a thread's records to lines of text or JSON.
 
 import assert from "node:assert/strict";
 import {

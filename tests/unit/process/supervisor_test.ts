@@ -1,4 +1,4 @@
-// The supervisor over pretended workers: start, silence, failures and the ways to the process's end.
+// The supervisor with fake workers: startup, missed heartbeats, failures and exit codes.
 
 import assert from "node:assert/strict";
 import { parseConfig } from "../../support/engine/parsed_config.ts";
@@ -83,7 +83,7 @@ function open(
   return { supervisor, settings, workers, lines, end };
 }
 
-Deno.test("Supervisor is READY once every worker listens, and stops with 0 once all have", async () => {
+Deno.test("Supervisor is READY once every worker listens, and exits with 0 once all have stopped", async () => {
   const { supervisor, settings, workers, lines, end } = open();
   const ready = supervisor.start();
   assert.deepEqual(workers.map((worker) => worker.received[0]!.type), ["start", "start"]);
@@ -123,7 +123,7 @@ Deno.test("Supervisor stops when a worker asks for shutdown", async () => {
   assert.equal(await end, 0);
 });
 
-Deno.test("Supervisor ends with 70 and the text on a worker's error and broken message", async () => {
+Deno.test("Supervisor exits with 70 and the cause on a worker's error or unreadable message", async () => {
   const error = open();
   error.supervisor.start();
   const event = new ErrorEvent("error", { message: "Uncaught Error: boom", cancelable: true });
@@ -139,7 +139,7 @@ Deno.test("Supervisor ends with 70 and the text on a worker's error and broken m
   assert.equal(await broken.end, 70);
 });
 
-Deno.test("Supervisor ends with 1 for the environment and 70 for a broken invariant", async () => {
+Deno.test("Supervisor exits with 1 for an environment error and 70 for a broken invariant", async () => {
   for (const [environment, exitCode] of [[true, 1], [false, 70]] as const) {
     const { supervisor, workers, lines, end } = open();
     supervisor.start();
@@ -164,7 +164,7 @@ Deno.test("Supervisor exits with 70 when a heartbeat stops, and not before", asy
   }
 });
 
-Deno.test("Supervisor only warns of a worker that computes, however long it takes", async () => {
+Deno.test("Supervisor only warns about a CPU-bound worker, however long it takes", async () => {
   let checks = 0;
   const isBusy = () => ++checks < RUNNING_CHECKS_MAX + 100;
   const { supervisor, workers, lines, end } = open(1, (worker) => worker === 0, isBusy);
@@ -202,7 +202,7 @@ Deno.test("Supervisor tolerates a worker that waits for the disk, however long",
   }
 });
 
-Deno.test("Supervisor does not take a slow start for a dead worker", async () => {
+Deno.test("Supervisor does not mistake a slow start for a dead worker", async () => {
   let checks = 0;
   const { supervisor, workers, lines, end } = open(1, (worker) => {
     if (worker === 0 && ++checks === SILENT_CHECKS_MAX * 3) {
@@ -217,7 +217,7 @@ Deno.test("Supervisor does not take a slow start for a dead worker", async () =>
   assert.ok(checks > SILENT_CHECKS_MAX * 4, `ended after ${checks} checks`);
 });
 
-Deno.test("Supervisor ends with 70 when a worker never finishes starting", async () => {
+Deno.test("Supervisor exits with 70 when a worker never finishes starting", async () => {
   const { supervisor, lines, end } = open(1);
   supervisor.start();
   assert.equal(await end, 70);

@@ -21,7 +21,7 @@ Deno.test("Ticker runs long delays on shared ticks and short ones between them",
   assert.ok(ticks <= 4 && slowAtMs[1] - slowAtMs[0] > 2 * TICK_MS, `${ticks} ticks, ${slowAtMs}`);
 });
 
-Deno.test("Ticker goes by the clock when a busy thread misses ticks", async () => {
+Deno.test("Ticker follows the clock when a busy thread misses ticks", async () => {
   const ticker = new Ticker(), done = Promise.withResolvers<void>();
   let ticks = 0, runs = 0;
   ticker.repeat(() => (runs++, 3 * TICK_MS));

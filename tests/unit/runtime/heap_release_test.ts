@@ -46,7 +46,7 @@ Deno.test("HeapRelease collects when many clients have left", () => {
   assert.equal(state.collections, 1);
 });
 
-Deno.test("HeapRelease leaves a heap alone that has not grown", () => {
+Deno.test("HeapRelease does not collect a heap that has not grown", () => {
   const { state, pass } = open();
   pass(600, 5);
   assert.equal(state.collections, 0);

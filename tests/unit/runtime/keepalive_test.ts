@@ -6,7 +6,7 @@ import { needsLinux } from "../../support/needs.ts";
 import { socketTimer } from "../../support/servers/socket_timer.ts";
 
 Deno.test({
-  name: "keepAlive() arms the system's timer with the time given, and leaves the socket as it was",
+  name: "keepAlive() sets the kernel's keepalive time, and leaves the socket otherwise unchanged",
   ...needsLinux("/proc"),
   async fn() {
     using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });

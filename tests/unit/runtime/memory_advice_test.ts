@@ -7,7 +7,7 @@ import { needsLinux } from "../../support/needs.ts";
 const MADV_HUGEPAGE = 14, MADV_NOHUGEPAGE = 15;
 
 Deno.test({
-  name: "useHugePages() asks for them only with pages of 4 KiB",
+  name: "useHugePages() requests huge pages only if the base page size is 4 KiB",
   ...needsLinux("madvise"),
   // The C library stays open.
   sanitizeResources: false,

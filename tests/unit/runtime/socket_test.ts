@@ -59,7 +59,7 @@ for (const [name, way] of Object.entries(WAYS)) {
     left.close();
   });
 
-  Deno.test(`a socket by ${name} takes a part of what a client does not read`, async () => {
+  Deno.test(`a socket by ${name} writes partially to a client that does not read`, async () => {
     const [client, socket] = await pair(way);
     const bytes = new Uint8Array(16 << 20);
     for (let i = 0; i < bytes.length; i++) bytes[i] = i % 251;

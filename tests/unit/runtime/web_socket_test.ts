@@ -1,4 +1,4 @@
-// A connection of WebSocket whose client does not answer a close is ended by what this runtime has inside.
+// Closing a WebSocket through Deno's internals, when its client does not answer the close frame.
 import assert from "node:assert/strict";
 import { forceClose } from "../../../src/runtime/web_socket.ts";
 

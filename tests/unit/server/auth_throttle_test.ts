@@ -1,4 +1,4 @@
-// AuthThrottle with a clock of the test's own.
+// AuthThrottle with a fake clock.
 import assert from "node:assert/strict";
 import {
   PASSWORD_WAIT_MS_MAX,

@@ -1,4 +1,4 @@
-// What replies wait for at each level of consistency, on a node whose log and replicas the test plays.
+// What replies wait for at each consistency level, with a fake replication log and replicas.
 import assert from "node:assert/strict";
 import { ConsistencyChoice } from "../../../src/commands/cluster/consistency_choice.ts";
 import {

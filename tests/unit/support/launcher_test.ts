@@ -1,4 +1,4 @@
-// Tests of the launcher that the end-to-end tests stand on, against a stand-in for the server.
+// The server launcher of the end-to-end tests, with a fake server.
 
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";

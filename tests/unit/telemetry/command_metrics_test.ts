@@ -1,4 +1,4 @@
-// Tests of what is counted per command, in shared memory.
+// The per-command statistics in shared memory.
 
 import assert from "node:assert/strict";
 import { COMMANDS_MAX } from "../../../src/telemetry/command_metrics.ts";

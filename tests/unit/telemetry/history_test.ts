@@ -1,4 +1,4 @@
-// Tests of the history's ring, and of the rates that its samples are made of.
+// The ring buffer of metric samples, and the rates computed for each sample.
 
 import assert from "node:assert/strict";
 import { Sampler } from "../../../src/telemetry/sampler.ts";

@@ -1,4 +1,4 @@
-// Tests of look-ups, keys and bytes by namespace: exact where there are few, bounded where there are many.
+// Lookups, keys and bytes by namespace: exact for few namespaces, and bounded in size for many.
 
 import assert from "node:assert/strict";
 import {
@@ -23,7 +23,7 @@ function note(worker: WorkerMetrics, key: string, hits: number, misses: number):
 
 const NO_LEASES = { computeMs: 0, computed: 0, staleHits: 0, coalesced: 0, waiters: 0 };
 
-Deno.test("namespaceBytes() ends before the first colon, and is 0 without one or too far away", () => {
+Deno.test("namespaceBytes() is the length before the first colon, or 0 if that is absent or too far in", () => {
   const cases: [string, number][] = [
     ["model:a:b", 5],
     ["nocolon", 0],

@@ -1,4 +1,4 @@
-// Tests of the metrics text: what it says of a snapshot, that promtool accepts it, and OpenMetrics' own rules.
+// The text of /metrics: its contents, promtool's checks, and the rules of OpenMetrics.
 
 import assert from "node:assert/strict";
 import { DURATION_EDGES_S } from "../../../src/telemetry/histogram.ts";
@@ -166,7 +166,7 @@ Deno.test("metricsFormat() chooses OpenMetrics if the scraper accepts it", () =>
   }
 });
 
-Deno.test("cumulativeCounts() counts up to and at each edge exactly", () => {
+Deno.test("cumulativeCounts() includes samples that equal a bucket's upper bound", () => {
   const memory = createMetricsMemory(1), worker = new WorkerMetrics(memory, 0);
   for (const ns of [100, 1000, 1024, 2047, 2048, 5000, 3e9, 60e9]) worker.observe(ns, 1, 1);
   const latency = new Metrics(memory).latency(), counts = latency.cumulativeCounts();

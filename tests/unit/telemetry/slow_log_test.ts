@@ -1,4 +1,4 @@
-// Tests of the slow log, the moments that took long, and their graph and advice, without a server.
+// The slow log, latency events, and their graph and advice, without a server.
 
 import assert from "node:assert/strict";
 import { LatencyEvents, mergeEvents } from "../../../src/telemetry/latency_events.ts";
@@ -99,7 +99,7 @@ Deno.test("mergeEvents() keeps each second's maximum over all workers", () => {
   }]);
 });
 
-Deno.test("latencyGraph() draws columns between the lowest and the highest, ages below", () => {
+Deno.test("latencyGraph() scales columns from the lowest to the highest sample, with ages below", () => {
   const moments = [{ atS: 0, ms: 10 }, { atS: 40, ms: 40 }, { atS: 95, ms: 25 }];
   const lines = latencyGraph({ event: "command", maxMs: 77, moments }, 100).split("\n");
   assert.deepEqual(lines, [

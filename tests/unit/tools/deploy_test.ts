@@ -147,7 +147,7 @@ Deno.test({
   },
 });
 
-Deno.test("the unit finds its password with systemd 247, which lacks the specifier %d", () => {
+Deno.test("the systemd unit finds its password with systemd 247, which lacks the specifier %d", () => {
   const unit = read("deploy/mayfly.service");
   assert.doesNotMatch(unit, /%d/);
   assert.match(unit, /^ExecStart=.* --requirepass-file \$\{CREDENTIALS_DIRECTORY\}\/password$/m);

@@ -35,7 +35,7 @@ Deno.test("GateReport says why tests were skipped and what to install, then the 
   ]);
 });
 
-Deno.test("GateReport fails a missing program when programs are required, but no platform", () => {
+Deno.test("GateReport with required programs fails a missing program, but not a platform skip", () => {
   const report = newReport({ requirePrograms: true });
   assert.deepEqual([report.add(STEP, NO_REDIS), report.add(STEP, NO_LINUX)], [false, true]);
   assert.equal(report.totals, "1 passed, 1 failed, 1 skipped");

@@ -1,4 +1,4 @@
-// The soft end of values of every length: what commands do to it, and what log and snapshots keep.
+// Soft TTLs of values of every length: how commands change them, and how they are persisted.
 import assert from "node:assert/strict";
 import { EntryLoader } from "../../../../src/persistence/entry_loader.ts";
 import { writeSnapshot } from "../../../../src/persistence/snapshot_writer.ts";

@@ -68,7 +68,7 @@ Deno.test("a write splits only the text that it has changed or appended", async 
   assert.deepEqual(await engine.run("FT.SEARCH j `word7 more first @t:{new}` NOCONTENT"), [1, "j"]);
 });
 
-Deno.test("an index that was updated in parts answers like one that is built afterwards", async () => {
+Deno.test("an incrementally updated index answers like a freshly built one", async () => {
   const random = seededRandom(SEED), pick = (count: number) => Math.floor(random() * count);
   const words = () => `"${list(pick(2) === 0 ? 70 : pick(4), () => `w${pick(40)}`, " ")}"`;
   const vector = () => `[${list(100, () => `${pick(100)}`, ",")}]`;

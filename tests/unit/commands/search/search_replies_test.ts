@@ -149,7 +149,7 @@ Deno.test("a user neither lists another's indexes nor hides their aliases", asyn
   assert.match(String(await engine.run("FT.INFO answers")), /^index_name,b,/);
 });
 
-Deno.test("a LIMIT reaches back to a SORTBY without one, and a limited sort is not replaced", async () => {
+Deno.test("a LIMIT applies to an earlier unlimited SORTBY, and a limited sort is not replaced", async () => {
   const engine = new SearchEngine();
   await engine.run("FT.CREATE i SCHEMA n NUMERIC");
   await engine.repeat(30, (i) => `HSET k${i} n ${i}`);

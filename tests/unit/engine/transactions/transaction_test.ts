@@ -1,5 +1,5 @@
 // suite: test
-// MULTI, EXEC, DISCARD and WATCH over one worker's engine: replies, groups in the log, what breaks a watch.
+// MULTI, EXEC, DISCARD and WATCH on one worker: replies, WAL records, and what aborts an EXEC.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { EffectLines } from "../../../support/engine/effect_lines.ts";
@@ -135,7 +135,7 @@ Deno.test("a writing transaction is rejected while the WAL rejects writes, but a
   assert.equal(path.replies("MULTI\r\nSET a 1\r\nEXEC\r\n"), "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
 });
 
-Deno.test("EXEC moves large values and makes large results while it holds their shards", () => {
+Deno.test("EXEC moves large values and creates large results while it holds their shards", () => {
   const path = new EnginePath(), big = "x".repeat(20_000);
   assert.equal(
     path.replies(

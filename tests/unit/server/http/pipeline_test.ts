@@ -1,4 +1,5 @@
-// What holds for all routes: the route table, admission of the shortcut, and the limits on input.
+// Rules for all HTTP routes: the route table, admission on the GET fast path, and the limits on
+// input.
 import assert from "node:assert/strict";
 import { COMMAND_NAMES } from "../../../../src/engine/command_numbers.ts";
 import {

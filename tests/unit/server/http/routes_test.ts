@@ -1,5 +1,6 @@
 // suite: test
-// The routes of HTTP over a store of their own, without a socket: statuses, bodies, headers, byte for byte.
+// The HTTP routes on an in-process store, without a socket: statuses, bodies, headers, byte for
+// byte.
 import assert from "node:assert/strict";
 import { COUNTER } from "../../../../src/telemetry/metrics.ts";
 import { HttpPath } from "../../../support/engine/http_path.ts";

@@ -1,4 +1,4 @@
-// Tests of the read buffer: small at first, as large as requests need, small again.
+// The read buffer starts small, grows with the requests, and shrinks again.
 
 import assert from "node:assert/strict";
 import {

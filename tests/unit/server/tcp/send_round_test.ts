@@ -1,4 +1,4 @@
-// Clients that are found ready together are served first, and sent their replies then.
+// Replies are sent after all clients that became ready in the same poll have been served.
 import assert from "node:assert/strict";
 import { SEND_ROUND_BYTES_MAX, SENDS_PER_TURN_MAX } from "../../../../src/limits.ts";
 import { ReplyBuffer } from "../../../../src/protocol/reply_buffer.ts";

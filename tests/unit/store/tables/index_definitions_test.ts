@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { createStoreMemory, Store } from "../../../../src/store/store.ts";
 
-Deno.test("search definitions are shared per database, and count an interest while any exists", () => {
+Deno.test("search definitions are shared per database, and keep the change hook on while any exists", () => {
   const memory = createStoreMemory({ maxmemoryBytes: 2 ** 24, maxValueBytes: 2 ** 20 });
   const store = new Store(memory), other = new Store(memory).searches, { searches } = store;
   const text = new TextEncoder().encode("{}"), none = store.watchCount();

@@ -1,5 +1,6 @@
 // suite: test
-// Bodies of commands: piece by piece they mean what they mean as a whole, and others have their turn between the pieces.
+// JSON command lists are parsed in pieces. The result equals that of a single parse, and other
+// clients run between the pieces.
 import assert from "node:assert/strict";
 import { commandsOf } from "../../../../../src/server/http/json/command_body.ts";
 import { CommandBody } from "../../../../../src/server/http/json/json_schemas.ts";
