@@ -98,8 +98,8 @@ const leased = createPath();
 for (let i = 0; i < LEASES; i++) leased.replies(`GETLEASE lease:${i} LEASE 3600000\r\n`);
 const allOk = PIPELINE * OK_BYTES;
 bench(`SET beside ${LEASES} leases, pipeline ${PIPELINE}`, PIPELINE, allOk, pipeline(set), leased);
-const setFor = () => command("SET", randomKey(), VALUE, "EX", "1000");
-bench(`SET EX, pipeline ${PIPELINE}`, PIPELINE, PIPELINE * OK_BYTES, pipeline(setFor));
+const setWithTtl = () => command("SET", randomKey(), VALUE, "EX", "1000");
+bench(`SET EX, pipeline ${PIPELINE}`, PIPELINE, PIPELINE * OK_BYTES, pipeline(setWithTtl));
 bench("GET, one a batch", 1, HIT_BYTES, get);
 bench("SET, one a batch", 1, OK_BYTES, set);
 bench(
@@ -128,8 +128,8 @@ bench(`HGET, pipeline ${PIPELINE}`, PIPELINE, PIPELINE * fieldBytes, pipeline(hg
 const hset = () => command("HSET", randomHash(), MIDDLE, FIELD_VALUE);
 bench(`HSET, pipeline ${PIPELINE}`, PIPELINE, PIPELINE * ":0\r\n".length, pipeline(hset));
 const hgetall = () => command("HGETALL", randomHash());
-const allBytes = `*${FIELDS * 2}\r\n`.length + FIELDS * 2 * fieldBytes;
-bench(`HGETALL of ${FIELDS}`, PIPELINE, PIPELINE * allBytes, pipeline(hgetall));
+const hgetallBytes = `*${FIELDS * 2}\r\n`.length + FIELDS * 2 * fieldBytes;
+bench(`HGETALL of ${FIELDS}`, PIPELINE, PIPELINE * hgetallBytes, pipeline(hgetall));
 const hmget = () => command("HMGET", randomHash(), ...allFields);
-const askedBytes = `*${FIELDS}\r\n`.length + FIELDS * fieldBytes;
-bench(`HMGET of ${FIELDS}`, PIPELINE, PIPELINE * askedBytes, pipeline(hmget));
+const hmgetBytes = `*${FIELDS}\r\n`.length + FIELDS * fieldBytes;
+bench(`HMGET of ${FIELDS}`, PIPELINE, PIPELINE * hmgetBytes, pipeline(hmget));

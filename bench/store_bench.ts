@@ -13,7 +13,7 @@ const KEY_BYTES = 16;
 const PADDED_BYTES = KEY_BYTES + 4;
 
 /** A store with `count` values of 64 bytes, and a random order in which to access their keys. */
-class Filled {
+class FilledStore {
   readonly store: Store;
   readonly view: DataView;
   readonly key: KeyRange;
@@ -92,16 +92,16 @@ function shuffled(count: number): Int32Array {
   let state = 12345;
   for (let i = count - 1; i > 0; i--) {
     state = (Math.imul(state, 1103515245) + 12345) >>> 0;
-    const j = state % (i + 1), kept = order[i];
-    order[i] = order[j], order[j] = kept;
+    const j = state % (i + 1), swapped = order[i];
+    order[i] = order[j], order[j] = swapped;
   }
   return order;
 }
 
-const filled = new Map<number, Filled>();
-function filledWith(count: number): Filled {
+const filled = new Map<number, FilledStore>();
+function filledStore(count: number): FilledStore {
   let found = filled.get(count);
-  if (found === undefined) filled.set(count, found = new Filled(count));
+  if (found === undefined) filled.set(count, found = new FilledStore(count));
   return found;
 }
 
@@ -109,9 +109,9 @@ function filledWith(count: number): Filled {
 function bench(
   name: string,
   count: number,
-  operation: (table: Filled, number: number) => void,
+  operation: (table: FilledStore, number: number) => void,
 ): void {
-  const table = filledWith(count);
+  const table = filledStore(count);
   Deno.bench({ name: `${name}, ${count} keys (x${BATCH})`, group: name }, () => {
     for (let i = 0; i < BATCH; i++) operation(table, table.next());
   });
@@ -119,7 +119,7 @@ function bench(
 
 let hits = 0;
 {
-  const table = filledWith(COUNTS[0]);
+  const table = filledStore(COUNTS[0]);
   Deno.bench({ name: `hash 16 bytes (x${BATCH})`, group: "hash" }, () => {
     for (let i = 0; i < BATCH; i++) {
       hits ^= table.store.hash(table.view, i * PADDED_BYTES, i * PADDED_BYTES + KEY_BYTES, 0);
@@ -253,7 +253,7 @@ class FilledHashes {
   });
 }
 {
-  const [shard] = filledWith(COUNTS[0]).store.shards, refs = new Int32Array(BATCH);
+  const [shard] = filledStore(COUNTS[0]).store.shards, refs = new Int32Array(BATCH);
   Deno.bench({ name: `allocateSlot and freeSlot, 96 bytes (x${BATCH})`, group: "slots" }, () => {
     for (let i = 0; i < BATCH; i++) refs[i] = allocateSlot(shard, 12);
     for (let i = 0; i < BATCH; i++) freeSlot(shard, refs[i]);

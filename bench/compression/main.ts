@@ -31,7 +31,7 @@ const OPERATIONS_MAX = 8000;
 const COMPRESS_MIN_BYTES = 512;
 const ROUNDS_MAX = 99;
 
-interface Measured {
+interface Measurement {
   readonly bytesPerKey: number;
   readonly setUs: number;
   readonly getUs: number;
@@ -72,7 +72,7 @@ async function measure(
   pid: number,
   values: readonly Uint8Array[],
   compressMinBytes: number,
-): Promise<Measured> {
+): Promise<Measurement> {
   const bytes = values[0].length;
   const keyCount = Math.min(KEYS_MAX, Math.floor(KEYS_BYTES / bytes));
   const keys = Array.from({ length: keyCount }, (_, i) => `result:${i}`);
@@ -93,7 +93,7 @@ async function measure(
   return { bytesPerKey, setUs, getUs: (processCpuUs(pid) - before) / operations };
 }
 
-function medians(all: readonly Measured[]): Measured {
+function medians(all: readonly Measurement[]): Measurement {
   return {
     bytesPerKey: median(all.map((each) => each.bytesPerKey)),
     setUs: median(all.map((each) => each.setUs)),
@@ -110,7 +110,7 @@ async function compare(rounds: number, kinds: readonly string[]): Promise<void> 
   for (const kind of kinds) {
     for (const bytes of SIZES) {
       const values = Array.from({ length: VALUES }, (_, key) => RESULTS[kind](key, bytes));
-      const plains: Measured[] = [], compressed: Measured[] = [];
+      const plains: Measurement[] = [], compressed: Measurement[] = [];
       for (let round = 0; round < rounds; round++) {
         plains.push(await measure(client, server.port, server.pid, values, 0));
         compressed.push(

@@ -54,7 +54,7 @@ const WORKLOADS: readonly Workload[] = [
   },
 ];
 
-interface Measured {
+interface Measurement {
   readonly perSecond: number;
   readonly p99Ms: number;
   readonly cpuUs: number;
@@ -67,7 +67,7 @@ async function measure(
   path: string,
   scriptPath: string,
   seconds: number,
-): Promise<Measured> {
+): Promise<Measurement> {
   const before = processCpuUs(pid);
   const text = await runChild("wrk", [
     ...["-t1", `-c${CONNECTIONS}`, `-d${seconds}s`, "--latency", "-s", scriptPath],
@@ -85,7 +85,7 @@ async function measure(
   };
 }
 
-function medians(all: readonly Measured[]): Measured {
+function medians(all: readonly Measurement[]): Measurement {
   return {
     perSecond: median(all.map((each) => each.perSecond)),
     p99Ms: median(all.map((each) => each.p99Ms)),
@@ -93,7 +93,7 @@ function medians(all: readonly Measured[]): Measured {
   };
 }
 
-const format = ({ perSecond, p99Ms, cpuUs }: Measured) =>
+const format = ({ perSecond, p99Ms, cpuUs }: Measurement) =>
   `${Math.round(perSecond)}/s, p99 ${p99Ms.toFixed(2)} ms, ${cpuUs.toFixed(1)} µs of CPU`;
 
 async function run(rounds: number, seconds: number, only: string): Promise<void> {
@@ -125,7 +125,7 @@ async function run(rounds: number, seconds: number, only: string): Promise<void>
           ? ""
           : `wrk.method = "POST"\nwrk.headers["content-type"] = "application/json"\nwrk.body = '${body}'\n`,
       );
-      const ours: Measured[] = [], theirs: Measured[] = [];
+      const ours: Measurement[] = [], theirs: Measurement[] = [];
       for (let round = 0; round < rounds; round++) {
         ours.push(await measure(server.httpPort, server.pid, path, scriptPath, seconds));
         theirs.push(

@@ -29,7 +29,7 @@ const DASHBOARD_MS_MAX = 10_000;
 /** The target: at most 5 % overhead. */
 const RATIO_MAX = 1.05;
 /** The server modules to replace, and their stubs in this folder. */
-const SILENT: Readonly<Record<string, string>> = {
+const STUBS: Readonly<Record<string, string>> = {
   "src/engine/batch_accounts.ts": "silent_accounts.ts",
   "src/telemetry/sampler.ts": "silent_sampler.ts",
 };
@@ -85,11 +85,11 @@ async function isReady(httpPort: number): Promise<boolean> {
   }
 }
 
-/** Writes a Deno configuration that maps the modules in SILENT to their stubs. */
+/** Writes a Deno configuration that maps the modules in STUBS to their stubs. */
 async function silentConfig(folder: string): Promise<string> {
   const config = JSON.parse(await Deno.readTextFile(`${ROOT}deno.json`));
   const url = (path: string) => new URL(path, pathToFileURL(ROOT)).href;
-  for (const [module, silent] of Object.entries(SILENT)) {
+  for (const [module, silent] of Object.entries(STUBS)) {
     config.imports[url(module)] = url(`bench/observability/${silent}`);
   }
   const path = `${folder}/deno.json`;
@@ -179,7 +179,7 @@ async function run(options: Options): Promise<void> {
       }
       const ratio = median(ratios), sorted = ratios.toSorted((a, b) => a - b);
       console.log(
-        `${workload.name}: telling ${median(ours).toFixed(2)} µs, silent ${
+        `${workload.name}: instrumented ${median(ours).toFixed(2)} µs, silent ${
           median(theirs).toFixed(2)
         } µs of CPU; median of ${options.pairs} pairs ${ratio.toFixed(3)} (${
           sorted[0].toFixed(3)

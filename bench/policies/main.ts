@@ -42,36 +42,42 @@ const TRACES: Readonly<Record<string, Int32Array>> = {
   "the newest": newestTrace(OPTIONS),
 };
 /** Cache sizes as fractions of the keys. Even 1 % must hold enough keys for sampling to work. */
-const PARTS = [0.01, 0.1];
+const CACHE_FRACTIONS = [0.01, 0.1];
 /** The cache size that the chart shows. The table has both. */
-const DRAWN_PART = 0.1;
-const OURS: readonly (readonly [title: string, policy: EvictionPolicy, isAdmitting: boolean])[] = [
-  ["lru", "allkeys-lru", false],
-  ["lfu", "allkeys-lfu", false],
-  ["sieve", "allkeys-sieve", false],
-  ["lru+tinylfu", "allkeys-lru", true],
-  ["sieve+tinylfu", "allkeys-sieve", true],
-];
-const PLAIN = { LRU: plainLru, LFU: plainLfu, SIEVE: plainSieve, "W-TinyLFU": plainTinyLfu };
+const CHARTED_FRACTION = 0.1;
+const MAYFLY_POLICIES:
+  readonly (readonly [title: string, policy: EvictionPolicy, isAdmitting: boolean])[] = [
+    ["lru", "allkeys-lru", false],
+    ["lfu", "allkeys-lfu", false],
+    ["sieve", "allkeys-sieve", false],
+    ["lru+tinylfu", "allkeys-lru", true],
+    ["sieve+tinylfu", "allkeys-sieve", true],
+  ];
+const REFERENCE_CACHES = {
+  LRU: plainLru,
+  LFU: plainLfu,
+  SIEVE: plainSieve,
+  "W-TinyLFU": plainTinyLfu,
+};
 /** The LRU hit ratios that O'Neil et al. publish for their 1000-page trace (see `pagesTrace()`). */
-const PRINTED_LRU: readonly (readonly [buffers: number, ratio: number])[] = [
+const PUBLISHED_LRU: readonly (readonly [buffers: number, ratio: number])[] = [
   [40, 0.53],
   [100, 0.63],
   [200, 0.72],
 ];
 /** Accesses per round trip. A key that misses twice within one counts as a single miss. */
-const BLOCK = 32;
+const BATCH_ACCESSES = 32;
 /**
  * The search for a maxmemory at which Redis holds the wanted number of keys: its maximum attempts,
  * and its tolerance as a fraction of that number.
  */
-const LIMIT_TRIES_MAX = 10, LIMIT_PART = 0.02;
+const LIMIT_TRIES_MAX = 10, LIMIT_TOLERANCE = 0.02;
 const VALUE = "x".repeat(64);
 
 const hasRedis = findProgram("redis-server") !== null;
 const rows: (RatioRow & { part: number })[] = [];
 for (const [name, trace] of Object.entries(TRACES)) {
-  for (const part of PARTS) {
+  for (const part of CACHE_FRACTIONS) {
     const wanted = Math.round(OPTIONS.keys * part), values = new Map<string, number>();
     let capacity = wanted;
     for (const policy of hasRedis ? ["allkeys-lru", "allkeys-lfu"] : []) {
@@ -80,11 +86,11 @@ for (const [name, trace] of Object.entries(TRACES)) {
       // The other caches get the capacity that Redis's LRU actually had.
       if (policy === "allkeys-lru") capacity = keys;
     }
-    for (const [title, policy, isAdmitting] of OURS) {
+    for (const [title, policy, isAdmitting] of MAYFLY_POLICIES) {
       const { use } = storeCache(policy, capacity, isAdmitting);
       values.set(`mayfly ${title}`, hitRatio(use, trace));
     }
-    for (const [title, make] of Object.entries(PLAIN)) {
+    for (const [title, make] of Object.entries(REFERENCE_CACHES)) {
       values.set(`exact ${title}`, hitRatio(make(capacity), trace));
     }
     rows.push({ name: `${name}, ${capacity} entries`, part, values });
@@ -96,8 +102,8 @@ for (const [name, trace] of Object.entries(TRACES)) {
 }
 const pages = pagesTrace({ keys: 1000, length: IS_TOY ? 30_000 : 300_000, seed: OPTIONS.seed });
 console.log("\nPages by the 80-20 law, as in the paper on LRU-K:");
-for (const [buffers, printed] of PRINTED_LRU) {
-  const values = OURS.map(([title, policy, isAdmitting]) =>
+for (const [buffers, printed] of PUBLISHED_LRU) {
+  const values = MAYFLY_POLICIES.map(([title, policy, isAdmitting]) =>
     `mayfly ${title} ${(hitRatio(storeCache(policy, buffers, isAdmitting).use, pages)).toFixed(3)}`
   );
   const exact = hitRatio(plainLru(buffers), pages).toFixed(3);
@@ -113,13 +119,16 @@ for (const { name, values } of rows) {
 const folder = Deno.args[0] === "--svg" ? Deno.args[1] : undefined;
 if (folder !== undefined) {
   for (const scheme of SCHEMES) {
-    const chart = ratioChart(rows.filter(({ part }) => part === DRAWN_PART).map(served), scheme);
+    const chart = ratioChart(
+      rows.filter(({ part }) => part === CHARTED_FRACTION).map(withoutReferenceCaches),
+      scheme,
+    );
     await Deno.writeTextFile(`${folder}/policies-${scheme}.svg`, chart);
   }
 }
 
 /** Returns the row without the exact reference caches. */
-function served({ name, values }: RatioRow): RatioRow {
+function withoutReferenceCaches({ name, values }: RatioRow): RatioRow {
   return { name, values: new Map([...values].filter(([title]) => !title.startsWith("exact"))) };
 }
 
@@ -141,13 +150,13 @@ async function redisRatio(
     await client.command("CONFIG", "SET", "maxmemory", String(Math.round(limit)));
     await fill(client, `sample:${tries}`, wanted * 2);
     const keys = plain(await client.command("DBSIZE")) as number;
-    if (Math.abs(keys - wanted) <= wanted * LIMIT_PART) break;
+    if (Math.abs(keys - wanted) <= wanted * LIMIT_TOLERANCE) break;
     limit += (wanted - keys) * perKey;
   }
   await client.command("FLUSHALL");
   let hits = 0;
-  for (let at = 0; at < trace.length; at += BLOCK) {
-    const block = trace.subarray(at, at + BLOCK);
+  for (let at = 0; at < trace.length; at += BATCH_ACCESSES) {
+    const block = trace.subarray(at, at + BATCH_ACCESSES);
     const found = await client.pipeline([...block].map((key) => ["GET", `key:${key}`]));
     const missing = new Set<number>();
     block.forEach((key, i) => {
@@ -162,8 +171,8 @@ async function redisRatio(
 }
 
 async function fill(client: RespClient, prefix: string, count: number): Promise<void> {
-  for (let at = 0; at < count; at += BLOCK) {
-    const length = Math.min(BLOCK, count - at);
+  for (let at = 0; at < count; at += BATCH_ACCESSES) {
+    const length = Math.min(BATCH_ACCESSES, count - at);
     await client.pipeline(
       Array.from({ length }, (_, i) => ["SET", `${prefix}:${at + i}`, VALUE]),
     );

@@ -70,7 +70,7 @@ export async function measureVectors(options: VectorOptions): Promise<void> {
     );
     const startUs = server.cpuUs;
     await server.load(0, rows, (row) => [insert(row)]);
-    await linked(server);
+    await waitUntilLinked(server);
     report(
       "HSET, with linking",
       `${((server.cpuUs - startUs) / rows / 1000).toFixed(3)} ms of CPU`,
@@ -132,7 +132,7 @@ export async function measureVectors(options: VectorOptions): Promise<void> {
           from + step,
           (row) => [["PEXPIRE", `k${row}`, "1"], insert(row + rows)],
         );
-        await linked(server);
+        await waitUntilLinked(server);
       }
       await measure(
         server,
@@ -177,11 +177,11 @@ async function measureRestart(flags: readonly string[], search: Argument[]): Pro
   report("restart, until ready", state());
   await server.ask(...search);
   report("restart, until searchable", state());
-  await linked(server);
+  await waitUntilLinked(server);
   report("restart, until all vectors are linked", state());
 }
 
-async function linked(server: MeasuredServer): Promise<void> {
+async function waitUntilLinked(server: MeasuredServer): Promise<void> {
   while (await server.info("i", "unlinked_vectors") > 0) {
     await new Promise((resolve) => setTimeout(resolve, 200));
   }

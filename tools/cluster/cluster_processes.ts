@@ -17,7 +17,7 @@ export const PORTS = MONITOR_OFFSET + LOGS;
 const READY_MS = 60_000;
 const STOP_MS = 15_000;
 const POLL_MS = 100;
-const LOCK = "authorization { user: nobody, password: locked }\n";
+const LOCKING_CONFIG = "authorization { user: nobody, password: locked }\n";
 /** Earlier versions could lose whole streams after a crash. */
 const VERSION_MIN = [2, 10, 23];
 
@@ -185,8 +185,8 @@ cluster { name: mayfly, listen: "127.0.0.1:${
   setLogsLocked(isLocked: boolean): void {
     for (let i = 0; i < LOGS; i++) {
       const path = `${this.directory}/nats-${i}.conf`;
-      const text = Deno.readTextFileSync(path).replace(LOCK, "");
-      Deno.writeTextFileSync(path, isLocked ? text + LOCK : text);
+      const text = Deno.readTextFileSync(path).replace(LOCKING_CONFIG, "");
+      Deno.writeTextFileSync(path, isLocked ? text + LOCKING_CONFIG : text);
       this.all.get(`nats-server ${i}`)!.signal("SIGHUP");
     }
   }

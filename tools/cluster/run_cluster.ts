@@ -35,8 +35,8 @@ async function run(): Promise<number> {
     }
     const started = Promise.all(ports.map((port) => processes.nodeIsReady(port)))
       .then(() => processes.addGroups(Array.from({ length: GROUPS - 1 }, (_, i) => i + 2)))
-      .then((said) => {
-        console.log(said);
+      .then((output) => {
+        console.log(output);
         isReady = true;
         console.log(`cluster ready: ${ports.map((port) => `127.0.0.1:${port}`).join(" ")}`);
         console.log(

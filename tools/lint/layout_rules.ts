@@ -128,7 +128,7 @@ const ROOT_LEAVES: readonly string[] = ["limits.ts", "clock.ts", "session.ts", "
 /**
  * The files for platform differences and scheduling. Every file may import them, even ROOT_LEAVES.
  */
-const PORTABILITY: readonly string[] = [
+const PORTABILITY_FILES: readonly string[] = [
   "pacing.ts",
   "platform.ts",
   "seqlock.ts",
@@ -189,7 +189,9 @@ const HOST_MODULES =
 
 const VAGUE_NAMES = /^(?:index|util|utils|helper|helpers|type|types|common|misc)$/;
 /** Markers of unfinished work. They are concatenated, so that this file passes its own rule. */
-const UNFINISHED = new RegExp(`\\b(?:${["TO" + "DO", "FIX" + "ME", "X".repeat(3)].join("|")})\\b`);
+const UNFINISHED_MARKER = new RegExp(
+  `\\b(?:${["TO" + "DO", "FIX" + "ME", "X".repeat(3)].join("|")})\\b`,
+);
 
 const IMPORTS = /(?:\bfrom\s*|\bimport\s*(?:\(\s*)?)(["'])((?:(?!\1)[^\\\n])+)\1/g;
 
@@ -216,7 +218,7 @@ function nameOffences({ path }: SourceFile): Offence[] {
       found.push({ path, line: 1, what: `name is not snake_case: ${part}` });
     }
     if (VAGUE_NAMES.test(stem)) found.push({ path, line: 1, what: `name says nothing: ${part}` });
-    if (UNFINISHED.test(stem.toUpperCase().replaceAll("_", " "))) {
+    if (UNFINISHED_MARKER.test(stem.toUpperCase().replaceAll("_", " "))) {
       found.push({ path, line: 1, what: `name of unfinished work: ${part}` });
     }
   }
@@ -225,7 +227,7 @@ function nameOffences({ path }: SourceFile): Offence[] {
 
 function textOffences({ path, text }: SourceFile): Offence[] {
   return text.split("\n").flatMap((line, index) => {
-    const word = UNFINISHED.exec(line);
+    const word = UNFINISHED_MARKER.exec(line);
     return word === null ? [] : [{ path, line: index + 1, what: `unfinished: ${word[0]}` }];
   });
 }
@@ -282,7 +284,7 @@ function importOffence(path: string, specifier: string): string | null {
   }
   const target = resolved(path, specifier);
   if (!target.startsWith("src/")) return `imports ${target}, which is outside src/`;
-  if (THREAD_ENTRY.test(path) || PORTABILITY.includes(target)) return null;
+  if (THREAD_ENTRY.test(path) || PORTABILITY_FILES.includes(target)) return null;
   if (path in WIRE_FORMATS) return `imports ${target}: it imports nothing`;
   const from = layerOf(path), to = layerOf(target);
   if (from === "") {

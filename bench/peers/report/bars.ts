@@ -27,7 +27,7 @@ const KIB = 1024;
 /** A value for `against` that selects, in each run, the server of BEST_OF with the lower figure. */
 const BEST = "best", BEST_OF = ["redis", "valkey"];
 
-function toRedis(
+function ratioToRedis(
   group: string,
   workload: string,
   text: string,
@@ -37,21 +37,27 @@ function toRedis(
   return { group, workload, text, anyOf: [{ metric, against: "redis", ...bound }] };
 }
 
-function toBest(group: string, workload: string, metric: Metric, atMost?: number): Bar[] {
+function ratioToBest(group: string, workload: string, metric: Metric, atMost?: number): Bar[] {
   const text = `${metric} to the better of Redis and Valkey`;
   return atMost === undefined
     ? []
     : [{ group, workload, text, anyOf: [{ metric, against: BEST, atMost }] }];
 }
 
-function plain(group: string, workload: string, text: string, metric: Metric, atMost: number): Bar {
+function absoluteBar(
+  group: string,
+  workload: string,
+  text: string,
+  metric: Metric,
+  atMost: number,
+): Bar {
   return { group, workload, text, anyOf: [{ metric, atMost }] };
 }
 
 /**
  * A target for an inference command's CPU time, relative to the simpler command that it extends.
  */
-function toBaseline(command: string, older: string, atMost: number): Bar {
+function ratioToBaseline(command: string, older: string, atMost: number): Bar {
   return {
     group: "inference",
     workload: `inference ${command}`,
@@ -62,22 +68,22 @@ function toBaseline(command: string, older: string, atMost: number): Bar {
 
 export const BARS: readonly Bar[] = [
   ...SCENARIOS.flatMap(({ name, cpuTarget, p99Target }) => [
-    ...toBest("headline", name, "cpuUsPerOp", cpuTarget),
-    ...toBest("headline", name, "latencyUsP99", p99Target),
+    ...ratioToBest("headline", name, "cpuUsPerOp", cpuTarget),
+    ...ratioToBest("headline", name, "latencyUsP99", p99Target),
   ]),
-  ...toBest("lifecycle", "restart", "restartMs", 1.3),
-  plain("lifecycle", "flush", "RSS above the empty server's, bytes", "keptBytes", 40e6),
-  toRedis("two_workers", "two_workers get", "GET throughput to Redis's", "throughputPerS", {
+  ...ratioToBest("lifecycle", "restart", "restartMs", 1.3),
+  absoluteBar("lifecycle", "flush", "RSS above the empty server's, bytes", "keptBytes", 40e6),
+  ratioToRedis("two_workers", "two_workers get", "GET throughput to Redis's", "throughputPerS", {
     atLeast: 1.4,
   }),
-  toRedis("two_workers", "two_workers set", "SET throughput to Redis's", "throughputPerS", {
+  ratioToRedis("two_workers", "two_workers set", "SET throughput to Redis's", "throughputPerS", {
     atLeast: 1.4,
   }),
-  toRedis("memory", "memory", "memory per key to Redis's", "bytesPerKey", { atMost: 0.75 }),
-  plain("memory", "memory", "empty server, bytes", "emptyRssBytes", 120 * KIB * KIB),
-  plain("memory", "memory", "refilled growth to fresh growth", "refillGrowthRatio", 1.25),
+  ratioToRedis("memory", "memory", "memory per key to Redis's", "bytesPerKey", { atMost: 0.75 }),
+  absoluteBar("memory", "memory", "empty server, bytes", "emptyRssBytes", 120 * KIB * KIB),
+  absoluteBar("memory", "memory", "refilled growth to fresh growth", "refillGrowthRatio", 1.25),
   ...["incr", "mset", "getrange", "setbit", "expire"].map((command) =>
-    toRedis(
+    ratioToRedis(
       "commands",
       `commands ${command}`,
       `CPU per ${command.toUpperCase()} to Redis's`,
@@ -88,7 +94,7 @@ export const BARS: readonly Bar[] = [
     )
   ),
   ...[["hset", 0.8], ["hget", 0.8], ["hmget", 0.7], ["hgetall", 0.8]].map(([command, atMost]) =>
-    toRedis(
+    ratioToRedis(
       "hashes",
       `hashes ${command}`,
       `CPU per ${String(command).toUpperCase()} to Redis's`,
@@ -96,10 +102,16 @@ export const BARS: readonly Bar[] = [
       { atMost: Number(atMost) },
     )
   ),
-  toRedis("hashes", "hashes memory", "memory per hash of 20 fields to Redis's", "bytesPerKey", {
-    atMost: 1,
-  }),
-  plain(
+  ratioToRedis(
+    "hashes",
+    "hashes memory",
+    "memory per hash of 20 fields to Redis's",
+    "bytesPerKey",
+    {
+      atMost: 1,
+    },
+  ),
+  absoluteBar(
     "connections",
     "connections beside idle",
     "bytes per idle connection",
@@ -115,7 +127,7 @@ export const BARS: readonly Bar[] = [
       { metric: "p99UsAboveAlone", atMost: 200 },
     ],
   },
-  plain(
+  absoluteBar(
     "connections",
     "connections once a second",
     "errors at one command a second each",
@@ -123,20 +135,20 @@ export const BARS: readonly Bar[] = [
     0,
   ),
   ...["expiry storm", "expiry storm again"].flatMap((workload) => [
-    plain(
+    absoluteBar(
       "expiry",
       workload,
       "GET p99 while a million keys expire to that before",
       "p99RatioToAlone",
       1.5,
     ),
-    plain("expiry", workload, "all of them removed within, ms", "expiredWithinMs", 3000),
+    absoluteBar("expiry", workload, "all of them removed within, ms", "expiredWithinMs", 3000),
   ]),
-  toBaseline("getlease", "get", 1.2),
-  toBaseline("increx", "incr", 1.1),
-  toBaseline("msetex", "mset", 1.1),
-  toBaseline("mgetx", "mget", 1.3),
-  plain("large", "large", "GET p99 beside 64 MiB values, µs", "latencyUsP99", 5000),
+  ratioToBaseline("getlease", "get", 1.2),
+  ratioToBaseline("increx", "incr", 1.1),
+  ratioToBaseline("msetex", "mset", 1.1),
+  ratioToBaseline("mgetx", "mget", 1.3),
+  absoluteBar("large", "large", "GET p99 beside 64 MiB values, µs", "latencyUsP99", 5000),
 ];
 
 /**

@@ -133,7 +133,7 @@ export async function mayflyPeer(
       }
       const port = freePort();
       flags.push("--port", `${port}`, "--http-port", `${freePort()}`);
-      return await running(
+      return await waitUntilReady(
         peer,
         port,
         startChild(Deno.execPath(), [...args, ...flags], { cwd: dir }),
@@ -174,7 +174,7 @@ function redisPeer(name: string, version: string, scratchDir: string): Peer {
       if (fsync !== "snapshot") flags.push("--appendonly", "yes", "--appendfsync", fsync);
       flags.push("--dir", dataDirOf(scratchDir, options), "--io-threads", `${options.workers}`);
       if (options.clientsMax !== undefined) flags.push("--maxclients", `${options.clientsMax}`);
-      return await running(peer, port, startChild(`${name}-server`, flags));
+      return await waitUntilReady(peer, port, startChild(`${name}-server`, flags));
     },
   };
   return peer;
@@ -195,13 +195,13 @@ function memcachedPeer(version: string): Peer {
       }
       // memcached refuses to run as root without this flag.
       if (Deno.uid() === 0) flags.push("-u", "root");
-      return await running(peer, port, startChild("memcached", flags));
+      return await waitUntilReady(peer, port, startChild("memcached", flags));
     },
   };
   return peer;
 }
 
-async function running(peer: Peer, port: number, child: Child): Promise<RunningServer> {
+async function waitUntilReady(peer: Peer, port: number, child: Child): Promise<RunningServer> {
   let exitCode: number | null = null;
   void child.exited.then((status) => exitCode = status.code);
   const giveUpMs = performance.now() + START_MS_MAX;

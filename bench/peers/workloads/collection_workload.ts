@@ -9,10 +9,10 @@ const ENTRY = ["*", "job", "job:v0000000"];
 /** The number of streams for the XADD workload that picks one at random. */
 const STREAMS = 1_000;
 /** The number of collections that are filled before the first run. */
-const FILLED = 4;
+const PREFILLED_COLLECTIONS = 4;
 const SMALL_ELEMENTS = 20;
 /** The number of small collections is the large collection's element count divided by this. */
-const SMALL_PART = 10;
+const SMALL_COUNT_DIVISOR = 10;
 const ELEMENTS_PER_REQUEST = 100;
 
 function commandsOf(members: number): CustomCommand[] {
@@ -48,7 +48,9 @@ function commandsOf(members: number): CustomCommand[] {
 }
 
 /** The command that adds elements, by type. `from` is the index of the first element. */
-const ADDING: Readonly<Record<string, (key: string, names: string[], from: number) => string[]>> = {
+const ADD_COMMANDS: Readonly<
+  Record<string, (key: string, names: string[], from: number) => string[]>
+> = {
   set: (key, names) => ["SADD", key, ...names],
   "sorted set": (key, names, from) => {
     return ["ZADD", key, ...names.flatMap((name, index) => [`${from + index}`, name])];
@@ -63,9 +65,9 @@ function names(letters: string, from: number, to: number): string[] {
   });
 }
 
-function fillings({ manyKeys }: Sizes): DataSet[] {
-  return Object.entries(ADDING).flatMap(([type, adding]) => {
-    const few = Math.ceil(manyKeys / SMALL_PART);
+function dataSetsOf({ manyKeys }: Sizes): DataSet[] {
+  return Object.entries(ADD_COMMANDS).flatMap(([type, adding]) => {
+    const few = Math.ceil(manyKeys / SMALL_COUNT_DIVISOR);
     return [
       {
         name: `${type}, each of many elements`,
@@ -101,14 +103,15 @@ export const COLLECTION_GROUP: WorkloadGroup = {
       pipeline: 16,
       commands: commandsOf(members),
       fill: ({ port }) =>
-        sendRequests(port, members * FILLED, (request) => {
-          const index = Math.floor(request / FILLED), name = numberedKey("member", index);
+        sendRequests(port, members * PREFILLED_COLLECTIONS, (request) => {
+          const index = Math.floor(request / PREFILLED_COLLECTIONS),
+            name = numberedKey("member", index);
           return [
             ["SADD", "tags", name],
             ["ZADD", "board", `${index}`, name],
             ["RPUSH", "history", name],
             ["XADD", "past", `${index + 1}-0`, "job", name],
-          ][request % FILLED];
+          ][request % PREFILLED_COLLECTIONS];
         }),
       check: () => Promise.resolve(),
     });
@@ -120,5 +123,5 @@ export const COLLECTION_MEMORY_GROUP: WorkloadGroup = {
   summary:
     "resident memory of a million elements of 14 bytes in one set, sorted set or list, and " +
     "of 100,000 of each type with 20 elements of 8 bytes",
-  run: (bench) => measureMemory(bench, "collections_memory", fillings(bench.sizes)),
+  run: (bench) => measureMemory(bench, "collections_memory", dataSetsOf(bench.sizes)),
 };

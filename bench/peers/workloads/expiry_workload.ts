@@ -27,7 +27,7 @@ const LOAD_SLACK_MS = 2000;
  * period.
  */
 const LEAD_MS = 100;
-const GONE_MS_MAX = 60_000;
+const EXPIRY_MS_MAX = 60_000;
 const POLL_MS = 20;
 const DAY_MS = 86_400_000;
 
@@ -65,7 +65,7 @@ async function measureStorms(bench: Bench, peer: Peer, run: number): Promise<voi
       seconds: sizes.seconds,
     };
     const beganMs = performance.now();
-    await loadKeys(spec, othersOf(bench));
+    await loadKeys(spec, persistentKeysOf(bench));
     const msPerKey = (performance.now() - beganMs) / sizes.keys;
     const saturated = await generateLoad(spec);
     const half: LoadSpec = {
@@ -96,7 +96,7 @@ async function measureStorm(bench: Bench, storm: Storm): Promise<void> {
   const atMs = Date.now() + sizes.manyKeys * storm.msPerKey * LOAD_SLACK_FACTOR + LOAD_SLACK_MS +
     aheadMs;
   await loadKeys(half, {
-    ...othersOf(bench),
+    ...persistentKeysOf(bench),
     first: sizes.keys,
     count: sizes.manyKeys,
     expiresAtMs: Math.round(atMs),
@@ -105,10 +105,10 @@ async function measureStorm(bench: Bench, storm: Storm): Promise<void> {
   if (leftMs < aheadMs) {
     throw new Error(`loading took ${Math.round(aheadMs - leftMs)} ms longer than foreseen`);
   }
-  const [[beside, goneMs], used] = await measured(server, () =>
+  const [[beside, expiryMs], used] = await measured(server, () =>
     Promise.all([
       generateLoad({ ...half, warmSeconds: (leftMs - LEAD_MS) / 1000 }),
-      untilGone(server, sizes.keys, atMs),
+      waitUntilExpired(server, sizes.keys, atMs),
     ]));
   const wrong = wrongReplies(beside, 1, 0);
   if (wrong !== null) throw new Error(wrong);
@@ -124,7 +124,7 @@ async function measureStorm(bench: Bench, storm: Storm): Promise<void> {
       latencyUsP99: beside.latencyUsP99,
       p99RatioToAlone: beside.latencyUsP99 / beside.latencyUsP99Warm,
       p99UsAboveAlone: beside.latencyUsP99 - beside.latencyUsP99Warm,
-      expiredWithinMs: goneMs,
+      expiredWithinMs: expiryMs,
       errors: beside.errors + beside.stalled,
       unsentLate: beside.late,
       stealPercent: used.stealPercent,
@@ -132,7 +132,7 @@ async function measureStorm(bench: Bench, storm: Storm): Promise<void> {
   });
 }
 
-function othersOf({ sizes }: Bench): KeyRange {
+function persistentKeysOf({ sizes }: Bench): KeyRange {
   return { first: 0, count: sizes.keys, keyBytes: KEY_BYTES, valueBytes: VALUE_BYTES };
 }
 
@@ -140,12 +140,16 @@ function othersOf({ sizes }: Bench): KeyRange {
  * Returns the ms from `atMs` until only `keys` keys remain. It also polls before `atMs`, so that
  * the baseline includes the polling load.
  */
-async function untilGone(server: RunningServer, keys: number, atMs: number): Promise<number> {
+async function waitUntilExpired(
+  server: RunningServer,
+  keys: number,
+  atMs: number,
+): Promise<number> {
   const open = () => openTcp({ hostname: "127.0.0.1", port: server.port });
   using connection = new Connection({ name: `port ${server.port}`, login: null, open });
   await connection.open();
   while (await connection.ask(["DBSIZE"]) as number > keys || Date.now() < atMs) {
-    if (Date.now() - atMs > GONE_MS_MAX) throw new Error("expired keys stay for a minute");
+    if (Date.now() - atMs > EXPIRY_MS_MAX) throw new Error("expired keys stay for a minute");
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
   return Date.now() - atMs;

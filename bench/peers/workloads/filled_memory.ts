@@ -13,10 +13,10 @@ export interface DataSet {
 export async function measureMemory(
   bench: Bench,
   group: string,
-  fillings: readonly DataSet[],
+  dataSets: readonly DataSet[],
 ): Promise<void> {
   for (let run = 1; run <= bench.sizes.runs; run++) {
-    for (const { name, count, fill } of fillings) {
+    for (const { name, count, fill } of dataSets) {
       const workload = `${group} ${name}`;
       for (const peer of bench.peers) {
         if (peer.protocol !== "resp") continue;

@@ -13,9 +13,9 @@ import {
 import { type Bench, settledRssBytes, withServer, type WorkloadGroup } from "./workload.ts";
 
 /** Later runs need only this fraction of the warm-up, because the code is already compiled. */
-const LATER_WARMING = 1 / 6;
+const LATER_WARM_UP_FRACTION = 1 / 6;
 /** The wait after FLUSHALL, in multiples of `Sizes.settleMs`: 15 s at full size. */
-const FLUSH_WAIT_TIMES = 15;
+const FLUSH_WAIT_FACTOR = 15;
 
 export const HEADLINE_GROUP: WorkloadGroup = {
   name: "headline",
@@ -31,12 +31,12 @@ export const HEADLINE_GROUP: WorkloadGroup = {
       selected,
       (scenario) => JSON.stringify([scenario.server, scenario.valueBytes]),
     );
-    for (const scenarios of sameServers.values()) await runTogether(bench, scenarios);
+    for (const scenarios of sameServers.values()) await runOnSharedServers(bench, scenarios);
   },
 };
 
 /** Starts every server once for scenarios with the same settings, and measures them in turn. */
-async function runTogether(bench: Bench, scenarios: readonly Scenario[]): Promise<void> {
+async function runOnSharedServers(bench: Bench, scenarios: readonly Scenario[]): Promise<void> {
   const servers: RunningServer[] = [], { sizes } = bench;
   let name = "", workload = scenarios[0].name;
   try {
@@ -48,7 +48,7 @@ async function runTogether(bench: Bench, scenarios: readonly Scenario[]): Promis
     for (const scenario of scenarios) {
       workload = scenario.name;
       for (let run = 1; run <= sizes.runs; run++) {
-        const warmSeconds = sizes.warmSeconds * (run === 1 ? 1 : LATER_WARMING);
+        const warmSeconds = sizes.warmSeconds * (run === 1 ? 1 : LATER_WARM_UP_FRACTION);
         for (const server of servers) {
           name = server.peer.name;
           const figures = await runScenario(scenario, server, { ...sizes, warmSeconds });
@@ -97,7 +97,7 @@ export const LIFECYCLE_GROUP: WorkloadGroup = {
         const emptyRssBytes = processRssBytes(server.pid);
         await fill(server, 2 * manyKeys);
         await sendRequests(server.port, 1, () => ["FLUSHALL"]);
-        const keptBytes = await settledRssBytes(server, settleMs * FLUSH_WAIT_TIMES) -
+        const keptBytes = await settledRssBytes(server, settleMs * FLUSH_WAIT_FACTOR) -
           emptyRssBytes;
         bench.record({
           ...shared,

@@ -26,7 +26,7 @@ export interface Scenario {
 const KIB = 1024, MIB = KIB * KIB, DEFAULT_VALUE_BYTES = 64;
 const KEY = "key:__rand_int__", GET = ["GET", KEY], SET = ["SET", KEY];
 /** Large values fill this multiple of `Sizes.largeBytes`, which far exceeds the CPU caches. */
-const DATA_TIMES = 2, KEYS_MIN = 4;
+const DATA_FACTOR = 2, KEYS_MIN = 4;
 
 const COUNTER_SCRIPT =
   "local n = redis.call('INCR', KEYS[1]) redis.call('EXPIRE', KEYS[1], 60) return n";
@@ -87,7 +87,7 @@ export function valueBytesOf({ valueBytes }: Scenario): number {
 
 function keyCountOf({ valueBytes }: Scenario, { manyKeys, largeBytes }: Sizes): number {
   if (valueBytes === undefined) return manyKeys;
-  return Math.max(KEYS_MIN, Math.floor(largeBytes * DATA_TIMES / valueBytes));
+  return Math.max(KEYS_MIN, Math.floor(largeBytes * DATA_FACTOR / valueBytes));
 }
 
 /** Stores every string that the scenario reads or overwrites. */

@@ -25,7 +25,7 @@ const PIPELINE = 16;
  */
 const CLIENTS = 8;
 /** The memory test's data size in multiples of `Sizes.largeBytes`, so that toy runs stay small. */
-const MEMORY_LARGEST = 4;
+const MEMORY_DATA_FACTOR = 4;
 const VALUES_MIN = 64;
 const ENTRY_BYTES = 64;
 const FIELD = "v";
@@ -87,7 +87,7 @@ export const SIZE_MEMORY_GROUP: WorkloadGroup = {
   name: "sizes_memory",
   summary: "resident memory per string of 64 bytes to 1 MB, key included",
   run: (bench) => {
-    const bytes = bench.sizes.largeBytes * MEMORY_LARGEST;
+    const bytes = bench.sizes.largeBytes * MEMORY_DATA_FACTOR;
     return measureMemory(
       bench,
       "sizes_memory",
