@@ -24,12 +24,18 @@ const STEPPED_BACK = 1;
 const LOCK_WORD = 4;
 /** The offset added to the system clock: all its steps back, plus all advances by `raise()`. */
 const OFFSET = 3;
-/** Another thread may have read the clock slightly later. This much is not a step back. */
+/**
+ * A step back of up to this much is ignored, because another thread may just have read the clock
+ * slightly later.
+ */
 const THREAD_SKEW_MS = 10;
 /** A longer jump since the last reading is checked again under the lock. */
 const LONG_JUMP_MS = 1000;
 
-/** This thread's view of the shared state. The tools have none, so they use the system clock. */
+/**
+ * This thread's view of the shared state. Command-line tools share no state, so their offset stays
+ * 0.
+ */
 let shared: Float64Array = new Float64Array(2);
 
 /** Converts an expiry clock time to system time. 0 means no expiry and is preserved. */

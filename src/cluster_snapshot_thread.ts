@@ -18,7 +18,7 @@ export interface WalkMessage {
   /** Restricts the snapshot to the keys of these slots; null for everything. */
   readonly slots: readonly SlotRange[] | null;
 }
-/** The file's name, or an error message. */
+/** The snapshot thread's answer: the file's name, or an error message. */
 export type WalkAnswer = { readonly file: string } | { readonly error: string };
 
 interface WorkerScope {

@@ -52,7 +52,7 @@ interface WorkerScope {
   postMessage(message: MessageFromLog): void;
 }
 const scope = self as unknown as WorkerScope;
-// For waking the workers' event loops.
+// The C library is needed to wake the workers' event loops.
 bindLibc();
 const POLL_MS = 20;
 /** `.ts` in the source tree, `.js` in the npm package. */
@@ -102,7 +102,10 @@ interface Nats {
   readonly http: string | null;
 }
 
-/** Returns null after reporting a failure to the main thread. */
+/**
+ * Connects to NATS and opens the group's streams. Returns null after reporting a failure to the
+ * main thread.
+ */
 async function openNats(config: Config): Promise<Nats | null> {
   let step = "cannot read --cluster-credentials";
   try {
@@ -126,7 +129,7 @@ async function openNats(config: Config): Promise<Nats | null> {
   }
 }
 
-/** The address of the network interface through which this machine reaches the server. */
+/** Returns the address of the network interface through which this machine reaches the server. */
 async function localHostTo(server: string): Promise<string> {
   const [hostname, port] = hostAndPort(server);
   using socket = await Deno.connect({ hostname, port: Number(port) });
@@ -250,7 +253,7 @@ function stopOnRequest(ring: Ring, node: Node, connection: NatsConnection): void
   }, POLL_MS);
 }
 
-/** The channel to this node's workers. */
+/** Creates the channel to this node's workers. */
 function createInboxes(start: LogThreadStart, connection: NatsConnection): NodeInboxes {
   const onError = (error: unknown) => {
     errors.report("send messages to other nodes", error);
@@ -264,7 +267,7 @@ function createInboxes(start: LogThreadStart, connection: NatsConnection): NodeI
   );
 }
 
-/** A loader that also updates search indexes, tracking clients and blocked clients. */
+/** Creates a loader that also updates search indexes, tracking clients and blocked clients. */
 function createLoader(
   start: LogThreadStart,
   store: ReplicaStore,
@@ -300,7 +303,7 @@ function createLoader(
   return loader;
 }
 
-/** Loads a standalone server's data or a backup. Null if there is none for this group. */
+/** Loads a standalone server's data or a backup. Returns null if there is none for this group. */
 function loadDirectory(
   { dataDir, clusterGroup: group }: Config,
   loader: EntryLoader,

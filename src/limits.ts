@@ -11,13 +11,13 @@
  */
 export const KEYS_PER_GROUP = 512;
 /**
- * A read of more elements or bytes yields to other clients at this interval. Shorter reads take at
- * most a millisecond.
+ * A read of more than this many elements or bytes yields to other clients every LONG_READ_TURN_MS.
+ * Shorter reads take at most a millisecond.
  */
 export const LONG_READ_ELEMENTS = 4096;
 export const LONG_READ_BYTES = 1_048_576;
 export const LONG_READ_TURN_MS = 1;
-/** If the value keeps changing, the last attempt runs without yielding. */
+/** Attempts at a long read whose value keeps changing. The last attempt runs without yielding. */
 export const LONG_READ_TRIES_MAX = 3;
 /** Writes per lock acquisition, so that the shard's readers wait at most about 10 µs. */
 export const CHANGES_PER_GROUP = 32;
@@ -39,10 +39,11 @@ export const EVICTION_TRIES_MAX = 8;
  */
 export const RECLAIM_TRIES_MAX = 16;
 /**
- * The interval between checks for background eviction. EVICTION_TURN_MS applies while it has work.
+ * The interval between checks for background eviction. While there is more to evict, the interval
+ * is EVICTION_TURN_MS.
  */
 export const EVICTION_POLL_MS = 50;
-/** The interval while no command runs and memory use is constant. */
+/** The interval between those checks while no command runs and memory use is constant. */
 export const EVICTION_QUIET_MS = 1000;
 export const EVICTION_TURN_MS = 2;
 /**
@@ -94,17 +95,17 @@ export const READ_BUFFER_BYTES_KEPT_MAX = 16_376;
  */
 export const READ_BUFFER_BYTES_LARGE_MAX = 1_048_576;
 export const READ_BUFFERS_LARGE_BYTES = 16 * 1024 * 1024;
-/** A worker keeps one still larger buffer as a spare for a second or two, up to this size. */
+/** The largest read buffer that a worker keeps, for a second or two, as its single spare. */
 export const READ_BUFFER_BYTES_SPARE_MAX = 4_194_304;
 /** Consecutive reads that use less than a quarter of the buffer before it shrinks. */
 export const READ_BUFFER_SMALL_READS = 64;
 /**
- * A worker buffers values of up to half its share of `maxmemory`, or of this size if that is more.
- * The buffer does not count towards `maxmemory`. A longer value is received directly into the
+ * A worker buffers a value of up to half its share of `maxmemory`, or up to this size if that is
+ * more. The buffer does not count towards `maxmemory`. A longer value is received directly into the
  * store, or rejected.
  */
 export const GATHERED_VALUE_BYTES_MIN = 67_108_864;
-/** The maximum size of a request, not counting one such buffered value. */
+/** The maximum size of a request, not counting one buffered large value. */
 export const REQUEST_OVERHEAD_BYTES_MAX = 1_048_576;
 /**
  * A bulk string of this length is received directly into the store if its command allows that,
@@ -138,10 +139,11 @@ export const READ_BUFFERS_NEAR = 16;
  * a separate write.
  */
 export const COPIED_RANGE_BYTES_MAX = 131_072;
-/** Such ranges are not copied once the client has this many unsent bytes. */
+/** Ranges of large values are not copied once the client has this many unsent bytes. */
 export const COPIED_REPLY_BYTES_MAX = 1_572_864;
 /**
- * A client's commands wait above this many unread bytes, which are enough to keep its socket busy.
+ * A client's commands wait while it has more unread reply bytes than this. This much keeps its
+ * socket busy.
  */
 export const UNREAD_BYTES_MAX = 4_194_304;
 /**
@@ -232,8 +234,8 @@ export const FORECAST_ENTRIES_PER_PART = 32;
 // ---- errors and waits ---------------------------------------------------------------------------
 
 /**
- * The error codes that a worker counts separately, and their length, as in Redis. Scripts can
- * invent any number of codes.
+ * The number of error codes that a worker counts separately, as in Redis. Scripts can invent any
+ * number of codes.
  */
 export const ERROR_CODES_MAX = 128;
 /** The model names that a worker's proxy counts separately. Clients choose them. */
@@ -265,11 +267,17 @@ export const TLS_LISTENERS_OVERLAP_MS = 50;
  * have run.
  */
 export const TLS_UNREAD_BYTES_MAX = 1_048_576;
-/** Checked before a JSON text is parsed. An array is limited to ARGUMENTS_MAX elements. */
+/**
+ * Limits that are checked before a JSON text is parsed. An array is limited to ARGUMENTS_MAX
+ * elements.
+ */
 export const HTTP_JSON_CONTAINERS_MAX = 2_097_152;
 export const HTTP_JSON_MEMBERS_MAX = 1024;
 export const HTTP_JSON_DEPTH_MAX = 64;
-/** Limited because the query string is scanned once for each parameter that a route reads. */
+/**
+ * The parameters per URL. They are limited because the query string is scanned once for each
+ * parameter that a route reads.
+ */
 export const HTTP_QUERY_PARAMETERS_MAX = 64;
 /** The minimum of a worker's memory budget for the bodies of pending requests. */
 export const HTTP_BODY_BUDGET_BYTES_MIN = 67_108_864;
@@ -286,7 +294,8 @@ export const HTTP_STALL_MS_MAX = 30_000;
 /** The stall limit of a download while unread responses exceed the worker's share of memory. */
 export const HTTP_STALL_MS_FULL = 2_000;
 /**
- * Longer responses are streamed, because the runtime holds each piece until the client reads it.
+ * Longer responses are streamed, because the runtime holds a whole buffer until the client has read
+ * it.
  */
 export const HTTP_WHOLE_BYTES_MAX = 1_048_576;
 /** Pending requests per worker. Further ones are rejected and asked to retry. */
@@ -303,7 +312,10 @@ export const HTTP_SOCKET_BYTES_UNAUTHENTICATED = 16_384;
 export const HTTP_SOCKET_IDLE_SECONDS = 30;
 /** The time that a WebSocket client has to read its remaining messages and answer a close. */
 export const HTTP_SOCKET_CLOSE_MS_MAX = 10_000;
-/** If the upgrade response has not been sent by then, the client has disconnected. */
+/**
+ * The time limit for sending a WebSocket's upgrade response. After it, the client is assumed to
+ * have disconnected.
+ */
 export const HTTP_SOCKET_OPEN_MS_MAX = 2_000;
 /**
  * The time that a client has to authenticate, and the time that an unauthenticated client then has
@@ -335,8 +347,8 @@ export const DASHBOARD_SAMPLES_PER_MESSAGE = 100;
 export const HTTP_LISTEN_PAUSE_MS_MIN = 100;
 export const HTTP_LISTEN_PAUSE_MS_MAX = 2_000;
 /**
- * After descriptors have run out: the seconds that a connection has to send a last request before
- * it is closed.
+ * The seconds that an HTTP connection has to send a last request before it is closed, once
+ * descriptors have run out.
  */
 export const HTTP_RETIRED_SWEEPS_MAX = 10;
 /** How long requests in flight may take once the server stops. */
@@ -386,14 +398,17 @@ export const TRACKED_KEYS_PER_ROUND = 128;
  */
 export const CHANNEL_NAMES_BYTES_MAX = 67_108_864;
 /**
- * The copies that a worker makes of the messages that arrive together: one for each matching
- * pattern and protocol.
+ * The most bytes that a worker copies to deliver the messages that arrive together. Each matching
+ * pattern and each protocol needs its own copy.
  */
 export const DELIVERY_BYTES_MAX = 268_435_456;
 
 // ---- the WAL and snapshots ----------------------------------------------------------------------
 
-/** A frame's payload, except for a single longer record. A torn write loses no more than this. */
+/**
+ * The largest payload of a frame, unless a single record is longer. A torn write loses no more than
+ * this.
+ */
 export const FRAME_PAYLOAD_BYTES_MAX = 1_048_576;
 /** A WAL segment is closed at this size. */
 export const SEGMENT_BYTES_MAX = 67_108_864;
@@ -406,8 +421,8 @@ export const SPARE_FILES = 4;
 export const LOG_RESERVE_BYTES_MAX = 8_388_608;
 export const SNAPSHOT_RESERVE_BYTES_MAX = 67_108_864;
 /**
- * The WAL is compacted early if a snapshot would leave less free space than this, which a fast disk
- * fills within a few checks.
+ * The WAL is compacted early if a snapshot would leave less free disk space than this. A fast disk
+ * fills this margin within a few checks.
  */
 export const FREE_SPACE_MARGIN_BYTES_MAX = 67_108_864;
 /** A shorter WAL is not compacted for lack of disk space. */
@@ -416,14 +431,15 @@ export const SHORT_LOG_BYTES_MIN = 1_048_576;
 export const CREDIT_POLL_MS = 100;
 /**
  * Writers wait while large values that were replaced or evicted before reaching the WAL exceed this
- * fraction of `maxmemory`, within these bounds. A few of them keep a disk busy.
+ * fraction of `maxmemory`, within these bounds. A few such values are enough to keep a disk busy.
  */
 export const LOG_HELD_PART = 1 / 16;
 export const LOG_HELD_BYTES_MIN = 4_194_304;
 export const LOG_HELD_BYTES_MAX = 67_108_864;
 /**
- * The corresponding limit for all large values not yet in the WAL, including those still stored.
- * Within it, evicted values have usually been written already, so their memory is free immediately.
+ * Writers also wait while all large values not yet in the WAL, including those still stored, exceed
+ * this fraction of `maxmemory`. Below it, a value has usually been written before it is evicted, so
+ * its memory is free immediately.
  */
 export const LOG_UNWRITTEN_PART = 1 / 8;
 /**
@@ -445,8 +461,9 @@ export const SNAPSHOT_CHAINS_PER_HOLD = 32;
 export const SNAPSHOT_FIELDS_PER_HOLD = 64;
 export const SNAPSHOT_BYTES_PER_HOLD = 262_144;
 /**
- * Keys that expired this recently are still included in a snapshot. A batch uses its start time, so
- * it may yet extend such a key, and the WAL records that as a change to an existing key.
+ * Keys that expired this recently are still included in a snapshot. A running batch judges expiry
+ * by its start time, so it may still extend such a key, and the WAL records that as a change to an
+ * existing key.
  */
 export const SNAPSHOT_EXPIRED_MS = 60_000;
 /** The payload of a snapshot frame, except for a single longer value. */
@@ -461,7 +478,10 @@ export const COMPACT_PERCENT = 100;
 export const LOAD_GROUP = 64;
 /** A line of the WAL's text format: nearly the longest string that the runtime allows. */
 export const EFFECT_LINE_BYTES_MAX = 524_288_000;
-/** The effects of one record that is read from text, which are buffered in memory. */
+/**
+ * The limit on the effects of one record that is read from text, because they are buffered in
+ * memory.
+ */
 export const TEXT_GROUP_BYTES_MAX = 1_073_741_824;
 
 // ---- telemetry ----------------------------------------------------------------------------------
@@ -505,7 +525,8 @@ export const SHARED_CENSUS_BYTES = 32_760;
 /** Any command with at least this many arguments is timed individually. */
 export const ARGUMENTS_TIMED_ALONE = 65;
 /**
- * The corresponding threshold for commands whose time depends only on their number of arguments.
+ * A command whose time depends only on its number of arguments is timed individually from this
+ * many.
  */
 export const KEYS_TIMED_ALONE = 9;
 /**
@@ -549,9 +570,12 @@ export const SLOW_LOG_ENTRIES_MAX = 100_000;
 export const LATENCY_SAMPLES_MAX = 160;
 /** MONITOR output that a worker queues, in characters. Further lines are dropped and counted. */
 export const MONITOR_CHARACTERS_MAX = 4 * 1_048_576;
-/** A line shows arguments until it reaches this length. */
+/** A MONITOR line shows arguments until it reaches this length. */
 export const MONITOR_LINE_CHARACTERS_MAX = 262_144;
-/** Unread output of a MONITOR client. It receives everyone's commands, so it is dropped sooner. */
+/**
+ * The limit on a MONITOR client's unread output. It is low, because that client receives everyone's
+ * commands.
+ */
 export const MONITOR_OUTPUT_BYTES_MAX = 32 * 1_048_576;
 /** The bytes of an argument that MONITOR shows. The rest is given as a count. */
 export const MONITOR_ARGUMENT_BYTES_MAX = 16_384;
@@ -587,11 +611,14 @@ export const WATCHED_KEYS_MAX = 65_536;
 /** The heap that a watched key takes in addition to its name. */
 export const WATCH_BYTES = 640;
 /**
- * The memory limit of a worker's clients for each of watched keys, subscriptions and keys that they
- * are blocked on. The worker's share of a quarter of `maxmemory` applies if it is more.
+ * The memory limit of a worker's clients, which applies separately to watched keys, subscriptions
+ * and the keys that they are blocked on. The worker's share of a quarter of `maxmemory` applies if
+ * it is more.
  */
 export const CLIENT_STATE_BYTES_MIN = 134_217_728;
-/** A client's name, or its library's name or version. The slow log and ACL LOG keep copies. */
+/**
+ * The longest client name, library name or library version. The slow log and ACL LOG keep copies.
+ */
 export const CLIENT_NAME_BYTES_MAX = 4096;
 /** The distinct keys with a value that SUNION, ZINTER and the other set operations read. */
 export const SOURCE_KEYS_MAX = 262_144;
@@ -607,14 +634,15 @@ export const REPEATED_BYTES_MAX = 2 ** 32;
  */
 export const SORTED_BYTES_MAX = 2 ** 30 - 1;
 /**
- * BY and GET can repeat a value any number of times. They may copy `maxmemory`, or this much if
- * that is more.
+ * The BY and GET options of SORT can repeat a value any number of times. They may copy `maxmemory`
+ * bytes, or this much if that is more.
  */
 export const SORTED_VALUES_BYTES_MIN = 268_435_456;
 /** The part of an argument that an error quotes. */
 export const QUOTED_ARGUMENT_BYTES_MAX = 1024;
 /**
- * The rules of one ACL SETUSER, and the selectors of one user. Each worker keeps objects for them.
+ * The most bytes of rules in one ACL SETUSER, and the most selectors of one user. Each worker keeps
+ * objects for them.
  */
 export const ACL_RULES_BYTES_MAX = 4_194_304;
 export const ACL_SELECTORS_MAX = 1000;
@@ -629,11 +657,11 @@ export const PACKED_ELEMENTS_MAX = 524_288;
  */
 export const RESTORED_LIBRARIES_MAX = 65_536;
 export const RESTORED_LIBRARIES_BYTES_MAX = 67_108_864;
-/** The first line of a script or library, which is split into words. */
+/** The longest first line of a script or library. That line is split into words. */
 export const SHEBANG_BYTES_MAX = 65_536;
-/** The text of one `redis.log()`, which waits in a queue for the main thread. */
+/** The longest text of one `redis.log()`, which waits in a queue for the main thread. */
 export const SCRIPT_LOG_BYTES_MAX = 16_384;
-/** The sources of the scripts that a worker keeps compiled. */
+/** The total source size of the scripts that a worker keeps compiled. */
 export const SCRIPTS_COMPILED_BYTES_MAX = 16_777_216;
 /**
  * WAL space that EXEC waits for before locking, if its commands may store more than their
@@ -668,7 +696,7 @@ export const COMPRESS_QUEUE_BYTES_MAX = 4_194_304;
 export const PLAIN_BYTES_PER_COMMAND = 134_217_728;
 /** Attempts to read a compressed value that keeps changing, before it is read under the lock. */
 export const PLAIN_ROUNDS_MAX = 8;
-/** As in Redis. A record has four bits for its database number. */
+/** The number of databases, as in Redis. A record has four bits for its database number. */
 export const DATABASE_COUNT = 16;
 /**
  * Each worker's Lua interpreter may use half the worker's share of `maxmemory`, within these
@@ -741,8 +769,8 @@ export const SEED_CLAIM_MS = 1000;
  */
 export const BATCH_DELAY_MS = 40;
 /**
- * The longest that a primary waits for the next writes of the clients that its last commit has
- * answered.
+ * The longest that a primary delays a commit to collect the next writes of the clients that its
+ * previous commit has answered.
  */
 export const REGROUP_MS_MAX = 4;
 /**
@@ -826,32 +854,41 @@ export const FORGET_MS = 600_000;
 
 // ---- JSON and search ----------------------------------------------------------------------------
 
-/** A JSONPath is parsed in one go, by a recursive parser. */
+/**
+ * The length and nesting of a JSONPath are limited, because its parser is recursive and does not
+ * yield.
+ */
 export const JSON_PATH_LENGTH_MAX = 16_384;
 export const JSON_PATH_NESTING_MAX = 32;
 /**
- * A step visits one value or skips 32 bytes. This many take well under a second, and can scan a 256
- * MB document.
+ * The steps of one JSONPath, each of which visits one value or skips 32 bytes. This many take well
+ * under a second, and can scan a 256 MB document.
  */
 export const JSON_PATH_STEPS_MAX = 10_000_000;
-/** Each match is an object on the worker's heap. */
+/** The matches of one JSONPath. Each is an object on the worker's heap. */
 export const JSON_PATH_MATCHES_MAX = 1_000_000;
-/** Compiling a regular expression cannot be interrupted. */
+/** The longest regular expression in a JSONPath. Compiling it cannot be interrupted. */
 export const JSON_PATTERN_LENGTH_MAX = 1000;
 /**
  * The instructions of a compiled regular expression, with counted repetitions written out. Each
  * takes about 200 bytes.
  */
 export const JSON_PATTERN_SIZE_MAX = 20_000;
-/** A worker's compiled patterns, with the automata that they build while matching. */
+/**
+ * The memory for a worker's compiled patterns, including the automata that they build while
+ * matching.
+ */
 export const JSON_PATTERN_CACHE_BYTES = 16_777_216;
-/** All distinct paths of one command. A parsed path takes up to 60 bytes per character. */
+/**
+ * The total length of the distinct paths of one command. A parsed path takes up to 60 bytes per
+ * character.
+ */
 export const JSON_PATHS_LENGTH_MAX = 1_048_576;
 /** The steps of all paths of one command. */
 export const JSON_COMMAND_STEPS_MAX = 100_000_000;
 /**
- * Each index has a slot in shared memory, and every write is compared with the prefixes of all
- * indexes.
+ * The number of search indexes. Each has a slot in shared memory, and every write is compared with
+ * the prefixes of all indexes.
  */
 export const SEARCH_INDEXES_MAX = 128;
 /**
@@ -859,7 +896,7 @@ export const SEARCH_INDEXES_MAX = 128;
  * is locked.
  */
 export const SEARCH_TEXT_LENGTH_MAX = 16_000_000;
-/** For each index, as in RediSearch. */
+/** The open cursors per index, as in RediSearch. */
 export const SEARCH_CURSORS_MAX = 128;
 
 /** Concurrent reads of the disk cache per worker. Each takes a descriptor and a buffer. */

@@ -83,7 +83,10 @@ const EXIT_USAGE = 2;
 const ENDING = import.meta.url.slice(import.meta.url.lastIndexOf("."));
 
 const logStream = new LogStream({ writeSync: writeStderr, write: writeStderrAsync });
-/** Set as soon as the flags ask for it, so that a failed start is logged as JSON too. */
+/**
+ * Whether the log format is JSON. Set as soon as the flags are read, so that a failed start is
+ * logged as JSON too.
+ */
 let isLogJson = false;
 
 function logFatal(text: string): void {
@@ -98,7 +101,7 @@ function refuse(text: string, exitCode: number): never {
   Deno.exit(exitCode);
 }
 
-/** Ends a running server after its last log lines. */
+/** Ends a running server once its last log lines are written. */
 function exit(exitCode: number): void {
   void logStream.flush().then(() => Deno.exit(exitCode));
 }
@@ -324,7 +327,7 @@ async function claimPorts(
   return { config, skipped: probed.ok.skipped };
 }
 
-/** Lowers --max-clients to fit the open file limit, now and on each `look()`. */
+/** Lowers --max-clients to fit the open file limit, now and on each periodic check. */
 function limitClients(
   config: Config,
   settings: Settings,
@@ -351,7 +354,7 @@ function limitClients(
   };
 }
 
-/** CONFIG REWRITE. Throws on failure. */
+/** Implements CONFIG REWRITE. Throws on failure. */
 function rewriteFile(
   config: Config,
   values: ReadonlyMap<FlagName, string>,
@@ -427,7 +430,7 @@ function spawnThread(
   return new Worker(new URL(`./${entry}${ENDING}`, import.meta.url), { type: "module", name });
 }
 
-/** The RDB file to import, if the data directory has one and no data of its own. */
+/** Returns the RDB file to import if the data directory has one and no data of its own, or null. */
 function planImport({ dataDir, fileParameters }: Config, logger: Logger): string | null {
   const named = (name: string, usual: string) =>
     fileParameters.findLast((each) => each.name === name)?.text ?? usual;
@@ -469,8 +472,8 @@ async function runImport(
 }
 
 /**
- * The rules of the ACL file or of the config file's `user` lines, or null. Exits if the file cannot
- * be read.
+ * Returns the rules of the ACL file or of the config file's `user` lines, or null. Exits if the
+ * file cannot be read.
  */
 function readUsers(
   { userFile: path, fileUsers, requirepass, isPasswordOverriding }: Config,
@@ -485,7 +488,7 @@ function readUsers(
   return read.ok;
 }
 
-/** Claims another port on the hosts of the first, or exits. */
+/** Claims an additional port on the same hosts as the main port, or exits. */
 async function claimPort(
   claims: PortClaims,
   flag: FlagName,
@@ -512,7 +515,7 @@ function reserveMemory(
       searchMemory: createIndexMemory(config.maxmemoryBytes),
     };
   } catch (error) {
-    // What V8 throws when the system grants no address space.
+    // V8 throws a RangeError when the system grants no address space.
     if (!(error instanceof RangeError)) throw error;
     refuse(reservationError(reservation, reservationBytes(config, reservation)), EXIT_ENVIRONMENT);
   }

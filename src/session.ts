@@ -57,21 +57,21 @@ export interface SessionSubscriptions {
   readonly channelCount: number;
   readonly patternCount: number;
   readonly shardChannelCount: number;
-  /** Whether it is limited to the commands that are allowed in subscribed mode. */
+  /** Whether the client is limited to the commands that are allowed in subscribed mode. */
   readonly isRestricted: boolean;
 }
 
 /** The part of a client's CLIENT TRACKING state that the engine reads. */
 export interface SessionTracking {
-  /** Whether the keys that it reads now are tracked. */
+  /** Whether the keys that the client reads now are tracked. */
   readonly notesReads: boolean;
   /** CLIENT CACHING was called for the next command. */
   isCaching: boolean;
-  /** Whether it is also notified of keys that it has not read. */
+  /** Whether the client is also notified of keys that it has not read. */
   readonly isBroadcast: boolean;
   /**
-   * The client that receives its invalidations (0 for itself), and whether that client has
-   * disconnected.
+   * The ID of the client that receives the invalidations (0 for the tracking client itself), and
+   * whether that client has disconnected.
    */
   readonly redirectId: number;
   readonly isBroken: boolean;
@@ -104,7 +104,10 @@ export interface Session {
   lastCommandAtMs: number;
   /** The commands that have run, including those of its transactions and scripts. */
   commandCount: number;
-  /** Lower case, `command|subcommand` where it has one; empty before the first. */
+  /**
+   * The last command's name in lower case, such as `get` or `client|list`. Empty before the first
+   * command.
+   */
   lastCommand: string;
   /** The RESP version: 2 or 3. */
   protocolVersion: number;
@@ -117,9 +120,9 @@ export interface Session {
   databaseNumber: number;
   isAuthenticated: boolean;
   user: string;
-  /** Null while the client uses the server's default. */
+  /** The chosen consistency level, or null while the client uses the server's default. */
   consistency: SessionConsistency | null;
-  /** Null if its user is unrestricted. */
+  /** The user's permissions, or null if the user is unrestricted. */
   permissions: SessionPermissions | null;
   /**
    * The version of the users that `permissions` reflects. The engine refreshes stale permissions.
@@ -133,13 +136,16 @@ export interface Session {
   capabilities?: string;
   /** One of REPLY_ON, REPLY_OFF, REPLY_SKIP. */
   replyMode: number;
-  /** Its reads do not update the access clocks. */
+  /** Set by CLIENT NO-TOUCH: the client's reads do not update the access clocks. */
   isNoTouch: boolean;
-  /** Only shown by CLIENT LIST. A client is closed to save memory only for its own buffers. */
+  /**
+   * Set by CLIENT NO-EVICT, and only shown by CLIENT LIST. It has no effect, because a client is
+   * closed to save memory only for its own buffers.
+   */
   isNoEvict: boolean;
   /** Set by QUIT and CLIENT KILL: the connection closes once its replies are sent. */
   isClosing: boolean;
-  /** Whether it counts in `blocked_clients`. Set by `WaitingSessions`. */
+  /** Whether the client counts in `blocked_clients`. Set by `WaitingSessions`. */
   isWaiting: boolean;
   /**
    * The client has disconnected or half-closed its socket during a wait. Set by `WaitingSessions`.
@@ -151,11 +157,14 @@ export interface Session {
    * none may wait.
    */
   readDeadlineMs: number;
-  /** Whether it is in MONITOR mode. Only `services.monitor` sets it. */
+  /** Whether the client is in MONITOR mode. Only `services.monitor` sets this. */
   isMonitor: boolean;
-  /** Null without subscriptions. Only `services.messages` sets it. */
+  /** The client's subscriptions, or null if it has none. Only `services.messages` sets this. */
   subscriptions: SessionSubscriptions | null;
-  /** Null while tracking is off. Only `services.messages.tracking` sets it. */
+  /**
+   * The CLIENT TRACKING state, or null while tracking is off. Only `services.messages.tracking`
+   * sets this.
+   */
   tracking: SessionTracking | null;
   /** Whether its replies are lines of JSON, exactly one per command. */
   readonly speaksJson: boolean;
@@ -163,7 +172,7 @@ export interface Session {
   readonly isNode?: boolean;
   /** True if the client's next command has another session, as with HTTP. */
   readonly isOneRequest?: boolean;
-  /** For a forwarded command: its client, as the other node has identified it. */
+  /** The lease holder IDs of a forwarded command's client, as the other node has computed them. */
   holders?: LeaseHolders;
   /** True for the session that imports data before the server is ready. */
   readonly isLoader?: boolean;
@@ -177,11 +186,11 @@ export interface Session {
    */
   readsStrayKeys?: boolean;
   /**
-   * Set by CLIENT REPLAY: its commands run at this time at the latest, which may be Infinity. 0 or
-   * absent for an ordinary client.
+   * The latest time at which the client's commands count as running, which may be Infinity. Set by
+   * CLIENT REPLAY, and 0 or absent for an ordinary client.
    */
   replayAtMs?: number;
-  /** Null outside of MULTI, while nothing is watched. */
+  /** The state of MULTI and WATCH, or null outside of MULTI while nothing is watched. */
   transaction: SessionTransaction | null;
   /**
    * Sends a push message. Must not be called while commands run. Drops the client if more than
@@ -193,8 +202,8 @@ export interface Session {
   /** Returns the buffered input and output bytes, for CLIENT LIST. */
   bufferedBytes(): { input: number; output: number };
   /**
-   * Must be awaited before building a long reply, while the worker's unread replies exceed the
-   * limit.
+   * A promise while the worker's unread replies exceed their limit. It must be awaited before
+   * building a long reply.
    */
   readonly outputWait?: Promise<void> | null;
   /** For CLIENT LIST. Only TCP connections have it. */

@@ -18,7 +18,7 @@ import { diskSpaceOf } from "./wal/disk/disk_space.ts";
 import { Ring } from "./wal/ring.ts";
 
 const POLL_MS = 100;
-/** After this many checks without a write, it checks less often. */
+/** After this many checks without a write, the thread polls at IDLE_POLL_MS. */
 const POLLS_UNTIL_IDLE = 50;
 const IDLE_POLL_MS = 500;
 const LOG_WAIT_MS = 30_000;

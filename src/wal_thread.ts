@@ -88,7 +88,8 @@ function run(
   const isEmpty = () => isNew && ring.tail === 0 && ring.fsync !== FSYNC_ALWAYS;
   ring.setNumber("snapshotOk", 1);
   scope.postMessage({ type: "loaded", serverId, isEmpty: isEmpty() });
-  // Loading reads each record whole, and this thread may never allocate enough to collect those buffers.
+  // Collect now, because loading reads each record whole, and this thread may never allocate enough
+  // to collect those buffers.
   if (threadHeap.usedBytes() > GARBAGE_BYTES_MAX) threadHeap.collect();
   const nowMs = () => performance.now();
   const loop = new WriterLoop({ ring, writer, waiting: ring, clock, nowMs, log });

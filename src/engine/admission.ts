@@ -56,7 +56,10 @@ const QUOTED_ARGUMENTS_MAX = 32;
 export class Admission {
   /** The WAL space needed by the blocked client's command that was checked last. */
   unblockingLogBytes = 0;
-  /** Scripts and transactions check memory again before their first write. */
+  /**
+   * The memory checks. Public, because scripts and transactions repeat them before their first
+   * write.
+   */
   readonly memory: MemoryAdmission;
   readonly pause: ClientPause;
 
@@ -148,7 +151,8 @@ export class Admission {
       if (error !== null) return error;
     }
     c.command = command;
-    // EXEC was routed and given WAL space as a whole, and must not stop midway.
+    // A command in EXEC needs no further checks: the transaction was routed and given WAL space as
+    // a whole, and must not stop midway.
     if (path === IN_EXEC) return null;
     const effects = this.#effects, router = this.#router;
     const failure = effects !== null && command.mayWrite ? effects.rejectionReason() : null;
@@ -160,7 +164,8 @@ export class Admission {
         ? this.#checkPause(command, path)
         : null;
       if (paused !== null) return paused;
-      // A demotion during the batch makes the WAL reject writes.
+      // If this node was demoted during the batch, the WAL already rejects writes although
+      // `#isReplica` is still false.
       const isReadOnly = this.#isReplica || failure !== null && router.isReplica;
       const access = !mayRead ? "none" : isReadOnly ? "read" : "write";
       const decision = router.route(c, command, path, access);
@@ -176,7 +181,8 @@ export class Admission {
       if (wait !== null) return wait;
     }
     if (!command.mayWrite) return command === EXEC ? this.#beginExec() : null;
-    // The engine cancels this wait at once, and closes the connection.
+    // A blocking pop must not run for a client that may be gone. The engine cancels this wait at
+    // once, and closes the connection.
     if (session.hasInputEnded && path === FROM_CLIENT && isBlockingPop(command)) {
       return Wait.toRetry(KEYS);
     }
@@ -332,7 +338,10 @@ export class Admission {
       : this.#waitForEviction();
   }
 
-  /** The memory that the command's arguments need. Most of a received block is counted already. */
+  /**
+   * Returns the memory that the command's arguments still need. A value that was received directly
+   * into a block is mostly counted as used already.
+   */
   #storedBytes(): number {
     const { batch, first, argCount, store } = this.#context, last = first + argCount - 1;
     const isReceived = batch.stagedArg >= first && batch.stagedArg <= last;

@@ -45,7 +45,7 @@ const SCRIPT_CLIENT = { address: "", name: "" };
 type Client = Pick<Session, "address" | "name">;
 
 export class BatchAccounts {
-  /** Whether each command of the batch runs and is timed alone. */
+  /** Whether each command of the batch runs and is timed alone, instead of in a group. */
   isEach = false;
   /** Whether all commands go into the slow log, however short they are. */
   logsAll = false;
@@ -71,7 +71,10 @@ export class BatchAccounts {
   /** The batch's commands that were rejected. */
   readonly #isRefused = new Uint8Array(BATCH_COMMANDS_MAX);
   #refusedCount = 0;
-  /** The first command that is not in the slow log yet (-1 at first), and its start time. */
+  /**
+   * The index of the first command that is not in the slow log yet (initially -1), and its start
+   * time.
+   */
   #unloggedFrom = -1;
   #unloggedSinceMs = 0;
   /** For `flush()`: the current batch, its first command, and the last command that ran alone. */
@@ -119,7 +122,7 @@ export class BatchAccounts {
     this.#batches--;
   }
 
-  /** Call instead of `end()` after one lookup of the key in argument 1. */
+  /** Ends a batch that was one lookup of the key in argument 1. Call it instead of `end()`. */
   endSingle(number: number, batch: RequestBatch, isHit: boolean): void {
     this.metrics.commands.count(number, 1);
     if (this.#isTimed) {
@@ -171,7 +174,7 @@ export class BatchAccounts {
     }
   }
 
-  /** A rejected command has no time and no slow log entry. */
+  /** Marks a command as rejected, so that it is neither timed nor put in the slow log. */
   noteRefused(command: number): void {
     this.#isRefused[command] = 1;
     this.#refusedCount++;
@@ -279,7 +282,10 @@ export class BatchAccounts {
     return this.#scriptError = error;
   }
 
-  /** A script that fails with the error of one of its calls does not count that error again. */
+  /**
+   * Call after a script. If it failed with the error of one of its calls, that error is not counted
+   * again.
+   */
   endScript({ reply: { out: { errors } }, first }: CommandContext, errorsBefore: number): void {
     const error = this.#scriptError;
     this.#scriptError = null;
@@ -331,7 +337,7 @@ export class BatchAccounts {
     this.#monitor(c, index, command, isInScript ? SCRIPT_ADDRESS : c.session.address);
   }
 
-  /** A script is reported before it runs, so that it precedes its commands. */
+  /** Reports a script to the monitors before it runs, so that it precedes its commands. */
   #monitorScript(c: CommandContext, index: number, command: Command): void {
     if (command.has("skip_monitor")) this.#monitor(c, index, command, c.session.address);
   }
@@ -347,8 +353,8 @@ export class BatchAccounts {
   }
 
   /**
-   * Call after the commands `[from, next)` have run. `wallMs` is only read if the batch is not
-   * timed.
+   * Records the calls and times of commands `[from, next)`, which have run. `wallMs` is only called
+   * if the batch is not timed.
    */
   end(
     session: Session,
@@ -365,7 +371,7 @@ export class BatchAccounts {
       elapsedMs = nowMs - this.#startMs;
       this.#logUpTo(session, batch, numberOf, from, next, nowMs);
     } else if (this.#isTimed) elapsedMs = performance.now() - this.#startMs;
-    // A step of the wall clock here would be reported as one slow command.
+    // If the wall clock has stepped during the batch, this reports one slow command.
     else elapsedMs = restCount > 0 ? wallMs() - toWallMs(this.#nowMs) : 0;
     // Only an unexplained delay is a reason to time each command of the next batch.
     this.#wasSlow = elapsedMs - this.#expectedMs >= SLOW_BATCH_MS;

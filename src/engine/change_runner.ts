@@ -37,10 +37,7 @@ const NONE = NO_OVERDRAFT, DRAINING = DRAINING_OVERDRAFT;
 
 /** Serves the clients that are blocked on keys which have changed. */
 export interface KeyService {
-  /**
-   * Whether a key with blocked clients has changed. `serve()` must be called before its shard is
-   * unlocked.
-   */
+  /** Whether a key with blocked clients has changed. Call `serve()` before unlocking its shard. */
   readonly isDue: boolean;
   /** `shards` must be write-locked, and include the shards of the changed keys. */
   serve(shards: HeldShards): void;
@@ -50,13 +47,10 @@ export interface KeyService {
 
 /** One per worker. */
 export class ChangeRunner {
-  /**
-   * Set by the engine after construction, because the key service runs commands through this
-   * runner.
-   */
+  /** Serves blocked clients. The engine sets it later, because it depends on this runner. */
   keys!: KeyService;
 
-  /** Set by the engine if the disk cache is on. */
+  /** The disk cache, or null if it is off. Set by the engine. */
   disk: DiskTier | null = null;
   readonly rules: WriteRules;
 
@@ -93,8 +87,8 @@ export class ChangeRunner {
   }
 
   /**
-   * Runs a single-key write and those that directly follow it, and returns the index at which to
-   * continue. Consecutive writes to one shard share its lock: the micro-batch. Nothing is
+   * Runs a single-key write and the writes that directly follow it, and returns the index at which
+   * to continue. Consecutive writes to one shard share one acquisition of its lock. Nothing is
    * reordered, so no client sees a later write before an earlier one.
    */
   run(command: Command, next: number, count: number): number {
@@ -213,8 +207,8 @@ export class ChangeRunner {
   }
 
   /**
-   * Lets a write that is allowed at full memory exceed `maxmemory`. RENAME and MOVE only borrow the
-   * memory for their copy.
+   * Lets a write that is not `denyoom` exceed `maxmemory`. For RENAME and MOVE the excess is a
+   * loan, which ends when the source is freed.
    */
   #allowOverdraft(command: Command): void {
     if (command.deniesOom) return;
@@ -297,14 +291,20 @@ export class ChangeRunner {
     return retry.prepare();
   }
 
-  /** False if the command's value was received into a block that has been freed since. */
+  /**
+   * Whether the command can run again from its start. It cannot if its value was received into a
+   * block that has been freed since.
+   */
   #canRestart(): boolean {
     const { batch: { stagedArg, stagedValue }, first, argCount } = this.#context;
     return stagedArg < first || stagedArg >= first + argCount ||
       !(stagedValue as StagedBlock).isLinked;
   }
 
-  /** The command has changed nothing, and starts again when its values have been read. */
+  /**
+   * Makes the command wait for its values on disk. It has changed nothing, and starts again when
+   * they have been read.
+   */
   #waitForDisk(command: Command): void {
     const c = this.#context;
     // A block that a value was received into stays with its connection.
@@ -315,7 +315,10 @@ export class ChangeRunner {
     c.wait = this.disk!.waitForAll(command);
   }
 
-  /** Replies with an error if the last attempt has failed too. */
+  /**
+   * Ends the retries. If the last attempt has failed too, replies with the OOM error and returns
+   * false.
+   */
   #endTries(): boolean {
     const { retry } = this.#context, hasFailed = retry.isRequested;
     retry.clear();
@@ -348,8 +351,8 @@ export class ChangeRunner {
   }
 
   /**
-   * Like `Admission.admitNext()`, and reserves WAL space. A write with a long value runs
-   * separately.
+   * Returns command `index` of the batch, with its WAL space reserved, if it may join the running
+   * group of writes. Otherwise returns null. A write with a long value never joins.
    */
   #following(running: Command, index: number): Command | null {
     const command = this.#admission.admitNext(running, this.#numbers, index);

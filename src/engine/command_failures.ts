@@ -72,7 +72,8 @@ export class CommandFailures {
   }
 
   /**
-   * Like `report()`, between batches. A shard that is still locked then means an interrupted write.
+   * Reports an exception that was thrown between batches, and returns the error reply. A shard that
+   * is still write-locked means that a write was interrupted, which ends the process.
    */
   reportLate(error: unknown, name: string): Finish {
     const c = this.#context;

@@ -1,4 +1,4 @@
-// What statistics need to know about each command, by its number.
+// Per-command tables for statistics, indexed by command number.
 import type { Command } from "../commands/command.ts";
 import { CHANGE_EACH, READ_EACH } from "../commands/command_definition.ts";
 import { COMMANDS } from "../commands/table.ts";

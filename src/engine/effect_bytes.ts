@@ -4,7 +4,8 @@ import type { RequestBatch } from "../protocol/request_batch.ts";
 import { INLINE_VALUE_BYTES_MAX, LONG_VALUE_BYTES_MAX } from "../store/store.ts";
 
 /**
- * The WAL size in addition to the arguments: effect headers, and a value that is not an argument.
+ * The WAL size in addition to the arguments: an effect header per argument, and per command one
+ * value that is not an argument.
  */
 const EFFECT_BYTES_PER_ARGUMENT = 32;
 const EFFECT_BYTES_PER_COMMAND = INLINE_VALUE_BYTES_MAX + 256;
@@ -52,10 +53,13 @@ function receivedBytes(batch: RequestBatch, first: number, argCount: number): nu
   return lengthBytes <= LONG_VALUE_BYTES_MAX ? lengthBytes : 0;
 }
 
-/** What a command flagged `small_effects` logs in addition to its arguments. */
+/** The most bytes that a command flagged `small_effects` logs in addition to its arguments. */
 const SHORT_EFFECT_BYTES = 320;
 
-/** Like `effectBytes()`, but tighter, because a transaction may add up many commands. */
+/**
+ * Returns a tighter bound than `effectBytes()` for a queued command, because a transaction adds up
+ * the bounds of many commands.
+ */
 export function queuedEffectBytes(
   batch: RequestBatch,
   first: number,

@@ -77,14 +77,14 @@ export class Engine implements Runners {
   readonly #reservation: MemoryReservation;
   readonly #admission: Admission;
   readonly #failures: CommandFailures;
-  /** Null on a standalone server. */
+  /** The cluster's router, or null on a standalone server. */
   readonly #router: Router | null;
   readonly #reads: ReadRunner;
   readonly #changes: ChangeRunner;
   readonly #readRules: ReadRules;
-  /** Null if the disk cache is off. */
+  /** The disk cache, or null if it is off. */
   readonly disk: DiskTier | null;
-  /** Blocked clients. */
+  /** Blocks clients on keys, and serves them when the keys change. */
   readonly waits: Unblocker;
   /** Holds one group of the remaining keys of an MGET. Allocated lazily. */
   #batchLeft: RequestBatch | null = null;
@@ -229,7 +229,7 @@ export class Engine implements Runners {
     const { outbox } = this.services.bus;
     this.#admission.readPause();
     void outbox.send(outbox.others, TOPIC.settings, new Uint8Array(0), Infinity);
-    // A transaction may hold locks now.
+    // Deferred, because a transaction may hold locks now.
     queueMicrotask(() => this.#followSettings());
   }
 
@@ -275,7 +275,10 @@ export class Engine implements Runners {
     return result;
   }
 
-  /** Continues a paused MGET until it is done or the output buffer is full again, or returns its wait for the disk. */
+  /**
+   * Continues a paused MGET until it is done or the output buffer is full again. Returns a wait if
+   * values must be read from disk first, and otherwise null.
+   */
   resume(session: Session, left: RemainingKeys, reply: ReplyWriter): Wait | null {
     let wait: Wait | null = null;
     this.disk?.begin(0);
@@ -301,7 +304,7 @@ export class Engine implements Runners {
       this.#failures.report(error, left.command.name);
       this.#failures.clearContext();
       c.isLocked = false;
-      // Part of the reply has been sent.
+      // Part of the reply has been sent, so an error reply can no longer replace it.
       session.kill();
     }
     reply.continueArray?.(0);
@@ -355,7 +358,7 @@ export class Engine implements Runners {
     c.accessClock = c.readClock = this.#reservation.begin(c.nowMs);
   }
 
-  /** Commands `[from, next)` have run. */
+  /** Ends a batch whose commands `[from, next)` have run, and records its statistics. */
   #end(
     session: Session,
     batch: RequestBatch,
@@ -401,7 +404,10 @@ export class Engine implements Runners {
     return loading === null ? null : Wait.toRetry(WORK, loading);
   }
 
-  /** A script cannot wait for the code of the commands that it calls. */
+  /**
+   * Loads the code that scripts may call, because a running script cannot wait for it. Returns null
+   * if it is loaded.
+   */
   #loadForScripts(): Promise<void> | null {
     const c = this.#context;
     return this.scripts.prepare() ?? (c.store.searches.isEmpty ? null : loadSearch(c));
@@ -490,10 +496,10 @@ export class Engine implements Runners {
 
   #runUnlocked(command: Command, index: number): void {
     const c = this.#context, { session, batch } = c, { database } = session;
-    // CLIENT INFO and CLIENT LIST show it.
+    // Set before the handler runs, because CLIENT INFO and CLIENT LIST show their own name.
     session.lastCommand = command.name;
     command.run(c);
-    // Keys are hashed together with their database.
+    // After SELECT, hash the remaining keys again, because a key's hash includes its database.
     if (session.database !== database) this.#ahead.pass(batch, index + 1, session.database);
   }
 
@@ -657,7 +663,9 @@ export class Engine implements Runners {
     if (number !== QUEUED) session.lastCommand = number < 0 ? "" : TABLE[number].name;
   }
 
-  /** Background eviction on one shard, between batches. Returns whether there is more to do. */
+  /**
+   * Runs background eviction on one shard, between batches. Returns whether there is more to do.
+   */
   makeRoomAhead(shard: Shard): boolean {
     this.#reservation.begin(this.clock.nowMs());
     if (this.#effects?.rejectionReason() != null || this.#isPaused) return false;
@@ -673,8 +681,8 @@ export class Engine implements Runners {
   }
 
   /**
-   * Evicts until this many bytes are free, if the policy allows it. For keys that arrive by slot
-   * migration.
+   * Evicts until this many bytes are free, if the policy allows it. Used for keys that arrive by
+   * slot migration.
    */
   makeRoom(bytes: number): void {
     this.#reservation.begin(this.clock.nowMs());
@@ -683,7 +691,7 @@ export class Engine implements Runners {
     this.#settle();
   }
 
-  /** Leaves the keys from argument `from` on to `resume()`. */
+  /** Pauses an MGET, and saves its keys from argument `from` on for `resume()`. */
   #pause(command: Command, from: number, last: number): void {
     const c = this.#context;
     this.#result.remainingKeys = new RemainingKeys(c, command, from, last);
@@ -737,7 +745,8 @@ export class Engine implements Runners {
           if (readsDisk && c.reply.out.fullBytes !== Infinity) {
             return this.#pause(command, from, last);
           }
-          // Part of the reply has been written, or EXISTS has found a key that is about to be evicted.
+          // The command cannot wait for the disk: part of its reply has been written, or it is
+          // EXISTS and has found a key that is about to be evicted.
           this.disk!.evictRequested(readsDisk ? "not_loaded" : "disk_full");
         }
       }

@@ -4,7 +4,7 @@ import { record, type Shard, type VictimSink } from "../store/store.ts";
 
 /** The WAL size of a deletion, without its key. */
 const REMOVAL_BYTES = 64;
-/** The space to wait for: enough for a number of deletions. */
+/** The WAL space that `awaitRoom()` waits for, which is enough for many deletions. */
 const AWAITED_BYTES = 65_536;
 
 interface Key extends EffectKey {
@@ -21,7 +21,7 @@ export class EvictionLog implements VictimSink {
   nowMs = 0;
 
   readonly #effects: EffectLog;
-  /** Reused. Refers to the key's bytes in its shard. */
+  /** The key being logged. The object is reused, and refers to the key's bytes in its shard. */
   readonly #key: Key = {
     hash: 0,
     database: 0,

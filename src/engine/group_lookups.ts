@@ -1,5 +1,5 @@
-// Counts the hits and misses of a group of lock-free reads by namespace. They are buffered until
-// the group is validated, and overwritten if it is retried.
+// Counts the hits and misses of a group of lock-free reads by namespace. The counts are buffered
+// until the group is validated, and overwritten if it is retried.
 import { KEYS_PER_GROUP } from "../limits.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import type { BatchAccounts } from "./batch_accounts.ts";
@@ -44,7 +44,7 @@ export class GroupLookups {
     }
   }
 
-  /** Like `countCommands()`, for a group of keys of one command. */
+  /** Counts keys `from` to `to` of one command. `hits` and `misses` are the totals before them. */
   countKeys(
     { batch, first }: CommandContext,
     command: Command,

@@ -82,7 +82,7 @@ export class HeldCommands {
     }
   }
 
-  /** Null if the disk cache is off. */
+  /** The disk cache, or null if it is off. */
   get disk(): DiskTier | null {
     return this.#changes.disk;
   }

@@ -6,7 +6,10 @@ import type { CommandContext } from "../commands/context/context.ts";
 import type { Shard, Store } from "../store/store.ts";
 import { keysOf } from "./command_keys.ts";
 
-/** Reused. Fill it with `setKeys()`, or `clear()` and `add()`, and then lock it or read it. */
+/**
+ * A reusable set. Fill it with `setKeys()`, or with `clear()` and `add()`. Then lock its shards, or
+ * read them without a lock.
+ */
 export class HeldShards {
   readonly #store: Store;
   /**
@@ -18,7 +21,8 @@ export class HeldShards {
   readonly #begun: Int32Array;
   #round = 0;
   /**
-   * The range of shard numbers to visit. It saves time for scripts, which usually have one shard.
+   * The lowest and highest shard number in the set. Visiting only this range saves time for
+   * scripts, which usually have one shard.
    */
   #low = 0;
   #high = -1;
@@ -86,8 +90,7 @@ export class HeldShards {
     this.#high = this.#roundOf.length - 1;
   }
 
-  // ---- lock-free reads
-  // ----------------------------------------------------------------------------
+  // ---- lock-free reads --------------------------------------------------------------------------
 
   /** Records the sequence numbers. Returns false if one of the shards is being written. */
   beginRead(): boolean {

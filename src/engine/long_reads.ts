@@ -31,7 +31,7 @@ interface Reader {
 
 /** The progress of one attempt. */
 interface Attempt {
-  /** Null if the handler has not run yet, or has replied directly. */
+  /** The read in progress, or null if the handler has not run yet or has replied directly. */
   read: LongRead | null;
   /** The index of the next piece of the reply to read. */
   at: number;
@@ -42,7 +42,7 @@ interface Attempt {
 
 /** Runs a worker's long reads one at a time, so that it buffers at most one such reply. */
 export class LongReader implements LongReads {
-  /** Set by the engine if the disk cache is on. */
+  /** The disk cache, or null if it is off. Set by the engine. */
   disk: DiskTier | null = null;
   readonly #context: CommandContext;
   readonly #accounts: BatchAccounts;
@@ -54,7 +54,8 @@ export class LongReader implements LongReads {
   /** Resolves when all queued reads have ended. */
   #last: Promise<unknown> = Promise.resolve();
   /**
-   * Set while `#ask()` runs a handler, whose call of `run()` then only stores its read in `#asked`.
+   * Set while `#ask()` runs a handler. When that handler calls `run()`, its read is only stored in
+   * `#asked`, instead of being queued.
    */
   #isAsking = false;
   #asked: LongRead | null = null;
@@ -77,7 +78,8 @@ export class LongReader implements LongReads {
       this.#asked = read;
       return;
     }
-    // Replies of other protocols cannot be moved from one buffer to another.
+    // Read everything at once in a transaction, which must not yield, and for protocols whose
+    // replies cannot be moved between buffers.
     if (c.isInTransaction || c.reply.createBuffered === undefined) return readWhole(read, c.reply);
     const { batch, first, argCount, session } = c, { bytes, argStart, argEnd } = batch;
     const command = COMMANDS.resolve(batch, first, argCount)!, args: Uint8Array[] = [];
@@ -234,7 +236,9 @@ export class LongReader implements LongReads {
     c.store.unlockRead(shard);
   }
 
-  /** On a replica, changes from the replication log do not break watches. */
+  /**
+   * Whether this node is a replica, where changes from the replication log do not break watches.
+   */
   get #isReplica(): boolean {
     return this.#context.runners.isReplica;
   }

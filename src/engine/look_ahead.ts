@@ -61,8 +61,8 @@ export class LookAhead {
         argHash[at] = store.hash(view, argStart[at], argEnd[at], database);
         argSlot[at] = 0;
         if (keys < keyArg.length) keyArg[keys++] = at;
-        // `prefetch` is 1 for one field, which needs three arguments, and 2 for a whole hash, which
-        // needs two.
+        // A read of one field (`prefetch` 1) needs three arguments, and a read of a whole hash
+        // (`prefetch` 2) needs two.
         if (prefetch !== 0 && argCount > 3 - prefetch) hashArg[hashes++] = at * 4 + prefetch;
       } else if (keyAt === SEVERAL_KEYS) {
         const { count, positions } = findArguments(TABLE[number].keys, batch, first, argCount);

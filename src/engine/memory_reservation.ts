@@ -38,15 +38,15 @@ const ESTIMATE_STEP = 1 / 8;
 /** One per worker. */
 export class MemoryReservation {
   readonly evictor: Evictor;
-  /** Null without a WAL. */
+  /** Logs evictions in the WAL, or null without a WAL. */
   readonly evictionLog: EvictionLog | null;
 
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
   readonly #metrics: WorkerMetrics;
   /**
-   * Set by `cannotFit()`: the memory that the running write needs, and whether its keys are sources
-   * that must stay.
+   * The memory that the running write needs, and whether it reads source keys, which must not be
+   * evicted. Both are set by `cannotFit()`.
    */
   #neededBytes = 0;
   #hasSources = false;
@@ -106,8 +106,8 @@ export class MemoryReservation {
 
   /**
    * Reserves WAL space for the evictions that a large value may cause, in addition to `keptBytes`
-   * for the command. If that fails the command should wait before it starts, because afterwards the
-   * evictor can only block the worker.
+   * for the command. If this returns false, the command should wait before it starts, because once
+   * it runs, the evictor can wait for WAL space only by blocking the worker.
    */
   admitsRemovals(keptBytes: number): boolean {
     if (this.#effects === null || !this.evictor.isOn) return true;
@@ -127,7 +127,7 @@ export class MemoryReservation {
     return false;
   }
 
-  /** Like `stageArguments()`, but without an error reply. */
+  /** Stages the command's large values. Returns false, without a reply, if out of memory. */
   tryToStage(command: Command): boolean {
     const { staging, batch, first, argCount, nowMs } = this.#context;
     const isStaged = this.sparing(
@@ -177,7 +177,7 @@ export class MemoryReservation {
     return this.sparing(command, () => this.#reclaim(spareBytes, tries));
   }
 
-  /** Runs `make()`. Meanwhile the command's own keys are evicted last. */
+  /** Runs a function that may evict. Meanwhile the command's own keys are evicted last. */
   sparing(command: Command, make: () => boolean): boolean {
     this.evictor.spared = this.#keysOf(command);
     const isMade = make();
@@ -228,11 +228,11 @@ export class MemoryReservation {
   }
 
   /**
-   * The keys to spare. A large hash may be most of its shard, and must not be evicted for its own
-   * write.
+   * Returns the hashes of the keys that eviction should spare. A large hash may be most of its
+   * shard, and must not be evicted for its own write.
    */
   #keysOf(command: Command): readonly number[] {
-    // MSET and similar commands replace all their keys.
+    // MSET and similar commands replace all their keys, so the old values need no protection.
     return command.valueArgument < 0 ? NONE_SPARED : keyHashesOf(this.#context, command);
   }
 

@@ -9,7 +9,10 @@ import { MonitorFeed } from "../telemetry/monitor_feed.ts";
 import type { Services } from "../commands/services.ts";
 import { registerSlowLogAnswers, SlowLog } from "../telemetry/slow_log.ts";
 
-/** Also registers the handlers for their requests on the bus. */
+/**
+ * Creates the observers, and registers the bus handlers that answer other workers' requests for
+ * them.
+ */
 export function createObservers(
   settings: Settings,
   sessions: Sessions,

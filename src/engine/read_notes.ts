@@ -6,7 +6,8 @@ import type { CommandContext } from "../commands/context/context.ts";
 import { keysOf } from "./command_keys.ts";
 
 /**
- * Call before the loaded command runs. A script's keys are recorded by the commands that it calls.
+ * Records the keys that the loaded command is about to read. A script's keys are recorded by the
+ * commands that it calls.
  */
 export function noteReads(c: CommandContext, command: Command): void {
   const { session, services: { messages: { tracking } }, batch, first } = c;
@@ -20,8 +21,8 @@ export function noteReads(c: CommandContext, command: Command): void {
 }
 
 /**
- * Call after each command. CLIENT CACHING applies to the next command or transaction, CLIENT itself
- * excepted.
+ * Ends the effect of CLIENT CACHING, which applies to the next command or transaction other than
+ * CLIENT itself. Call it after each command.
  */
 export function endCaching({ session }: CommandContext, command: Command | null): void {
   const { tracking, transaction } = session;

@@ -31,7 +31,7 @@ const pause: () => void = (Atomics as { pause?: () => void }).pause ?? (() => {}
 
 /** One per worker. */
 export class ReadRunner {
-  /** Set by the engine if the disk cache is on. */
+  /** The disk cache, or null if it is off. Set by the engine. */
   disk: DiskTier | null = null;
   #isWhole = false;
   readonly #context: CommandContext;
@@ -91,7 +91,7 @@ export class ReadRunner {
         if (command.run === runGet) runGet(c);
         else command.run(c);
       } catch {
-        // See `#runUnlocked()`.
+        // Torn data can make a handler throw, so run it again under the lock.
         c.needsLock = true;
       }
       if (notesLookups) this.#lookups.note(group - 1, c);
@@ -168,7 +168,7 @@ export class ReadRunner {
         return false;
       }
       values.decompress();
-      // Other threads keep changing the value.
+      // Other threads keep changing the value, so the next attempt decompresses it immediately.
       if (rounds >= PLAIN_ROUNDS_MAX) values.isImmediate = true;
     }
     values.isImmediate = false;
@@ -183,8 +183,8 @@ export class ReadRunner {
   }
 
   /**
-   * Torn data can make a handler throw. It then runs again under the lock, where an exception is a
-   * real fault.
+   * Runs the handler without a lock. Torn data can make it throw, so it then runs again under the
+   * lock, where an exception is a real fault.
    */
   #runUnlocked(command: Command): void {
     try {
@@ -259,8 +259,8 @@ export class ReadRunner {
   }
 
   /**
-   * Like `runGroup()`, but for all keys and including `begin()`, so that no part of the reply
-   * remains if it returns false.
+   * Runs a READ_EACH command atomically for all its keys, including its `begin()`. Returns false,
+   * leaving no part of the reply, if it has requested values on disk.
    */
   runWhole(command: Command, last: number): boolean {
     this.#isWhole = true;
@@ -271,7 +271,10 @@ export class ReadRunner {
     }
   }
 
-  /** Runs a READ_EACH command atomically for its keys `from` to `to`. Returns false if it has requested values on disk. */
+  /**
+   * Runs a READ_EACH command atomically for its keys `from` to `to`. Returns false if it has
+   * requested values on disk.
+   */
   runGroup(command: Command, from: number, to: number): boolean {
     const c = this.#context, values = c.decompressedValues, hits = c.hits, misses = c.misses;
     // Only the first keys of the batch were prefetched. Later groups are prefetched as they run.
@@ -295,7 +298,7 @@ export class ReadRunner {
         try {
           this.#runKeys(command, from, to);
         } catch {
-          // See `#runUnlocked()`.
+          // Torn data can make a handler throw, so run it again under the lock.
           c.needsLock = true;
         }
         const isValid = shards.validateRead();
@@ -326,7 +329,8 @@ export class ReadRunner {
   }
 
   /**
-   * Reads under CLIENT NO-TOUCH, such as the key browser's, must not count as saved model calls.
+   * Whether lookups are counted by namespace. Reads under CLIENT NO-TOUCH, such as the key
+   * browser's, are not, because they would count as saved model calls.
    */
   #notesLookups(): boolean {
     return this.#accounts.notesLookups && !this.#context.session.isNoTouch;

@@ -6,12 +6,15 @@ import type { Wait } from "../commands/context/wait.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import type { EntryPath } from "./entry_path.ts";
 
-/** Null runs the command here and now. A string rejects it with that error or redirection. */
+/**
+ * What to do with a command: null runs it here and now, a string rejects it with that error or
+ * redirection, and a `Wait` defers it.
+ */
 export type Decision = null | string | Wait;
 
 /**
- * What this node may do for the client with the keys of its own shard group. Only the primary has
- * "write".
+ * The access that this node can give the client to the keys of its own shard group. Only the
+ * primary gives "write".
  */
 export type Access = "none" | "read" | "write";
 

@@ -1,4 +1,4 @@
-// Where and why `Engine.run()` has stopped.
+// The result of `Engine.run()`: where and why it has stopped.
 import type { Wait } from "../commands/context/wait.ts";
 import type { RemainingKeys } from "./remaining_keys.ts";
 
@@ -14,8 +14,8 @@ export class RunResult {
   /** The index of the command to continue with. */
   next = 0;
   /**
-   * After WAIT: await `wait.done`, call `writeReply()`, which uses the writers passed to `run()`,
-   * and continue.
+   * Set with WAIT. The caller awaits `wait.done`, calls `writeReply()`, and continues the batch.
+   * The reply goes to the writers that were passed to `run()`.
    */
   wait!: Wait;
   writeReply!: () => void;

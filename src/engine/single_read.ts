@@ -34,7 +34,7 @@ export const REJECTED = -2;
  */
 export const SINGLE_KEY_AT = 32;
 const SINGLE_VALUE_GAP = 11;
-/** Longer keys are rare. */
+/** The longest key that the fast path handles. Longer keys are rare. */
 const KEY_BYTES_MAX = 256;
 /** Space for the text after the value, and padding for word loads and stores. */
 const TRAILER_BYTES = 16;
@@ -55,7 +55,7 @@ export class SingleReader {
   /** The expiry time, or 0 for none, and the time of the lookup. */
   expiresAtMs = 0;
   nowMs = 0;
-  /** Set with REJECTED. */
+  /** The error reply, after REJECTED. */
   error = "";
 
   readonly #view = new DataView(this.bytes.buffer);
@@ -82,8 +82,8 @@ export class SingleReader {
   }
 
   /**
-   * Looks up the key that a URL has from `from` to its end, in the session's database. Returns
-   * UNSURE, counting nothing, if the key needs decoding or escaping.
+   * Looks up the key `url.slice(from)` in the session's database. Returns UNSURE, counting nothing,
+   * if the key needs decoding or escaping.
    */
   look(session: Session, url: string, from: number): number {
     const length = url.length - from, { settings } = this.services, batch = this.#batch;

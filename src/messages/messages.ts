@@ -23,11 +23,12 @@ export { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL };
 
 /** The shared word for the lock that gives messages a global order. */
 const ORDER = 0;
-/** The kind of name for tracking prefixes, which share the table of patterns. */
+/** A pseudo `NameKind` for tracking prefixes, which share the table of patterns. */
 const PREFIX = 3;
 
 /**
- * A lock, and the flag that it guards: 1 while every shard is registered to report all key changes.
+ * The indexes of two shared words: a lock, and the flag that it guards. The flag is 1 while every
+ * shard is registered to report all key changes.
  */
 const INTEREST_LOCK = 32;
 const HAS_INTEREST = 33;
@@ -175,8 +176,8 @@ export class Messages {
   }
 
   /**
-   * `isOnly`: no other client of this worker shares the name's memory. Returns false if out of
-   * memory.
+   * Adds or removes one subscription in the shared table, and accounts for its memory. `isOnly` is
+   * true if no other client of this worker subscribes to the name. Returns false if out of memory.
    */
   #count(kind: NameKind | typeof PREFIX, name: Uint8Array, by: 1 | -1, isOnly: boolean): boolean {
     const bytes = SUBSCRIPTION_BYTES + name.length + (isOnly ? NAME_BYTES + name.length : 0);
@@ -350,8 +351,8 @@ export class Messages {
   }
 
   /**
-   * Returns the number of a channel's subscribers, not counting patterns. `view` is as for
-   * `publish()`.
+   * Returns the number of a channel's subscribers, not counting patterns. `view` must be readable
+   * up to 3 bytes past `end`.
    */
   subscriberCount(
     kind: typeof CHANNEL | typeof SHARD_CHANNEL,

@@ -13,15 +13,15 @@ const CHANNEL_SHARDS = 16;
 /** Patterns are always listed in full, so they have their own table with a single shard. */
 const PATTERN_SHARDS = 1;
 const TRACKED_SHARDS = 16;
-/** A table is limited to the `maxmemory` at startup, but not to less than this. */
+/** A table's memory limit is the `maxmemory` at startup, but at least this much. */
 const TABLE_BYTES_MIN = 2 ** 24;
 /** Enough for the word indexes that `Messages` defines. */
 const SHARED_WORDS = 48;
 /** Enough for tens of thousands of pattern changes; see `PatternTable`. */
 const PATTERN_CHANGES_BYTES = 2 ** 20;
 /**
- * Tracking clients are hashed onto these counters by their number. A collision causes at most a
- * needless invalidation.
+ * The number of `inTransit` counters, onto which tracking clients are hashed by their number. A
+ * collision causes at most a needless invalidation.
  */
 const IN_TRANSIT_WORDS = 1024;
 
@@ -65,7 +65,10 @@ export function messagesReservationBytes(maxmemoryBytes: number): number {
   return tablesFor(maxmemoryBytes).reduce((sum, table) => sum + storeReservationBytes(table), 0);
 }
 
-/** `shardCount` must be a power of two. Listing all names scans each shard separately. */
+/**
+ * Allocates a table of names. `shardCount` must be a power of two. Listing all names scans each
+ * shard separately.
+ */
 export function createNameMemory(maxBytes: number, shardCount: number): StoreMemory {
   return createStoreMemory(nameTable(maxBytes, shardCount));
 }

@@ -103,7 +103,10 @@ export class NameTable {
     return this.#store.shardOf(hash);
   }
 
-  /** The data may be torn, so the caller must validate the read. */
+  /**
+   * Fills `counts` for the current key, and returns their sum. The data may be torn, so the caller
+   * must validate the read.
+   */
   #read(shard: Shard): number {
     const { counts } = this, ref = entries.findKey(shard, this.#key);
     if (ref === 0) {

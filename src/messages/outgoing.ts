@@ -70,7 +70,10 @@ export class Outgoing {
     return this.addFrom(kind, channel, 0, channel.length, data, 0, data.length, null, counts);
   }
 
-  /** Like `add()`, but takes ranges. See `MessageWriter.addFrom()` for `sourceView`. */
+  /**
+   * Queues a message that is given as ranges, to avoid allocating subarrays. See
+   * `MessageWriter.addFrom()` for `sourceView`.
+   */
   addFrom(
     kind: number,
     channelFrom: Uint8Array,

@@ -39,7 +39,10 @@ export class PatternTable {
     this.#copies = new Map(kinds.map((kind) => [kind, new Map()]));
   }
 
-  /** Like `NameTable.change()`, and also records the change for the workers' copies. */
+  /**
+   * Adds or removes one subscriber for a worker, and records the change for the workers' copies.
+   * Returns false if out of memory.
+   */
   change(kind: number, name: Uint8Array, workerIndex: number, by: 1 | -1): boolean {
     if (!this.#table.change(kind, name, workerIndex, by)) return false;
     const record = new Uint8Array(RECORD_HEADER_BYTES + name.length), ring = this.#ring;

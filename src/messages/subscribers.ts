@@ -18,8 +18,8 @@ interface Subscription {
 }
 
 /**
- * A handler for messages that are not Pub/Sub, such as invalidations. `take()` returns false for
- * any other.
+ * A handler for messages that are not Pub/Sub, such as invalidations. `take()` returns false for a
+ * message that it does not handle.
  */
 interface OtherMessages {
   take(reader: MessageReader): boolean;
@@ -35,7 +35,10 @@ export class Subscribers {
   readonly #byName: readonly Map<string, Subscription>[] = [new Map(), new Map(), new Map()];
   /** The subscribers that have messages queued in the current delivery. */
   readonly #pending: Subscriber[] = [];
-  /** Reused, because messages usually arrive in the same buffer as last time. */
+  /**
+   * The reader of the last buffer. It is reused, because messages usually arrive in the same
+   * buffer.
+   */
   #reader = new MessageReader(new Uint8Array(0), 0, 0);
   /** A cache of the most recent channel, and of the encoded prefix of its messages. */
   #last: Subscription | null = null;
@@ -198,7 +201,7 @@ export class Subscribers {
     return subscribers.size;
   }
 
-  /** Returns null if there is no memory for the messages. */
+  /** Encodes the messages in one format. Returns null if there is no memory for them. */
   #encode(
     format: Format,
     word: string,

@@ -50,7 +50,7 @@ export interface TrackingOptions {
 /** The state of a tracking client. */
 export class Tracker implements SessionTracking {
   isCaching = false;
-  /** Whether its REDIRECT target has disconnected. */
+  /** Whether the client's REDIRECT target has disconnected. */
   isBroken = false;
 
   constructor(
@@ -284,7 +284,7 @@ export class Tracking implements ChangeListener {
   }
 
   /**
-   * Invalidates a key right after the reply. For a value that was read after its registration had
+   * Invalidates a key right after the reply. Used when the key was read after its registration had
    * been removed.
    */
   dropRead(session: Session, key: Uint8Array): void {
@@ -313,8 +313,8 @@ export class Tracking implements ChangeListener {
     const number = (writer?.tracking as Tracker | null | undefined)?.number ?? 0;
     const own = this.#ownReceiver(writer), hadRead = this.#notify(key, number, own !== undefined);
     if (own === undefined || own.isNoLoop) return;
-    // Another client's change may have just removed the registration, and that invalidation would
-    // arrive after this reply.
+    // Notify the writer even if it was not registered: another client's change may have just
+    // removed the registration, and that invalidation would arrive after this reply.
     if (own.prefixes !== null || hadRead || this.#isInTransit(number)) this.#notifyOwn(own, key);
   }
 
@@ -328,7 +328,7 @@ export class Tracking implements ChangeListener {
   #notifyOwn(receiver: Receiver, key: Uint8Array | null): void {
     this.#receivers.notifyOwn(receiver, key);
     if (this.#isSendDue) return;
-    // For transports that do not call `takeOwn()`.
+    // Schedule a send too, because some transports do not call `takeOwn()`.
     this.#isSendDue = true;
     queueMicrotask(() => {
       this.#isSendDue = false;
@@ -346,8 +346,8 @@ export class Tracking implements ChangeListener {
   }
 
   /**
-   * Called after another worker has run a blocked client's write on these keys. Their invalidations
-   * must be sent with its reply, not later.
+   * Queues invalidations for keys that another worker has written for this blocked client. They
+   * must be sent with the client's reply, not later.
    */
   catchUp(session: Session, keys: readonly Uint8Array[]): void {
     const own = this.#ownReceiver(session);
@@ -377,7 +377,8 @@ export class Tracking implements ChangeListener {
   }
 
   /**
-   * Like `#invalidate()`, but also notifies the BCAST clients whose prefix matches the key.
+   * Notifies the key's readers, and the BCAST clients whose prefix matches it. `number` identifies
+   * the writer. Returns whether the writer was a reader and was skipped.
    */
   #notify(key: Uint8Array, number: number, skipsWriter = false): boolean {
     const hadRead = this.#invalidate(key, number, skipsWriter);

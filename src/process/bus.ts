@@ -49,7 +49,7 @@ interface Question {
   readonly payload: unknown;
 }
 
-/** Null if the thread could not answer. */
+/** A thread's answer, or null if it could not answer. */
 type Answer = { readonly value: unknown } | null;
 
 const BUS_TIMEOUT_MS = 2000;
@@ -71,7 +71,7 @@ interface Waiting {
 }
 
 export class Bus {
-  /** For one-way messages. */
+  /** Sends one-way messages to other workers. */
   readonly outbox: Outbox;
   readonly reader: InboxReader;
   readonly #post: (message: BusAsk) => void;
@@ -82,8 +82,8 @@ export class Bus {
 
   /**
    * `post` sends to the main thread, whose answers must be passed to `receive()`. `memories` are
-   * the inboxes of all workers, by default only this one's. See `InboxReader` for
-   * `yieldToEventLoop`.
+   * the inboxes of all workers, by default only this worker's. `yieldToEventLoop` resolves once the
+   * worker's ready sockets have been served.
    */
   constructor(
     post: (message: BusAsk) => void,

@@ -22,10 +22,10 @@ export interface ClusterResponse {
 /** Slots whose keys a shard group holds. */
 export interface SlotState {
   readonly state: "owned" | "migrating" | "handing-over" | "importing";
-  /** As in `0-99 200`. */
+  /** The slot ranges as text, such as `0-99 200`. */
   readonly slots: string;
   /** The destination of slots that are leaving, else 0. */
   readonly group: number;
-  /** How often the slots have changed hands. */
+  /** The number of times that the slots have changed owner. */
   readonly move: number;
 }

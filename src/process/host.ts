@@ -86,8 +86,8 @@ export function readEnvironment(): Record<string, string | undefined> {
 }
 
 /**
- * Reads a variable. Returns U+FFFD if it is not valid Unicode, as Deno's error would leak its
- * value.
+ * Reads an environment variable. Returns U+FFFD if it is not valid Unicode, because Deno's error
+ * message would reveal the value.
  */
 export function readVariable(name: string): string | undefined {
   try {
@@ -99,8 +99,8 @@ export function readVariable(name: string): string | undefined {
 }
 
 /**
- * The absolute form of an existing path, or the path itself on a file system that cannot resolve
- * it.
+ * Returns the absolute form of an existing path, or the path itself on a file system that cannot
+ * resolve it.
  */
 export function absolutePath(path: string): string {
   try {
@@ -119,12 +119,18 @@ export function writeStdout(text: string): void {
   writeAll(Deno.stdout, text);
 }
 
-/** Uses a single write if the system accepts it, so that lines are not interleaved. */
+/**
+ * Writes to standard error, in a single write if the system accepts it, so that lines are not
+ * interleaved.
+ */
 export function writeStderr(text: string): void {
   writeAll(Deno.stderr, text);
 }
 
-/** `writeStderr()` from one of the runtime's threads. */
+/**
+ * Writes to standard error from one of the runtime's background threads, so that the caller never
+ * blocks.
+ */
 export async function writeStderrAsync(text: string): Promise<void> {
   try {
     for (let rest = encoder.encode(text); rest.length > 0;) {
@@ -133,7 +139,7 @@ export async function writeStderrAsync(text: string): Promise<void> {
       rest = rest.subarray(written);
     }
   } catch {
-    // As in `writeAll()`.
+    // A closed pipe or a full disk must not stop the server.
   }
 }
 

@@ -13,7 +13,7 @@ import { awaitInRuntime, sleepUntilWoken, wakeSleeper } from "../runtime/runtime
 const UNIT_BYTES = 8;
 const CONTROL_BYTES = 256;
 
-// Offsets of the control words, in cache lines of 16.
+// The indexes of the control words. Each cache line holds 16 words.
 const TAIL = 0;
 const FREE_UNITS = 16;
 /** The number of threads waiting for space, and a counter that changes when space is freed. */
@@ -60,7 +60,10 @@ function unitsOf(lengthBytes: number): number {
 
 /** One thread's view of an inbox. */
 export class Inbox {
-  /** An eighth of the ring, so that several frames always fit once half of it is free. */
+  /**
+   * The longest frame. It is an eighth of the ring, so that several frames always fit once half of
+   * the ring is free.
+   */
   readonly frameBytesMax: number;
   readonly #words: Int32Array;
   readonly #data: Int32Array;

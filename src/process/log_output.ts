@@ -26,14 +26,14 @@ function jsonLine({ level, source, message, fields, atMs }: LogRecord): string {
   });
 }
 
-/** `2026-01-02T03:04:05.678Z INFO    worker-0: client refused reason=full` */
+/** Formats a record as `2026-01-02T03:04:05.678Z INFO    main: client refused reason=full`. */
 function textLine({ level, source, message, fields, atMs }: LogRecord): string {
   const facts = Object.entries(fields).map(([name, value]) => ` ${name}=${fieldText(value)}`);
   const time = new Date(atMs).toISOString(), word = level.toUpperCase().padEnd(7);
   return singleLine(`${time} ${word} ${source}: ${message}${facts.join("")}`);
 }
 
-/** Quoted where a space or a quote would make the line ambiguous. */
+/** Formats a field's value, with quotes if a space or a quote would make the line ambiguous. */
 function fieldText(value: string | number | boolean): string {
   const text = String(value);
   return /^[^\s"=]+$/.test(text) ? text : JSON.stringify(text);

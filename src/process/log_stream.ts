@@ -1,4 +1,4 @@
-// The lines of the server log on their way to standard error.
+// Writes the lines of the server log to standard error.
 //
 // A pipe that nobody reads blocks its writer, and the main thread also handles SAVE, signals and
 // shutdown. So once the server runs, lines are written in the background, and dropped if too many
@@ -28,7 +28,10 @@ export class LogStream {
     this.#sink = sink;
   }
 
-  /** From now on `write()` never blocks, and the process must `flush()` before it exits. */
+  /**
+   * Switches to background writes. From now on `write()` never blocks, and the process must call
+   * `flush()` before it exits.
+   */
   writeInBackground(): void {
     this.#isInBackground = true;
   }

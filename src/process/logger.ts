@@ -8,7 +8,7 @@ export type LogFields = Readonly<Record<string, string | number | boolean>>;
 
 export interface LogRecord {
   readonly level: LogLevel;
-  /** The thread: `main`, `worker-0`. */
+  /** The thread, such as `main` or `worker 0`. */
   readonly source: string;
   readonly message: string;
   readonly fields: LogFields;

@@ -6,18 +6,21 @@
 import { platform } from "../runtime/platform.ts";
 
 /**
- * Heap, stack and buffers of a thread. Except on Windows, V8's code range of 512 MiB is writable
- * and counts too.
+ * The memory of a thread's heap, stack and buffers. Except on Windows, V8's code range of 512 MiB
+ * is writable and counts too.
  */
 const THREAD_BYTES = (platform.commitsReservations ? 128 : 640) * 2 ** 20;
-/** Linux refuses a single mapping that is larger than RAM and swap, even without a limit. */
+/**
+ * The probe allocates in pieces of this fraction (1/n) of the machine's memory, because Linux
+ * refuses a single mapping that is larger than RAM and swap, even without a limit.
+ */
 const PIECES_PER_MEMORY = 2;
 /** A limit above this multiple of the machine's memory is as good as none. */
 const PROBED_TIMES_MAX = 8;
 
 /**
- * `threadCount`: threads that have yet to start. `memoryBytes`: the memory of the machine or its
- * container.
+ * Returns whether `bytes` can be reserved, in addition to the memory of `threadCount` threads that
+ * have yet to start. `memoryBytes` is the memory of the machine or its container.
  */
 export function canReserve(bytes: number, threadCount: number, memoryBytes: number): boolean {
   const pieceBytes = Math.ceil(memoryBytes / PIECES_PER_MEMORY), pieces: ArrayBuffer[] = [];

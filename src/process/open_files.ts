@@ -10,14 +10,16 @@ import type { ClientCapacity } from "./worker_messages.ts";
 
 /** Descriptors reserved for HTTP connections, in addition to `--max-clients`. */
 const HTTP_FILES_KEPT = 256;
-/** For the WAL, a snapshot, directories, and a client that is being rejected. */
+/**
+ * Descriptors reserved for the WAL, a snapshot, directories, and a client that is being rejected.
+ */
 const DISK_FILES_KEPT = 16;
 /** Descriptors that the runtime opens per thread, and that each worker opens for the WAL. */
 const FILES_PER_THREAD = 8;
 const DISK_FILES_PER_WORKER = 2;
 /**
- * The native event loop: an eventfd, a timer, up to two pollers, and the copy of a descriptor that
- * is being accepted.
+ * Descriptors for a worker's native event loop: an eventfd, a timer, up to two pollers, and the
+ * copy of a descriptor that is being accepted.
  */
 const LOOP_FILES_PER_WORKER = 5;
 /** The largest shares of a low limit that go to HTTP and to lingering sockets. */
@@ -123,7 +125,8 @@ export class ClientFiles {
   }
 
   /**
-   * Called once a second. Returns the number of free descriptors if they are too few, else null.
+   * Probes for more descriptors if the clients are near the probed number. Call it once a second.
+   * Returns the number of free descriptors if they are too few, else null.
    */
   look(): number | null {
     const { clientsMax, connectedClients: connected } = this.#settings;

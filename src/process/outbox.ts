@@ -15,7 +15,10 @@ export class Outbox {
   readonly #inboxes: readonly Inbox[];
   readonly #sender: number;
   readonly #frameBytesMax: number;
-  /** Parts are identified only by their sender, so one long message is in flight at a time. */
+  /**
+   * Resolves when the long message in flight has ended. There is at most one, because parts are
+   * identified only by their sender.
+   */
   #long: PromiseWithResolvers<void> | null = null;
   /** The number of inboxes that still await the long message's last part. */
   #longLeft = 0;

@@ -42,7 +42,7 @@ const CATALOG_VERSION = 21;
 const ARE_USERS_CANONICAL = 22;
 const REPLICA_COUNT = 31;
 const REPLICA_CURSORS = 32;
-/** WAIT counts no more than this many. */
+/** The most replicas whose progress is recorded, and so the most that WAIT can count. */
 const REPLICAS_MAX = 32;
 const TEXT_AT = 256;
 const TEXT_BYTES_MAX = 262_144;
@@ -56,11 +56,11 @@ export function createClusterMemory(): SharedArrayBuffer {
 export interface MemberFacts {
   readonly node: string;
   readonly address: string;
-  /** Its HTTP address, if it has one. */
+  /** The member's HTTP address, if it has one. */
   readonly http?: string;
   readonly role: "loading" | "replica" | "primary";
   readonly health: "alive" | "suspect" | "dead";
-  /** The sequence in the replication log up to which it has applied everything. */
+  /** The sequence in the replication log up to which the member has applied everything. */
   readonly sequence: number;
   /** The epoch of that record. */
   readonly epoch: number;
@@ -78,7 +78,7 @@ export interface GroupFacts {
   /** All groups that have slots or nodes, this node's among them. */
   readonly groups: readonly GroupOfSlots[];
   readonly epoch: number;
-  /** This node first. */
+  /** The members of this node's group, starting with this node. */
   readonly members: readonly MemberFacts[];
   /** Counts of ignored records, and of snapshots loaded instead of replaying the log. */
   readonly skipped: number;
@@ -87,7 +87,7 @@ export interface GroupFacts {
   readonly problem: string | null;
 }
 
-/** For a node that has not connected to NATS yet, and so has no facts. */
+/** The facts of a node that has not connected to NATS yet. */
 export const STARTING_FACTS: GroupFacts = {
   name: "",
   groups: [],
@@ -98,7 +98,7 @@ export const STARTING_FACTS: GroupFacts = {
   problem: "not connected to JetStream yet",
 };
 
-/** The part of the WAL's ring that workers use here. */
+/** The part of the WAL's ring that workers use through `SharedClusterState`. */
 export interface RingEnd {
   readonly tail: number;
   /** Appends an empty record, so that the next reply waits for a new commit. */
@@ -126,7 +126,7 @@ export class SharedClusterState {
   #factsVersion = -1;
   #facts: GroupFacts | null = null;
 
-  /** Commands need `ring`. */
+  /** Workers pass `ring`, which their commands need. */
   constructor(memory: SharedArrayBuffer, readonly ring: RingEnd | null = null) {
     this.#words = new Int32Array(memory, 0, TEXT_AT / 4);
     this.#numbers = new Float64Array(memory, 0, TEXT_AT / 8);
@@ -149,7 +149,10 @@ export class SharedClusterState {
     Atomics.store(this.#words, PAUSED, isPaused ? 1 : 0);
   }
 
-  /** One of `LOG_*`; LOG_OK on a replica. `facts.problem` describes any other. */
+  /**
+   * The health of the replication log: one of `LOG_*`, and always LOG_OK on a replica.
+   * `facts.problem` describes any other state.
+   */
   get logState(): number {
     return Atomics.load(this.#words, LOG_STATE);
   }
@@ -177,7 +180,10 @@ export class SharedClusterState {
     return Atomics.load(this.#words, CATALOG_VERSION);
   }
 
-  /** Call after changing users or loaded scripts. On a primary, the reply waits for the commit. */
+  /**
+   * Records a change to users or loaded scripts. On a primary, the command's reply then waits for
+   * the commit.
+   */
   noteCatalogChange(): void {
     Atomics.add(this.#words, CATALOG_VERSION, 1);
     if (this.role === NODE_PRIMARY) this.ring?.mark();
@@ -253,7 +259,8 @@ export class SharedClusterState {
   }
 
   /**
-   * Called by workers when a reply waits for the replicas, which must then be asked for progress.
+   * Asks the cluster thread to query the replicas' progress. Workers call it when a reply waits for
+   * all replicas.
    */
   wantEverywhere(): void {
     Atomics.store(this.#words, IS_EVERYWHERE_WANTED, 1);
@@ -327,7 +334,10 @@ export class SharedClusterState {
 export class SharedLease {
   readonly #clusterState: SharedClusterState;
   readonly #nowMs: () => number;
-  /** Subtracted from this thread's time. −Infinity while unknown, so that no lease holds. */
+  /**
+   * This thread's clock minus the cluster thread's. It is −Infinity while unknown, so that the
+   * lease counts as expired.
+   */
   #apartMs = -Infinity;
   #asked = 0;
   #askedAtMs = -Infinity;
@@ -337,7 +347,7 @@ export class SharedLease {
     this.#nowMs = nowMs;
   }
 
-  /** Call it once a second. */
+  /** Refines the offset between the two clocks. Call it once a second. */
   measure(): void {
     if (this.#asked !== 0) {
       const ms = this.#clusterState.clockAfter(this.#asked);

@@ -9,7 +9,7 @@ import { loadFloat, storeFloat } from "../runtime/seqlock.ts";
 export const NO_GROUP = 0;
 /** The slot is being handed over to another group, and its commands wait. */
 export const HELD = 0xffff;
-/** More than any server has. */
+/** The number of workers that the layout provides for, which is more than any server has. */
 const WORKERS_MAX = 256;
 
 // Int32 words.
@@ -19,7 +19,10 @@ const OWN_GROUP = 2;
 const STRAY_KEYS = 3;
 const IS_STRAY_DROP_REQUESTED = 4;
 const WORKER_COUNT = 5;
-/** One cache line for each worker: odd while it runs commands. */
+/**
+ * Each worker has one cache line from here on. Its first word is a counter that is odd while the
+ * worker runs commands.
+ */
 const WORKERS_AT = 16;
 const WORKER_WORDS = 16;
 /**
@@ -68,7 +71,7 @@ export class SlotRoutes {
 
   // ---- stray keys: those in slots that the group neither owns nor is importing ------------------
 
-  /** As of the cluster thread's last scan. */
+  /** The number of stray keys, as of the cluster thread's last scan. */
   get strayKeyCount(): number {
     return Atomics.load(this.#words, STRAY_KEYS);
   }
@@ -103,7 +106,10 @@ export class SlotRoutes {
     Atomics.add(this.#words, WORKERS_AT + worker * WORKER_WORDS, 1);
   }
 
-  /** Call between commands: none of the worker's later commands uses an earlier time. */
+  /**
+   * Announces that none of the worker's later commands will use a time before `nowMs`. Call it
+   * between commands.
+   */
   announceClock(worker: number, workerCount: number, nowMs: number): void {
     Atomics.store(this.#words, WORKER_COUNT, workerCount);
     storeFloat(this.#clocks, worker * 8 + CLOCK_CELL, nowMs);

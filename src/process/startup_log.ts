@@ -8,10 +8,10 @@ import type { EvictionPolicy } from "../config/eviction_policies.ts";
  */
 export interface StartupFacts {
   readonly version: string;
-  /** `Deno 2.9.6, linux-x86_64`. */
+  /** The runtime and platform, such as `Deno 2.9.6, linux-x86_64`. */
   readonly runtime: string;
   readonly processId: number;
-  /** Absolute. */
+  /** The absolute path of the data directory. */
   readonly dataDir: string;
   readonly fsync: Config["fsync"];
   readonly fsyncIntervalMs: number;

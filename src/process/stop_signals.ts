@@ -17,8 +17,8 @@ export interface StopSignalsOptions {
 }
 
 /**
- * The first signal shuts down gracefully, and another one over a second later exits immediately.
- * SIGHUP is ignored, as in Redis.
+ * Installs the signal handlers. The first signal shuts down gracefully, and another one over a
+ * second later exits immediately. SIGHUP is ignored, as in Redis.
  */
 export function stopOnSignals({ stop, end, logger }: StopSignalsOptions): void {
   let firstAtMs: number | null = null;

@@ -65,14 +65,14 @@ export const EXIT_BROKEN_INVARIANT = 70;
  */
 export const SILENT_CHECKS_MAX = 30;
 /**
- * Like SILENT_CHECKS_MAX, while the process starts. A worker has no heartbeat while it loads
- * modules or data, which takes minutes under emulation or on overloaded cores, so the count also
- * restarts whenever another worker begins to listen.
+ * The limit on checks without a heartbeat while the process starts. A worker has no heartbeat while
+ * it loads modules or data, which takes minutes under emulation or on overloaded cores. The count
+ * also restarts whenever another worker begins to listen.
  */
 export const START_CHECKS_MAX = 600;
 /**
- * Like SILENT_CHECKS_MAX, while a worker runs commands. The worker may be waiting for space in the
- * WAL.
+ * The limit on checks without a heartbeat while a worker runs commands, when it may be waiting for
+ * space in the WAL.
  */
 export const RUNNING_CHECKS_MAX = 600;
 const CHECK_INTERVAL_MS = 1000;

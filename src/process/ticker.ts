@@ -8,8 +8,8 @@ export type Task = () => number;
 export class Ticker {
   readonly #timer = setInterval(() => this.#tick(), TICK_MS);
   /**
-   * When each task is due. Ticks are not counted, because a busy worker misses them. Infinity for a
-   * task that has its own timer.
+   * When each task is due, or Infinity for a task that has its own timer. Times are used instead of
+   * tick counts, because a busy worker misses ticks.
    */
   readonly #dueAtMs = new Map<Task, number>();
   readonly #timeouts = new Map<Task, ReturnType<typeof setTimeout>>();

@@ -38,8 +38,8 @@ export type MessageToSnapshotThread =
 
 export type MessageFromLog =
   /**
-   * `isEmpty`: nothing was ever written, so the snapshot thread is not needed until the "used"
-   * message.
+   * The data is loaded. `isEmpty` means that nothing was ever written, so the snapshot thread is
+   * not needed until the "used" message.
    */
   | { readonly type: "loaded"; readonly serverId: Uint8Array; readonly isEmpty?: boolean }
   | { readonly type: "used" }
@@ -57,10 +57,11 @@ export type MessageFromLog =
     readonly level: "info" | "warning" | "error";
     readonly text: string;
   }
-  /** See `FailedMessage`. */
+  /** A fatal error. `environment` is true if the cause is the machine rather than a bug. */
   | { readonly type: "failed"; readonly error: string; readonly environment: boolean }
   /**
-   * `isWhole`: the WAL was closed cleanly. Otherwise it had failed, and writes may not be on disk.
+   * The thread has stopped. `isWhole` is true if the WAL was closed cleanly. Otherwise the WAL had
+   * failed, and writes may not be on disk.
    */
   | { readonly type: "stopped"; readonly isWhole: boolean }
   | { readonly type: "response"; readonly id: number; readonly response: ClusterResponse }

@@ -6,7 +6,7 @@ import type { LogThreadStart, MessageFromLog, MessageToSnapshotThread } from "./
 import type { ClusterRequest, ClusterResponse } from "./cluster_requests.ts";
 import type { Logger } from "./logger.ts";
 
-/** What is needed of a Worker. */
+/** The part of `Worker` that is used here. */
 export interface LogThread {
   postMessage(message: MessageToSnapshotThread): void;
   terminate(): void;
@@ -26,14 +26,14 @@ export interface LogThreadsOptions {
   readonly searchMemory: unknown;
   readonly messagesMemory: unknown;
   readonly usersMemory?: SharedArrayBuffer;
-  /** See `LogThreadStart`. */
+  /** Whether the disk cache is on, and has the file of the last run. */
   readonly hasDiskValues?: boolean;
   readonly spawn: (name: "log" | "keeper") => LogThread;
   /** Whether the process can open the files that a new thread needs. */
   readonly canSpawn: () => boolean;
   readonly logger: Logger;
   readonly onLoaded: () => void;
-  /** `environment`: the cause is the machine rather than a bug. */
+  /** Reports a fatal error. `environment` is true if the cause is the machine rather than a bug. */
   readonly onFailed: (error: string, environment: boolean) => void;
   /** Shows the loading progress in a line that is overwritten. Null without a terminal. */
   readonly showProgress: ((line: string) => void) | null;
@@ -55,7 +55,7 @@ export class LogThreads {
   /** The snapshot thread. An empty server starts it with its first write or SAVE. */
   #snapshotThread: LogThread | null = null;
   #isSnapshotThreadStarting = false;
-  /** Null while loading. */
+  /** The ID in every file of the data directory, or null while the data is loading. */
   #serverId: Uint8Array | null = null;
   #reportedAtMs = 0;
   #lastSnapshotId = 0;
@@ -110,8 +110,8 @@ export class LogThreads {
   }
 
   /**
-   * Returns null while clients hold all file descriptors, because the runtime aborts if it cannot
-   * create a thread's event loop.
+   * Starts the snapshot thread if necessary, and returns it. Returns null while clients hold all
+   * file descriptors, because the runtime aborts if it cannot create a thread's event loop.
    */
   #startSnapshotThread(): LogThread | null {
     if (this.#snapshotThread === null && this.#options.canSpawn()) {

@@ -29,7 +29,7 @@ const QUIET_COMMANDS_MAX = 300, QUIET_MS = 3000;
 export class HeapRelease {
   readonly #heap: ThreadHeap;
   #lastCommands = 0;
-  /** The start of the period that may turn out to be quiet. */
+  /** The start of the current period, which counts as quiet if few commands run in it. */
   #periodStartMs = 0;
   #periodCommands = 0;
   #clientsPeak = 0;
@@ -43,7 +43,8 @@ export class HeapRelease {
   #repeatAfterMs = Infinity;
   #collectedAtMs = 0;
   /**
-   * V8 frees buffers in the background, so the allocator is trimmed one tick after a collection.
+   * Whether the last tick ran a collection. The allocator is trimmed one tick later, because V8
+   * frees buffers in the background.
    */
   #hasCollected = false;
   /** Whether a command has run since the allocator was trimmed. */
@@ -55,8 +56,8 @@ export class HeapRelease {
   }
 
   /**
-   * Takes the thread's total of commands and its current clients. Returns the delay until the next
-   * call, in ms.
+   * Collects garbage or trims the allocator if either is due. Takes the thread's total number of
+   * commands and its current clients. Returns the delay until the next call, in ms.
    */
   run(commands: number, clients: number, nowMs: number): number {
     const isActive = commands !== this.#lastCommands;

@@ -73,7 +73,7 @@ const ERROR_NAMES: Readonly<Record<number, string>> = {
   [ECANCELED]: "ECANCELED",
 };
 
-/** Null until `bindLibc()` has succeeded in this thread. */
+/** The bound functions, or null until `bindLibc()` has succeeded in this thread. */
 export let libc: Libc | null = null;
 let errnoAddress = 0n;
 const errnoCopy = new Int32Array(new ArrayBuffer(4));
@@ -94,13 +94,13 @@ export function bindLibc(): string | null {
       errnoAddress = libc.errnoAddress();
       return null;
     } catch {
-      // Another distribution's path.
+      // The path belongs to another distribution, so try the next.
     }
   }
   return `glibc was not found at ${paths.join(", ")}`;
 }
 
-/** From now on no thread of the process can load native code. */
+/** Revokes the FFI permission, so that no thread of the process can load native code any more. */
 export function revokeFfi(): void {
   Deno.permissions.revokeSync({ name: "ffi" });
 }
@@ -121,7 +121,7 @@ export function checked(call: string, result: number): number {
   return result;
 }
 
-/** The bytes of a buffer never move, so its address is looked up once. */
+/** The address of each buffer. It is looked up only once, because a buffer's bytes never move. */
 const addresses = new WeakMap<ArrayBufferLike, number>();
 
 /**

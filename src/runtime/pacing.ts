@@ -7,7 +7,10 @@
 // is assigned to a property is allocated in the old heap, where it keeps everything that it refers
 // to alive until the next full collection.
 
-/** Yields null wherever it may be paused. It holds no lock at that point. */
+/**
+ * Long work, as a generator that yields null wherever it may be paused. It holds no lock at those
+ * points.
+ */
 export type Work<Result = void> = Generator<null, Result>;
 
 /**
@@ -19,12 +22,15 @@ export type WaitingWork<Result = void> = Generator<Promise<unknown> | null, Resu
 const STEP_MS = 0.25;
 let stepEndsAtMs = 0;
 
-/** Call it before resuming work. */
+/** Starts the timer of a step. Call it before resuming work. */
 export function startStep(nowMs: number = performance.now()): void {
   stepEndsAtMs = nowMs + STEP_MS;
 }
 
-/** Reading the clock takes about 100 ns, so tight loops ask only now and then. */
+/**
+ * Whether the step's time is used up. Reading the clock takes about 100 ns, so tight loops should
+ * call this only now and then.
+ */
 export function isStepOver(): boolean {
   return performance.now() >= stepEndsAtMs;
 }
@@ -36,7 +42,10 @@ export function* eachInSteps<Item>(items: Iterable<Item>, use: (item: Item) => v
   }
 }
 
-/** Adapts an object that keeps its own position. `step` returns true when it has finished. */
+/**
+ * Turns a function that keeps its own position into `Work`. `step` returns true when it has
+ * finished.
+ */
 export function* untilDone(step: () => boolean): Work {
   while (!step()) yield null;
 }

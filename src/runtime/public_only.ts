@@ -5,7 +5,7 @@
 
 const VARIABLE = "MAYFLY_PUBLIC_RUNTIME";
 
-/** Read once for each thread. */
+/** Whether the switch is on. Each thread reads it once. */
 export const isPublicOnly: boolean = readSwitch();
 
 function readSwitch(): boolean {

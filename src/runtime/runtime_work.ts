@@ -57,8 +57,8 @@ export function wakeSleeper(words: Int32Array, index: number): void {
 }
 
 /**
- * Has `wakeSleeper()` signal this eventfd, or none for 0. Returns false if a wake-up is already on
- * its way.
+ * Makes `wakeSleeper()` also signal this eventfd, or no eventfd for 0. Returns false if a wake-up
+ * is already on its way.
  */
 export function redirectWakeUps(eventFd: number): boolean {
   let isAsleep = true;

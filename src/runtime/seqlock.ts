@@ -34,16 +34,16 @@ export function loadAcquire(words: Int32Array, index: number): number {
 }
 
 /**
- * Call after the read-modify-write that marks a sequence as changing: no later access passes the
- * mark.
+ * A barrier that keeps later accesses from moving before the read-modify-write that marks a
+ * sequence as changing. Call it right after that operation.
  */
 export function afterMark(words: Int32Array, index: number): void {
   if (IS_WEAK) Atomics.load(words, index);
 }
 
 /**
- * Loads a sequence after all earlier loads have completed: the check at the end of an optimistic
- * read.
+ * Loads a sequence number after all earlier loads have completed. This is the check at the end of
+ * an optimistic read.
  */
 export function loadAfterReads(words: Int32Array, index: number): number {
   if (IS_WEAK) Atomics.store(scratch, SCRATCH_WORD, 0);

@@ -25,11 +25,11 @@ export interface Socket {
   read(into: Uint8Array, handler?: InputHandler): Promise<number>;
   /** Resolves to the number of bytes written, at least 1. */
   write(bytes: Uint8Array): Promise<number>;
-  /** `read()` into several buffers with one system call. The runtime's sockets lack it. */
+  /** Reads into several buffers with one system call. The runtime's sockets lack this method. */
   readv?(into: readonly Uint8Array[]): Promise<number>;
   /**
-   * `write()` of one or several buffers, with callbacks that never run during the call. The
-   * runtime's sockets lack it.
+   * Writes one or several buffers. The callbacks never run during the call. The runtime's sockets
+   * lack this method.
    */
   send?(
     bytes: Uint8Array | readonly Uint8Array[],

@@ -85,7 +85,10 @@ interface Contexts {
   readonly decompressing: Context;
 }
 
-/** Created on first use, since most threads never need them. Null if they are unavailable. */
+/**
+ * The reused contexts, or null if they are unavailable. They are created on first use, since most
+ * threads never need them.
+ */
 let contexts: Contexts | null | undefined;
 
 function openContexts(): Contexts | null {

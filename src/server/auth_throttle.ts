@@ -5,8 +5,8 @@ import { COUNTER } from "../telemetry/metrics.ts";
 const STEP_MS = 1000 / PASSWORDS_PER_SECOND;
 
 /**
- * One per worker. Failures are answered at a fixed rate across all clients, so more connections do
- * not speed up guessing. A correct password is never delayed.
+ * One per worker. Failures are answered at a fixed rate across all clients, so opening more
+ * connections does not speed up guessing. A correct password is never delayed.
  */
 export class AuthThrottle {
   #nextAtMs = 0;

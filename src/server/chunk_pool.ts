@@ -18,13 +18,22 @@ export class ReplyChunkPool implements QueuePool {
   readonly #large: Chunk[] = [];
   /** The number of large chunks that have been unused since `trim()`. */
   #largeSpare = 0;
-  /** For short queued replies, one per client. Under `--fsync always` every reply is queued. */
+  /**
+   * Small chunks for short queued replies, one per client. Under `--fsync always` every reply is
+   * queued.
+   */
   readonly #small: Chunk[] = [];
-  /** How many more fast-copy chunks to allocate. These are never freed. */
+  /**
+   * How many more chunks to allocate in WebAssembly memory, where copies are fastest. These chunks
+   * are never freed.
+   */
   #nearShort: number;
   #nearLarge: number;
 
-  /** `isForValues`: replies are mostly copied from the store, so fast-copy chunks pay off. */
+  /**
+   * `isForValues` is true if replies are mostly copied from the store, so that chunks in
+   * WebAssembly memory pay off.
+   */
   constructor(isForValues = false) {
     this.#nearShort = isForValues ? REPLY_CHUNKS_KEPT_MAX : 0;
     this.#nearLarge = isForValues ? LARGE_CHUNKS_NEAR : 0;
@@ -53,7 +62,10 @@ export class ReplyChunkPool implements QueuePool {
     return this.#small.pop() ?? createChunk(QUEUED_CHUNK_BYTES_MIN);
   }
 
-  /** Leaves a chunk to the garbage collector if it has another size or the pool has enough. */
+  /**
+   * Returns a chunk to the pool, or leaves it to the garbage collector if it has another size or
+   * the pool has enough.
+   */
   release(chunk: Chunk): void {
     if (chunk.bytes.length === QUEUED_CHUNK_BYTES_MIN + WORD_PADDING_BYTES) {
       if (this.#small.length < QUEUED_CHUNKS_KEPT_MAX) this.#small.push(chunk);
@@ -77,7 +89,8 @@ export class ReplyChunkPool implements QueuePool {
   }
 
   /**
-   * Frees eagerly, because a collection triggered by this memory costs more than the long reply.
+   * Frees a large chunk now, because a garbage collection triggered by this memory would cost more
+   * than the long reply did.
    */
   #free(chunk: Chunk): void {
     if (isFastCopy(chunk.bytes)) this.#large.push(chunk);

@@ -18,7 +18,7 @@ export interface SessionStart {
   readonly isAuthenticated: boolean;
 }
 
-/** A session with default values. Commands change `user` and the fields after it. */
+/** A session with default values, which commands then change. */
 export abstract class ClientSession implements Session {
   lastCommandAtMs: number;
   lastCommand = "";

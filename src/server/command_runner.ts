@@ -21,7 +21,8 @@ import { StagedBlock } from "../store/store.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../runtime/runtime_work.ts";
 
 /**
- * A string is encoded as UTF-8. A block holds a value that was received directly into the store.
+ * A command argument. A string is encoded as UTF-8. A block holds a value that was received
+ * directly into the store.
  */
 export type Argument = string | Uint8Array | StagedBlock;
 /** A command's name and its arguments. */
@@ -64,8 +65,8 @@ interface RunnerWriter extends ReplyWriter {
 }
 
 /**
- * The WAL failed while commands ran, or their client left during a wait. Their replies must not be
- * sent.
+ * Thrown if the WAL failed while commands ran, or their client left during a wait. Their replies
+ * must not be sent.
  */
 export class OutcomeUnknown extends Error {
   constructor(
@@ -79,13 +80,16 @@ interface RunnerOptions {
   readonly engine: Engine;
   /** The size limit for the replies to one request. */
   replyBytesMax(): number;
-  /** Null without a WAL. */
+  /** Holds replies back until the WAL is synced, or null without a WAL. */
   readonly gate: AnswerGate | null;
   /** Reports a broken invariant. */
   fail(error: unknown): void;
 }
 
-/** Strings up to this length are tried as ASCII first: a loop beats a view and a native call. */
+/**
+ * Strings up to this length are first tried as ASCII, because a short loop is faster than creating
+ * a view and calling the encoder.
+ */
 const ASCII_LOOP_MAX = 64;
 const encoder = new TextEncoder();
 
@@ -115,8 +119,8 @@ export class CommandRunner {
   }
 
   /**
-   * Like `run()`, but a rejection leaves the replies in the writer. Unless `isParked` is set, the
-   * caller may take the replies at once.
+   * Runs the commands as `run()` does, but a rejection leaves the replies in the writer. Unless
+   * `isParked` is set, the caller may take the replies at once.
    */
   start(
     session: RunnerSession,
@@ -134,9 +138,9 @@ export class CommandRunner {
   }
 
   /**
-   * Like `run()`, for the one command that `put` builds from a body. Returns undefined, having run
-   * nothing, if `put` builds no command. `commandOf` returns the same command, for a retry after a
-   * wait.
+   * Runs the one command that `put` builds from a request body, with the same results as `run()`.
+   * Returns undefined, having run nothing, if `put` builds no command. `commandOf` must return the
+   * same command, for a retry after a wait.
    */
   runPlain(
     session: RunnerSession,
@@ -222,7 +226,8 @@ export class CommandRunner {
         return this.#continueAfter(turn, () => {}, session, commands, from, writer);
       }
       this.#fill(commands, from);
-      // A later batch may hold the write that a read would wait for.
+      // Do not let a coalesced read wait, because a later batch may hold the write that it would
+      // wait for.
       if (from + batch.commandCount < commands.length) session.readDeadlineMs = -1;
       const { outcome, next, wait, writeReply } = engine.run(session, batch, 0, writer, writer);
       from += next;

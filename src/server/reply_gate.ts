@@ -15,7 +15,9 @@ import type { Ring } from "../wal/ring.ts";
 import type { ReplyHold } from "./tcp/output_queue.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
 
-/** The WAL failed during the batch, so its replies must not be sent. Never a ring position. */
+/**
+ * Stands for a position if the WAL failed during the batch, whose replies must then not be sent.
+ */
 const LOST = NaN;
 /** Waiters are rechecked at this interval even without a wake-up. */
 const WAIT_MS = 1000;
@@ -51,7 +53,7 @@ interface Lease {
   isEverywhere(cursor: number): boolean;
   /** Asks the replicas to acknowledge the next record of the replication log. */
   wantEverywhere(): void;
-  /** Ends the delay of the next batch. */
+  /** Reports that a reply waits, which ends the delay before the next commit. */
   noteWaitingReply(): void;
   /** Changes whenever the replication log commits a record or a replica applies one. */
   readonly progress: number;
@@ -147,7 +149,8 @@ export class ReplyGate implements ReplyHold {
   }
 
   /**
-   * For a position from `judge()`: resolves to true once it is synced, or false if the WAL fails.
+   * Waits for a position from `judge()`. Resolves to true once it is synced, or false if the WAL
+   * fails.
    */
   until(cursor: number): Promise<boolean> {
     return new Promise((resolve) => {

@@ -11,7 +11,7 @@ import type * as TlsParts from "./tls/tls_ports.ts";
 export interface WorkerServers {
   readonly tcp: TcpServer;
   readonly http: HttpServer;
-  /** Null without `--proxy`. */
+  /** The model proxy's server, or null without `--proxy`. */
   readonly proxy: HttpServer | null;
 }
 

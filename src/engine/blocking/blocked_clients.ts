@@ -15,7 +15,10 @@ import {
   TYPE_STRING,
 } from "../../store/store.ts";
 
-/** A pseudo command number for a coalesced read, which is only woken and runs on its own worker. */
+/**
+ * A pseudo command number for a coalesced read. Other workers only wake such a read, and it runs
+ * again on its own worker.
+ */
 export const COALESCED_READ = -1;
 /** Types whose deletion also wakes clients: strings for GETLEASE, and streams for XREADGROUP. */
 const TYPES_WOKEN_BY_DELETION: readonly number[] = [TYPE_STRING, TYPE_STREAM];
@@ -27,7 +30,7 @@ interface QueueEntry {
   readonly entry: number;
 }
 
-/** For a coalesced read, `command` and `onTimeout` are null. */
+/** A request to block a client. For a coalesced read, `command` and `onTimeout` are null. */
 interface BlockRequest extends Omit<WaitRequest, "command" | "onTimeout"> {
   readonly command: string | null;
   readonly onTimeout: WaitRequest["onTimeout"] | null;
@@ -49,7 +52,7 @@ export class BlockedClients {
   readonly #store: Store;
   readonly #worker: number;
   readonly #byTicket = new Map<number, BlockedClient>();
-  /** The memory of all waits. */
+  /** The estimated heap size of all this worker's waits. */
   #bytes = 0;
 
   constructor(store: Store, worker: number) {
@@ -95,8 +98,8 @@ export class BlockedClients {
   }
 
   /**
-   * The shards of all keys must be locked. Returns null, having registered nothing, if the table is
-   * full.
+   * Adds the client to the queue of each key. The shards of all keys must be locked. Returns null,
+   * having registered nothing, if the table is full.
    */
   #enter(
     session: Session,
@@ -155,8 +158,8 @@ export class BlockedClients {
   }
 
   /**
-   * Delivers the reply for a claimed ticket. With `hasPairs`, a map becomes an array of pairs in
-   * RESP2.
+   * Delivers the reply to the client whose ticket a worker has claimed. `finish` is told whether a
+   * map must become an array of pairs, as in RESP2. Returns the session if it got a reply.
    */
   served(
     ticket: number,
@@ -172,8 +175,9 @@ export class BlockedClients {
   }
 
   /**
-   * Call it after SWAPDB or a flush. Returns the keys to check again: those now in another
-   * database, and those whose deletion wakes clients.
+   * Moves the clients to the queues of their new databases, after SWAPDB or a flush. Returns the
+   * keys to check again: keys that are now in another database, and keys whose deletion wakes
+   * clients.
    */
   moveDatabases(databaseAt: (number: number) => number): AwaitedKey[] {
     const moved: AwaitedKey[] = [];
@@ -184,7 +188,7 @@ export class BlockedClients {
       const keys = client.keys.map((bytes) => this.keyOf(bytes, database, request.type));
       const shards = new Set(keys.map(({ hash }) => this.#store.shardOf(hash)));
       const inOrder = [...shards].sort((a, b) => a.number - b.number);
-      // The ticket is claimed while the client is moved, and released afterwards.
+      // Claim the ticket, so that no worker serves the client while it is being moved.
       if (!wait.claim!()) continue;
       this.#leave(client);
       for (const shard of inOrder) this.#store.lockRead(shard);
@@ -215,7 +219,10 @@ export class BlockedClients {
     return { hash, database, bytes, type };
   }
 
-  /** The first entry is removed last, because the others refer to it. */
+  /**
+   * Removes the client from its queues. The first entry is removed last, because the others refer
+   * to it.
+   */
   #leave({ queueEntries }: BlockedClient): void {
     const store = this.#store;
     for (const { shard, entry } of [...queueEntries].reverse()) {

@@ -5,8 +5,8 @@
 // Nothing is awaited under a lock. If WAL space or another shard's lock is unavailable, no client
 // is claimed, and the key is served right afterwards with all shards held.
 //
-// The file is long because noting a key, serving it and postponing it share the same queues and
-// locks.
+// The file is long because recording a changed key, serving its clients and postponing them share
+// the same queues and locks.
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext, WaitRequest, Waits } from "../../commands/context/context.ts";
 import { Wait, WORK } from "../../commands/context/wait.ts";
@@ -51,8 +51,8 @@ const UNSERVED_MAX = 32;
 const POLL_MS = 100;
 
 /**
- * How long to try for a lock out of order. Its holder may be waiting for a lock that this worker
- * holds.
+ * How long to try to take a shard's lock out of ascending order. The wait must be bounded, because
+ * the holder may be waiting for a lock that this worker holds.
  */
 const LOCK_TRY_MS = 0.2;
 
@@ -60,7 +60,10 @@ const LOCK_TRY_MS = 0.2;
 const MAP = 37;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** The outcome for one client: continue with the next, stop, or wait for a resource. */
+/**
+ * The outcomes of serving one client: continue with the next, the key has nothing for it, or a
+ * resource is missing.
+ */
 const NEXT = 0;
 const NOTHING = 1;
 const LACKING = 2;
@@ -93,7 +96,9 @@ export class Unblocker implements ChangeListener, Waits {
   readonly #batch = new RequestBatch();
   #replies: ReplyWriter | null = null;
   readonly #due: AwaitedKey[] = [];
-  /** Postponed keys, and the promise of the resource that the last postponed key waits for. */
+  /**
+   * The keys whose clients are served later, and a promise for the resource that was last missing.
+   */
   #late: AwaitedKey[] = [];
   #lateTask: Promise<unknown> | null = null;
   #isServingLate = false;
@@ -193,7 +198,10 @@ export class Unblocker implements ChangeListener, Waits {
     });
   }
 
-  /** Sends the served clients' replies, without waiting for the writer's own reply. */
+  /**
+   * Sends the served clients' replies as soon as the locks are released, without waiting for the
+   * reply to the command that changed the key.
+   */
   unlocked(): void {
     const served = this.#served, { workerIndex } = this.#context.services;
     // Expiry and eviction change keys outside any command, so nothing has called `serve()`.
@@ -220,13 +228,17 @@ export class Unblocker implements ChangeListener, Waits {
       copyReply(message, HEADER_BYTES, reply);
     });
     if (session !== null && written.length > 0) messages.tracking.catchUp(session, written);
-    // The WAL has failed since, so the change may not survive a restart.
+    // If the WAL has failed since the command ran, its change may not survive a restart, so
+    // disconnect the client.
     if (ring !== null && ring.failures !== failures) session?.kill();
   }
 
   // ---- serving ----------------------------------------------------------------------------------
 
-  /** On a replica, clients may block to read, but nothing is changed or expired. */
+  /**
+   * Whether this node is a replica, where clients may block to read but nothing is changed or
+   * expired.
+   */
   get #isReplica(): boolean {
     return this.#context.runners.isReplica;
   }
@@ -309,8 +321,8 @@ export class Unblocker implements ChangeListener, Waits {
   }
 
   /**
-   * Coalesced reads share the queue of GETLEASE, which waits for a string. A value of any type ends
-   * a coalesced read's wait.
+   * Wakes the coalesced reads of a key that now has a type other than string. They share the queue
+   * of GETLEASE, which waits for a string, but a value of any type ends their wait.
    */
   #wakeReadsOfOtherTypes(shard: Shard, key: AwaitedKey, type: number): void {
     if (type === 0 || type === TYPE_STRING) return;
@@ -322,8 +334,8 @@ export class Unblocker implements ChangeListener, Waits {
   }
 
   /**
-   * Wakes a coalesced read if its key exists, or if the lease is free. In that case the read gets
-   * the lease.
+   * Wakes a coalesced read if its key exists. If the key is missing and nobody holds its lease,
+   * wakes the read and grants it the lease.
    */
   #wakeRead(shard: Shard, entry: number, key: AwaitedKey, exists: boolean): Outcome {
     const c = this.#context, { waits, leases } = c.store, ticket = waits.ticketOf(entry);
@@ -419,8 +431,8 @@ export class Unblocker implements ChangeListener, Waits {
     new Int32Array(message.buffer, 0, 2).set([ticket, c.services.ring?.failures ?? 0]);
     message.set(bytes, HEADER_BYTES);
     this.#served.push({ worker, message });
-    // Set explicitly, because the command may have changed no key: it may only have released a
-    // lease.
+    // Make sure that `unlocked()` is called to send the reply. The command may have released a
+    // lease without changing any key, which raises no event.
     c.store.listeners.hasPendingEvents = true;
   }
 

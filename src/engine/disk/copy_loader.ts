@@ -19,7 +19,9 @@ export class CopyLoader {
   /** The bytes of copies that each command holds, and their sum. */
   readonly #held = new Map<CommandCopies, number>();
   #heldBytes = 0;
-  /** Commands that wait for memory, oldest first. They hold none, so they cannot deadlock. */
+  /**
+   * Commands that wait for memory, oldest first. They hold no copies yet, so they cannot deadlock.
+   */
   readonly #waiting = new Map<
     CommandCopies,
     { copies: DiskCopy[]; resolve(done: unknown): void }
@@ -28,7 +30,7 @@ export class CopyLoader {
 
   constructor(readonly context: CommandContext, readonly reader: ValueReader) {}
 
-  /** Resolves when each of the command's new `copies` has a value or a problem. */
+  /** Reads the command's new `copies` from disk. Resolves when each has a value or an error. */
   load(command: CommandCopies, copies: DiskCopy[]): Promise<unknown> {
     if (copies.length === 0) return Promise.resolve();
     if (this.#held.has(command) || this.#waiting.size === 0 && this.#fits(copies)) {
@@ -40,7 +42,10 @@ export class CopyLoader {
     });
   }
 
-  /** No lock may be held. */
+  /**
+   * Frees the command's copies, and starts the commands that waited for their memory. No lock may
+   * be held.
+   */
   free(command: CommandCopies): void {
     for (const copy of command.values()) copy.release();
     this.#heldBytes -= this.#held.get(command) ?? 0;

@@ -51,7 +51,10 @@ export class Promotion {
     return outcome === "done";
   }
 
-  /** Promotes the value after the reply if it was read before, and if that needs no eviction or wait. */
+  /**
+   * Records a read from disk. If the value was also read recently, it is promoted after the reply,
+   * unless that needs an eviction or a wait.
+   */
   noteRead(copy: DiskCopy): void {
     const { store: { disk, account }, services } = this.context;
     if (!disk.isReadAgain(copy.reference.position, account.limitBytes * REREAD_PART)) return;
@@ -86,7 +89,8 @@ export class Promotion {
       copyPieces(value, block, 0, value.lengthBytes);
     }
     store.enterWrite(shard);
-    // If the key has changed, its command will notice.
+    // If the key has changed since it was read, there is nothing to promote, and the command finds
+    // the new value.
     const old = findOnDisk(shard, copy);
     const isLogged = old !== 0 && effects !== null && !record.isTransient(shard, old);
     if (isLogged && !effects.admitEviction(keptBytes, logBytesOf(copy), nowMs)) {
@@ -104,7 +108,9 @@ export class Promotion {
   }
 }
 
-/** A block is logged by reference. */
+/**
+ * Returns the WAL size of a promotion. A block is logged by reference, so its bytes do not count.
+ */
 function logBytesOf({ key, reference: { lengthBytes } }: DiskCopy): number {
   const copiedBytes = lengthBytes > LONG_VALUE_BYTES_MAX ? 0 : lengthBytes;
   return storedFormLogBytes(key.end - key.start, copiedBytes);

@@ -1,4 +1,4 @@
-// Which keys of a command may need their value from disk, judged before its handler runs.
+// Predicts, before a command's handler runs, which of its keys may need their value from disk.
 
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";

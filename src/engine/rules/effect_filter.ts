@@ -1,7 +1,7 @@
 // Drops the effects on transient keys, for a command that also writes persistent ones.
 import type { EffectKey, EffectSink } from "../../wal/effects.ts";
 
-/** The methods that name a key, as their second argument. */
+/** The methods whose second argument is a key. */
 const KEYED: ReadonlySet<keyof EffectSink> = new Set(
   ["put", "putEnd", "range", "remove", "expire", "elements", "listElements"] as const,
 );

@@ -13,8 +13,9 @@ export const TRANSFERRED = 4;
 export const NO_DEADLINES: Deadlines = { expiresAtMs: 0, softEndsAtMs: 0, ageEndsAtMs: 0 };
 
 /**
- * `before` belongs to the key itself, or to the source if it was TRANSFERRED. `current` is what the
- * command has left in the record.
+ * Returns a key's deadlines after a write. `before` holds the key's earlier deadlines, or those of
+ * the source key if the value was TRANSFERRED. `current` holds the deadlines that the command has
+ * left in the record.
  */
 export function deadlinesAfter(
   change: number,

@@ -23,7 +23,10 @@ const HIDING_BIT = 1 << 30;
 
 type PlainRead = NonNullable<Command["definition"]["cachedRead"]>;
 
-/** A connection's implicit leases. Ended ones are removed when the list reaches `pruneAt`. */
+/**
+ * A connection's implicit leases. Leases that have ended are removed when the list reaches
+ * `pruneAt`.
+ */
 interface HeldLeases {
   leases: { readonly lease: number; readonly token: number }[];
   pruneAt: number;
@@ -84,8 +87,9 @@ export class ReadRules {
   }
 
   /**
-   * Prepares the admitted command number `index` of the batch. Returns null if it runs now; it may
-   * then miss a stale key. Otherwise it is admitted again after the wait.
+   * Applies the rules to the admitted command at `index` of the batch. Returns null if it runs now,
+   * in which case a stale key may have been hidden from it. Otherwise returns a wait, after which
+   * it is admitted again.
    */
   check(command: Command, index: number): Wait | null {
     const c = this.#context, { store, session } = c, rule = this.#ruleOf(index);
@@ -97,7 +101,8 @@ export class ReadRules {
     if ((begun & 1) === 0 && !this.#needsLease(rule, read) && store.validateRead(shard, begun)) {
       return null;
     }
-    // On a replica, or while the WAL is failing, nobody could store the value.
+    // Grant no lease on a replica or while the WAL is failing, because nobody could store the
+    // value.
     if (c.runners.isReplica || this.#effects?.rejectionReason() != null) return null;
     store.lockRead(shard);
     const wait = this.#needsLease(rule, read) ? this.#useLease(rule, read, index) : null;
@@ -132,7 +137,8 @@ export class ReadRules {
       this.#noteHeld(running);
       return null;
     }
-    // A client-side cache would keep the miss, although the key exists.
+    // A tracking client gets no lease for a stale key, because its cache would keep the miss
+    // although the key exists.
     const mayTake = running === 0 && !session.hasInputEnded && this.#mayStore(read) &&
       !(exists && session.tracking !== null);
     const lastsMs = rule.coalesceMs || REFRESH_MS;
@@ -143,7 +149,8 @@ export class ReadRules {
     if (lease !== 0) this.#noteHeld(lease);
     if (!exists) return null;
     if (lease === 0) this.#metrics.noteStaleHit(key.bytes);
-    // The handler still checks its arguments, and replies and counts as it does for any miss.
+    // Hide the stale key instead of replying here, so that the handler still checks its arguments,
+    // and replies and counts as for any miss.
     else c.batch.argHash[c.first + 1] ^= HIDING_BIT;
     return null;
   }
@@ -211,7 +218,7 @@ export class ReadRules {
 
   #noteHeld(lease: number): void {
     const { session, store: { leases } } = this.#context;
-    // An HTTP request ends before its client can store the value.
+    // Do not track the leases of an HTTP request, which ends before its client can store the value.
     if (session.speaksJson) return;
     const held = this.#held.get(session) ?? { leases: [], pruneAt: HELD_PRUNED_MIN };
     if (held.leases.length >= held.pruneAt) {

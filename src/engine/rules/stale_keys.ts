@@ -12,7 +12,7 @@ import { entries, type KeyRange, record } from "../../store/store.ts";
 /** Holder IDs from this number on identify a user, and lower IDs identify a connection. */
 const USERS_FROM = 2 ** 30;
 
-/** Connections of different nodes may have the same ID. */
+/** Added to connection IDs, because connections of different nodes may have the same ID. */
 const CONNECTION_SALT = Math.floor(Math.random() * USERS_FROM);
 
 export function holdersOf(session: Session): LeaseHolders {
@@ -26,8 +26,8 @@ export function holdersOf(session: Session): LeaseHolders {
 }
 
 /**
- * Identifies a client in its lease. With a pool, the write may arrive over another connection than
- * the read.
+ * Returns the ID that identifies the client in its lease. Under a pooled rule this is the user's
+ * ID, because the write may arrive over another connection than the read.
  */
 export function holderOf(session: Session, rule: CacheRule): number {
   return (session.holders ?? holdersOf(session))[rule.isPooled ? 1 : 0];
@@ -50,20 +50,23 @@ export function isMissingForClient(c: CommandContext, index: number, rule: Cache
   );
 }
 
-/** A stale key during a write of the client that refreshes it. */
+/** A stale key that is hidden during a write by the client that refreshes it. */
 export class HiddenKey {
   readonly #hidden: KeyRange;
 
   /**
-   * `deletes` is true if the command removes data from the key. The stale value must then not stay
-   * visible to other clients.
+   * Hides the key. `deletes` is true if the command removes data from it, in which case the stale
+   * value is deleted afterwards, so that other clients no longer see it.
    */
   constructor(c: CommandContext, readonly index: number, readonly deletes: boolean) {
     const key = c.key(index);
     this.#hidden = entries.toggleHidden(c.store.shardOf(key.hash), key);
   }
 
-  /** Call it after the handler, whatever its outcome. Returns whether the stale value is back. */
+  /**
+   * Drops or restores the hidden value. Call it after the handler, whatever its outcome. Returns
+   * whether the stale value was restored.
+   */
   settle(c: CommandContext, hasSucceeded: boolean): boolean {
     const shard = c.store.shardOf(c.key(this.index).hash);
     if (entries.findKey(shard, c.key(this.index)) !== 0) {

@@ -58,14 +58,14 @@ interface WrittenKey {
 
 /** One per worker. */
 export class WriteRules {
-  /** Set by the engine before each batch. */
+  /** The current rules. Set by the engine before each batch. */
   rules: CacheRules = CacheRules.NONE;
 
   readonly #context: CommandContext;
   readonly #effects: EffectSink | null;
   readonly #reservation: MemoryReservation;
   readonly #state: RuleState;
-  /** In ascending order of their argument index. */
+  /** The keys of the running command, in ascending order of their argument index. */
   #keys: WrittenKey[] = [];
   /** The keys under `soft-ttl` that the running transaction or script has read or watched. */
   readonly #seen = new Set<string>();
@@ -115,7 +115,8 @@ export class WriteRules {
       c.fieldExpiresAtMs = c.extraLogBytes = 0;
     }
     c.store.beginUnloggedChange();
-    // After a retry request too: the handler may have made part of its changes.
+    // Finish the keys even if the handler requested a retry, because it may have made part of its
+    // changes.
     for (const key of this.#withoutShadowed(keys)) this.#finish(key, keys[0]);
     c.store.endUnloggedChange();
   }
@@ -203,7 +204,9 @@ export class WriteRules {
   }
 
   /**
-   * A key that leaves persistence is logged as deleted, and one that enters it is logged in full.
+   * Makes the key transient or persistent, as its rule now requires. A key that becomes transient
+   * is logged as deleted, and a key that becomes persistent is logged in full. Returns false if a
+   * retry is needed.
    */
   #adoptPersistence(effects: EffectSink, { index, isTransient, before }: WrittenKey): boolean {
     const c = this.#context, ref = c.peek(index);
@@ -244,7 +247,10 @@ export class WriteRules {
     return path === "$" || path === "." ? change.REPLACED : change.MODIFIED;
   }
 
-  /** A key may be both source and destination. Only its role as destination counts. */
+  /**
+   * Returns the keys without the unchanged duplicates of changed keys. If a key is both source and
+   * destination, only its role as destination counts.
+   */
   #withoutShadowed(keys: readonly WrittenKey[]): readonly WrittenKey[] {
     if (keys.length === 1) return keys;
     const c = this.#context, isChanged = (key: WrittenKey) => key.change !== change.UNTOUCHED;

@@ -35,7 +35,7 @@ export class FunctionCatalog {
     return [...this.#libraries.values()];
   }
 
-  /** Names are compared without regard to case, as in Redis. */
+  /** Returns the function with this name, ignoring case as Redis does. */
   find(name: string): RegisteredFunction | undefined {
     return this.#functions.get(name.toLowerCase())?.registered;
   }

@@ -15,8 +15,8 @@ const encoder = new TextEncoder();
 type Change = readonly [string, Uint8Array];
 
 /**
- * Changes are made with all shards locked, so the WAL has them in order. Methods return an error
- * reply, or null.
+ * Changes the shared libraries with all shards locked, so that the WAL has the changes in order.
+ * Methods return an error reply, or null on success.
  */
 export class FunctionLibraries {
   readonly #catalog: FunctionCatalog;

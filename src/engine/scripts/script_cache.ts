@@ -28,7 +28,7 @@ export interface CachedScript {
   readonly text: Uint8Array;
   readonly flags: ScriptFlags;
   readonly analysis: ScriptAnalysis;
-  /** Its number in the interpreter. */
+  /** The number of the compiled script in the interpreter. */
   readonly compiled: number;
   /** The table's change count when this worker last marked the script as used. */
   touchedAt: number;
@@ -44,7 +44,7 @@ export class ScriptCache {
   #generation = 0;
   #interpreter: Interpreter | null = null;
 
-  /** `rangeOf`: see `analyzeScript()`. */
+  /** `rangeOf` returns the range of a command's key arguments, for `analyzeScript()`. */
   constructor(table: StringTable, rangeOf: (command: string) => KeyRange | null) {
     this.#table = table;
     this.#rangeOf = rangeOf;
@@ -167,7 +167,7 @@ function isNamed({ sha1Words }: CachedScript, view: DataView, start: number): bo
   return true;
 }
 
-/** A fast hash. Matches are compared in full, so collisions only cost time. */
+/** Returns a fast hash of the text. Matches are compared in full, so collisions only cost time. */
 function hashText(view: DataView, start: number, end: number): number {
   let hash = end - start;
   for (let at = start; at + 4 <= end; at += 4) {

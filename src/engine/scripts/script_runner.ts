@@ -70,7 +70,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   readonly #catalog: FunctionCatalog;
   readonly #libraries: FunctionLibraries;
   #replies: ReplyWriter | null = null;
-  /** Null until the Lua module is loaded. */
+  /** Creates an interpreter. Null until the Lua module is loaded. */
   #create: (() => Interpreter) | null = null;
   #interpreter: Interpreter | null = null;
 
@@ -86,10 +86,10 @@ export class ScriptRunner implements Scripts, ScriptHost {
   #errorsBefore = 0;
   #isListedAsLong = false;
   #isInterrupted = false;
-  /** Whether it ended before the first check of the time. */
+  /** Whether the script ended before the first check of the time. */
   #isShort = false;
   #isStarved = false;
-  /** Whether it runs in EXEC, which holds the shards, and whether all shards are held. */
+  /** Whether the script runs in EXEC, which holds the shards, and whether all shards are held. */
   #isNested = false;
   #holdsAll = false;
   /** The caller's database, which is restored afterwards. */
@@ -204,8 +204,8 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   /**
-   * A script that declares flags is checked for memory before it starts, any other at its first
-   * write.
+   * Checks memory for a script that declares flags, and replies with an error if it may not start.
+   * Other scripts are checked at their first write.
    */
   #admit(c: CommandContext, hasFlags: boolean, allowsOom: boolean): boolean {
     const error = hasFlags && !this.#isReadOnly
@@ -216,8 +216,8 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   /**
-   * An exception has unwound the interpreter, whose state is therefore lost. What the script wrote
-   * stays.
+   * Ends a script after an exception, and rethrows. The exception has unwound the interpreter, so
+   * its state is lost. The script's earlier writes stay.
    */
   #abandon(c: CommandContext, error: unknown): never {
     this.#interpreter = null;
@@ -282,7 +282,10 @@ export class ScriptRunner implements Scripts, ScriptHost {
     c.reply.bulkText(script.sha1);
   }
 
-  /** A script from SCRIPT LOAD is never evicted. */
+  /**
+   * Adds a script from SCRIPT LOAD to the shared table, where it is never evicted. Returns false if
+   * the table is full.
+   */
   #keep({ store: { scripts } }: CommandContext, { sha1, text }: CachedScript): boolean {
     if (!scripts.has(sha1)) return scripts.put(sha1, text);
     scripts.keep(sha1);
@@ -416,7 +419,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     c.argCount = batch.argCount;
     if (command !== null) hashKeys(c, command, c.session.database);
     const rejection = this.#admission.admit(command, IN_SCRIPT) as string | null;
-    // On a replica, this error takes precedence over READONLY.
+    // On a replica, the error for a read-only script takes precedence over READONLY.
     if (
       this.#isReadOnly && command?.isWrite && (rejection ?? "READONLY ").startsWith("READONLY ")
     ) {
@@ -424,8 +427,8 @@ export class ScriptRunner implements Scripts, ScriptHost {
     }
     if (rejection !== null) return this.#accounts.rejectNested(command, rejection);
     if (command.isSlow || ++this.#callCount % CALLS_PER_TIME_CHECK === 0) {
-      // The interpreter only counts Lua instructions, and one call may take as long as a million
-      // instructions.
+      // Check the time here too. The interpreter only counts Lua instructions, and one call may
+      // take as long as a million instructions.
       const reason = this.stopReason();
       if (reason !== null) return reason;
     }
@@ -533,7 +536,10 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 }
 
-/** The script's call as Latin-1, truncated to fit the table of long-running scripts. */
+/**
+ * Returns the words of the script's call as Latin-1, truncated to fit the table of long-running
+ * scripts.
+ */
 function wordsOf({ batch, first, count }: ScriptArguments): string[] {
   const words: string[] = [], latin1 = new TextDecoder("latin1");
   let bytes = 0;
@@ -547,8 +553,8 @@ function wordsOf({ batch, first, count }: ScriptArguments): string[] {
 }
 
 /**
- * A range of arguments that includes all keys of a command. Null if the command may access other
- * keys.
+ * Returns a range of arguments that includes all keys of a command, or null if the command may
+ * access other keys.
  */
 function keyRangeOf(name: string): KeyRange | null {
   const command = COMMANDS.find(name);

@@ -18,7 +18,10 @@ import type { QueuedCommand, Transaction, WatchedKey } from "./transaction.ts";
 import type { Admission } from "../admission.ts";
 import { IN_EXEC } from "../entry_path.ts";
 
-/** Smaller transactions evict as they run. */
+/**
+ * For a transaction with more effects than this, memory is freed before it locks. Smaller
+ * transactions evict as they run.
+ */
 const LONG_BYTES_MIN = 2 ** 17;
 
 /** One per worker, for the running transaction. */
@@ -150,7 +153,10 @@ export class TransactionPlan {
     return c.staging.canFit(bytes);
   }
 
-  /** Retries, because other threads may take the evicted memory first. */
+  /**
+   * Stages one command's large values, with retries, because other threads may take the evicted
+   * memory first.
+   */
   #stageOne(c: CommandContext, command: Command): boolean {
     // A value that was received into a block has one attempt, because a failure frees it.
     const triesMax = this.#reservation.evictor.isOn && c.batch.stagedArg < 0
@@ -186,7 +192,7 @@ export class TransactionPlan {
   }
 
   /**
-   * With all shards held: moves staged blocks to their keys' shards. Returns false if out of
+   * Moves staged blocks to their keys' shards. All shards must be held. Returns false if out of
    * memory.
    */
   #moveToKeyShards(c: CommandContext, transaction: Transaction): boolean {
@@ -233,7 +239,10 @@ export class TransactionPlan {
     return true;
   }
 
-  /** SWAPDB may have mapped the number to another database. */
+  /**
+   * Whether a watched key has changed, including by a SWAPDB that has mapped its database number to
+   * another database.
+   */
   #isWatchBroken(c: CommandContext, { key, databaseNumber, watch }: WatchedKey): boolean {
     if (this.#store.isWatchBroken(watch, key, c.nowMs)) return true;
     const database = c.services.settings.databaseAt(databaseNumber);

@@ -23,7 +23,7 @@ export class TransactionQueue {
     this.#store = store;
   }
 
-  /** MULTI. */
+  /** Implements MULTI. */
   open(c: CommandContext): void {
     this.#of(c.session).isOpen = true;
   }
@@ -33,7 +33,7 @@ export class TransactionQueue {
     session.transaction!.isAborted = true;
   }
 
-  /** EXEC with arguments discards the transaction, as in Redis. */
+  /** Rejects an EXEC that has arguments, and discards the transaction, as Redis does. */
   refuseExec(c: CommandContext, name: string): false {
     c.reply.error(errors.execAborted(errors.wrongArity(name).replace(/^ERR /, "")));
     this.end(c.session);
@@ -75,8 +75,8 @@ export class TransactionQueue {
   }
 
   /**
-   * WATCH. All arguments are keys, and are already hashed. Returns false, having watched none, at
-   * the memory limit.
+   * Implements WATCH, whose arguments must already be hashed. Returns false, having watched no key,
+   * at the memory limit.
    */
   watch(c: CommandContext): boolean {
     const { settings, config } = c.services;

@@ -66,8 +66,8 @@ export class TransactionRunner implements Transactions {
   }
 
   /**
-   * What EXEC must wait for, such as WAL space or other threads' answers, or null. It is called
-   * again afterwards.
+   * Returns a wait if EXEC needs WAL space, values on disk or other threads' answers, or null if it
+   * can run. It is called again after the wait.
    */
   prepare(c: CommandContext): Wait | null {
     const transaction = c.session.transaction!, { effects } = this;
@@ -109,8 +109,9 @@ export class TransactionRunner implements Transactions {
   }
 
   /**
-   * Unlocks and starts to wait if a value has moved to disk since `prepare()`. A transaction that has staged large values
-   * cannot start again, so the key is then evicted.
+   * Unlocks, starts a wait and returns true if a value has moved to disk since `prepare()`. A
+   * transaction that has staged large values cannot start again, so it does not wait, and the key
+   * is evicted instead.
    */
   #waitsForDisk(c: CommandContext, transaction: Transaction): boolean {
     const { disk } = this.held;
@@ -161,8 +162,8 @@ export class TransactionRunner implements Transactions {
   }
 
   /**
-   * A command whose reply exceeds the client's output limit still runs, but its reply becomes an
-   * error.
+   * Runs the queued commands. A command whose reply exceeds the client's output limit still runs,
+   * but its reply becomes an error.
    */
   #runAll(c: CommandContext, transaction: Transaction): void {
     const { accounts } = this, { reply } = c;

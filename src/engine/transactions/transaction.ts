@@ -16,7 +16,7 @@ const BYTES_START = 256;
 export interface QueuedCommand {
   readonly command: Command;
   readonly style: number;
-  /** Its share of the transaction's `effectBytes`. */
+  /** This command's share of the transaction's `effectBytes`. */
   readonly effectBytes: number;
   /** The start and end offset of each argument, alternating. */
   readonly ranges: readonly number[];

@@ -22,7 +22,8 @@ interface PausedCommand {
 export class ClientPause {
   readonly #context: CommandContext;
   /**
-   * By ticket. A wait that has ended early leaves null, because its turn must still be passed on.
+   * The paused commands by ticket. A wait that has ended early leaves null, because its turn must
+   * still be passed on.
    */
   readonly #queue = new Map<number, PausedCommand | null>();
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -31,7 +32,10 @@ export class ClientPause {
     this.#context = context;
   }
 
-  /** Call it during a pause. Returns the wait of the loaded command, or null if that may run. */
+  /**
+   * Returns a wait if the current pause applies to the loaded command, or null if the command may
+   * run.
+   */
   check(command: Command): Wait | null {
     const c = this.#context, { settings } = c.services;
     const isWrite = command === EXEC ? this.#transactionWrites() : this.#writes(command, c);
@@ -40,7 +44,7 @@ export class ClientPause {
     return this.#enqueue(isWrite);
   }
 
-  /** Resolves when keys may be changed. For work that writes in slices. */
+  /** Resolves when keys may be changed. Long work that writes calls it between its time slices. */
   async whenWritable(): Promise<void> {
     const { services: { settings }, runners: { clock } } = this.#context;
     while (settings.pauseEndsAtMs > clock.nowMs()) await this.#enqueue(true).done;

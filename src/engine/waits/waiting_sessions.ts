@@ -15,7 +15,7 @@ interface WaitingCommand {
 export class WaitingSessions {
   readonly #clock: Clock;
   readonly #metrics: WorkerMetrics;
-  /** In order of arrival. */
+  /** The waiting commands, in order of arrival. */
   readonly #all = new Map<Session, WaitingCommand>();
 
   constructor(metrics: WorkerMetrics, clock: Clock) {
@@ -23,7 +23,7 @@ export class WaitingSessions {
     this.#metrics = metrics;
   }
 
-  /** Registers the wait until it ends. A session has one at a time. */
+  /** Registers the wait until it ends. A session has at most one wait at a time. */
   add(session: Session, wait: Wait, command: Command): void {
     const { counters } = this.#metrics, { isBlocked } = wait.kind;
     this.#all.set(session, { wait, command });
@@ -64,8 +64,8 @@ export class WaitingSessions {
   }
 
   /**
-   * Implements CLIENT UNBLOCK. Returns false unless the client is on this worker and has a timeout
-   * reply.
+   * Implements CLIENT UNBLOCK. Returns false unless the client is on this worker, in a wait that
+   * has a reply for timeouts.
    */
   unblock(sessionId: number, isError: boolean): boolean {
     for (const [session, { wait }] of this.#all) {

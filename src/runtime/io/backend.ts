@@ -10,7 +10,7 @@ export type BackendName = "uring" | "epoll" | "runtime";
 
 export interface Backend {
   readonly name: BackendName;
-  /** Null for `runtime`. */
+  /** The native event loop, or null for the `runtime` back end. */
   readonly loop: EventLoop | null;
   /** Why each faster back end that was tried is not in use. */
   readonly reasons: readonly string[];
@@ -22,8 +22,8 @@ const POLLERS = { uring: UringPoller, epoll: EpollPoller } satisfies Record<
 >;
 
 /**
- * Opens the requested back end, or for `auto` the first that works. Falls back to `runtime`; the
- * caller checks the name.
+ * Opens the requested back end, or for `auto` the first that works. Falls back to `runtime` without
+ * an error, so the caller must check the result's name.
  */
 export function openBackend(wanted: BackendName | "auto"): Backend {
   const reasons: string[] = [], fallback: Backend = { name: "runtime", loop: null, reasons };

@@ -16,7 +16,10 @@ import {
 } from "./epoll_events.ts";
 
 export class BlockedWrites {
-  /** Readable while a socket has space, has failed, or was shut down in both directions. */
+  /**
+   * The epoll instance. It is readable while one of its sockets has space, has failed, or was shut
+   * down in both directions.
+   */
   readonly fd: number;
   count = 0;
 
@@ -29,7 +32,7 @@ export class BlockedWrites {
     this.fd = checked("epoll_create1", libc.epoll_create1(O_CLOEXEC));
   }
 
-  /** Returns 0, or a negated error number. */
+  /** Starts to wait for space in a socket. Returns 0, or a negated error number. */
   add(socketFd: number): number {
     if (epollControl(this.#libc, this.fd, EPOLL_CTL_ADD, socketFd, EPOLLOUT) < 0) return -errno();
     this.count++;

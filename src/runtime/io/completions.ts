@@ -1,5 +1,5 @@
-// The operations that one poll has finished. Their callbacks run afterwards, so they may start and
-// close anything.
+// The socket operations that one poll has finished. Their callbacks run after the poll, so they may
+// start operations and close sockets freely.
 import { READS_PER_SUBMISSION_MAX } from "../../limits.ts";
 
 export interface CompletedSocket {

@@ -76,7 +76,10 @@ export class EpollPoller implements Poller {
     this.#entries[fd] = { socket, awaitsInput: false, awaitsOutput: false, hasEnded: false };
   }
 
-  /** Closing the descriptor removes it from the epoll instance. */
+  /**
+   * Forgets the socket. No system call is needed, because closing the descriptor removes it from
+   * the epoll instance.
+   */
   remove(socket: PolledSocket): void {
     this.#entries[socket.fd] = null;
   }
@@ -143,7 +146,7 @@ export class EpollPoller implements Poller {
         ? this.#libc.recv(socket.fd, buffers as BufferSource, buffers.length, 0)
         : this.#libc.recvmsg(socket.fd, this.#headerOf(buffers), 0),
     );
-    // No new event would announce the input that an interrupted call has left.
+    // Retry now, because no new event would announce the input that an interrupted call has left.
     if (result === -EINTR) return this.#read(entry);
     socket.mayHaveInput = entry.hasEnded || result === lengthOf(buffers);
     entry.awaitsInput = result === -EAGAIN;
@@ -183,7 +186,7 @@ export class EpollPoller implements Poller {
     else this.#signal.arm();
   }
 
-  /** A request that is still armed signals once more, which is harmless. */
+  /** Does nothing. A request that is still armed signals once more, which is harmless. */
   disableSignal(): void {}
 }
 

@@ -43,7 +43,7 @@ export class EventLoop implements SocketLoop {
   readonly #link: RuntimeLink;
   readonly #timers = new TimerDeadlines();
   #state = RUNTIME;
-  /** Rounds are running or about to, so new operations need no further notice. */
+  /** Whether rounds are running or scheduled, so that new operations need not schedule another. */
   #isScheduled = false;
   #isReleasing = false;
   #drainTurnsLeft = 0;
@@ -71,7 +71,9 @@ export class EventLoop implements SocketLoop {
     poller.enableSignal();
   }
 
-  /** See `RuntimeLink.detach()`. */
+  /**
+   * Takes the socket out of `conn`, which is closed, and returns its descriptor, or −1 on failure.
+   */
   detach(conn: Deno.Conn): number {
     return this.#link.detach(conn);
   }
@@ -87,8 +89,8 @@ export class EventLoop implements SocketLoop {
   schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // Not a microtask, because inside one a round could not run the continuations of its
-    // operations.
+    // Use an immediate, because a round that ran inside a microtask could not run the continuations
+    // of its operations.
     setImmediate(this.#serve);
   }
 
@@ -167,7 +169,7 @@ export class EventLoop implements SocketLoop {
     return nowMs >= this.#runtimeUntilMs;
   }
 
-  /** Lets the runtime wait. */
+  /** Hands control back to the runtime's loop, which then does the waiting. */
   #release(): void {
     this.#state = RUNTIME;
     // By its next turn the runtime has found the eventfd empty. The runtime then sees a signal only

@@ -33,7 +33,9 @@ export class NativeSocket implements Socket, PolledSocket, CompletedSocket {
   #onFailed: ((error: unknown) => void) | null = null;
   #readResult = 0;
   #writeResult = 0;
-  /** Reads that were started while one was in flight. Only a lingering close does that. */
+  /**
+   * Reads that were started while another was in flight, which happens only in a lingering close.
+   */
   #nextReads: (() => void)[] | null = null;
   #isClosed = false;
 

@@ -60,7 +60,10 @@ export class RuntimeLink {
     this.epollFd = findEpollOf(libc, this.#timerFd);
   }
 
-  /** Has the runtime call `onTimer` after less than a second, replacing an earlier request. */
+  /**
+   * Makes the runtime call `onTimer` after `delayMs`, which must be less than a second. Replaces an
+   * earlier request.
+   */
   setTimer(delayMs: number): void {
     this.#setTimerNs(Math.max(1, delayMs * 1e6));
   }
@@ -109,7 +112,10 @@ function whenReadable(fd: number, callback: () => void): PipeHandle {
   return handle;
 }
 
-/** The epoll instance that has `fd` registered: adding it again fails with EEXIST. */
+/**
+ * Returns the epoll instance that has `fd` registered. It is recognised because adding `fd` again
+ * fails with EEXIST.
+ */
 function findEpollOf(libc: Libc, fd: number): number {
   for (let candidate = 0; candidate < EPOLL_FD_MAX; candidate++) {
     // Adding succeeds on another thread's instance, and is undone. It is harmless, because no

@@ -17,7 +17,10 @@ export function setTcpOptions(libc: Libc, fd: number, keepaliveS: number): void 
   setOption(libc, fd, SOL_SOCKET, SO_KEEPALIVE, 1);
 }
 
-/** A failure means that the client has left, which the first read reports. */
+/**
+ * Sets a socket option. A failure is ignored: it means that the client has left, which the first
+ * read reports.
+ */
 function setOption(libc: Libc, fd: number, level: number, name: number, to: number): void {
   value[0] = to;
   libc.setsockopt(fd, level, name, value, 4);

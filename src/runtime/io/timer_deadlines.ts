@@ -26,8 +26,8 @@ export class TimerDeadlines {
   #firstPage = 0;
 
   /**
-   * Replaces the timer functions of `scope`. A cleared timer stays recorded, which costs needless
-   * turns.
+   * Replaces the timer functions of `scope`. A cleared timer stays recorded, which only costs
+   * needless turns of the runtime's loop.
    */
   install(scope: Pick<typeof globalThis, "setTimeout" | "setInterval">): void {
     const timers = scope as unknown as Record<keyof typeof scope, SetTimer>;

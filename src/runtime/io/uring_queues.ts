@@ -145,7 +145,8 @@ export class UringQueues {
   }
 
   /**
-   * Queues an entry; the queue is not full. `head` is its first word: opcode, flags and priority.
+   * Queues an entry. The queue must not be full. `head` is the entry's first word: opcode, flags
+   * and priority.
    */
   push(
     head: number,
@@ -216,8 +217,8 @@ export class UringQueues {
   }
 
   /**
-   * The kernel keeps the completions that found the queue full, and adds them at the next
-   * `io_uring_enter()`.
+   * Fetches the completions that found the queue full, which the kernel keeps until the next
+   * `io_uring_enter()`. Returns whether it took one.
    */
   #takeOverflow(): boolean {
     if ((this.#rings[this.#sqFlagsAt] & SQ_CQ_OVERFLOW) === 0) return false;

@@ -1,4 +1,5 @@
-// Applies `--max-value-bytes` to arguments that arrive as JSON, as the RESP parser does to bulk strings.
+// Applies `--max-value-bytes` to arguments that arrive as JSON, as the RESP parser does to bulk
+// strings.
 import type { Argument, Command } from "../command_runner.ts";
 
 const encoder = new TextEncoder();

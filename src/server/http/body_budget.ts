@@ -7,7 +7,10 @@ export interface BodyHolder {
   heldBytes: number;
 }
 
-/** One charge may exceed the limit, so that the largest valid request can always run alone. */
+/**
+ * A worker's budget for request bodies. One charge may exceed the limit, so that the largest valid
+ * request can always run alone.
+ */
 export class BodyBudget {
   constructor(readonly counters: Float64Array, readonly bytesMax: () => number) {}
 

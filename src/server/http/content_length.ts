@@ -1,10 +1,10 @@
 // A request's Content-Length header.
 import { headerOf } from "../../runtime/request_parts.ts";
 
-/** Keeps the number below 2^53. */
+/** The most digits that are accepted, which keeps the number below 2^53. */
 const LENGTH_DIGITS_MAX = 15;
 
-/** Returns −1 if the header is missing or invalid. */
+/** Returns the request's Content-Length, or −1 if the header is missing or invalid. */
 export function contentLength(request: Request): number {
   const text = headerOf(request, "content-length");
   if (text === null || text.length > LENGTH_DIGITS_MAX || text === "") return -1;

@@ -16,7 +16,7 @@ const QUOTE = 34;
 /** Three words of eight hexadecimal digits, in quotation marks. */
 const TAG_BYTES = 26;
 const DIGITS = Uint8Array.from("0123456789abcdef", (digit) => digit.charCodeAt(0));
-/** Building a tag in bytes takes half the time of joining twelve strings. */
+/** The buffer in which a tag is built, which takes half the time of joining twelve strings. */
 const tagBytes = new Uint8Array(TAG_BYTES).fill(QUOTE);
 
 /** Set by `entityTag()`: whether the bytes are ASCII. */
@@ -122,7 +122,7 @@ export async function longTagOf(source: ValueSource): Promise<string> {
     at += piece.length;
     if (at < turnAt) continue;
     turnAt += TURN_BYTES;
-    // A timer of 0 ms takes at least 1 ms.
+    // Use an immediate, because a timer of 0 ms takes at least 1 ms.
     await new Promise((resolve) => setImmediate(resolve));
   }
   return tag.end();

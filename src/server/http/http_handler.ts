@@ -15,5 +15,7 @@ export interface HandlerLog {
   logError(error: unknown): void;
 }
 
-/** Ends a response's body on purpose, which aborts its connection. It is not logged. */
+/**
+ * The error that ends a response's body on purpose, which aborts its connection. It is not logged.
+ */
 export class AnswerCut extends Error {}

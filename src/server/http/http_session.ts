@@ -11,7 +11,9 @@ export class HttpSession extends ClientSession {
   /** Called on CLIENT KILL, and when a reply is too large. */
   onKill: (() => void) | null = null;
   unreadBytes: () => number = () => 0;
-  /** For an HTTP request, being killed means that its replies were too large. */
+  /**
+   * Whether `kill()` was called. For an HTTP request, this means that its replies were too large.
+   */
   isKilled = false;
   override readonly speaksJson: boolean = true;
   #id = 0;
@@ -27,7 +29,7 @@ export class HttpSession extends ClientSession {
     super(isAuthenticated, address, localAddress, nowMs);
   }
 
-  /** Assigned on first use, because most requests need none. */
+  /** The client ID. It is assigned on first use, because most requests need none. */
   get id(): number {
     return this.#id ||= this.settings.nextClientId();
   }

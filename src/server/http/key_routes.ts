@@ -41,7 +41,7 @@ const STATE = new TextDecoder();
 /** PTTL's reply for a key without a TTL. */
 const NO_TTL = -1;
 
-/** A key without percent signs stays a string. */
+/** A decoded key. A key without percent signs needs no decoding, and stays a string. */
 type Key = string | Uint8Array;
 /** Whether the value with this ETag may be changed. */
 type Condition = (tag: string) => boolean;
@@ -109,7 +109,7 @@ function readResponse(
   if (source !== null && source.lengthBytes > TAGGED_AT_ONCE_BYTES_MAX) {
     return largeResponse(c, source, isHead, number);
   }
-  // A value that is not a source is in one chunk.
+  // A value that is not sent from the store is entirely in the writer's current chunk.
   const bytes = source === null ? out.bytes : sourceBytes(source);
   const end = source === null ? out.position : bytes.length;
   const response = valueResponse(c.request, bytes, 0, end, isHead, number);
@@ -117,7 +117,7 @@ function readResponse(
   return response;
 }
 
-/** GET that may take a lease, or wait for a value. */
+/** Answers a GET that may take a lease, or wait for a value. */
 async function getLease(
   c: RequestContext,
   key: Key,
@@ -214,7 +214,7 @@ async function store(
     return refused ?? new Response(null, { status: 204, headers });
   }
   const [exists, stored] = await run(c, [
-    // Unlike EXISTS it counts neither a hit nor a miss.
+    // Checks whether the key exists. Unlike EXISTS, this counts neither a hit nor a miss.
     ["OBJECT", "REFCOUNT", key],
     ["SET", key, body, ...args, ...condition],
   ]);
@@ -223,7 +223,10 @@ async function store(
   return new Response(null, { status: exists === 1 ? 204 : 201, headers });
 }
 
-/** Returns the SET option that ties a change to the current value, or LONG, or the refusal. */
+/**
+ * Reads the value and checks its ETag. Returns the SET option that makes a change conditional on
+ * that value, LONG if the value is too long for that, or the refusal.
+ */
 async function matchingCondition(
   c: RequestContext,
   key: Key,

@@ -16,7 +16,9 @@ interface DescribedRoute {
   readonly describe?: (parts: typeof docs) => Omit<RouteConfig, "method" | "path">;
 }
 
-/** The failures that come from the request pipeline, and not from the route's own handler. */
+/**
+ * Returns the failures that come from the request pipeline, and not from the route's own handler.
+ */
 function sharedResponses(
   { method, path, isOpen }: DescribedRoute,
   { request }: Pick<RouteConfig, "request">,

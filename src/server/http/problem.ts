@@ -47,8 +47,8 @@ const BY_CODE: Readonly<Record<string, ProblemName>> = {
 };
 
 /**
- * The RESP address of the node that owns the key. Absent if that is the primary of this node's
- * group.
+ * The header of a redirect that holds the RESP address of the node that owns the key. It is absent
+ * if the owner is the primary of this node's group.
  */
 export const OWNER_HEADER = "mayfly-owner";
 
@@ -56,7 +56,7 @@ const UNAUTHORIZED_HEADERS = {
   "www-authenticate": 'Basic realm="mayfly", charset="UTF-8", Bearer realm="mayfly"',
 };
 
-/** `detail` says what is wrong with this request. */
+/** Returns an error response. `detail` says what is wrong with this request. */
 export function problem(
   name: ProblemName,
   detail: string,
@@ -77,7 +77,7 @@ export function problem(
   });
 }
 
-/** Converts an error reply, such as `WRONGTYPE Operation against ...`. */
+/** Converts an error reply, such as `WRONGTYPE Operation against ...`, to an error response. */
 export function commandProblem(text: string): Response {
   const code = text.slice(0, Math.max(0, text.indexOf(" ")));
   // Only a replica replies this, and its primary can take the request.

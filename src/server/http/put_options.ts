@@ -2,13 +2,15 @@
 import { headerOf } from "../../runtime/request_parts.ts";
 import { hasOption } from "./query_options.ts";
 
-/** The current value's ETag must be one of those in `ifMatch`. */
+/**
+ * The options of a PUT: arguments for SET, and the ETags that the current value must match, if any.
+ */
 export interface PutOptions {
   readonly args: readonly string[];
   readonly ifMatch: string | null;
 }
 
-/** The route itself reads `db`. */
+/** The accepted query parameters. `db` is among them, although the route itself reads it. */
 const NAMES: ReadonlySet<string> = new Set([
   "db",
   "ttl",

@@ -1,4 +1,5 @@
-// The query parameters that all data routes treat alike: `db`, and options that belong to another route.
+// The query parameters that all data routes treat alike: `db`, and options that belong to another
+// route.
 //
 // Other parameters are ignored, because clients add their own for tracing or to bypass caches.
 import { DATABASE_COUNT } from "../../limits.ts";
@@ -30,8 +31,8 @@ export function hasOption(query: URLSearchParams, name: string): boolean {
 }
 
 /**
- * Selects the database of `?db=` in the request's session. Returns the refusal if the user may not select it, or if
- * the query has one of the `unsupported` options.
+ * Selects the database of `?db=` in the request's session. Returns the refusal if the user may not
+ * select it, or if the query has one of the `unsupported` options.
  */
 export function applyQuery(
   c: RequestContext,

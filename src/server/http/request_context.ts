@@ -34,7 +34,9 @@ export interface HttpTools {
   upgrade(context: RequestContext): Promise<Response>;
 }
 
-/** Reading the address is costly, so it is only done where it matters. */
+/**
+ * The client of a request. Reading its address is costly, so that is only done where it matters.
+ */
 export interface RemoteClient {
   readonly remoteAddr: Deno.Addr;
 }

@@ -17,11 +17,11 @@ import type { RemoteClient } from "./request_context.ts";
 import { headerOf } from "../../runtime/request_parts.ts";
 
 /**
- * A page of another origin may send these, because they change nothing and it cannot read the
- * response.
+ * The methods that a page of another origin may send, because they change nothing and the page
+ * cannot read the response.
  */
 const SAFE_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
-/** No preflight precedes a WebSocket upgrade, so its origin is always checked. */
+/** The WebSocket route. No preflight precedes an upgrade, so its origin is always checked. */
 export const SOCKET_PATH = "/ws";
 const PREFLIGHT_SECONDS = "600";
 const ALLOWED_HEADERS = "authorization, content-type, if-match, if-none-match, mayfly-consistency";
@@ -30,7 +30,7 @@ const EXPOSED_HEADERS = "etag, mayfly-ttl, mayfly-pttl, mayfly-state, mayfly-lea
 const HOST = /^(?:\[[^\s[\]]+\]|[^\s:@[\]]+)(?::(\d*))?$/;
 const PORT_MAX = 65_535;
 const COLON = 58;
-/** No URL starts with this. */
+/** A prefix that no URL has. */
 const NO_URL = " ";
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -183,13 +183,19 @@ export class RequestGuard {
   }
 }
 
-/** Taking a lease keeps other clients from computing the value, so it counts as a change. */
+/**
+ * Whether a GET takes a lease. That keeps other clients from computing the value, so it counts as a
+ * change.
+ */
 function takesLease(url: string, path: string): boolean {
   const query = path === KEY_ROUTE ? url.indexOf("?") : -1;
   return query >= 0 && new URLSearchParams(url.slice(query + 1)).has("lease");
 }
 
-/** In a header, characters up to U+00FF are the bytes that the client sent. */
+/**
+ * Returns the bytes that the client sent for a header's text, whose characters up to U+00FF stand
+ * for those bytes.
+ */
 function bytesOf(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i++) {

@@ -208,7 +208,10 @@ export class RequestService implements HttpHandler {
   }
 }
 
-/** The runtime names a request's OpenTelemetry span after its method alone. This adds the route. */
+/**
+ * Adds the route to the request's OpenTelemetry span, which the runtime names after the method
+ * alone.
+ */
 function nameSpan(method: string, path: string): void {
   const span = activeSpan!(), name = SPAN_METHOD.test(method) ? method : "HTTP";
   span?.updateName(isRoute(path) ? `${name} ${path}` : name);

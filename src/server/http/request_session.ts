@@ -18,8 +18,8 @@ export class RequestSession extends HttpSession {
   }
 
   /**
-   * A blocking command can wait forever, so meanwhile the request is registered as a client, where CLIENT LIST,
-   * CLIENT KILL and ACL DELUSER find it.
+   * Returns the signal that ends a wait. A blocking command can wait forever, so meanwhile the
+   * request is registered as a client, where CLIENT LIST, CLIENT KILL and ACL DELUSER find it.
    */
   override abortSignal(wait: Wait): AbortSignal | null {
     if (this.request === null) return null;

@@ -8,7 +8,10 @@ import { ROUTES } from "./routes.ts";
 import { unsupported } from "./simple_routes.ts";
 
 const HOT_ROUTES = ROUTES.filter(({ isHot }) => isHot);
-/** A path parameter is the rest of the path after `prefix`. The handler reads it undecoded. */
+/**
+ * The routes whose path is matched inside the URL, without taking a substring. A path parameter is
+ * the rest of the path after `prefix`, and the handler reads it undecoded.
+ */
 const MATCHED_IN_PLACE = [
   ...new Set(ROUTES.filter((it) => it.isHot || it.path.endsWith("}")).map((it) => it.path)),
 ]
@@ -61,7 +64,7 @@ app.onError((error) => {
   throw error;
 });
 
-/** `path` comes from `routePath()`. */
+/** Passes a request to its route's handler. `path` comes from `routePath()`. */
 export function dispatch(context: RequestContext, path: string): Answer {
   const { request } = context, { method } = request;
   for (const route of HOT_ROUTES) {
@@ -72,7 +75,10 @@ export function dispatch(context: RequestContext, path: string): Answer {
   return method === "HEAD" && path !== KEY_ROUTE ? andThen(answer, withUnknownLength) : answer;
 }
 
-/** Without any body, the runtime would report a length of 0 for HEAD. */
+/**
+ * Gives a HEAD response an empty stream, because without any body the runtime would report a length
+ * of 0.
+ */
 function withUnknownLength({ status, headers }: Response): Response {
   if (status === 204 || status === 304) return new Response(null, { status, headers });
   return new Response(new ReadableStream({ start: (body) => body.close() }), { status, headers });

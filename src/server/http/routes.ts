@@ -25,11 +25,11 @@ export interface Route {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
   /** The path may end with a parameter in braces, which matches the rest of the request's path. */
   readonly path: string;
-  /** Needs no credentials. */
+  /** Whether the route needs no credentials. */
   readonly isOpen?: boolean;
   /**
-   * Is dispatched without Hono. Only for routes where that saves more than a tenth of a request's
-   * CPU time.
+   * Whether the route is dispatched without Hono. Only for routes where that saves more than a
+   * tenth of a request's CPU time.
    */
   readonly isHot?: boolean;
   /** A GET handler also gets HEAD requests. */
@@ -60,7 +60,10 @@ function withBody(
     applyQuery(c, unsupported) ?? withJsonText(c, async (text) => (await bulk())[name](c, text));
 }
 
-/** Plain keys go from the body straight into a batch. Other bodies are parsed and validated. */
+/**
+ * Handles POST /v1/mget. Plain keys go from the body straight into a batch. Other bodies are parsed
+ * and validated.
+ */
 function mget(c: RequestContext): Answer {
   return applyQuery(c, READ_OPTIONS) ?? withJsonText(c, (text) => {
     const { runner, writers } = c.tools, writer = writers.takeJson(VALUES_FRAME);

@@ -23,7 +23,10 @@ const JSON_TYPE: Header = ["content-type", "application/json"];
 const TEXT_HEADERS = { "content-type": "text/plain;charset=UTF-8" };
 const STORED = '{"status":"OK","message":"Key inserted/updated successfully."}';
 const HEAD = '{"status":"OK","key":"';
-/** Exactly as long as the gap between the key and the value in the single reader's buffer. */
+/**
+ * The text between key and value. It is exactly as long as the gap between them in the single
+ * reader's buffer.
+ */
 const MIDDLE = '","value":"';
 const END = '"}';
 const NOT_FOUND = '{"status":"ERROR","message":"Key not found."}';
@@ -77,7 +80,8 @@ function getSingle(c: RequestContext, keyAt: number): Response | null {
     const value = quotedBytes(bytes.subarray(start, end), false);
     return json(c, `${HEAD}${c.url.slice(keyAt)}","value":${value}}`);
   }
-  // Assembled around the key and the value, which is faster than joining five strings.
+  // Write the JSON around the key and the value in their buffer, which is faster than joining five
+  // strings.
   putAscii(bytes, SINGLE_KEY_AT - HEAD.length, HEAD);
   putAscii(bytes, start - MIDDLE.length, MIDDLE);
   putAscii(bytes, end, END);

@@ -26,7 +26,7 @@ interface Retired {
 export class SteadyServer {
   readonly #serve: (service: ServerState) => Server;
   readonly #log: (text: string) => void;
-  /** The listening server, which may be retired. Null during the pause before a restart. */
+  /** The listening server, which may be retired, or null during the pause before a restart. */
   #current: { readonly server: Server; readonly service: ServerState } | null = null;
   readonly #retired = new Set<Retired>();
   #pauseMs = HTTP_LISTEN_PAUSE_MS_MIN;

@@ -123,7 +123,8 @@ export class Uploads {
       else {
         counters[COUNTER.bytesIn] += next.value.length;
         failure = take(next.value);
-        // The garbage collector sees only small objects, and would let 20 MB of pieces accumulate.
+        // Free the piece now. The garbage collector sees only small objects, and would let 20 MB of
+        // pieces accumulate.
         next.value.buffer.transfer(0);
       }
       if (failure === null) {

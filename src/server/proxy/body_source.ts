@@ -7,18 +7,20 @@ export type Bytes = Uint8Array<ArrayBuffer>;
 
 export interface BodySource {
   /**
-   * Resolves to null at the end, and rejects if the body is cut. The caller owns the piece's buffer.
-   * One call at a time.
+   * Resolves to null at the end, and rejects if the body is cut. The caller owns the piece's
+   * buffer. One call at a time.
    */
   read(): Promise<Bytes | null>;
   /** Frees the source. Call it once in any case, even after the end. */
   close(): void;
 }
 
-/** What the runtime needs for a chunk besides its bytes. */
+/** The memory that the runtime needs for a chunk in addition to its bytes. */
 const CHUNK_OVERHEAD_BYTES = 256;
 
-/** Returns a function that fills a buffer with the next bytes of `parts`, and returns their number. */
+/**
+ * Returns a function that fills a buffer with the next bytes of `parts`, and returns their number.
+ */
 export function partsReader(parts: readonly Bytes[]): (into: Bytes) => number {
   let index = 0, offset = 0;
   return (into) => {

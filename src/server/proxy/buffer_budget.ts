@@ -1,8 +1,8 @@
 // Counts the requests and answers that one worker's proxy holds in memory, and lends it buffers.
 //
-// A cached batch of embeddings is a megabyte in a hundred values. Allocating that for each hit makes
-// V8 run full collections, which doubles its cost. So hits borrow pooled blocks, and other large
-// buffers are freed explicitly.
+// A cached batch of embeddings is a megabyte in a hundred values. Allocating that for each hit
+// makes V8 run full collections, which doubles its cost. So hits borrow pooled blocks, and other
+// large buffers are freed explicitly.
 import { COUNTER } from "../../telemetry/metrics.ts";
 
 export const BLOCK_BYTES = 128 * 1024;
@@ -70,7 +70,7 @@ export class Charge {
     return this.#blocks.at(-1)!.subarray(this.#blockBytes, this.#blockBytes += lengthBytes);
   }
 
-  /** Idempotent. */
+  /** Releases all of the holder's memory. Idempotent. */
   release(): void {
     this.add(-this.#bytes);
     this.#blockBytes = BLOCK_BYTES;

@@ -34,7 +34,7 @@ export interface Entry<Of extends Description> {
 
 const MAGIC = [77, 70, 80, 49];
 const HEADER_BYTES = 8;
-/** Header names in lower case, except the headers that frame the body. */
+/** Matches header names in lower case, except the headers that frame the body. */
 const HEADER_NAME = /^(?!content-length$|transfer-encoding$)[a-z\d_!#$%&'*+.^`|~-]+$/;
 const HEADER_VALUE = /^[\t -~\x80-\xff]*$/;
 const encoder = new TextEncoder();

@@ -30,7 +30,10 @@ export class CacheKeys {
       prefix + createHash("sha256").update(shared).update(body.subarray(start, end)).digest("hex");
   }
 
-  /** Each part is length-prefixed, so that no two requests hash the same text. */
+  /**
+   * Starts a hash of the URL and headers. Each part is length-prefixed, so that no two requests
+   * hash the same text.
+   */
   #begin(kind: string, { url, headers }: Request): Hash {
     let text = `${kind};${url.length}:${url}`;
     for (const [name, value] of headers) {

@@ -1,4 +1,4 @@
-// The right to store the answer for a key.
+// Claims on the proxy's keys. A claim is the right to store the answer for a key.
 //
 // A missing key is claimed with a lease, which makes equal requests wait. A value that has to be
 // replaced is claimed by its digest. Both lapse when the key is deleted or its database flushed, so
@@ -7,10 +7,13 @@ import type { Command } from "../command_runner.ts";
 import { LEASE_MS, LEASE_RENEWAL_MS, LEASE_WAIT_MS } from "./proxy_limits.ts";
 import type { Reply, StoreClient } from "./store_client.ts";
 
-/** `busy`: another request has the lease. `failed`: the store cannot serve the key. */
+/**
+ * The outcome of a claim. `busy` means that another request has the lease, and `failed` that the
+ * store cannot serve the key.
+ */
 export type ClaimResult<Found> = { readonly found: Found } | "claimed" | "busy" | "failed";
 
-/** Returns null for a value that must be replaced. */
+/** Decodes a stored value. Returns null if the value must be replaced. */
 export type Decoder<Found> = (value: Uint8Array<ArrayBuffer>) => Found | null;
 
 /** The arguments that make SET conditional. */
@@ -48,7 +51,10 @@ export class Claims {
     await this.take(busy, () => null);
   }
 
-  /** Like `take()`, but waits until the key's lease ends, or returns `busy` once `signal` aborts. */
+  /**
+   * Claims a key that has no usable value, waiting for another request's lease to end. Returns
+   * `busy` once `signal` aborts.
+   */
   async wait<Found>(
     key: string,
     decode: Decoder<Found>,

@@ -54,7 +54,7 @@ export class ClientTransfers {
     };
   }
 
-  /** Releases `charge` when the response no longer needs its memory. */
+  /** Builds the response. Releases `charge` when the response no longer needs its memory. */
   respond({ status, headers, body }: ProxyAnswer, charge: Charge): Response {
     if (WITHOUT_BODY.includes(status)) {
       if ("read" in body) body.close();
@@ -75,7 +75,7 @@ export class ClientTransfers {
       return response;
     }
     let leftBytes = lengthBytes;
-    // Never a pooled block, because the runtime does not report when it has sent a piece.
+    // Do not use pooled blocks here, because the runtime does not report when it has sent a piece.
     const read = () => {
       const piece = new Uint8Array(Math.min(leftBytes, BLOCK_BYTES));
       leftBytes -= fill(piece);

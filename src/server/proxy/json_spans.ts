@@ -17,7 +17,7 @@ const QUOTE = 34, COMMA = 44, COLON = 58, BACKSLASH = 92;
 const OPEN_ARRAY = 91, CLOSE_ARRAY = 93, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
 /** The longest name or scalar that is decoded. */
 const DECODED_BYTES_MAX = 4096;
-/** V8 keeps a longer concatenation as a rope. */
+/** The longest string that is built by concatenation. V8 keeps a longer one as a rope. */
 const PLAIN_BYTES_MAX = 14;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -31,7 +31,9 @@ export function typeOf(bytes: Uint8Array, { start }: Span): "string" | "array" |
   return bytes[start] === QUOTE ? "string" : bytes[start] === OPEN_ARRAY ? "array" : "other";
 }
 
-/** Returns null if the span is not an object, or has more than `countMax` members. */
+/**
+ * Returns the members of an object, or null if the span is no object or has more than `countMax`.
+ */
 export function membersOf(bytes: Uint8Array, span: Span, countMax: number): Member[] | null {
   return split(bytes, span, OPEN_OBJECT, CLOSE_OBJECT, countMax, (at) => {
     if (bytes[at] !== QUOTE) return null;
@@ -43,7 +45,9 @@ export function membersOf(bytes: Uint8Array, span: Span, countMax: number): Memb
   });
 }
 
-/** Returns null if the span is not an array, or has more than `countMax` elements. */
+/**
+ * Returns the elements of an array, or null if the span is no array or has more than `countMax`.
+ */
 export function elementsOf(bytes: Uint8Array, span: Span, countMax: number): Span[] | null {
   const read = (start: number): Span => ({ start, end: skipValue(bytes, start) });
   return split(bytes, span, OPEN_ARRAY, CLOSE_ARRAY, countMax, read);
@@ -55,7 +59,9 @@ export function shortValue(bytes: Uint8Array, span: Span | undefined): unknown {
   return plainString(bytes, span) ?? parseJson(bytes.subarray(span.start, span.end));
 }
 
-/** Decodes a short ASCII string without escapes, such as a name, faster than the native calls do. */
+/**
+ * Decodes a short ASCII string without escapes, such as a name, faster than the native calls do.
+ */
 function plainString(bytes: Uint8Array, { start, end }: Span): string | null {
   if (end - start > PLAIN_BYTES_MAX || bytes[start] !== QUOTE) return null;
   let text = "";
@@ -103,7 +109,10 @@ function split<Item extends Span>(
   return null;
 }
 
-/** Like the other `skip` functions, returns an offset at or past the end if the text is cut. */
+/**
+ * Returns the offset after the value at `at`. If the text is truncated, the offset is at or past
+ * its end.
+ */
 function skipValue(bytes: Uint8Array, at: number): number {
   for (let depth = 0; at < bytes.length;) {
     const byte = bytes[at];

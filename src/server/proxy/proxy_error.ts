@@ -22,7 +22,7 @@ export type ErrorKind = keyof typeof KINDS;
  */
 const FINAL: readonly ErrorKind[] = ["unsupported", "notCached", "loop"];
 
-/** Thrown anywhere below `ProxyService`, which answers with it. */
+/** An error of the proxy itself. `ProxyService` catches it and sends it as the response. */
 export class ProxyError extends Error {
   constructor(readonly kind: ErrorKind, message: string) {
     super(message);

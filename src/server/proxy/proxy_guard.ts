@@ -1,4 +1,5 @@
-// Decides who may use the proxy. It has no password, so protected mode always applies its rules.
+// Decides who may use the proxy. The proxy has no password, so the rules of protected mode apply
+// even if the server has one.
 import type { Config } from "../../config/config.ts";
 import type { Settings } from "../../config/settings.ts";
 import {

@@ -1,4 +1,5 @@
-// Which headers are forwarded, hashed and stored, and the cache's own: Cache-Control and Cache-Status.
+// Which headers are forwarded, hashed and stored, and the cache's own: Cache-Control and
+// Cache-Status.
 
 /** The name is in lower case. */
 export type Header = [name: string, value: string];
@@ -14,7 +15,9 @@ const HOP_BY_HOP: readonly string[] = [
   "transfer-encoding",
   "upgrade",
 ];
-/** `fetch` sets these itself. */
+/**
+ * Request headers that are not forwarded: hop-by-hop headers, and those that `fetch` sets itself.
+ */
 const NOT_FORWARDED: ReadonlySet<string> = new Set([
   ...HOP_BY_HOP,
   "accept-encoding",
@@ -23,7 +26,10 @@ const NOT_FORWARDED: ReadonlySet<string> = new Set([
   "host",
 ]);
 const NOT_RETURNED: ReadonlySet<string> = new Set(HOP_BY_HOP);
-/** These differ between equal requests, and cannot change an answer. */
+/**
+ * Headers that are left out of the cache key, because they differ between equal requests and cannot
+ * change an answer.
+ */
 const NOT_HASHED: ReadonlySet<string> = new Set([
   "baggage",
   "cache-control",
@@ -62,8 +68,9 @@ export function isHashed(name: string, ignored: readonly string[]): boolean {
 }
 
 /**
- * Returns the headers of an answer to a cacheable request. A client that returned a changing cookie
- * would never hit, and followers must not get another client's cookie.
+ * Returns the headers of an answer that several clients share. Cookies are removed, because a
+ * client must not get another's cookie, and a client that sent back a changing cookie would never
+ * hit.
  */
 export function sharedHeaders(headers: readonly Header[]): Header[] {
   return without(headers, "set-cookie", "content-length");
@@ -88,9 +95,9 @@ function listItems(value: string): string[] {
 export interface CacheDirectives {
   readonly noStore: boolean;
   readonly onlyIfCached: boolean;
-  /** Call the model, whatever is cached or running. */
+  /** Whether to call the model, whatever is cached or running. */
   readonly refreshes: boolean;
-  /** Infinity if the client names no limit. */
+  /** The oldest acceptable answer, or Infinity if the client names no limit. */
   readonly maxAgeS: number;
 }
 

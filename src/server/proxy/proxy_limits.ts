@@ -26,8 +26,8 @@ export const UPSTREAM_IDLE_MS_MAX = 2000;
  */
 export const UNATTENDED_MS_MAX = 10_000;
 /**
- * Like UNATTENDED_MS_MAX for a batch of embeddings, which does not know whether other batches wait
- * for it.
+ * How long a batch of embeddings continues without its client. The batch does not know whether
+ * other batches wait for it.
  */
 export const UNATTENDED_BATCH_MS_MAX = 60_000;
 /** How long running answers may take once the server stops. */
@@ -37,5 +37,7 @@ export const DRAIN_MS_MAX = 3000;
 export const STORE_WAIT_MS_MAX = 2000;
 export const LEASE_MS = 10_000;
 export const LEASE_RENEWAL_MS = 3000;
-/** One blocking GETLEASE. It is repeated for as long as the lease's holder renews it. */
+/**
+ * The wait of one blocking GETLEASE, which is repeated for as long as the lease's holder renews it.
+ */
 export const LEASE_WAIT_MS = 1000;

@@ -27,20 +27,20 @@ export interface CacheableRequest {
   readonly body: Bytes;
   readonly api: Api;
   readonly model: string;
-  /** Null unless the body is a JSON object. */
+  /** The body's top-level fields, or null unless it is a JSON object. */
   readonly fields: Fields | null;
   readonly directives: CacheDirectives;
   /**
    * Accounts for the memory needed to answer the request. Released when the answer has been sent.
    */
   readonly charge: Charge;
-  /** Aborts if the client leaves. Costly, so hits do not call it. */
+  /** Returns a signal that aborts if the client leaves. It is costly, so hits do not call this. */
   signal(): AbortSignal;
 }
 
 export interface ProxyAnswer {
   readonly status: number;
   readonly headers: Header[];
-  /** A list is the complete body, in parts. */
+  /** The complete body as a list of parts, or a source for a body that is still arriving. */
   readonly body: readonly Bytes[] | BodySource;
 }

@@ -16,7 +16,10 @@ export interface Endpoint {
 export type Fields = ReadonlyMap<string, Span>;
 
 const BUILT_IN = /\/(embeddings|completions|responses|messages|rerank)$/;
-/** These make the server keep state or take actions, so a second request is not a repetition. */
+/**
+ * Fields that make the server keep state or take actions, so that a second request is not a mere
+ * repetition.
+ */
 const STATEFUL: readonly string[] = [
   "background",
   "container",
@@ -49,8 +52,8 @@ export function endpointFinder(patterns: readonly string[]): (path: string) => E
 }
 
 /**
- * Returns null unless the span is an object that every server reads alike. Servers disagree about
- * repeated names, and those written in Go ignore the case of a name.
+ * Returns the fields of a JSON object, or null unless every server would read it alike. Servers
+ * disagree about repeated names, and those written in Go ignore the case of a name.
  */
 export function fieldsOf(body: Uint8Array, span: Span = wholeSpan(body)): Fields | null {
   const members = membersOf(body, span, FIELDS_MAX), fields = new Map<string, Span>();
@@ -79,7 +82,7 @@ export function bypassReason(
   if (api === "rerank") return null;
   // With late chunking, a vector depends on the other inputs of its batch.
   if (api === "embeddings") return isSet(body, fields.get("late_chunking")) ? "body" : null;
-  // OpenAI's threads have a path that ends the same way, and appends a message.
+  // OpenAI's threads API has a path with the same ending, and a POST there appends a message.
   if (api === "messages" && !fields.has("messages")) return "path";
   if (STATEFUL.some((name) => isSet(body, fields.get(name)))) return "stateful";
   if (hasServerTool(body, fields.get("tools"))) return "stateful";

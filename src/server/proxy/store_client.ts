@@ -30,13 +30,13 @@ export type Reply = Scalar | Scalar[] | undefined;
 const CLUSTER_SESSIONS = 16;
 
 class ProxySession extends HttpSession {
-  /** Not subject to ACL rules. */
+  /** Infinity exempts the session from ACL rules. */
   override permissionsVersion = Infinity;
   needsPrimary = false;
   #deadline: AbortController | null = null;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  /** Each wait restarts the time limit. */
+  /** Returns a signal that aborts after STORE_WAIT_MS_MAX. Each wait restarts that time limit. */
   override abortSignal(): AbortSignal {
     const deadline = this.#deadline ??= new AbortController();
     clearTimeout(this.#timer);
@@ -60,7 +60,7 @@ class ProxySession extends HttpSession {
   }
 }
 
-/** Copies each string once, into the memory of a charge if it has one. */
+/** A writer that copies each string once, into memory from `charge` if that is set. */
 class ChargedWriter extends ValueWriter {
   charge: Charge | null = null;
 
@@ -88,8 +88,8 @@ class ChargedWriter extends ValueWriter {
   }
 
   /**
-   * A pinned value is released only here, because releasing it takes the lock that its command
-   * held.
+   * Converts a reply value. A pinned value is copied and released only now, because releasing it
+   * takes the lock that its command held.
    */
   #scalar(value: ReplyValue): Scalar {
     if (!(value instanceof SourceValue)) return value as Scalar;
@@ -136,12 +136,15 @@ export class StoreClient {
     return (await Promise.all(parts)).flat();
   }
 
-  /** From now on every command fails, because the worker is about to close its WAL. */
+  /** Makes every later command fail, because the worker is about to close its WAL. */
   close(): void {
     this.#isClosed = true;
   }
 
-  /** Only reads have a charge. */
+  /**
+   * Runs commands in a new session. Reads pass a charge. Without one, the commands run on a
+   * primary.
+   */
   async #run(commands: readonly Command[], charge: Charge | null): Promise<Reply[]> {
     if (this.#isClosed) return commands.map(() => undefined);
     const { services, clock } = this.#engine;
@@ -160,7 +163,8 @@ export class StoreClient {
     const isDone = waiting === null || await session.finish(waiting);
     const replies = isDone ? writer.takeReplies() : [];
     writer.charge = null;
-    // After a timeout the runner may still use the writer.
+    // Do not reuse the writer after a timeout, because the command may still be running and writing
+    // to it.
     if (!isDone) void waiting.then(() => writer.discard(), () => {});
     else if (this.#writers.length < HTTP_WRITERS_KEPT_MAX) this.#writers.push(writer);
     return commands.map((_, i) => replies[i]);

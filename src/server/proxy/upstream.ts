@@ -17,7 +17,7 @@ export interface UpstreamRequest {
   readonly method: string;
   readonly url: string;
   readonly headers: readonly Header[];
-  /** It may have side effects, so it must not be sent twice. */
+  /** Whether the request may have side effects, and so must not be sent twice. */
   readonly isUnrepeatable?: boolean;
 }
 
@@ -29,11 +29,17 @@ export interface UpstreamAnswer {
    */
   readonly headers: Header[];
   readonly body: BodySource;
-  /** The end of the connection marks the end of the body, so a truncated body looks complete. */
+  /**
+   * Whether the end of the connection marks the end of the body, so that a truncated body looks
+   * complete.
+   */
   readonly isCloseDelimited: boolean;
 }
 
-/** `fetch` would resolve these segments or drop a fragment, and so leave the upstream's path. */
+/**
+ * Matches dot segments, fragments and spaces. `fetch` would resolve or drop them, and so leave the
+ * upstream's path.
+ */
 const UNSAFE_PATH = /(?:[/\\]|%2f|%5c)(?:\.|%2e){1,2}(?:[/\\;]|%2f|%5c|$)|[#\0- ]/i;
 /** The encodings that `fetch` decodes, though it keeps their headers. */
 const DECODED = /^(?:gzip|br)$/i;
@@ -65,7 +71,10 @@ export class Upstream {
   /** This server's entry in the Via header. */
   readonly via: string;
   readonly #client = Deno.createHttpClient({ poolIdleTimeout: UPSTREAM_IDLE_MS_MAX });
-  /** `fetch` silently repeats a request if a reused connection closes without an answer. */
+  /**
+   * A client without connection reuse, because `fetch` silently repeats a request if a reused
+   * connection closes without an answer.
+   */
   readonly #unpooledClient = Deno.createHttpClient({ poolMaxIdlePerHost: 0 });
   readonly #running = new Set<AbortController>();
   readonly #pacer: ReadPacer;

@@ -14,7 +14,10 @@ export interface AcceptedClient {
   readonly localAddress: string;
 }
 
-/** A smaller difference is not worth a message. */
+/**
+ * A connection is passed on only if this worker has this many times the target's connections. A
+ * smaller difference is not worth a message.
+ */
 const SHARE_TOLERANCE = 1.25;
 
 export class ClientBalancer {

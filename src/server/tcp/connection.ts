@@ -65,7 +65,8 @@ export class Connection extends ClientSession
   /** Ends the wait for the client to read. Null if there is no such wait. */
   #onRead: (() => void) | null = null;
   /**
-   * The server is stopping: the connection ends once the requests that have arrived are answered.
+   * Whether the server is stopping, so that the connection ends once the requests that have arrived
+   * are answered.
    */
   #isLast = false;
   /** Push messages that arrived in the middle of a reply. */
@@ -159,7 +160,8 @@ export class Connection extends ClientSession
   }
 
   /**
-   * One iteration of `serve()`, which continues only if there is something to wait for or the
+   * Runs one iteration of `serve()` directly from the event loop. Returns the buffer for the next
+   * read, or null if `serve()` must continue because there is something to wait for or the
    * connection ends.
    */
   handle(count: number): Uint8Array | null {
@@ -275,8 +277,8 @@ export class Connection extends ClientSession
   }
 
   /**
-   * Keeps reading the socket during a long wait, because the end of its input is the only sign that
-   * a client has left.
+   * Starts a command's wait. The socket is still read during a long wait, because the end of its
+   * input is the only sign that a client has left.
    */
   #startWait(wait: Wait, writeReply: () => void): Promise<void> {
     this.#wait = wait;
@@ -415,8 +417,8 @@ export class Connection extends ClientSession
   // ---- writing ----------------------------------------------------------------------------------
 
   /**
-   * Sets two reply size limits: above one, large values are no longer copied, and above the other,
-   * further commands wait.
+   * Sets two limits on the size of the next replies. Above `copiedBytesMax` large values are no
+   * longer copied, and above `fullBytes` further commands wait.
    */
   #boundReplies(): void {
     const { out, unread } = this.#host, { bytes } = this.#output;
@@ -485,8 +487,9 @@ export class Connection extends ClientSession
   }
 
   /**
-   * A client in a blocking pop must be read to the end of its input, or it would take an element
-   * after it has left. Disconnects it if there is no memory for that.
+   * Whether reading may continue during a blocking pop. Such a client must be read to the end of
+   * its input, or it would take an element after it has left. Disconnects it if there is no memory
+   * for that.
    */
   #keepsReading(): boolean {
     if (this.#isClosed) return false;
@@ -497,7 +500,10 @@ export class Connection extends ClientSession
     return false;
   }
 
-  /** There is always space for one request of the largest size, also if `maxmemory` is small. */
+  /**
+   * Returns the limit on the worker's buffered requests. One request of the largest size always
+   * fits, even if `maxmemory` is small.
+   */
   #allRequestsBytesMax(): number {
     return Math.max(this.#host.unread.allBytesMax, this.#requestBytesMax());
   }
@@ -550,7 +556,7 @@ export class Connection extends ClientSession
   }
 
   onDrained(): void {
-    // Update the total now. A stale total could get another client dropped.
+    // Update the total now, because a stale total could get another client dropped.
     this.#host.counters[COUNTER.outputBytesNow] -= this.#countedOutput;
     this.#countedOutput = 0;
     if (this.isClosing) this.#end();
@@ -769,7 +775,10 @@ export class Connection extends ClientSession
     if (this.#staged !== null) this.#dropStaged();
   }
 
-  /** All replies were handed to the kernel, which may still have to send them. */
+  /**
+   * Closes the connection after all replies were handed to the kernel, which may still have to send
+   * them.
+   */
   #end(): void {
     this.#close(!this.#hasReadToEnd);
   }

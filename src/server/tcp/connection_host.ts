@@ -36,12 +36,15 @@ export interface ConnectionHost {
   readonly chore: Chore;
   readonly turns: Turns;
   /**
-   * Null for the sockets of the native event loop, which batches writes and takes turns between
-   * clients by itself.
+   * The send round that batches writes. Null for the sockets of the native event loop, which
+   * batches writes and takes turns between clients by itself.
    */
   readonly round: SendRound | null;
   readonly lingering: LingeringClose;
-  /** Plain fields, because the parser reads them for each argument. Set before each client runs. */
+  /**
+   * The parser's limits, which are set before each client runs. They are plain fields, because the
+   * parser reads them for each argument.
+   */
   readonly limits: { -readonly [Name in keyof ParseLimits]: ParseLimits[Name] };
   readonly unread: UnreadLimits;
   readonly budget: OutputBudget;

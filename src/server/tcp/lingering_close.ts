@@ -12,7 +12,7 @@ export class LingeringClose {
   readonly #turns: Turns;
   readonly #msMax: number;
   readonly #countMax: number;
-  /** Shared by all sockets, since its contents are never used. */
+  /** The buffer for discarded input. All sockets share it, since its contents are never used. */
   readonly #thrownAway = new Uint8Array(LINGER_READ_BYTES);
   #count = 0;
 

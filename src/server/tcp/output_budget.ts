@@ -10,7 +10,7 @@ import type { UnreadLimits } from "./unread_limits.ts";
 
 /** A snapshot of a client's backlog. */
 export interface Backlog {
-  /** Buffers and shared messages. */
+  /** The memory of the client's reply buffers and shared messages. */
   readonly bytes: number;
   /** The total bytes sent to the client. */
   readonly sentBytes: number;
@@ -19,7 +19,7 @@ export interface Backlog {
 }
 
 export interface BudgetClient {
-  /** Also brings the worker's total up to date. */
+  /** Returns the client's backlog, and brings the worker's total up to date. */
   measureBacklog(): Backlog;
   dropAsSlow(why: string): void;
 }
@@ -58,7 +58,7 @@ export class OutputBudget {
   get wait(): Promise<void> | null {
     if (this.#shortage === null && this.#exceeds(1)) {
       this.#shortage = { end: Promise.withResolvers(), startMs: performance.now() };
-      // No client is disconnected yet, because the caller is serving one.
+      // Only measure here. No client may be disconnected yet, because the caller is serving one.
       this.#measure();
       this.#continue();
     }

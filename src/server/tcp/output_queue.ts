@@ -101,8 +101,8 @@ export class OutputQueue implements Sender {
   #queue: Queued[] | null = null;
   #queueHead = 0;
   /**
-   * The WAL position that the last held reply waits for. After a policy change, later replies might
-   * not wait.
+   * The WAL position that the last held reply waits for. It is kept separately, because after a
+   * change of the fsync policy later replies might not wait.
    */
   #heldTo: number | null = null;
   #isClosed = false;
@@ -255,7 +255,8 @@ export class OutputQueue implements Sender {
   }
 
   /**
-   * Frees everything after the last write. Until then the kernel may be reading queued values too.
+   * Frees everything that is queued. Call it after the last write, because until then the kernel
+   * may be reading queued values too.
    */
   #endWriting(): void {
     this.isWriting = false;

@@ -68,7 +68,7 @@ export class ReadAhead {
     this.#readMore();
   }
 
-  /** A read that is already in flight still completes into this buffer. */
+  /** Stops reading ahead. A read that is already in flight still completes into this buffer. */
   stop(): void {
     this.#isGathering = false;
   }

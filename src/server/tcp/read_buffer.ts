@@ -18,7 +18,9 @@ import {
 /** A worker's large read buffers: their total size, and spare ones for reuse. */
 export class LargeBuffers {
   bytes = 0;
-  /** Reused, because page faults are half the cost of a 1 MB request. */
+  /**
+   * A free buffer that is kept for reuse, because page faults are half the cost of a 1 MB request.
+   */
   #spare: ArrayBuffer | null = null;
   #isSpareNew = false;
   /** Free buffers of READ_BUFFER_BYTES_LONG_MAX that allow fast copies into the store. */

@@ -11,7 +11,9 @@
 import { setImmediate } from "node:timers";
 import { SEND_ROUND_BYTES_MAX, SENDS_PER_TURN_MAX } from "../../limits.ts";
 
-/** Finished senders are removed in bulk, because each removal moves all the others. */
+/**
+ * Finished senders are removed once there are this many, because each removal moves all the others.
+ */
 const FINISHED_KEPT_MAX = 1024;
 
 export interface Sender {
@@ -49,7 +51,8 @@ export class SendRound {
   add(sender: Sender, bytes: number): void {
     this.#bytes += bytes;
     if (this.#senders.push(sender) === 1) queueMicrotask(this.#end);
-    // Producing this much took time, so the first clients have waited long enough.
+    // Send early, because producing this much took time, so the first clients have waited long
+    // enough.
     if (this.#bytes >= SEND_ROUND_BYTES_MAX) this.#send();
   }
 

@@ -95,7 +95,7 @@ interface TcpServerOptions {
   readonly gate: ReplyGate | null;
   readonly chore: Chore;
   readonly turns: Turns;
-  /** Null if the runtime serves all sockets. */
+  /** The native event loop, or null if the runtime serves all sockets. */
   readonly loop: EventLoop | null;
   readonly balancer: ClientBalancer;
   /** The maximum number of sockets in a lingering close. */
@@ -221,8 +221,8 @@ export class TcpServer {
   }
 
   /**
-   * For a rejected client, resolves once the error is sent, so rejections cannot exhaust
-   * descriptors.
+   * Admits or rejects an accepted client. For a rejected client it returns a promise that resolves
+   * once the error is sent, so that rejections cannot exhaust descriptors.
    */
   #welcome(socket: Deno.Conn, loop: EventLoop | null): Promise<void> | void {
     const { config, settings, counters, hasPassword, balancer } = this.#options;
@@ -303,7 +303,7 @@ export class TcpServer {
     return hostname.includes(":") ? `[${hostname}]:${port}` : `${hostname}:${port}`;
   }
 
-  /** Rate-limited, because any client can cause these lines. */
+  /** Logs a line about a client, with a rate limit, because any client can cause these lines. */
   #log(level: "info" | "warning", text: string, client: string): void {
     if (this.#logLines++ < LOG_LINES_PER_SWEEP_MAX) this.#options.log(level, text, client);
   }

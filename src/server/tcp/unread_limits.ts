@@ -2,12 +2,15 @@
 import type { Settings } from "../../config/settings.ts";
 import { REPLY_CHUNK_BYTES, UNREAD_BYTES_MAX, UNREAD_VALUES_BYTES_MAX } from "../../limits.ts";
 
-/** Always allowed: two pooled chunks, since a write in flight holds a whole one. */
+/**
+ * The unread bytes that are always allowed: two pooled chunks, since a write in flight holds a
+ * whole one.
+ */
 const GRANTED_BYTES = 2 * REPLY_CHUNK_BYTES;
 /** Fractions of the limits for one client and for all, so that many slow readers can coexist. */
 const PART_OF_CLIENT = 1 / 4;
 const PART_OF_ALL = 1 / 64;
-/** Keeps a small cache from holding back its clients. */
+/** The minimum of `budgetBytes`, which keeps a small cache from holding back its clients. */
 const BUDGET_BYTES_MIN = 32 * 2 ** 20;
 
 export class UnreadLimits {
@@ -18,12 +21,13 @@ export class UnreadLimits {
   clientBytesMax = 0;
   allBytesMax = 0;
   /**
-   * A client's commands wait above this size. They wait earlier if the worker's total is exceeded.
+   * A client's commands wait while its unread replies exceed this size, or earlier if the worker's
+   * total is exceeded.
    */
   unreadBytesMax = 0;
-  /** Like `unreadBytesMax`, for large values that are sent from the store. */
+  /** The same limit for large values that are sent directly from the store. */
   unreadValueBytesMax = 0;
-  /** See `OutputBudget`. */
+  /** The worker's total of unsent replies above which `OutputBudget` stops all commands. */
   budgetBytes = 0;
   readonly grantedBytes = GRANTED_BYTES;
 
@@ -37,7 +41,8 @@ export class UnreadLimits {
   }
 
   /**
-   * Recomputes the limits from the settings. Called periodically, because every batch reads them.
+   * Recomputes the limits from the settings. It is called periodically, because doing so for every
+   * batch would be too costly.
    */
   renew(): void {
     const { allClientsOutputBytesMax, clientOutputBytesMax, clientOutputSoftBytes } =

@@ -12,7 +12,7 @@ export interface Acceptor {
 }
 
 export class RenewedListener implements Acceptor {
-  /** Null between `vacate()` and `renew()`. */
+  /** The active listener, or null between `vacate()` and `renew()`. */
   #current: Acceptor | null;
   #isClosed = false;
   readonly #closed = new WeakSet<Acceptor>();

@@ -86,7 +86,10 @@ export class TlsFiles {
     return this.#fingerprint() !== this.#state;
   }
 
-  /** Follows symlinks, because containers receive new certificates by a symlink swap. */
+  /**
+   * Returns a text that changes with any of the files. It follows symlinks, because containers
+   * receive new certificates by a symlink swap.
+   */
   #fingerprint(): string {
     return this.#files.map(([, path]) => {
       if (path === null) return "";

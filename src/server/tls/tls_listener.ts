@@ -10,8 +10,9 @@ import { SocketConn } from "./socket_conn.ts";
 import type { TlsPem } from "./tls_files.ts";
 
 /**
- * Throws or rejects if the certificate and key do not match, or the port is in use. `keepaliveS`
- * returns the TCP keepalive time (0 disables it), which only Node's listener supports.
+ * Opens a TLS listener. Throws or rejects if the certificate and key do not match, or the port is
+ * in use. `keepaliveS` returns the TCP keepalive time (0 disables it), which only Node's listener
+ * supports.
  */
 export function listenTls(
   hostname: string,
@@ -29,8 +30,8 @@ export function listenTls(
 }
 
 /**
- * Node's listener accepts unusable certificates and then fails every handshake, so they are checked
- * first.
+ * Throws if the certificates or the key are unusable. Node's listener would accept them, and then
+ * fail every handshake.
  */
 function checkCertificates(cert: string, key: string, ca: string): void {
   const certified = parsed(
@@ -46,8 +47,8 @@ function checkCertificates(cert: string, key: string, ca: string): void {
 }
 
 /**
- * A PEM file may hold other blocks too, such as EC parameters before a key, or the key before its
- * certificate.
+ * Returns the first PEM block with this label. A file may hold other blocks too, such as EC
+ * parameters before a key, or the key before its certificate.
  */
 function firstBlock(pem: string, label: string): string {
   const block = new RegExp(`-----BEGIN ([A-Z ]*${label})-----[^]*?-----END \\1-----`).exec(pem);

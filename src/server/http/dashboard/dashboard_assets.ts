@@ -102,7 +102,7 @@ const encoder = new TextEncoder();
 
 const tags = new Map<string, string>();
 
-/** Returns null if the path is not one of the dashboard's files. */
+/** Returns the response for a dashboard file, or null if the path names none. */
 export function dashboardFile({ request, url, pathStart }: RequestContext): Response | null {
   const path = pathOf(url, pathStart);
   if (!Object.hasOwn(FILES, path)) return null;

@@ -75,7 +75,7 @@ export class DashboardSubscribers {
     for (const client of this.#lastSent.keys()) this.#sendUpdate(client, columns);
   }
 
-  /** Skips a client that lags behind. It gets the samples later. */
+  /** Sends the client its new samples, unless it lags behind. A skipped client gets them later. */
   #sendUpdate(client: Subscriber, written: Map<number, Part>): void {
     const lastSent = this.#lastSent.get(client)!;
     if (client.waitingBytes >= HTTP_SOCKET_STATS_BEHIND_BYTES) return;

@@ -1,6 +1,7 @@
 // Parses the body of POST /v1/command in pieces, between which other clients are served.
 //
-// The schemas take half a minute for 700,000 commands, so they only supply the error messages.
+// Validating 700,000 commands with the schemas takes half a minute, so the schemas only supply the
+// error messages.
 import { HTTP_JSON_PIECE_CHARS } from "../../../limits.ts";
 import type { Command } from "../../command_runner.ts";
 import { parseExact } from "./exact_json.ts";
@@ -43,7 +44,7 @@ export function wordsOf(list: readonly unknown[]): Word[] | string {
   return addWords(words, list, "") ?? words;
 }
 
-/** Returns the first error, or null. */
+/** Appends the commands among `elements`. Returns the first error, or null. */
 function addCommands(commands: Word[][], elements: readonly unknown[]): string | null {
   for (const element of elements) {
     const place = commands.length, words: Word[] = [];
@@ -57,7 +58,10 @@ function addCommands(commands: Word[][], elements: readonly unknown[]): string |
   return null;
 }
 
-/** Returns the first error, or null. `place` precedes the index in the message. */
+/**
+ * Appends the arguments among `elements`. Returns the first error, or null. `place` precedes the
+ * index in the message.
+ */
 function addWords(words: Word[], elements: readonly unknown[], place: string): string | null {
   for (const element of elements) {
     if (typeof element === "string" && element.isWellFormed()) words.push(element);

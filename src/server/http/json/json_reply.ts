@@ -4,15 +4,18 @@ import type { RequestContext } from "../request_context.ts";
 import { jsonLength, takeJsonBody } from "./json_body.ts";
 import { commandProblem, problem } from "../problem.ts";
 
-/** A second header would cost 3 µs. Browsers do not sniff JSON, so `nosniff` is not needed. */
+/**
+ * The response options for JSON. `nosniff` is left out, because browsers do not sniff JSON and a
+ * second header would cost 3 µs.
+ */
 export const JSON_INIT = { headers: { "content-type": "application/json" } };
 export const REPLIES_TOO_LARGE = "the replies are longer than --client-output-bytes-max";
 /** Wraps the reply of MGET. */
 export const VALUES_FRAME: JsonFrame = { result: '{"values":', error: "", end: "}" };
 
 /**
- * Ends the request's session and returns the writer to its pool. A single command's error becomes a
- * problem.
+ * Builds the response from the writer's replies, ends the request's session, and returns the writer
+ * to its pool. A single command's error becomes an RFC 9457 problem response.
  */
 export function jsonReply(
   c: RequestContext,

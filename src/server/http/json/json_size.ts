@@ -14,7 +14,10 @@ const BACKSLASH = 92;
 const CLOSE_ARRAY = 93;
 const OPEN_OBJECT = 123;
 const CLOSE_OBJECT = 125;
-/** Estimates for the parsed value together with the command that is built from it. */
+/**
+ * The estimated heap size of a parsed value and of an array or object, including the command that
+ * is built from them.
+ */
 const VALUE_BYTES = 32;
 const CONTAINER_BYTES = 96;
 

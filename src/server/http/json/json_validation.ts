@@ -6,7 +6,10 @@ import { z } from "@hono/zod-openapi";
 import { HTTP_JSON_PIECE_ENTRIES } from "../../../limits.ts";
 import { Bytes } from "./json_schemas.ts";
 
-/** An issue quotes the names of unknown members, which may be as long as the body. */
+/**
+ * The longest error message. A message quotes the names of unknown members, which may be as long as
+ * the body.
+ */
 const ISSUE_CHARS_MAX = 200;
 
 /** Returns what is wrong with the value, or null. Yields after each piece of a long list. */

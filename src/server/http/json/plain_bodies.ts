@@ -51,8 +51,8 @@ export function putPlainKeys(batch: RequestBatch, text: string): boolean {
 }
 
 /**
- * Builds a SET from `{"key":"...","value":"..."}`, under the same conditions. The key must not be
- * empty, and both must be within their limits.
+ * Builds a SET from `{"key":"...","value":"..."}`. Allows a space after colons and commas, but no
+ * escapes. The key must not be empty, and key and value must be within their limits.
  */
 export function putPlainEntry(
   batch: RequestBatch,

@@ -2,7 +2,7 @@
 
 const MS_PER_S = 1000;
 
-/** `ttl` is in seconds. */
+/** A parsed body. `ttl` is in seconds. */
 export interface PutBody {
   readonly key: string;
   readonly value: string;

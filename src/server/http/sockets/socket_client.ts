@@ -62,9 +62,9 @@ export class SocketClient {
   readonly #queued = { heldBytes: 0 };
   readonly #running = { heldBytes: 0 };
   #isWaiting = false;
-  /** Whether it was disconnected for not reading. */
+  /** Whether the client was disconnected for not reading. */
   #isDropped = false;
-  /** Replies that wait for the WAL or for a command. */
+  /** The number of replies that wait for the WAL or for a command. */
   #unsent = 0;
   #unsentBytes = 0;
   #last: Promise<void> = Promise.resolve();
@@ -236,8 +236,8 @@ export class SocketClient {
   }
 
   /**
-   * The same for the stats feed. The permission for INFO is enough too, because it shows the same
-   * figures.
+   * Why the client may not receive the stats feed now, or null. The permission for INFO is enough
+   * too, because INFO shows the same figures.
    */
   get statsDenial(): string | null {
     if (!this.session.isAuthenticated) return NO_AUTH;
@@ -349,7 +349,10 @@ export class SocketClient {
     }
   }
 
-  /** As with any command that cannot be queued, an open transaction fails at EXEC. */
+  /**
+   * Replies with an error. An open transaction then fails at EXEC, as after any command that cannot
+   * be queued.
+   */
   #rejectCommand(text: string, prefix: string): void {
     if (this.session.transaction?.isOpen) this.#tools.engine.transactions.queue.abort(this.session);
     this.#fail(text, prefix);

@@ -16,7 +16,7 @@ import { hostOf } from "../client_checks.ts";
 import { headerOf } from "../../../runtime/request_parts.ts";
 import { CLOSE_GOING_AWAY, CLOSE_NORMAL, type Feed, SocketClient } from "./socket_client.ts";
 
-/** From RFC 6455. */
+/** The WebSocket protocol version of RFC 6455. */
 const SOCKET_VERSION = "13";
 
 export class SocketClients {
@@ -160,13 +160,13 @@ export class SocketClients {
   /** Sends one reading to all subscribers, except those that lag behind. */
   async #sendStats(): Promise<void> {
     const { runner, writers, services } = this.#tools, writer = writers.takeValues();
-    // Each subscriber's permission is checked instead.
+    // This session is exempt from ACL rules, because each subscriber's permission is checked below.
     const session = new HttpSession(services.settings, READ_NO_WAIT, true, "http", "", 0);
     session.permissionsVersion = Infinity;
     try {
       await runner.run(session, [["STATS"]], writer);
     } catch {
-      return; // the WAL failed meanwhile; the next reading tells
+      return; // The WAL has failed meanwhile. The next tick tries again.
     }
     const [value] = writer.take();
     writers.releaseValues(writer);

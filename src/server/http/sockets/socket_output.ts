@@ -9,7 +9,7 @@ import { noteRuntimeWork } from "../../../runtime/runtime_work.ts";
 
 export class SocketOutput {
   readonly #socket: WebSocket;
-  /** The queue starts at `#next`. */
+  /** The queued messages, from index `#next` on. */
   #texts: string[] = [];
   #next = 0;
   #waitingBytes = 0;

@@ -55,12 +55,12 @@ export class AnswerBuffer {
     return end <= CACHED_BYTES_MAX && (end <= PIECE_BYTES_MAX || !this.#budget.isSpent);
   }
 
-  /** No reader may be added afterwards. */
+  /** Stops keeping the whole answer. No reader may be added afterwards. */
   overflow(): void {
     this.hasOverflowed = true;
   }
 
-  /** Readers get the bytes after the next `publish()`. */
+  /** Appends bytes, which readers get after the next `publish()`. */
   append(piece: Uint8Array): void {
     if (this.#end + piece.length - this.#start > this.#bytes.length) this.#reallocate(piece.length);
     this.#bytes.set(piece, this.#end - this.#start);
@@ -78,8 +78,8 @@ export class AnswerBuffer {
   }
 
   /**
-   * After an overflow: waits until the fastest reader has nearly caught up, and then disconnects
-   * the readers that are too far behind.
+   * Waits until the fastest reader has nearly caught up, and then disconnects the readers that are
+   * too far behind. Call it after an overflow.
    */
   async drain(): Promise<void> {
     const isBehind = ({ offset }: Cursor) => this.#end - offset > PIECE_BYTES_MAX;
@@ -90,7 +90,7 @@ export class AnswerBuffer {
     }
   }
 
-  /** Readers get what has been appended, and then the end or an error. */
+  /** Ends the answer. Readers get the remaining bytes, and then the end or an error. */
   finish(state: "ended" | "cut"): void {
     this.#state = state;
     this.publish();

@@ -9,7 +9,10 @@ import { ProxyError } from "../proxy_error.ts";
 import type { CallRouter } from "./call_router.ts";
 import type { Following, Joined } from "./running_calls.ts";
 
-/** A key that keeps appearing and vanishing is not worth more attempts. */
+/**
+ * The attempts to look up a key or join its call. A key that keeps appearing and vanishing is not
+ * worth more.
+ */
 const LOOKUPS_MAX = 3;
 
 export class AnswerCache {
@@ -67,7 +70,10 @@ export class AnswerCache {
   }
 }
 
-/** Leaves the call and rejects if the client disconnects first. */
+/**
+ * Resolves once the request has joined the call. Leaves the call and rejects if the client
+ * disconnects first.
+ */
 function untilJoined({ joined, body }: Following, signal: AbortSignal): Promise<Joined> {
   return new Promise((resolve, reject) => {
     const leave = () => {

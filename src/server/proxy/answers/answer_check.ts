@@ -24,7 +24,7 @@ const FAILED_FINISH: readonly unknown[] = ["abort", "error"];
 const FAILED_EVENTS: readonly unknown[] = ["error", "response.failed", "response.incomplete"];
 
 export class AnswerCheck {
-  /** The answer reports a failure, or is malformed. */
+  /** Whether the answer reports a failure, or is malformed. */
   hasFailed = false;
   /** Whether the final event, after which clients stop reading, has arrived. */
   hasLastEvent = false;
@@ -70,7 +70,10 @@ export class AnswerCheck {
     return !this.hasFailed && !this.hasLastEvent && !hasFinished;
   }
 
-  /** On a path of `--proxy-cache-path`, only a body with a JSON content type is checked. */
+  /**
+   * Whether a whole body is a complete answer. On a path of `--proxy-cache-path`, only a body with
+   * a JSON content type is checked.
+   */
   isBodyComplete(body: Uint8Array, contentType: string): boolean {
     const api = this.#api;
     if (api === "custom" && !JSON_TYPE.test(contentType)) return true;
@@ -127,8 +130,8 @@ export class AnswerCheck {
 }
 
 /**
- * Returns an object with `{}` in place of its long values, or null if the span is no object. Parsing
- * all of an answer would take several times its size.
+ * Returns an object with `{}` in place of its long values, or null if the span is no object.
+ * Parsing all of an answer would take several times its size.
  */
 function outline(body: Uint8Array, span: Span, isChoice = false): JsonObject | null {
   const entries = membersOf(body, span, FIELDS_MAX)?.map((member) => {

@@ -14,7 +14,7 @@ import type { ProxyParts } from "../proxy_parts.ts";
 import type { CallRequest } from "./model_call.ts";
 import { type Following, type Joined, RunningCalls } from "./running_calls.ts";
 
-/** To the worker that runs the call. */
+/** The kinds of message to the worker that runs the call. */
 const FOLLOW = 0, READ = 1, CLOSE = 2;
 /** The replies to FOLLOW and READ. */
 const JOINED = 3, PIECE = 4, END = 5, CUT = 6;

@@ -23,7 +23,7 @@ import { storingObstacle, type UpstreamRequest } from "../upstream.ts";
 import { AnswerBuffer } from "./answer_buffer.ts";
 import { AnswerCheck } from "./answer_check.ts";
 
-/** Plain data, because it is sent between workers. */
+/** The request for a model call. It is plain data, because it is sent between workers. */
 export interface CallRequest {
   readonly key: string;
   readonly model: string;
@@ -37,13 +37,13 @@ export interface CallHead {
   readonly headers: Header[];
   /** Cache-Status parameters that say what is known so far about storing the answer. */
   readonly storing: string;
-  /** Null if the body is still arriving. */
+  /** The body's length, or null if it is still arriving. */
   readonly lengthBytes: number | null;
 }
 
 /**
- * `stored`: a usable value was stored under the key meanwhile. `failed`: the store cannot serve the
- * key.
+ * The outcome of a call: the head of its response, `stored` if a usable value was stored under the
+ * key meanwhile, or `failed` if the store cannot serve the key.
  */
 export type CallResult = CallHead | "stored" | "failed";
 
@@ -51,7 +51,7 @@ const EVENT_STREAM = /^text\/event-stream/i;
 const OTHER_STREAM = /^application\/(?:x-)?(?:ndjson|jsonl|json-seq|stream\+json)|eventstream/i;
 /** How long the last event is held back for an upstream that does not end its response after it. */
 const LAST_EVENT_HOLD_MS = 250;
-/** An estimate for the connection to the upstream, and the objects of the call. */
+/** The estimated memory of the connection to the upstream and the call's objects. */
 const CALL_BYTES = 32_768;
 
 export class ModelCall {
@@ -82,7 +82,10 @@ export class ModelCall {
     this.#run(body).catch(parts.logError);
   }
 
-  /** False if the claim has lapsed, for example by DELPREFIX. The answer is then outdated. */
+  /**
+   * Whether the call's claim still holds. It lapses, for example, after DELPREFIX, and the answer
+   * is then outdated.
+   */
   async isCurrent(): Promise<boolean> {
     return this.#state !== "calling" || await this.#claims.isValid(this.#request.key);
   }
@@ -116,7 +119,10 @@ export class ModelCall {
     }
   }
 
-  /** Returns null once the key is claimed. Another node of a cluster may be calling the model. */
+  /**
+   * Claims the key, waiting while another node of a cluster calls the model. Returns null once the
+   * key is claimed.
+   */
   async #claim(): Promise<"stored" | "failed" | null> {
     const { key, upstream } = this.#request, claims = this.#claims;
     const { refreshes, maxAgeS } = cacheDirectives(upstream.headers);
@@ -239,7 +245,7 @@ export class ModelCall {
   #watchReaders(): void {
     clearTimeout(this.#unattended);
     if (this.#buffer.readerCount > 0) return;
-    // Nobody can join a retired call.
+    // Abort a retired call at once, because nobody can join it.
     this.#unattended = setTimeout(() => {
       this.#retire().catch(this.#parts.logError);
       this.#abort.abort();

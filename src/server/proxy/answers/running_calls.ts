@@ -6,11 +6,13 @@ import { type CallRequest, type CallResult, ModelCall } from "./model_call.ts";
 
 export interface Joined {
   readonly result: CallResult;
-  /** Another request has started the call. */
+  /** Whether another request had already started the call. */
   readonly isCollapsed: boolean;
 }
 
-/** One client's share in a call. The body may be read once `joined` resolves, and closed any time. */
+/**
+ * One client's share in a call. The body may be read once `joined` resolves, and closed any time.
+ */
 export interface Following {
   readonly joined: Promise<Joined>;
   readonly body: BodySource;

@@ -37,7 +37,7 @@ type Exit = ProxyAnswer | BypassReason;
 
 /** The keys that are hashed, read, claimed or stored before other clients get a turn. */
 const KEYS_PER_STEP = 128;
-/** An estimate for an input's key, its entries in the maps, and its parts of the answer. */
+/** The estimated memory of an input's key, its entries in the maps, and its parts of the answer. */
 const INPUT_OVERHEAD_BYTES = 1024;
 const SLICE_MS = 1;
 
@@ -129,13 +129,13 @@ export class EmbeddingBatch {
       if (this.#parts.turns.isDue) await this.#parts.turns.wait();
     }
     signal.throwIfAborted();
-    // Passing the lease on tells the next waiting batch of the failure too.
+    // Release the lease, so that the next waiting batch learns of the failure too.
     await claims.release();
     await this.#claimMissing();
     return await this.#send(this.#missing());
   }
 
-  /** Returns the keys that other batches have claimed. */
+  /** Claims the missing keys. Returns the keys that other batches have claimed. */
   async #claimMissing(): Promise<Set<string>> {
     const busy = new Set<string>();
     await this.#inSteps(this.#missing(), async (keys) => {
@@ -193,7 +193,10 @@ export class EmbeddingBatch {
     return null;
   }
 
-  /** The call continues after its client has left, because other batches may wait for it. */
+  /**
+   * Sends a body to the upstream and reads the answer. The call continues after its client has
+   * left, because other batches may wait for it.
+   */
   async #fetch(body: Bytes) {
     const { upstream, budget } = this.#parts, request = this.#request, signal = request.signal();
     const unattended = new AbortController();
@@ -259,7 +262,10 @@ export class EmbeddingBatch {
   }
 }
 
-/** Such an answer may name an input by its position, which differs in the client's request. */
+/**
+ * Whether an answer with this status may name an input by its position, which differs in the
+ * client's request.
+ */
 function mayDependOnInputs(status: number): boolean {
   return status === 200 || status === 400 || status === 413 || status === 422;
 }

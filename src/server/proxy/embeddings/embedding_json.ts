@@ -76,7 +76,10 @@ export function* splitAnswer(
   return { envelope, items };
 }
 
-/** llama.cpp writes NaN as null. */
+/**
+ * Whether a value is a usable embedding. A list with null is not, because llama.cpp writes NaN as
+ * null.
+ */
 function isVector(value: unknown): boolean {
   if (Array.isArray(value)) return value.length > 0 && !value.includes(null);
   return typeof value === "string" && value !== "";
@@ -99,7 +102,8 @@ export function withUsageOf(earlier: Envelope | null, later: Envelope): Envelope
 
 /** Returns the parts of an answer. They refer to the items, so a repeated input costs no memory. */
 export function joinAnswer(envelope: Envelope, items: readonly Item[]): Bytes[] {
-  // JSON.stringify escapes this character, so it occurs only once.
+  // NUL marks the place of the items. JSON.stringify escapes that character, so it occurs only
+  // once.
   const members = Object.entries(envelope).map(([name, value]) =>
     `${JSON.stringify(name)}:${name === "data" ? "[\0]" : JSON.stringify(value)}`
   );
@@ -113,7 +117,7 @@ export function joinAnswer(envelope: Envelope, items: readonly Item[]): Bytes[] 
   return parts;
 }
 
-/** Several times faster than TextEncoder for a few characters. */
+/** Encodes an integer as ASCII, several times faster than TextEncoder does for a few characters. */
 function digitsOf(number: number): Bytes {
   const text = `${number}`, bytes = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);

@@ -11,8 +11,9 @@ const PAGE_BYTES = 2_097_152;
 const FIELD_BYTES_MAX = 32_768;
 
 /**
- * By type: the column labels, and `read(api, key, count, position)`, which returns `{rows, next}`. The first page has
- * the position undefined, and `next` is null after the last. A cell is a value, or a list of field and value pairs.
+ * How to show each type: the column labels, and `read(api, key, count, position)`, which returns
+ * `{rows, next}`. `position` is undefined for the first page, and `next` is null after the last. A
+ * cell is a value, or a list of field and value pairs.
  */
 export const COLLECTIONS = {
   hash: { columns: ["Field", "Value", "TTL"], read: readHash },
@@ -48,7 +49,7 @@ export const COLLECTIONS = {
   },
 };
 
-/** Takes what `KeyApi.read()` returned. */
+/** Reads one page of the key that `KeyApi.read()` has described. */
 export function readPage(api, { key, type, length, memoryBytes }, position) {
   const meanBytes = memoryBytes / Math.max(1, length);
   const rowBytes = Math.max(1, type === "hash" ? Math.min(meanBytes, FIELD_BYTES_MAX) : meanBytes);
@@ -58,7 +59,10 @@ export function readPage(api, { key, type, length, memoryBytes }, position) {
   return COLLECTIONS[type].read(api, key, count, position);
 }
 
-/** The consumer groups of a stream as XINFO GROUPS has them, each with its `members` from XINFO CONSUMERS. */
+/**
+ * Returns the consumer groups of a stream from XINFO GROUPS, each with its `members` from XINFO
+ * CONSUMERS.
+ */
 export async function readGroups(api, key) {
   const groups = await api.command("XINFO", "GROUPS", key);
   if (groups.length === 0) return [];
@@ -74,7 +78,10 @@ function pairsOf(list) {
   return Array.from({ length: list.length / 2 }, (_, i) => [list[2 * i], list[2 * i + 1]]);
 }
 
-/** A scan step may return any number of names, and one name twice. The surplus is kept for the next page. */
+/**
+ * Scans until a page is full. A scan step may return any number of names, and one name twice, so
+ * the surplus is kept for the next page.
+ */
 async function scan(step, count, { cursor, surplus } = { cursor: null, surplus: [] }) {
   const found = new Map(surplus.map((name) => [JSON.stringify(name), name]));
   while (cursor !== "0" && found.size <= count) {

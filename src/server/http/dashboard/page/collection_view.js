@@ -34,7 +34,10 @@ const CONSUMERS = {
   ],
 };
 
-/** One instance per opened key, so a late reply cannot appear under another key. */
+/**
+ * The view of one collection. Each opened key gets its own instance, so a late reply cannot appear
+ * under another key.
+ */
 export class CollectionView {
   root = element("div", { className: "collection" });
   #api;

@@ -1,6 +1,10 @@
-// What the console knows about commands: completions and syntax from COMMAND DOCS, and flags from COMMAND.
+// What the console knows about commands: completions and syntax from COMMAND DOCS, and flags from
+// COMMAND.
 
-/** Commands without the `readonly` flag that change neither data nor the server. A container stands for all its subcommands. */
+/**
+ * Commands without the `readonly` flag that change neither data nor the server. A container command
+ * stands for all its subcommands.
+ */
 const HARMLESS = new Set(
   `ping echo select auth hello reset quit multi exec discard watch unwatch info time stats lastsave
   role readonly readwrite asking monitor command pubsub subscribe unsubscribe psubscribe punsubscribe
@@ -18,7 +22,9 @@ export class CommandCatalog {
   #docs;
   #readOnly = new Set();
 
-  /** Takes the replies of COMMAND DOCS and COMMAND. Either may be empty if the user may not run it. */
+  /**
+   * Takes the replies of COMMAND DOCS and COMMAND. Either may be empty if the user may not run it.
+   */
   constructor(docs = {}, infos = []) {
     this.#docs = new Map(Object.entries(docs));
     for (const [name, , flags] of infos.flatMap((info) => [info, ...info[9]])) {
@@ -26,7 +32,7 @@ export class CommandCatalog {
     }
   }
 
-  /** False for unknown commands too. */
+  /** Whether the command changes neither data nor the server. False for unknown commands. */
   isReadOnly(args) {
     const [name, subcommand] = args.slice(0, 2).map((arg) => String(arg).toLowerCase());
     return [name, `${name}|${subcommand}`].some((each) =>
@@ -44,7 +50,10 @@ export class CommandCatalog {
     return { syntax, summary: doc.summary ?? "" };
   }
 
-  /** Returns `{word, summary}` for each command, subcommand or option that completes the line's last word. */
+  /**
+   * Returns `{word, summary}` for each command, subcommand or option that completes the line's last
+   * word.
+   */
   completions(line) {
     const words = line.trimStart().split(/\s+/), start = words.pop().toUpperCase();
     const doc = this.#find(words)?.doc;
@@ -77,7 +86,7 @@ function tokensOf({ token, arguments: parts = [] }) {
   return [...token ? [token] : [], ...parts.flatMap(tokensOf)];
 }
 
-/** In the notation of Redis's manual. */
+/** Formats an argument's syntax in the notation of Redis's manual. */
 function syntaxOf({ name, type, display_text, token, flags = [], arguments: parts = [] }) {
   const isOptional = flags.includes("optional");
   let body = type === "pure-token" ? "" : display_text ?? name;

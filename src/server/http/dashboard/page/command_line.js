@@ -3,7 +3,10 @@ import { bytesOf, isBinary, quotedText, valueOf } from "./value_texts.js";
 
 const WORD = /\s*(?:"((?:[^"\\]|\\.)*)"|'((?:\\'|[^'])*)'|([^\s"']\S*))(?=\s|$)/ys;
 const ESCAPES = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
-/** JSON replies do not distinguish a status from a string. */
+/**
+ * Strings that are shown as status replies, because JSON replies do not distinguish a status from a
+ * string.
+ */
 const STATUSES = new Set(["OK", "PONG", "QUEUED", "RESET"]);
 
 /** Returns the arguments, each a string or `{base64}`; null if the quotes are unbalanced. */

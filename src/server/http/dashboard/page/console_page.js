@@ -23,7 +23,7 @@ export class ConsolePage {
   #catalog = new CommandCatalog();
   #loading = null;
   #history = [];
-  /** The recalled line; `history.length` for the new one. */
+  /** The index of the recalled line, or `history.length` for the new line. */
   #historyIndex = 0;
   #draft = "";
   #completions = [];
@@ -183,7 +183,7 @@ export class ConsolePage {
   }
 }
 
-/** Pub/Sub messages, MONITOR lines and other pushes. */
+/** Formats a Pub/Sub message, MONITOR lines or another push. */
 function pushText(push) {
   if (push.monitor !== undefined) return push.monitor.join("\n");
   if (push.message === undefined) return replyText(push);

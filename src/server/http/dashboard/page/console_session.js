@@ -1,4 +1,5 @@
-// The console's own WebSocket connection, so that SELECT, MULTI, SUBSCRIBE and blocking commands do not affect the feed.
+// The console's own WebSocket connection, so that SELECT, MULTI, SUBSCRIBE and blocking commands do
+// not affect the feed.
 
 const CLOSED = { error: "The connection was closed before the reply arrived." };
 

@@ -1,4 +1,5 @@
-// The entry point: creates the pages, passes the feed's messages to them and shows the connection state.
+// The entry point: creates the pages, passes the feed's messages to them and shows the connection
+// state.
 import { chartList } from "./chart_list.js";
 import { TimeChart } from "./charts.js";
 import { ConsolePage } from "./console_page.js";
@@ -20,16 +21,19 @@ const byId = (id) => document.getElementById(id);
 
 const state = {
   facts: null,
-  /** By name, once the first message has arrived. A page may have `samples` and `charts`, and `activate()`. */
+  /**
+   * The pages by name, once the first message has arrived. A page may have `samples`, `charts` and
+   * `activate()`.
+   */
   pages: {},
-  /** Null until the user chooses one. */
+  /** The time range of the charts in seconds, or null until the user chooses one. */
   windowS: null,
   notReadyReason: null,
   isLost: false,
   frame: 0,
 };
 const tiles = new Tiles(byId("tiles"), OVERVIEW_TILES);
-/** Null unless the server has a disk cache. */
+/** The disk cache's tiles, or null if the server has no disk cache. */
 let diskTiles = null;
 const tables = new ServerTables({
   nodes: byId("nodes"),
@@ -96,7 +100,9 @@ function onMessage({ facts, samples, now, slow, parameters }) {
   showBanner();
 }
 
-/** The first message of each connection. The charts keep their samples across reconnects. */
+/**
+ * Handles the first message of each connection. The charts keep their samples across reconnects.
+ */
 function onFacts(facts) {
   const before = state.facts;
   state.facts = facts;
@@ -140,7 +146,7 @@ function drawCharts() {
   });
 }
 
-/** The slider selects an earlier sample without a mouse. */
+/** Labels the slider, which selects an earlier sample without a mouse. */
 function showMoment() {
   const input = byId("moment"), ago = -Number(input.value);
   const text = ago === 0 ? "now" : `${durationText(ago)} ago`;

@@ -2,8 +2,8 @@
 import { element, setText } from "./dom.js";
 
 /**
- * A column has a `label`, and `text(row)` or, for a bar, `part(row)`. Its optional styles are `number`, `mono`,
- * `whole` (no line breaks) and `minor` (hidden on phones).
+ * A column has a `label`, and `text(row)` or, for a bar, `part(row)`. Its optional styles are
+ * `number`, `mono`, `whole` (no line breaks) and `minor` (hidden on phones).
  */
 export class DataTable {
   #columns;

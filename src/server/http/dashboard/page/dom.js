@@ -6,7 +6,10 @@ export function element(tag, properties = {}, ...children) {
   return node;
 }
 
-/** Leaves an unchanged text alone, which keeps the user's selection and spares screen readers. */
+/**
+ * Sets a node's text only if it differs, which keeps the user's selection and spares screen
+ * readers.
+ */
 export function setText(node, text) {
   if (node.textContent !== text) node.textContent = text;
 }

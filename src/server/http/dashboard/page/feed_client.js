@@ -1,4 +1,5 @@
-// The WebSocket connection that receives the dashboard feed. It authenticates, and reconnects automatically.
+// The WebSocket connection that receives the dashboard feed. It authenticates, and reconnects
+// automatically.
 
 const RETRY_MS_FIRST = 500;
 const RETRY_MS_MAX = 5000;
@@ -17,8 +18,8 @@ export class FeedClient {
   #isAwaitingLogin = false;
 
   /**
-   * The listener has `onMessage(message)`; `onState(state)` for "live" and "lost"; `onLoginNeeded(reason)`; and
-   * `lastAtMs()`, which returns the time of the last known sample.
+   * The listener has `onMessage(message)`; `onState(state)` for "live" and "lost";
+   * `onLoginNeeded(reason)`; and `lastAtMs()`, which returns the time of the last known sample.
    */
   constructor(url, listener) {
     this.#url = url;

@@ -71,7 +71,7 @@ function paint(plot, samples, windowS) {
   ctx.restore();
 }
 
-/** Rounded to canvas pixels. */
+/** Returns the position of a value on a scale, rounded to canvas pixels. */
 function place(plot, value, scale) {
   return Math.round(plot.valToPos(value, scale, true));
 }

@@ -7,10 +7,16 @@ import { countText, durationText } from "./number_texts.js";
 import { QueryRates } from "./query_rates.js";
 import { Tiles } from "./tiles.js";
 
-/** Hits under a prefix are sampled, and a batch's tokens are divided among its inputs. */
+/**
+ * Marks a figure as an estimate. Hits under a prefix are sampled, and a batch's tokens are divided
+ * among its inputs.
+ */
 const estimated = (isEstimate, text) => isEstimate ? `≈ ${text}` : text;
 
-/** `models` and `prefixes` sum a field. `rate` describes a history field over the chosen period. */
+/**
+ * The page's tiles. Their functions receive `models(field)` and `prefixes(field)`, which sum a
+ * field, and `rate(field)`, which describes a history field over the chosen period.
+ */
 const TILES = [
   {
     id: "saved-calls",
@@ -76,7 +82,10 @@ function countChart(id, title, series) {
   };
 }
 
-/** Calls made have their own chart, because they would vanish on the scale of those saved. */
+/**
+ * Returns the page's charts. Calls made have their own chart, because they would vanish on the
+ * scale of calls saved.
+ */
 function chartList(hasProxy) {
   return [
     countChart("saved-calls", "Model calls saved per second", [["saved", "c2", "savedCallsPerS"]]),
@@ -151,7 +160,7 @@ export class InferencePage {
     });
   }
 
-  /** The proxy's keys are counted by model instead. */
+  /** Returns the key prefixes, without the proxy's, whose keys are counted by model instead. */
   #namespaces() {
     const { namespaces, models } = this.#now;
     return namespaces.filter(({ name }) => name !== "proxy" || models.length === 0);

@@ -1,7 +1,8 @@
 // The key browser's requests to /v1.
 //
-// It never reads with GET, GETEX, HGETALL or JSON.GET: under a cache rule they wait, take a lease or miss a stale value.
-// It sends only commands that fit the key's type, so browsing causes no error replies.
+// It never reads with GET, GETEX, HGETALL or JSON.GET: under a cache rule they wait, take a lease
+// or miss a stale value. It sends only commands that fit the key's type, so browsing causes no
+// error replies.
 import { bytesOf } from "./value_texts.js";
 
 /** A search stops when it has this many keys, or has scanned 100,000. */
@@ -24,7 +25,10 @@ const LENGTH_COMMANDS = {
   stream: "XLEN",
 };
 
-/** Keys and values are strings, or `{base64}`. Failures throw an error whose message is for the user. */
+/**
+ * The key browser's client. Keys and values are strings, or `{base64}`. Failures throw an error
+ * whose message is for the user.
+ */
 export class KeyApi {
   database = 0;
   #credentials;
@@ -36,8 +40,9 @@ export class KeyApi {
   }
 
   /**
-   * Scans from a cursor ("0" at first) and returns `{keys, cursor}`. The scan is complete when the cursor is "0"
-   * again. A text without `*`, `?` or `[` matches anywhere in a key. `type` is "" for any.
+   * Scans from a cursor ("0" at first) and returns `{keys, cursor}`. The scan is complete when the
+   * cursor is "0" again. A text without `*`, `?` or `[` matches anywhere in a key. `type` is "" for
+   * any.
    */
   async find(text, type, cursor) {
     const isPattern = /[*?[]/.test(text);
@@ -65,7 +70,10 @@ export class KeyApi {
     return { keys: [...found.values()], cursor: next };
   }
 
-  /** Returns `{key, type, expiresAtMs, memoryBytes}` for the keys that still exist. What the user may not read is null. */
+  /**
+   * Returns `{key, type, expiresAtMs, memoryBytes}` for the keys that still exist. A field that the
+   * user may not read is null.
+   */
   async describe(keys) {
     if (keys.length === 0) return [];
     const replies = await this.commands(
@@ -78,8 +86,9 @@ export class KeyApi {
   }
 
   /**
-   * Returns `{key, type, expiresAtMs, memoryBytes, encoding, length, value, isComplete}`, or null for a missing key.
-   * `length` counts bytes or elements. `value` is a string's or JSON document's content, and null otherwise.
+   * Returns `{key, type, expiresAtMs, memoryBytes, encoding, length, value, isComplete}`, or null
+   * for a missing key. `length` counts bytes or elements. `value` is a string's or JSON document's
+   * content, and null otherwise.
    */
   async read(key) {
     const [{ result: type, error }, pttl, encoding, memory] = await this.commands([
@@ -124,7 +133,10 @@ export class KeyApi {
     return await this.command("SET", key, text, "KEEPTTL", "IFEQ", old) === "OK";
   }
 
-  /** Sets the TTL, or removes it for null. Returns the new expiry time, which a rule may cap, or null for a missing key. */
+  /**
+   * Sets the TTL, or removes it for null. Returns the new expiry time, which a rule may cap, or
+   * null for a missing key.
+   */
   async expire(key, seconds) {
     await this.command(...seconds === null ? ["PERSIST", key] : ["EXPIRE", key, seconds]);
     const pttl = await this.command("PTTL", key);
@@ -142,7 +154,9 @@ export class KeyApi {
     return result;
   }
 
-  /** Returns `{result}` or `{error}` for each command. Reads do not count as accesses for eviction. */
+  /**
+   * Returns `{result}` or `{error}` for each command. Reads do not count as accesses for eviction.
+   */
   async commands(commands) {
     const noTouch = this.#mayUseNoTouch ? [["CLIENT", "NO-TOUCH", "ON"]] : [];
     const select = this.database === 0 ? [] : [["SELECT", this.database]];

@@ -10,7 +10,7 @@ const TICK_MS = 1000;
 /** Orders `user:2` before `user:10`. */
 const collator = new Intl.Collator("en", { numeric: true });
 
-/** By the `data-sort` of a column header. */
+/** The sort orders, by the `data-sort` attribute of a column header. */
 const COMPARATORS = {
   name: (a, b) => collator.compare(a.name, b.name),
   type: (a, b) => collator.compare(typeText(a.type), typeText(b.type)),
@@ -24,7 +24,10 @@ export class KeyBrowser {
   #panel;
   #query = null;
   #cursor = "0";
-  /** By the JSON of the key: what `KeyApi.describe()` returned, its `name` and its `row`. */
+  /**
+   * The listed keys, by their JSON. Each has the fields from `KeyApi.describe()`, a `name` and a
+   * `row`.
+   */
   #entries = new Map();
   #sort = { column: "name", direction: 1 };
   /** Numbers the searches, so that the reply to an earlier one is ignored. */

@@ -41,7 +41,10 @@ export class KeyPanel {
     setInterval(() => this.#showTtl(), TICK_MS);
   }
 
-  /** The previous key is closed first, because its forms would act on the new one. */
+  /**
+   * Opens a key. The previous key is closed first, because its forms would otherwise act on the new
+   * one.
+   */
   async open(key) {
     if (this.#key !== key) this.close();
     this.#key = key;
@@ -173,7 +176,10 @@ export class KeyPanel {
     });
   }
 
-  /** Runs a request and reports its error. `run` gets a function that says whether the key is still open. */
+  /**
+   * Runs a request and reports its error. `run` gets a function that says whether the key is still
+   * open.
+   */
   async #try(run) {
     const generation = this.#generation, isCurrent = () => generation === this.#generation;
     this.#report("");

@@ -4,7 +4,9 @@
 const RATE_S_MIN = 0.5;
 
 export class QueryRates {
-  /** The indexes of the last message, with `queriesPerS` and `recentUs`, the mean latency or null. */
+  /**
+   * The indexes of the last message, with `queriesPerS` and `recentUs`, the mean latency or null.
+   */
   indexes = [];
   #before = null;
 
@@ -27,7 +29,9 @@ export class QueryRates {
   }
 }
 
-/** 0 for a new index, and after a restart or CONFIG RESETSTAT. */
+/**
+ * Returns a total's increase, which is 0 for a new index, and after a restart or CONFIG RESETSTAT.
+ */
 function increase(row, earlier, field) {
   return earlier === undefined ? 0 : Math.max(0, row[field] - earlier[field]);
 }

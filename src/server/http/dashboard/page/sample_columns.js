@@ -6,7 +6,7 @@ const HOLE_S = 3.5;
 export class SampleColumns {
   /** Unix time in seconds, ascending. */
   times = [];
-  /** By field. A gap is null. */
+  /** The columns by field name. A gap is null. */
   fields = new Map();
   families = [];
   /** Counts by bucket for each sample. A gap is null. */

@@ -142,7 +142,10 @@ export class ServerTables {
   }
 }
 
-/** Client buffers do not count towards maxmemory, but are drawn on the same scale. */
+/**
+ * Returns the rows of the memory table. Client buffers do not count towards maxmemory, but are
+ * drawn on the same scale.
+ */
 function memoryUses(memory) {
   const { usedBytes, indexBytes, searchBytes, freeSlotBytes, freePageBytes, limitBytes } = memory;
   const uses = [

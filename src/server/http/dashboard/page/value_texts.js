@@ -1,4 +1,5 @@
-// Keys and values as text. As in the JSON API, a value is a string, or `{base64}` if it is not UTF-8.
+// Keys and values as text. As in the JSON API, a value is a string, or `{base64}` if it is not
+// UTF-8.
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -52,7 +53,10 @@ export function argumentText(given) {
   return typeof value === "string" && /^[^\s\p{Cc}"'\\]+$/u.test(value) ? value : quotedText(value);
 }
 
-/** An argument from the slow log, which may have been truncated. Of long binary data only the start is shown. */
+/**
+ * Formats an argument from the slow log, which may have been truncated. Long binary data is cut to
+ * its start.
+ */
 export function loggedArgumentText(base64) {
   const bytes = bytesOf({ base64 });
   const [suffix = "", omitted = 0] = /\.\.\. \((\d+) more bytes\)$/.exec(atob(base64)) ?? [];
@@ -87,8 +91,9 @@ export function hexLines(bytes) {
 }
 
 /**
- * Indents a JSON object or array; null for any other text. It works on tokens, because parsing would round large
- * numbers and reorder members. Numbers in an array stay on one line, as they are usually vectors.
+ * Indents a JSON object or array; null for any other text. It works on tokens, because parsing
+ * would round large numbers and reorder members. Numbers in an array stay on one line, as they are
+ * usually vectors.
  */
 export function formattedJson(text) {
   if (!/^\s*[[{]/.test(text)) return null;

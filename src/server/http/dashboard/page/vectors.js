@@ -10,7 +10,7 @@ export const VECTOR_TYPES = {
   UINT8: [1, 3, (view, at) => view.getUint8(at)],
 };
 
-/** Null if the length does not fit the type. */
+/** Decodes the bytes as numbers. Returns null if their length does not fit the type. */
 export function vectorOf(bytes, type) {
   const [size, digits, read] = VECTOR_TYPES[type];
   if (bytes.length === 0 || bytes.length % size !== 0) return null;
@@ -29,7 +29,10 @@ export function isLikelyFloat32(bytes) {
     numbers.every((number) => number === 0 || isOrdinary(number));
 }
 
-/** Such as `FLOAT32 × 2 [0.5, -1]`; null if the length does not fit the type. */
+/**
+ * Formats a vector, such as `FLOAT32 × 2 [0.5, -1]`. Returns null if the length does not fit the
+ * type.
+ */
 export function vectorText(bytes, type) {
   const numbers = vectorOf(bytes, type);
   return numbers === null ? null : `${type} × ${numbers.length} [${numbers.join(", ")}]`;
