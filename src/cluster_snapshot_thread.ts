@@ -32,13 +32,13 @@ const REST_MS = 0.5;
 
 scope.onmessage = ({ data }) => {
   try {
-    scope.postMessage({ file: walk(data) });
+    scope.postMessage({ file: writeSnapshotFile(data) });
   } catch (error) {
     scope.postMessage({ error: failureText(error) });
   }
 };
 
-function partOf(slots: readonly SlotRange[]): SnapshotPart {
+function slotFilter(slots: readonly SlotRange[]): SnapshotPart {
   const mask = slotMask(slots);
   return {
     has: (shard, ref) => {
@@ -48,7 +48,7 @@ function partOf(slots: readonly SlotRange[]): SnapshotPart {
   };
 }
 
-function walk({ start, directory, sequence, slots }: WalkMessage): string {
+function writeSnapshotFile({ start, directory, sequence, slots }: WalkMessage): string {
   const memory = start.storeMemory as StoreMemory, clock = new Clock(memory.clock);
   const sleeper = new Int32Array(new SharedArrayBuffer(4));
   let restedAtMs = performance.now();
@@ -65,6 +65,6 @@ function walk({ start, directory, sequence, slots }: WalkMessage): string {
       restedAtMs = performance.now();
     },
     isScratch: true,
-    ...slots === null ? {} : { part: partOf(slots) },
+    ...slots === null ? {} : { part: slotFilter(slots) },
   }).temporaryName;
 }

@@ -70,10 +70,10 @@ const errors = new NatsErrorLog((text) => serverLog("warning", text));
 reportFailures((error) => fail(error, false), (error) => {
   // The NATS client removes its listeners from a socket that can still fail. Such an error is not
   // fatal, because the client reconnects anyway.
-  const isOfSocket = error instanceof Error &&
+  const isSocketError = error instanceof Error &&
     ("syscall" in error || error.message.startsWith("received fatal alert"));
-  if (isOfSocket) errors.report("use the connection", error);
-  return isOfSocket;
+  if (isSocketError) errors.report("use the connection", error);
+  return isSocketError;
 });
 
 let node: Node | null = null;
@@ -152,7 +152,8 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
   const { clusterReplicaReply: reply } = config;
   clusterState.redirectsWrites = reply === "auto" ? !streams.isLegacy : reply === "moved";
   const loader = createLoader(start, store, settings, inboxes);
-  const disk = openScratchDirectory(`${dataDir}/cluster`), walk = createWalker(start, disk.path);
+  const disk = openScratchDirectory(`${dataDir}/cluster`),
+    walk = createSnapshotWriter(start, disk.path);
   const snapshots = new JetStreamSnapshots({
     snapshotStore: streams.snapshots,
     disk,
@@ -336,7 +337,7 @@ function openScratchDirectory(path: string): DirectoryDisk {
  * Returns a function that has the snapshot thread write a file, and resolves to the file's name.
  * Files are written one at a time.
  */
-function createWalker(
+function createSnapshotWriter(
   start: LogThreadStart,
   directory: string,
 ): (slots: readonly SlotRange[] | null) => Promise<string> {

@@ -14,7 +14,7 @@ import { failureText } from "./process/thread_failure.ts";
 import { Store } from "./store/store.ts";
 import { Ring } from "./wal/ring.ts";
 
-const LOOK_MS = 10;
+const POLL_MS = 10;
 
 interface WorkerScope {
   onmessage: ((event: MessageEvent<DiskThreadStart>) => void) | null;
@@ -49,8 +49,8 @@ function run({ config, file, storeMemory, settingsMemory, ringMemory }: DiskThre
     const restMs = demoter.step();
     effects?.close();
     if (restMs === null) store.disk.sleep(IDLE_MS);
-    for (let leftMs = restMs ?? 0; leftMs > 0; leftMs -= LOOK_MS) {
-      Atomics.wait(neverSet, 0, 0, Math.min(leftMs, LOOK_MS));
+    for (let leftMs = restMs ?? 0; leftMs > 0; leftMs -= POLL_MS) {
+      Atomics.wait(neverSet, 0, 0, Math.min(leftMs, POLL_MS));
       if (demoter.isSampleOutdated) break;
     }
   }

@@ -132,8 +132,8 @@ export const LARGE_CHUNKS_KEPT_MAX = 64;
  * How many buffers for long replies and for long requests a worker keeps in WebAssembly memory,
  * where copies are fastest.
  */
-export const LARGE_CHUNKS_NEAR = 8;
-export const READ_BUFFERS_NEAR = 16;
+export const LARGE_CHUNKS_FAST_COPY = 8;
+export const READ_BUFFERS_FAST_COPY = 16;
 /**
  * Ranges of large values up to this size are copied into the reply, which is cheaper than a pin and
  * a separate write.

@@ -80,7 +80,7 @@ import { counted } from "./config/counted.ts";
 
 const EXIT_USAGE = 2;
 /** The extension of the thread entry points: `.ts` in the source, `.js` in the npm package. */
-const ENDING = import.meta.url.slice(import.meta.url.lastIndexOf("."));
+const EXTENSION = import.meta.url.slice(import.meta.url.lastIndexOf("."));
 
 const logStream = new LogStream({ writeSync: writeStderr, write: writeStderrAsync });
 /**
@@ -108,7 +108,7 @@ function exit(exitCode: number): void {
 
 /** Returns the configuration, including the password from its file. Exits on an error. */
 async function readConfig(): Promise<Config> {
-  const texts = readPlainLine(Deno.args) ?? await readOtherLine();
+  const texts = readPlainLine(Deno.args) ?? await readFullCommandLine();
   const environment = readEnvironment();
   isLogJson = (texts.get("log-format") ?? environment.MAYFLY_LOG_FORMAT) === "json";
   const parsed = parseConfig(texts, environment, readHostFacts(), readConfigText);
@@ -123,7 +123,7 @@ async function readConfig(): Promise<Config> {
 }
 
 /** Parses a command line that is more than flags and values. Exits after help or an error. */
-async function readOtherLine(): Promise<LineTexts> {
+async function readFullCommandLine(): Promise<LineTexts> {
   const { readCommandLine } = await import(
     "./config/command_line.ts"
   );
@@ -138,8 +138,8 @@ async function serve(): Promise<void> {
   const startedAtMs = Date.now();
   const fitted = fitReservation(await readConfig());
   if ("error" in fitted) refuse(fitted.error, EXIT_ENVIRONMENT);
-  const { config: asked, reservation } = fitted;
-  const claims = new PortClaims(), { config, skipped } = await claimPorts(claims, asked);
+  const { config: requested, reservation } = fitted;
+  const claims = new PortClaims(), { config, skipped } = await claimPorts(claims, requested);
   const tls = TlsFiles.of(config)?.read() ?? null;
   if (tls !== null && "error" in tls) refuse(tls.error, EXIT_ENVIRONMENT);
 
@@ -158,7 +158,7 @@ async function serve(): Promise<void> {
   const rules = readUsers(config);
   const ring = openRing(config);
   if (config.fileParameters.length > 0) {
-    await applyFile(config, settings, config.cluster === null ? ring : null, logger);
+    await applyConfigFile(config, settings, config.cluster === null ? ring : null, logger);
   }
   const usersMemory = createUsersMemory(
     usersText(
@@ -207,7 +207,7 @@ async function serve(): Promise<void> {
       // The cluster thread may not have bound the C library yet.
       if (clusterMemory === null) revokeFfi();
     },
-    onCheck: clients.look,
+    onCheck: clients.probe,
     isBusy: createBusyTest(),
     ...ring === null ? {} : {
       snapshot: () => log?.snapshot() ?? Promise.resolve("starting"),
@@ -215,7 +215,7 @@ async function serve(): Promise<void> {
     },
     askCluster: (request) => log?.askCluster(request),
     rewriteConfig: (values) =>
-      rewriteFile(
+      rewriteConfig(
         config,
         values,
         settings,
@@ -305,24 +305,24 @@ function logStartup(config: Config, settings: Settings, ring: Ring | null, logge
  */
 async function claimPorts(
   claims: PortClaims,
-  asked: Config,
+  requested: Config,
 ): Promise<{ config: Config; skipped: readonly string[] }> {
-  const probed = await claims.claim(asked.hosts, asked.port ?? 0);
+  const probed = await claims.claim(requested.hosts, requested.port ?? 0);
   if ("error" in probed) refuse(probed.error, EXIT_ENVIRONMENT);
-  if (asked.unixSocket !== null) {
-    const taken = await freeUnixSocket(asked.unixSocket);
+  if (requested.unixSocket !== null) {
+    const taken = await freeUnixSocket(requested.unixSocket);
     if (taken !== null) refuse(taken, EXIT_ENVIRONMENT);
   }
   const { hosts, port } = probed.ok;
   const config: Config = {
-    ...asked,
-    absoluteDataDir: resolve(asked.dataDir),
+    ...requested,
+    absoluteDataDir: resolve(requested.dataDir),
     hosts,
-    port: asked.port === null ? null : port,
-    httpPort: await claimPort(claims, "http-port", asked.httpPort, hosts),
-    tlsPort: await claimPort(claims, "tls-port", asked.tlsPort, hosts),
-    httpsPort: await claimPort(claims, "https-port", asked.httpsPort, hosts),
-    proxyPort: await claimPort(claims, "proxy-port", asked.proxyPort, hosts),
+    port: requested.port === null ? null : port,
+    httpPort: await claimPort(claims, "http-port", requested.httpPort, hosts),
+    tlsPort: await claimPort(claims, "tls-port", requested.tlsPort, hosts),
+    httpsPort: await claimPort(claims, "https-port", requested.httpsPort, hosts),
+    proxyPort: await claimPort(claims, "proxy-port", requested.proxyPort, hosts),
   };
   return { config, skipped: probed.ok.skipped };
 }
@@ -332,7 +332,7 @@ function limitClients(
   config: Config,
   settings: Settings,
   logger: Logger,
-): { capacity: ClientCapacity; look: () => void } {
+): { capacity: ClientCapacity; probe: () => void } {
   const capacity = findClientCapacity(config, config.clientsMax);
   const warnOfFiles = (filesMax: number, wanted: number) =>
     logger.warning(
@@ -347,15 +347,15 @@ function limitClients(
   const clientFiles = new ClientFiles(settings, capacity);
   return {
     capacity,
-    look: () => {
-      const wanted = settings.clientsMax, filesMax = clientFiles.look();
+    probe: () => {
+      const wanted = settings.clientsMax, filesMax = clientFiles.probe();
       if (filesMax !== null) warnOfFiles(filesMax, wanted);
     },
   };
 }
 
 /** Implements CONFIG REWRITE. Throws on failure. */
-function rewriteFile(
+function rewriteConfig(
   config: Config,
   values: ReadonlyMap<FlagName, string>,
   settings: Settings,
@@ -382,7 +382,7 @@ function rewriteFile(
 /**
  * Applies the config file's directives that exist only as CONFIG SET parameters. Exits on an error.
  */
-async function applyFile(
+async function applyConfigFile(
   config: Config,
   settings: Settings,
   log: Ring | null,
@@ -400,7 +400,7 @@ async function applyFile(
 }
 
 /** Keeps the directory lock from being garbage collected. */
-const heldToTheEnd: DirectoryLock[] = [];
+const directoryLocks: DirectoryLock[] = [];
 
 /**
  * Locks the data directory, or exits, and creates the WAL's ring. Returns null without persistence.
@@ -411,7 +411,7 @@ function openRing(
   if (!isPersistent && cluster === null) return null;
   const locked = lockDirectory(dataDir);
   if ("error" in locked) refuse(locked.error, EXIT_ENVIRONMENT);
-  heldToTheEnd.push(locked.ok);
+  directoryLocks.push(locked.ok);
   const wanted = Math.max(RING_BYTES_MIN, workerCount * RING_BYTES_PER_WORKER);
   const ring = new Ring(createRingMemory(2 ** Math.ceil(Math.log2(wanted))));
   // In a cluster, a sync is a commit to the replication log.
@@ -427,7 +427,7 @@ function spawnThread(
   entry: "worker_thread" | "wal_thread" | "snapshot_thread" | "cluster_thread" | "disk_thread",
   name: string,
 ): Worker {
-  return new Worker(new URL(`./${entry}${ENDING}`, import.meta.url), { type: "module", name });
+  return new Worker(new URL(`./${entry}${EXTENSION}`, import.meta.url), { type: "module", name });
 }
 
 /** Returns the RDB file to import if the data directory has one and no data of its own, or null. */
@@ -529,7 +529,7 @@ function createRunId(): string {
 /**
  * Logs an uncaught error in one line, and exits with a code that distinguishes bugs from misuse.
  */
-function stopBroken(error: unknown): void {
+function exitOnUncaughtError(error: unknown): void {
   const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
   const denied = error instanceof Deno.errors.NotCapable;
   logFatal(text);
@@ -538,11 +538,11 @@ function stopBroken(error: unknown): void {
 
 addEventListener("unhandledrejection", (event) => {
   event.preventDefault();
-  stopBroken(event.reason);
+  exitOnUncaughtError(event.reason);
 });
 addEventListener("error", (event) => {
   event.preventDefault();
-  stopBroken(event.error ?? event.message);
+  exitOnUncaughtError(event.error ?? event.message);
 });
 
 /** Runs a subcommand other than `serve`, and exits. */
@@ -561,4 +561,4 @@ async function runClientTool(): Promise<void> {
 }
 
 const run = TOOLS.includes(Deno.args[0]) ? runClientTool : serve;
-run().catch(stopBroken);
+run().catch(exitOnUncaughtError);

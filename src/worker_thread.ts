@@ -130,12 +130,12 @@ async function start(message: StartMessage): Promise<void> {
   captureConsole((text) => parts.logger.warning(text));
   bus = parts.bus;
   const log = await openLog(message, parts);
-  const trouble = parts.users.refresh();
-  if (trouble !== null) {
+  const usersError = parts.users.refresh();
+  if (usersError !== null) {
     const [flag, path] = config.userFile === null
       ? ["--config", config.configPath]
       : ["--aclfile", config.userFile];
-    return refuse(`${flag} ${JSON.stringify(path)}: ${trouble}`);
+    return refuse(`${flag} ${JSON.stringify(path)}: ${usersError}`);
   }
   const nodes = await linkNodes(message, parts, log.cluster);
   const services = createServices(message, parts, log, nodes);
@@ -166,14 +166,14 @@ async function start(message: StartMessage): Promise<void> {
   if (refused !== null) return refuse(refused);
   const tls = await createTlsPorts(config, workerIndex, settings, servers, parts.logger);
   const opened = tls?.open() ?? Promise.resolve();
-  const endChores = startPeriodicTasks(parts, services, log, nodes, engine, sweeper);
+  const stopPeriodicTasks = startPeriodicTasks(parts, services, log, nodes, engine, sweeper);
   stop = async () => {
     tls?.close();
     // Keep the bus open, because other workers may still wait for this one's answers.
     await awaitInRuntime(Promise.all([tcp.stop(), http.stop(), proxy?.stop()]));
     if (turns instanceof LoopTurns) turns.close();
     log.recorder?.close();
-    endChores();
+    stopPeriodicTasks();
   };
   void parts.bus.reader.run();
   void engine.disk?.followTail();

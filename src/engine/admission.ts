@@ -80,15 +80,15 @@ export class Admission {
   constructor(
     context: CommandContext,
     effects: EffectLog | null,
-    room: MemoryReservation,
+    reservation: MemoryReservation,
     router: Router | null,
     metrics: WorkerMetrics,
   ) {
     const { config } = context.services;
     this.#context = context;
     this.#effects = effects;
-    this.#reservation = room;
-    this.memory = new MemoryAdmission(context, room, metrics);
+    this.#reservation = reservation;
+    this.memory = new MemoryAdmission(context, reservation, metrics);
     this.pause = new ClientPause(context);
     this.#router = router;
     this.#hasDiskCache = context.store.disk.isOn;
@@ -141,8 +141,10 @@ export class Admission {
       const denial = session.permissions.denial(command, c.batch, c.first, c.argCount);
       if (denial !== null) return this.#deny(denial, path);
     }
-    const isSent = path <= QUEUEING;
-    if (isSent && (session.subscriptions !== null || this.#isLoading || this.#logState !== 0)) {
+    const isFromClient = path <= QUEUEING;
+    if (
+      isFromClient && (session.subscriptions !== null || this.#isLoading || this.#logState !== 0)
+    ) {
       const error = this.#checkState(command);
       if (error !== null) return error;
     }
@@ -156,11 +158,11 @@ export class Admission {
     if (path === IN_EXEC) return null;
     const effects = this.#effects, router = this.#router;
     const failure = effects !== null && command.mayWrite ? effects.rejectionReason() : null;
-    const mayRead = !this.#isReplica || !isSent || this.#mayReadFromReplica(command);
+    const mayRead = !this.#isReplica || !isFromClient || this.#mayReadFromReplica(command);
     if (router !== null && router.isActive) {
       // A redirection takes precedence over the pause, as in Redis, but forwarding must not bypass
       // it.
-      const paused = this.#isPaused && isSent && router.mayForward(command)
+      const paused = this.#isPaused && isFromClient && router.mayForward(command)
         ? this.#checkPause(command, path)
         : null;
       if (paused !== null) return paused;
@@ -174,7 +176,7 @@ export class Admission {
     if (!mayRead) return errors.ONLY_PRIMARY;
     if (command.load !== undefined) {
       const loading = command.load(c);
-      if (loading !== null) return isSent ? Wait.toRetry(WORK, loading) : SCRIPT_NOT_LOADED;
+      if (loading !== null) return isFromClient ? Wait.toRetry(WORK, loading) : SCRIPT_NOT_LOADED;
     }
     if (this.#isPaused && path !== IN_SCRIPT) {
       const wait = this.#checkPause(command, path);
@@ -186,7 +188,7 @@ export class Admission {
     if (session.hasInputEnded && path === FROM_CLIENT && isBlockingPop(command)) {
       return Wait.toRetry(KEYS);
     }
-    if (failure === null || this.#isRescue(command, path)) {
+    if (failure === null || this.#isFlushOfFullLog(command, path)) {
       const decision = this.#checkMemory(command, path);
       return decision ?? (effects === null ? null : this.#reserveLogSpace(effects, command, path));
     }
@@ -313,7 +315,7 @@ export class Admission {
    * Whether the command is a flush, which is allowed when the replication log is nearly full: it
    * logs only a few bytes, and lets the log shrink.
    */
-  #isRescue(command: Command, path: EntryPath): boolean {
+  #isFlushOfFullLog(command: Command, path: EntryPath): boolean {
     return (command === FLUSHALL || command === FLUSHDB) && path === FROM_CLIENT &&
       this.#context.services.cluster?.logState === LOG_NEARLY_FULL;
   }
@@ -379,7 +381,7 @@ export class Admission {
         : 0);
     if (path === FROM_CLIENT) {
       if (!effects.admit(bytes, c.nowMs, referredBytes(batch, first, argCount))) {
-        const isRescued = this.#isRescue(command, path) && effects.admitHeld(bytes);
+        const isRescued = this.#isFlushOfFullLog(command, path) && effects.admitHeld(bytes);
         return isRescued ? null : waitForLogSpace(effects);
       }
       return command.isWrite && effects.isTooLong(ownBytes) ? errors.OUT_OF_MEMORY : null;

@@ -69,8 +69,8 @@ export class BatchAccounts {
   #shortCount = 0;
   readonly #isAlone = new Uint8Array(BATCH_COMMANDS_MAX);
   /** The batch's commands that were rejected. */
-  readonly #isRefused = new Uint8Array(BATCH_COMMANDS_MAX);
-  #refusedCount = 0;
+  readonly #isRejected = new Uint8Array(BATCH_COMMANDS_MAX);
+  #rejectedCount = 0;
   /**
    * The index of the first command that is not in the slow log yet (initially -1), and its start
    * time.
@@ -87,7 +87,7 @@ export class BatchAccounts {
    * time is already recorded.
    */
   #countedTo = 0;
-  #countedRest = 0;
+  #countedGrouped = 0;
   /** The last error that a call from the running script received. */
   #scriptError: string | null = null;
 
@@ -110,10 +110,10 @@ export class BatchAccounts {
     this.#startMs = this.#isTimed || this.logsAll ? performance.now() : 0;
     this.#unloggedFrom = -1;
     this.#unloggedSinceMs = this.#startMs;
-    this.#countedTo = this.#countedRest = 0;
-    if (this.#refusedCount > 0) {
-      this.#isRefused.fill(0);
-      this.#refusedCount = 0;
+    this.#countedTo = this.#countedGrouped = 0;
+    if (this.#rejectedCount > 0) {
+      this.#isRejected.fill(0);
+      this.#rejectedCount = 0;
     }
   }
 
@@ -162,9 +162,16 @@ export class BatchAccounts {
     counters[COUNTER.hits] += c.hits;
     counters[COUNTER.misses] += c.misses;
     c.hits = c.misses = 0;
-    const restCount = next - from - this.#aloneCount - this.#refusedCount;
-    const restMs = Math.max(0, this.#unloggedSinceMs - this.#startMs - this.#aloneMs);
-    this.#count(c.session, this.#numberOf, from, next, restCount, restMs * 1e6 / restCount);
+    const groupedCount = next - from - this.#aloneCount - this.#rejectedCount;
+    const groupedMs = Math.max(0, this.#unloggedSinceMs - this.#startMs - this.#aloneMs);
+    this.#count(
+      c.session,
+      this.#numberOf,
+      from,
+      next,
+      groupedCount,
+      groupedMs * 1e6 / groupedCount,
+    );
     for (const reply of [c.loudReply, silent]) {
       this.#attributeErrors(reply, this.#batch, this.#numberOf);
       // The running command may hold positions in these lists, so overwrite the entries instead of
@@ -176,8 +183,8 @@ export class BatchAccounts {
 
   /** Marks a command as rejected, so that it is neither timed nor put in the slow log. */
   noteRefused(command: number): void {
-    this.#isRefused[command] = 1;
-    this.#refusedCount++;
+    this.#isRejected[command] = 1;
+    this.#rejectedCount++;
   }
 
   /**
@@ -364,7 +371,7 @@ export class BatchAccounts {
     next: number,
     wallMs: () => number,
   ): void {
-    const restCount = next - from - this.#aloneCount - this.#refusedCount;
+    const groupedCount = next - from - this.#aloneCount - this.#rejectedCount;
     let elapsedMs: number;
     if (this.logsAll) {
       const nowMs = performance.now();
@@ -372,13 +379,13 @@ export class BatchAccounts {
       this.#logUpTo(session, batch, numberOf, from, next, nowMs);
     } else if (this.#isTimed) elapsedMs = performance.now() - this.#startMs;
     // If the wall clock has stepped during the batch, this reports one slow command.
-    else elapsedMs = restCount > 0 ? wallMs() - toWallMs(this.#nowMs) : 0;
+    else elapsedMs = groupedCount > 0 ? wallMs() - toWallMs(this.#nowMs) : 0;
     // Only an unexplained delay is a reason to time each command of the next batch.
     this.#wasSlow = elapsedMs - this.#expectedMs >= SLOW_BATCH_MS;
-    const restMs = restCount > 0 ? Math.max(0, elapsedMs - this.#aloneMs) / restCount : 0;
-    this.#count(session, numberOf, from, next, restCount, restMs * 1e6);
-    if (this.#wasSlow && restCount > 0) {
-      this.#noteSlowShare(session, batch, numberOf, from, next, restMs);
+    const groupedMs = groupedCount > 0 ? Math.max(0, elapsedMs - this.#aloneMs) / groupedCount : 0;
+    this.#count(session, numberOf, from, next, groupedCount, groupedMs * 1e6);
+    if (this.#wasSlow && groupedCount > 0) {
+      this.#logSlowGroup(session, batch, numberOf, from, next, groupedMs);
     }
     this.#shortCount = 0;
     if (this.#aloneCount > 0) {
@@ -389,33 +396,35 @@ export class BatchAccounts {
   }
 
   /**
-   * Counts the uncounted commands before `next`. `restCount` is the number of the batch's commands
-   * that were not timed alone, and `restNs` is their mean time.
+   * Counts the uncounted commands before `next`. `groupedCount` is the number of the batch's
+   * commands that were not timed alone, and `groupedNs` is their mean time.
    */
   #count(
     session: Session,
     numberOf: Int16Array,
     from: number,
     next: number,
-    restCount: number,
-    restNs: number,
+    groupedCount: number,
+    groupedNs: number,
   ): void {
-    const untimed = restCount - this.#countedRest;
-    if (this.#isTimed && untimed > 0) this.metrics.observe(restNs * untimed, untimed, this.#weight);
+    const untimed = groupedCount - this.#countedGrouped;
+    if (this.#isTimed && untimed > 0) {
+      this.metrics.observe(groupedNs * untimed, untimed, this.#weight);
+    }
     let count = 0;
     // Pipelines repeat one command, so a whole run is counted with one update.
     for (let first = Math.max(from, this.#countedTo); first < next;) {
       const number = numberOf[first];
       let end = first + 1;
       while (end < next && numberOf[end] === number) end++;
-      if (number >= 0) this.#countRun(number, first, end, restNs);
+      if (number >= 0) this.#countRun(number, first, end, groupedNs);
       if (number !== QUEUED) count += end - first;
       first = end;
     }
     this.metrics.counters[COUNTER.commands] += count;
     session.commandCount += count;
     this.#countedTo = next;
-    this.#countedRest = restCount;
+    this.#countedGrouped = groupedCount;
   }
 
   /** Counts the error replies of a batch, by code and by command. */
@@ -433,7 +442,7 @@ export class BatchAccounts {
       if (command < 0 || numberOf[command] < 0) continue;
       const number = numberOf[command];
       // A write can also be refused for memory or the WAL while it runs in a group.
-      const isRefused = this.#isRefused[command] !== 0 ||
+      const isRefused = this.#isRejected[command] !== 0 ||
         (!TABLE[number].needsLua && /^(?:OOM|MISCONF) /.test(texts[i]));
       if (isRefused) this.metrics.commands.reject(number);
       else this.metrics.commands.fail(number);
@@ -441,31 +450,31 @@ export class BatchAccounts {
   }
 
   /** Counts the commands `[first, end)`, which all have the command number `number`. */
-  #countRun(number: number, first: number, end: number, restNs: number): void {
+  #countRun(number: number, first: number, end: number, groupedNs: number): void {
     const commands = this.metrics.commands;
     commands.count(number, end - first);
     if (!this.#isTimed) return;
     let timed = end - first;
-    if (this.#aloneCount + this.#refusedCount > 0) {
+    if (this.#aloneCount + this.#rejectedCount > 0) {
       for (let command = first; command < end; command++) {
-        timed -= this.#isAlone[command] + this.#isRefused[command];
+        timed -= this.#isAlone[command] + this.#isRejected[command];
       }
     }
-    if (timed > 0) commands.observe(number, restNs, timed, this.#weight);
+    if (timed > 0) commands.observe(number, groupedNs, timed, this.#weight);
   }
 
   /** Logs one command of a slow batch if the mean time of its grouped commands is long. */
-  #noteSlowShare(
+  #logSlowGroup(
     session: Session,
     batch: RequestBatch,
     numberOf: Int16Array,
     from: number,
     next: number,
-    restMs: number,
+    groupedMs: number,
   ): void {
     for (let i = from; i < next; i++) {
-      if (this.#isAlone[i] + this.#isRefused[i] !== 0 || numberOf[i] < 0) continue;
-      this.#noteSlow(session, batch, i, numberOf[i], restMs);
+      if (this.#isAlone[i] + this.#isRejected[i] !== 0 || numberOf[i] < 0) continue;
+      this.#noteSlow(session, batch, i, numberOf[i], groupedMs);
       return;
     }
   }
@@ -518,7 +527,7 @@ export class BatchAccounts {
     let count = 0;
     for (let command = first; command < next; command++) {
       const number = numberOf[command];
-      if (number < 0 || this.#isRefused[command] !== 0) continue;
+      if (number < 0 || this.#isRejected[command] !== 0) continue;
       commands[count] = command;
       numbers[count++] = number;
     }

@@ -64,14 +64,14 @@ export class ChangeRunner {
   readonly #metrics: WorkerMetrics;
   readonly #shards: HeldShards;
   /** Set under the lock if no amount of eviction can make the running write fit. */
-  #isHopeless = false;
+  #cannotFit = false;
 
   constructor(
     context: CommandContext,
     effects: EffectLog | null,
     admission: Admission,
     numbers: Int16Array,
-    room: MemoryReservation,
+    reservation: MemoryReservation,
     metrics: WorkerMetrics,
     shards: HeldShards,
   ) {
@@ -80,10 +80,10 @@ export class ChangeRunner {
     this.#effects = effects;
     this.#admission = admission;
     this.#numbers = numbers;
-    this.#reservation = room;
+    this.#reservation = reservation;
     this.#metrics = metrics;
     this.#shards = shards;
-    this.rules = new WriteRules(context, effects, room);
+    this.rules = new WriteRules(context, effects, reservation);
   }
 
   /**
@@ -98,7 +98,7 @@ export class ChangeRunner {
       command.valueArgument > 0 && c.staging.isStaged(c.batch, c.first + command.valueArgument) &&
       !command.appends
     ) {
-      if (this.#isToWait()) return next - 1;
+      if (this.#waitsForLogSpace()) return next - 1;
       if (!this.#reservation.stageArguments(command)) return next;
     }
     c.retry.clear();
@@ -111,12 +111,12 @@ export class ChangeRunner {
       this.#runHandler(command);
       if (c.retry.isRequested) {
         this.#shards.setKeys(c, command);
-        this.#runAgain(command);
+        this.#retry(command);
       }
       // A staged block belongs to an argument of this command, so the group ends here.
       if (c.retry.isRequested || !c.staging.isEmpty || this.keys.isDue) break;
       if (done === GROUP_MAX || next === count) break;
-      const following = this.#following(command, next);
+      const following = this.#nextInGroup(command, next);
       if (following === null) break;
       command = following;
       c.first = c.batch.commandArg[next];
@@ -139,20 +139,20 @@ export class ChangeRunner {
     this.#countGroup(group);
     if (c.retry.isRequested) {
       // A staged block may be the only copy of a value, so such a command cannot be restarted.
-      if (c.staging.isEmpty && this.#isToWait()) {
+      if (c.staging.isEmpty && this.#waitsForLogSpace()) {
         c.reply.rewind();
         c.retry.clear();
-        this.#isHopeless = false;
+        this.#cannotFit = false;
         this.#end();
         return next - 1;
       }
       this.#shards.setKeys(c, command);
-      this.#runAgain(command);
+      this.#retry(command);
       if (c.retry.needsDisk) {
         this.#waitForDisk(command);
         next--;
       }
-      this.#endTries();
+      this.#endRetries();
     }
     this.#end();
     return next;
@@ -173,7 +173,7 @@ export class ChangeRunner {
   /** Runs a CHANGE_ALL command. */
   runAll(command: Command): void {
     const c = this.#context;
-    if (this.#isToWait()) return;
+    if (this.#waitsForLogSpace()) return;
     if (command.valueArgument !== 0 && !this.#reservation.stageArguments(command)) return;
     if (command.prepare !== undefined && !command.prepare(c)) return;
     this.#shards.setKeys(c, command);
@@ -182,11 +182,11 @@ export class ChangeRunner {
     c.retry.clear();
     this.#allowOverdraft(command);
     this.#runLocked(command);
-    this.#runAgain(command);
+    this.#retry(command);
     this.#releaseMemory(command);
     if (c.retry.needsDisk) this.#waitForDisk(command);
     else this.#countGroup(keysOf(c, command).count);
-    this.#endTries();
+    this.#endRetries();
     this.#end();
     c.targetIndex = 0;
   }
@@ -200,10 +200,10 @@ export class ChangeRunner {
     c.reply.mark();
     this.#allowOverdraft(command);
     this.#runHandler(command);
-    this.#runAgain(command);
+    this.#retry(command);
     this.#releaseMemory(command);
     account.overdraft = overdraft;
-    return this.#endTries();
+    return this.#endRetries();
   }
 
   /**
@@ -224,7 +224,7 @@ export class ChangeRunner {
     const c = this.#context,
       store = this.#store,
       isLoan = command.copiesValue && !command.deniesOom;
-    if (this.#isHopeless || isLoan && store.account.overdraftBytes > 0) {
+    if (this.#cannotFit || isLoan && store.account.overdraftBytes > 0) {
       for (const hash of keyHashesOf(c, command)) store.freeDeleted(store.shardOf(hash));
       if (c.targetIndex !== 0) store.freeDeleted(store.shardOf(c.targetHash));
     }
@@ -235,18 +235,18 @@ export class ChangeRunner {
    * Retries a write as long as its retry requests can be met. Only memory can be provided under a
    * shard's lock. For any other request, the caller unlocks and calls this method again.
    */
-  #runAgain(command: Command): void {
+  #retry(command: Command): void {
     const c = this.#context;
-    for (let helps = 0, evictions = 0; c.retry.isRequested;) {
-      if (c.isLocked) this.#isHopeless = this.#reservation.cannotFit(command);
-      if (this.#isHopeless) return;
+    for (let preparations = 0, evictions = 0; c.retry.isRequested;) {
+      if (c.isLocked) this.#cannotFit = this.#reservation.cannotFit(command);
+      if (this.#cannotFit) return;
       if (c.retry.needsMemory) {
         if (!this.#evict(command, evictions++)) return;
       } else {
         // WAL space is never awaited under a lock.
         if (c.isLocked && (!c.isInTransaction || c.retry.needsLogSpace)) return;
         if (c.retry.needsDisk && this.#canRestart()) return;
-        if (helps++ === CHANGE_TRIES_MAX) return;
+        if (preparations++ === CHANGE_TRIES_MAX) return;
         if (!this.#provide(command)) return;
       }
       // Discarding the reply of GETSET unpins the old value, whose shard is locked.
@@ -263,25 +263,27 @@ export class ChangeRunner {
    * could be evicted.
    */
   #evict(command: Command, tries: number): boolean {
-    const c = this.#context, room = this.#reservation;
+    const c = this.#context, reservation = this.#reservation;
     if (!c.isLocked || (c.isInTransaction && (tries > 0 || c.retry.bytes > 0))) {
-      return tries < RECLAIM_TRIES_MAX && room.reclaim(command, tries);
+      return tries < RECLAIM_TRIES_MAX && reservation.reclaim(command, tries);
     }
     if (tries === EVICTION_TRIES_MAX) return false;
-    if (c.isInTransaction) return room.evictHeld(command, tries) || room.reclaim(command, tries);
-    if (room.evictionLog !== null) room.evictionLog.keptBytes = room.logBytes;
-    const isMade = room.evictHeld(command, tries);
+    if (c.isInTransaction) {
+      return reservation.evictHeld(command, tries) || reservation.reclaim(command, tries);
+    }
+    if (reservation.evictionLog !== null) reservation.evictionLog.keptBytes = reservation.logBytes;
+    const hasFreed = reservation.evictHeld(command, tries);
     // Publish the evictions and earlier commands as one record. This command keeps its reservation.
     this.#effects?.publish();
-    return isMade;
+    return hasFreed;
   }
 
   /** Provides what a retry needs other than memory. Returns false if that fails. */
   #provide(command: Command): boolean {
-    return this.#reservation.sparing(command, () => this.#make(command));
+    return this.#reservation.sparing(command, () => this.#prepareRetry(command));
   }
 
-  #make(command: Command): boolean {
+  #prepareRetry(command: Command): boolean {
     const { retry, staging } = this.#context;
     if (retry.needsLogSpace) return this.#reservation.admitMore();
     if (retry.needsDisk) return this.disk!.evictRequested();
@@ -319,10 +321,10 @@ export class ChangeRunner {
    * Ends the retries. If the last attempt has failed too, replies with the OOM error and returns
    * false.
    */
-  #endTries(): boolean {
+  #endRetries(): boolean {
     const { retry } = this.#context, hasFailed = retry.isRequested;
     retry.clear();
-    this.#isHopeless = false;
+    this.#cannotFit = false;
     this.#reservation.endChange();
     if (hasFailed) this.#reservation.refuse();
     return !hasFailed;
@@ -332,7 +334,7 @@ export class ChangeRunner {
    * Starts a wait and returns true if the WAL has no space for evictions. Call it before keys of
    * any shard may be evicted.
    */
-  #isToWait(): boolean {
+  #waitsForLogSpace(): boolean {
     if (this.#reservation.admitsRemovals(this.#reservation.logBytes)) return false;
     this.#context.wait = waitForLogSpace(this.#effects!);
     return true;
@@ -354,7 +356,7 @@ export class ChangeRunner {
    * Returns command `index` of the batch, with its WAL space reserved, if it may join the running
    * group of writes. Otherwise returns null. A write with a long value never joins.
    */
-  #following(running: Command, index: number): Command | null {
+  #nextInGroup(running: Command, index: number): Command | null {
     const command = this.#admission.admitNext(running, this.#numbers, index);
     if (command === null) return null;
     const c = this.#context, { batch } = c, first = batch.commandArg[index];
@@ -375,7 +377,7 @@ export class ChangeRunner {
   #runLocked(command: Command): void {
     this.#lock();
     this.#runHandler(command);
-    if (this.#context.retry.isRequested) this.#runAgain(command);
+    if (this.#context.retry.isRequested) this.#retry(command);
     this.#unlock();
   }
 

@@ -87,7 +87,7 @@ export class Engine implements Runners {
   /** Blocks clients on keys, and serves them when the keys change. */
   readonly waits: Unblocker;
   /** Holds one group of the remaining keys of an MGET. Allocated lazily. */
-  #batchLeft: RequestBatch | null = null;
+  #remainingKeysBatch: RequestBatch | null = null;
   /** For `#recover()`: the start of the running command's reply, and its missing array elements. */
   #replyStart = 0;
   #repliesOwed = 0;
@@ -165,7 +165,7 @@ export class Engine implements Runners {
       this.#context,
       this.#accounts,
       silent,
-      () => this.#prepareAlone(),
+      () => this.#prepareBetweenBatches(),
     );
     this.disk =
       this.#reads.disk =
@@ -174,7 +174,7 @@ export class Engine implements Runners {
         services.diskReader === undefined
           ? null
           : new DiskTier(this.#context, effects, this.#reservation, services.diskReader, (run) => {
-            this.#prepareAlone();
+            this.#prepareBetweenBatches();
             run();
             this.#settle();
           });
@@ -193,7 +193,7 @@ export class Engine implements Runners {
       this.#admission,
       blocked,
       silent,
-      () => this.#prepareAlone(),
+      () => this.#prepareBetweenBatches(),
     );
     const { leases } = this.#context, { namespaces } = metrics;
     leases.noteComputed = (key, ms) => namespaces.noteComputed(key, 0, key.length, ms);
@@ -282,7 +282,9 @@ export class Engine implements Runners {
   resume(session: Session, left: RemainingKeys, reply: ReplyWriter): Wait | null {
     let wait: Wait | null = null;
     this.disk?.begin(0);
-    const c = this.#context, batch = this.#batchLeft ??= new RequestBatch(), { out } = reply;
+    const c = this.#context,
+      batch = this.#remainingKeysBatch ??= new RequestBatch(),
+      { out } = reply;
     this.#enter(session, batch, reply, this.clock.nowMs());
     c.reply = reply;
     c.isText = left.isText;
@@ -351,7 +353,7 @@ export class Engine implements Runners {
   }
 
   /** Prepares the context for commands that run between two batches. */
-  #prepareAlone(): void {
+  #prepareBetweenBatches(): void {
     const c = this.#context;
     c.nowMs = this.clock.nowMs();
     this.#changes.rules.rules = this.services.settings.cacheRules;
@@ -381,7 +383,7 @@ export class Engine implements Runners {
       accounts.countErrors(this.silent, batch, this.#numberOf);
       this.silent.drop();
     }
-    if (next > from && this.#result.outcome !== WAIT) this.#noteLast(session, next - 1);
+    if (next > from && this.#result.outcome !== WAIT) this.#recordLastCommand(session, next - 1);
     counters[COUNTER.batches]++;
     counters[COUNTER.batchedCommands] += next - from;
     if (resp.out.errors.length > 0) accounts.countErrors(resp, batch, this.#numberOf);
@@ -658,7 +660,7 @@ export class Engine implements Runners {
   }
 
   /** Records the name that CLIENT LIST shows. */
-  #noteLast(session: Session, index: number): void {
+  #recordLastCommand(session: Session, index: number): void {
     const number = this.#numberOf[index];
     if (number !== QUEUED) session.lastCommand = number < 0 ? "" : TABLE[number].name;
   }

@@ -118,7 +118,7 @@ export class ExpirySweeper {
     }
     const isIdle = beganMs - this.#busyAtMs >= EXPIRY_IDLE_MS;
     if (this.isWaiting && !isIdle && beganMs < this.#latestAtMs) return EXPIRY_REST_MS;
-    if (!this.#run(isIdle)) return this.#untilNext(nowMs());
+    if (!this.#run(isIdle)) return this.#nextDelayMs(nowMs());
     return isIdle ? 0 : EXPIRY_REST_MS;
   }
 
@@ -139,25 +139,25 @@ export class ExpirySweeper {
     const atMs = nowMs(), beganMs = elapsedMs();
     // The milliseconds of pause per millisecond of work.
     const rest = isIdle ? 0 : 1 / this.#timeShare(atMs) - 1;
-    const sliceMs = isIdle ? EXPIRY_SLICE_MS_MAX : this.#busyMs(beganMs, rest);
-    const isLeft = this.#sweep(atMs, beganMs + sliceMs);
+    const sliceMs = isIdle ? EXPIRY_SLICE_MS_MAX : this.#busySliceMs(beganMs, rest);
+    const hasMore = this.#sweep(atMs, beganMs + sliceMs);
     if (store.listeners.hasPendingEvents) store.listeners.unlocked();
     const endedMs = elapsedMs(), tookMs = endedMs - beganMs;
     this.#reportLag(atMs);
     counters[COUNTER.expirySweepMs] += tookMs;
     onSlice(tookMs);
-    if (isLeft) counters[COUNTER.expirySlicesCut]++;
-    this.isWaiting = isLeft;
+    if (hasMore) counters[COUNTER.expirySlicesCut]++;
+    this.isWaiting = hasMore;
     // A slice that overran was probably preempted, so the excess does not lengthen the following
     // pause.
     const restMs = Math.min(tookMs, sliceMs + EXPIRY_SLICE_MS_MIN) * rest;
     this.#nextAtMs = endedMs + restMs;
     this.#latestAtMs = this.#nextAtMs + restMs;
-    return isLeft;
+    return hasMore;
   }
 
   /** Returns the length of a slice on a busy worker. The later it starts, the longer it is. */
-  #busyMs(nowMs: number, rest: number): number {
+  #busySliceMs(nowMs: number, rest: number): number {
     const lateMs = this.isWaiting ? nowMs - this.#nextAtMs : 0;
     return Math.min(EXPIRY_SLICE_BUSY_MS_MAX, EXPIRY_SLICE_MS_MIN + Math.max(0, lateMs) / rest);
   }
@@ -189,7 +189,7 @@ export class ExpirySweeper {
     return Math.min(part, EXPIRY_PART_MAX);
   }
 
-  #untilNext(nowMs: number): number {
+  #nextDelayMs(nowMs: number): number {
     const leftMs = this.#earliestMs() - nowMs;
     return Math.min(EXPIRY_POLL_MS, Math.max(EXPIRY_POLL_MS_MIN, leftMs));
   }

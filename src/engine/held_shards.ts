@@ -55,7 +55,7 @@ export class HeldShards {
     to: number,
   ): void {
     this.clear();
-    this.#span();
+    this.#widenToAll();
     // `add()` is inlined here, because its field loads are noticeable in MGET's 200 ns per key.
     const roundOf = this.#roundOf, round = this.#round, mask = this.#store.shardMask;
     for (let key = from; key <= to; key += command.keyStep) {
@@ -81,11 +81,11 @@ export class HeldShards {
 
   addAll(): void {
     this.#roundOf.fill(this.#round);
-    this.#span();
+    this.#widenToAll();
   }
 
   /** Widens the range to all shards. */
-  #span(): void {
+  #widenToAll(): void {
     this.#low = 0;
     this.#high = this.#roundOf.length - 1;
   }
@@ -120,16 +120,16 @@ export class HeldShards {
 
   /** Runs `use` with the write locks made reentrant, for code that would take them again. */
   within(use: () => void): void {
-    const store = this.#store, kept: Shard[] = [];
+    const store = this.#store, reentrant: Shard[] = [];
     this.#each((_, shard) => {
       if (store.isHeld(shard)) return;
       store.beginReentrant(shard);
-      kept.push(shard);
+      reentrant.push(shard);
     });
     try {
       use();
     } finally {
-      for (const shard of kept.reverse()) store.endReentrant(shard);
+      for (const shard of reentrant.reverse()) store.endReentrant(shard);
     }
   }
 

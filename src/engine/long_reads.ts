@@ -54,11 +54,11 @@ export class LongReader implements LongReads {
   /** Resolves when all queued reads have ended. */
   #last: Promise<unknown> = Promise.resolve();
   /**
-   * Set while `#ask()` runs a handler. When that handler calls `run()`, its read is only stored in
-   * `#asked`, instead of being queued.
+   * Set while `#runHandler()` runs a handler. When that handler calls `run()`, its read is only
+   * stored in `#captured`, instead of being queued.
    */
-  #isAsking = false;
-  #asked: LongRead | null = null;
+  #isCapturing = false;
+  #captured: LongRead | null = null;
 
   /** `prepare` sets up the context for commands that run between two batches. */
   constructor(
@@ -74,8 +74,8 @@ export class LongReader implements LongReads {
   }
 
   run(c: CommandContext, read: LongRead): void {
-    if (this.#isAsking) {
-      this.#asked = read;
+    if (this.#isCapturing) {
+      this.#captured = read;
       return;
     }
     // Read everything at once in a transaction, which must not yield, and for protocols whose
@@ -87,18 +87,18 @@ export class LongReader implements LongReads {
       args.push(bytes.slice(argStart[at], argEnd[at]));
     }
     const reader = { session, command, args, ms: 0 };
-    const gathered = this.#last.then(() => this.#gather(reader));
+    const gathered = this.#last.then(() => this.#buildReply(reader));
     this.#last = gathered.catch(() => {});
     c.park(gathered);
   }
 
-  async #gather(reader: Reader): Promise<Finish> {
+  async #buildReply(reader: Reader): Promise<Finish> {
     const { session } = reader, { services } = this.#context;
     const reply = this.#reply ??= this.#silent.createBuffered(), { out } = reply;
     let read: LongRead | null | undefined;
     for (let tries = 1; read === undefined && !session.isClosing; tries++) {
       out.discard();
-      read = await this.#try(reader, reply, tries >= LONG_READ_TRIES_MAX);
+      read = await this.#attempt(reader, reply, tries >= LONG_READ_TRIES_MAX);
     }
     this.disk?.release(session);
     const end = read?.end?.bind(read);
@@ -125,7 +125,7 @@ export class LongReader implements LongReads {
    * Makes one attempt. Returns the read, null if the handler replied directly, or undefined if the
    * value changed.
    */
-  async #try(
+  async #attempt(
     reader: Reader,
     reply: ReplyWriter,
     isFinal: boolean,
@@ -141,7 +141,7 @@ export class LongReader implements LongReads {
       for (;;) {
         services.reportAlive();
         const beganAtMs = performance.now();
-        this.#readSome(
+        this.#readPieces(
           attempt,
           command,
           shard,
@@ -171,7 +171,7 @@ export class LongReader implements LongReads {
    * Reads pieces under the shard's lock until `endsAtMs`. A read changes nothing, so the lock is
    * released even after an exception.
    */
-  #readSome(
+  #readPieces(
     attempt: Attempt,
     command: Command,
     shard: Shard,
@@ -182,7 +182,7 @@ export class LongReader implements LongReads {
     this.#lock(shard);
     try {
       if (attempt.read === null) {
-        attempt.read = this.#ask(command);
+        attempt.read = this.#runHandler(command);
         attempt.changes = store.changeCountOf(shard);
       } else {
         attempt.isChanged = store.isWatchBroken(watch, c.key(command.firstKey), c.nowMs) ||
@@ -201,15 +201,15 @@ export class LongReader implements LongReads {
   }
 
   /** Runs the handler. Returns its long read, or null if it replied directly. */
-  #ask(command: Command): LongRead | null {
-    this.#isAsking = true;
-    this.#asked = null;
+  #runHandler(command: Command): LongRead | null {
+    this.#isCapturing = true;
+    this.#captured = null;
     try {
       command.run(this.#context);
     } finally {
-      this.#isAsking = false;
+      this.#isCapturing = false;
     }
-    return this.#asked;
+    return this.#captured;
   }
 
   #load({ session, command, args }: Reader, reply: ReplyWriter): void {

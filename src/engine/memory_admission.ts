@@ -17,7 +17,7 @@ const SLICE_MS = 2;
  */
 const LAG_PART = 1 / 16;
 /** A write that waits for the disk thread checks memory at least this often. */
-const DISK_LOOK_MS = 10;
+const DISK_POLL_MS = 10;
 const DISK_TOO_SLOW = "the disk cache has not written a batch within --disk-cache-wait-ms: " +
   "values are evicted from memory until it catches up";
 
@@ -34,10 +34,10 @@ export class MemoryAdmission {
   #hasHeadroom = true;
   #storageError: string | null = null;
 
-  constructor(context: CommandContext, room: MemoryReservation, metrics: WorkerMetrics) {
+  constructor(context: CommandContext, reservation: MemoryReservation, metrics: WorkerMetrics) {
     this.#context = context;
     this.#account = context.store.account;
-    this.#reservation = room;
+    this.#reservation = reservation;
     this.#metrics = metrics;
   }
 
@@ -86,7 +86,7 @@ export class MemoryAdmission {
     if (readyUntilMs === 0 || disk.hasRoom(account, 1, bytes)) return null;
     if (readyUntilMs > nowMs) {
       disk.count("writeWaits");
-      return disk.progressed(DISK_LOOK_MS);
+      return disk.progressed(DISK_POLL_MS);
     }
     if (disk.takeLogTurn("slow", nowMs)) this.#context.services.log("warning", DISK_TOO_SLOW);
     return null;

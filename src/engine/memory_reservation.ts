@@ -144,26 +144,26 @@ export class MemoryReservation {
    */
   evictHeld(command: Command, tries: number): boolean {
     const { evictor } = this;
-    evictor.spared = this.#keysOf(command);
-    const isMade = evictor.canFree(this.#neededBytes, this.#hasSources) &&
+    evictor.spared = this.#sparedKeys(command);
+    const hasSucceeded = evictor.canFree(this.#neededBytes, this.#hasSources) &&
       this.#evictInShards(command, tries);
     evictor.spared = NONE_SPARED;
-    return isMade;
+    return hasSucceeded;
   }
 
   #evictInShards(command: Command, tries: number): boolean {
     const { evictor } = this, c = this.#context;
-    let isMade = false, before = -1;
+    let hasSucceeded = false, before = -1;
     for (const hash of keyHashesOf(c, command)) {
       const shard = c.store.shardOf(hash);
       if (shard.number === before) continue;
       before = shard.number;
-      if (evictor.makeRoom(shard, tries)) isMade = true;
+      if (evictor.makeRoom(shard, tries)) hasSucceeded = true;
     }
     if (c.targetIndex !== 0 && evictor.makeRoom(c.store.shardOf(c.targetHash), tries)) {
-      isMade = true;
+      hasSucceeded = true;
     }
-    return isMade;
+    return hasSucceeded;
   }
 
   /**
@@ -179,10 +179,10 @@ export class MemoryReservation {
 
   /** Runs a function that may evict. Meanwhile the command's own keys are evicted last. */
   sparing(command: Command, make: () => boolean): boolean {
-    this.evictor.spared = this.#keysOf(command);
-    const isMade = make();
+    this.evictor.spared = this.#sparedKeys(command);
+    const hasSucceeded = make();
     this.evictor.spared = NONE_SPARED;
-    return isMade;
+    return hasSucceeded;
   }
 
   /**
@@ -231,7 +231,7 @@ export class MemoryReservation {
    * Returns the hashes of the keys that eviction should spare. A large hash may be most of its
    * shard, and must not be evicted for its own write.
    */
-  #keysOf(command: Command): readonly number[] {
+  #sparedKeys(command: Command): readonly number[] {
     // MSET and similar commands replace all their keys, so the old values need no protection.
     return command.valueArgument < 0 ? NONE_SPARED : keyHashesOf(this.#context, command);
   }
@@ -245,7 +245,7 @@ export class MemoryReservation {
       ? this.#neededBytes * (1 + tries * ESTIMATE_STEP) + fixedBytes(1)
       : Math.max(logBytes, c.retry.bytes);
     const beganMs = performance.now();
-    const isMade = c.staging.reclaim(
+    const hasSucceeded = c.staging.reclaim(
       c.nowMs,
       bytes + spareBytes,
       true,
@@ -256,7 +256,7 @@ export class MemoryReservation {
       const tookMs = performance.now() - beganMs;
       c.services.latencyEvents.note("eviction-cycle", tookMs, c.nowMs);
     }
-    return isMade;
+    return hasSucceeded;
   }
 
   /** Replaces the reply with the OOM error. */

@@ -33,7 +33,7 @@ const pause: () => void = (Atomics as { pause?: () => void }).pause ?? (() => {}
 export class ReadRunner {
   /** The disk cache, or null if it is off. Set by the engine. */
   disk: DiskTier | null = null;
-  #isWhole = false;
+  #includesBegin = false;
   readonly #context: CommandContext;
   readonly #store: Store;
   readonly #ahead: LookAhead;
@@ -263,11 +263,11 @@ export class ReadRunner {
    * leaving no part of the reply, if it has requested values on disk.
    */
   runWhole(command: Command, last: number): boolean {
-    this.#isWhole = true;
+    this.#includesBegin = true;
     try {
       return this.runGroup(command, command.firstKey, last);
     } finally {
-      this.#isWhole = false;
+      this.#includesBegin = false;
     }
   }
 
@@ -339,7 +339,7 @@ export class ReadRunner {
   #runKeys(command: Command, from: number, to: number): void {
     const c = this.#context, notesLookups = this.#notesLookups();
     if (command.kind === READ_ALL) return command.run(c);
-    if (this.#isWhole) command.begin!(c, Math.floor((to - from) / command.keyStep) + 1);
+    if (this.#includesBegin) command.begin!(c, Math.floor((to - from) / command.keyStep) + 1);
     let keys = 0;
     for (let key = from; key <= to && !c.needsLock; key += command.keyStep) {
       command.each!(c, key);

@@ -114,10 +114,10 @@ export class SingleReader {
     const kind = clockKindOf(evictionPolicy, isAdmitting);
     c.readClock = accessStamp(kind, store.accessClock.at(nowMs), isAdmitting);
     const ref = c.find(1);
-    const isHere = ref === 0 ||
+    const isInline = ref === 0 ||
       record.typeOf(shard, ref) === TYPE_STRING && !record.isIndirect(shard, ref);
-    if (ref !== 0 && isHere) this.#take(c, keyEnd + SINGLE_VALUE_GAP);
-    if (!isHere || accounts.isEach || accounts.logsAll || !store.validateRead(shard, begun)) {
+    if (ref !== 0 && isInline) this.#copyValue(c, keyEnd + SINGLE_VALUE_GAP);
+    if (!isInline || accounts.isEach || accounts.logsAll || !store.validateRead(shard, begun)) {
       accounts.cancel();
       return UNSURE;
     }
@@ -141,10 +141,10 @@ export class SingleReader {
   }
 
   /** Copies the value. It may be torn, so its length is clamped to the view. */
-  #take(c: CommandContext, to: number): void {
+  #copyValue(c: CommandContext, to: number): void {
     const words = c.shard.i32, view = this.#view, start = record.valueStartOf(c.shard, c.ref);
-    const room = Math.max(0, words.length * 4 - start);
-    const length = Math.min(c.valueBytes, INLINE_VALUE_BYTES_MAX, room);
+    const availableBytes = Math.max(0, words.length * 4 - start);
+    const length = Math.min(c.valueBytes, INLINE_VALUE_BYTES_MAX, availableBytes);
     let from = start >> 2, special = 0, at = 0;
     for (; at + 4 <= length; at += 4) {
       const word = words[from++];

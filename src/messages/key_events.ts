@@ -136,7 +136,7 @@ export class KeyEvents implements ChangeListener {
    * Keys that the store has reported as added or retyped, and whose commands have not raised their
    * event yet.
    */
-  readonly #linked = new Map<string, "added" | "retyped">();
+  readonly #pendingEvents = new Map<string, "added" | "retyped">();
 
   /** `subkeys` holds the fields that the current event concerns. */
   constructor(
@@ -162,22 +162,22 @@ export class KeyEvents implements ChangeListener {
     if (own !== 0) this.#send(event, database, key);
     if (own === HASH_EVENTS && this.subkeys.length > 0) this.#sendFields(event, database, key);
     if (isLate) this.#sendOverwrite(database, key);
-    if (this.#linked.size > 0) this.#linked.delete(`${database} ${latin1(key)}`);
+    if (this.#pendingEvents.size > 0) this.#pendingEvents.delete(`${database} ${latin1(key)}`);
   }
 
   added(database: number, view: DataView, start: number, end: number): void {
     const { settings } = this;
     // Keys that are loaded at startup are not new.
     if (settings.state === ProcessState.STARTING) return;
-    this.#noteLinked("added", database, view, start, end);
+    this.#notePending("added", database, view, start, end);
     if (settings.eventClasses & NEW_EVENTS) this.#send("new", database, bytesOf(view, start, end));
   }
 
   retyped(database: number, view: DataView, start: number, end: number): void {
-    this.#noteLinked("retyped", database, view, start, end);
+    this.#notePending("retyped", database, view, start, end);
   }
 
-  #noteLinked(
+  #notePending(
     how: "added" | "retyped",
     database: number,
     view: DataView,
@@ -185,12 +185,14 @@ export class KeyEvents implements ChangeListener {
     end: number,
   ) {
     if ((this.settings.eventClasses & OVERWRITE_CLASSES) === 0) return;
-    this.#linked.set(`${database} ${latin1(bytesOf(view, start, end))}`, how);
+    this.#pendingEvents.set(`${database} ${latin1(bytesOf(view, start, end))}`, how);
   }
 
   #sendOverwrite(database: number, key: Uint8Array): void {
     const classes = this.settings.eventClasses;
-    const how = this.#linked.size === 0 ? null : this.#linked.get(`${database} ${latin1(key)}`);
+    const how = this.#pendingEvents.size === 0
+      ? null
+      : this.#pendingEvents.get(`${database} ${latin1(key)}`);
     if (how === "added") return;
     if (classes & OVERWRITE_EVENTS) this.#send("overwritten", database, key);
     if (classes & TYPE_CHANGE_EVENTS && how === "retyped") {
@@ -238,7 +240,7 @@ export class KeyEvents implements ChangeListener {
   replaced(): void {}
 
   unlocked(): void {
-    if (this.#linked.size > 0) this.#linked.clear();
+    if (this.#pendingEvents.size > 0) this.#pendingEvents.clear();
   }
 
   /** Returns the number by which clients select this database. */

@@ -128,10 +128,10 @@ export class Messages {
     const text = latin1(name);
     const subscriber = session.subscriptions as Subscriber ?? new Subscriber(session, isText);
     if (subscriber.names[kind].has(text)) return true;
-    const kept = name.slice();
-    if (!this.#count(kind, kept, 1, !this.#subscribers.has(kind, text))) return false;
+    const copy = name.slice();
+    if (!this.#count(kind, copy, 1, !this.#subscribers.has(kind, text))) return false;
     subscriber.names[kind].add(text);
-    this.#subscribers.add(kind, text, kept, subscriber);
+    this.#subscribers.add(kind, text, copy, subscriber);
     if (session.subscriptions === null) this.#metrics.counters[COUNTER.clientsSubscribedNow]++;
     session.subscriptions = subscriber;
     return true;

@@ -88,7 +88,7 @@ export class Outgoing {
     const writer = this.#writer;
     const size = MessageWriter.sizeOf(channelEnd - channelStart, dataEnd - dataStart);
     // Close the frame before it becomes too long to be posted in one piece.
-    if (writer.length > 0 && this.#outbox.isLong(writer.length + size)) this.#close();
+    if (writer.length > 0 && this.#outbox.isLong(writer.length + size)) this.#closeFrame();
     writer.addFrom(
       kind,
       channelFrom,
@@ -118,11 +118,11 @@ export class Outgoing {
       this.#resolveSent();
       return;
     }
-    this.#close();
+    this.#closeFrame();
     if (!this.#isSending) void this.#send();
   }
 
-  #close(): void {
+  #closeFrame(): void {
     const bytes = this.#writer.take(), targets: number[] = [];
     this.#isTarget.forEach((isWanted, worker) => isWanted !== 0 && targets.push(worker));
     this.#isTarget.fill(0);

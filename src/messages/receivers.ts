@@ -65,7 +65,7 @@ export class Receivers {
     for (const receiver of this.#all.values()) {
       const isAlreadyNotified = receiver.number === writer &&
         receiver.session.id === receiver.readerId;
-      if (!isAlreadyNotified && follows(receiver, key)) this.#notify(receiver, writer, key);
+      if (!isAlreadyNotified && matchesPrefix(receiver, key)) this.#notify(receiver, writer, key);
     }
   }
 
@@ -81,7 +81,7 @@ export class Receivers {
    * is copied.
    */
   notifyOwn(receiver: Receiver, key: Uint8Array | null): void {
-    if (key !== null && receiver.prefixes !== null && !follows(receiver, key)) return;
+    if (key !== null && receiver.prefixes !== null && !matchesPrefix(receiver, key)) return;
     if (this.#pending.get(receiver)?.length === OWN_KEYS_MAX) this.#pending.set(receiver, [null]);
     else this.#notify(receiver, 0, key?.slice() ?? null);
   }
@@ -105,9 +105,9 @@ export class Receivers {
     this.#pending.delete(receiver);
     const { session, prefixes } = receiver, isRedirected = session.id !== receiver.readerId;
     // In BCAST mode many keys may have changed, so they share one message.
-    const together = prefixes !== null && !keys.includes(null) ? [keys] : keys.map((key) => [key]);
+    const groups = prefixes !== null && !keys.includes(null) ? [keys] : keys.map((key) => [key]);
     const bytes = joinBytes(
-      together.map((each) => encodeInvalidation(session, isRedirected, each)),
+      groups.map((each) => encodeInvalidation(session, isRedirected, each)),
     );
     return bytes.length > 0 ? bytes : null;
   }
@@ -121,7 +121,7 @@ export class Receivers {
 }
 
 /** Whether the key has one of the receiver's prefixes, and the client may see its name. */
-function follows({ prefixes, session }: Receiver, key: Uint8Array): boolean {
+function matchesPrefix({ prefixes, session }: Receiver, key: Uint8Array): boolean {
   return prefixes !== null && prefixes.some((prefix) => beginsWith(key, prefix)) &&
     session.permissions?.mayRead(key) !== false;
 }

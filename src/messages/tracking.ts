@@ -125,9 +125,9 @@ export class Tracking implements ChangeListener {
     this.#inTransit = new Int32Array(memory.inTransit);
     this.#counts = new Int32Array(host.workerCount);
     const { bus } = host;
-    bus.answer("tracking-begin", (request) => this.#receive(request as Redirection));
+    bus.answer("tracking-begin", (request) => this.#addReceiver(request as Redirection));
     bus.answer("tracking-end", (number) => this.#endReceiver(number as number));
-    bus.answer("tracking-broken", (readerId) => this.#break(readerId as number));
+    bus.answer("tracking-broken", (readerId) => this.#markRedirectBroken(readerId as number));
   }
 
   // ---- clients ----------------------------------------------------------------------------------
@@ -152,7 +152,7 @@ export class Tracking implements ChangeListener {
       session.tracking = tracker;
       return true;
     }
-    const number = this.#receive({
+    const number = this.#addReceiver({
       readerId: session.id,
       targetId: session.id,
       isNoLoop,
@@ -181,7 +181,7 @@ export class Tracking implements ChangeListener {
     const answers = await bus.ask<number>("tracking-begin", request);
     const number = answers.find((answer) => answer !== 0);
     if (number === undefined) return false;
-    if (!sessions.has(session.id)) this.#endElsewhere(number);
+    if (!sessions.has(session.id)) this.#endOnOtherWorker(number);
     else {
       this.end(session);
       session.tracking = new Tracker(number, { ...options, prefixes: prefixes ?? [] }, targetId);
@@ -195,7 +195,7 @@ export class Tracking implements ChangeListener {
     if (tracker === null) return;
     session.tracking = null;
     if (tracker.redirectId === 0) this.#endReceiver(tracker.number);
-    else this.#endElsewhere(tracker.number);
+    else this.#endOnOtherWorker(tracker.number);
   }
 
   /** Cleans up after a disconnect, and notifies the clients that were redirecting to this one. */
@@ -218,7 +218,7 @@ export class Tracking implements ChangeListener {
    * Registers the target as a receiver and returns its tracking number. Returns 0 if it is not on
    * this worker, or if there is no memory for the prefixes.
    */
-  #receive({ readerId, targetId, isNoLoop, prefixes, hasCachedKeys }: Redirection): number {
+  #addReceiver({ readerId, targetId, isNoLoop, prefixes, hasCachedKeys }: Redirection): number {
     const { sessions, workerIndex, workerCount } = this.#host, session = sessions.get(targetId);
     if (session === undefined) return 0;
     if (!this.#countPrefixes(prefixes ?? [])) return 0;
@@ -253,12 +253,12 @@ export class Tracking implements ChangeListener {
     this.#host.countTracker(-1);
   }
 
-  #endElsewhere(number: number): void {
+  #endOnOtherWorker(number: number): void {
     void this.#host.bus.ask("tracking-end", number).catch(() => {});
   }
 
   /** Handles the notice that a client's REDIRECT target has disconnected. */
-  #break(readerId: number): void {
+  #markRedirectBroken(readerId: number): void {
     const session = this.#host.sessions.get(readerId);
     const tracker = session?.tracking as Tracker | null | undefined;
     if (session === undefined || !tracker || tracker.redirectId === 0) return;
@@ -402,7 +402,7 @@ export class Tracking implements ChangeListener {
     this.#keys.clear();
     const own = this.#ownReceiver(this.#host.writer());
     if (own !== undefined) this.#notifyOwn(own, null);
-    this.#addAll(own?.number);
+    this.#invalidateAll(own?.number);
   }
 
   unlocked(): void {}
@@ -441,12 +441,12 @@ export class Tracking implements ChangeListener {
   #add(kind: number, key: Uint8Array, data: Int32Array, counts: Int32Array): boolean {
     const { outgoing } = this.#host, { isFull } = outgoing;
     if (!isFull) outgoing.add(kind, key, new Uint8Array(data.buffer), counts);
-    else if (this.#allChangedFrame < outgoing.framesSent) this.#addAll();
+    else if (this.#allChangedFrame < outgoing.framesSent) this.#invalidateAll();
     return !isFull;
   }
 
   /** Invalidates all keys for every client except number `skipped`. */
-  #addAll(skipped = 0): void {
+  #invalidateAll(skipped = 0): void {
     const { outgoing, workerCount } = this.#host, data = Int32Array.of(skipped);
     Atomics.add(this.#inTransit, ALL_CLIENTS, workerCount);
     const frame = outgoing.add(

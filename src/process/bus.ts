@@ -59,7 +59,7 @@ export const BUS_QUESTIONS_MAX = 64;
 /** Handles a request. A returned promise is awaited, and an exception counts as no answer. */
 export type BusAnswerer = (payload: unknown) => unknown;
 
-interface Waiting {
+interface PendingRequest {
   readonly kind: BusKind;
   /** Indexed by worker. The main thread's answer is at index 0. */
   readonly answers: Answer[];
@@ -77,7 +77,7 @@ export class Bus {
   readonly #post: (message: BusAsk) => void;
   readonly #workerIndex: number;
   readonly #answerers = new Map<BusKind, BusAnswerer>();
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new Map<number, PendingRequest>();
   #lastAskId = 0;
 
   /**
@@ -101,7 +101,7 @@ export class Bus {
     });
     this.reader.listen(TOPIC.answer, (bytes, start, end, worker) => {
       const [askId, answer] = deserialize(bytes.slice(start, end)) as [number, Answer];
-      this.#take(askId, worker, answer);
+      this.#recordAnswer(askId, worker, answer);
     });
   }
 
@@ -147,7 +147,7 @@ export class Bus {
   receive(message: { readonly type: string }): boolean {
     if (message.type !== "bus-answer") return false;
     const { askId, answer, error } = message as BusAnswer;
-    if (error === undefined) this.#take(askId, 0, { value: answer });
+    if (error === undefined) this.#recordAnswer(askId, 0, { value: answer });
     else this.#fail(askId, error);
     return true;
   }
@@ -165,10 +165,12 @@ export class Bus {
     const bytes = serialize(question), { askId } = question;
     for (const worker of this.outbox.others) {
       this.outbox.send([worker], TOPIC.question, bytes, timeoutMs).then(
-        (isSent) => isSent || this.#take(askId, worker, null),
+        (isSent) => isSent || this.#recordAnswer(askId, worker, null),
       );
     }
-    void this.#answerOf(question).then((answer) => this.#take(askId, this.#workerIndex, answer));
+    void this.#answerOf(question).then((answer) =>
+      this.#recordAnswer(askId, this.#workerIndex, answer)
+    );
   }
 
   async #answerTo(asker: number, question: Question): Promise<void> {
@@ -193,7 +195,7 @@ export class Bus {
   }
 
   /** Records an answer. Late answers are ignored. */
-  #take(askId: number, worker: number, answer: Answer): void {
+  #recordAnswer(askId: number, worker: number, answer: Answer): void {
     const waiting = this.#waiting.get(askId);
     if (waiting === undefined) return;
     waiting.answers[worker] = answer;
@@ -209,7 +211,7 @@ export class Bus {
     this.#remove(askId)?.reject(new Error(text));
   }
 
-  #remove(askId: number): Waiting | undefined {
+  #remove(askId: number): PendingRequest | undefined {
     const waiting = this.#waiting.get(askId);
     clearTimeout(waiting?.timer);
     this.#waiting.delete(askId);

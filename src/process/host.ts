@@ -52,12 +52,12 @@ export function readHostFacts(): HostFacts {
   return {
     coreCount: navigator.hardwareConcurrency,
     memoryBytes: grantedMemoryBytes(constrainedBytes, totalBytes),
-    isLimitUnknown: constrainedBytes === 0 && CONTAINER_SIGNS.some(exists),
+    isLimitUnknown: constrainedBytes === 0 && CONTAINER_MARKERS.some(exists),
   };
 }
 
 /** Files that Docker, Podman and Kubernetes create in each container. */
-const CONTAINER_SIGNS = [
+const CONTAINER_MARKERS = [
   "/.dockerenv",
   "/run/.containerenv",
   "/var/run/secrets/kubernetes.io",
@@ -80,8 +80,8 @@ export function grantedMemoryBytes(constrainedBytes: number, totalBytes: number)
 /** Reads the flags' variables, keyed by their primary names. `serve` may only read `MAYFLY_*`. */
 export function readEnvironment(): Record<string, string | undefined> {
   return Object.fromEntries(FLAG_NAMES.map((flag) => {
-    const names = environmentSpellings(flag), given = names.find((name) => readVariable(name));
-    return [names[0], given === undefined ? undefined : readVariable(given)];
+    const names = environmentSpellings(flag), setName = names.find((name) => readVariable(name));
+    return [names[0], setName === undefined ? undefined : readVariable(setName)];
   }));
 }
 

@@ -121,9 +121,9 @@ export class Inbox {
     const lengthBytes = end - start, mask = this.#mask, words = this.#words;
     const unit = Atomics.add(words, TAIL, unitsOf(lengthBytes)) & mask;
     const target = this.#bytes, first = ((unit + 1) & mask) * UNIT_BYTES;
-    const straight = Math.min(lengthBytes, target.length - first);
-    copy(bytes, start, start + straight, target, first);
-    if (straight < lengthBytes) copy(bytes, start + straight, end, target, 0);
+    const contiguous = Math.min(lengthBytes, target.length - first);
+    copy(bytes, start, start + contiguous, target, first);
+    if (contiguous < lengthBytes) copy(bytes, start + contiguous, end, target, 0);
     this.#data[unit * 2 + 1] = sender << 8 | topic;
     Atomics.store(this.#data, unit * 2, lengthBytes << 3 | form << 1 | 1);
     if (
@@ -151,12 +151,12 @@ export class Inbox {
     }
     if (units === 0) return 0;
     const from = (head & mask) * UNIT_BYTES, count = units * UNIT_BYTES;
-    const straight = Math.min(count, this.#bytes.length - from);
-    into.set(this.#bytes.subarray(from, from + straight));
-    this.#bytes.fill(0, from, from + straight);
-    if (straight < count) {
-      into.set(this.#bytes.subarray(0, count - straight), straight);
-      this.#bytes.fill(0, 0, count - straight);
+    const contiguous = Math.min(count, this.#bytes.length - from);
+    into.set(this.#bytes.subarray(from, from + contiguous));
+    this.#bytes.fill(0, from, from + contiguous);
+    if (contiguous < count) {
+      into.set(this.#bytes.subarray(0, count - contiguous), contiguous);
+      this.#bytes.fill(0, 0, count - contiguous);
     }
     Atomics.store(words, HEAD, (head + units) | 0);
     this.#free(units);
@@ -175,7 +175,7 @@ export class Inbox {
   }
 
   /** Wakes the reader without a frame. */
-  rouse(): void {
+  wakeReader(): void {
     Atomics.store(this.#words, SLEEPING, 0);
     wakeSleeper(this.#words, SLEEPING);
   }

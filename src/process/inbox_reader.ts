@@ -19,7 +19,7 @@ export class InboxReader {
   readonly #yieldToEventLoop: () => Promise<void>;
   readonly #listeners: (MessageListener | undefined)[] = [];
   /** Frames not yet dispatched, from `#at` to `#end`. Allocated on first use. */
-  #taken: Uint8Array<ArrayBuffer> | null = null;
+  #frames: Uint8Array<ArrayBuffer> | null = null;
   #words = new DataView(new ArrayBuffer(0));
   #at = 0;
   #end = 0;
@@ -48,7 +48,7 @@ export class InboxReader {
 
   close(): void {
     this.#isClosed = true;
-    this.#inbox.rouse();
+    this.#inbox.wakeReader();
   }
 
   /** Dispatches for one time slice. Returns whether more messages may be waiting. */
@@ -57,22 +57,22 @@ export class InboxReader {
     do {
       for (let i = 0; i < MESSAGES_PER_CLOCK_READ; i++) {
         if (this.#at === this.#end && !this.#take()) return false;
-        this.#handOutOne();
+        this.#dispatchOne();
       }
     } while (performance.now() < untilMs);
     return true;
   }
 
   #take(): boolean {
-    if (this.#taken === null) {
-      this.#taken = new Uint8Array(this.#inbox.frameBytesMax + 8);
-      this.#words = new DataView(this.#taken.buffer);
+    if (this.#frames === null) {
+      this.#frames = new Uint8Array(this.#inbox.frameBytesMax + 8);
+      this.#words = new DataView(this.#frames.buffer);
     }
     this.#at = 0;
-    return (this.#end = this.#inbox.take(this.#taken)) > 0;
+    return (this.#end = this.#inbox.take(this.#frames)) > 0;
   }
 
-  #handOutOne(): void {
+  #dispatchOne(): void {
     const first = this.#words.getInt32(this.#at, true);
     const second = this.#words.getInt32(this.#at + 4, true);
     const start = this.#at + 8, end = start + (first >>> 3), form = first >>> 1 & 3;
@@ -80,15 +80,15 @@ export class InboxReader {
     this.#at = (end + 7) & ~7;
     if (form === PART) {
       const parts = this.#parts.get(sender);
-      const part = this.#taken!.slice(start, end);
+      const part = this.#frames!.slice(start, end);
       if (parts === undefined) this.#parts.set(sender, [part]);
       else parts.push(part);
     } else if (form === WITHDRAWN) this.#parts.delete(sender);
     else if (form === LAST_PART) {
-      const whole = joined(this.#parts.get(sender)!, this.#taken!.subarray(start, end));
+      const whole = joined(this.#parts.get(sender)!, this.#frames!.subarray(start, end));
       this.#parts.delete(sender);
       this.#listeners[topic]?.(whole, 0, whole.length, sender);
-    } else this.#listeners[topic]?.(this.#taken!, start, end, sender);
+    } else this.#listeners[topic]?.(this.#frames!, start, end, sender);
   }
 }
 

@@ -9,11 +9,11 @@ import { NULL_DEVICE } from "../runtime/platform.ts";
 import type { ClientCapacity } from "./worker_messages.ts";
 
 /** Descriptors reserved for HTTP connections, in addition to `--max-clients`. */
-const HTTP_FILES_KEPT = 256;
+const HTTP_FILES_RESERVED = 256;
 /**
  * Descriptors reserved for the WAL, a snapshot, directories, and a client that is being rejected.
  */
-const DISK_FILES_KEPT = 16;
+const DISK_FILES_RESERVED = 16;
 /** Descriptors that the runtime opens per thread, and that each worker opens for the WAL. */
 const FILES_PER_THREAD = 8;
 const DISK_FILES_PER_WORKER = 2;
@@ -37,7 +37,7 @@ const CLIENTS_AHEAD = 512;
 
 const NO_MORE_FILES = ["EMFILE", "ENFILE"];
 
-type FilesOf = Pick<
+type FileConfig = Pick<
   Config,
   | "workerCount"
   | "isPersistent"
@@ -53,19 +53,19 @@ type FilesOf = Pick<
 
 /** Probes for `clientsMax` clients, before any thread starts. Tests replace `countFiles`. */
 export function findClientCapacity(
-  config: FilesOf,
+  config: FileConfig,
   clientsMax: number,
   countFiles = countSpareFiles,
 ): ClientCapacity {
   const { workerCount } = config,
     hasHttp = (config.httpPort ?? config.httpsPort ?? config.proxyPort ?? null) !== null;
-  const kept = filesOfThreads(config), httpMax = hasHttp ? HTTP_FILES_KEPT : 0;
-  const besides = kept + httpMax + workerCount * LINGERING_SOCKETS_MAX;
-  const wanted = besides + clientsMax;
-  const tried = Math.min(wanted, Math.max(START_FILES, besides + START_CLIENTS));
-  const found = countFiles(tried), left = Math.max(0, found - kept);
+  const reserved = serverFiles(config), httpMax = hasHttp ? HTTP_FILES_RESERVED : 0;
+  const otherFiles = reserved + httpMax + workerCount * LINGERING_SOCKETS_MAX;
+  const wanted = otherFiles + clientsMax;
+  const tried = Math.min(wanted, Math.max(START_FILES, otherFiles + START_CLIENTS));
+  const found = countFiles(tried), left = Math.max(0, found - reserved);
   if (found >= tried) {
-    const clientsTried = Math.min(clientsMax, tried - besides);
+    const clientsTried = Math.min(clientsMax, tried - otherFiles);
     return {
       clientsMax,
       clientsTried,
@@ -79,10 +79,10 @@ export function findClientCapacity(
     LINGERING_SOCKETS_MAX,
     Math.floor(left * LINGERING_PART / workerCount),
   );
-  const fewer = Math.max(1, Math.min(clientsMax, left - http - lingeringMax * workerCount));
+  const loweredMax = Math.max(1, Math.min(clientsMax, left - http - lingeringMax * workerCount));
   return {
-    clientsMax: fewer,
-    clientsTried: fewer,
+    clientsMax: loweredMax,
+    clientsTried: loweredMax,
     httpMax: http,
     lingeringMax,
     filesMax: found,
@@ -101,13 +101,13 @@ export function clientsAllowed(
 ): number {
   if (clientsMax <= capacity.clientsMax) return clientsMax;
   if (capacity.filesMax !== null) return capacity.clientsMax;
-  const kept = reservedFiles(capacity);
-  const found = countFiles(clientsMax - connected + kept);
-  return Math.min(clientsMax, Math.max(capacity.clientsMax, found - kept + connected));
+  const reserved = reservedFiles(capacity);
+  const found = countFiles(clientsMax - connected + reserved);
+  return Math.min(clientsMax, Math.max(capacity.clientsMax, found - reserved + connected));
 }
 
 function reservedFiles({ httpMax, lingeringMax }: ClientCapacity): number {
-  return DISK_FILES_KEPT + httpMax + lingeringMax;
+  return DISK_FILES_RESERVED + httpMax + lingeringMax;
 }
 
 /** Probes for more descriptors as clients connect, and lowers `clientsMax` if there are too few. */
@@ -128,18 +128,18 @@ export class ClientFiles {
    * Probes for more descriptors if the clients are near the probed number. Call it once a second.
    * Returns the number of free descriptors if they are too few, else null.
    */
-  look(): number | null {
+  probe(): number | null {
     const { clientsMax, connectedClients: connected } = this.#settings;
     if (clientsMax <= this.#clientsTried) return null;
     if (connected + CLIENTS_AHEAD / 2 < this.#clientsTried) return null;
-    const kept = reservedFiles(this.#capacity);
+    const reserved = reservedFiles(this.#capacity);
     const more = Math.min(CLIENTS_AHEAD, clientsMax - connected);
-    const found = this.#countFiles(more + kept);
-    if (found >= more + kept) {
+    const found = this.#countFiles(more + reserved);
+    if (found >= more + reserved) {
       this.#clientsTried = connected + more;
       return null;
     }
-    this.#clientsTried = this.#settings.clientsMax = Math.max(1, connected + found - kept);
+    this.#clientsTried = this.#settings.clientsMax = Math.max(1, connected + found - reserved);
     return found;
   }
 }
@@ -147,8 +147,8 @@ export class ClientFiles {
 type ClientLimit = { clientsMax: number; readonly connectedClients: number };
 
 /** Returns the descriptors that the server needs for itself. */
-function filesOfThreads(
-  { workerCount, isPersistent, diskCacheBytes, hosts, unixSocket, ...ports }: FilesOf,
+function serverFiles(
+  { workerCount, isPersistent, diskCacheBytes, hosts, unixSocket, ...ports }: FileConfig,
 ): number {
   const threads = workerCount + (isPersistent ? 2 : 0) + (diskCacheBytes > 0 ? 1 : 0);
   const cacheFiles = diskCacheBytes > 0 ? workerCount * DISK_READS_MAX + 2 : 0;
@@ -156,7 +156,7 @@ function filesOfThreads(
   const open =
     [port, httpPort, tlsPort, httpsPort, proxyPort].filter((each) => each !== null).length;
   const listeners = hosts.length * open * workerCount;
-  return DISK_FILES_KEPT + threads * FILES_PER_THREAD +
+  return DISK_FILES_RESERVED + threads * FILES_PER_THREAD +
     workerCount * (DISK_FILES_PER_WORKER + LOOP_FILES_PER_WORKER) +
     cacheFiles + listeners + (unixSocket === null ? 0 : 1);
 }

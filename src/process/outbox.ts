@@ -19,7 +19,7 @@ export class Outbox {
    * Resolves when the long message in flight has ended. There is at most one, because parts are
    * identified only by their sender.
    */
-  #long: PromiseWithResolvers<void> | null = null;
+  #longMessage: PromiseWithResolvers<void> | null = null;
   /** The number of inboxes that still await the long message's last part. */
   #longLeft = 0;
 
@@ -41,7 +41,7 @@ export class Outbox {
    * full.
    */
   reserve(targets: readonly number[], lengthBytes: number): boolean {
-    return this.#lacking(targets, lengthBytes) === null;
+    return this.#tryReserve(targets, lengthBytes) === null;
   }
 
   /**
@@ -57,8 +57,8 @@ export class Outbox {
     const untilMs = performance.now() + timeoutMs;
     if (!this.isLong(bytes.length)) return this.#wait(targets, bytes.length, untilMs);
     if (targets.length === 0) return true;
-    while (this.#long !== null) await this.#long.promise;
-    this.#long = Promise.withResolvers();
+    while (this.#longMessage !== null) await this.#longMessage.promise;
+    this.#longMessage = Promise.withResolvers();
     this.#longLeft = targets.length;
     const end = this.#lastStart(bytes.length), step = this.#frameBytesMax;
     for (let at = 0; at < end; at += step) {
@@ -112,17 +112,17 @@ export class Outbox {
 
   async #wait(targets: readonly number[], lengthBytes: number, untilMs: number): Promise<boolean> {
     for (;;) {
-      const lacking = this.#lacking(targets, lengthBytes);
-      if (lacking === null) return true;
+      const fullInbox = this.#tryReserve(targets, lengthBytes);
+      if (fullInbox === null) return true;
       if (performance.now() >= untilMs) return false;
-      await lacking.spaceFreed();
+      await fullInbox.spaceFreed();
     }
   }
 
   /**
    * Reserves in all targets and returns null, or returns the first full inbox and reserves nothing.
    */
-  #lacking(targets: readonly number[], lengthBytes: number): Inbox | null {
+  #tryReserve(targets: readonly number[], lengthBytes: number): Inbox | null {
     for (let i = 0; i < targets.length; i++) {
       const inbox = this.#inboxes[targets[i]];
       if (inbox.reserve(lengthBytes)) continue;
@@ -135,7 +135,7 @@ export class Outbox {
   #endLong(count: number): void {
     this.#longLeft -= count;
     if (this.#longLeft > 0) return;
-    this.#long!.resolve();
-    this.#long = null;
+    this.#longMessage!.resolve();
+    this.#longMessage = null;
   }
 }

@@ -317,7 +317,7 @@ export class SharedClusterState {
     return this.#facts;
   }
 
-  tell(facts: GroupFacts): void {
+  setFacts(facts: GroupFacts): void {
     const bytes = new TextEncoder().encode(JSON.stringify(facts));
     if (bytes.length > TEXT_BYTES_MAX) return;
     writeSequenced(this.#words, TEXT_VERSION, () => {
@@ -338,7 +338,7 @@ export class SharedLease {
    * This thread's clock minus the cluster thread's. It is −Infinity while unknown, so that the
    * lease counts as expired.
    */
-  #apartMs = -Infinity;
+  #clockOffsetMs = -Infinity;
   #asked = 0;
   #askedAtMs = -Infinity;
 
@@ -352,7 +352,7 @@ export class SharedLease {
     if (this.#asked !== 0) {
       const ms = this.#clusterState.clockAfter(this.#asked);
       // The request preceded the answer, so this is a lower bound of the constant offset.
-      if (ms !== null) this.#apartMs = Math.max(this.#apartMs, this.#askedAtMs - ms);
+      if (ms !== null) this.#clockOffsetMs = Math.max(this.#clockOffsetMs, this.#askedAtMs - ms);
     }
     this.#askedAtMs = this.#nowMs();
     this.#asked = this.#clusterState.askClock();
@@ -384,6 +384,6 @@ export class SharedLease {
   }
 
   get isHeld(): boolean {
-    return this.#nowMs() - this.#apartMs < this.#clusterState.leaseEndsAtMs;
+    return this.#nowMs() - this.#clockOffsetMs < this.#clusterState.leaseEndsAtMs;
   }
 }

@@ -127,7 +127,7 @@ export class SlotRoutes {
   // ---- the cluster's thread ---------------------------------------------------------------------
 
   /** Sets the owner of each slot. Returns whether anything changed. */
-  tell(ownGroup: number, owners: ArrayLike<number>): boolean {
+  setOwners(ownGroup: number, owners: ArrayLike<number>): boolean {
     const words = this.#words;
     let isShared = 0, isNew = words[OWN_GROUP] !== ownGroup;
     words[OWN_GROUP] = ownGroup;

@@ -58,21 +58,21 @@ export class LogThreads {
   /** The ID in every file of the data directory, or null while the data is loading. */
   #serverId: Uint8Array | null = null;
   #reportedAtMs = 0;
-  #lastSnapshotId = 0;
+  #lastRequestId = 0;
   readonly #snapshots = new Map<number, (error: string | null) => void>();
   readonly #requests = new Map<number, (response: ClusterResponse) => void>();
   #onStopped: ((isWhole: boolean) => void) | null = null;
-  #isShowing = false;
+  #isShowingProgress = false;
 
   constructor(options: LogThreadsOptions) {
     this.#options = options;
     this.#log = this.#spawn("log");
-    this.#log.postMessage(this.#start(null));
+    this.#log.postMessage(this.#startMessage(null));
   }
 
   /** Sends a request to the cluster thread, which answers even while the node is loading. */
   askCluster(request: ClusterRequest): Promise<ClusterResponse> {
-    const id = ++this.#lastSnapshotId;
+    const id = ++this.#lastRequestId;
     return new Promise((resolve) => {
       this.#requests.set(id, resolve);
       this.#log.postMessage({ type: "request", id, request });
@@ -84,7 +84,7 @@ export class LogThreads {
     if (this.#serverId === null) return Promise.resolve("the server is starting");
     const snapshotThread = this.#startSnapshotThread();
     if (snapshotThread === null) return Promise.resolve(NO_FILES);
-    const id = ++this.#lastSnapshotId;
+    const id = ++this.#lastRequestId;
     return new Promise((resolve) => {
       this.#snapshots.set(id, resolve);
       snapshotThread.postMessage({ type: "snapshot", id });
@@ -117,7 +117,7 @@ export class LogThreads {
     if (this.#snapshotThread === null && this.#options.canSpawn()) {
       this.#snapshotThread = this.#spawn("keeper");
       this.#isSnapshotThreadStarting = true;
-      this.#snapshotThread.postMessage(this.#start(this.#serverId));
+      this.#snapshotThread.postMessage(this.#startMessage(this.#serverId));
     }
     return this.#snapshotThread;
   }
@@ -138,7 +138,7 @@ export class LogThreads {
     return true;
   }
 
-  #start(serverId: Uint8Array | null): LogThreadStart {
+  #startMessage(serverId: Uint8Array | null): LogThreadStart {
     const { config, settingsMemory, storeMemory, ringMemory, clusterMemory, nodeInboxes } =
       this.#options;
     return {
@@ -191,7 +191,7 @@ export class LogThreads {
         this.#reportProgress(message);
         return;
       case "loaded":
-        if (this.#isShowing) this.#options.showProgress!("");
+        if (this.#isShowingProgress) this.#options.showProgress!("");
         this.#serverId = message.serverId;
         if (this.#options.clusterMemory !== null) this.#snapshotThread = this.#log;
         else if (message.isEmpty !== true) this.#ensureSnapshotThread();
@@ -225,7 +225,7 @@ export class LogThreads {
       counted(entries, "key")
     }, ${mbPerSecond} MB/s, about ${leftS} s left`;
     if (showProgress !== null) {
-      this.#isShowing = true;
+      this.#isShowingProgress = true;
       showProgress(line);
     } else if (tookMs - this.#reportedAtMs >= REPORT_EVERY_MS || this.#reportedAtMs === 0) {
       this.#reportedAtMs = tookMs;

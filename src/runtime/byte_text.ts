@@ -12,16 +12,16 @@ const { latin1Slice, utf8Slice } = Buffer.prototype as unknown as {
   utf8Slice?: Slice;
 };
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-const isShort = !isPublicOnly && typeof latin1Slice === "function" &&
+const hasFastPath = !isPublicOnly && typeof latin1Slice === "function" &&
   typeof utf8Slice === "function";
 
 /** Decodes `bytes[start..end)`, which must be ASCII. */
-export const asciiText: (bytes: Uint8Array, start: number, end: number) => string = isShort
+export const asciiText: (bytes: Uint8Array, start: number, end: number) => string = hasFastPath
   ? (bytes, start, end) => latin1Slice!.call(bytes, start, end)
   : decodedText;
 
 /** Decodes `bytes[start..end)` as UTF-8. Invalid sequences become U+FFFD. */
-export const utf8Text: (bytes: Uint8Array, start: number, end: number) => string = isShort
+export const utf8Text: (bytes: Uint8Array, start: number, end: number) => string = hasFastPath
   ? (bytes, start, end) => utf8Slice!.call(bytes, start, end)
   : decodedText;
 

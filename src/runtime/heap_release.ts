@@ -71,7 +71,7 @@ export class HeapRelease {
     } else if (isActive && this.#hasGrown(BUSY_GROWTH_BYTES)) this.#collect(clients, nowMs);
     else if (nowMs - this.#periodStartMs >= QUIET_MS) {
       if (Math.abs(commands - this.#periodCommands) < QUIET_COMMANDS_MAX) {
-        this.#tidy(clients, nowMs);
+        this.#releaseWhileQuiet(clients, nowMs);
       }
       this.#periodStartMs = nowMs;
       this.#periodCommands = commands;
@@ -79,7 +79,7 @@ export class HeapRelease {
     return TICK_MS;
   }
 
-  #tidy(clients: number, nowMs: number): void {
+  #releaseWhileQuiet(clients: number, nowMs: number): void {
     const hasGarbage = this.#clientsPeak - clients >= CLIENTS_LEFT_MIN ||
       this.#hasWorked && this.#hasGrown(QUIET_GROWTH_BYTES);
     const isRepeatDue = nowMs - this.#collectedAtMs >= this.#repeatAfterMs &&

@@ -25,16 +25,16 @@ const INNER = Object.getOwnPropertySymbols(new Response(null))
   .find(({ description }) => description === "response") ?? Symbol("none");
 const Body = bodyClass();
 /** Whether the fast path is available. */
-export const isShort = Body !== null && isAsPublic(Body);
+export const hasFastPath = Body !== null && matchesPublicApi(Body);
 
 /**
  * Returns a response with status 200. `headers` must include the content type. Bytes are copied.
  */
 export function quickResponse(body: string | Uint8Array<ArrayBuffer>, headers: Header[]): Response {
-  return isShort ? shortResponse(Body!, body, headers) : new Response(body, { headers });
+  return hasFastPath ? fastResponse(Body!, body, headers) : new Response(body, { headers });
 }
 
-function shortResponse(
+function fastResponse(
   Body: InnerBodyClass,
   body: string | Uint8Array<ArrayBuffer>,
   headers: Header[],
@@ -59,17 +59,17 @@ function bodyClass(): InnerBodyClass | null {
 }
 
 /** Whether the fast path's responses equal the runtime's in every field. */
-function isAsPublic(Body: InnerBodyClass): boolean {
+function matchesPublicApi(Body: InnerBodyClass): boolean {
   const headers = (): Header[] => [["content-type", "a/b"], ["etag", '"c"']];
   try {
     return ["x", Uint8Array.of(255)].every((body) => {
-      const made = shortResponse(Body, body, headers());
+      const made = fastResponse(Body, body, headers());
       const known = new Response(body, { headers: headers() });
       // Accessing the headers makes a response drop their prepared form, so the two responses
       // become comparable.
       void made.headers;
       void known.headers;
-      return isAlike(made, known);
+      return isDeepEqual(made, known);
     });
   } catch {
     return false;
@@ -77,7 +77,7 @@ function isAsPublic(Body: InnerBodyClass): boolean {
 }
 
 /** Deeply compares two acyclic values, including symbol keys. All functions count as equal. */
-function isAlike(a: unknown, b: unknown): boolean {
+function isDeepEqual(a: unknown, b: unknown): boolean {
   if (typeof a === "function" && typeof b === "function") return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) {
     return Object.is(a, b);
@@ -86,7 +86,7 @@ function isAlike(a: unknown, b: unknown): boolean {
   return Object.getPrototypeOf(a) === Object.getPrototypeOf(b) &&
     keys.length === Reflect.ownKeys(b).length &&
     keys.every((key) =>
-      isAlike(
+      isDeepEqual(
         (a as Record<symbol, unknown>)[key as symbol],
         (b as Record<symbol, unknown>)[key as symbol],
       )

@@ -42,13 +42,13 @@ export interface Socket {
 }
 
 /** Whether the fast path is available. */
-export const isShort = runtimeCore !== null;
+export const hasFastPath = runtimeCore !== null;
 
 export function socketOf(conn: Deno.Conn): Socket {
   if (runtimeCore === null) return new PublicSocket(conn);
   const resource = (conn as unknown as Record<symbol, unknown>)[runtimeCore.internalRidSymbol];
   return typeof resource === "number"
-    ? new ShortSocket(runtimeCore, conn, resource)
+    ? new CoreSocket(runtimeCore, conn, resource)
     : new PublicSocket(conn);
 }
 
@@ -77,7 +77,7 @@ export class PublicSocket implements Socket {
   }
 }
 
-class ShortSocket extends PublicSocket {
+class CoreSocket extends PublicSocket {
   readonly #core: RuntimeCore;
   readonly #resource: number;
 

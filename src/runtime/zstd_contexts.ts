@@ -94,19 +94,19 @@ let contexts: Contexts | null | undefined;
 function openContexts(): Contexts | null {
   if (isPublicOnly) return null;
   try {
-    const made = {
+    const result = {
       compressing: new Context(zlib().createZstdCompress({ params: PARAMS })),
       decompressing: new Context(zlib().createZstdDecompress()),
     };
     const frame = new Uint8Array(PROBE.length), plain = new Uint8Array(PROBE.length + 1);
     // Test twice, with an overflow in between, to check that a reset works.
     for (let tries = 0; tries < 2; tries++) {
-      const count = made.compressing.call(PROBE, frame);
-      if (count <= 0 || made.compressing.call(PROBE, plain.subarray(0, 8)) >= 0) return null;
-      if (made.decompressing.call(frame.subarray(0, count), plain) !== PROBE.length) return null;
+      const count = result.compressing.call(PROBE, frame);
+      if (count <= 0 || result.compressing.call(PROBE, plain.subarray(0, 8)) >= 0) return null;
+      if (result.decompressing.call(frame.subarray(0, count), plain) !== PROBE.length) return null;
       if (!PROBE.every((byte, i) => byte === plain[i])) return null;
     }
-    return made;
+    return result;
   } catch {
     return null;
   }
@@ -135,19 +135,19 @@ export function zstdDecompressInto(frame: Uint8Array, into: Uint8Array): number 
 
 /** The fallback without a reused context. Exported for tests. */
 export function compressByFunction(plain: Uint8Array, into: Uint8Array): number {
-  return taken(() => zlib().zstdCompressSync(plain, { params: PARAMS }), into);
+  return copyResult(() => zlib().zstdCompressSync(plain, { params: PARAMS }), into);
 }
 
 export function decompressByFunction(frame: Uint8Array, into: Uint8Array): number {
-  return taken(() => zlib().zstdDecompressSync(frame, { maxOutputLength: into.length }), into);
+  return copyResult(() => zlib().zstdDecompressSync(frame, { maxOutputLength: into.length }), into);
 }
 
-function taken(make: () => Buffer, into: Uint8Array): number {
+function copyResult(make: () => Buffer, into: Uint8Array): number {
   try {
-    const made = make();
-    if (made.length >= into.length) return -1;
-    into.set(made);
-    return made.length;
+    const result = make();
+    if (result.length >= into.length) return -1;
+    into.set(result);
+    return result.length;
   } catch {
     return -1;
   }

@@ -1,8 +1,8 @@
 // A worker's pool of reply buffers. Reuse keeps them in the CPU cache.
 import {
   LARGE_CHUNK_BYTES,
+  LARGE_CHUNKS_FAST_COPY,
   LARGE_CHUNKS_KEPT_MAX,
-  LARGE_CHUNKS_NEAR,
   QUEUED_CHUNK_BYTES_MIN,
   QUEUED_CHUNKS_KEPT_MAX,
   REPLY_CHUNK_BYTES,
@@ -27,16 +27,16 @@ export class ReplyChunkPool implements QueuePool {
    * How many more chunks to allocate in WebAssembly memory, where copies are fastest. These chunks
    * are never freed.
    */
-  #nearShort: number;
-  #nearLarge: number;
+  #fastShortLeft: number;
+  #fastLargeLeft: number;
 
   /**
    * `isForValues` is true if replies are mostly copied from the store, so that chunks in
    * WebAssembly memory pay off.
    */
   constructor(isForValues = false) {
-    this.#nearShort = isForValues ? REPLY_CHUNKS_KEPT_MAX : 0;
-    this.#nearLarge = isForValues ? LARGE_CHUNKS_NEAR : 0;
+    this.#fastShortLeft = isForValues ? REPLY_CHUNKS_KEPT_MAX : 0;
+    this.#fastLargeLeft = isForValues ? LARGE_CHUNKS_FAST_COPY : 0;
   }
 
   take(sizeBytesMin: number): Chunk {
@@ -44,9 +44,9 @@ export class ReplyChunkPool implements QueuePool {
     if (sizeBytesMin > REPLY_CHUNK_BYTES) {
       const chunk = this.#large.pop();
       if (this.#large.length < this.#largeSpare) this.#largeSpare = this.#large.length;
-      return chunk ?? createChunk(LARGE_CHUNK_BYTES, this.#nearLarge-- > 0);
+      return chunk ?? createChunk(LARGE_CHUNK_BYTES, this.#fastLargeLeft-- > 0);
     }
-    return this.#short.pop() ?? createChunk(REPLY_CHUNK_BYTES, this.#nearShort-- > 0);
+    return this.#short.pop() ?? createChunk(REPLY_CHUNK_BYTES, this.#fastShortLeft-- > 0);
   }
 
   /**
@@ -54,7 +54,7 @@ export class ReplyChunkPool implements QueuePool {
    * pool does not keep.
    */
   get isExhausted(): boolean {
-    return this.#short.length === 0 && this.#nearShort <= 0;
+    return this.#short.length === 0 && this.#fastShortLeft <= 0;
   }
 
   /** A chunk of QUEUED_CHUNK_BYTES_MIN. */

@@ -115,7 +115,7 @@ export class CommandRunner {
     commands: readonly Command[],
     writer: RunnerWriter,
   ): Promise<void> | null {
-    return orNothing(this.start(session, commands, writer), writer);
+    return discardOnFailure(this.start(session, commands, writer), writer);
   }
 
   /**
@@ -159,7 +159,7 @@ export class CommandRunner {
       const waiting = outcome === WAIT
         ? this.#continueAfter(wait, writeReply, session, [commandOf(text)], next, writer)
         : this.#synced(session);
-      return orNothing(waiting, writer);
+      return discardOnFailure(waiting, writer);
     } catch (error) {
       fail(error);
       throw error;
@@ -252,8 +252,8 @@ export class CommandRunner {
     const { gate } = this.#options, cursor = gate === null ? null : gate.judge(session);
     if (cursor === null) return null;
     if (Number.isNaN(cursor)) return Promise.reject(new OutcomeUnknown());
-    return gate!.until(cursor).then((isKept) => {
-      if (!isKept) throw new OutcomeUnknown();
+    return gate!.until(cursor).then((isDurable) => {
+      if (!isDurable) throw new OutcomeUnknown();
     });
   }
 
@@ -344,7 +344,10 @@ export class CommandRunner {
 }
 
 /** Empties the writer if `waiting` rejects. */
-function orNothing(waiting: Promise<void> | null, writer: RunnerWriter): Promise<void> | null {
+function discardOnFailure(
+  waiting: Promise<void> | null,
+  writer: RunnerWriter,
+): Promise<void> | null {
   return waiting === null ? null : waiting.then(undefined, (error) => {
     writer.discard();
     throw error;

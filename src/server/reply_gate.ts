@@ -126,9 +126,9 @@ export class ReplyGate implements ReplyHold {
     if (ring.failures !== this.#failuresAtBegin) return LOST;
     if (ring.isFailed) return this.#published() === this.#publishedAtBegin ? null : LOST;
     // An append sent from now on proves that the node is still the primary.
-    if (asksFor(level, CONSISTENCY_STRONG) || !lease.isHeld) ring.mark();
+    if (includesLevel(level, CONSISTENCY_STRONG) || !lease.isHeld) ring.mark();
     const tail = ring.tail;
-    if (!asksFor(level, CONSISTENCY_ALL)) return ring.isSynced(tail) ? null : tail;
+    if (!includesLevel(level, CONSISTENCY_ALL)) return ring.isSynced(tail) ? null : tail;
     if (lease.isEverywhere(tail)) return null;
     lease.wantEverywhere();
     // The request to the replicas needs a record to carry it.
@@ -202,6 +202,6 @@ export class ReplyGate implements ReplyHold {
  * Whether the consistency level has all bits of `part`. `level` may be the union of the levels of
  * several commands.
  */
-function asksFor(level: number, part: number): boolean {
+function includesLevel(level: number, part: number): boolean {
   return (level & part) === part;
 }

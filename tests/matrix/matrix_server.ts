@@ -70,7 +70,7 @@ export class MatrixServer {
     if (this.#isChanged) {
       this.#isChanged = false;
       this.#clusterState.role = NODE_PRIMARY;
-      this.#clusterState.slots.tell(1, this.#owners);
+      this.#clusterState.slots.setOwners(1, this.#owners);
       this.#logged.resume();
       this.#account.limitBytes = this.path.engine.services.settings.maxmemoryBytes;
       this.setRules();
@@ -98,12 +98,12 @@ export class MatrixServer {
 
   moveOwnSlotAway(): void {
     this.#isChanged = true;
-    this.#clusterState.slots.tell(1, this.#owners.with(OWN_SLOT, 2));
+    this.#clusterState.slots.setOwners(1, this.#owners.with(OWN_SLOT, 2));
   }
 
   takeAllSlots(): void {
     this.#isChanged = true;
-    this.#clusterState.slots.tell(1, new Uint16Array(SLOTS).fill(1));
+    this.#clusterState.slots.setOwners(1, new Uint16Array(SLOTS).fill(1));
   }
 
   /** Adds keys that a volatile policy may evict, until there are enough of them. */

@@ -123,7 +123,7 @@ export class SlotOwners {
     const served = this.#owners.map((owner, slot) =>
       owner === group && isHeld(slot) ? HELD : owner
     );
-    this.#slotRoutes.tell(group, served);
+    this.#slotRoutes.setOwners(group, served);
   }
 
   /** The other group that took the slot last, in move `moveMin` or later; null if none is known. */

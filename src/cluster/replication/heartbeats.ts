@@ -159,7 +159,7 @@ export class Heartbeats {
     );
     const members = factsOf([own, ...others], nowMs);
     const groups = this.#groups(slotsByGroup, members, nowMs);
-    clusterState.tell({ name, epoch: last.epoch.number, groups, members, skipped, ...status });
+    clusterState.setFacts({ name, epoch: last.epoch.number, groups, members, skipped, ...status });
   }
 
   /** All shard groups that have nodes or slots. */

@@ -80,7 +80,7 @@ export class BlockedClients {
       type: request.type,
     }));
     const ticket = this.#store.waits.takeTicket();
-    const queueEntries = this.#enter(session, request, awaited, ticket);
+    const queueEntries = this.#enqueue(session, request, awaited, ticket);
     if (queueEntries === null) return null;
     const wait = request.command === null ? Wait.toRetry(COALESCED) : Wait.forReply(KEYS);
     const client = { session, wait, ticket, request, databaseNumber, database, keys, queueEntries };
@@ -89,7 +89,7 @@ export class BlockedClients {
     wait.claim = () => this.#store.waits.claim(client.queueEntries[0].entry, ticket);
     wait.onTimeout = request.onTimeout;
     wait.onEnd(() => {
-      this.#leave(client);
+      this.#dequeue(client);
       this.#bytes -= bytes;
       this.#byTicket.delete(ticket);
     });
@@ -101,7 +101,7 @@ export class BlockedClients {
    * Adds the client to the queue of each key. The shards of all keys must be locked. Returns null,
    * having registered nothing, if the table is full.
    */
-  #enter(
+  #enqueue(
     session: Session,
     { keys, command }: BlockRequest,
     awaited: readonly AwaitedKey[],
@@ -190,10 +190,10 @@ export class BlockedClients {
       const inOrder = [...shards].sort((a, b) => a.number - b.number);
       // Claim the ticket, so that no worker serves the client while it is being moved.
       if (!wait.claim!()) continue;
-      this.#leave(client);
+      this.#dequeue(client);
       for (const shard of inOrder) this.#store.lockRead(shard);
       client.database = database;
-      const queueEntries = this.#enter(session, request, keys, ticket);
+      const queueEntries = this.#enqueue(session, request, keys, ticket);
       client.queueEntries = queueEntries ?? [];
       for (const shard of inOrder) this.#store.unlockRead(shard);
       if (queueEntries !== null) { for (const key of keys) moved.push(key); }
@@ -223,7 +223,7 @@ export class BlockedClients {
    * Removes the client from its queues. The first entry is removed last, because the others refer
    * to it.
    */
-  #leave({ queueEntries }: BlockedClient): void {
+  #dequeue({ queueEntries }: BlockedClient): void {
     const store = this.#store;
     for (const { shard, entry } of [...queueEntries].reverse()) {
       store.lockRead(shard);

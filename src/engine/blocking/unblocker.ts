@@ -69,7 +69,7 @@ const NOTHING = 1;
 const LACKING = 2;
 type Outcome = typeof NEXT | typeof NOTHING | typeof LACKING;
 
-interface Served {
+interface ServedReply {
   readonly worker: number;
   readonly message: Uint8Array<ArrayBuffer>;
 }
@@ -95,23 +95,23 @@ export class Unblocker implements ChangeListener, Waits {
   readonly #session = new StandInSession();
   readonly #batch = new RequestBatch();
   #replies: ReplyWriter | null = null;
-  readonly #due: AwaitedKey[] = [];
+  readonly #changedKeys: AwaitedKey[] = [];
   /**
    * The keys whose clients are served later, and a promise for the resource that was last missing.
    */
-  #late: AwaitedKey[] = [];
-  #lateTask: Promise<unknown> | null = null;
-  #isServingLate = false;
+  #postponed: AwaitedKey[] = [];
+  #missingResource: Promise<unknown> | null = null;
+  #isServingPostponed = false;
   #pollTimer: ReturnType<typeof setTimeout> | undefined;
   readonly #allShards: HeldShards;
-  #served: Served[] = [];
+  #served: ServedReply[] = [];
   /** The additional shards that were locked for the clients' other keys. */
-  readonly #others: Shard[] = [];
+  readonly #extraShards: Shard[] = [];
 
   constructor(
     context: CommandContext,
     effects: EffectLog | null,
-    room: MemoryReservation,
+    reservation: MemoryReservation,
     held: HeldCommands,
     admission: Admission,
     clients: BlockedClients,
@@ -120,7 +120,7 @@ export class Unblocker implements ChangeListener, Waits {
   ) {
     this.#context = context;
     this.#effects = effects;
-    this.#reservation = room;
+    this.#reservation = reservation;
     this.#held = held;
     this.#admission = admission;
     this.clients = clients;
@@ -129,9 +129,12 @@ export class Unblocker implements ChangeListener, Waits {
     this.#allShards = new HeldShards(context.store);
     context.store.listeners.add(this);
     const { bus, settings } = context.services;
-    bus.reader.listen(TOPIC.served, (bytes, start, end) => this.#take(bytes.slice(start, end)));
+    bus.reader.listen(
+      TOPIC.served,
+      (bytes, start, end) => this.#receiveReply(bytes.slice(start, end)),
+    );
     bus.reader.listen(TOPIC.databases, () => {
-      this.#serveLate(clients.moveDatabases((number) => settings.databaseAt(number)));
+      this.#serveLater(clients.moveDatabases((number) => settings.databaseAt(number)));
     });
   }
 
@@ -158,7 +161,7 @@ export class Unblocker implements ChangeListener, Waits {
     this.#pollTimer ??= setTimeout(() => {
       const keys = this.clients.polledKeys();
       this.#pollTimer = undefined;
-      this.#serveLate(keys);
+      this.#serveLater(keys);
       if (keys.length > 0) this.#poll();
     }, POLL_MS);
   }
@@ -169,7 +172,7 @@ export class Unblocker implements ChangeListener, Waits {
   }
 
   wake(key: Uint8Array, database: number): void {
-    this.#serveLate([this.clients.keyOf(key.slice(), database, 0)]);
+    this.#serveLater([this.clients.keyOf(key.slice(), database, 0)]);
   }
 
   #note(key: AwaitedKey): void {
@@ -178,11 +181,11 @@ export class Unblocker implements ChangeListener, Waits {
     this.isDue = true;
     // Each consumer that is served changes its stream again. One more pass over the key covers all
     // these changes.
-    const last = this.#due.at(-1);
+    const last = this.#changedKeys.at(-1);
     const isRepeated = last?.hash === key.hash && last.database === key.database &&
       last.bytes.length === key.bytes.length &&
       last.bytes.every((byte, i) => byte === key.bytes[i]);
-    if (!isRepeated) this.#due.push({ ...key, bytes: key.bytes.slice() });
+    if (!isRepeated) this.#changedKeys.push({ ...key, bytes: key.bytes.slice() });
   }
 
   replaced(): void {
@@ -194,7 +197,7 @@ export class Unblocker implements ChangeListener, Waits {
     const { settings } = this.#context.services;
     for (const worker of others) this.#send(worker, TOPIC.databases, new Uint8Array(0));
     queueMicrotask(() => {
-      this.#serveLate(this.clients.moveDatabases((number) => settings.databaseAt(number)));
+      this.#serveLater(this.clients.moveDatabases((number) => settings.databaseAt(number)));
     });
   }
 
@@ -209,7 +212,7 @@ export class Unblocker implements ChangeListener, Waits {
     if (served.length === 0) return;
     this.#served = [];
     for (const { worker, message } of served) {
-      if (worker === workerIndex) this.#take(message);
+      if (worker === workerIndex) this.#receiveReply(message);
       else this.#send(worker, TOPIC.served, message);
     }
   }
@@ -219,7 +222,7 @@ export class Unblocker implements ChangeListener, Waits {
   }
 
   /** Delivers a reply to one of this worker's clients. */
-  #take(message: Uint8Array<ArrayBuffer>): void {
+  #receiveReply(message: Uint8Array<ArrayBuffer>): void {
     const [ticket, failures] = new Int32Array(message.buffer, 0, 2),
       { ring, messages } = this.#context.services,
       written = this.clients.writtenKeys(ticket);
@@ -245,7 +248,9 @@ export class Unblocker implements ChangeListener, Waits {
 
   /** Serves the clients that are blocked on changed keys. `shards` must be write-locked. */
   serve(shards: HeldShards): void {
-    const c = this.#context, { evictionLog } = this.#reservation, lateBefore = this.#late.length;
+    const c = this.#context,
+      { evictionLog } = this.#reservation,
+      postponedBefore = this.#postponed.length;
     this.#outer.save(c);
     const staged = c.staging.take(), keptBytes = evictionLog?.keptBytes ?? 0;
     c.session = this.#session;
@@ -253,27 +258,32 @@ export class Unblocker implements ChangeListener, Waits {
     c.isText = false;
     shards.within(() => {
       // A served command may push to another key with blocked clients.
-      for (let key = this.#due.shift(); key !== undefined; key = this.#due.shift()) {
-        const isHeld = shards.has(key.hash) || this.#others.includes(c.store.shardOf(key.hash));
-        if (!isHeld || this.#serveKey(key, shards) === LACKING) this.#late.push(key);
+      for (
+        let key = this.#changedKeys.shift();
+        key !== undefined;
+        key = this.#changedKeys.shift()
+      ) {
+        const isHeld = shards.has(key.hash) ||
+          this.#extraShards.includes(c.store.shardOf(key.hash));
+        if (!isHeld || this.#serveKey(key, shards) === LACKING) this.#postponed.push(key);
       }
     });
     this.isDue = false;
-    this.#releaseOthers();
+    this.#releaseExtraShards();
     if (evictionLog !== null) evictionLog.keptBytes = keptBytes;
     c.staging.restore(staged);
     this.#outer.restore(c);
     c.retry.clear();
-    if (this.#late.length === lateBefore || shards === this.#allShards) return;
-    this.#serveLate([]);
+    if (this.#postponed.length === postponedBefore || shards === this.#allShards) return;
+    this.#serveLater([]);
     // The writer's next commands must not overtake the postponed clients.
     c.wait ??= Wait.forReply(WORK, c.services.yieldToClients());
   }
 
   postpone(): void {
     this.isDue = false;
-    this.#others.length = 0;
-    this.#serveLate(this.#due.splice(0));
+    this.#extraShards.length = 0;
+    this.#serveLater(this.#changedKeys.splice(0));
   }
 
   #serveKey(key: AwaitedKey, shards: HeldShards): Outcome {
@@ -310,8 +320,8 @@ export class Unblocker implements ChangeListener, Waits {
           if (outcome === NOTHING && isKept) unserved.push(entry);
         }
         // A new stream entry may suit the next client even if it does not suit this one.
-        const isPassed = outcome === NOTHING && type === TYPE_STREAM;
-        if (!isPassed && (outcome !== NEXT || findType() !== found)) break;
+        const isSkipped = outcome === NOTHING && type === TYPE_STREAM;
+        if (!isSkipped && (outcome !== NEXT || findType() !== found)) break;
         entry = next;
       }
       if (isGone && outcome !== LACKING) continue;
@@ -374,11 +384,11 @@ export class Unblocker implements ChangeListener, Waits {
     session.database = key.database;
     loadArguments(c, this.#batch, args.slice(0, -1));
     hashKeys(c, command, key.database);
-    if (!this.#holdOthers(command, shards)) return LACKING;
+    if (!this.#holdExtraShards(command, shards)) return LACKING;
     if (command.hasReply !== undefined && !command.hasReply(c)) return NOTHING;
     const decision = this.#admission.admit(command, UNBLOCKING);
     if (decision !== null && typeof decision !== "string") {
-      this.#lateTask = decision.done;
+      this.#missingResource = decision.done;
       return LACKING;
     }
     const ticket = waits.ticketOf(entry);
@@ -391,14 +401,14 @@ export class Unblocker implements ChangeListener, Waits {
    * Tries to lock the shards of the command's other keys, in any order. Returns false if another
    * thread holds one.
    */
-  #holdOthers(command: Command, shards: HeldShards): boolean {
+  #holdExtraShards(command: Command, shards: HeldShards): boolean {
     const { store } = this.#context;
     for (const hash of keyHashesOf(this.#context, command)) {
       const shard = store.shardOf(hash);
-      if (shards.has(hash) || this.#others.includes(shard)) continue;
+      if (shards.has(hash) || this.#extraShards.includes(shard)) continue;
       const untilMs = performance.now() + LOCK_TRY_MS;
       while (!store.tryHold(shard)) if (performance.now() >= untilMs) return false;
-      this.#others.push(shard);
+      this.#extraShards.push(shard);
     }
     return true;
   }
@@ -407,10 +417,10 @@ export class Unblocker implements ChangeListener, Waits {
    * Unlocks the additional shards. Their changes are published first, because other threads may
    * change them next. The caller of `serve()` adds nothing more to the WAL record.
    */
-  #releaseOthers(): void {
-    if (this.#others.length === 0) return;
+  #releaseExtraShards(): void {
+    if (this.#extraShards.length === 0) return;
     this.#effects?.publish();
-    for (const shard of this.#others.splice(0).reverse()) this.#context.store.release(shard);
+    for (const shard of this.#extraShards.splice(0).reverse()) this.#context.store.release(shard);
   }
 
   /** Runs the command for the client, or replies with the error that rejects it. */
@@ -439,17 +449,17 @@ export class Unblocker implements ChangeListener, Waits {
   // ---- postponed keys ---------------------------------------------------------------------------
 
   /** Serves these keys and the postponed ones as soon as possible. */
-  #serveLate(keys: readonly AwaitedKey[]): void {
-    for (const key of keys) this.#late.push(key);
-    if (this.#isServingLate || this.#late.length === 0) return;
-    this.#isServingLate = true;
+  #serveLater(keys: readonly AwaitedKey[]): void {
+    for (const key of keys) this.#postponed.push(key);
+    if (this.#isServingPostponed || this.#postponed.length === 0) return;
+    this.#isServingPostponed = true;
     void this.#servePostponed();
   }
 
   async #servePostponed(): Promise<void> {
     const c = this.#context, { store } = c, effects = this.#effects, shards = this.#allShards;
     await c.services.yieldToClients();
-    while (this.#late.length > 0) {
+    while (this.#postponed.length > 0) {
       this.#prepare();
       if (
         effects !== null && !this.#isReplica &&
@@ -463,7 +473,7 @@ export class Unblocker implements ChangeListener, Waits {
       shards.clear();
       shards.addAll();
       shards.hold();
-      for (const key of this.#late.splice(0)) this.#due.push(key);
+      for (const key of this.#postponed.splice(0)) this.#changedKeys.push(key);
       this.serve(shards);
       effects?.publish();
       shards.release();
@@ -471,8 +481,10 @@ export class Unblocker implements ChangeListener, Waits {
       effects?.settle();
       if (store.listeners.hasPendingEvents || this.#served.length > 0) store.listeners.unlocked();
       // Wait for the resource that was missing.
-      if (this.#late.length > 0) await Promise.all([this.#lateTask, c.services.yieldToClients()]);
+      if (this.#postponed.length > 0) {
+        await Promise.all([this.#missingResource, c.services.yieldToClients()]);
+      }
     }
-    this.#isServingLate = false;
+    this.#isServingPostponed = false;
   }
 }

@@ -12,7 +12,7 @@ import type { CommandCopies } from "../../keyspace/disk_values.ts";
  */
 const BUDGET_PART = 1 / 8;
 /** How often a command checks whether other clients have read their long replies. */
-const LOOK_MS = 5;
+const POLL_MS = 5;
 
 /** One per worker. */
 export class CopyLoader {
@@ -76,7 +76,7 @@ export class CopyLoader {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;
       this.#startWaiting();
-    }, LOOK_MS);
+    }, POLL_MS);
   }
 
   #start(command: CommandCopies, copies: readonly DiskCopy[]): Promise<unknown> {

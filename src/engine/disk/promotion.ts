@@ -26,7 +26,7 @@ export class Promotion {
   constructor(
     readonly context: CommandContext,
     readonly effects: EffectLog | null,
-    readonly room: MemoryReservation,
+    readonly reservation: MemoryReservation,
     readonly betweenBatches: (run: () => void) => void,
   ) {}
 
@@ -36,11 +36,11 @@ export class Promotion {
    */
   promote(copy: DiskCopy): boolean {
     const c = this.context, { store, staging, nowMs } = c, { lengthBytes } = copy.reference;
-    const { evictionLog, logBytes } = this.room;
+    const { evictionLog, logBytes } = this.reservation;
     if (evictionLog !== null && !c.isInTransaction) evictionLog.keptBytes = logBytes;
     let outcome: Outcome = "no memory";
     for (let tries = 0; tries < RECLAIM_TRIES_MAX; tries++) {
-      outcome = this.#try(copy, c.isInTransaction ? 0 : logBytes, c.isInTransaction);
+      outcome = this.#tryPromote(copy, c.isInTransaction ? 0 : logBytes, c.isInTransaction);
       if (outcome === "done") break;
       if (outcome === "no memory") {
         if (!staging.reclaim(nowMs, lengthBytes, true)) break;
@@ -72,14 +72,14 @@ export class Promotion {
         disk.demandBytes = Math.max(disk.demandBytes, lengthBytes);
         const isPossible = mayWrite && disk.hasRoom(account, 1, lengthBytes) &&
           this.effects?.admit(logBytesOf(copy), nowMs, lengthBytes) !== false;
-        if (isPossible) this.#try(copy, 0, false);
+        if (isPossible) this.#tryPromote(copy, 0, false);
       }
       copy.release();
     }
     if (!disk.hasRoom(account, 2, disk.demandBytes)) disk.wake();
   }
 
-  #try(copy: DiskCopy, keptBytes: number, isInTransaction: boolean): Outcome {
+  #tryPromote(copy: DiskCopy, keptBytes: number, isInTransaction: boolean): Outcome {
     const { store, nowMs } = this.context, { effects } = this, value = copy.value!;
     const { hash } = copy.key, shard = store.shardOf(hash);
     let block: StagedBlock | null = null, outcome: Outcome = "done";

@@ -51,7 +51,7 @@ export class ReadRules {
   readonly #granted = new WeakMap<Session, number>();
   #rules: CacheRules = CacheRules.NONE;
   /** The index of the next read with a rule, as far as it is known. */
-  #nextRuled = 0;
+  #nextWithRule = 0;
 
   constructor(
     context: CommandContext,
@@ -71,7 +71,7 @@ export class ReadRules {
   /** Call at the start of a batch. */
   begin(rules: CacheRules): void {
     this.#rules = rules;
-    this.#nextRuled = 0;
+    this.#nextWithRule = 0;
     this.isActive = rules.affectsReads;
   }
 
@@ -81,9 +81,9 @@ export class ReadRules {
    */
   groupEnd(index: number): number {
     const count = this.#context.batch.commandCount;
-    let next = Math.max(index, this.#nextRuled);
+    let next = Math.max(index, this.#nextWithRule);
     while (next < count && this.#ruleOf(next) === null) next++;
-    return this.#nextRuled = next;
+    return this.#nextWithRule = next;
   }
 
   /**

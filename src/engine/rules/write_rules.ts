@@ -70,10 +70,10 @@ export class WriteRules {
   /** The keys under `soft-ttl` that the running transaction or script has read or watched. */
   readonly #seen = new Set<string>();
 
-  constructor(context: CommandContext, effects: EffectSink | null, room: MemoryReservation) {
+  constructor(context: CommandContext, effects: EffectSink | null, reservation: MemoryReservation) {
     this.#context = context;
     this.#effects = effects;
-    this.#reservation = room;
+    this.#reservation = reservation;
     this.#state = context.store.ruleState;
   }
 
@@ -117,7 +117,7 @@ export class WriteRules {
     c.store.beginUnloggedChange();
     // Finish the keys even if the handler requested a retry, because it may have made part of its
     // changes.
-    for (const key of this.#withoutShadowed(keys)) this.#finish(key, keys[0]);
+    for (const key of this.#withoutUnchangedDuplicates(keys)) this.#finish(key, keys[0]);
     c.store.endUnloggedChange();
   }
 
@@ -186,7 +186,7 @@ export class WriteRules {
       c.extraLogBytes += EFFECTS_BYTES + 3 * (end - start);
       if (isTransient) transient++;
     }
-    for (const key of keys) if (key.isRuled && !this.#adoptPersistence(effects, key)) return false;
+    for (const key of keys) if (key.isRuled && !this.#applyPersistence(effects, key)) return false;
     if (!this.#hasLogSpace(0)) return false;
     if (transient === keys.length) c.effects = null;
     else if (transient > 0) {
@@ -208,7 +208,7 @@ export class WriteRules {
    * is logged as deleted, and a key that becomes persistent is logged in full. Returns false if a
    * retry is needed.
    */
-  #adoptPersistence(effects: EffectSink, { index, isTransient, before }: WrittenKey): boolean {
+  #applyPersistence(effects: EffectSink, { index, isTransient, before }: WrittenKey): boolean {
     const c = this.#context, ref = c.peek(index);
     if (ref === 0 || record.isTransient(c.shard, ref) === isTransient) return true;
     if (!isTransient && !c.string.isPlain(index)) return false;
@@ -251,7 +251,7 @@ export class WriteRules {
    * Returns the keys without the unchanged duplicates of changed keys. If a key is both source and
    * destination, only its role as destination counts.
    */
-  #withoutShadowed(keys: readonly WrittenKey[]): readonly WrittenKey[] {
+  #withoutUnchangedDuplicates(keys: readonly WrittenKey[]): readonly WrittenKey[] {
     if (keys.length === 1) return keys;
     const c = this.#context, isChanged = (key: WrittenKey) => key.change !== change.UNTOUCHED;
     const changed = new Set(keys.filter(isChanged).map(({ index }) => nameOf(c.key(index))));

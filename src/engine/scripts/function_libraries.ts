@@ -23,10 +23,10 @@ export class FunctionLibraries {
   readonly #effects: EffectLog | null;
   readonly #reservation: MemoryReservation;
 
-  constructor(catalog: FunctionCatalog, effects: EffectLog | null, room: MemoryReservation) {
+  constructor(catalog: FunctionCatalog, effects: EffectLog | null, reservation: MemoryReservation) {
     this.#catalog = catalog;
     this.#effects = effects;
-    this.#reservation = room;
+    this.#reservation = reservation;
   }
 
   /** Adds libraries, all or none. */
@@ -40,7 +40,7 @@ export class FunctionLibraries {
     c.store.withAllLocked(() => {
       // Another worker may have changed the libraries since they were last read.
       this.#catalog.begin(interpreter);
-      problem = this.#refusal(added, policy) ?? this.#keep(c, added, policy === "clears");
+      problem = this.#refusal(added, policy) ?? this.#store(c, added, policy === "clears");
     });
     return problem;
   }
@@ -68,19 +68,19 @@ export class FunctionLibraries {
     return clash === null ? null : `ERR Function ${clash} already exists`;
   }
 
-  #keep(c: CommandContext, added: readonly LoadedLibrary[], clears: boolean): string | null {
-    const { functions } = c.store, gone = clears ? functions.names : [];
+  #store(c: CommandContext, added: readonly LoadedLibrary[], clears: boolean): string | null {
+    const { functions } = c.store, removed = clears ? functions.names : [];
     const bytes = added.reduce(
       (sum, { name, code }) => sum + OVERHEAD_BYTES + name.length + code.length,
       0,
     );
     if (!functions.fits(bytes)) return errors.SCRIPTS_FULL;
     const problem = this.#logChanges(c, [
-      ...gone.map((name): Change => [name, NO_CODE]),
+      ...removed.map((name): Change => [name, NO_CODE]),
       ...added.map(({ name, code }): Change => [name, code]),
     ]);
     if (problem !== null) return problem;
-    for (const name of gone) functions.remove(name);
+    for (const name of removed) functions.remove(name);
     for (const { name, code } of added) functions.put(name, code);
     return null;
   }

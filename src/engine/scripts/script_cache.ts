@@ -69,7 +69,7 @@ export class ScriptCache {
     if (batch.argEnd[at] - start !== SHA1_CHARACTERS) return null;
     const candidates = this.#bySha1.get(view.getInt32(start, true) | LOWER_CASE_BITS);
     if (candidates !== undefined) {
-      for (const each of candidates) if (isNamed(each, view, start)) return this.#used(each);
+      for (const each of candidates) if (hasSha1(each, view, start)) return this.#markUsed(each);
     }
     const sha1 = decoder.decode(batch.bytes.slice(start, batch.argEnd[at])).toLowerCase();
     const text = this.#table.find(sha1);
@@ -86,7 +86,7 @@ export class ScriptCache {
     const candidates = this.#byText.get(hashText(batch.view, start, end));
     if (candidates !== undefined) {
       for (const each of candidates) {
-        if (isText(each.text, batch.bytes, start, end)) return this.#used(each);
+        if (hasText(each.text, batch.bytes, start, end)) return this.#markUsed(each);
       }
     }
     const text = batch.bytes.slice(start, end), script = this.#compile(sha1Hex(text), text);
@@ -97,7 +97,7 @@ export class ScriptCache {
     return script;
   }
 
-  #used(script: CachedScript): CachedScript {
+  #markUsed(script: CachedScript): CachedScript {
     const { changes } = this.#table;
     if ((changes - script.touchedAt) >>> 0 >= CHANGES_PER_TOUCH) {
       script.touchedAt = changes;
@@ -160,7 +160,7 @@ function add(to: Map<number, CachedScript[]>, key: number, script: CachedScript)
   else candidates.push(script);
 }
 
-function isNamed({ sha1Words }: CachedScript, view: DataView, start: number): boolean {
+function hasSha1({ sha1Words }: CachedScript, view: DataView, start: number): boolean {
   for (let i = 0; i < sha1Words.length; i++) {
     if ((view.getInt32(start + i * 4, true) | LOWER_CASE_BITS) !== sha1Words[i]) return false;
   }
@@ -181,7 +181,7 @@ function hashText(view: DataView, start: number, end: number): number {
   return hash;
 }
 
-function isText(text: Uint8Array, bytes: Uint8Array, start: number, end: number): boolean {
+function hasText(text: Uint8Array, bytes: Uint8Array, start: number, end: number): boolean {
   if (text.length !== end - start) return false;
   for (let i = 0; i < text.length; i++) if (text[i] !== bytes[start + i]) return false;
   return true;

@@ -88,7 +88,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   #isInterrupted = false;
   /** Whether the script ended before the first check of the time. */
   #isShort = false;
-  #isStarved = false;
+  #ranOutOfMemory = false;
   /** Whether the script runs in EXEC, which holds the shards, and whether all shards are held. */
   #isNested = false;
   #holdsAll = false;
@@ -101,7 +101,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     effects: EffectLog | null,
     admission: Admission,
     accounts: BatchAccounts,
-    room: MemoryReservation,
+    reservation: MemoryReservation,
     held: HeldCommands,
     metrics: WorkerMetrics,
     silent: DroppingWriter,
@@ -110,14 +110,14 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#effects = effects;
     this.#admission = admission;
     this.#accounts = accounts;
-    this.#reservation = room;
+    this.#reservation = reservation;
     this.#held = held;
     this.#metrics = metrics;
     this.#silent = silent;
     this.#shards = new HeldShards(context.store);
     this.#cache = new ScriptCache(context.store.scripts, keyRangeOf);
     this.#catalog = new FunctionCatalog(context.store.functions);
-    this.#libraries = new FunctionLibraries(this.#catalog, effects, room);
+    this.#libraries = new FunctionLibraries(this.#catalog, effects, reservation);
   }
 
   /** Loads the interpreter. Returns null if it is ready. */
@@ -277,7 +277,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#open();
     const script = this.#cache.ofText(c.batch, c.first + 2);
     if (typeof script === "string") return c.reply.error(`ERR ${script}`);
-    if (!this.#keep(c, script)) return c.reply.error(errors.SCRIPTS_FULL);
+    if (!this.#storePermanently(c, script)) return c.reply.error(errors.SCRIPTS_FULL);
     c.services.cluster?.noteCatalogChange();
     c.reply.bulkText(script.sha1);
   }
@@ -286,7 +286,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
    * Adds a script from SCRIPT LOAD to the shared table, where it is never evicted. Returns false if
    * the table is full.
    */
-  #keep({ store: { scripts } }: CommandContext, { sha1, text }: CachedScript): boolean {
+  #storePermanently({ store: { scripts } }: CommandContext, { sha1, text }: CachedScript): boolean {
     if (!scripts.has(sha1)) return scripts.put(sha1, text);
     scripts.keep(sha1);
     return true;
@@ -302,7 +302,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   /** Frees an interpreter that has grown large, without waiting for the next script. */
-  #releaseSpent(): void {
+  #releaseLargeInterpreter(): void {
     if (this.#interpreter?.needsReplacement !== true) return;
     this.#interpreter = null;
     this.#cache.reset(null);
@@ -358,7 +358,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#databaseNumber = c.session.databaseNumber;
     this.#outer.save(c);
     this.#errorsBefore = c.reply.out.errors.length;
-    this.#hasWritten = this.#isStarved = this.#isInterrupted = false;
+    this.#hasWritten = this.#ranOutOfMemory = this.#isInterrupted = false;
     this.#beganAtMs = 0;
     c.isInTransaction = c.isLocked = true;
     if (!this.#isNested) {
@@ -377,7 +377,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#kind = RUNNING_SCRIPT;
     this.#outer.restore(c);
     this.#accounts.endScript(c, this.#errorsBefore);
-    this.#releaseSpent();
+    this.#releaseLargeInterpreter();
     if (session.databaseNumber !== this.#databaseNumber) {
       selectDatabase(session, c.services.settings, this.#databaseNumber);
     }
@@ -392,7 +392,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#shards.release();
     if (this.#hasWritten) this.#metrics.counters[COUNTER.writeGroups]++;
     // Free memory now, so that the client's next attempt can succeed.
-    if (this.#isStarved) c.staging.reclaim(c.nowMs, 0);
+    if (this.#ranOutOfMemory) c.staging.reclaim(c.nowMs, 0);
   }
 
   // ---- calls from scripts -----------------------------------------------------------------------
@@ -443,7 +443,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     }
     const { reply } = c, errorsBefore = reply.out.errors.length;
     const bytesMax = this.memoryBytesMax, sinceMs = this.#accounts.beginNested(c, command);
-    if (!this.#held.run(command, null, bytesMax)) this.#isStarved = true;
+    if (!this.#held.run(command, null, bytesMax)) this.#ranOutOfMemory = true;
     this.#held.end();
     this.#accounts.endNested(c, command, sinceMs, errorsBefore, true);
     if (command.isSlow) c.services.reportAlive();
@@ -490,8 +490,10 @@ export class ScriptRunner implements Scripts, ScriptHost {
       const call = wordsOf(this.#args!);
       store.longScripts.begin(services.workerIndex, this.#kind, Date.now(), call);
     }
-    const isToEnd = store.longScripts.note(services.workerIndex, this.#hasWritten);
-    if (isToEnd && !this.#hasWritten) return "ERR Script killed by user with SCRIPT KILL...";
+    const isKillRequested = store.longScripts.note(services.workerIndex, this.#hasWritten);
+    if (isKillRequested && !this.#hasWritten) {
+      return "ERR Script killed by user with SCRIPT KILL...";
+    }
     const { scriptMsMax } = services.settings;
     const msMax = scriptMsMax === 0 || this.#hasWritten
       ? SCRIPT_MS_MAX
@@ -531,7 +533,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (command.valueArgument === 0 || command.appends || this.#reservation.tryToStage(command)) {
       return true;
     }
-    this.#isStarved = true;
+    this.#ranOutOfMemory = true;
     return false;
   }
 }

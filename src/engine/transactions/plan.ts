@@ -37,10 +37,15 @@ export class TransactionPlan {
   /** The version of the database mapping when the large values were staged. */
   #stagedVersion = 0;
 
-  constructor(store: Store, room: MemoryReservation, silent: DroppingWriter, admission: Admission) {
+  constructor(
+    store: Store,
+    reservation: MemoryReservation,
+    silent: DroppingWriter,
+    admission: Admission,
+  ) {
     this.#admission = admission;
     this.#store = store;
-    this.#reservation = room;
+    this.#reservation = reservation;
     this.#silent = silent;
     this.shards = new HeldShards(store);
   }
@@ -202,9 +207,9 @@ export class TransactionPlan {
       if (queued.blocks.length > 0) {
         hashKeys(c, queued.command, databases.database);
         c.staging.restore(queued.blocks.splice(0));
-        const isHome = c.staging.moveToKeyShards(c.batch, queued.command, c.nowMs);
+        const hasMoved = c.staging.moveToKeyShards(c.batch, queued.command, c.nowMs);
         queued.blocks = c.staging.take();
-        if (!isHome) return false;
+        if (!hasMoved) return false;
       }
       databases.pass(c, queued.command);
     }

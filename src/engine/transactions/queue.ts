@@ -25,7 +25,7 @@ export class TransactionQueue {
 
   /** Implements MULTI. */
   open(c: CommandContext): void {
-    this.#of(c.session).isOpen = true;
+    this.#transactionOf(c.session).isOpen = true;
   }
 
   /** Makes EXEC fail. */
@@ -83,7 +83,7 @@ export class TransactionQueue {
     let bytesAfter = this.#watchedBytes;
     for (let i = 1; i < c.argCount; i++) bytesAfter += c.argLength(i) + WATCH_BYTES;
     if (bytesAfter > settings.clientStateBytesMax(config.workerCount)) return false;
-    const transaction = this.#of(c.session), { batch } = c;
+    const transaction = this.#transactionOf(c.session), { batch } = c;
     for (let i = 1; i < c.argCount; i++) {
       const at = c.first + i, start = batch.argStart[at], end = batch.argEnd[at];
       const bytes = new Uint8Array(end - start + WORD_PADDING_BYTES);
@@ -121,7 +121,7 @@ export class TransactionQueue {
     this.unwatch(session);
   }
 
-  #of(session: Session): Transaction {
+  #transactionOf(session: Session): Transaction {
     return session.transaction ??= new Transaction();
   }
 }

@@ -31,7 +31,7 @@ export class TransactionRunner implements Transactions {
   readonly #plan: TransactionPlan;
   readonly #outer = new NestedCall();
   /** Set by a write that ran out of memory. */
-  #isStarved = false;
+  #ranOutOfMemory = false;
   /** The limit on the replies of this EXEC. */
   #outputBytesMax = 0;
 
@@ -40,13 +40,13 @@ export class TransactionRunner implements Transactions {
     readonly accounts: BatchAccounts,
     readonly metrics: WorkerMetrics,
     readonly silent: DroppingWriter,
-    readonly room: MemoryReservation,
+    readonly reservation: MemoryReservation,
     readonly held: HeldCommands,
     readonly admission: Admission,
     { store }: CommandContext,
   ) {
     this.queue = new TransactionQueue(store, metrics.counters);
-    this.#plan = new TransactionPlan(store, room, silent, admission);
+    this.#plan = new TransactionPlan(store, reservation, silent, admission);
   }
 
   open(c: CommandContext): void {
@@ -84,7 +84,7 @@ export class TransactionRunner implements Transactions {
     }
     const boundBytes = transaction.effectBytes + (transaction.mayGrow ? GROWTH_LOG_BYTES : 0);
     const isAdmitted = effects.admit(boundBytes, c.nowMs, transaction.referredBytes) &&
-      this.room.admitsRemovals(boundBytes);
+      this.reservation.admitsRemovals(boundBytes);
     return isAdmitted ? null : waitForLogSpace(effects);
   }
 
@@ -93,7 +93,9 @@ export class TransactionRunner implements Transactions {
     const { session } = c, transaction = session.transaction!;
     this.#outer.save(c);
     // Evictions must not use the WAL space that `prepare()` has reserved.
-    if (this.room.evictionLog !== null) this.room.evictionLog.keptBytes = transaction.effectBytes;
+    if (this.reservation.evictionLog !== null) {
+      this.reservation.evictionLog.keptBytes = transaction.effectBytes;
+    }
     const refusal = this.#refusal(transaction);
     if (refusal !== null) c.reply.error(refusal);
     else if (this.#plan.stage(c, transaction) && this.#plan.hold(c, transaction)) {
@@ -142,7 +144,7 @@ export class TransactionRunner implements Transactions {
     else {
       c.isInTransaction = true;
       c.isLocked = true;
-      this.room.beginAtomic();
+      this.reservation.beginAtomic();
       for (const { key } of transaction.watches) this.held.noteWatched(key);
       this.#runAll(c, transaction);
       this.held.serveKeys(this.#plan.shards);
@@ -150,11 +152,11 @@ export class TransactionRunner implements Transactions {
       c.isInTransaction = false;
     }
     effects?.publish();
-    this.room.endAtomic();
+    this.reservation.endAtomic();
     this.#plan.release();
-    if (this.#isStarved) {
+    if (this.#ranOutOfMemory) {
       // Free memory now, so that the client's next attempt can succeed.
-      this.#isStarved = false;
+      this.#ranOutOfMemory = false;
       c.staging.reclaim(c.nowMs, transaction.effectBytes);
     }
     this.metrics.counters[COUNTER.writeGroups]++;
@@ -183,7 +185,7 @@ export class TransactionRunner implements Transactions {
         : this.admission.admit(command, IN_EXEC) as string | null;
       const sinceMs = error === null ? accounts.beginNested(c, command) : 0;
       if (error !== null) reply.error(accounts.rejectNested(command, error));
-      else if (!this.held.run(command, finish, this.#outputBytesMax)) this.#isStarved = true;
+      else if (!this.held.run(command, finish, this.#outputBytesMax)) this.#ranOutOfMemory = true;
       if (reply.out.segmentBytes > this.#outputBytesMax) {
         reply.rewind();
         reply.error(errors.atomicReplyTooLarge(c.services.settings));

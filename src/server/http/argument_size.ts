@@ -5,7 +5,7 @@ import type { Argument, Command } from "../command_runner.ts";
 const encoder = new TextEncoder();
 
 /** Whether a string, as UTF-8, or an array has more than `bytesMax` bytes. */
-export function isLonger(argument: Argument, bytesMax: number): boolean {
+export function exceedsBytes(argument: Argument, bytesMax: number): boolean {
   if (typeof argument !== "string") {
     return (argument instanceof Uint8Array ? argument.length : argument.lengthBytes) > bytesMax;
   }
@@ -16,7 +16,7 @@ export function isLonger(argument: Argument, bytesMax: number): boolean {
 
 /** Returns the error message if an argument of any command is too long, or null. */
 export function sizeError(commands: readonly Command[], bytesMax: number): string | null {
-  return commands.some((command) => command.some((argument) => isLonger(argument, bytesMax)))
+  return commands.some((command) => command.some((argument) => exceedsBytes(argument, bytesMax)))
     ? `an argument is too long: at most ${bytesMax} bytes (--max-value-bytes, proto-max-bulk-len)`
     : null;
 }

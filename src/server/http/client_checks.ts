@@ -17,7 +17,7 @@ export function isLocalName(host: string, ownNames: readonly string[]): boolean 
 }
 
 /** Returns the reason for refusing a request from a page whose origin is not allowed, or null. */
-export function foreignPage(request: Request, allowed: readonly string[]): string | null {
+export function originRefusal(request: Request, allowed: readonly string[]): string | null {
   const origin = headerOf(request, "origin");
   if (origin !== null) {
     const isOwn = /^https?:\/\//.test(origin) &&

@@ -52,8 +52,8 @@ code, pre { font: .875rem/1.4 ui-monospace, monospace; }
 pre { overflow-x: auto; padding: .75rem; border: 1px solid; border-radius: .25rem; }
 `;
 
-export function documentPage(given: object): string {
-  const document = given as OpenDocument;
+export function documentPage(openApi: object): string {
+  const document = openApi as OpenDocument;
   const { title = "", version = "", description = "" } = document.info ?? {};
   const byTag = new Map<string, string[]>();
   for (const [path, methods] of Object.entries(document.paths ?? {})) {

@@ -49,13 +49,13 @@ function putHex(at: number, word: number): void {
 
 /**
  * Whether `If-Match` or `If-None-Match` has the tag or `*`. Weak tags match only with
- * `isWeakEnough`.
+ * `allowsWeak`.
  */
-export function tagListHas(header: string, tag: string, isWeakEnough: boolean): boolean {
+export function tagListHas(header: string, tag: string, allowsWeak: boolean): boolean {
   if (header.trim() === "*") return true;
   for (const each of header.split(",")) {
-    const given = each.trim();
-    if (given === tag || (isWeakEnough && given === `W/${tag}`)) return true;
+    const listed = each.trim();
+    if (listed === tag || (allowsWeak && listed === `W/${tag}`)) return true;
   }
   return false;
 }

@@ -20,7 +20,7 @@ export class HttpServer {
   readonly #options: HttpServerOptions;
   readonly #servers: SteadyServer[] = [];
   /** The HTTPS listeners, by host. */
-  readonly #secure = new Map<string, SteadyServer>();
+  readonly #httpsServers = new Map<string, SteadyServer>();
   #service: HttpHandler | null = null;
   #loading: Promise<HttpHandler> | null = null;
   #sweepTimer: ReturnType<typeof setInterval> | undefined;
@@ -32,14 +32,14 @@ export class HttpServer {
 
   /** Loads the handler, unless it is already loaded. */
   load(): Promise<HttpHandler> {
-    return this.#loading ??= awaitInRuntime(this.#loadParts()).catch((error) => {
+    return this.#loading ??= awaitInRuntime(this.#loadHandler()).catch((error) => {
       // The next request tries again.
       this.#loading = null;
       throw error;
     });
   }
 
-  async #loadParts(): Promise<HttpHandler> {
+  async #loadHandler(): Promise<HttpHandler> {
     return this.#service = await this.#options.load({
       log: (text) => this.#log("info", text),
       logError: (error) => this.#logError(error),
@@ -67,14 +67,14 @@ export class HttpServer {
         const answer = this.#service === null
           ? this.load().then((loaded) => loaded.handle(request, client))
           : this.#service.handle(request, client);
-        return service.isRetired ? closing(answer) : answer;
+        return service.isRetired ? withConnectionClose(answer) : answer;
       });
     const log = (text: string) =>
       this.#options.log("warning", `${hostname}, port ${port}: ${text}`);
-    const server = new SteadyServer(serve, log), old = this.#secure.get(hostname);
+    const server = new SteadyServer(serve, log), old = this.#httpsServers.get(hostname);
     this.#servers.push(server);
-    if (tls !== null) this.#secure.set(hostname, server);
-    if (old !== undefined) this.#replaced(old);
+    if (tls !== null) this.#httpsServers.set(hostname, server);
+    if (old !== undefined) this.#retire(old);
     this.#sweepTimer ??= setInterval(() => this.#sweep(), CONNECTION_SWEEP_MS);
   }
 
@@ -83,15 +83,15 @@ export class HttpServer {
    * answered.
    */
   closeSecure(hostname: string): void {
-    const old = this.#secure.get(hostname);
+    const old = this.#httpsServers.get(hostname);
     if (old === undefined) return;
-    this.#secure.delete(hostname);
-    this.#replaced(old);
+    this.#httpsServers.delete(hostname);
+    this.#retire(old);
     void old.stop();
   }
 
   /** Asks the old server's clients to reconnect, and stops that server after a grace period. */
-  #replaced(old: SteadyServer): void {
+  #retire(old: SteadyServer): void {
     old.retire();
     setTimeout(() => {
       this.#servers.splice(this.#servers.indexOf(old), 1);
@@ -132,8 +132,8 @@ export class HttpServer {
 }
 
 /** Makes a response close its connection. */
-async function closing(coming: Response | Promise<Response>): Promise<Response> {
-  const answer = await coming;
+async function withConnectionClose(pending: Response | Promise<Response>): Promise<Response> {
+  const answer = await pending;
   if (answer.status !== STATUS_SWITCHING) answer.headers.set("connection", "close");
   return answer;
 }

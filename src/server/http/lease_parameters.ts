@@ -2,8 +2,8 @@
 
 /** Returns the options of GETLEASE, null if no lease is requested, or an error message. */
 export function readLease(query: string): readonly string[] | string | null {
-  const given = new URLSearchParams(query), args: string[] = [];
-  const lease = given.get("lease"), wait = given.get("wait");
+  const parameters = new URLSearchParams(query), args: string[] = [];
+  const lease = parameters.get("lease"), wait = parameters.get("wait");
   if (lease === null) return wait === null ? null : "wait requires lease";
   // An empty value selects GETLEASE's default.
   if (lease !== "") {

@@ -35,29 +35,31 @@ export function readPutOptions(query: string, request: Request): PutOptions | st
   if (headerOf(request, "content-range") !== null) {
     return "Content-Range is not supported: send the complete value";
   }
-  const given = new URLSearchParams(query);
+  const parameters = new URLSearchParams(query);
   const args: string[] = [];
-  for (const name of given.keys()) {
+  for (const name of parameters.keys()) {
     if (!NAMES.has(name)) return `unknown parameter ${name.slice(0, 40)}`;
-    if (given.getAll(name).length > 1) return `${name} is given twice`;
+    if (parameters.getAll(name).length > 1) return `${name} is given twice`;
   }
-  const times = ["ttl", "pttl", "keepttl"].filter((name) => hasOption(given, name));
+  const times = ["ttl", "pttl", "keepttl"].filter((name) => hasOption(parameters, name));
   if (times.length > 1) return `${times.join(" and ")} are mutually exclusive`;
-  if (given.has("softex") && given.has("softpx")) return "softex and softpx are mutually exclusive";
+  if (parameters.has("softex") && parameters.has("softpx")) {
+    return "softex and softpx are mutually exclusive";
+  }
   for (const name of ["ttl", "pttl", "softex", "softpx", "lease"] as const) {
-    const text = given.get(name);
+    const text = parameters.get(name);
     if (text === null) continue;
     if (!/^[1-9]\d{0,15}$/.test(text)) return `${name} must be a positive integer`;
     args.push(SET_OPTIONS_OF[name], text);
   }
-  if (hasOption(given, "keepttl")) args.push("KEEPTTL");
+  if (hasOption(parameters, "keepttl")) args.push("KEEPTTL");
   const ifMatch = headerOf(request, "if-match");
   const ifNoneMatch = headerOf(request, "if-none-match");
   if (ifNoneMatch !== null && ifNoneMatch.trim() !== "*") {
     return "If-None-Match of a PUT can only be *";
   }
-  const isAbsent = hasOption(given, "nx") || ifNoneMatch !== null;
-  const isPresent = hasOption(given, "xx") || ifMatch?.trim() === "*";
+  const isAbsent = hasOption(parameters, "nx") || ifNoneMatch !== null;
+  const isPresent = hasOption(parameters, "xx") || ifMatch?.trim() === "*";
   const tags = ifMatch !== null && ifMatch.trim() !== "*" ? ifMatch : null;
   if (isAbsent && (isPresent || tags !== null)) return "the conditions are mutually exclusive";
   if (isAbsent) args.push("NX");

@@ -12,7 +12,7 @@ import type { Command, CommandRunner } from "../command_runner.ts";
 import type { BodyBudget, BodyHolder } from "./body_budget.ts";
 import { contentLength } from "./content_length.ts";
 import type { Downloads } from "./downloads.ts";
-import { strictText, withoutMark } from "./json/body_text.ts";
+import { strictText, withoutBom } from "./json/body_text.ts";
 import type { ReplyWriters } from "./reply_writers.ts";
 import { RequestSession } from "./request_session.ts";
 import type { BodyFailure, Uploads } from "./uploads.ts";
@@ -130,12 +130,12 @@ export class RequestContext implements BodyHolder {
       return this.readBody(HTTP_JSON_BYTES_MAX).then((body) => {
         if (typeof body === "string") return { failure: body };
         const text = strictText(body);
-        return text === null ? null : withoutMark(text);
+        return text === null ? null : withoutBom(text);
       });
     }
     // The runtime returns an empty text for a body that is not UTF-8.
     if (text === "" && contentLength(this.request) !== 0) return null;
-    return bodies.hold(this, text.length) ? withoutMark(text) : { failure: "unavailable" };
+    return bodies.hold(this, text.length) ? withoutBom(text) : { failure: "unavailable" };
   }
 }
 

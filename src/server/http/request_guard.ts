@@ -5,11 +5,11 @@ import type { Services } from "../../commands/services.ts";
 import type { Settings } from "../../config/settings.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
 import {
-  foreignPage,
   hostOf,
   isAllowedOrigin,
   isLocalClient,
   isLocalName,
+  originRefusal,
 } from "./client_checks.ts";
 import { KEY_ROUTE } from "./key_routes.ts";
 import { problem } from "./problem.ts";
@@ -47,7 +47,7 @@ export class RequestGuard {
   readonly #config: GuardConfig;
   readonly #services: GuardServices;
   /** Whether there is only the default user, without a password or restrictions. */
-  #isForAll = false;
+  #isUnrestricted = false;
   /** In protected mode without a password, only local clients are served. */
   #isLocalOnly = false;
   #isProtected = false;
@@ -86,7 +86,7 @@ export class RequestGuard {
     const { method } = request;
     const isSafe = method === "GET" ? !takesLease(url, path) : SAFE_METHODS.has(method);
     if (path === SOCKET_PATH || !isSafe) {
-      const refusal = foreignPage(request, this.#config.httpOrigins);
+      const refusal = originRefusal(request, this.#config.httpOrigins);
       if (refusal !== null) return problem("origin-refused", refusal);
     }
     const isPreflight = method === "OPTIONS" &&
@@ -100,7 +100,7 @@ export class RequestGuard {
    */
   userOf(request: Request): string | null {
     const { users } = this.#services;
-    if (this.#isForAll) return DEFAULT_USER;
+    if (this.#isUnrestricted) return DEFAULT_USER;
     const header = headerOf(request, "authorization") ?? "";
     if (header === "" && users.isOpen) return DEFAULT_USER;
     const space = header.indexOf(" ");
@@ -148,7 +148,7 @@ export class RequestGuard {
     if (isProtected === this.#isProtected && users.version === this.#usersVersion) return;
     this.#isProtected = isProtected;
     this.#usersVersion = users.version;
-    this.#isForAll = users.isOpen && users.all.length === 1 &&
+    this.#isUnrestricted = users.isOpen && users.all.length === 1 &&
       users.permissionsOf(DEFAULT_USER) === null;
     this.#isLocalOnly = isProtected && users.isOpen;
     this.#acceptedStart = NO_URL;

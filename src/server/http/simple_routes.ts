@@ -7,7 +7,7 @@ import type { RawWriter } from "../../protocol/raw_writer.ts";
 import { asciiText } from "../../runtime/byte_text.ts";
 import { type Header, quickResponse } from "../../runtime/response_parts.ts";
 import type { Command, PlainPutter } from "../command_runner.ts";
-import { isLonger } from "./argument_size.ts";
+import { exceedsBytes } from "./argument_size.ts";
 import { quotedSource, quotedText } from "./json/json_body.ts";
 import { JSON_INIT } from "./json/json_reply.ts";
 import { reserveParsing } from "./json/json_request.ts";
@@ -40,7 +40,7 @@ const badRequest = (text = "Bad request") =>
 /**
  * Caps a size limit for keys or values at the limit of `--text-dialect hld`, if that dialect is on.
  */
-function limited({ tools }: RequestContext, bytesMax: number): number {
+function dialectLimit({ tools }: RequestContext, bytesMax: number): number {
   const isHld = tools.services.config.textDialect === "hld";
   return isHld ? Math.min(HLD_TEXT_BYTES_MAX, bytesMax) : bytesMax;
 }
@@ -48,7 +48,7 @@ function limited({ tools }: RequestContext, bytesMax: number): number {
 /** GET /get?key= */
 export function get(c: RequestContext): Answer {
   const { url, pathStart, tools: { runner, writers, services } } = c;
-  const keyBytesMax = limited(c, services.config.keyBytesMax),
+  const keyBytesMax = dialectLimit(c, services.config.keyBytesMax),
     keyAt = pathStart + GET_PREFIX.length;
   if (url.length - keyAt <= keyBytesMax && url.startsWith(GET_PREFIX, pathStart)) {
     const response = getSingle(c, keyAt);
@@ -120,15 +120,16 @@ function store(c: RequestContext, text: BodyText): Answer {
       : badRequest();
   }
   const { runner, writers, services: { config, settings } } = c.tools, writer = writers.takeRaw();
-  const keyBytesMax = limited(c, config.keyBytesMax),
-    valueBytesMax = limited(c, settings.valueBytesMax);
+  const keyBytesMax = dialectLimit(c, config.keyBytesMax),
+    valueBytesMax = dialectLimit(c, settings.valueBytesMax);
   const putPlain: PlainPutter = (batch, text) =>
     putPlainEntry(batch, text, keyBytesMax, valueBytesMax);
   let waiting = runner.runPlain(c.session, text, writer, putPlain, plainCommandOf);
   if (waiting === undefined) {
     const refusal = reserveParsing(c, text), entry = refusal === null ? parsePut(text) : null;
     if (
-      entry === null || isLonger(entry.key, keyBytesMax) || isLonger(entry.value, valueBytesMax)
+      entry === null || exceedsBytes(entry.key, keyBytesMax) ||
+      exceedsBytes(entry.value, valueBytesMax)
     ) {
       writers.releaseRaw(writer);
       return refusal?.status === 503 ? refusal : badRequest();

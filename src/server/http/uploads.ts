@@ -73,7 +73,7 @@ export class Uploads {
     // Avoids `request.body`, which creates a stream and doubles the cost of a request.
     if (lengthBytes >= 0 && lengthBytes < OUT_OF_LINE_BYTES_MIN) {
       this.#options.counters[COUNTER.bytesIn] += lengthBytes;
-      return this.#guarded(request.bytes());
+      return this.#withStallTimeout(request.bytes());
     }
     return this.#gather(request, lengthBytes, bytesMax);
   }
@@ -86,13 +86,13 @@ export class Uploads {
     if (request.body === null) return new Uint8Array(0);
     const { counters } = this.#options;
     let bytes = new Uint8Array(lengthBytes >= 0 ? lengthBytes : HTTP_BODY_BYTES_START);
-    if (!this.#take(bytes.length)) return "unavailable";
+    if (!this.#reserveInput(bytes.length)) return "unavailable";
     let filled = 0;
     const failure = await this.receive(request, (chunk) => {
       if (filled + chunk.length > bytesMax) return "body-too-large";
       if (filled + chunk.length > bytes.length) {
         const size = Math.min(bytesMax, Math.max(filled + chunk.length, bytes.length * 2));
-        if (!this.#take(size - bytes.length)) return "unavailable";
+        if (!this.#reserveInput(size - bytes.length)) return "unavailable";
         const larger = new Uint8Array(size);
         larger.set(bytes.subarray(0, filled));
         bytes = larger;
@@ -116,7 +116,7 @@ export class Uploads {
     if (request.body === null) return null;
     const { counters, turns } = this.#options, reader = request.body.getReader();
     for (;;) {
-      const next = await this.#guarded(reader.read());
+      const next = await this.#withStallTimeout(reader.read());
       let failure: BodyFailure | null = null;
       if (typeof next === "string") failure = next;
       else if (next.done) return null;
@@ -146,7 +146,7 @@ export class Uploads {
     }
   }
 
-  #guarded<Value>(coming: Promise<Value>): Promise<Value | BodyFailure> {
+  #withStallTimeout<Value>(pending: Promise<Value>): Promise<Value | BodyFailure> {
     return new Promise((resolve) => {
       const ring = this.#ring;
       const upload: Upload = {
@@ -160,7 +160,7 @@ export class Uploads {
       };
       ring.next.previous = upload;
       ring.next = upload;
-      coming.then((value) => {
+      pending.then((value) => {
         unlink(upload);
         resolve(value);
         // The client has disconnected.
@@ -168,7 +168,7 @@ export class Uploads {
     });
   }
 
-  #take(bytes: number): boolean {
+  #reserveInput(bytes: number): boolean {
     const { counters, bufferBytesMax, valueBytesMax } = this.#options;
     const bytesMax = Math.max(bufferBytesMax(), valueBytesMax() + REQUEST_OVERHEAD_BYTES_MAX);
     if (counters[COUNTER.inputBytesNow] + bytes > bytesMax) return false;

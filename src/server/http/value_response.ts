@@ -49,12 +49,12 @@ export function withheldResponse(request: Request, tag: string, leftMs: number):
     return problem("condition-failed", CONDITION_FAILED);
   }
   const known = headerOf(request, "if-none-match");
-  return known !== null && tagListHas(known, tag, true) ? knownResponse(tag, leftMs) : null;
+  return known !== null && tagListHas(known, tag, true) ? notModifiedResponse(tag, leftMs) : null;
 }
 
-function knownResponse(tag: string, leftMs: number): Response {
+function notModifiedResponse(tag: string, leftMs: number): Response {
   const headers: Header[] = [["etag", tag], FRESH];
-  pushEnd(headers, leftMs);
+  addTtlHeaders(headers, leftMs);
   return new Response(null, { status: 304, headers });
 }
 
@@ -65,12 +65,12 @@ export function valueHeaders(tag: string, leftMs: number): Header[] {
     ["x-content-type-options", "nosniff"],
     FRESH,
   ];
-  pushEnd(headers, leftMs);
+  addTtlHeaders(headers, leftMs);
   return headers;
 }
 
 /** Adds the TTL headers if the key has a TTL. */
-function pushEnd(headers: Header[], leftMs: number): void {
+function addTtlHeaders(headers: Header[], leftMs: number): void {
   if (!(leftMs >= 0)) return;
   headers.push(
     ["mayfly-ttl", String(Math.floor((leftMs + MS_PER_S / 2) / MS_PER_S))],

@@ -139,12 +139,12 @@ export class ClientTransfers {
     for (const transfer of this.#open) transfer.end();
   }
 
-  #awaitClient<Value>(coming: Promise<Value>): Promise<Value> {
+  #awaitClient<Value>(pending: Promise<Value>): Promise<Value> {
     const { promise, resolve, reject } = Promise.withResolvers<Value>();
     const end = () => reject(new ProxyError("uploadTimeout", "the request body is incomplete"));
     const transfer: Transfer = { idleSweeps: 0, end };
     this.#open.add(transfer);
-    coming.then(resolve, end);
+    pending.then(resolve, end);
     return awaitInRuntime(promise).finally(() => this.#open.delete(transfer));
   }
 }

@@ -3,11 +3,11 @@
 import type { Config } from "../../config/config.ts";
 import type { Settings } from "../../config/settings.ts";
 import {
-  foreignPage,
   hostOf,
   isAllowedOrigin,
   isLocalClient,
   isLocalName,
+  originRefusal,
 } from "../http/client_checks.ts";
 import type { RemoteClient } from "../http/request_context.ts";
 import { ProxyError } from "./proxy_error.ts";
@@ -37,7 +37,7 @@ export class ProxyGuard {
         throw new ProxyError("forbidden", `${problem}; ${REMEDY}`);
       }
     }
-    const refusal = foreignPage(request, config.httpOrigins);
+    const refusal = originRefusal(request, config.httpOrigins);
     if (refusal !== null) throw new ProxyError("forbidden", `foreign web page: ${refusal}`);
   }
 

@@ -111,9 +111,9 @@ export class Upstream {
       if (!(body instanceof Uint8Array)) body?.close();
       abort();
     };
-    const receive = async <Value>(coming: Promise<Value>): Promise<Value> => {
+    const receive = async <Value>(pending: Promise<Value>): Promise<Value> => {
       try {
-        return await awaitInRuntime(coming);
+        return await awaitInRuntime(pending);
       } catch (error) {
         close();
         throw failure(error, url, isSilent);

@@ -68,7 +68,7 @@ export class Connection extends ClientSession
    * Whether the server is stopping, so that the connection ends once the requests that have arrived
    * are answered.
    */
-  #isLast = false;
+  #isStopping = false;
   /** Push messages that arrived in the middle of a reply. */
   #pushed: Uint8Array[] = [];
   /** The wait of the running command, and the function that writes its reply. */
@@ -118,7 +118,7 @@ export class Connection extends ClientSession
   async serve(): Promise<void> {
     const input = this.#input, { turns, round } = this.#host;
     while (!this.#isClosed && !this.isClosing) {
-      if (this.#isLast && !this.#ahead?.filled) break;
+      if (this.#isStopping && !this.#ahead?.filled) break;
       if (this.#wasFull && round !== null && turns.isDue) {
         // The next read would complete immediately, so yield to other clients first.
         this.#wasFull = false;
@@ -149,7 +149,7 @@ export class Connection extends ClientSession
         if (needsInput || this.#isClosed || this.isClosing) break;
       }
       this.#parked = null;
-      if (this.#isValueOpen && !(await this.#receive(this.#staged!))) break;
+      if (this.#isReceivingValue && !(await this.#receive(this.#staged!))) break;
       this.#prepareRead();
     }
     this.#finish();
@@ -168,8 +168,8 @@ export class Connection extends ClientSession
     this.#host.prefetch.load();
     const isComplete = this.#receiveRequests(count);
     if (isComplete) this.#parked = this.#process();
-    this.#isHandled = this.#parked !== null || this.#isValueOpen || this.#ahead !== null ||
-      this.isClosing || this.#isLast;
+    this.#isHandled = this.#parked !== null || this.#isReceivingValue || this.#ahead !== null ||
+      this.isClosing || this.#isStopping;
     if (this.#isHandled) return null;
     if (isComplete) this.#prepareRead();
     // `#prepareRead()` may have disconnected the client.
@@ -194,7 +194,7 @@ export class Connection extends ClientSession
   }
 
   /** A large value is being received straight into the store. */
-  get #isValueOpen(): boolean {
+  get #isReceivingValue(): boolean {
     return this.#staged !== null && this.#stagedAt < 0;
   }
 
@@ -212,7 +212,7 @@ export class Connection extends ClientSession
     limits.inlineReply = engine.services.settings.inlineReply as 0 | 1 | 2;
     this.#host.gate?.begin();
     while (this.#remainingKeys !== null) {
-      if (this.#hasMuchUnread()) return this.#untilRead();
+      if (this.#isOutputFull()) return this.#untilRead();
       const reading = this.#continueReply(this.#remainingKeys);
       if (reading !== null) return awaitInRuntime(reading.done);
     }
@@ -220,7 +220,7 @@ export class Connection extends ClientSession
     this.#neededBytes = 0;
     let waitFor: Promise<void> | null = null;
     while (from < input.filled && !this.isClosing) {
-      if (this.#hasMuchUnread()) {
+      if (this.#isOutputFull()) {
         waitFor = this.#untilRead();
         break;
       }
@@ -248,7 +248,7 @@ export class Connection extends ClientSession
             this.#remainingKeys = result.remainingKeys;
             result.remainingKeys = null;
             this.#flush();
-            waitFor = this.#hasMuchUnread() ? this.#untilRead() : this.#untilSent();
+            waitFor = this.#isOutputFull() ? this.#untilRead() : this.#untilSent();
           }
           break;
         }
@@ -427,7 +427,7 @@ export class Connection extends ClientSession
   }
 
   /** Whether further commands must wait until the client has read some replies. */
-  #hasMuchUnread(): boolean {
+  #isOutputFull(): boolean {
     const { unread, counters } = this.#host, { bytes, valueBytes } = this.#output;
     if (valueBytes > unread.unreadValueBytesMax) return true;
     return bytes > unread.grantedBytes &&
@@ -480,7 +480,7 @@ export class Connection extends ClientSession
       if (this.#ahead!.filled < WATCHED_INPUT_BYTES) return true;
       // Stop reading, so that further requests stay in the socket and slow the client down.
       if (this.#wait.kind.atInputEnd === "continue") return false;
-      if (this.#wait.kind.atInputEnd === "close") return this.#keepsReading();
+      if (this.#wait.kind.atInputEnd === "close") return this.#mayReadDuringPop();
     }
     return this.#ahead!.bytes + this.#output.bytes < unread.clientBytesMax &&
       counters[COUNTER.inputBytesNow] < unread.allBytesMax / 2;
@@ -491,7 +491,7 @@ export class Connection extends ClientSession
    * its input, or it would take an element after it has left. Disconnects it if there is no memory
    * for that.
    */
-  #keepsReading(): boolean {
+  #mayReadDuringPop(): boolean {
     if (this.#isClosed) return false;
     const { counters } = this.#host, bytesMax = this.#allRequestsBytesMax();
     if (counters[COUNTER.inputBytesNow] <= bytesMax) return true;
@@ -552,7 +552,7 @@ export class Connection extends ClientSession
    */
   #loseReplies(): void {
     this.#host.out.discard();
-    this.#cut("the WAL failed");
+    this.#closeUnsent("the WAL failed");
   }
 
   onDrained(): void {
@@ -563,7 +563,7 @@ export class Connection extends ClientSession
   }
 
   onWriteFailed(error: unknown): void {
-    this.#cut((error as Error).message);
+    this.#closeUnsent((error as Error).message);
   }
 
   /** Updates the worker's totals of buffered bytes, and enforces the limit on input. */
@@ -605,7 +605,7 @@ export class Connection extends ClientSession
     this.#ahead?.resume();
     if (output.isWriting || this.#isReceiving) this.#busyAtMs = nowMs;
     this.#isReceiving = false;
-    if (this.#isLargeAwaited && nowMs - this.#busyAtMs >= writeTimeoutMs) {
+    if (this.#isLargeValuePending && nowMs - this.#busyAtMs >= writeTimeoutMs) {
       counters[COUNTER.connectionsDroppedIdle]++;
       this.#drop(`the upload of a large value stalled for ${writeTimeoutMs / 1000} s`);
     } else if (output.isWriting) {
@@ -623,8 +623,8 @@ export class Connection extends ClientSession
   }
 
   /** Whether a large value is partly received, and so holds memory until the rest arrives. */
-  get #isLargeAwaited(): boolean {
-    return this.#isValueOpen || this.#neededBytes > REQUEST_OVERHEAD_BYTES_MAX;
+  get #isLargeValuePending(): boolean {
+    return this.#isReceivingValue || this.#neededBytes > REQUEST_OVERHEAD_BYTES_MAX;
   }
 
   /**
@@ -671,7 +671,7 @@ export class Connection extends ClientSession
     const atInputEnd = this.#wait?.kind.atInputEnd;
     if (atInputEnd === "retry") this.#host.engine.endInput(this);
     if (atInputEnd !== "close" && (this.#parked !== null || this.#ahead?.filled)) {
-      this.#isLast = true;
+      this.#isStopping = true;
       this.#ahead?.stop();
     } else this.#closeAfterReplies();
   }
@@ -755,7 +755,7 @@ export class Connection extends ClientSession
   }
 
   /** Closes a connection whose replies will never be sent. */
-  #cut(why: string): void {
+  #closeUnsent(why: string): void {
     if (this.#isClosed) return;
     this.#host.log(`connection closed with unsent replies: ${why}`, this);
     this.#host.counters[COUNTER.connectionsCut]++;
@@ -784,7 +784,7 @@ export class Connection extends ClientSession
   }
 
   #close(lingers = false): void {
-    if (this.#hasUnsent) this.#cut("it was killed or reset");
+    if (this.#hasUnsent) this.#closeUnsent("it was killed or reset");
     else this.#release(lingers);
   }
 

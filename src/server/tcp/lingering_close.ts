@@ -13,7 +13,7 @@ export class LingeringClose {
   readonly #msMax: number;
   readonly #countMax: number;
   /** The buffer for discarded input. All sockets share it, since its contents are never used. */
-  readonly #thrownAway = new Uint8Array(LINGER_READ_BYTES);
+  readonly #discardBuffer = new Uint8Array(LINGER_READ_BYTES);
   #count = 0;
 
   /** At most `countMax` of a worker's sockets linger at a time, each for at most `msMax`. */
@@ -41,7 +41,7 @@ export class LingeringClose {
     const timer = setTimeout(close, this.#msMax);
     try {
       await socket.closeWrite();
-      while (isOpen && await socket.read(this.#thrownAway) > 0) {
+      while (isOpen && await socket.read(this.#discardBuffer) > 0) {
         if (this.#turns.isDue) await this.#turns.wait();
       }
     } catch {

@@ -10,8 +10,8 @@ import {
   READ_BUFFER_BYTES_SPARE_MAX,
   READ_BUFFER_BYTES_START,
   READ_BUFFER_SMALL_READS,
+  READ_BUFFERS_FAST_COPY,
   READ_BUFFERS_LARGE_BYTES,
-  READ_BUFFERS_NEAR,
   WORD_PADDING_BYTES,
 } from "../../limits.ts";
 
@@ -24,20 +24,20 @@ export class LargeBuffers {
   #spare: ArrayBuffer | null = null;
   #isSpareNew = false;
   /** Free buffers of READ_BUFFER_BYTES_LONG_MAX that allow fast copies into the store. */
-  readonly #near: Uint8Array<ArrayBuffer>[] = [];
-  #nearMade = 0;
+  readonly #fastCopy: Uint8Array<ArrayBuffer>[] = [];
+  #fastCopyCount = 0;
 
   /** Returns a fast-copy buffer, or an ordinary one if all are in use. */
-  takeNear(): Uint8Array<ArrayBuffer> {
-    const bytes = this.#near.pop(), length = READ_BUFFER_BYTES_LONG_MAX + WORD_PADDING_BYTES;
+  takeFastCopy(): Uint8Array<ArrayBuffer> {
+    const bytes = this.#fastCopy.pop(), length = READ_BUFFER_BYTES_LONG_MAX + WORD_PADDING_BYTES;
     if (bytes !== undefined) return bytes;
-    return this.#nearMade++ < READ_BUFFERS_NEAR
+    return this.#fastCopyCount++ < READ_BUFFERS_FAST_COPY
       ? createFastCopyBytes(length)
       : new Uint8Array(length);
   }
 
-  giveNear(bytes: Uint8Array<ArrayBuffer>): void {
-    this.#near.push(bytes);
+  releaseFastCopy(bytes: Uint8Array<ArrayBuffer>): void {
+    this.#fastCopy.push(bytes);
   }
 
   take(length: number): Uint8Array<ArrayBuffer> {
@@ -156,7 +156,7 @@ export class ReadBuffer {
     this.bytes = capacity > READ_BUFFER_BYTES_LARGE_MAX
       ? this.#large.take(bytes)
       : capacity === READ_BUFFER_BYTES_LONG_MAX
-      ? this.#large.takeNear()
+      ? this.#large.takeFastCopy()
       : new Uint8Array(bytes);
     if (keptBytes > 0) this.bytes.set(old.subarray(0, keptBytes));
     this.view = new DataView(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length);
@@ -170,6 +170,6 @@ export class ReadBuffer {
     // left to the collector, because V8 checks every buffer access once any buffer has been
     // detached.
     if (oldCapacity > READ_BUFFER_BYTES_LARGE_MAX) this.#large.give(old.buffer, oldCapacity);
-    else if (oldCapacity > 0 && isFastCopy(old)) this.#large.giveNear(old);
+    else if (oldCapacity > 0 && isFastCopy(old)) this.#large.releaseFastCopy(old);
   }
 }

@@ -216,7 +216,7 @@ export class TcpServer {
       noteRuntimeWork();
       // It was accepted after `stop()`, so nothing else would close it.
       if (this.#isStopping) socket.close();
-      else await this.#welcome(socket, loop);
+      else await this.#admit(socket, loop);
     }
   }
 
@@ -224,7 +224,7 @@ export class TcpServer {
    * Admits or rejects an accepted client. For a rejected client it returns a promise that resolves
    * once the error is sent, so that rejections cannot exhaust descriptors.
    */
-  #welcome(socket: Deno.Conn, loop: EventLoop | null): Promise<void> | void {
+  #admit(socket: Deno.Conn, loop: EventLoop | null): Promise<void> | void {
     const { config, settings, counters, hasPassword, balancer } = this.#options;
     counters[COUNTER.connectionsAccepted]++;
     const remote = socket.remoteAddr, local = socket.localAddr;
@@ -240,7 +240,9 @@ export class TcpServer {
       if (remote.transport === "tcp") setTcpOptions(loop!.libc, fd, settings.tcpKeepaliveS);
       const client = { fd, address, localAddress };
       if (!balancer.passOn(client)) this.#adopt(client);
-    } else if ("setNoDelay" in socket && !prepare(socket as Deno.TcpConn, settings.tcpKeepaliveS)) {
+    } else if (
+      "setNoDelay" in socket && !setSocketOptions(socket as Deno.TcpConn, settings.tcpKeepaliveS)
+    ) {
       settings.disconnectClient();
     } else {
       if (this.#options.loop !== null) balancer.count(1);
@@ -333,7 +335,7 @@ export class TcpServer {
 }
 
 /** Sets the TCP options. If the client has already left, closes the socket and returns false. */
-function prepare(socket: Deno.TcpConn, keepaliveS: number): boolean {
+function setSocketOptions(socket: Deno.TcpConn, keepaliveS: number): boolean {
   try {
     socket.setNoDelay(true);
     keepAlive(socket, keepaliveS);

@@ -8,8 +8,8 @@ import { REPLY_CHUNK_BYTES, UNREAD_BYTES_MAX, UNREAD_VALUES_BYTES_MAX } from "..
  */
 const GRANTED_BYTES = 2 * REPLY_CHUNK_BYTES;
 /** Fractions of the limits for one client and for all, so that many slow readers can coexist. */
-const PART_OF_CLIENT = 1 / 4;
-const PART_OF_ALL = 1 / 64;
+const CLIENT_LIMIT_FRACTION = 1 / 4;
+const TOTAL_LIMIT_FRACTION = 1 / 64;
 /** The minimum of `budgetBytes`, which keeps a small cache from holding back its clients. */
 const BUDGET_BYTES_MIN = 32 * 2 ** 20;
 
@@ -55,15 +55,15 @@ export class UnreadLimits {
     const belowSoftBytes = clientOutputSoftBytes === 0 ? Infinity : clientOutputSoftBytes / 2;
     // A value read from the disk cache takes additional memory until it has been sent.
     const copiesBytesMax = this.hasDiskCache
-      ? this.#settings.maxmemoryBytes * PART_OF_CLIENT
+      ? this.#settings.maxmemoryBytes * CLIENT_LIMIT_FRACTION
       : Infinity;
     this.unreadValueBytesMax = Math.min(UNREAD_VALUES_BYTES_MAX, belowSoftBytes, copiesBytesMax);
     this.unreadBytesMax = Math.max(
       GRANTED_BYTES,
       Math.min(
         UNREAD_BYTES_MAX,
-        clientOutputBytesMax * PART_OF_CLIENT,
-        this.allBytesMax * PART_OF_ALL,
+        clientOutputBytesMax * CLIENT_LIMIT_FRACTION,
+        this.allBytesMax * TOTAL_LIMIT_FRACTION,
         belowSoftBytes,
       ),
     );

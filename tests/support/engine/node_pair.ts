@@ -45,7 +45,7 @@ export function createBoard(group: number): SharedClusterState {
     }],
   }));
   clusterState.role = NODE_PRIMARY;
-  clusterState.tell({
+  clusterState.setFacts({
     name: "test",
     epoch: 1,
     groups,
@@ -54,7 +54,7 @@ export function createBoard(group: number): SharedClusterState {
     loads: 0,
     problem: null,
   });
-  clusterState.slots.tell(
+  clusterState.slots.setOwners(
     group,
     Uint16Array.from({ length: SLOTS }, (_, i) => isOfFirst(i) ? 1 : 2),
   );

@@ -45,11 +45,11 @@ Deno.test("ClientFiles probes for descriptors ahead of new clients, and lowers t
       findClientCapacity(CONFIG, settings.clientsMax, countFiles),
       countFiles,
     );
-    for (let i = 0; i < 10; i++) assert.equal(files.look(), null);
+    for (let i = 0; i < 10; i++) assert.equal(files.probe(), null);
     assert.equal(tries, 1, "nothing is tried while nobody comes");
     let shortAt = 0;
     for (; settings.connectedClients < settings.clientsMax; settings.connectedClients += 100) {
-      if (files.look() !== null) shortAt = settings.connectedClients;
+      if (files.probe() !== null) shortAt = settings.connectedClients;
     }
     assert.ok(most < 2000, `${most} files at once`);
     assert.ok(tries < 50, `${tries} tries`);
@@ -62,7 +62,7 @@ Deno.test("ClientFiles probes for descriptors ahead of new clients, and lowers t
     assert.ok(left > 256 && left < 1000, `${left} files for others than clients`);
     // Asked for more once more, by CONFIG SET: it is found out again.
     settings.clientsMax = 10_000;
-    assert.notEqual(files.look(), null);
+    assert.notEqual(files.probe(), null);
     assert.ok(settings.clientsMax < limit);
   }
 });

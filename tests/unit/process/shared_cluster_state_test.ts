@@ -58,10 +58,10 @@ Deno.test("SharedClusterState returns the published facts, and none before the f
     loads: 0,
     problem: null,
   };
-  clusterState.tell(facts);
+  clusterState.setFacts(facts);
   assert.deepEqual(new SharedClusterState(memory).facts, facts);
   assert.deepEqual(clusterState.facts, facts);
-  clusterState.tell({ ...facts, epoch: 4 });
+  clusterState.setFacts({ ...facts, epoch: 4 });
   assert.deepEqual(clusterState.facts, { ...facts, epoch: 4 });
   assert.deepEqual(hostAndPort(own.address), ["::1", "7001"]);
 });

@@ -104,7 +104,7 @@ function smallSeqlocks(): void {
     loads: 0,
     problem: null,
   };
-  smallSeqlock("the cluster's facts", () => cluster.tell(facts), () => cluster.facts);
+  smallSeqlock("the cluster's facts", () => cluster.setFacts(facts), () => cluster.facts);
 
   const memory = names.createNamespaceMemory(1), key = Uint8Array.of(97, 58);
   const write = () => new names.WorkerNamespaceMetrics(memory, 0).note(key, 0, 2, 1, 0);

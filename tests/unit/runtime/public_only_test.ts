@@ -8,7 +8,7 @@ const FOLDER = `${ROOT}src/runtime/`;
 /** Tells which short ways are taken, and what the functions give. */
 const PROGRAM = `
   const of = (name) => import(${JSON.stringify(pathToFileURL(FOLDER).href)} + name + ".ts");
-  const { runtimeCore } = await of("core"), { isShort } = await of("response_parts");
+  const { runtimeCore } = await of("core"), { hasFastPath } = await of("response_parts");
   const { asciiText, utf8Text } = await of("byte_text"), { quickResponse } = await of("response_parts");
   const { headerOf, wholeText } = await of("request_parts");
   const { zstdCompressInto, zstdDecompressInto } = await of("zstd_contexts");
@@ -31,7 +31,7 @@ const PROGRAM = `
     answer: [answer.headers.get("content-type"), answer.headers.get("x-b"), await answer.text()],
   };
   await server.shutdown();
-  console.log(JSON.stringify({ ways: [runtimeCore !== null, isShort, isWhole], given }));
+  console.log(JSON.stringify({ ways: [runtimeCore !== null, hasFastPath, isWhole], given }));
 `;
 
 const GIVEN = {

@@ -1,7 +1,7 @@
 // Sockets through the runtime's internal API behave like the public ones, over real connections.
 import assert from "node:assert/strict";
 import type { Socket } from "../../../src/runtime/socket.ts";
-import { isShort, PublicSocket, socketOf } from "../../../src/runtime/socket.ts";
+import { hasFastPath, PublicSocket, socketOf } from "../../../src/runtime/socket.ts";
 
 const WAYS: Readonly<Record<string, (conn: Deno.Conn) => Socket>> = {
   "the short way": socketOf,
@@ -18,7 +18,7 @@ async function pair(way: (conn: Deno.Conn) => Socket): Promise<[Deno.TcpConn, So
 }
 
 Deno.test("socketOf() uses the fast path in this runtime", () => {
-  assert.ok(isShort, "the runtime's core is not as it was known: the public way is slower");
+  assert.ok(hasFastPath, "the runtime's core is not as it was known: the public way is slower");
 });
 
 for (const [name, way] of Object.entries(WAYS)) {

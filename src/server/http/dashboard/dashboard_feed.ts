@@ -134,12 +134,12 @@ function nodesOf(facts: GroupFacts | null) {
 /** Converts samples to one array per field, with rounded values, to shorten the message. */
 export function sampleColumns(samples: readonly Sample[]): string {
   const columns: Record<string, unknown> = {};
-  for (const field of SAMPLE_FIELDS) columns[field] = samples.map((each) => short(each[field]));
-  columns.families = FAMILIES.map((_, i) => samples.map(({ families }) => short(families[i])));
-  columns.heat = samples.map(({ heat }) => heat.map(short));
+  for (const field of SAMPLE_FIELDS) columns[field] = samples.map((each) => rounded(each[field]));
+  columns.families = FAMILIES.map((_, i) => samples.map(({ families }) => rounded(families[i])));
+  columns.heat = samples.map(({ heat }) => heat.map(rounded));
   return JSON.stringify(columns);
 }
 
-function short(value: number): number {
+function rounded(value: number): number {
   return value >= 100 ? Math.round(value) : Math.round(value * 100) / 100;
 }

@@ -39,7 +39,7 @@ export class DashboardSubscribers {
   readonly #notReadyReason: () => string | null;
   readonly #lastSent = new Map<Subscriber, SentState>();
   #slow = "";
-  #isAsking = false;
+  #isRefreshing = false;
   #ticks = 0;
 
   constructor(feed: DashboardFeed, notReadyReason: () => string | null) {
@@ -55,7 +55,7 @@ export class DashboardSubscribers {
   add(client: Subscriber, afterMs: number): void {
     this.#lastSent.set(client, { afterMs, parameters: "", slow: "" });
     client.send(`{"dashboard":{"facts":${this.#feed.facts()}}}`);
-    if (this.#slow === "") void this.#askSlow();
+    if (this.#slow === "") void this.#refreshSlowLog();
     this.#sendUpdate(client, new Map());
   }
 
@@ -69,7 +69,7 @@ export class DashboardSubscribers {
 
   /** Call once a second. */
   tick(): void {
-    if (this.#ticks++ % DASHBOARD_SLOW_LOG_TICKS === 0) void this.#askSlow();
+    if (this.#ticks++ % DASHBOARD_SLOW_LOG_TICKS === 0) void this.#refreshSlowLog();
     // Most clients need the same samples, so they are encoded once.
     const columns = new Map<number, Part>();
     for (const client of this.#lastSent.keys()) this.#sendUpdate(client, columns);
@@ -111,15 +111,15 @@ export class DashboardSubscribers {
     }
   }
 
-  async #askSlow(): Promise<void> {
-    if (this.#isAsking) return;
-    this.#isAsking = true;
+  async #refreshSlowLog(): Promise<void> {
+    if (this.#isRefreshing) return;
+    this.#isRefreshing = true;
     try {
       this.#slow = await this.#feed.slowCommands();
     } catch {
       // A worker was too busy to answer. The next tick tries again.
     } finally {
-      this.#isAsking = false;
+      this.#isRefreshing = false;
     }
   }
 }

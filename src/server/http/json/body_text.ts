@@ -17,6 +17,6 @@ export function strictText(bytes: Uint8Array): string | null {
 }
 
 /** Removes a byte order mark, which JSON.parse rejects. */
-export function withoutMark(text: string): string {
+export function withoutBom(text: string): string {
   return text.charCodeAt(0) === BYTE_ORDER_MARK ? text.slice(1) : text;
 }

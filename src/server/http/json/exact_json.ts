@@ -22,7 +22,7 @@ const DIGITS_EXACT_MAX = 15;
  */
 export function parseExact(text: string): unknown {
   const value = JSON.parse(text);
-  if (!isDoubtful(value, text)) return value;
+  if (!mayHaveRounded(value, text)) return value;
   const written: Reviver = function (key, value, { source }) {
     if (typeof value !== "number") return value;
     if (!Array.isArray(this) && key !== "id") return value;
@@ -33,9 +33,9 @@ export function parseExact(text: string): unknown {
   return JSON.parse(text, written as Parameters<typeof JSON.parse>[1]);
 }
 
-function isDoubtful(value: unknown, text: string): boolean {
+function mayHaveRounded(value: unknown, text: string): boolean {
   let hasNumber = false;
-  const isOther = (word: unknown): boolean => {
+  const isInexact = (word: unknown): boolean => {
     if (typeof word !== "number") return false;
     hasNumber = true;
     return !Number.isSafeInteger(word) || Object.is(word, -0);
@@ -43,8 +43,8 @@ function isDoubtful(value: unknown, text: string): boolean {
   const isList = Array.isArray(value);
   const { id, command } = (isList || value === null ? {} : value) as Record<string, unknown>;
   const words = isList ? value : Array.isArray(command) ? command : [];
-  return isOther(id) ||
-    words.some((word) => Array.isArray(word) ? word.some(isOther) : isOther(word)) ||
+  return isInexact(id) ||
+    words.some((word) => Array.isArray(word) ? word.some(isInexact) : isInexact(word)) ||
     hasNumber && SUSPICIOUS.test(text);
 }
 

@@ -73,9 +73,9 @@ export function quotedSource(
     return `${head}${quotedBytes(sourceBytes(source), false)}${end}`;
   }
   const pieces = async function* (): Pieces {
-    yield copy(head);
+    yield encodeText(head);
     yield* quotedPieces(source);
-    yield copy(end);
+    yield encodeText(end);
   };
   return downloads.stream(pieces(), () => source.release());
 }
@@ -114,24 +114,24 @@ async function* jsonPieces(segments: readonly Segment[], out: ReplyBuffer): Piec
 /** Quotes as JsonWriter does, without holding the whole value in memory. */
 async function* quotedPieces(source: ValueSource): Pieces {
   if (!await isUtf8(source)) {
-    yield copy('{"base64":"');
+    yield encodeText('{"base64":"');
     const pieceBytes = LARGE_PIECE_BYTES - LARGE_PIECE_BYTES % BASE64_BYTES;
     for (let at = 0; at < source.lengthBytes; at += pieceBytes) {
       const count = Math.min(pieceBytes, source.lengthBytes - at);
-      yield copy(joinPieces(source, at, count).toBase64());
+      yield encodeText(joinPieces(source, at, count).toBase64());
     }
-    yield copy('"}');
+    yield encodeText('"}');
     return;
   }
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-  yield copy('"');
+  yield encodeText('"');
   for (let at = 0; at < source.lengthBytes;) {
     const piece = source.piece(at, LARGE_PIECE_BYTES).slice();
     at += piece.length;
     const text = decoder.decode(piece, { stream: at < source.lengthBytes });
-    if (text !== "") yield copy(JSON.stringify(text).slice(1, -1));
+    if (text !== "") yield encodeText(JSON.stringify(text).slice(1, -1));
   }
-  yield copy('"');
+  yield encodeText('"');
 }
 
 async function isUtf8(source: ValueSource): Promise<boolean> {
@@ -151,6 +151,6 @@ async function isUtf8(source: ValueSource): Promise<boolean> {
   return true;
 }
 
-function copy(text: string): Uint8Array<ArrayBuffer> {
+function encodeText(text: string): Uint8Array<ArrayBuffer> {
   return utf8(text) as Uint8Array<ArrayBuffer>;
 }

@@ -16,7 +16,7 @@ import { CHANNEL, type NameKind, PATTERN } from "../../../messages/messages.ts";
 import { COUNTER } from "../../../telemetry/metrics.ts";
 import type { JsonFrame, JsonWriter } from "../../../protocol/json_writer.ts";
 import { sizeError } from "../argument_size.ts";
-import { withoutMark } from "../json/body_text.ts";
+import { withoutBom } from "../json/body_text.ts";
 import { wordsOf } from "../json/command_body.ts";
 import { parseExact, WrittenNumber } from "../json/exact_json.ts";
 import type { HttpSession } from "../http_session.ts";
@@ -70,7 +70,7 @@ export class SocketClient {
   #last: Promise<void> = Promise.resolve();
   readonly #createdAtMs = performance.now();
   /** The time since which the client has been unauthenticated, or 0. */
-  #unknownSinceMs = this.#createdAtMs;
+  #unauthenticatedSinceMs = this.#createdAtMs;
 
   constructor(
     tools: HttpTools,
@@ -83,7 +83,7 @@ export class SocketClient {
     this.#listener = listener;
     session.onKill = () => this.close(CLOSE_POLICY, "killed");
     session.unreadBytes = () => this.waitingBytes;
-    session.onPush = (bytes, waitingBytesMax) => this.#watched(bytes, waitingBytesMax);
+    session.onPush = (bytes, waitingBytesMax) => this.#sendPush(bytes, waitingBytesMax);
     socket.onmessage = ({ data }) => this.#received(data);
     socket.onopen = () => {
       if (session.isClosing) socket.close(CLOSE_POLICY);
@@ -117,7 +117,7 @@ export class SocketClient {
   }
 
   /** Sends MONITOR lines, each as `+line\r\n`, or Pub/Sub messages, each a line of JSON. */
-  #watched(bytes: Uint8Array, waitingBytesMax: number): void {
+  #sendPush(bytes: Uint8Array, waitingBytesMax: number): void {
     const text = new TextDecoder().decode(bytes);
     if (text.startsWith("+")) {
       const lines = text.split("\r\n").slice(0, -1);
@@ -142,9 +142,11 @@ export class SocketClient {
     if (
       this.#output.isOpening && nowMs - this.#createdAtMs >= HTTP_SOCKET_OPEN_MS_MAX
     ) return this.#closed();
-    if (isKnown) this.#unknownSinceMs = 0;
-    else if (this.#unknownSinceMs === 0) this.#unknownSinceMs = nowMs;
-    else if (!this.session.isClosing && nowMs - this.#unknownSinceMs >= HTTP_SOCKET_AUTH_MS_MAX) {
+    if (isKnown) this.#unauthenticatedSinceMs = 0;
+    else if (this.#unauthenticatedSinceMs === 0) this.#unauthenticatedSinceMs = nowMs;
+    else if (
+      !this.session.isClosing && nowMs - this.#unauthenticatedSinceMs >= HTTP_SOCKET_AUTH_MS_MAX
+    ) {
       return this.close(CLOSE_POLICY, "authentication timed out");
     }
     const waitMs = isKnown ? HTTP_SOCKET_CLOSE_MS_MAX : HTTP_SOCKET_CLOSE_MS_UNAUTHENTICATED;
@@ -197,7 +199,7 @@ export class SocketClient {
   #handle(text: string): void {
     let value: unknown;
     try {
-      value = parseExact(withoutMark(text));
+      value = parseExact(withoutBom(text));
     } catch (error) {
       return this.#fail(`ERR the message is not valid JSON: ${(error as Error).message}`);
     }
@@ -376,17 +378,17 @@ function requestIssue(message: unknown, hasValidCommand: boolean): string | null
   if (typeof message !== "object" || message === null || Array.isArray(message)) {
     return "the message must be an object";
   }
-  const short: Record<string, unknown> = { ...message };
-  if (hasValidCommand) short.command = [""];
+  const abridged: Record<string, unknown> = { ...message };
+  if (hasValidCommand) abridged.command = [""];
   for (const name of ["subscribe", "unsubscribe"]) {
-    if (typeof short[name] !== "object") continue;
-    const steps = firstIssue(ChannelNames, short[name]);
+    if (typeof abridged[name] !== "object") continue;
+    const steps = firstIssue(ChannelNames, abridged[name]);
     let step = steps.next();
     while (!step.done) step = steps.next();
     if (step.value !== null) return `${name}: ${step.value}`;
-    short[name] = {};
+    abridged[name] = {};
   }
-  const { error } = SocketRequest.safeParse(short);
+  const { error } = SocketRequest.safeParse(abridged);
   return error === undefined ? null : issueText(error);
 }
 

@@ -44,7 +44,7 @@ export class SocketOutput {
     }
     this.#texts.push(text);
     this.#waitingBytes += text.length;
-    this.#timer ??= setTimeout(() => this.#look(), HTTP_SOCKET_POLL_MS);
+    this.#timer ??= setTimeout(() => this.#flushQueue(), HTTP_SOCKET_POLL_MS);
   }
 
   /** Closes the connection after the queue is sent, or drops the queue with `isAtOnce`. */
@@ -73,7 +73,7 @@ export class SocketOutput {
     return true;
   }
 
-  #look(): void {
+  #flushQueue(): void {
     this.#timer = undefined;
     const texts = this.#texts, before = this.#next;
     while (
@@ -87,7 +87,7 @@ export class SocketOutput {
     }
     if (this.#next > before && this.#endingAtMs > 0) this.#endingAtMs = performance.now();
     if (this.#next < texts.length) {
-      this.#timer = setTimeout(() => this.#look(), HTTP_SOCKET_POLL_MS);
+      this.#timer = setTimeout(() => this.#flushQueue(), HTTP_SOCKET_POLL_MS);
     } else {
       this.#drop();
       if (this.#end !== null) this.#closeNow();

@@ -105,7 +105,7 @@ export class EmbeddingBatch {
       const values = await this.#parts.client.read(["MGET", ...keys], charge);
       if (!Array.isArray(values)) return void (refusal = "store");
       values.forEach((value, i) =>
-        this.#keep(keys[i], decodeEmbedding(value as Bytes | null, maxAgeS))
+        this.#addCached(keys[i], decodeEmbedding(value as Bytes | null, maxAgeS))
       );
     });
     return refusal;
@@ -125,7 +125,7 @@ export class EmbeddingBatch {
     for (const key of awaited) {
       const result = await claims.wait(key, this.#decode, signal);
       if (typeof result === "string") break;
-      this.#keep(key, result.found);
+      this.#addCached(key, result.found);
       if (this.#parts.turns.isDue) await this.#parts.turns.wait();
     }
     signal.throwIfAborted();
@@ -141,7 +141,7 @@ export class EmbeddingBatch {
     await this.#inSteps(this.#missing(), async (keys) => {
       (await this.#claims.take(keys, this.#decode)).forEach((result, i) => {
         if (result === "busy") busy.add(keys[i]);
-        else if (typeof result === "object") this.#keep(keys[i], result.found);
+        else if (typeof result === "object") this.#addCached(keys[i], result.found);
       });
     });
     return busy;
@@ -246,7 +246,7 @@ export class EmbeddingBatch {
   };
 
   /** Takes a vector that this batch does not have to compute. */
-  #keep(key: string, embedding: Embedding | null): void {
+  #addCached(key: string, embedding: Embedding | null): void {
     if (embedding === null) return;
     const { model } = this.#request;
     this.#found.set(key, embedding);

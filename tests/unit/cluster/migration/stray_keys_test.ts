@@ -18,9 +18,9 @@ const owns = ({ node }: LocalNode) => node.slots.entries.some(({ state }) => sta
 async function writeUnchecked(node: LocalNode, ...lines: string[]): Promise<void> {
   const { slots } = node.clusterState;
   const owners = Array.from({ length: SLOTS }, (_, slot) => slots.ownerOf(slot));
-  slots.tell(node.group, owners.map(() => node.group));
+  slots.setOwners(node.group, owners.map(() => node.group));
   assert.equal(node.run(...lines), "+OK\r\n".repeat(lines.length));
-  slots.tell(node.group, owners);
+  slots.setOwners(node.group, owners);
   await node.committed();
 }
 

@@ -96,7 +96,7 @@ Deno.test("subscribers of a shard channel are unsubscribed when its slot moves",
   assert.equal(pushed.length, 0);
   const moved = slotOf(new TextEncoder().encode(a));
   const owners = Uint16Array.from({ length: SLOTS }, (_, i) => isOfFirst(i) && i !== moved ? 1 : 2);
-  clusterState.slots.tell(1, owners);
+  clusterState.slots.setOwners(1, owners);
   link.tick(0);
   assert.deepEqual(pushed.map((text) => text.split("\r\n").slice(2, -1)), [
     ["sunsubscribe", `$${a!.length + 3}`, `{${a}}1`, ":2"],
@@ -115,7 +115,7 @@ Deno.test("client-side caches are flushed when slots move away", async () => {
   const look = async (owner: number) => {
     const owners = Uint16Array.from({ length: SLOTS }, (_, i) => isOfFirst(i) ? 1 : 2);
     owners[moved] = owner;
-    clusterState.slots.tell(1, owners);
+    clusterState.slots.setOwners(1, owners);
     link.tick(0);
     await turn();
     return pushed.splice(0).join("");
@@ -158,7 +158,7 @@ Deno.test("blocked, coalesced and paused commands end when their slot moves or t
     waiting.push(run(`SET ${key} 1`, 2));
     waiting.forEach((each, i) => void each.then((reply) => replies[i] = reply));
     if (isDemoted) clusterState.role = NODE_REPLICA;
-    else clusterState.slots.tell(1, new Uint16Array(SLOTS).fill(2));
+    else clusterState.slots.setOwners(1, new Uint16Array(SLOTS).fill(2));
     await until("the pop and the write end", () => replies, () => 0 in replies && 2 in replies);
     assert.match(replies[0], isDemoted ? /UNBLOCKED / : /MOVED /);
     assert.match(replies[2], /MOVED /);

@@ -37,8 +37,8 @@ function createNode(isOwn: (slot: number) => boolean, role = NODE_PRIMARY) {
     { number: OTHER, slots: rangesOf((i) => !isOwn(i)), members: [member("3", "primary")] },
   ];
   clusterState.role = role;
-  clusterState.slots.tell(OWN, owners);
-  clusterState.tell({
+  clusterState.slots.setOwners(OWN, owners);
+  clusterState.setFacts({
     name: "main",
     epoch: 3,
     groups,
@@ -80,7 +80,7 @@ Deno.test("VECGET accepts a prefix within one group, and never reports remote ke
   assert.deepEqual(read("{there}:"), [`-MOVED ${there} 10.0.0.1:7003`]);
   assert.equal(read("{here}:")[0], "*2");
   assert.match(run("vecget fp32")[0]!, /wrong number of arguments/);
-  clusterState.slots.tell(OWN, owners.fill(OWN));
+  clusterState.slots.setOwners(OWN, owners.fill(OWN));
   assert.equal(read("user:")[0], "*2");
 });
 
@@ -96,7 +96,7 @@ Deno.test("VECGET that yields never reports keys as missing after their slot has
   };
   const tell = (owner: number) => {
     owners[there] = owner;
-    clusterState.slots.tell(OWN, owners);
+    clusterState.slots.setOwners(OWN, owners);
   };
   const begun = begin("{there}:");
   tell(HELD);
@@ -128,7 +128,7 @@ Deno.test("a transaction must stay in one slot, and is discarded if that is remo
   assert.match(run("multi", "set there 1", "exec")[1]!, /^-MOVED /);
   assert.deepEqual(run("multi", "set a 1"), ["+OK", "+QUEUED"]);
   owners[slot("a")] = OTHER;
-  clusterState.slots.tell(OWN, owners);
+  clusterState.slots.setOwners(OWN, owners);
   assert.match(run("exec")[0]!, /^-MOVED /);
   assert.deepEqual(run("ping"), ["+PONG"], "nothing is queued any more");
 });
@@ -163,8 +163,8 @@ Deno.test("an unowned slot is not served, and commands wait for a migrating one"
   assert.deepEqual(run("mset a 1 b 2"), ["+OK"], "alone a group takes keys of any slots");
   owners[slot("a")] = NO_GROUP;
   owners[slot("b")] = HELD;
-  assert.ok(clusterState.slots.tell(OWN, owners));
-  assert.equal(clusterState.slots.tell(OWN, owners), false);
+  assert.ok(clusterState.slots.setOwners(OWN, owners));
+  assert.equal(clusterState.slots.setOwners(OWN, owners), false);
   assert.match(run("get a")[0]!, /^-CLUSTERDOWN /);
   assert.throws(() => run("get b"), /0 of 1 commands ran/);
 });
@@ -185,16 +185,16 @@ Deno.test("a blocked client is redirected when its key's slot moves", async () =
   wait(3, "a", "here");
   const tell = (owner: number) => {
     owners[slot("a")] = owner;
-    clusterState.slots.tell(OWN, owners);
+    clusterState.slots.setOwners(OWN, owners);
   };
   assert.deepEqual(await follow(), []);
   tell(HELD);
   assert.deepEqual(await follow(), [], "it may stay here");
-  clusterState.tell({ ...facts, groups: facts.groups.slice(0, 1) });
+  clusterState.setFacts({ ...facts, groups: facts.groups.slice(0, 1) });
   tell(OTHER);
   assert.deepEqual(await follow(), ["a,here"], "nobody leads the other group yet");
   assert.match(replies["a,here"]!, /^-CROSSSLOT /);
-  clusterState.tell(facts);
+  clusterState.setFacts(facts);
   assert.deepEqual(await follow(), ["a,here", "a"]);
   assert.equal(replies["a"], `-MOVED ${slot("a")} 10.0.0.1:7003\r\n`);
   await engine.services.bus.ask("client-unblock", { id: 2, isError: false });

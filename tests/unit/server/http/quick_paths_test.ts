@@ -9,7 +9,7 @@ import type { PlainPutter } from "../../../../src/server/command_runner.ts";
 import { parsePut } from "../../../../src/server/http/json/put_body.ts";
 import { headerOf, wholeText } from "../../../../src/runtime/request_parts.ts";
 import { contentLength } from "../../../../src/server/http/content_length.ts";
-import { type Header, isShort, quickResponse } from "../../../../src/runtime/response_parts.ts";
+import { hasFastPath, type Header, quickResponse } from "../../../../src/runtime/response_parts.ts";
 import { HttpPath } from "../../../support/engine/http_path.ts";
 import { freePort } from "../../../support/servers/server.ts";
 
@@ -316,7 +316,7 @@ Deno.test("headerOf() and wholeText() find the runtime's fast paths, which match
 });
 
 Deno.test("quickResponse() finds the runtime's fast path, which sends the same as the standard API", async () => {
-  assert.ok(isShort, "where it is gone, what it gained is to be measured");
+  assert.ok(hasFastPath, "where it is gone, what it gained is to be measured");
   const bodies = ["", "abc", "ä€😀", Uint8Array.of(), Uint8Array.of(0, 255), "x".repeat(100_000)];
   const headers = (): Header[] => [["content-type", "a/b"], ["etag", '"c"'], ["x-d", "e"]];
   const port = freePort();
