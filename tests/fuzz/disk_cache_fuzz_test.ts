@@ -1,3 +1,4 @@
+// suite: long
 // Random commands get the same replies from a server whose strings keep moving to disk as from one
 // without a disk cache, on every entry path.
 import assert from "node:assert/strict";
@@ -43,9 +44,7 @@ const PATHS: readonly ((call: string[]) => string[][])[] = [
 
 for (const flags of [[], ["--compress-min-bytes", "512", "--cache-rule", "string1* max-age=1h"]]) {
   Deno.test({
-    name: `[long] random commands get the same replies with their values on disk ${
-      flags.join(" ")
-    }`,
+    name: `random commands get the same replies with their values on disk ${flags.join(" ")}`,
     sanitizeOps: false,
     sanitizeResources: false,
     async fn() {
