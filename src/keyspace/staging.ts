@@ -6,9 +6,11 @@ import { APPEND_LOCKED_BYTES_MAX, RECLAIM_PAUSE_MS, RECLAIM_TRIES_MAX } from "..
 import { clearPieces, copyPieces, fillPieces } from "../bytes/piecewise_bytes.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import {
+  blockIdOf,
   type Evictor,
   type KeyRange,
   LONG_VALUE_BYTES_MAX,
+  NOT_NOTED,
   type PinnedBlock,
   record,
   type Shard,
@@ -252,7 +254,7 @@ export class Staging {
    * copied. Returns false if the value has changed since it was staged. Needs the lock.
    */
   finishAppend(staged: Staged, shard: Shard, ref: number): boolean {
-    const page = record.isBlock(shard, ref) ? record.blockPageOf(shard, ref) : -1;
+    const page = blockIdOf(shard, ref);
     if (staged.oldBytes !== record.valueBytesOf(shard, ref) || staged.oldPage !== page) {
       return false;
     }
@@ -351,7 +353,7 @@ export class Staging {
     nowMs: number,
   ): { oldBytes: number; old: PinnedBlock | null } {
     this.#store.lockRead(shard);
-    const ref = this.#store.find(shard, key, nowMs, 0);
+    const ref = this.#store.find(shard, key, nowMs, NOT_NOTED);
     const oldBytes = ref === 0 ? 0 : record.valueBytesOf(shard, ref);
     const old = ref !== 0 && record.isBlock(shard, ref) ? this.#store.pin(shard, ref) : null;
     this.#store.unlockRead(shard);

@@ -41,7 +41,6 @@ const NO_SOURCE = "use mayfly export to write an RDB file for Redis";
 const ALTERNATIVES: ReadonlyMap<string, string> = new Map([
   ["replicaof", NO_REPLICA],
   ["slaveof", NO_REPLICA],
-  ["sync", NO_SOURCE],
   ["psync", NO_SOURCE],
 ]);
 

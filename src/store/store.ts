@@ -68,7 +68,7 @@ import { StringTable, StringTableCursor } from "./tables/string_table.ts";
 import * as statistics from "./totals.ts";
 import type { ShardStats, StoreTotals } from "./totals.ts";
 import * as scans from "./scans.ts";
-import { slotValue, type StringValue, stringValue } from "./string/string_value.ts";
+import { blockIdOf, slotValue, type StringValue, stringValue } from "./string/string_value.ts";
 import { type LeasedKey, LeaseTable } from "./tables/lease_table.ts";
 import { entryBytes, lazyFreeStep } from "./memory/value_memory.ts";
 import { EvictionState } from "./policy/eviction_state.ts";
@@ -108,7 +108,8 @@ export type {
   ValueRange,
   VictimSink,
 };
-export { slotValue, type StringValue, stringValue };
+export { blockIdOf, slotValue, type StringValue, stringValue };
+export * from "./string/string_copy.ts";
 export { accessStamp, countAt, Evictor, NONE_SPARED, NOT_NOTED, setCounting, stampWithCount };
 export { RUNNING_FUNCTION, RUNNING_SCRIPT, SCRIPT_CALL_BYTES_MAX, StringTable, StringTableCursor };
 /** A reusable cursor for hashes. Each thread creates its own with `store.createHash()`. */

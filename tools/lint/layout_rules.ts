@@ -292,7 +292,7 @@ function importOffence(path: string, specifier: string): string | null {
   }
   if (ROOT_LEAVES.includes(target)) return null;
   if (to === "store" && from !== "store" && target !== STORE_INTERFACE && target !== STORE_MEMORY) {
-    return `imports ${target}: ${STORE_INTERFACE} is the store's only door`;
+    return `imports ${target}: ${STORE_INTERFACE} is the store's only public interface`;
   }
   if (from === to || MAY_IMPORT[from]?.includes(to) === true) return null;
   if (WIRE_FORMATS[target]?.includes(from) === true) return null;

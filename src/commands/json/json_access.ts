@@ -3,7 +3,7 @@ import { copyPiece } from "../../bytes/piecewise_bytes.ts";
 import { JsonError, JsonNode, type JsonType } from "../../json/json_node.ts";
 import type { ParsedPath } from "../../json/path_parser.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { record } from "../../store/store.ts";
+import {} from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { SizeLimit } from "../../json/json_output.ts";
 import { atomicReplyTooLarge } from "../../protocol/error_replies.ts";
@@ -25,7 +25,7 @@ export function readDocument(c: CommandContext): Uint8Array | null {
   }
   const length = c.openRead();
   if (length < 0) return null;
-  if (length > REUSED_BYTES_MAX || record.isCompressed(c.shard, c.ref)) return c.valueCopy();
+  if (length > REUSED_BYTES_MAX) return c.valueCopy();
   if (reusedBuffer.length < length) {
     reusedBuffer = new Uint8Array(Math.min(REUSED_BYTES_MAX, length * 2));
   }

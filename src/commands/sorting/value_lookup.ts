@@ -1,15 +1,14 @@
 // Looks up the values of SORT's BY and GET patterns, taking the read lock for each.
-import { decompressValue } from "../../bytes/value_codec.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
 import {
-  compressed,
+  copyString,
   type DiskReference,
-  diskReferences,
   type Hash,
   type KeyRange,
   record,
   type Store,
-  stringValue,
+  storedBytes,
+  type StringCopy,
   TYPE_HASH,
   TYPE_STRING,
 } from "../../store/store.ts";
@@ -65,9 +64,7 @@ export class ValueLookup {
   *addFromDisk(found: ValueTexts): WaitingWork {
     const reading = this.diskReader?.readForWork(this.#onDisk!);
     this.#onDisk = null;
-    const bytes = reading === undefined ? null : yield* reading;
-    if (bytes === null) found.addAbsent();
-    else found.append(bytes, 0, bytes.length);
+    addBytes(found, reading === undefined ? null : yield* reading);
   }
 
   #ensureCapacity(bytes: number): void {
@@ -84,7 +81,7 @@ export class ValueLookup {
     const { store, database, nowMs } = this, view = this.#view;
     const hash = store.hash(view, 0, keyEnd, database), shard = store.shardOf(hash);
     const key: KeyRange = { hash, database, view, start: 0, end: keyEnd, slotHint: 0 };
-    let stored: Uint8Array | null = null;
+    let copy: StringCopy | null = null;
     store.lockRead(shard);
     const ref = store.find(shard, key, nowMs, this.stamp);
     if (ref === 0) this.misses++;
@@ -101,16 +98,20 @@ export class ValueLookup {
         found.append(shard.u8, start, start + values.lengthBytes);
       }
     } else if (ref === 0 || type !== TYPE_STRING) found.addAbsent();
-    else if (record.isOnDisk(shard, ref)) this.#onDisk = diskReferences.referenceOf(shard, ref);
-    else if (record.isCompressed(shard, ref)) stored = compressed.storedCopy(shard, ref);
     else {
-      const value = stringValue(shard, ref);
-      found.addPieces(value, value.lengthBytes);
+      const value = storedBytes(shard, ref);
+      if (value === null) copy = copyString(shard, ref);
+      else found.addPieces(value, value.lengthBytes);
     }
     store.unlockRead(shard);
-    if (stored === null) return;
-    const plain = decompressValue(stored);
-    if (plain === null) found.addAbsent();
-    else found.append(plain, 0, plain.length);
+    if (copy === null) return;
+    if (copy.diskReference === null) addBytes(found, copy.decode());
+    else this.#onDisk = copy.diskReference;
   }
+}
+
+/** Null stands for a value that cannot be read. */
+function addBytes(found: ValueTexts, bytes: Uint8Array | null): void {
+  if (bytes === null) found.addAbsent();
+  else found.append(bytes, 0, bytes.length);
 }

@@ -5,7 +5,7 @@
 // the result is recomputed under the locks.
 import { BITOP_NOT_KEYS, SYNTAX } from "../../protocol/error_replies.ts";
 import { FlatBytes, startsWith } from "../../bytes/piecewise_bytes.ts";
-import { type Block, type PinnedBlock, record, type StringValue } from "../../store/store.ts";
+import { type Block, blockIdOf, type PinnedBlock, type StringValue } from "../../store/store.ts";
 import { CHANGE_ALL, type Command, defineCommand, keyAt, keyRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 
@@ -87,10 +87,7 @@ function bitop(c: CommandContext): void {
 /** Returns the string that `findForWrite()` found. It is valid only while the lock is held. */
 function currentSource(c: CommandContext): Source {
   if (c.ref === 0) return ABSENT;
-  const { shard, ref } = c;
-
-  const page = record.isBlock(shard, ref) ? record.blockPageOf(shard, ref) : -1;
-  return { value: c.value, page };
+  return { value: c.value, page: blockIdOf(c.shard, c.ref) };
 }
 
 /**

@@ -1,21 +1,18 @@
 // Incremental read of the vectors of many numbered keys into one buffer.
 import { writeBigInteger } from "../../bytes/number_format.ts";
-import { joinPieces } from "../../bytes/piecewise_bytes.ts";
-import { decompressValue } from "../../bytes/value_codec.ts";
 import type { ValueReader } from "../../disk_cache/value_reader.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
 import {
-  compressed,
+  copyString,
   type DiskReference,
-  diskReferences,
   entries,
   type KeyPrefetcher,
   type KeyRange,
   record,
   type Shard,
   type Store,
-  stringValue,
+  stringLength,
   TYPE_STRING,
 } from "../../store/store.ts";
 
@@ -154,36 +151,28 @@ export class VectorReader {
       if (store.validateRead(shard, version)) return state;
       this.vectors.fill(0, to, to + vectorBytes);
     }
-    store.lockRead(shard);
-    const value = this.#lockedValue(shard);
-    store.unlockRead(shard);
-    if (value === null) return MISSING;
-    if ("position" in value) {
-      if (value.lengthBytes !== vectorBytes) return WRONG_LENGTH;
-      this.onDisk.push({ index, reference: value });
-      return MISSING;
-    }
-    const plain = value.isCompressed ? decompressValue(value.bytes) : value.bytes;
-    if (plain?.length !== vectorBytes) return WRONG_LENGTH;
-    this.vectors.set(plain, to);
-    return FOUND;
+    return this.#readLocked(shard, index);
   }
 
-  /** Returns a copy of the string in its stored form, or null if the key holds no string. */
-  #lockedValue(shard: Shard): { bytes: Uint8Array; isCompressed: boolean } | DiskReference | null {
+  /** Reads a vector in any storage form. One that is on disk is added to `onDisk`. */
+  #readLocked(shard: Shard, index: number): number {
+    const store = this.#store, vectorBytes = this.#vectorBytes;
+    store.lockRead(shard);
     const ref = entries.findKey(shard, this.#key);
-    if (ref === 0 || record.isExpired(shard, ref, this.#nowMs)) return null;
-    if (record.typeOf(shard, ref) !== TYPE_STRING) return null;
-    if (record.isOnDisk(shard, ref)) return diskReferences.referenceOf(shard, ref);
-    if (record.isCompressed(shard, ref)) {
-      return { bytes: compressed.storedCopy(shard, ref), isCompressed: true };
+    const isString = ref !== 0 && !record.isExpired(shard, ref, this.#nowMs) &&
+      record.typeOf(shard, ref) === TYPE_STRING;
+    const copy = isString && stringLength(shard, ref) === vectorBytes
+      ? copyString(shard, ref)
+      : null;
+    store.unlockRead(shard);
+    if (copy === null) return isString ? WRONG_LENGTH : MISSING;
+    if (copy.diskReference !== null) {
+      this.onDisk.push({ index, reference: copy.diskReference });
+      return MISSING;
     }
-    // A value of the wrong length is not copied.
-    const { lengthBytes } = stringValue(shard, ref),
-      hasVectorLength = lengthBytes === this.#vectorBytes;
-    const bytes = hasVectorLength
-      ? joinPieces(stringValue(shard, ref), 0, lengthBytes)
-      : new Uint8Array(0);
-    return { bytes, isCompressed: false };
+    const bytes = copy.decode();
+    if (bytes === null) return WRONG_LENGTH;
+    this.vectors.set(bytes, index * vectorBytes);
+    return FOUND;
   }
 }

@@ -1,18 +1,16 @@
 // Reads one hash or JSON document after another from the store. Its shard must be locked.
 import { copyPiece } from "../../bytes/piecewise_bytes.ts";
 import { copyFromShared } from "../../bytes/shared_copy.ts";
-import { decompressValue } from "../../bytes/value_codec.ts";
 import { JsonError, JsonNode } from "../../json/json_node.ts";
 import { type PatternMatcher, select } from "../../json/path_selection.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
 import {
-  compressed,
+  decodedBytes,
   type Hash,
   NameReader,
   record,
   type Shard,
   type Store,
-  stringValue,
   TYPE_HASH,
   TYPE_JSON,
 } from "../../store/store.ts";
@@ -79,13 +77,9 @@ export class DocumentSource {
   }
 
   #text(): Uint8Array {
-    const shard = this.#shard, ref = this.#ref;
-    if (record.isCompressed(shard, ref)) {
-      const text = decompressValue(compressed.storedCopy(shard, ref));
-      if (text === null) throw new JsonError("ERR the stored document is corrupt");
-      return text;
-    }
-    const value = stringValue(shard, ref), length = value.lengthBytes, text = this.#scratch(length);
+    const value = decodedBytes(this.#shard, this.#ref);
+    if (value === null) throw new JsonError("ERR the stored document is corrupt");
+    const length = value.lengthBytes, text = this.#scratch(length);
     for (let at = 0; at < length;) at += copyPiece(value, at, length - at, text, at);
     return text;
   }

@@ -7,10 +7,10 @@
 
 import { clockOf, slotOfHash, visitChain } from "../buckets/bucket_index.ts";
 import * as L from "../layout.ts";
-import { isEncoded, isOnDisk, typeOf, valueBytesOf } from "../record.ts";
+import { isOnDisk, typeOf, valueBytesOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { lockRead, unlockRead } from "../shard_lock.ts";
-import { plainBytesOf } from "../string/compressed.ts";
+import { stringLength } from "../string/string_copy.ts";
 import {
   type DiskEvictionCause,
   type DiskState,
@@ -63,7 +63,7 @@ export function findCandidate(disk: DiskState, candidate: DiskCandidate): number
   const { shard, hash, clock, lengthBytes } = candidate, slot = slotOfHash(shard, hash);
   if (slot === 0 || shard.clocks[clockOf(slot)] !== clock) return 0;
   const ref = shard.buckets[slot + L.BUCKET_REFS];
-  if (!isCandidate(disk, shard, ref) || lengthOf(shard, ref) !== lengthBytes) return 0;
+  if (!isCandidate(disk, shard, ref) || stringLength(shard, ref) !== lengthBytes) return 0;
   shard.slot = slot;
   return ref;
 }
@@ -111,7 +111,7 @@ export class CandidateSampler {
       if (isOther && (others.length === OTHERS_SAMPLED_MAX || isOnDisk(shard, ref))) return;
       if (shard.protection?.covers(shard, ref)) return;
       if (isOther) return void others.push(staleness(clock, stamp));
-      const hash = shard.buckets[slot], lengthBytes = lengthOf(shard, ref);
+      const hash = shard.buckets[slot], lengthBytes = stringLength(shard, ref);
       candidates.push({ shard, hash, clock, lengthBytes, staleness: staleness(clock, stamp) });
       candidateBytes += valueBytesOf(shard, ref);
     };
@@ -144,8 +144,4 @@ export class CandidateSampler {
     if (end === buckets) this.#shardNumber = (this.#shardNumber + 1) % this.shards.length;
     return Math.max(1, end - from);
   }
-}
-
-function lengthOf(shard: Shard, ref: number): number {
-  return isEncoded(shard, ref) ? plainBytesOf(shard, ref) : valueBytesOf(shard, ref);
 }

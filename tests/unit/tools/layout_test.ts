@@ -44,6 +44,14 @@ Deno.test("no file uses a URL's pathname as a path, which breaks with spaces and
   assert.deepEqual(found.map(({ path }) => path), [], "use fileURLToPath() and pathToFileURL()");
 });
 
+Deno.test("commands, the engine and search do not test a string's storage form", () => {
+  const found = ["src/commands", "src/engine", "src/search", "src/server", "src/cluster"]
+    .flatMap(sourceFiles)
+    .filter(({ path }) => !path.startsWith("src/engine/disk/"))
+    .filter(({ text }) => /record\.is(?:Block|Long|Encoded|Compressed|OnDisk)\(/.test(text));
+  assert.deepEqual(found.map(({ path }) => path), [], "use src/store/string/string_copy.ts");
+});
+
 Deno.test("layoutOffences() lets tests import tools, but not the reverse", () => {
   assert.deepEqual(offences("tests/a/b.ts", "// A.", 'import "../../tools/a/b.ts";'), []);
   assert.deepEqual(offences("tools/a/b.ts", "// A.", 'import "../../tests/a/b.ts";'), [
@@ -140,7 +148,7 @@ Deno.test("layoutOffences() recognizes every form of import and reports its line
 Deno.test("layoutOffences() allows only the store's public interface outside the thread entries", () => {
   const deep = 'import { x } from "../store/arena.ts";';
   assert.deepEqual(offences("src/commands/table.ts", "// A file.", deep), [
-    "2: imports src/store/arena.ts: src/store/store.ts is the store's only door",
+    "2: imports src/store/arena.ts: src/store/store.ts is the store's only public interface",
   ]);
   assert.equal(offences("src/cli/memory.ts", "// A file.", deep).length, 1);
   assert.equal(offences("src/engine/engine.ts", "// A.", deep).length, 1);
