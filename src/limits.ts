@@ -244,7 +244,8 @@ export const MODEL_LABEL_BYTES_MAX = 128;
 export const ERROR_CODE_BYTES_MAX = 32;
 
 /**
- * How much longer WAIT and WAITAOF wait for a half-closed client, which may or may not still read.
+ * How long WAIT, WAITAOF and search queries go on for a half-closed client, which may or may not
+ * still read.
  */
 export const HALF_CLOSED_WAIT_MS = 1000;
 

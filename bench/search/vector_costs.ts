@@ -119,6 +119,15 @@ export async function measureVectors(options: VectorOptions): Promise<void> {
         await keysOf(server, searches(EXACT, filter)),
       );
     }
+    if (options.filters) {
+      const tag = FILTERS["0.1 %"];
+      await measure(
+        server,
+        "FT.SEARCH, range to the 10th, filter passes 0.1 %",
+        await rangesOf(server, queries, tag),
+        await keysOf(server, searches(EXACT, tag)),
+      );
+    }
     const idleMs = await getLatencyMs(
       process.port,
       new Promise((resolve) => setTimeout(resolve, 1000)),
@@ -154,16 +163,20 @@ async function firstCost(server: MeasuredServer, commands: readonly Argument[][]
 }
 
 /** Returns a range query for each vector, with a radius that just includes its K nearest. */
-async function rangesOf(server: MeasuredServer, queries: Uint8Array[]): Promise<Argument[][]> {
+async function rangesOf(
+  server: MeasuredServer,
+  queries: Uint8Array[],
+  filter = "",
+): Promise<Argument[][]> {
   const commands = [];
   for (const query of queries) {
     const search = (
       text: string,
       ...options: string[]
     ) => ["FT.SEARCH", "i", text, ...options, "PARAMS", "2", "v", query];
-    const nearest = search(`*=>[KNN ${K} @v $v ${EXACT} AS d]`, "RETURN", "1", "d");
+    const nearest = search(`${filter || "*"}=>[KNN ${K} @v $v ${EXACT} AS d]`, "RETURN", "1", "d");
     const [, distance] = (await server.ask<string[][]>(...nearest)).at(-1)!;
-    commands.push(search(`@v:[VECTOR_RANGE ${distance} $v]`, "NOCONTENT"));
+    commands.push(search(`${filter} @v:[VECTOR_RANGE ${distance} $v]`, "NOCONTENT"));
   }
   return commands;
 }

@@ -26,12 +26,22 @@ export function runInTimeSlices(
   work: WaitingWork<Finish>,
   sliceMs = SLICE_MS,
 ): void {
-  const first = runFirstSlice(c, work, isServingQueue ? sliceMs * FIRST_SLICE_FRACTION : sliceMs);
-  if (first.done) return first.value(c.reply);
+  if (finishInFirstSlice(c, work, sliceMs)) return;
   c.park(
     continueInTimeSlices(c.services, c.session, work, sliceMs)
       .then((finish) => finish ?? ((reply) => reply.error(DISCONNECTED))),
   );
+}
+
+/** Runs the first time slice of `work`. If that finishes it, replies and returns true. */
+export function finishInFirstSlice(
+  c: CommandContext,
+  work: WaitingWork<Finish>,
+  sliceMs: number,
+): boolean {
+  const first = runFirstSlice(c, work, isServingQueue ? sliceMs * FIRST_SLICE_FRACTION : sliceMs);
+  if (first.done) first.value(c.reply);
+  return first.done === true;
 }
 
 /**
@@ -50,17 +60,20 @@ export function prepareInTimeSlices(
 
 /**
  * Runs `work` in time slices for a command that is already suspended, yielding before the first
- * slice. Resolves to the result, or to undefined if the client has disconnected.
+ * slice. Resolves to the result, or to undefined if the client has disconnected or
+ * `isAbandoned()` has returned true.
  */
 export async function continueInTimeSlices<Result>(
   services: Services,
   session: Session,
   work: WaitingWork<Result>,
   sliceMs: number,
+  isAbandoned?: () => boolean,
 ): Promise<Result | undefined> {
   const pause = () => waitForTimeSlice(services);
   await pause();
-  return await runPaced(work, { sliceMs, pause, isCancelled: () => session.isClosing });
+  const isCancelled = () => session.isClosing || isAbandoned?.() === true;
+  return await runPaced(work, { sliceMs, pause, isCancelled });
 }
 
 function runFirstSlice<Result>(

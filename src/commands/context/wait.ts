@@ -43,6 +43,10 @@ export interface WaitKind {
  * forwarded command, or a yield to other clients.
  */
 export const WORK: WaitKind = { isBlocked: false, needsRuntime: true, atInputEnd: "unwatched" };
+/** A wait for a search query's time slices. `query_turns.ts` cancels those of clients that left. */
+export const QUERY: WaitKind = { isBlocked: false, needsRuntime: true, atInputEnd: "continue" };
+/** A wait for values from the disk cache, whose reads wake the native event loop themselves. */
+export const DISK: WaitKind = { isBlocked: false, needsRuntime: false, atInputEnd: "unwatched" };
 /** A wait for memory, WAL space, or the end of a slot's handover. */
 export const RESOURCE: WaitKind = { isBlocked: false, needsRuntime: true, atInputEnd: "continue" };
 /** A wait for the end of CLIENT PAUSE. */

@@ -7,7 +7,8 @@ import { SearchRun } from "../../search/query/search_run.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import type { Session } from "../../session.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { continueInTimeSlices, DISCONNECTED, runInTimeSlices } from "../context/turns.ts";
+import { finishInFirstSlice } from "../context/turns.ts";
+import { QUERY, Wait } from "../context/wait.ts";
 import type { Services } from "../services.ts";
 import { planAggregate } from "./aggregate_plan.ts";
 import { planHybrid } from "./hybrid_plan.ts";
@@ -21,6 +22,7 @@ import {
   type QueryPlan,
   QueryTimer,
 } from "./query_plan.ts";
+import { finishQuery } from "./query_turns.ts";
 import { type ReplyFormat, replyFormatOf, ResultList } from "./result_list.ts";
 import { planSearch } from "./search_plan.ts";
 import { encodeHit, type ShardResult } from "./shard_protocol.ts";
@@ -136,14 +138,10 @@ export function runTask(c: CommandContext, task: QueryTask): void {
   const { services, session } = c, { searches } = services, { index, isInfo } = task;
   const query = answer(clientOf(c), task);
   if (!isInfo && c.isInTransaction) searches.fillNow(index, services.reportAlive);
-  if (isInfo || index.isFilled || c.isInTransaction) {
-    return runInTimeSlices(c, query, QUERY_SLICE_MS);
-  }
   // Wait for the initial scan, because a result from a partly built index would look complete.
-  c.park(
-    searches.fill(index).then(() => continueInTimeSlices(services, session, query, QUERY_SLICE_MS))
-      .then((finish) => finish ?? ((reply) => reply.error(DISCONNECTED))),
-  );
+  const filling = isInfo || index.isFilled || c.isInTransaction ? undefined : searches.fill(index);
+  if (filling === undefined && finishInFirstSlice(c, query, QUERY_SLICE_MS)) return;
+  c.wait = Wait.forReply(QUERY, finishQuery(services, session, query, filling));
 }
 
 /** Runs a task within the memory budget for queries, and turns its errors into replies. */

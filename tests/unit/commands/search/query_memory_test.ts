@@ -1,10 +1,12 @@
 // suite: test
 // Queries and cursors stay within `search-query-memory`, and take nothing from the keys.
 import assert from "node:assert/strict";
+import { HALF_CLOSED_WAIT_MS } from "../../../../src/limits.ts";
 import { BUDGET } from "../../../../src/search/memory/index_memory.ts";
 import { BudgetBusy, QueryBudget } from "../../../../src/search/query/query_budget.ts";
 import { plain } from "../../../support/clients/reply_parser.ts";
 import { SearchEngine } from "../../../support/engine/search_engine.ts";
+import { until } from "../../../support/polling.ts";
 
 type Page = [[number, ...string[][]], number];
 const MIB = 2 ** 20, BODY = "x".repeat(10_000), COUNT = 600;
@@ -56,6 +58,25 @@ Deno.test("QueryBudget serves large queries in turn, and small ones meanwhile", 
   last.free();
   small.free();
   assertIdle(words);
+});
+
+Deno.test("a query is cancelled if its client has stopped sending and it keeps others waiting", async () => {
+  const engine = await filled("32mb"), blocker = new QueryBudget(wordsOf(engine), 32 * MIB);
+  blocker.charge(5 * MIB);
+  const [gone, connected, halfClosed] = [0, 1, 2].map(() => engine.connect());
+  const replies = [];
+  for (const client of [gone, connected, halfClosed]) {
+    const ticket = wordsOf(engine)[BUDGET.nextTicket];
+    replies.push(engine.run("FT.AGGREGATE i * LOAD *", client));
+    await until("the query stands in line", () => wordsOf(engine)[BUDGET.nextTicket] > ticket);
+  }
+  for (const { session } of [gone, halfClosed]) engine.path.engine.endInput(session);
+  await new Promise((resolve) => setTimeout(resolve, HALF_CLOSED_WAIT_MS + 10));
+  blocker.free();
+  const [cancelled, ...answered] = await Promise.all(replies);
+  assert.match(String(cancelled), /^-ERR the query was cancelled/);
+  assert.deepEqual(answered.map((reply) => (reply as unknown[]).length), [COUNT + 1, COUNT + 1]);
+  assertIdle(wordsOf(engine));
 });
 
 Deno.test("a query that needs more than its share fails, whatever holds the memory", async () => {
