@@ -330,7 +330,7 @@ function createServices(
   const services: Services = {
     config,
     diskReader: message.cacheFile === undefined ? undefined : new ValueReader(
-      new OpenCacheFile(message.cacheFile as CacheFile, DISK_READS_MAX),
+      new OpenCacheFile(message.cacheFile as CacheFile, DISK_READS_MAX, parts.io.loop),
       store.disk,
     ),
     relay: nodes?.relay ?? null,

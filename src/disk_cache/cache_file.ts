@@ -2,7 +2,10 @@
 
 import fs from "node:fs";
 import { join } from "node:path";
+import type { EventLoop } from "../runtime/io/event_loop.ts";
+import { FileReads } from "../runtime/io/file_reads.ts";
 import { bindLibc, errno, libc } from "../runtime/libc.ts";
+import { awaitInRuntime } from "../runtime/runtime_work.ts";
 import { alignedBytes, type RingFile, SECTOR_BYTES } from "./ring_file.ts";
 
 export const CACHE_FILE_NAME = "disk-cache.mfc";
@@ -92,21 +95,35 @@ function allowsDirectIo(path: string): boolean {
 export class OpenCacheFile implements RingFile {
   /** The runtime serves one call per descriptor at a time, so each concurrent read has its own. */
   readonly #idle: number[];
+  /** Null if all reads go through the runtime's thread pool. */
+  readonly #nativeReads: FileReads | null = null;
 
-  constructor({ path, isDirect }: CacheFile, count: number) {
+  /** At most `count` reads may be in flight. With a `loop`, they use AIO if the system allows it. */
+  constructor({ path, isDirect }: CacheFile, count: number, loop: EventLoop | null = null) {
     const flags = fs.constants.O_RDWR | (isDirect ? fs.constants.O_DIRECT : 0);
     this.#idle = Array.from({ length: count }, () => fs.openSync(path, flags));
+    try {
+      if (isDirect && loop !== null) this.#nativeReads = new FileReads(loop, this.#idle[0], count);
+    } catch {
+      // AIO is forbidden, or `fs.aio-max-nr` is reached.
+    }
   }
 
+  /** A read that AIO refuses or fails is repeated in the thread pool, which may wait or name the error. */
   read(into: Uint8Array, offset: number): Promise<number> {
-    const fd = this.#idle.pop()!;
-    return new Promise((resolve, reject) =>
-      fs.read(fd, into, 0, into.length, offset, (error, count) => {
-        this.#idle.push(fd);
-        if (error) reject(error);
-        else resolve(count);
-      })
-    );
+    return this.#nativeReads?.read(into, offset)
+      .then((result) => result >= 0 ? result : this.#readInPool(into, offset)) ??
+      this.#readInPool(into, offset);
+  }
+
+  #readInPool(into: Uint8Array, offset: number): Promise<number> {
+    const fd = this.#idle.pop()!, { promise, resolve, reject } = Promise.withResolvers<number>();
+    fs.read(fd, into, 0, into.length, offset, (error, count) => {
+      this.#idle.push(fd);
+      if (error) reject(error);
+      else resolve(count);
+    });
+    return awaitInRuntime(promise);
   }
 
   write(bytes: Uint8Array, offset: number): void {

@@ -15,6 +15,7 @@ export const LIBC_PATHS: readonly string[] = [
 
 const INT = "i32", SIZE = "u32", LONG = "i64", BUFFER = "buffer";
 const SYMBOLS = {
+  accept4: { parameters: [INT, BUFFER, BUFFER, INT], result: INT },
   close: { parameters: [INT], result: INT },
   dup3: { parameters: [INT, INT, INT], result: INT },
   epoll_create1: { parameters: [INT], result: INT },
@@ -23,8 +24,11 @@ const SYMBOLS = {
   eventfd: { parameters: [INT, INT], result: INT },
   fallocate: { parameters: [INT, INT, LONG, LONG], result: INT },
   fcntl: { parameters: [INT, INT, INT], result: INT },
+  getsockname: { parameters: [INT, BUFFER, BUFFER], result: INT },
+  inet_ntop: { parameters: [INT, BUFFER, BUFFER, SIZE], result: "void" },
   madvise: { parameters: [BUFFER, SIZE, INT], result: INT },
   poll: { parameters: [BUFFER, SIZE, INT], result: INT },
+  read: { parameters: [INT, BUFFER, SIZE], result: INT },
   recv: { parameters: [INT, BUFFER, SIZE, INT], result: INT },
   recvmsg: { parameters: [INT, BUFFER, INT], result: INT },
   send: { parameters: [INT, BUFFER, SIZE, INT], result: INT },
@@ -56,7 +60,7 @@ const SYMBOLS = {
 export type Libc = Deno.DynamicLibrary<typeof SYMBOLS>["symbols"];
 
 export const EINTR = 4, EAGAIN = 11, ENOMEM = 12, EBUSY = 16, EEXIST = 17, ECANCELED = 125;
-export const O_NONBLOCK = 0x800, O_CLOEXEC = 0x80000;
+export const O_NONBLOCK = 0x800, O_CLOEXEC = 0x80000, MSG_NOSIGNAL = 0x4000;
 
 const ERROR_NAMES: Readonly<Record<number, string>> = {
   1: "EPERM",

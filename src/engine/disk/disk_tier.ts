@@ -6,7 +6,7 @@
 
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
-import { Wait, WORK } from "../../commands/context/wait.ts";
+import { DISK, Wait } from "../../commands/context/wait.ts";
 import { DiskCopy } from "../../disk_cache/disk_copy.ts";
 import { evictOnDisk, type KeyOnDisk, sweepShard } from "../../disk_cache/reference_eviction.ts";
 import type { ValueReader } from "../../disk_cache/value_reader.ts";
@@ -138,7 +138,7 @@ export class DiskTier implements DiskActions {
       if (copies.bytes + found.reference.lengthBytes > READ_AHEAD_BYTES) break;
       this.#add(copies, found, added);
     }
-    return this.#lastWait = Wait.toRetry(WORK, this.#loader.load(copies, added));
+    return this.#lastWait = Wait.toRetry(DISK, this.#loader.load(copies, added));
   }
 
   /**

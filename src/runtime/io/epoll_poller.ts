@@ -1,7 +1,16 @@
 // The epoll back end, for systems where io_uring is missing or forbidden. Sockets are
 // edge-triggered.
 import { EPOLL_EVENTS_MAX } from "../../limits.ts";
-import { checked, EAGAIN, EINTR, errno, type Libc, O_CLOEXEC, signalEventFd } from "../libc.ts";
+import {
+  checked,
+  EAGAIN,
+  EINTR,
+  errno,
+  type Libc,
+  MSG_NOSIGNAL,
+  O_CLOEXEC,
+  signalEventFd,
+} from "../libc.ts";
 import {
   EPOLL_CTL_ADD,
   EPOLL_CTL_MOD,
@@ -18,9 +27,8 @@ import {
 } from "./epoll_events.ts";
 import { EpollSignal } from "./epoll_signal.ts";
 import { MESSAGE_WORDS_MAX, writeMessageHeader } from "./message_header.ts";
-import { isRetryable, lengthOf, type PolledSocket, type Poller } from "./poller.ts";
+import { isRetryable, lengthOf, type PolledSocket, type Poller, READINESS } from "./poller.ts";
 
-const MSG_NOSIGNAL = 0x4000;
 const INPUT_EVENTS = EPOLLIN | EPOLLRDHUP | EPOLLET;
 const END_EVENTS = EPOLLERR | EPOLLHUP | EPOLLRDHUP;
 
@@ -141,7 +149,7 @@ export class EpollPoller implements Poller {
 
   #read(entry: Entry): void {
     const { socket } = entry, buffers = socket.reading!;
-    const result = resultOf(
+    const result = buffers === READINESS ? 1 : resultOf(
       buffers instanceof Uint8Array
         ? this.#libc.recv(socket.fd, buffers as BufferSource, buffers.length, 0)
         : this.#libc.recvmsg(socket.fd, this.#headerOf(buffers), 0),

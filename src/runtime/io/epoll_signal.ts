@@ -4,32 +4,28 @@
 // (4.18 and later) connects the two without a thread, and the default seccomp profiles of
 // containers allow it.
 import { addressOf, checked, type Libc, signalEventFd, storeLong, systemError } from "../libc.ts";
+import { AIO_CALLS, FLAG_RESFD, IO_EVENT, IOCB } from "./aio_structures.ts";
 
-const SYS = Deno.build.arch === "x86_64"
-  ? { setup: 206, getEvents: 208, submit: 209 }
-  : { setup: 0, getEvents: 4, submit: 2 };
-
-/** Words of `struct iocb`. */
-const IOCB = { words: 16, opcode: 4, fd: 5, events: 6, flags: 14, resultFd: 15 } as const;
-const CMD_POLL = 5, FLAG_RESFD = 1, POLLIN = 1, IO_EVENT_BYTES = 32;
+const CMD_POLL = 5, POLLIN = 1;
 
 export class EpollSignal {
   readonly #libc: Libc;
   readonly #context: bigint;
   readonly #request = new Uint32Array(IOCB.words);
   readonly #requests = new Uint32Array(new ArrayBuffer(8));
-  readonly #event = new Uint8Array(new ArrayBuffer(IO_EVENT_BYTES));
+  readonly #event = new Uint8Array(new ArrayBuffer(4 * IO_EVENT.words));
   #isSubmitted = false;
 
   /** Throws if the kernel lacks or forbids such requests. */
   constructor(libc: Libc, epollFd: number, eventFd: number) {
     const context = new BigInt64Array(1), request = this.#request;
-    checked("io_setup", libc.io_setup(SYS.setup, 1, context));
+    checked("io_setup", libc.io_setup(AIO_CALLS.setup, 1, context));
     this.#libc = libc;
     this.#context = context[0];
     request[IOCB.opcode] = CMD_POLL;
     request[IOCB.fd] = epollFd;
-    request[IOCB.events] = POLLIN;
+    // A poll request has its events in place of the buffer.
+    request[IOCB.buffer] = POLLIN;
     request[IOCB.flags] = FLAG_RESFD;
     request[IOCB.resultFd] = eventFd;
     storeLong(this.#requests, 0, addressOf(request));
@@ -39,7 +35,9 @@ export class EpollSignal {
   /** Requests one signal. It comes at once if there are events already. */
   arm(): void {
     const libc = this.#libc, context = this.#context;
-    if (this.#isSubmitted && libc.io_getevents(SYS.getEvents, context, 0, 1, this.#event, 0) < 1) {
+    if (
+      this.#isSubmitted && libc.io_getevents(AIO_CALLS.getEvents, context, 0, 1, this.#event, 0) < 1
+    ) {
       return;
     }
     // The kernel is short of memory. An early signal makes the loop poll the sockets and arm again.
@@ -47,7 +45,8 @@ export class EpollSignal {
   }
 
   #submit(): boolean {
-    this.#isSubmitted = this.#libc.io_submit(SYS.submit, this.#context, 1, this.#requests) === 1;
+    this.#isSubmitted =
+      this.#libc.io_submit(AIO_CALLS.submit, this.#context, 1, this.#requests) === 1;
     return this.#isSubmitted;
   }
 }

@@ -16,7 +16,7 @@ import { redirectWakeUps, runtimeWork } from "../runtime_work.ts";
 import type { Socket } from "../socket.ts";
 import { Completions } from "./completions.ts";
 import { NativeSocket, type SocketLoop } from "./native_socket.ts";
-import type { Poller } from "./poller.ts";
+import { type Poller, READINESS } from "./poller.ts";
 import type { RuntimeLink } from "./runtime_link.ts";
 import { TimerDeadlines } from "./timer_deadlines.ts";
 
@@ -84,6 +84,32 @@ export class EventLoop implements SocketLoop {
    */
   adopt(fd: number): Socket {
     return new NativeSocket(this, fd);
+  }
+
+  /** See `RuntimeLink.detachWhere()`. */
+  detachWhere(isWanted: (fd: number) => boolean): number {
+    return this.#link.detachWhere(isWanted);
+  }
+
+  /**
+   * Takes ownership of a descriptor, and calls `onReadable` whenever it has input, until the result
+   * is closed. `onReadable` returns false if it has consumed all input. Otherwise it is called again
+   * in a later round, after its promise has resolved if it returns one.
+   */
+  watch(fd: number, onReadable: () => boolean | Promise<void>): Socket {
+    const socket = new NativeSocket(this, fd);
+    const onReady = async () => {
+      const isLeft = onReadable();
+      if (isLeft !== false) {
+        await isLeft;
+        socket.mayHaveInput = true;
+      }
+      awaitInput();
+    };
+    // The read is rejected once the socket is closed.
+    const awaitInput = () => void socket.read(READINESS).then(onReady, () => {});
+    awaitInput();
+    return socket;
   }
 
   schedule(): void {

@@ -4,6 +4,9 @@ import { EAGAIN, EINTR } from "../libc.ts";
 /** One buffer, or several for a vectored call. */
 export type Buffers = Uint8Array | readonly Uint8Array[];
 
+/** A read into this buffer transfers nothing, and finishes when the descriptor is readable. */
+export const READINESS: Uint8Array = new Uint8Array(0);
+
 /** A socket as a back end sees it. At most one read and one write are in flight. */
 export interface PolledSocket {
   readonly fd: number;

@@ -20,8 +20,8 @@ interface LoopCore {
 }
 
 const CLOCK_MONOTONIC = 1, F_DUPFD_CLOEXEC = 1030;
-/** The runtime's epoll instance is opened when the thread starts, so its descriptor is low. */
-const EPOLL_FD_MAX = 16_384;
+/** Descriptors that are opened while a thread starts are below this number. */
+const STARTUP_FD_MAX = 16_384;
 
 export class RuntimeLink {
   onSignal: () => void = () => {};
@@ -98,6 +98,22 @@ export class RuntimeLink {
     conn.close();
     return own;
   }
+
+  /**
+   * Finds a descriptor that this thread's runtime polls, and stops that polling. Returns a duplicate
+   * of it, or −1 if there is none. For listeners, whose descriptor the runtime does not reveal.
+   */
+  detachWhere(isWanted: (fd: number) => boolean): number {
+    const libc = this.#libc;
+    for (let fd = 0; fd < STARTUP_FD_MAX; fd++) {
+      const own = isWanted(fd) ? libc.fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
+      if (own < 0) continue;
+      // The removal fails for a descriptor of another thread.
+      if (epollControl(libc, this.epollFd, EPOLL_CTL_DEL, fd, 0) === 0) return own;
+      libc.close(own);
+    }
+    return -1;
+  }
 }
 
 function whenReadable(fd: number, callback: () => void): PipeHandle {
@@ -117,7 +133,7 @@ function whenReadable(fd: number, callback: () => void): PipeHandle {
  * fails with EEXIST.
  */
 function findEpollOf(libc: Libc, fd: number): number {
-  for (let candidate = 0; candidate < EPOLL_FD_MAX; candidate++) {
+  for (let candidate = 0; candidate < STARTUP_FD_MAX; candidate++) {
     // Adding succeeds on another thread's instance, and is undone. It is harmless, because no
     // events are requested.
     if (epollControl(libc, candidate, EPOLL_CTL_ADD, fd, 0) === 0) {

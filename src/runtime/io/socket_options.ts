@@ -12,9 +12,9 @@ const value = new Int32Array(new ArrayBuffer(4));
  */
 export function setTcpOptions(libc: Libc, fd: number, keepaliveS: number): void {
   setOption(libc, fd, IPPROTO_TCP, TCP_NODELAY, 1);
+  setOption(libc, fd, SOL_SOCKET, SO_KEEPALIVE, keepaliveS === 0 ? 0 : 1);
   if (keepaliveS === 0) return;
   setOption(libc, fd, IPPROTO_TCP, TCP_KEEPIDLE, Math.min(keepaliveS, SECONDS_MAX));
-  setOption(libc, fd, SOL_SOCKET, SO_KEEPALIVE, 1);
 }
 
 /**

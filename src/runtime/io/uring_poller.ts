@@ -3,16 +3,23 @@
 // Each receive names the connection's own buffer. Multishot receives into shared buffers measured
 // no faster, and would need a copy and a way to pause a client.
 import { URING_ENTRIES } from "../../limits.ts";
-import { addressOf, type Libc, signalEventFd } from "../libc.ts";
+import { addressOf, type Libc, MSG_NOSIGNAL, signalEventFd } from "../libc.ts";
 import { BlockedWrites } from "./blocked_writes.ts";
 import { MESSAGE_WORDS_MAX, writeMessageHeader } from "./message_header.ts";
-import { type Buffers, isRetryable, lengthOf, type PolledSocket, type Poller } from "./poller.ts";
+import {
+  type Buffers,
+  isRetryable,
+  lengthOf,
+  type PolledSocket,
+  type Poller,
+  READINESS,
+} from "./poller.ts";
 import { type UringOptions, UringQueues } from "./uring_queues.ts";
 
 const OP_POLL_ADD = 6, OP_SENDMSG = 9, OP_RECVMSG = 10, OP_SEND = 26, OP_RECV = 27;
 /** Skips the first attempt to receive, which would find nothing. */
 const POLL_FIRST = 1 << 16;
-const POLLIN = 1, MSG_NOSIGNAL = 0x4000;
+const POLLIN = 1;
 
 /** The user data of an operation is its descriptor times two, plus 1 for a write. */
 const WRITE = 1;
@@ -62,6 +69,7 @@ export class UringPoller implements Poller {
   }
 
   startRead({ fd, reading, mayHaveInput }: PolledSocket): void {
+    if (reading === READINESS) return this.#startPoll(fd, fd * 2);
     const first = mayHaveInput ? 0 : POLL_FIRST;
     this.#start(OP_RECV | first, OP_RECVMSG | first, fd, reading!, 0, fd * 2);
   }

@@ -214,7 +214,7 @@ export class Connection extends ClientSession
     while (this.#remainingKeys !== null) {
       if (this.#isOutputFull()) return this.#untilRead();
       const reading = this.#continueReply(this.#remainingKeys);
-      if (reading !== null) return awaitInRuntime(reading.done);
+      if (reading !== null) return reading.done;
     }
     let from = 0;
     this.#neededBytes = 0;

@@ -40,6 +40,8 @@ import type { Acceptor } from "../tls/renewed_listener.ts";
 import { listenShared } from "../../runtime/shared_port.ts";
 import { type Socket, socketOf } from "../../runtime/socket.ts";
 import type { EventLoop } from "../../runtime/io/event_loop.ts";
+import { NativeListener } from "../../runtime/io/native_listener.ts";
+import { MSG_NOSIGNAL } from "../../runtime/libc.ts";
 import { setTcpOptions } from "../../runtime/io/socket_options.ts";
 import { noteRuntimeWork } from "../../runtime/runtime_work.ts";
 import type { AcceptedClient, ClientBalancer } from "./client_balancer.ts";
@@ -107,7 +109,7 @@ interface TcpServerOptions {
 
 export class TcpServer {
   readonly #options: TcpServerOptions;
-  readonly #listeners: Acceptor[] = [];
+  readonly #listeners: { close(): void }[] = [];
   #unixPath: string | null = null;
   readonly #connections = new Set<Connection>();
   /** For the sockets that the runtime serves, and for those of the native event loop. */
@@ -160,7 +162,14 @@ export class TcpServer {
 
   /** Listens on one host, on a port that the workers share. Throws if it cannot. */
   listen(hostname: string, port: number): void {
-    this.serve(listenShared(hostname, port), true);
+    const { loop, settings } = this.#options, listener = listenShared(hostname, port);
+    const native = loop && NativeListener.takeOver(loop, listener, {
+      keepaliveS: () => settings.tcpKeepaliveS,
+      onClient: (fd, remote, local) => this.#startNative(fd, remote, local),
+      onResourceError: (error) => this.#reportShortage(error),
+    });
+    if (native === null) this.serve(listener, true);
+    else this.#add(native);
   }
 
   /**
@@ -176,8 +185,12 @@ export class TcpServer {
 
   /** Serves a listener's clients. With `isPlain` (no TLS), the native event loop can serve them. */
   serve(listener: Acceptor, isPlain = false): void {
-    this.#listeners.push(listener);
+    this.#add(listener);
     void this.#accept(listener, isPlain ? this.#options.loop : null);
+  }
+
+  #add(listener: { close(): void }): void {
+    this.#listeners.push(listener);
     this.#sweepTimer ||= setInterval(() => this.#sweep(), CONNECTION_SWEEP_MS);
   }
 
@@ -208,32 +221,59 @@ export class TcpServer {
         if (this.#isStopping) return;
         if (CLIENT_ERRORS.has((error as { code?: string }).code ?? "")) continue;
         // The system is out of descriptors or memory, so an immediate retry would fail too.
-        this.#log("warning", `cannot accept a connection: ${(error as Error).message}`, "");
-        this.#options.onShort();
+        this.#reportShortage(error as Error);
         await new Promise((resolve) => setTimeout(resolve, ACCEPT_PAUSE_MS));
         continue;
       }
       noteRuntimeWork();
       // It was accepted after `stop()`, so nothing else would close it.
       if (this.#isStopping) socket.close();
-      else await this.#admit(socket, loop);
+      else await this.#start(socket, loop);
+    }
+  }
+
+  #reportShortage(error: Error): void {
+    this.#log("warning", `cannot accept a connection: ${error.message}`, "");
+    this.#options.onShort();
+  }
+
+  /** Counts a new client. Returns the error reply if it is rejected, or null. */
+  #admit(remote: Deno.Addr): string | null {
+    const { config, settings, counters, hasPassword } = this.#options;
+    counters[COUNTER.connectionsAccepted]++;
+    const isRefused = config.listensBeyondLoopback && settings.isProtected && !hasPassword &&
+      remote.transport === "tcp" && !isLoopback((remote as Deno.NetAddr).hostname);
+    if (!isRefused && settings.connectClient()) return null;
+    counters[COUNTER.connectionsRejected]++;
+    return isRefused ? PROTECTED_MODE_REPLY : `-${errors.CLIENTS_MAX}\r\n`;
+  }
+
+  /** Takes over a client that the native event loop has accepted. */
+  #startNative(fd: number, remote: Deno.NetAddr, local: Deno.NetAddr): void {
+    const rejection = this.#admit(remote), loop = this.#options.loop!;
+    if (rejection === null) {
+      const client = { fd, address: this.#addressOf(remote), localAddress: this.#addressOf(local) };
+      if (!this.#options.balancer.passOn(client)) this.#adopt(client);
+      return;
+    }
+    // Send the error now, so that rejections cannot exhaust descriptors. A new socket has space.
+    const bytes = new TextEncoder().encode(rejection);
+    loop.libc.send(fd, bytes, bytes.length, MSG_NOSIGNAL);
+    try {
+      this.#host.lingering.end(loop.adopt(fd));
+    } catch {
+      loop.libc.close(fd);
     }
   }
 
   /**
-   * Admits or rejects an accepted client. For a rejected client it returns a promise that resolves
-   * once the error is sent, so that rejections cannot exhaust descriptors.
+   * Takes over a client that the runtime has accepted. For a rejected client, resolves once the
+   * error is sent, so rejections cannot exhaust descriptors.
    */
-  #admit(socket: Deno.Conn, loop: EventLoop | null): Promise<void> | void {
-    const { config, settings, counters, hasPassword, balancer } = this.#options;
-    counters[COUNTER.connectionsAccepted]++;
-    const remote = socket.remoteAddr, local = socket.localAddr;
-    const isRefused = config.listensBeyondLoopback && settings.isProtected && !hasPassword &&
-      remote.transport === "tcp" && !isLoopback((remote as Deno.NetAddr).hostname);
-    if (isRefused || !settings.connectClient()) {
-      counters[COUNTER.connectionsRejected]++;
-      return this.#refuse(socket, isRefused ? PROTECTED_MODE_REPLY : `-${errors.CLIENTS_MAX}\r\n`);
-    }
+  #start(socket: Deno.Conn, loop: EventLoop | null): Promise<void> | void {
+    const { settings, balancer } = this.#options;
+    const remote = socket.remoteAddr, local = socket.localAddr, rejection = this.#admit(remote);
+    if (rejection !== null) return this.#refuse(socket, rejection);
     const address = this.#addressOf(remote), localAddress = this.#addressOf(local);
     const fd = loop === null ? -1 : loop.detach(socket);
     if (fd >= 0) {

@@ -2,21 +2,29 @@
 // it prints a line for each passed scenario.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
+import fs from "node:fs";
+import { alignedBytes } from "../../../src/disk_cache/ring_file.ts";
 import { REPLY_CHUNKS_KEPT_MAX } from "../../../src/limits.ts";
 import { EpollPoller } from "../../../src/runtime/io/epoll_poller.ts";
 import { EventLoop } from "../../../src/runtime/io/event_loop.ts";
+import { FileReads } from "../../../src/runtime/io/file_reads.ts";
+import { NativeListener } from "../../../src/runtime/io/native_listener.ts";
 import { RuntimeLink } from "../../../src/runtime/io/runtime_link.ts";
 import { UringPoller } from "../../../src/runtime/io/uring_poller.ts";
-import { bindLibc, type Libc, libc } from "../../../src/runtime/libc.ts";
+import { bindLibc, EAGAIN, type Libc, libc } from "../../../src/runtime/libc.ts";
 import {
   awaitInRuntime,
   noteRuntimeWork,
   sleepUntilWoken,
 } from "../../../src/runtime/runtime_work.ts";
 import type { NativeSocket } from "../../../src/runtime/io/native_socket.ts";
+import { SocketAddress } from "../../../src/runtime/io/socket_address.ts";
+import { until } from "../polling.ts";
 
 /** Far fewer than the sockets of a scenario, so that both queues of io_uring overflow. */
 const URING_ENTRIES = 8;
+
+const EOPNOTSUPP = 95;
 
 interface Pair {
   readonly client: Deno.TcpConn;
@@ -276,6 +284,57 @@ export const SCENARIOS: Readonly<Record<string, (loop: EventLoop) => Promise<voi
     }
     waker.terminate();
     for (const conn of [each.socket, each.client, other, accepted]) conn.close();
+  },
+
+  async "a listener's clients are accepted with their addresses, until it is closed"(loop) {
+    const listener = Deno.listen({ hostname: "127.0.0.2", port: 0 }), { port } = listener.addr;
+    const accepted: string[] = [];
+    const native = NativeListener.takeOver(loop, listener, {
+      keepaliveS: () => 60,
+      onClient(fd, remote, local) {
+        accepted.push(`${remote.hostname}:${remote.port} ${local.hostname}:${local.port}`);
+        loop.libc.close(fd);
+      },
+      onResourceError: assert.ifError,
+    })!;
+    // More than one round accepts.
+    const clients = await Promise.all(
+      Array.from({ length: 100 }, () => Deno.connect({ hostname: "127.0.0.2", port })),
+    );
+    await until("all are accepted", () => accepted.length === clients.length);
+    const expected = clients.map(({ localAddr }) =>
+      `${localAddr.hostname}:${localAddr.port} 127.0.0.2:${port}`
+    );
+    assert.deepEqual(accepted.sort(), expected.sort());
+    for (const client of clients) client.close();
+    native.close();
+    await assert.rejects(Deno.connect(listener.addr), Deno.errors.ConnectionRefused);
+
+    const address = new SocketAddress(loop.libc);
+    address.bytes.set([10, 0, 0x18, 0xec, 0, 0, 0, 0, 0x20, 0x01, 0x0d, 0xb8]);
+    address.bytes[23] = 7;
+    assert.deepEqual(address.parse(), { transport: "tcp", hostname: "2001:db8::7", port: 6380 });
+  },
+
+  async "file reads return their own bytes, the end of the file, and errors"(loop) {
+    const path = Deno.makeTempFileSync(), sector = 4096, count = 16;
+    Deno.writeFileSync(path, Uint8Array.from({ length: count * sector }, (_, i) => i / sector));
+    const fd = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_DIRECT);
+    fs.fsyncSync(fd);
+    Deno.removeSync(path);
+    const reads = new FileReads(loop, fd, count), bytes = alignedBytes(count * sector);
+    const slot = (i: number) => bytes.subarray(i * sector, (i + 1) * sector);
+    for (const shift of [0, 5]) {
+      const sources = Array.from({ length: count }, (_, i) => (i + shift) % count);
+      const results = await Promise.all(sources.map((at, i) => reads.read(slot(i), at * sector)));
+      // A file system may refuse reads that must not block.
+      if (results.every((result) => result === -EOPNOTSUPP || result === -EAGAIN)) return;
+      assert.deepEqual(results, sources.map(() => sector));
+      assert.deepEqual(sources.map((_, i) => slot(i).at(-1)), sources);
+    }
+    assert.equal(await reads.read(slot(0), count * sector), 0);
+    fs.closeSync(fd);
+    assert.ok(await reads.read(slot(0), 0) < 0);
   },
 
   async "an idle loop does not poll"(loop) {
