@@ -1,12 +1,12 @@
 // A cluster node's snapshot thread. It scans the store, so that the cluster thread never blocks.
-import { slotMask, slotOf, type SlotRange } from "./bytes/slots.ts";
+import { slotMask, type SlotRange } from "./bytes/slots.ts";
 import { Clock } from "./clock.ts";
 import { Settings } from "./config/settings.ts";
 import { SNAPSHOT_EXPIRED_MS } from "./limits.ts";
 import { type SnapshotPart, writeSnapshot } from "./persistence/snapshot_writer.ts";
 import type { LogThreadStart } from "./process/wal_messages.ts";
 import { failureText } from "./process/thread_failure.ts";
-import { record, Store, type StoreMemory } from "./store/store.ts";
+import { isInSlots, Store, type StoreMemory } from "./store/store.ts";
 import { DirectoryDisk } from "./wal/disk/disk.ts";
 
 /** Requests a snapshot file in `directory`, named by `sequence`. */
@@ -40,12 +40,7 @@ scope.onmessage = ({ data }) => {
 
 function slotFilter(slots: readonly SlotRange[]): SnapshotPart {
   const mask = slotMask(slots);
-  return {
-    has: (shard, ref) => {
-      const start = record.keyStartOf(shard, ref);
-      return mask[slotOf(shard.u8, start, start + record.keyBytesOf(shard, ref))] !== 0;
-    },
-  };
+  return { has: (shard, ref) => isInSlots(shard, ref, mask) };
 }
 
 function writeSnapshotFile({ start, directory, sequence, slots }: WalkMessage): string {

@@ -38,7 +38,7 @@ import type {
   MessageFromLog,
   MessageToSnapshotThread,
 } from "./process/wal_messages.ts";
-import { ReplicaIndexer } from "./search/replica_indexer.ts";
+import { indexReplicatedChanges } from "./search/replica_indexer.ts";
 import { setCounting, type StoreMemory } from "./store/store.ts";
 import { SharedUsers } from "./users/shared_users.ts";
 import { DirectoryDisk, logBytesOf } from "./wal/disk/disk.ts";
@@ -268,7 +268,7 @@ function createInboxes(start: LogThreadStart, connection: NatsConnection): NodeI
   );
 }
 
-/** Creates a loader that also updates search indexes, tracking clients and blocked clients. */
+/** Creates the loader, and the listeners that pass its changes on to indexes and clients. */
 function createLoader(
   start: LogThreadStart,
   store: ReplicaStore,
@@ -285,22 +285,17 @@ function createLoader(
     hasTrackingClients: createTrackerCheck(start.messagesMemory as MessagesMemory),
     send: (keys) => inboxes.send(0, NODE_TOPIC.changedCopies, keys, NODE_DELIVERY_MS),
   });
-  store.listeners.add({
-    changed: () => {},
-    replaced: () => invalidator.replaced(),
-    unlocked: () => {},
-  });
-  loader.followers = [
-    invalidator,
-    new ReplicaIndexer(store, start.searchMemory as WebAssembly.Memory | null),
-    // Any worker can serve the blocked clients of all workers.
-    new BlockedKeyNotifier(store, (database, key) => {
-      const message = new Uint8Array(1 + key.length);
-      message[0] = database;
-      message.set(key, 1);
-      void inboxes.send(0, NODE_TOPIC.changedKey, message, NODE_DELIVERY_MS);
+  store.listeners.add(invalidator);
+  // Any worker can serve the blocked clients of all workers.
+  const wake = (message: Uint8Array) =>
+    void inboxes.send(0, NODE_TOPIC.changedKey, message, NODE_DELIVERY_MS);
+  store.listeners.add(
+    new BlockedKeyNotifier(store, {
+      wake: (key, database) => wake(Uint8Array.from([database, ...key])),
+      wakeAll: () => wake(new Uint8Array(0)),
     }),
-  ];
+  );
+  indexReplicatedChanges(store, start.searchMemory as WebAssembly.Memory | null);
   return loader;
 }
 

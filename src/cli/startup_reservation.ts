@@ -36,10 +36,16 @@ export function fitReservation(
 }
 
 export function storeOptions(
-  { valueBytesMax, workerCount }: Config,
+  { valueBytesMax, workerCount, cluster }: Config,
   reservation: Reservation,
 ): StoreOptions {
-  return { ...reservation, maxValueBytes: valueBytesMax, workerCount, isServing: true };
+  return {
+    ...reservation,
+    maxValueBytes: valueBytesMax,
+    workerCount,
+    isServing: true,
+    countsSlots: cluster !== null,
+  };
 }
 
 /** Returns the total address space of all shared memory regions. */

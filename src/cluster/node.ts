@@ -365,9 +365,13 @@ export class Node implements StateActions {
 
   /** Publishes a replicated SWAPDB. */
   #applyDatabaseTable(): void {
-    const { loader, settings } = this.#options;
-    if (loader.table === null) return;
-    settings.setDatabaseTable(loader.table);
+    const { loader, settings, store } = this.#options, { table } = loader;
+    if (table === null) return;
+    store.withAllLocked(() => {
+      const swapped = table.filter((database, number) => database !== settings.databaseAt(number));
+      settings.setDatabaseTable(table);
+      for (const database of swapped) store.listeners.replaced(database);
+    });
     loader.table = null;
   }
 

@@ -40,6 +40,8 @@ export interface ShardGroups {
     args: readonly Uint8Array[],
     isRead: boolean,
   ): Promise<Uint8Array>;
+  /** Runs a command on all groups with slots. Returns the sum of their replies, or an error. */
+  askAll(session: Session, args: readonly Uint8Array[]): Promise<Uint8Array>;
 }
 
 /** Runs commands without restrictions, and returns their replies in RESP2. */

@@ -17,10 +17,8 @@ export interface BulkDeleteOptions {
   readonly store: Store;
   readonly effects: EffectLog | null;
   readonly clock: Clock;
-  /** Whether to raise keyspace events. Keys that move to another shard group raise none. */
-  readonly notifies: boolean;
-  /** Called for each key that may have been deleted, after its shard is unlocked. */
-  onDeleted?(key: KeyRange): void;
+  /** Whether expired keys are deleted and logged like the others, instead of being expired. */
+  readonly ignoresExpiry: boolean;
   /** Yields to the thread's event loop. */
   yieldToEventLoop(): Promise<void>;
   /** The deletion stops when this returns false. */
@@ -74,7 +72,7 @@ export class BulkDelete {
 
   /** Deletes the given keys if the filter still selects them. */
   *deleteKeys(shard: Shard, keys: readonly KeyRange[], isSelected: RecordFilter): Deletion {
-    const { store, effects, clock, notifies, mayContinue } = this.#options;
+    const { store, effects, clock, ignoresExpiry, mayContinue } = this.#options;
     yield null;
     if (keys.length === 0) return mayContinue();
     const bytes = keys.reduce((sum, { end }) => sum + end + EFFECT_BYTES, 0);
@@ -85,17 +83,18 @@ export class BulkDelete {
     const nowMs = clock.nowMs();
     store.enterWrite(shard);
     for (const key of keys) {
-      const ref = notifies ? store.findForWrite(shard, key, nowMs) : entries.findKey(shard, key);
+      const ref = ignoresExpiry
+        ? entries.findKey(shard, key)
+        : store.findForWrite(shard, key, nowMs);
       if (ref === 0 || !isSelected(shard, ref)) continue;
       entries.removeFound(shard, ref);
       effects?.remove(shard.number, key);
-      if (notifies && store.isObserved(shard)) store.notifyChange(shard, "del", key);
+      if (store.isObserved(shard)) store.notifyChange(shard, "del", key);
       this.count++;
     }
     effects?.publish();
     store.leaveWrite(shard);
     settleChanges(store, effects);
-    for (const key of keys) this.#options.onDeleted?.(key);
     return true;
   }
 }

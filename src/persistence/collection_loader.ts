@@ -64,11 +64,10 @@ export abstract class CollectionLoader<V extends OpenValue> {
 
   /**
    * Applies a put or merge effect. A merge adds to the key's value if that value has the same type.
-   * Otherwise a new value is created.
+   * Otherwise a new value is created. The shard must be locked.
    */
-  create(reader: EffectReader, key: KeyRange, stamp: number): string | null {
-    const { store, value } = this, shard = store.shardOf(key.hash);
-    store.lockWrite(shard);
+  create(reader: EffectReader, shard: Shard, key: KeyRange, stamp: number): string | null {
+    const { value } = this;
     let ref = entries.findKey(shard, key), problem: string | null = this.noMemory;
     if (reader.kind !== PUT && ref !== 0 && record.typeOf(shard, ref) === this.type) {
       ref = entries.setExpiry(shard, ref, reader.expiresAtMs);
@@ -78,7 +77,6 @@ export abstract class CollectionLoader<V extends OpenValue> {
       if (problem === null) value.link(key, stamp);
       else value.discard();
     }
-    store.unlockWrite(shard);
     return problem;
   }
 

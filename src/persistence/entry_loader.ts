@@ -136,8 +136,8 @@ export class EntryLoader implements RecordTarget {
     return null;
   }
 
-  /** Reports a key that this thread has deleted itself, without a keyspace event. */
-  dropped(_key: KeyRange): void {}
+  /** Called after each change of a key, with its shard still locked. */
+  protected changed(_shard: Shard, _key: KeyRange): void {}
 
   /** Applies the pending puts, which refer to the buffer that the next frame overwrites. */
   endFrame(): string | null {
@@ -229,7 +229,7 @@ export class EntryLoader implements RecordTarget {
     const value = { bytes: this.#bytes, view: this.#view, start, end };
     const softEndsAtMs = kind === PUT_SOFT ? reader.softEndsAtMs : 0;
     this.#stamp = this.#newStamp();
-    const isStored = this.#put(this.keyOf(reader), value, expiresAtMs, type, softEndsAtMs);
+    const isStored = this.#put(this.#keyOf(reader), value, expiresAtMs, type, softEndsAtMs);
     return isStored ? null : noMemory(end - start);
   }
 
@@ -256,20 +256,29 @@ export class EntryLoader implements RecordTarget {
 
   /** Applies a put or merge effect for a collection. */
   #createCollection(reader: EffectReader, type: number): string | null {
-    return this.#decoders[type]!.create(reader, this.keyOf(reader), this.#newStamp());
+    const store = this.#store, key = this.#keyOf(reader), shard = store.shardOf(key.hash);
+    store.lockWrite(shard);
+    const problem = this.#decoders[type]!.create(reader, shard, key, this.#newStamp());
+    this.#unlockChanged(shard, key);
+    return problem;
+  }
+
+  #unlockChanged(shard: Shard, key: KeyRange): void {
+    this.changed(shard, key);
+    this.#store.unlockWrite(shard);
   }
 
   /**
    * Applies an effect to an existing collection. It is skipped unless the key has one of `types`.
    */
   #changeElements(reader: EffectReader, types: readonly number[]): string | null {
-    const store = this.#store, key = this.keyOf(reader), shard = store.shardOf(key.hash);
+    const store = this.#store, key = this.#keyOf(reader), shard = store.shardOf(key.hash);
     let problem: string | null = null;
     store.lockWrite(shard);
     const ref = entries.findKey(shard, key), type = ref === 0 ? 0 : record.typeOf(shard, ref);
     if (!types.includes(type)) this.ignored++;
     else problem = this.#decoders[type]!.change(reader, shard, ref, key, this.#newStamp());
-    store.unlockWrite(shard);
+    this.#unlockChanged(shard, key);
     return problem;
   }
 
@@ -282,7 +291,7 @@ export class EntryLoader implements RecordTarget {
     const bytes = this.#bytes.subarray(reader.valueStart, reader.valueEnd);
     const end = offset + bytes.length;
     if (end > VALUE_BYTES_MAX) return `a value of ${end} bytes`;
-    const key = this.keyOf(reader), shard = store.shardOf(key.hash);
+    const key = this.#keyOf(reader), shard = store.shardOf(key.hash);
     store.lockWrite(shard);
     let ref = entries.findKey(shard, key);
     // If the snapshot saw the value on disk, skip the change: a later put holds its result.
@@ -317,12 +326,12 @@ export class EntryLoader implements RecordTarget {
       ref = entries.findKey(shard, key);
       fillPieces(stringValue(shard, ref), offset, bytes);
     }
-    store.unlockWrite(shard);
+    this.#unlockChanged(shard, key);
     return isGrown ? null : noMemory(newBytes);
   }
 
   /** Returns the key under which the effect is stored. The object is reused by the next call. */
-  protected keyOf(reader: EffectReader): KeyRange {
+  #keyOf(reader: EffectReader): KeyRange {
     const key = this.#key;
     key.view = this.#view;
     key.database = reader.database;
@@ -340,7 +349,7 @@ export class EntryLoader implements RecordTarget {
   }
 
   #changeExistingKey(reader: EffectReader): string | null {
-    const store = this.#store, key = this.keyOf(reader), shard = store.shardOf(key.hash);
+    const store = this.#store, key = this.#keyOf(reader), shard = store.shardOf(key.hash);
     let problem: string | null = null;
     store.lockWrite(shard);
     const ref = entries.findKey(shard, key);
@@ -350,7 +359,7 @@ export class EntryLoader implements RecordTarget {
       if (reader.ageEndsAtMs !== 0) store.ruleState.noteMarkedKey();
       if (setDeadlines(shard, ref, reader) === 0) problem = noMemory(0);
     } else if (entries.setExpiry(shard, ref, reader.expiresAtMs) === 0) problem = noMemory(0);
-    store.unlockWrite(shard);
+    this.#unlockChanged(shard, key);
     return problem;
   }
 
@@ -394,7 +403,7 @@ export class EntryLoader implements RecordTarget {
     const isStored = entries.putString(shard, key, value, expiresAtMs, stamp, softEndsAtMs);
     if (isStored && type === VALUE_ON_DISK) this.#markOnDisk(shard, entries.findKey(shard, key));
     else if (isStored && type !== TYPE_STRING) entries.setTextType(shard, key, type);
-    store.unlockWrite(shard);
+    this.#unlockChanged(shard, key);
     return isStored;
   }
 
@@ -422,7 +431,7 @@ export class EntryLoader implements RecordTarget {
       entries.linkPrepared(shard, key, prepared, block, this.#stamp);
       if (type !== TYPE_STRING) entries.setTextType(shard, key, type);
     }
-    store.unlockWrite(shard);
+    this.#unlockChanged(shard, key);
     if (prepared === 0) block.discard();
     return prepared !== 0;
   }

@@ -62,7 +62,7 @@ export interface ValueDecoder {
   /** Sets the buffer for the following effects. It must be readable up to 8 bytes past each. */
   begin(bytes: Uint8Array, view: DataView): void;
   /** Applies a put or merge effect. It locks the shard itself. */
-  create(reader: EffectReader, key: KeyRange, stamp: number): string | null;
+  create(reader: EffectReader, shard: Shard, key: KeyRange, stamp: number): string | null;
   /**
    * Applies an effect to the record `ref`, which the caller has just looked up under the write
    * lock.

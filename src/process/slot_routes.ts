@@ -30,19 +30,25 @@ const WORKER_WORDS = 16;
  */
 const CLOCK_CELL = 1;
 const OWNERS_AT_BYTES = (WORKERS_AT + WORKERS_MAX * WORKER_WORDS) * 4;
-const STRAYS_AT_BYTES = OWNERS_AT_BYTES + SLOTS * 2;
+const TENURES_AT_BYTES = OWNERS_AT_BYTES + SLOTS * 2;
+const LISTED_AT_BYTES = TENURES_AT_BYTES + SLOTS * 2;
+const STRAYS_AT_BYTES = LISTED_AT_BYTES + SLOTS;
 export const SLOT_ROUTES_BYTES = STRAYS_AT_BYTES + SLOTS;
 
 export class SlotRoutes {
   readonly #words: Int32Array;
   readonly #clocks: Float64Array;
   readonly #owners: Uint16Array;
+  readonly #tenures: Uint16Array;
+  readonly #isListed: Uint8Array;
   readonly #hasStrayKeys: Uint8Array;
 
   constructor(memory: SharedArrayBuffer, offsetBytes = 0) {
     this.#words = new Int32Array(memory, offsetBytes, OWNERS_AT_BYTES / 4);
     this.#clocks = new Float64Array(memory, offsetBytes + WORKERS_AT * 4, WORKERS_MAX * 8);
     this.#owners = new Uint16Array(memory, offsetBytes + OWNERS_AT_BYTES, SLOTS);
+    this.#tenures = new Uint16Array(memory, offsetBytes + TENURES_AT_BYTES, SLOTS);
+    this.#isListed = new Uint8Array(memory, offsetBytes + LISTED_AT_BYTES, SLOTS);
     this.#hasStrayKeys = new Uint8Array(memory, offsetBytes + STRAYS_AT_BYTES, SLOTS);
   }
 
@@ -58,6 +64,35 @@ export class SlotRoutes {
   /** The number of a group, NO_GROUP or HELD. */
   ownerOf(slot: number): number {
     return Atomics.load(this.#owners, slot);
+  }
+
+  /**
+   * Returns a number that stays the same for as long as this node sees every change of the slot's
+   * keys. It is NaN, and so equal to no other, unless this group serves the slot.
+   */
+  tenureOf(slot: number): number {
+    return this.ownerOf(slot) === this.ownGroup ? Atomics.load(this.#tenures, slot) : NaN;
+  }
+
+  /**
+   * Has a 1 for each slot whose keys this node lists and counts; null for all slots. The store may
+   * also hold keys that are being imported, or that another group has already taken.
+   */
+  get listedSlots(): Uint8Array | null {
+    return this.isShared ? this.#isListed : null;
+  }
+
+  /** The groups that have slots. */
+  get owners(): Set<number> {
+    const groups = new Set(this.#owners);
+    if (groups.delete(HELD)) groups.add(this.ownGroup);
+    groups.delete(NO_GROUP);
+    return groups;
+  }
+
+  /** Whether some slots are being handed over. */
+  get hasHeldSlots(): boolean {
+    return this.#owners.includes(HELD);
   }
 
   get version(): number {
@@ -134,6 +169,9 @@ export class SlotRoutes {
     for (let slot = 0; slot < SLOTS; slot++) {
       const owner = owners[slot]!;
       if (owner !== ownGroup) isShared = 1;
+      const isListed = owner === ownGroup || owner === HELD ? 1 : 0;
+      if (isListed < this.#isListed[slot]!) Atomics.add(this.#tenures, slot, 1);
+      this.#isListed[slot] = isListed;
       if (this.#owners[slot] === owner) continue;
       Atomics.store(this.#owners, slot, owner);
       isNew = true;
@@ -141,6 +179,11 @@ export class SlotRoutes {
     Atomics.store(words, IS_SHARED, isShared);
     if (isNew) this.noteChange();
     return isNew;
+  }
+
+  /** Call before the store is reloaded, which skips changes. */
+  endTenures(): void {
+    for (let slot = 0; slot < SLOTS; slot++) Atomics.add(this.#tenures, slot, 1);
   }
 
   /** Wakes the workers that wait in `changed()`. */

@@ -203,6 +203,7 @@ export function wrongSubcommand(container: string, subcommand: string): string {
 
 export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
 export const TRY_AGAIN = "TRYAGAIN Multiple keys request during rehashing of slot";
+export const SLOTS_MOVING = "TRYAGAIN slots are moving between shard groups";
 export const SLOT_NOT_SERVED = "CLUSTERDOWN Hash slot not served";
 /** Whether the error means that this node does not serve the command's keys. */
 export function isRoutingError(error: string): boolean {

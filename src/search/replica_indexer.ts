@@ -1,45 +1,24 @@
-// Updates search indexes for keys that the replication log or a slot migration has changed. No
-// command runs for those, so the change hook is not called.
-import type { KeyRange, Store } from "../store/store.ts";
+// Updates search indexes for the keys that the replication log or a slot migration changes.
+import type { Store } from "../store/store.ts";
 import { Searches } from "./searches.ts";
 
-export class ReplicaIndexer {
-  readonly #store: Store;
-  readonly #searches: Searches;
-
-  constructor(store: Store, memory: WebAssembly.Memory | null) {
-    this.#store = store;
-    this.#searches = new Searches({
-      store,
-      memory,
-      // On this path no key expires until the log says so. Queries check the expiry times
-      // themselves.
-      nowMs: () => 0,
-      pause: () => Promise.resolve(),
-    });
-    store.listeners.add({
-      changed: () => {},
-      // A reloaded snapshot may have the same index definitions but different keys.
-      replaced: (database) => this.#searches.reset(database),
-      unlocked: () => {},
-    });
-  }
-
-  isWaiting(): boolean {
-    return !this.#store.searches.isEmpty;
-  }
-
-  dropped({ database, view, start, end }: KeyRange): void {
-    this.changed(database, view, start, end);
-  }
-
-  changed(database: number, view: DataView, start: number, end: number): void {
-    const store = this.#store;
-    const key = new Uint8Array(view.buffer, view.byteOffset + start, end - start);
-    if (!this.#searches.covers(database, key)) return;
-    const shard = store.shardOf(store.hash(view, start, end, database));
-    store.lockWrite(shard);
-    this.#searches.changed("hset", database, key);
-    store.unlockWrite(shard);
-  }
+/** Indexes the changes that this thread makes to `store` from now on. */
+export function indexReplicatedChanges(store: Store, memory: WebAssembly.Memory | null): void {
+  const searches = new Searches({
+    store,
+    memory,
+    // On this path no key expires until the log says so. Queries check the expiry times themselves.
+    nowMs: () => 0,
+    pause: () => Promise.resolve(),
+  });
+  store.listeners.add({
+    mayWant: () => false,
+    changed: () => {},
+    // After a flush the same definitions may be loaded again, with other keys. A swapped database
+    // keeps its keys, and its indexes with them.
+    replaced: (database) => {
+      if (database < 0 || store.entryCounts(database).entries === 0) searches.reset(database);
+    },
+    unlocked: () => {},
+  });
 }

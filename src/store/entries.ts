@@ -64,6 +64,7 @@ import {
   valueStartOf,
 } from "./record.ts";
 import type { Shard } from "./shard.ts";
+import { countInSlot } from "./slot_counts.ts";
 import {
   DISK_REFERENCE_BYTES,
   type DiskReference,
@@ -559,6 +560,7 @@ function countKey(shard: Shard, ref: number, keys: number, expiring: number): vo
   words[L.DB_ENTRIES + database] += keys;
   if (expiring !== 0) words[L.DB_EXPIRING + database] += expiring;
   if (words[L.PROTECTION_ID] !== 0) countProtected(shard, ref, keys, expiring);
+  if (shard.slotCounts !== null) countInSlot(shard, ref, keys, expiring);
 }
 
 /** Links `created` in place of `old`, the result of the last lookup (0 if the key is new). */

@@ -15,6 +15,7 @@ import * as L from "./layout.ts";
 import * as record from "./record.ts";
 import type { Shard } from "./shard.ts";
 import * as lock from "./shard_lock.ts";
+import { isInSlots, type SlotMask } from "./slot_counts.ts";
 import { entryCounts } from "./totals.ts";
 import { valueTypeOf } from "./value_types.ts";
 
@@ -157,10 +158,11 @@ export function randomKey(
   shards: readonly Shard[],
   database: number,
   nowMs: number,
+  slots: SlotMask,
 ): Uint8Array<ArrayBuffer> | null {
+  if (entryCounts(shards, database, slots).entries === 0) return null;
   const { entries: count } = entryCounts(shards, database);
-  if (count === 0) return null;
-  const choice = new KeyChoice(database, nowMs);
+  const choice = new KeyChoice(database, nowMs, slots);
   for (let tries = 0; tries < RANDOM_TRIES_MAX; tries++) {
     const shard = randomShard(shards, database, count);
     const bucket = Math.floor(Math.random() * Atomics.load(shard.words, L.BUCKETS));
@@ -188,10 +190,12 @@ class KeyChoice {
   key: Uint8Array<ArrayBuffer> | null = null;
   #seen = 0;
 
-  constructor(readonly database: number, readonly nowMs: number) {}
+  constructor(readonly database: number, readonly nowMs: number, readonly slots: SlotMask) {}
 
   readonly visit = (shard: Shard, ref: number): void => {
-    if (record.databaseOf(shard, ref) !== this.database) return;
+    if (record.databaseOf(shard, ref) !== this.database || !isInSlots(shard, ref, this.slots)) {
+      return;
+    }
     if (record.isExpired(shard, ref, this.nowMs) || Math.random() * ++this.#seen >= 1) return;
     const start = record.keyStartOf(shard, ref);
     this.key = shard.u8.slice(start, start + record.keyBytesOf(shard, ref));

@@ -150,6 +150,8 @@ export class Shard {
     readonly listeners: ChangeListeners,
     readonly banks: Banks,
     memory: ShardMemory,
+    /** Shared by all shards; see `slot_counts.ts`. Null outside a cluster. */
+    readonly slotCounts: Int32Array | null = null,
   ) {
     const { bucketCount, buffer, start } = memory, reachBytes = bucketCount * BYTES_PER_BUCKET;
     const regions = regionsOf(bucketCount), levels = L.boundLevels(bucketCount);

@@ -56,6 +56,7 @@ import { hasLazyFreeWork } from "./memory/lazy_free.ts";
 import { IndexDefinitions } from "./tables/index_definitions.ts";
 import type { Shard } from "./shard.ts";
 import * as lock from "./shard_lock.ts";
+import { clearSlotCounts, type SlotMask } from "./slot_counts.ts";
 import { SortedSet } from "./sorted_set/sorted_set.ts";
 import {
   LongScriptTable,
@@ -157,6 +158,7 @@ export {
   NO_CANDIDATES,
   ONLY_CANDIDATES,
 } from "./tables/disk_state.ts";
+export { isInSlots, type SlotMask, slotOfRecord } from "./slot_counts.ts";
 export { setWaitHeartbeat } from "./shard_lock.ts";
 /** Record-level functions. The caller holds the shard's lock, or validates a lock-free read. */
 export { compressed, entries, hashes, record };
@@ -806,7 +808,14 @@ export class Store {
    */
   flush(database: number, whileLocked: () => void = () => {}): void {
     for (const shard of this.shards) lock.enterWrite(shard.words);
+    const { slotCounts } = this.shards[0], flushed: number[] = [];
+    for (let each = 0; slotCounts !== null && each < DATABASE_COUNT; each++) {
+      if ((database < 0 || each === database) && this.entryCounts(each).entries > 0) {
+        flushed.push(each);
+      }
+    }
     for (const shard of this.shards) this.#flushShard(shard, database);
+    for (const each of flushed) clearSlotCounts(slotCounts!, each);
     this.listeners.replaced(database);
     whileLocked();
     for (const shard of this.shards) lock.leaveWrite(shard.words);
@@ -903,8 +912,12 @@ export class Store {
   }
 
   /** Returns an unexpired key of `database`, chosen about uniformly, or null if there is none. */
-  randomKey(database: number, nowMs: number): Uint8Array<ArrayBuffer> | null {
-    return scans.randomKey(this.shards, database, nowMs);
+  randomKey(
+    database: number,
+    nowMs: number,
+    slots: SlotMask = null,
+  ): Uint8Array<ArrayBuffer> | null {
+    return scans.randomKey(this.shards, database, nowMs, slots);
   }
 
   /** Returns the shard's number of buckets, which is the range for `scanExpiring()`. */
@@ -931,8 +944,8 @@ export class Store {
   // ---- statistics -------------------------------------------------------------------------------
 
   /** Returns the number of keys in a database, and how many of them have a TTL. */
-  entryCounts(database: number): { entries: number; expiring: number } {
-    return statistics.entryCounts(this.shards, database);
+  entryCounts(database: number, slots: SlotMask = null): { entries: number; expiring: number } {
+    return statistics.entryCounts(this.shards, database, slots);
   }
 
   /**

@@ -10,6 +10,7 @@ import { createLeaseMemory, LEASE_TABLE_BYTES } from "./tables/lease_table.ts";
 import { createEvictionMemory } from "./policy/eviction_state.ts";
 import { createLongScriptMemory } from "./tables/long_script_table.ts";
 import { createShardMemories, Shard, shardBytes, type ShardMemory } from "./shard.ts";
+import { createSlotCountMemory } from "./slot_counts.ts";
 import { keyCapacity, planStore, type StoreSizing } from "./store_plan.ts";
 import { createStringTableMemory, STRING_TABLE_BYTES } from "./tables/string_table.ts";
 import { createWaitMemory, waitTableBytes } from "./tables/wait_table.ts";
@@ -34,6 +35,8 @@ export interface StoreMemory {
   readonly leases: SharedArrayBuffer;
   readonly ruleState: SharedArrayBuffer;
   readonly disk: SharedArrayBuffer;
+  /** Null outside a cluster. */
+  readonly slotCounts: SharedArrayBuffer | null;
   /** The random 64-bit key of the hash function. */
   readonly hashKey: readonly [number, number];
 }
@@ -48,6 +51,8 @@ export interface StoreOptions extends StoreSizing {
    * memory in which large values are copied faster.
    */
   readonly isServing?: boolean;
+  /** Whether keys are also counted by hash slot, for a cluster node. */
+  readonly countsSlots?: boolean;
   /** For tests: the hash function's key, and the initial value of the lock words. */
   readonly hashKey?: readonly [number, number];
   readonly lockStart?: number;
@@ -96,6 +101,7 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
     leases: createLeaseMemory(isKeysOnly ? shardCount * EMPTY_PARTITION_BYTES : LEASE_TABLE_BYTES),
     ruleState: createRuleStateMemory(),
     disk: createDiskMemory(shardCount, options.disk),
+    slotCounts: options.countsSlots ? createSlotCountMemory() : null,
     hashKey: options.hashKey ?? [random[0], random[1]],
   };
   const account = new Account(memory.account);
@@ -114,7 +120,8 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
 export function openShards(memory: StoreMemory, listeners: ChangeListeners): Shard[] {
   const account = new Account(memory.account), accessClock = new AccessClock(memory.accessClock);
   const banks = new Banks(memory.banks), addressShift = Math.log2(memory.shards.length);
+  const slotCounts = memory.slotCounts && new Int32Array(memory.slotCounts);
   return memory.shards.map((each, number) =>
-    new Shard(number, addressShift, account, accessClock, listeners, banks, each)
+    new Shard(number, addressShift, account, accessClock, listeners, banks, each, slotCounts)
   );
 }

@@ -7,6 +7,7 @@ import { sketchBytes } from "./policy/frequency_sketch.ts";
 import * as L from "./layout.ts";
 import type { EvictionState } from "./policy/eviction_state.ts";
 import type { Shard } from "./shard.ts";
+import { type SlotMask, sumSlotCounts } from "./slot_counts.ts";
 
 export interface ShardStats {
   entries: number;
@@ -60,13 +61,16 @@ export interface StoreTotals {
 export function entryCounts(
   shards: readonly Shard[],
   database: number,
+  slots: SlotMask = null,
 ): { entries: number; expiring: number } {
   let count = 0, expiring = 0;
   for (const shard of shards) {
     count += Atomics.load(shard.words, L.DB_ENTRIES + database);
     expiring += Atomics.load(shard.words, L.DB_EXPIRING + database);
   }
-  return { entries: count, expiring };
+  const { slotCounts } = shards[0];
+  if (slots === null || slotCounts === null || count === 0) return { entries: count, expiring };
+  return sumSlotCounts(slotCounts, database, slots);
 }
 
 export function shardStats(shards: readonly Shard[]): ShardStats[] {

@@ -51,7 +51,8 @@ export class MetricSource {
   get databases(): readonly DatabaseNumbers[] {
     return this.#databases ??= Array.from({ length: DATABASE_COUNT }, (_, number) => {
       const stored = this.services.settings.databaseAt(number);
-      return { number, stored, ...this.store.entryCounts(stored) };
+      const slots = this.services.cluster?.slots.listedSlots;
+      return { number, stored, ...this.store.entryCounts(stored, slots) };
     });
   }
 

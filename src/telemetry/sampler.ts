@@ -26,7 +26,7 @@ import { valuesByName } from "./metric_table.ts";
 import { TtlCensus } from "./ttl_census.ts";
 import { NamespaceEstimate, SharedCensus } from "./namespace_census.ts";
 import { namespaceBytes } from "./namespace_metrics.ts";
-import { type Store } from "../store/store.ts";
+import { isInSlots, type SlotMask, type Store } from "../store/store.ts";
 import { forecastInSteps } from "./forecast_walk.ts";
 import type { ServerFacts } from "./server_facts.ts";
 import { runPaced } from "../runtime/pacing.ts";
@@ -162,8 +162,9 @@ export class Census {
 
   /** Takes one sample and publishes the estimate. Yields every few tens of microseconds. */
   *inSteps(nowMs: number): Generator<void> {
-    const store = this.store, keys = keyCount(store);
-    const isWhole = keys <= CENSUS_ENTRIES_PER_SAMPLE;
+    const store = this.store, slots = this.services.cluster?.slots.listedSlots ?? null;
+    const keys = keyCount(store, slots),
+      isWhole = keyCount(store, null) <= CENSUS_ENTRIES_PER_SAMPLE;
     if (isWhole) this.#cursor = 0;
     this.#estimate.begin(isWhole);
     const visit = (key: Uint8Array<ArrayBuffer>, bytes: number) => {
@@ -177,7 +178,7 @@ export class Census {
         CENSUS_ENTRIES_PER_STEP,
         ALL_DATABASES,
         nowMs,
-        (key, shard, ref) => visit(key, store.bytesOf(shard, ref)),
+        (key, shard, ref) => isInSlots(shard, ref, slots) && visit(key, store.bytesOf(shard, ref)),
       );
       if (this.#cursor === 0) break;
       yield;
@@ -186,10 +187,10 @@ export class Census {
   }
 }
 
-function keyCount(store: Store): number {
+function keyCount(store: Store, slots: SlotMask): number {
   let keys = 0;
   for (let database = 0; database < DATABASE_COUNT; database++) {
-    keys += store.entryCounts(database).entries;
+    keys += store.entryCounts(database, slots).entries;
   }
   return keys;
 }

@@ -9,7 +9,7 @@ import {
   endpointOf,
   integerParser,
 } from "../client/client_options.ts";
-import { READ_STRAY_KEYS, strayKeyFilter } from "../cluster/stray_keys.ts";
+import { countStrayKeys, READ_STRAY_KEYS, strayKeyFilter } from "../cluster/stray_keys.ts";
 import { SkippedKeys } from "./skipped_keys.ts";
 import { NewFile } from "./new_file.ts";
 import { ProgressLine } from "./progress_line.ts";
@@ -58,6 +58,11 @@ export function exportCommand(output: ToolOutput): Command {
       const sources = nodes.map((node) => new ServerSource(node, { ...choice, ...filter }));
       try {
         output.print(await write(path, sources, verify, new ProgressLine(output.progress)));
+        for (const node of options.strayKeys ? [] : nodes) {
+          // Other servers do not know the command.
+          const count = await countStrayKeys(node).catch(() => 0);
+          if (count > 0) output.print(`  ${count} skipped on ${node.name}: ${FOREIGN_SLOT}\n`);
+        }
       } finally {
         for (const source of sources) source.close();
       }

@@ -17,7 +17,7 @@ import type { Batcher } from "../replication/batcher.ts";
 import type { ReplicaStore } from "../replication/replica_store.ts";
 import { sleep } from "../replication/sleep.ts";
 import { changesKey, COPY_HEADER, CopyDecoder, visitEffects, visitRecords } from "./copy_format.ts";
-import { type CatalogUpdate, type Definitions, missingDefinitions } from "./definitions.ts";
+import type { Definitions } from "./definitions.ts";
 
 /** The bytes of effects applied per lock hold: about a millisecond of work. */
 const SLICE_BYTES = 65_536;
@@ -31,8 +31,6 @@ const DATABASE_AT = 2;
 
 export interface ImportOptions {
   readonly slots: readonly SlotRange[];
-  /** The group has no slots yet, so it adopts the source's definitions and users unchanged. */
-  readonly isNewGroup: boolean;
   readonly store: ReplicaStore;
   readonly loader: EntryLoader;
   readonly batcher: Batcher;
@@ -42,7 +40,8 @@ export interface ImportOptions {
   hasSpace(): boolean;
   /** Starts sending what the batcher has queued. */
   send(): void;
-  installCatalog(update: CatalogUpdate): void;
+  /** See `DefinitionAdoption.adopt()`. */
+  adopt(definitions: Definitions, databases: readonly number[]): Uint8Array;
   /** Asks a worker to evict this many bytes, if the policy allows. Asynchronous. */
   evictFor(bytes: number): void;
 }
@@ -91,13 +90,9 @@ export class SlotImport {
   }
 
   async #define(definitions: Definitions): Promise<void> {
-    const { store, settings, isNewGroup, installCatalog } = this.#options;
-    const own = settings.databaseTable(), { users, scripts } = definitions.catalog;
+    const { settings, adopt } = this.#options, own = settings.databaseTable();
     definitions.databases.forEach((internal, number) => this.#databases[internal] = own[number]!);
-    installCatalog({ users: isNewGroup ? users : [], scripts });
-    await this.#import(() =>
-      withSlack([missingDefinitions(store, definitions, this.#databases, isNewGroup)])
-    );
+    await this.#import(() => withSlack([adopt(definitions, this.#databases)]));
   }
 
   /** Applies and logs the effects that `select` returns under the lock. */

@@ -1,14 +1,16 @@
 // Maintains a node's slot table and, on the primary, runs slot migrations against its store.
-import { rangesOf, slotCount, slotMask, type SlotRange } from "../../bytes/slots.ts";
+import { rangesOf, slotCount, slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
 import { type Clock, fromWallMs, toWallMs } from "../../clock.ts";
 import { counted } from "../../config/counted.ts";
 import { BulkDelete } from "../../keyspace/bulk_delete.ts";
 import { SLOT_HOLD_MS_MAX } from "../../limits.ts";
 import type { EffectRecorder } from "../../persistence/effect_recorder.ts";
 import type { SlotRoutes } from "../../process/slot_routes.ts";
+import { slotOfRecord } from "../../store/store.ts";
 import type { Ring } from "../../wal/ring.ts";
 import { sleep } from "../replication/sleep.ts";
-import { type CatalogUpdate, definitionsOf } from "./definitions.ts";
+import { type AdoptionOptions, DefinitionAdoption } from "./definition_adoption.ts";
+import { definitionsOf } from "./definitions.ts";
 import { type Importer, IncomingMigration } from "./incoming_migration.ts";
 import { KeyCopy, type KeyCopyOptions } from "./key_copy.ts";
 import {
@@ -20,7 +22,7 @@ import { OutgoingMigration, type SlotCopy } from "./outgoing_migration.ts";
 import { type ImportOptions, SlotImport } from "./slot_import.ts";
 import { SlotOwners } from "./slot_owners.ts";
 import { noteRecord, type SlotRecord, SlotTable, type SlotTableEntry } from "./slot_table.ts";
-import { slotOfRecord, StrayKeys } from "./stray_keys.ts";
+import { StrayKeys } from "./stray_keys.ts";
 
 /** Commands are paused for the handover once no more than this remains to be copied. */
 const HELD_BYTES_MAX = 65_536;
@@ -29,15 +31,16 @@ const CATCH_UP_MS_MAX = 5000;
 export const NOT_PRIMARY = "this node is not the primary of its shard group";
 
 export interface SlotManagerOptions
-  extends Omit<ImportOptions, "slots" | "isNewGroup" | "hasSpace">, Pick<KeyCopyOptions, "scan"> {
-  readonly group: number;
+  extends
+    Omit<ImportOptions, "slots" | "adopt" | "hasSpace">,
+    Pick<KeyCopyOptions, "scan">,
+    Omit<AdoptionOptions, "store"> {
   readonly slotRoutes: SlotRoutes;
   readonly ring: Ring;
   /** Logs the cluster thread's own changes. */
   readonly effects: EffectRecorder;
   readonly clock: Clock;
   readonly recordBytesMax: number;
-  catalog(): CatalogUpdate;
   /** Changes whenever the catalog does. */
   catalogVersion(): number;
   log(record: SlotRecord): Promise<boolean>;
@@ -53,6 +56,7 @@ export class SlotManager {
   readonly #watchers = new Set<Pick<KeyCopy, "watch">>();
   /** For each import, the time from which its keys must not expire here. */
   readonly #expiryHolds = new Map<SlotImport, number>();
+  #adoption!: DefinitionAdoption;
   #incoming: IncomingMigration | null = null;
   #outgoing: OutgoingMigration | null = null;
   /** Changes whenever the node becomes primary or steps down. */
@@ -82,14 +86,26 @@ export class SlotManager {
 
   /** Takes the slot table of a snapshot, or the initial one for null. */
   load(entries: readonly SlotTableEntry[] | null): void {
+    this.#options.slotRoutes.endTenures();
     this.#owners.load(entries);
     this.#strayKeys.reset(this.#owners.table);
   }
 
   /** Applies a committed record of this group's log. */
   apply(record: SlotRecord): void {
+    if (record.step === "take") this.#endLeases(record.slots);
     this.#owners.apply(record);
     if (record.forfeited !== undefined) this.#strayKeys.scanSoon();
+  }
+
+  /** A lease from before its slot moved away has missed the other group's changes of its key. */
+  #endLeases(slots: readonly SlotRange[]): void {
+    const { store } = this.#options, mask = slotMask(slots);
+    for (const shard of store.shards) {
+      store.lockRead(shard);
+      store.leases.endSelected(shard, (key) => mask[slotOf(key)] !== 0);
+      store.unlockRead(shard);
+    }
   }
 
   /** Receives another group's slot table. */
@@ -118,6 +134,7 @@ export class SlotManager {
     this.#term++;
     const { group, slotRoutes, clock, store, log, ask } = this.#options, owners = this.#owners;
     const isPrimary = this.inTerm();
+    this.#adoption = new DefinitionAdoption(this.#options, () => owners.table.ownsNone);
     const shared = {
       slotTable: owners.table,
       isPrimary,
@@ -241,8 +258,7 @@ export class SlotManager {
     const yieldToEventLoop = () => sleep(0);
     const deletion = new BulkDelete({
       ...this.#options,
-      notifies: false,
-      onDeleted: (key) => this.#options.loader.dropped(key),
+      ignoresExpiry: true,
       yieldToEventLoop,
       mayContinue,
     });
@@ -305,10 +321,11 @@ export class SlotManager {
     const { ring, batcher, send, serverLog } = this.#options, { slots, from, oldestMs } = request;
     // Drain first, so that an earlier attempt's deletions are not mistaken for evictions.
     batcher.drain();
+    const adoption = this.#adoption;
     const slotImport = new SlotImport({
       ...this.#options,
       slots,
-      isNewGroup: this.#owners.table.ownsNone,
+      adopt: (definitions, databases) => adoption.adopt(from, definitions, databases),
       isPrimary,
       hasSpace: () => ring.hasSpace,
     });
@@ -330,6 +347,7 @@ export class SlotManager {
       close: () => {
         this.#watchers.delete(slotImport);
         this.#expiryHolds.delete(slotImport);
+        adoption.end(from);
       },
     };
   }

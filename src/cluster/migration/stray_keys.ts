@@ -1,12 +1,12 @@
 // Finds and reports stray keys: keys in slots that the shard group neither owns nor is importing.
 //
 // No other group has a copy of them, so they are deleted only on an operator's request.
-import { rangesOf, rangesText, slotOf, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
+import { rangesOf, rangesText, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
 import type { Clock } from "../../clock.ts";
 import { counted } from "../../config/counted.ts";
 import { SNAPSHOT_CHAINS_PER_HOLD } from "../../limits.ts";
 import type { SlotRoutes } from "../../process/slot_routes.ts";
-import { record, type Shard, type Store } from "../../store/store.ts";
+import { record, slotOfRecord, type Store } from "../../store/store.ts";
 import { sleep } from "../replication/sleep.ts";
 import type { SlotTable } from "./slot_table.ts";
 import { runPaced } from "../../runtime/pacing.ts";
@@ -24,12 +24,6 @@ export interface StrayKeyOptions {
   readonly clock: Clock;
   readonly slotRoutes: SlotRoutes;
   serverLog(level: "info" | "warning", text: string): void;
-}
-
-/** The caller must hold the shard's lock. */
-export function slotOfRecord(shard: Shard, ref: number): number {
-  const start = record.keyStartOf(shard, ref);
-  return slotOf(shard.u8, start, start + record.keyBytesOf(shard, ref));
 }
 
 export class StrayKeys {

@@ -1,33 +1,47 @@
-// Notifies a replica's workers when the log changes a key on which clients are blocked.
-import type { Store } from "../../store/store.ts";
+// Notifies a node's workers when the cluster thread changes a key on which clients are blocked.
+import type { ChangeEvent, ChangeListener, Store } from "../../store/store.ts";
 
-export class BlockedKeyNotifier {
+export interface BlockedKeyTarget {
+  wake(key: Uint8Array, database: number): void;
+  /** A database was flushed or swapped, which may concern any blocked client. */
+  wakeAll(): void;
+}
+
+export class BlockedKeyNotifier implements ChangeListener {
   readonly #store: Store;
-  readonly #notify: (database: number, key: Uint8Array) => void;
-  /**
-   * Keys notified in this turn of the event loop. A woken client sees all of the turn's changes.
-   */
-  readonly #notified = new Set<string>();
+  readonly #target: BlockedKeyTarget;
+  /** The notifications of this turn of the event loop. A woken client sees all of its changes. */
+  readonly #due = new Map<string, () => void>();
 
-  constructor(store: Store, notify: (database: number, key: Uint8Array) => void) {
+  constructor(store: Store, target: BlockedKeyTarget) {
     this.#store = store;
-    this.#notify = notify;
+    this.#target = target;
   }
 
-  isWaiting(): boolean {
-    return this.#store.watchCount() > 0;
+  mayWant(shard: number, hash: number): boolean {
+    return this.#store.waits.mayAwait(this.#store.shards[shard]!, hash);
   }
 
-  changed(database: number, view: DataView, start: number, end: number): void {
-    const store = this.#store, hash = store.hash(view, start, end, database);
-    // No lock is needed. A client blocks under the shard lock, so it has either seen this change or
-    // is already registered.
-    if (!store.waits.mayAwait(store.shardOf(hash), hash)) return;
-    const key = new Uint8Array(view.buffer, view.byteOffset + start, end - start).slice();
-    const name = `${database} ${key.toBase64()}`;
-    if (this.#notified.has(name)) return;
-    if (this.#notified.size === 0) queueMicrotask(() => this.#notified.clear());
-    this.#notified.add(name);
-    this.#notify(database, key);
+  changed(_event: ChangeEvent, database: number, bytes: Uint8Array, hash: number | null): void {
+    if (hash === null || !this.mayWant(hash & this.#store.shardMask, hash)) return;
+    const key = bytes.slice();
+    this.#defer(`${database} ${key.toBase64()}`, () => this.#target.wake(key, database));
+  }
+
+  replaced(): void {
+    if (this.#store.watchCount() > 0) this.#defer("", () => this.#target.wakeAll());
+  }
+
+  unlocked(): void {}
+
+  #defer(name: string, notify: () => void): void {
+    const due = this.#due;
+    if (due.size === 0) {
+      queueMicrotask(() => {
+        for (const each of due.values()) each();
+        due.clear();
+      });
+    }
+    due.set(name, notify);
   }
 }

@@ -1,5 +1,6 @@
-// Sends a replica's workers the keys that the log changes, for client-side caching.
+// Sends a node's workers the keys that the cluster thread changes, for client-side caching.
 import { joinLengthPrefixed } from "../../bytes/length_prefixed.ts";
+import type { ChangeEvent, ChangeListener } from "../../store/store.ts";
 
 /** A longer backlog is replaced by an invalidation of all keys. */
 const WAITING_BYTES_MAX = 2 ** 20;
@@ -12,7 +13,7 @@ export interface InvalidatorOptions {
   send(keys: Uint8Array): Promise<boolean>;
 }
 
-export class TrackingInvalidator {
+export class TrackingInvalidator implements ChangeListener {
   readonly #options: InvalidatorOptions;
   #keys: Uint8Array[] = [];
   #waitingBytes = 0;
@@ -23,24 +24,26 @@ export class TrackingInvalidator {
     this.#options = options;
   }
 
-  isWaiting(): boolean {
+  mayWant(): boolean {
     return this.#options.hasTrackingClients();
   }
 
-  changed(_database: number, view: DataView, start: number, end: number): void {
-    if (this.#invalidatesAll || !this.isWaiting()) return;
-    this.#waitingBytes += end - start;
+  changed(_event: ChangeEvent, _database: number, key: Uint8Array): void {
+    if (this.#invalidatesAll || !this.mayWant()) return;
+    this.#waitingBytes += key.length;
     if (this.#waitingBytes > WAITING_BYTES_MAX) return this.replaced();
-    this.#keys.push(new Uint8Array(view.buffer, view.byteOffset + start, end - start).slice());
+    this.#keys.push(key.slice());
     void this.#sendAll();
   }
 
-  /** All keys were flushed or replaced. */
+  /** A database was flushed or swapped. */
   replaced(): void {
-    if (!this.isWaiting()) return;
+    if (!this.mayWant()) return;
     this.#invalidatesAll = true;
     void this.#sendAll();
   }
+
+  unlocked(): void {}
 
   async #sendAll(): Promise<void> {
     if (this.#isSending) return;

@@ -7,7 +7,7 @@ import type { ShardGroups } from "../../commands/services.ts";
 import { holdersOf } from "../../engine/rules/stale_keys.ts";
 import type { LeaseHolders, Session } from "../../session.ts";
 import { defaultLevel } from "../../commands/cluster/consistency_choice.ts";
-import { SLOT_NOT_SERVED, wrongArity } from "../../protocol/error_replies.ts";
+import { SLOT_NOT_SERVED, SLOTS_MOVING, wrongArity } from "../../protocol/error_replies.ts";
 import { Wait, WORK } from "../../commands/context/wait.ts";
 import type { Config } from "../../config/config.ts";
 import { copyReply } from "../../engine/blocking/copied_reply.ts";
@@ -23,6 +23,8 @@ import { MergedReply, type MergeRule } from "./split_commands.ts";
  * Errors that occur while a slot or primary changes. The command has not run, and may be retried.
  */
 const RETRYABLE_ERROR = /^-(?:MOVED|CLUSTERDOWN|TRYAGAIN|READONLY|LOADING) /;
+/** A command for all groups is repeated at most this often while slots keep moving. */
+const ROUNDS_MAX = 20;
 const MINUS = 45;
 const ERROR_PREFIX_BYTES = 16;
 const encoder = new TextEncoder();
@@ -92,7 +94,7 @@ export class Forwarder implements ShardGroups {
   }
 
   toAllGroups(c: CommandContext): Wait {
-    return waitForReply(c, this.#askAll(argumentsOf(c), this.#optionsFor(c, false)));
+    return waitForReply(c, this.askAll(c.session, argumentsOf(c)));
   }
 
   async ask(
@@ -169,20 +171,20 @@ export class Forwarder implements ShardGroups {
     }
   }
 
-  async #askAll(args: readonly Uint8Array[], options: ForwardOptions): Promise<Uint8Array> {
-    const merged = new MergedReply("sum", 0), groups = this.#cluster.facts?.groups ?? [];
-    const replies = await Promise.all(
-      groups.filter(({ slots }) => slots.length > 0).map(async ({ number }) => {
-        for (;; await pause()) {
-          const reply = await this.#try(number, args, options);
-          if (reply !== null) return reply;
-        }
-      }),
-    );
-    const failed = replies.find((reply) => reply[0] === MINUS);
-    if (failed !== undefined) return failed;
-    for (const reply of replies) merged.add(reply, []);
-    return merged.bytes;
+  /** Repeats the command if slots have moved meanwhile, since neither group may have covered them. */
+  async askAll(session: Session, args: readonly Uint8Array[]): Promise<Uint8Array> {
+    const merged = new MergedReply("sum", 0), { slots } = this.#cluster;
+    for (let round = 0; round < ROUNDS_MAX; round++) {
+      const { version, owners } = slots;
+      const replies = await Promise.all(
+        [...owners].map((group) => this.ask(session, group, args, false)),
+      );
+      const failed = replies.find((reply) => reply[0] === MINUS);
+      if (failed !== undefined) return failed;
+      for (const reply of replies) merged.add(reply, []);
+      if (slots.version === version) return merged.bytes;
+    }
+    return errorReply(SLOTS_MOVING);
   }
 
   /**

@@ -76,7 +76,8 @@ export class NodeLink {
   serve(engine: Engine, gate: AnswerGate | null, fail: (error: unknown) => void): void {
     new CommandServer(engine, this.#inboxes, gate, fail);
     this.#inboxes.reader.listen(NODE_TOPIC.changedKey, (bytes, start, end) => {
-      engine.waits.wake(bytes.slice(start + 1, end), bytes[start]!);
+      if (start === end) engine.waits.wakeAll();
+      else engine.waits.wake(bytes.slice(start + 1, end), bytes[start]!);
     });
     this.#inboxes.reader.listen(NODE_TOPIC.changedCopies, (bytes, start, end) => {
       this.#invalidateKeys(bytes, start, end);

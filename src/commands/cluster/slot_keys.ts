@@ -5,6 +5,7 @@ import { latin1 } from "../../bytes/latin1.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { record } from "../../store/store.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
+import { listedSlots } from "../context/listed_slots.ts";
 import { runInTimeSlices } from "../context/turns.ts";
 import type { Work } from "../../runtime/pacing.ts";
 
@@ -35,7 +36,7 @@ export function getKeysInSlot(c: CommandContext): void {
 }
 
 function* findKeys(
-  { store, nowMs }: CommandContext,
+  { store, nowMs, services, session }: CommandContext,
   slot: number,
   keysMax: number,
   write: (reply: ReplyWriter, keys: readonly Uint8Array[]) => void,
@@ -48,6 +49,7 @@ function* findKeys(
     const key = shard.u8.slice(start, end);
     keys.set(`${record.databaseOf(shard, ref)} ${latin1(key)}`, key);
   });
-  while (keys.size < keysMax && !steps.next().done) yield null;
+  const isListed = listedSlots({ services, session })?.[slot] !== 0;
+  while (isListed && keys.size < keysMax && !steps.next().done) yield null;
   return (reply) => write(reply, [...keys.values()].slice(0, keysMax));
 }

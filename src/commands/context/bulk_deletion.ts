@@ -13,7 +13,7 @@ export function createBulkDelete(c: CommandContext): BulkDelete {
     store,
     effects: c.effects as EffectLog | null,
     clock,
-    notifies: true,
+    ignoresExpiry: false,
     async yieldToEventLoop() {
       await services.yieldToClients();
       await runners.whenWritable();

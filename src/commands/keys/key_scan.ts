@@ -3,7 +3,7 @@
 // A cursor encodes a shard number and the hash index's cursor within that shard, so any worker can
 // resume it. A key that exists for the whole scan is returned at least once, even if the index is
 // resized meanwhile.
-import { record, type Shard, type Store } from "../../store/store.ts";
+import { isInSlots, record, type Shard, type SlotMask, type Store } from "../../store/store.ts";
 import { globMatches } from "../../bytes/glob.ts";
 import { NameList } from "../../keyspace/name_list.ts";
 
@@ -17,6 +17,7 @@ export interface KeyFilter {
   readonly pattern: Uint8Array | null;
   /** A record type, or 0 for all types. */
   readonly type: number;
+  readonly slots: SlotMask;
 }
 
 export class KeyScan {
@@ -63,13 +64,13 @@ export class KeyScan {
   }
 
   readonly #visit = (shard: Shard, ref: number): void => {
-    const { pattern, type } = this.#filter;
+    const { pattern, type, slots } = this.#filter;
     this.examined++;
     if (record.databaseOf(shard, ref) !== this.#database) return;
     if (record.isExpired(shard, ref, this.#nowMs)) return;
     if (type !== 0 && record.typeOf(shard, ref) !== type) return;
     const start = record.keyStartOf(shard, ref), keyBytes = record.keyBytesOf(shard, ref);
     if (pattern !== null && !globMatches(pattern, shard.u8, false, start, start + keyBytes)) return;
-    this.found.add(shard, start, keyBytes);
+    if (isInSlots(shard, ref, slots)) this.found.add(shard, start, keyBytes);
   };
 }

@@ -1,4 +1,5 @@
 // OBJECT and MEMORY: a key's encoding, access statistics and size, and overall memory use.
+import { listedSlots } from "../context/listed_slots.ts";
 import { BY_FREQUENCY, NO_EVICTION } from "../../config/eviction_policies.ts";
 import { NO_LFU, NO_LRU, SYNTAX } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, defineContainer, keyAt, READ } from "../define_command.ts";
@@ -84,7 +85,7 @@ function stats(c: CommandContext): void {
   let keys = 0;
   const rows: [string, number, "double"?][] = [];
   for (let number = 0; number < 16; number++) {
-    keys += store.entryCounts(services.settings.databaseAt(number)).entries;
+    keys += store.entryCounts(services.settings.databaseAt(number), listedSlots(c)).entries;
   }
   const dataset = Math.max(0, totals.usedBytes - totals.indexBytes);
   const { metrics } = services;

@@ -6,6 +6,7 @@ import type { CommandContext, Finish } from "../context/context.ts";
 import { PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import type { NameList } from "../../keyspace/name_list.ts";
 import { KeyScan } from "./key_scan.ts";
+import { listedSlots } from "../context/listed_slots.ts";
 import { runInTimeSlices } from "../context/turns.ts";
 import { VALUE_KINDS } from "../value_kinds.ts";
 import type { Work } from "../../runtime/pacing.ts";
@@ -50,12 +51,18 @@ function scan(c: CommandContext): void {
     } else if (c.argIs(i, "TYPE")) type = typeNamed(c.argText(i + 1).toLowerCase());
     else return c.reply.error(SYNTAX);
   }
-  const { database } = c.session;
+  const { database } = c.session, slots = listedSlots(c);
   // As in Redis, the scan of an empty database ends at once. So does a scan with an unknown type,
   // or with a cursor that this server cannot have issued.
   const isOver = type < 0 || cursor > Number.MAX_SAFE_INTEGER ||
-    c.store.entryCounts(database).entries === 0;
-  const keyScan = new KeyScan(c.store, database, c.nowMs, { pattern, type }, isOver ? 0 : cursor);
+    c.store.entryCounts(database, slots).entries === 0;
+  const keyScan = new KeyScan(
+    c.store,
+    database,
+    c.nowMs,
+    { pattern, type, slots },
+    isOver ? 0 : cursor,
+  );
   keyScan.isOver = isOver;
   runInTimeSlices(c, scanPage(keyScan, count));
 }
@@ -85,7 +92,11 @@ function keys(c: CommandContext): void {
   const pattern = c.argBytes(1);
   if (pattern.length > PATTERN_BYTES_MAX) return c.reply.error(PATTERN_TOO_LONG);
   const { clientOutputBytesMax } = c.services.settings;
-  const filter = { pattern: matchesAll(pattern) ? null : pattern.slice(), type: 0 };
+  const filter = {
+    pattern: matchesAll(pattern) ? null : pattern.slice(),
+    type: 0,
+    slots: listedSlots(c),
+  };
   runInTimeSlices(
     c,
     listKeys(new KeyScan(c.store, c.session.database, c.nowMs, filter, 0), clientOutputBytesMax),
@@ -121,7 +132,7 @@ function replyKeys(reply: ReplyWriter, found: NameList): void {
 
 /** RANDOMKEY */
 function randomKey(c: CommandContext): void {
-  const key = c.store.randomKey(c.session.database, c.nowMs);
+  const key = c.store.randomKey(c.session.database, c.nowMs, listedSlots(c));
   if (key === null) c.reply.nil();
   else c.reply.bulk(key, 0, key.length);
 }

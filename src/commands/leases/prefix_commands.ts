@@ -1,9 +1,16 @@
 // DELPREFIX, which deletes keys by prefix, such as all results of an outdated model.
+import { ReplyCursor } from "../../bytes/reply_cursor.ts";
+import { SLOT_HOLD_MS_MAX } from "../../limits.ts";
+import type { SlotRoutes } from "../../process/slot_routes.ts";
 import { type Command, defineCommand, keyPrefixes, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { EMPTY_PREFIX, walFailed } from "../../protocol/error_replies.ts";
-import { record, type Shard } from "../../store/store.ts";
+import { EMPTY_PREFIX, SLOTS_MOVING, walFailed } from "../../protocol/error_replies.ts";
+import { record, type Shard, slotOfRecord } from "../../store/store.ts";
 import { createBulkDelete, writeFailure } from "../context/bulk_deletion.ts";
+
+/** The scan is repeated at most this often while slots keep moving. */
+const SCANS_MAX = 20;
+const MINUS = 45;
 
 /** DELPREFIX prefix [prefix ...] */
 function delprefix(c: CommandContext): void {
@@ -19,12 +26,43 @@ function delprefix(c: CommandContext): void {
       prefix.length <= length && prefix.every((byte, i) => shard.u8[start + i] === byte)
     );
   };
-  c.park(
-    deletion.deleteAll(hasPrefix, database).then((isComplete): Finish => {
-      const error = isComplete ? null : walFailed(writeFailure(c) ?? "");
-      return (reply) => error === null ? reply.integer(deletion.count) : reply.error(error);
-    }),
-  );
+  const { services: { cluster, shardGroups }, session } = c, routes = cluster?.slots ?? null;
+  const args = [c.argBytes(0).slice(), ...prefixes];
+  // Copies of another group's keys are left to that group.
+  const isSelected = (shard: Shard, ref: number) =>
+    hasPrefix(shard, ref) &&
+    (routes === null || routes.ownerOf(slotOfRecord(shard, ref)) === routes.ownGroup);
+  const run = async (): Promise<Finish> => {
+    let version: number | undefined;
+    // A scan skips the slots that are being handed over, and the handover may fail.
+    for (let scans = 0; scans === 0 || routes?.version !== version; scans++) {
+      if (scans === SCANS_MAX || routes !== null && !await endOfHandover(routes)) {
+        return (reply) => reply.error(SLOTS_MOVING);
+      }
+      version = routes?.version;
+      if (await deletion.deleteAll(isSelected, database)) continue;
+      const error = walFailed(writeFailure(c) ?? "");
+      return (reply) => reply.error(error);
+    }
+    // A node that asks all groups follows the slots that have moved. A client relies on this node.
+    if (session.isNode === true || routes?.isShared !== true) {
+      return (reply) => reply.integer(deletion.count);
+    }
+    const rest = new ReplyCursor(await shardGroups!.askAll(session, args));
+    const isError = rest.type() === MINUS, text = rest.text();
+    return (reply) => isError ? reply.error(text) : reply.integer(deletion.count + Number(text));
+  };
+  c.park(run());
+}
+
+/** Resolves to true once no slot is being handed over, or to false on a timeout. */
+async function endOfHandover(routes: SlotRoutes): Promise<boolean> {
+  for (const endMs = performance.now() + SLOT_HOLD_MS_MAX;;) {
+    const { version } = routes, leftMs = endMs - performance.now();
+    if (!routes.hasHeldSlots) return true;
+    if (leftMs <= 0) return false;
+    await routes.changed(version, leftMs);
+  }
 }
 
 function endLeases(

@@ -7,6 +7,7 @@
 import { SearchError } from "../../search/definition.ts";
 import { SLOTS } from "../../bytes/slots.ts";
 import { FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
+import { isLeading } from "../../process/shared_cluster_state.ts";
 import type { Hits } from "../../search/query/hit.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
@@ -79,13 +80,23 @@ export class ClusterSearch {
     return textOf(reply.subarray(reply.indexOf(LINE_FEED) + 1, -2));
   }
 
-  async definitions(): Promise<DefinitionList> {
-    return JSON.parse(await this.#ask(this.#groups[0], "DEFINITIONS"));
+  async definitions(group = this.#groups[0]): Promise<DefinitionList> {
+    return JSON.parse(await this.#ask(group, "DEFINITIONS"));
   }
 
-  async synchronize(): Promise<DefinitionList> {
-    const list = await this.definitions(), text = JSON.stringify(list);
-    await Promise.all(this.#groups.slice(1).map((group) => this.#ask(group, "ADOPT", text)));
+  /**
+   * Copies the definitions of `source` to all groups. A group without slots needs them to
+   * coordinate a query, and may be about to take slots, but the copy does not depend on it.
+   */
+  async synchronize(source = this.#groups[0]): Promise<DefinitionList> {
+    const list = await this.definitions(source), text = JSON.stringify(list);
+    const others = this.#client.services.cluster!.facts!.groups.filter((group) =>
+      group.number !== source && (group.slots.length > 0 || group.members.some(isLeading))
+    );
+    await Promise.all(others.map(({ number, slots }) => {
+      const adopted = this.#ask(number, "ADOPT", text);
+      return slots.length > 0 ? adopted : adopted.catch(() => {});
+    }));
     return list;
   }
 
@@ -97,12 +108,12 @@ export class ClusterSearch {
     const [first, ...others] = this.#groups;
     // Synchronize first, so that an unavailable group fails the command before anything has
     // changed.
-    await this.synchronize();
+    await this.synchronize(first);
     await this.#ask(first, "CHANGE", ...args);
     if (runsOnAllGroups) {
       await Promise.all(others.map((group) => this.#ask(group, "CHANGE", ...args)));
     }
-    await this.synchronize();
+    await this.synchronize(first);
     return (reply) => reply.ok();
   }
 

@@ -31,11 +31,12 @@ function* immediately<Result>(result: Result): Work<Result> {
   return result;
 }
 
-function statisticsOf(index: SearchIndex): Statistics {
+/** `foreignCount` documents are in slots of other shard groups, which count them. */
+function statisticsOf(index: SearchIndex, foreignCount: number): Statistics {
   const { hashes, bytes, searches, searchTimeUs, failures, isFilled } = index.numbers;
   const stores = [...index.vectors.values()];
   const counts = {
-    documents: hashes,
+    documents: Math.max(0, hashes - foreignCount),
     bytes,
     searches,
     searchTimeUs,
@@ -61,7 +62,9 @@ export function planInfo(
   return {
     requests: [],
     timeoutMs: 0,
-    summarize: (index) => immediately(statisticsOf(index)),
+    *summarize(index, openSnapshot) {
+      return statisticsOf(index, index.isUsable ? yield* openSnapshot().countForeign() : 0);
+    },
     finish({ summaries, context: { index, results: { isResp3 } } }) {
       const sum = (name: string) =>
         summaries.reduce((total, { counts }) => total + (counts[name] ?? 0), 0);

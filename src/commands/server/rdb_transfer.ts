@@ -8,7 +8,8 @@ import { DATABASE_COUNT } from "../../limits.ts";
 import { RdbFileWriter } from "../../rdb/file_writer.ts";
 import { readFunctions } from "../../rdb/functions.ts";
 import type { Session } from "../../session.ts";
-import { record, type Shard, type Store } from "../../store/store.ts";
+import { isInSlots, record, type Shard, type Store } from "../../store/store.ts";
+import { listedSlots } from "../context/listed_slots.ts";
 import type { InternalClient, Services } from "../services.ts";
 
 const CHAINS_PER_STEP = 32;
@@ -55,7 +56,9 @@ export class RdbTransfer {
     const { store, session } = this, small: Uint8Array[] = [], large: Uint8Array[] = [];
     let cursor = 0;
     const visit = (_: Shard, ref: number) => {
-      if (record.databaseOf(shard, ref) !== database) return;
+      if (record.databaseOf(shard, ref) !== database || !isInSlots(shard, ref, listedSlots(this))) {
+        return;
+      }
       const start = record.keyStartOf(shard, ref), end = start + record.keyBytesOf(shard, ref);
       // Skip keys that have already been sent. A scan repeats keys if the index shrinks, and Redis
       // rejects a file with a duplicate key.

@@ -1,4 +1,5 @@
 // Server-wide commands: DBSIZE, FLUSHDB, FLUSHALL, INFO, STATS, TIME and SHUTDOWN.
+import { listedSlots } from "../context/listed_slots.ts";
 import { toWallMs } from "../../clock.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
@@ -13,7 +14,7 @@ const ALL_DATABASES = -1;
 
 /** DBSIZE */
 function dbsize(c: CommandContext): void {
-  c.reply.integer(c.store.entryCounts(c.session.database).entries);
+  c.reply.integer(c.store.entryCounts(c.session.database, listedSlots(c)).entries);
 }
 
 /**

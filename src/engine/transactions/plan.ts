@@ -14,7 +14,7 @@ import { hashKeys } from "../command_keys.ts";
 import { NestedCall } from "../nested_call.ts";
 import { HeldShards } from "../held_shards.ts";
 import { DatabaseTracker } from "./database_tracker.ts";
-import type { QueuedCommand, Transaction, WatchedKey } from "./transaction.ts";
+import { type QueuedCommand, tenureOf, type Transaction, type WatchedKey } from "./transaction.ts";
 import type { Admission } from "../admission.ts";
 import { IN_EXEC } from "../entry_path.ts";
 
@@ -248,7 +248,8 @@ export class TransactionPlan {
    * Whether a watched key has changed, including by a SWAPDB that has mapped its database number to
    * another database.
    */
-  #isWatchBroken(c: CommandContext, { key, databaseNumber, watch }: WatchedKey): boolean {
+  #isWatchBroken(c: CommandContext, { key, databaseNumber, watch, tenure }: WatchedKey): boolean {
+    if (tenureOf(c, key) !== tenure) return true;
     if (this.#store.isWatchBroken(watch, key, c.nowMs)) return true;
     const database = c.services.settings.databaseAt(databaseNumber);
     if (database === key.database) return false;

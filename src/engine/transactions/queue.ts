@@ -7,7 +7,7 @@ import { COUNTER } from "../../telemetry/metrics.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { queuedEffectBytes, referredBytes } from "../effect_bytes.ts";
-import { Transaction } from "./transaction.ts";
+import { tenureOf, Transaction } from "./transaction.ts";
 
 /** The transactions of one worker's sessions, with a common memory limit. */
 export class TransactionQueue {
@@ -94,7 +94,7 @@ export class TransactionQueue {
       const key = keyOf(bytes, hash, database);
       const watch = this.#store.watch(this.#store.shardOf(key.hash), key, c.nowMs);
       if (transaction.watchCount === 0) this.#counters[COUNTER.clientsWatchingNow]++;
-      transaction.addWatch({ bytes, databaseNumber, key, watch });
+      transaction.addWatch({ bytes, databaseNumber, key, watch, tenure: tenureOf(c, key) });
       this.#watchedBytes += key.end + WATCH_BYTES;
     }
     return true;

@@ -1,4 +1,5 @@
 // A session's transaction state: the queued commands and the watched keys.
+import { slotOf } from "../../bytes/slots.ts";
 import type { KeyRange, KeyWatch, StagedBlock } from "../../store/store.ts";
 import {
   QUEUED_BYTES_PER_ARGUMENT,
@@ -7,7 +8,7 @@ import {
 } from "../../limits.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
 import type { Command } from "../../commands/command.ts";
-import type { Finish } from "../../commands/context/context.ts";
+import type { CommandContext, Finish } from "../../commands/context/context.ts";
 import type { Staged } from "../../keyspace/staging.ts";
 
 const BYTES_START = 256;
@@ -35,6 +36,15 @@ export interface WatchedKey {
   readonly databaseNumber: number;
   readonly key: KeyRange;
   readonly watch: KeyWatch;
+  /** The result of `tenureOf()` when the watch began. */
+  readonly tenure: number;
+}
+
+/** Returns the tenure of the key's slot, which ends if the slot moves. Always 0 without a cluster. */
+export function tenureOf({ services }: CommandContext, { view, start, end }: KeyRange): number {
+  if (services.cluster === null) return 0;
+  const bytes = new Uint8Array(view.buffer, view.byteOffset);
+  return services.cluster.slots.tenureOf(slotOf(bytes, start, end));
 }
 
 export class Transaction {

@@ -121,6 +121,22 @@ export class IndexSnapshot implements Corpus {
     }
   }
 
+  /** Counts the documents in slots that are not owned. */
+  *countForeign(): Work<number> {
+    const { index, ownedSlots } = this, { ids } = index.documents, { words } = index.memory;
+    const end = ownedSlots === null ? 0 : index.read(() => ids.size);
+    let count = 0;
+    for (let id = 0; id < end; yield null) {
+      index.read(() => {
+        do {
+          const record = ids.get(id);
+          if (record !== 0 && ownedSlots![words[record + CLUSTER_SLOT]] === 0) count++;
+        } while (++id < end && (id % 256 !== 0 || !isStepOver()));
+      });
+    }
+    return count;
+  }
+
   /** Returns the matcher's distinct candidate ids in order, or null to scan all documents. */
   *#candidates(matcher: Matcher): Work<ArrayLike<number> | null> {
     if (matcher.estimate > Math.max(1, this.documentCount * LISTED_SHARE_MAX)) return null;

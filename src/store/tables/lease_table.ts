@@ -272,6 +272,14 @@ export class LeaseTable implements ChangeListener {
     });
   }
 
+  /** Ends the leases of the selected keys, and of all keys too long to be stored in full. */
+  endSelected(shard: Shard, isSelected: (key: Uint8Array) => boolean): void {
+    this.#removeEach(shard, (lease) => {
+      const start = (lease + KEY) * 4, count = this.#words[lease + KEY_BYTES];
+      return count > KEY_BYTES_STORED || isSelected(this.#bytes.subarray(start, start + count));
+    });
+  }
+
   /** Removes leases that expired long ago. Returns the number left in the shard. */
   clean(shard: Shard): number {
     const untilMs = this.nowMs() - LEASE_KEPT_MS;

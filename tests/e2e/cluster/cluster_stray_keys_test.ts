@@ -72,7 +72,7 @@ Deno.test("stray keys are reported, can be exported, and stop add-group until dr
   const folder = await Deno.makeTempDir(), file = `${folder}/keys.rdb`;
   assert.match(
     (await tool("export", file, "--node-only")).stdout,
-    /0 keys\n {2}20 skipped: .*--stray-keys/,
+    /0 keys\n {2}20 skipped on .*--stray-keys/,
   );
   assert.equal((await tool("export", file, "--stray-keys")).stdout, `${file}: 20 keys\n`);
   await using target = await startServer();

@@ -119,6 +119,7 @@ export class EnginePath {
       maxmemoryBytes: config.maxmemoryBytes,
       maxValueBytes: config.valueBytesMax,
       hashKey: [11, 7],
+      countsSlots: cluster !== null,
       disk: config.diskCacheBytes === 0 ? undefined : {
         capacityBytes: config.diskCacheBytes,
         valueBytesMin: config.diskCacheValueBytesMin,

@@ -10,22 +10,27 @@ import {
   type ReplicationLog,
 } from "../../../src/cluster/replication/replication_log.ts";
 import type { MigrationRequest } from "../../../src/cluster/migration/migration_messages.ts";
-import { slotOfRecord } from "../../../src/cluster/migration/stray_keys.ts";
+import { SLOT_OWNED } from "../../../src/cluster/migration/slot_table.ts";
 import { Node } from "../../../src/cluster/node.ts";
 import { BlockedKeyNotifier } from "../../../src/cluster/replication/blocked_key_notifier.ts";
 import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
 import { ReplicaLoader } from "../../../src/persistence/replica_loader.ts";
 import { writeSnapshot } from "../../../src/persistence/snapshot_writer.ts";
-import { slotMask } from "../../../src/bytes/slots.ts";
+import { slotMask, type SlotRange } from "../../../src/bytes/slots.ts";
 import { ProcessState } from "../../../src/config/settings.ts";
 import {
   createClusterMemory,
   SharedClusterState,
 } from "../../../src/process/shared_cluster_state.ts";
-import type { Store } from "../../../src/store/store.ts";
+import { slotOfRecord, type Store } from "../../../src/store/store.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
+import { ByteQueue } from "../clients/byte_queue.ts";
+import { ReplyParser } from "../clients/reply_parser.ts";
+import { encodeCommand, plain } from "../clients/resp_client.ts";
 import { until } from "../polling.ts";
 import { EnginePath } from "./engine_path.ts";
+import { connectNode, LocalPubSub } from "./node_pair.ts";
+import { indexReplicatedChanges } from "../../../src/search/replica_indexer.ts";
 import { SimulatedDisk } from "../faults/simulated_disk.ts";
 
 const RING_BYTES = 2 ** 20;
@@ -80,6 +85,14 @@ export class LocalCluster implements AsyncDisposable {
   /** Holds the scans of migrations. */
   readonly disk = new SimulatedDisk();
 
+  /** Carries commands between the groups; null if they forward none and have no search indexes. */
+  readonly pubSub: LocalPubSub | null;
+
+  /** With `isConnected`, each group may have only one node. */
+  constructor({ isConnected = false } = {}) {
+    this.pubSub = isConnected ? new LocalPubSub() : null;
+  }
+
   add(group: number, ...flags: readonly string[]): LocalNode {
     const log = this.#logs.get(group) ?? new ListLog();
     this.#logs.set(group, log);
@@ -114,7 +127,7 @@ export class LocalNode {
     const ring = this.#ring;
     const clusterState = this.clusterState = new SharedClusterState(createClusterMemory(), ring);
     const record = (store: Store) => new EffectRecorder(store, ring);
-    this.path = new EnginePath(record, flags, null, clusterState);
+    this.path = new EnginePath(record, flags, null, clusterState, cluster.pubSub !== null);
     const store = this.store = new ReplicaStore(this.path.memory);
     const { settings } = this.path.engine.services,
       { clock } = this.path.engine,
@@ -122,18 +135,23 @@ export class LocalNode {
     const others = () => cluster.nodes.filter(({ node }) => node !== this.node);
     const loader = new ReplicaLoader(store, KEY_BYTES_MAX), { waits } = this.path.engine;
     const { messages } = this.path.engine.services;
-    loader.followers = [
-      new BlockedKeyNotifier(store, (database, key) => waits.wake(key, database)),
+    store.listeners.add(new BlockedKeyNotifier(store, waits));
+    store.listeners.add(
       new TrackingInvalidator({
         hasTrackingClients: () => messages.trackerCount > 0,
         send: (keys) => {
+          if (keys.length === 0) messages.tracking.replaced();
           for (const key of splitLengthPrefixed(keys, 0, keys.length)) {
             messages.tracking.changedElsewhere(key);
           }
           return Promise.resolve(true);
         },
       }),
-    ];
+    );
+    if (cluster.pubSub !== null) {
+      indexReplicatedChanges(store, this.path.searches.memory!.memory);
+      connectNode(this.path, group, cluster.pubSub);
+    }
     let files = 0;
     const { users } = this.path.engine.services;
     this.node = new Node({
@@ -213,6 +231,27 @@ export class LocalNode {
   async committed(): Promise<void> {
     const { tail } = this.#ring;
     await until("the writes are committed", () => this.#ring.isSynced(tail));
+  }
+
+  /** Runs a command that may wait, and returns its reply in the form of `plain()`. */
+  async ask(...args: string[]): Promise<unknown> {
+    const queue = new ByteQueue(), encoder = new TextEncoder();
+    const request = new TextDecoder().decode(encodeCommand(args));
+    let reply = "";
+    // A command that only waits for its code or its slot has not run yet.
+    while (reply === "") reply = await this.path.lateReplies(request);
+    queue.push(encoder.encode(reply));
+    return plain(new ReplyParser(queue).next()!);
+  }
+
+  /** Moves slots to another group, and resolves once this node has deleted their keys. */
+  async give(slots: readonly SlotRange[], { group }: LocalNode): Promise<void> {
+    const error = await this.node.slots.offer(slots, group);
+    if (error !== null) throw new Error(error);
+    await until(
+      "the slots have moved",
+      () => this.node.slots.entries.every(({ state }) => state <= SLOT_OWNED),
+    );
   }
 
   /** Replies to lines of text, which run at once. */

@@ -47,7 +47,8 @@ Deno.test("stray keys survive a failover and block an import until dropped", OPT
   assert.equal(await first.node.slots.offer(SLOTS_OF_A, 2), null);
   const refusal = `warning: cannot import slots ${SLOT} until their stray keys are dropped`;
   await until("the import is declined", () => second.logLines.includes(refusal));
-  assert.equal(second.run("dbsize"), ":2\r\n");
+  assert.equal(second.store.entryCounts(0).entries, 2);
+  assert.equal(second.run("dbsize"), ":0\r\n");
   assert.equal(first.run("get a"), "$5\r\nowner\r\n");
 
   slots.requestStrayKeyDrop();
@@ -75,5 +76,8 @@ Deno.test("a new primary deletes only the keys of an unfinished import", OPTIONS
   await until("the import is cleaned up", () => next.node.slots.entries.length === 0);
   await until("the stray key is counted", () => next.clusterState.slots.strayKeyCount > 0);
   assert.equal(next.clusterState.slots.strayKeyCount, 1);
-  assert.equal(await next.path.lateReplies("keys *\r\n"), "*1\r\n$1\r\nb\r\n");
+  assert.equal(
+    await next.path.lateReplies("cluster straykeys read\r\nkeys *\r\n"),
+    "+OK\r\n*1\r\n$1\r\nb\r\n",
+  );
 });

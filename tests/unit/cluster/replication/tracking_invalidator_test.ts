@@ -17,10 +17,7 @@ Deno.test("TrackingInvalidator invalidates each key, or all keys after a failed 
       return Promise.resolve(true);
     },
   });
-  const change = (key: string) => {
-    const bytes = new TextEncoder().encode(`..${key}`);
-    follower.changed(0, new DataView(bytes.buffer), 2, bytes.length);
-  };
+  const change = (key: string) => follower.changed("set", 0, new TextEncoder().encode(key));
   const heard = async () => {
     await turn();
     return told.splice(0);
