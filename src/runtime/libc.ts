@@ -6,7 +6,7 @@
 import { platform } from "./platform.ts";
 import { isPublicOnly } from "./public_only.ts";
 
-/** Where distributions keep glibc. `--allow-ffi` in deno.json lists the same paths. */
+/** Where distributions keep glibc. The `ffi` permission in deno.json lists the same paths. */
 export const LIBC_PATHS: readonly string[] = [
   "/lib/x86_64-linux-gnu/libc.so.6",
   "/lib/aarch64-linux-gnu/libc.so.6",

@@ -46,7 +46,7 @@ const TITLES: Readonly<Record<typeof GROUPS[number], string>> = {
   cluster: "Cluster",
 };
 /** The groups whose tables have descriptions. The others would only repeat Redis's manual. */
-const DESCRIBED_GROUPS: readonly string[] = ["json", "search", "server"];
+const DESCRIBED_GROUPS: readonly string[] = ["search"];
 /** Matches the `since` of commands that Redis does not have. */
 const OWN_VERSION = /^0\./;
 
@@ -58,36 +58,51 @@ const SHORT_SYNTAX: Readonly<Record<string, string>> = {
 
 /** Returns a Markdown heading and table for each command group. */
 export function commandTables(): string {
-  const lines: string[] = [];
-  for (const group of GROUPS) {
-    lines.push("", `### ${TITLES[group]}`, "");
-    const isDescribed = DESCRIBED_GROUPS.includes(group);
-    const line = (row: Command) => tableRow(row, isDescribed);
-    if (isDescribed) lines.push("| command | arguments | description |", "|---|---|---|");
-    else if (group !== "cluster") lines.push("| command | arguments |", "|---|---|");
-    const rows = COMMANDS.topLevel.filter(({ definition }) => definition.group === group);
-    for (const row of rows.sort((a, b) => a.name < b.name ? -1 : 1)) {
-      const subcommands = listedSubcommands(row);
-      if (group === "cluster") continue;
-      if (subcommands.length === 0) lines.push(line(row));
-      else lines.push(...subcommands.map(line));
-    }
-    if (group === "cluster") {
-      const names = rows.map((row) => code(row.name.toUpperCase())).join(", ");
-      lines.push(
-        `${names} work on [cluster nodes](cluster.md#clients). A standalone server replies \`-ERR This instance has cluster support disabled\`.`,
-      );
-    }
-  }
-  return lines.slice(1).join("\n");
+  return GROUPS.map((group) => `### ${TITLES[group]}\n\n${groupText(group)}`).join("\n\n");
 }
 
-function tableRow(row: Command, isDescribed: boolean): string {
-  const name = row.name.replace("|", " ").toUpperCase();
-  const own = OWN_VERSION.test(row.definition.since) ? " (not in Redis)" : "";
-  const syntax = SHORT_SYNTAX[row.name] ?? syntaxOf(parseSyntax(row.definition.syntax ?? ""));
-  const description = isDescribed ? ` ${escaped(row.definition.summary)} |` : "";
-  return `| ${code(name)}${own} | ${syntax === "" ? "" : code(syntax)} |${description}`;
+function groupText(group: string): string {
+  const topLevel = COMMANDS.topLevel.filter(({ definition }) => definition.group === group)
+    .sort((a, b) => a.name < b.name ? -1 : 1);
+  if (group === "cluster") {
+    const names = topLevel.map((command) => code(command.name.toUpperCase())).join(", ");
+    return `${names} work on [cluster nodes](cluster.md#clients). A standalone server replies \`-ERR This instance has cluster support disabled\`.`;
+  }
+  const commands = topLevel.flatMap((command) => {
+    const subcommands = listedSubcommands(command);
+    return subcommands.length === 0 ? [command] : subcommands;
+  });
+  return DESCRIBED_GROUPS.includes(group) ? describedTable(commands) : syntaxTable(commands);
+}
+
+function describedTable(commands: readonly Command[]): string {
+  const rows = commands.map((command) =>
+    `| ${nameCell(command)} | ${syntaxCell(command)} | ${escaped(command.definition.summary)} |`
+  );
+  return ["| command | arguments | description |", "|---|---|---|", ...rows].join("\n");
+}
+
+/** Returns a table in which Redis's commands with the same arguments share a row. */
+function syntaxTable(commands: readonly Command[]): string {
+  const groups = Map.groupBy(commands, (command) => isOwn(command) ? command : syntaxCell(command));
+  const rows = [...groups.values()].map((same) =>
+    `| ${same.map(nameCell).join(", ")} | ${syntaxCell(same[0])} |`
+  );
+  return ["| commands | arguments |", "|---|---|", ...rows].join("\n");
+}
+
+function isOwn({ definition }: Command): boolean {
+  return OWN_VERSION.test(definition.since);
+}
+
+function nameCell(command: Command): string {
+  const name = code(command.name.replace("|", " ").toUpperCase());
+  return isOwn(command) ? `${name} (not in Redis)` : name;
+}
+
+function syntaxCell({ name, definition }: Command): string {
+  const syntax = SHORT_SYNTAX[name] ?? syntaxOf(parseSyntax(definition.syntax ?? ""));
+  return syntax === "" ? "" : code(syntax);
 }
 
 /** Formats arguments as Redis's documentation does: `key value [NX | XX] [EX seconds]`. */
