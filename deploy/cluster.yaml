@@ -21,6 +21,7 @@ x-settings: &settings
   MAYFLY_PROTECTED_MODE: "no"
   MAYFLY_CLUSTER_FORWARD: "yes"
 
+# Durability needs NATS 2.12 or later, and `sync_interval: always` below.
 x-nats: &nats
   image: nats:2.14
   network_mode: service:network

@@ -3,10 +3,11 @@ import { createHash } from "node:crypto";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { SlotRange } from "./bytes/slots.ts";
 import { Clock } from "./clock.ts";
-import { announcedAddresses } from "./cluster/announced_address.ts";
+import { type AnnouncedAddresses, announcedAddresses } from "./cluster/announced_address.ts";
 import { BACKUP_MANIFEST, type BackupManifest } from "./cluster/migration/group_snapshots.ts";
 import { ClusterBus } from "./cluster/nats/cluster_bus.ts";
 import { connectNats, hostsOf } from "./cluster/nats/connection.ts";
+import { DurabilityCheck } from "./cluster/nats/durability_check.ts";
 import { messageOf, NatsErrorLog } from "./cluster/nats/error_log.ts";
 import { GroupStreams } from "./cluster/nats/group_streams.ts";
 import { openJetStream } from "./cluster/nats/jetstream_api.ts";
@@ -95,11 +96,10 @@ scope.onmessage = async ({ data }) => {
   }
 };
 
-interface Nats {
+interface Nats extends AnnouncedAddresses {
   readonly connection: NatsConnection;
   readonly streams: GroupStreams;
-  readonly address: string;
-  readonly http: string | null;
+  readonly durability: DurabilityCheck;
 }
 
 /**
@@ -121,8 +121,10 @@ async function openNats(config: Config): Promise<Nats | null> {
     step = `--cluster: cannot use JetStream at ${hostsOf(config)}`;
     const jetStream = await openJetStream(connection, config.clusterDomain, errors);
     const streams = new GroupStreams(jetStream, config, serverLog);
-    await streams.open();
-    return { connection, streams, ...addresses };
+    const copies = () => streams.copies();
+    const durability = new DurabilityCheck({ connection, copies, serverLog }, await streams.open());
+    durability.start();
+    return { durability, connection, streams, ...addresses };
   } catch (error) {
     fail(`${step}: ${messageOf(error)}`, true);
     return null;
@@ -171,6 +173,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     id: createHash("sha1").update(`${name} ${group} ${address}`).digest("hex"),
     address,
     http,
+    ports: nats.ports,
     name,
     group,
     store,
@@ -210,6 +213,9 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
       return { file, remove };
     },
     ask: (to, request) => bus.request(to, request),
+    askToSwitch: (to, request, timeoutMs) => bus.askToSwitch(to, request, timeoutMs),
+    awaitWorkers: (timeoutMs) => clusterState.awaitWorkers(config.workerCount, timeoutMs),
+    durability: () => nats.durability.result,
     announceSlots: (entries) => bus.announceSlots(entries),
     beat: (heartbeat) => bus.sendHeartbeat(heartbeat),
     onPrimary: (isPrimary) => bus.setPrimary(isPrimary),
@@ -226,6 +232,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     onHeartbeat: (heartbeat, from) => node.onHeartbeat(heartbeat, from),
     onSlotTable: (from, entries) => node.onSlotTable(from, entries),
     onRequest: (request) => node.slots.answer(request),
+    onSwitchRequest: (request) => node.switchOver.answer(request),
   });
   new MessageRelay({
     pubSub: bus,
@@ -234,7 +241,8 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     group,
     chunkBytesMax: recordBytesMax,
     inboxes,
-    isPrimary: () => node.member.role === "primary",
+    // Once a replica may have taken over, both nodes would run a forwarded command.
+    isPrimary: () => node.member.role === "primary" && !node.member.isYielding,
   });
   void inboxes.reader.run();
   node.start();

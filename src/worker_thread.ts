@@ -524,7 +524,9 @@ function notReadyReason(
   cluster: SharedClusterState | null,
 ): string | null {
   if (settings.state === ProcessState.READY) {
-    if (cluster !== null) return cluster.logState < LOG_FULL ? null : cluster.facts!.problem;
+    if (cluster !== null) {
+      return cluster.logState >= LOG_FULL || cluster.facts?.isDown ? cluster.facts!.problem : null;
+    }
     return ring?.isFailed ? `writes are rejected: ${ring.reason}` : null;
   }
   return settings.state === ProcessState.STARTING ? "loading" : "stopping";

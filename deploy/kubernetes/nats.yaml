@@ -1,4 +1,5 @@
 # Three NATS servers with JetStream, which store the replication log of `cluster.yaml`.
+# Acknowledged writes survive the loss of a machine only with NATS 2.12 or later and `sync_interval: always`.
 #
 #   kubectl create secret generic mayfly-nats --from-literal=password="p$(head -c 24 /dev/urandom | od -An -tx1 | tr -d ' \n')"
 #   kubectl apply --filename deploy/kubernetes/nats.yaml

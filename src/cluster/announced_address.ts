@@ -1,19 +1,44 @@
 // Chooses the addresses at which a node tells clients to reach it.
 import type { Config } from "../config/config.ts";
-import { hostAndPort } from "../process/shared_cluster_state.ts";
+import { hostAndPort, type PortAddresses } from "../process/shared_cluster_state.ts";
 
 const WILDCARD = /^(?:0\.0\.0\.0|[0:]+|\*)$/;
+const LOOPBACK = /^(?:127\.|::1$|localhost$)/;
 
-type AddressConfig = Pick<Config, "clusterAnnounce" | "hosts" | "port" | "tlsPort" | "httpPort">;
+type AddressConfig = Pick<
+  Config,
+  "clusterAnnounce" | "clusterAnnounceTls" | "hosts" | "port" | "tlsPort" | "httpPort" | "httpsPort"
+>;
 
-/** Returns the RESP and HTTP addresses. `findLocalHost` supplies a host to replace a wildcard. */
+export interface AnnouncedAddresses {
+  /** The main RESP address, which also identifies the node. */
+  readonly address: string;
+  /** Null without HTTP. */
+  readonly http: string | null;
+  readonly ports: PortAddresses;
+}
+
+/** `findLocalHost` supplies a host to replace a wildcard. */
 export async function announcedAddresses(
-  { clusterAnnounce, hosts, port: plainPort, tlsPort, httpPort }: AddressConfig,
+  config: AddressConfig,
   findLocalHost: () => Promise<string>,
-): Promise<{ address: string; http: string | null }> {
-  const [given, port] = hostAndPort(clusterAnnounce ?? `${hosts[0]}:${plainPort ?? tlsPort ?? 0}`);
-  const host = WILDCARD.test(given) ? await findLocalHost() : given;
-  const urlHost = host.includes(":") ? `[${host}]` : host;
+): Promise<AnnouncedAddresses> {
+  const { clusterAnnounce, clusterAnnounceTls, hosts, port, tlsPort, httpPort, httpsPort } = config;
+  const resolve = async (address: string): Promise<[host: string, port: number]> => {
+    const [host, port] = hostAndPort(address);
+    return [WILDCARD.test(host) ? await findLocalHost() : host, Number(port)];
+  };
+  const bound = hosts.find((host) => !LOOPBACK.test(host)) ?? hosts[0];
+  const [host, main] = await resolve(clusterAnnounce ?? `${bound}:${port ?? tlsPort ?? 0}`);
   // As in Redis, MOVED has an IPv6 address without brackets.
-  return { address: `${host}:${port}`, http: httpPort === null ? null : `${urlHost}:${httpPort}` };
+  const address = `${host}:${main}`, urlHost = host.includes(":") ? `[${host}]` : host;
+  // A port that is not the node's own is mapped to it, and may lead to either kind.
+  const addressOf = (own: number) => main === port || main === tlsPort ? `${host}:${own}` : address;
+  const tls = clusterAnnounceTls && (await resolve(clusterAnnounceTls)).join(":");
+  const ports = {
+    ...port !== null && { plain: addressOf(port) },
+    ...tlsPort !== null && { tls: tls ?? addressOf(tlsPort) },
+    ...httpsPort !== null && { https: `${urlHost}:${httpsPort}` },
+  };
+  return { address, http: httpPort === null ? null : `${urlHost}:${httpPort}`, ports };
 }

@@ -25,6 +25,11 @@ export class ClientAccess {
     return this.#isReady;
   }
 
+  /** Whether commands are served, instead of getting -LOADING. */
+  get isServing(): boolean {
+    return this.#isReady && !this.#isPaused;
+  }
+
   /** Makes the node a replica. Replies that wait for the log are never sent. */
   rejectWrites(): void {
     const { ring, clusterState } = this.#options;
@@ -44,16 +49,16 @@ export class ClientAccess {
     this.#isPaused = true;
   }
 
-  serve(): void {
-    const { settings, clusterState, onReady } = this.#options;
-    if (!this.#isReady) {
-      this.#isReady = true;
-      onReady();
-    } else if (this.#isPaused) {
-      this.#isPaused = false;
-      clusterState.isPaused = false;
-      if (settings.state === ProcessState.STARTING) settings.state = ProcessState.READY;
-    }
+  /** Starts or resumes serving. `announce` runs first, so that no client sees the old state. */
+  serve(announce: () => void): void {
+    if (this.isServing) return;
+    const { settings, clusterState, onReady } = this.#options, wasReady = this.#isReady;
+    this.#isReady = true;
+    this.#isPaused = false;
+    announce();
+    if (!wasReady) return onReady();
+    clusterState.isPaused = false;
+    if (settings.state === ProcessState.STARTING) settings.state = ProcessState.READY;
   }
 
   /** Sets a primary's state, one of `LOG_*`. `problem` is the error text for rejected commands. */

@@ -7,7 +7,7 @@
 // The file is long because every action of the state machine and every timer changes the same role,
 // lease and ring state.
 import { fromWallMs, toWallMs } from "../clock.ts";
-import { DOWN_MS, HEARTBEAT_MS, LEASE_MS, NODE_TICK_MS, RELOAD_MS, SUSPECT_MS } from "../limits.ts";
+import { HEARTBEAT_MS, LEASE_MS, NODE_TICK_MS, RELOAD_MS, SUSPECT_MS } from "../limits.ts";
 import * as states from "../process/shared_cluster_state.ts";
 import { BackupSource } from "./backup_source.ts";
 import { BatchSender, type ControlRecord } from "./batch_sender.ts";
@@ -18,6 +18,7 @@ import { LogCompactor } from "./log_compactor.ts";
 import { SnapshotCorrupt } from "./migration/group_snapshots.ts";
 import { SlotManager } from "./migration/slot_manager.ts";
 import type { SlotTableEntry } from "./migration/slot_table.ts";
+import { NodeHealth } from "./node_health.ts";
 import type { NodeOptions } from "./node_options.ts";
 import { Applier } from "./replication/applier.ts";
 import { type Batch, BATCH_CATALOG, BATCH_SLOTS, decodeText } from "./replication/batch.ts";
@@ -26,9 +27,9 @@ import { GroupMember } from "./replication/group_member.ts";
 import { Heartbeats } from "./replication/heartbeats.ts";
 import { LogDriver } from "./replication/log_driver.ts";
 import type { Renewal, StateActions } from "./replication/member_actions.ts";
-import type { Heartbeat } from "./replication/membership.ts";
-import { describeObstacle } from "./replication/recovery_rules.ts";
+import type { Condition, Heartbeat } from "./replication/membership.ts";
 import { sleep } from "./replication/sleep.ts";
+import { SwitchOver } from "./switch_over.ts";
 
 /** Effectively no limit: a replica holds what its primary holds and never evicts. */
 const REPLICA_LIMIT_BYTES = 2 ** 42;
@@ -36,9 +37,6 @@ const REPLICA_LIMIT_BYTES = 2 ** 42;
 const CLOCK_SKEW_WARNING_MS = 1000;
 /** A primary announces its slot table this often, and after each change. */
 const ANNOUNCE_SLOTS_MS = 2000;
-/** An obstacle is reported only after this long, since other nodes may still be reconnecting. */
-const OBSTACLE_GRACE_MS = 3000;
-const FREE_SPACE_MS = 5000;
 
 const nowMs = () => performance.now();
 
@@ -46,6 +44,7 @@ export class Node implements StateActions {
   readonly member: GroupMember;
   readonly slots: SlotManager;
   readonly backups: BackupSource;
+  readonly switchOver: SwitchOver;
   readonly #options: NodeOptions;
   readonly #heartbeats: Heartbeats;
   readonly #batcher: Batcher;
@@ -54,6 +53,7 @@ export class Node implements StateActions {
   readonly #catalog: Catalog;
   readonly #compactor: LogCompactor;
   readonly #clients: ClientAccess;
+  readonly #health: NodeHealth;
   readonly #timers: ReturnType<typeof setInterval>[] = [];
   /** The node is a replica, and its store holds only committed changes. */
   #isClean = false;
@@ -62,16 +62,11 @@ export class Node implements StateActions {
   #loadCount = 0;
   /** The log position of the last snapshot load, until the node has caught up from there. */
   #loadedAt: number | null = null;
-  #loadError: string | null = null;
   /** The `catalogVersion` that has been logged; null if there may be other changes. */
   #catalogVersion: number | null = null;
-  /** The current problem as reported in INFO, and when the member's obstacle first appeared. */
-  #problem: string | null = null;
-  #obstacleSinceMs = Infinity;
   #announcedRole = "";
+  #announcedCondition: Condition | null = null;
   #slotsAnnouncedAtMs = -Infinity;
-  #spaceFreedAtMs = -Infinity;
-  #committedAtMs = 0;
   #onResigned: (() => void) | null = null;
 
   constructor(options: NodeOptions) {
@@ -120,8 +115,15 @@ export class Node implements StateActions {
       heartbeats,
       slots,
       catalog,
-      onShortage: () => this.#checkHealth(),
+      onShortage: () => this.#health.check(nowMs()),
     });
+    const parts = { ...options, member, sender, heartbeats, batcher, clients: this.#clients };
+    this.#health = new NodeHealth({
+      ...parts,
+      compactor: this.#compactor,
+      publish: () => this.#publish(),
+    });
+    this.switchOver = new SwitchOver({ ...parts, announce: () => this.#beat() });
     this.backups = new BackupSource({ group, slots, sender, catalog });
   }
 
@@ -132,7 +134,10 @@ export class Node implements StateActions {
     this.member.start(null, nowMs());
     this.#timers.push(
       setInterval(() => this.#tick(), NODE_TICK_MS),
-      setInterval(() => this.#beat(), HEARTBEAT_MS),
+      setInterval(() => {
+        this.#heartbeats.unechoedBeats++;
+        this.#beat();
+      }, HEARTBEAT_MS),
     );
     void this.#sender.run();
   }
@@ -153,6 +158,8 @@ export class Node implements StateActions {
     this.#sender.stop();
     for (const timer of this.#timers) clearInterval(timer);
     this.slots.stepDown();
+    this.#heartbeats.condition = "gone";
+    this.#heartbeats.beat(nowMs());
     return this.member.role !== "primary";
   }
 
@@ -192,7 +199,17 @@ export class Node implements StateActions {
 
   /** Receives the heartbeat of any node, including this one. */
   onHeartbeat(heartbeat: Heartbeat, group = this.#options.group): void {
-    if (this.#heartbeats.onHeartbeat(heartbeat, group, nowMs())) this.#publish();
+    const { node, role, maxmemoryBytes } = heartbeat;
+    if (this.#heartbeats.onHeartbeat(heartbeat, group, nowMs())) {
+      // A node that has just started needs the slot tables before it can direct clients.
+      this.#slotsAnnouncedAtMs = -Infinity;
+      this.#publish();
+    }
+    if (group !== this.#options.group || node === this.#options.node || this.#hasEnded) return;
+    this.switchOver.onHeartbeat(heartbeat);
+    if (role === "primary" && this.member.role !== "primary" && maxmemoryBytes !== undefined) {
+      this.#health.compareMemory(maxmemoryBytes);
+    }
   }
 
   // ---- StateActions -----------------------------------------------------------------------------
@@ -209,14 +226,14 @@ export class Node implements StateActions {
       if (error !== null) return onBroken(`cannot apply a record of the replication log: ${error}`);
       this.#applyDatabaseTable();
     }
-    this.#committedAtMs = nowMs();
+    this.#health.committedAtMs = nowMs();
     clusterState.expiryBoundMs = fromWallMs(batch.oldestMs);
     // Deferred, so that progress is reported once the member has finished with this batch.
     if (this.#heartbeats.isPolled) queueMicrotask(() => this.#heartbeats.report());
   }
 
   accept(): void {
-    const { ring, clusterState } = this.#options;
+    const { ring, clusterState, settings } = this.#options;
     this.#sender.commit((batch, record) => {
       if (record?.kind === BATCH_SLOTS) this.#applySlots(record.text);
       this.#compactor.addBatch(batch?.bytes.length ?? record?.text.length ?? 0);
@@ -224,9 +241,11 @@ export class Node implements StateActions {
       ring.setSynced(batch.cursor);
       this.#heartbeats.accept(batch.cursor);
     });
-    this.#committedAtMs = nowMs();
+    this.#health.committedAtMs = nowMs();
     clusterState.leaseEndsAtMs = this.member.leaseEndsAtMs;
-    clusterState.expiryBoundMs = Math.min(this.#sender.leaseClockMs, this.slots.expiryHoldMs);
+    if (!settings.isHeld) {
+      clusterState.expiryBoundMs = Math.min(this.#sender.leaseClockMs, this.slots.expiryHoldMs);
+    }
     clusterState.notifyProgress();
     this.#onResigned?.();
     // The member has to finish with this batch before it takes the next.
@@ -242,7 +261,7 @@ export class Node implements StateActions {
     if (isRenewed) this.#sender.reset();
     this.#isClean = false;
     this.#catalogVersion = null;
-    this.#committedAtMs = nowMs();
+    this.#health.committedAtMs = nowMs();
     // A key that the previous primary reported as expired must not reappear.
     const raisedMs = clock.raise(fromWallMs(this.member.clockMs));
     if (raisedMs > CLOCK_SKEW_WARNING_MS) {
@@ -277,6 +296,7 @@ export class Node implements StateActions {
     clusterState.expiryBoundMs = 0;
     onPrimary(false);
     this.slots.stepDown();
+    if (this.#heartbeats.handover?.clockMs !== undefined) this.#dropMarks();
     // Transient keys are never logged. If they stayed, they could reappear after another primary
     // has overwritten them.
     const hasUncommitted = this.#sender.stepDown() || store.ruleState.hasTransientKeys;
@@ -337,7 +357,7 @@ export class Node implements StateActions {
         if (error instanceof SnapshotCorrupt) this.#heartbeats.needsSnapshotAfter = error.sequence;
         // The renewal's snapshot may have been superseded by a later one.
         renewal = null;
-        this.#loadError = `cannot load the shard group's data: ${error.message}`;
+        this.#health.loadError = `cannot load the shard group's data: ${error.message}`;
         return null;
       });
       if (state !== null) return this.#loaded(state);
@@ -348,7 +368,9 @@ export class Node implements StateActions {
     const position = records?.at(-1)?.sequence ?? null;
     const isRepeated = position !== null && position === this.#loadedAt;
     if (isRepeated) this.#heartbeats.needsSnapshotAfter = position;
-    this.#loadError = isRepeated ? "the replication log does not continue the snapshot" : null;
+    this.#health.loadError = isRepeated
+      ? "the replication log does not continue the snapshot"
+      : null;
     this.#loadedAt = position;
     this.#applyDatabaseTable();
     this.slots.load(slots ?? seed?.slots ?? null);
@@ -383,6 +405,19 @@ export class Node implements StateActions {
   }
 
   /**
+   * Empties the ring if it holds only the empty records that replies append to wait for a commit.
+   * They would cause a needless reload after a switch-over.
+   */
+  #dropMarks(): void {
+    const { ring } = this.#options, { tail } = ring;
+    for (let cursor = ring.head; cursor !== tail; cursor = (cursor + 1) | 0) {
+      if (ring.recordAt(cursor) !== 0) return;
+    }
+    ring.consume(tail);
+    ring.setSynced(tail);
+  }
+
+  /**
    * A command that started before the node stepped down may have changed the store after the
    * step-down.
    */
@@ -405,15 +440,17 @@ export class Node implements StateActions {
     member.tick(nowMs());
     this.#sender.resume();
     this.backups.tick();
-    this.#checkHealth();
+    this.#health.check(nowMs());
     // Clients are looking for the primary, so a new role is announced immediately.
-    if (member.role !== this.#announcedRole) this.#beat();
+    const isNew = member.role !== this.#announcedRole ||
+      this.#health.condition(nowMs()) !== this.#announcedCondition;
+    if (isNew) this.#beat();
     if (member.role === "loading") return this.#clients.pause();
     if (member.role === "primary") this.#compactor.tick();
     else if (!this.#isClean || !member.isCaughtUp || !this.#mayHaveAllData()) return;
-    this.#loadedAt = this.#loadError = this.#heartbeats.needsSnapshotAfter = null;
+    this.#loadedAt = this.#health.loadError = this.#heartbeats.needsSnapshotAfter = null;
     if (!this.#clients.isReady) this.#options.onUsersLoaded(this.#catalog.overriddenUsers);
-    this.#clients.serve();
+    this.#clients.serve(() => this.#beat());
     this.slots.tick();
   }
 
@@ -425,58 +462,19 @@ export class Node implements StateActions {
       this.#heartbeats.members.current.every(({ last }) => last.sequence === 0);
   }
 
-  /** Reports what keeps the node from working, and restricts a primary's clients accordingly. */
-  #checkHealth(): void {
-    const { log, serverLog } = this.#options,
-      { member } = this,
-      obstacle = member.obstacle(nowMs());
-    const silentMs = nowMs() - this.#committedAtMs, { shortage } = this.#compactor;
-    const isPrimary = member.role === "primary", isFull = member.isLogFull(nowMs());
-    this.#obstacleSinceMs = obstacle === null ? Infinity : Math.min(this.#obstacleSinceMs, nowMs());
-    if (obstacle?.kind === "gap") this.#heartbeats.needsSnapshotAfter = obstacle.sequence - 1;
-    if (isFull) this.#freeSpace();
-    let state: number = states.LOG_OK, problem = this.#loadError;
-    if (isFull && silentMs >= LEASE_MS) {
-      [state, problem] = [states.LOG_FULL, `JetStream is full: ${log.fullReason}`];
-    } else if (isPrimary && silentMs >= DOWN_MS) {
-      [state, problem] = [states.LOG_UNAVAILABLE, "the replication log in NATS is unavailable"];
-    } else if (isPrimary && shortage !== null) {
-      [state, problem] = [states.LOG_NEARLY_FULL, `JetStream is nearly full: ${shortage}`];
-    } else if (obstacle?.kind === "gap" || nowMs() - this.#obstacleSinceMs > OBSTACLE_GRACE_MS) {
-      problem = describeObstacle(obstacle!);
-    }
-    if (problem !== this.#problem) {
-      if (problem !== null) serverLog("error", problem);
-      else serverLog("info", "the replication log works again");
-      this.#problem = problem;
-      this.#publish();
-    }
-    if (!isPrimary) return;
-    this.#clients.setLogState(state, problem ?? "");
-    if (state === states.LOG_NEARLY_FULL) {
-      this.#clients.setExhausted(this.#compactor.isExhausted, problem!);
-    }
-    // A command that is halfway through may be blocking its worker until the ring has space.
-    if (state === states.LOG_FULL || state === states.LOG_UNAVAILABLE) this.#batcher.drain();
-  }
-
-  #freeSpace(): void {
-    if (nowMs() - this.#spaceFreedAtMs < FREE_SPACE_MS) return;
-    this.#spaceFreedAtMs = nowMs();
-    this.#compactor.freeSpace().catch(({ message }) =>
-      this.#options.serverLog("warning", `cannot clean up JetStream: ${message}`)
-    );
-  }
-
   #publish(): void {
-    const status = { loads: this.#loadCount - 1, problem: this.#problem };
+    const { problem, isDown } = this.#health, durability = this.#options.durability();
+    const status = { loads: this.#loadCount - 1, problem, isDown, ...durability && { durability } };
     this.#heartbeats.publish(this.slots.slotsByGroup, status, nowMs());
   }
 
   #beat(): void {
     if (this.#hasEnded) return;
     const { name, serverLog, announceSlots } = this.#options, { role, last, isAhead } = this.member;
-    if (!isAhead && nowMs() - this.#committedAtMs < LEASE_MS) this.#heartbeats.prune(nowMs());
+    if (!isAhead && nowMs() - this.#health.committedAtMs < LEASE_MS) {
+      this.#heartbeats.prune(nowMs());
+    }
+    this.#announcedCondition = this.#heartbeats.condition = this.#health.condition(nowMs());
     this.#heartbeats.beat(nowMs());
     this.#publish();
     if (role !== this.#announcedRole) {

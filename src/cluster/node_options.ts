@@ -3,7 +3,11 @@ import type { Clock } from "../clock.ts";
 import type { Settings } from "../config/settings.ts";
 import type { EffectRecorder } from "../persistence/effect_recorder.ts";
 import type { EntryLoader } from "../persistence/entry_loader.ts";
-import type { SharedClusterState } from "../process/shared_cluster_state.ts";
+import type {
+  Durability,
+  PortAddresses,
+  SharedClusterState,
+} from "../process/shared_cluster_state.ts";
 import type { Ring } from "../wal/ring.ts";
 import type { PartSource } from "../wal/writer/log_writer.ts";
 import type { UserText } from "./catalog.ts";
@@ -14,6 +18,7 @@ import type { SlotTableEntry } from "./migration/slot_table.ts";
 import type { Heartbeat } from "./replication/membership.ts";
 import type { ReplicaStore } from "./replication/replica_store.ts";
 import type { ReplicationLog } from "./replication/replication_log.ts";
+import type { SwitchRequest, SwitchResponse } from "./replication/switch_messages.ts";
 
 export interface NodeOptions {
   /** The node's internal ID, which is new with each start. */
@@ -23,6 +28,7 @@ export interface NodeOptions {
   readonly address: string;
   /** The address for HTTP clients; null without HTTP. */
   readonly http: string | null;
+  readonly ports: PortAddresses;
   /** The cluster's name. */
   readonly name: string;
   /** The shard group's number. Group 1 starts with all slots. */
@@ -36,6 +42,8 @@ export interface NodeOptions {
   readonly settings: Settings;
   readonly clock: Clock;
   readonly clusterState: SharedClusterState;
+  /** Resolves to true once each worker has finished its running commands and sent due replies. */
+  readonly awaitWorkers: (timeoutMs: number) => Promise<boolean>;
   /** Asks a worker to evict this many bytes, to make room for migrating keys. */
   readonly evictFor: (bytes: number) => void;
 
@@ -58,6 +66,14 @@ export interface NodeOptions {
   readonly scan: KeyCopyOptions["scan"];
   /** Sends a request to another group's primary. Null on a timeout. */
   readonly ask: (group: number, request: MigrationRequest) => Promise<MigrationResponse | null>;
+  /** Asks a group's primary to hand over. Null on a timeout. */
+  readonly askToSwitch: (
+    group: number,
+    request: SwitchRequest,
+    timeoutMs: number,
+  ) => Promise<SwitchResponse | null>;
+  /** The result of the last check of NATS, or null before the first. */
+  readonly durability: () => Durability | null;
   /** Broadcasts this group's slot table. */
   readonly announceSlots: (entries: readonly SlotTableEntry[]) => void;
   /** Broadcasts a heartbeat. */

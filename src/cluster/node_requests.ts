@@ -27,6 +27,13 @@ export async function answerRequest(node: Node, request: ClusterRequest): Promis
         return { error: await node.slots.setRetired(request.isRetired) };
       case "recover":
         return { error: await node.recover() };
+      case "promote":
+        return { error: null, value: await node.switchOver.promote(request.isForced) };
+      case "switch-over":
+        return { error: null, value: await node.switchOver.request(request.group) };
+      case "switch-over-answered":
+        node.switchOver.answered();
+        return { error: null };
       case "slot-states":
         if (node.member.role !== "primary") return { error: NOT_PRIMARY };
         return { error: null, value: node.slots.entries.flatMap(statesOf) };

@@ -112,6 +112,12 @@ const portOrOff = {
     /^(off|no|none|false)$/i.test(text) ? null : wholeNumber("<port>", 0, 65_535).parse(text),
 } as const;
 
+const announcedAddress = {
+  placeholder: "<host:port>",
+  accepts: "a host and a port, such as 10.0.0.5:6379",
+  parse: (text: string) => /^\S{1,253}:\d{1,5}$/.test(text) ? text : undefined,
+};
+
 export const FLAGS = {
   host: {
     ...hostList,
@@ -551,15 +557,22 @@ export const FLAGS = {
     help: "this node's shard group; group 1 initially owns all slots",
   },
   "cluster-announce": {
-    placeholder: "<host:port>",
-    accepts: "a host and a port, such as 10.0.0.5:6379",
-    parse: (text: string) => /^\S{1,253}:\d{1,5}$/.test(text) ? text : undefined,
+    ...announcedAddress,
     field: "clusterAnnounce",
     group: "Cluster",
     fallback: null,
     absent: null,
-    byDefault: "the first --host and --port",
+    byDefault: "--host and --port",
     help: "address at which clients reach this node",
+  },
+  "cluster-announce-tls": {
+    ...announcedAddress,
+    field: "clusterAnnounceTls",
+    group: "Cluster",
+    fallback: null,
+    absent: null,
+    byDefault: "the announced host and --tls-port",
+    help: "address at which TLS clients reach this node",
   },
   "cluster-forward": {
     ...either(["no", "yes"], "yes"),

@@ -32,7 +32,7 @@ const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 //   settings    int32 state, then a cell for each of INT32_SETTINGS
 //   wide        float64 requested maxmemory, then a cell for each of WIDE_SETTINGS
 //   counts      int64 last client ID, int32 connected clients, int32 pending log lines
-//   databases   int32 version, the database table (a byte each),
+//   databases   int32 version, the database table (a byte each), int32 hold of a switch-over,
 //               int32 clients in CLIENT REPLAY mode, int32 active expiry flag,
 //               int32 next pause ticket and current turn, float64 end of each kind of pause
 //   rules       the cache rules, as text
@@ -54,6 +54,7 @@ const LOG_LINES_PENDING = CONNECTED_CLIENTS + 1;
 const DATABASES_BYTES_AT = COUNTS_BYTES_AT + LINE_BYTES;
 const DATABASE_VERSION = DATABASES_BYTES_AT / 4;
 const DATABASE_TABLE = DATABASES_BYTES_AT + 4;
+const IS_HELD = DATABASE_VERSION + 7;
 const REPLAYING_CLIENTS = DATABASE_VERSION + 8;
 const ACTIVE_EXPIRE = DATABASE_VERSION + 9;
 const PAUSE_TICKET = DATABASE_VERSION + 10;
@@ -270,16 +271,24 @@ export class Settings {
     if (change !== 0 || atMs !== 0) session.replayAtMs = atMs;
   }
 
+  /** Pauses all commands during a cluster's switch-over, independently of CLIENT PAUSE. */
+  get isHeld(): boolean {
+    return loadAcquire(this.#int32, IS_HELD) !== 0;
+  }
+  set isHeld(isHeld: boolean) {
+    Atomics.store(this.#int32, IS_HELD, isHeld ? 1 : 0);
+  }
+
   /**
    * When CLIENT PAUSE ends for writes, in Unix ms. A pause of all commands never ends later. Read
    * once per batch.
    */
   get pauseEndsAtMs(): number {
-    return loadFloat(this.#float64, PAUSE_ENDS_AT);
+    return this.isHeld ? Infinity : loadFloat(this.#float64, PAUSE_ENDS_AT);
   }
   /** When CLIENT PAUSE ALL ends. */
   get pauseOfAllEndsAtMs(): number {
-    return loadFloat(this.#float64, PAUSE_OF_ALL_ENDS_AT);
+    return this.isHeld ? Infinity : loadFloat(this.#float64, PAUSE_OF_ALL_ENDS_AT);
   }
 
   /**
@@ -288,7 +297,7 @@ export class Settings {
    */
   pause(endsAtMs: number, onlyWrites: boolean): void {
     this.#raise(PAUSE_ENDS_AT, endsAtMs);
-    if (!onlyWrites) this.#raise(PAUSE_OF_ALL_ENDS_AT, this.pauseEndsAtMs);
+    if (!onlyWrites) this.#raise(PAUSE_OF_ALL_ENDS_AT, loadFloat(this.#float64, PAUSE_ENDS_AT));
   }
 
   unpause(): void {

@@ -300,7 +300,10 @@ export class Admission {
     const level = session.consistency?.upcoming ?? this.#defaultLevel;
     const isAllowed = level <= (state === LOG_FULL ? CONSISTENCY_QUORUM : CONSISTENCY_ONE) ||
       command !== EXEC && (command.runsWhileLoading || command.definition.group === "connection");
-    return isAllowed ? null : `CLUSTERDOWN ${problem}`;
+    const error = `CLUSTERDOWN ${problem}`;
+    if (state === LOG_FULL) return isAllowed ? null : error;
+    if (isAllowed && !command.isWrite) return null;
+    return this.#router?.turnAway(this.#context, command, error) ?? error;
   }
 
   /** The error for writes that add data while the replication log is nearly full, or null. */

@@ -634,8 +634,9 @@ export class Engine implements Runners {
 
   /** Ends the waits that a failover or a slot migration has made pointless. */
   followCluster(): void {
-    if (!this.#router?.redirectClients(this.waits.clients)) return;
-    this.#waiting.retry(({ kind }) => kind.isBlocked);
+    const hasChanged = this.#router?.redirectClients(this.waits.clients);
+    this.#admission.pause.release();
+    if (hasChanged) this.#waiting.retry(({ kind }) => kind.isBlocked);
   }
 
   /**

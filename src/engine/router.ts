@@ -4,6 +4,7 @@ import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import type { Wait } from "../commands/context/wait.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
+import type { Session } from "../session.ts";
 import type { EntryPath } from "./entry_path.ts";
 
 /**
@@ -21,7 +22,7 @@ export type Access = "none" | "read" | "write";
 /** The blocked clients of one worker. */
 export interface BlockedClientList {
   /** Unblocks each client with the error that `errorOf` returns for its keys, if any. */
-  refuse(errorOf: (keys: readonly Uint8Array[]) => string | null): void;
+  refuse(errorOf: (keys: readonly Uint8Array[], session: Session) => string | null): void;
 }
 
 export interface Router {
@@ -42,6 +43,8 @@ export interface Router {
   mayForward(command: Command): boolean;
   /** Decides where the loaded command runs. */
   route(c: CommandContext, command: Command, path: EntryPath, access: Access): Decision;
+  /** Returns the error for a command that is rejected because the node has lost its log. */
+  turnAway(c: CommandContext, command: Command, error: string): string;
   /** Whether the key at argument `at` of the batch belongs to this node's shard group. */
   owns(batch: RequestBatch, at: number): boolean;
   /**

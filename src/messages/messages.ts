@@ -328,6 +328,12 @@ export class Messages {
     this.#send(kind, padded, view, 0, channel.length, data, 0, data.length);
   }
 
+  /** Sends a message to those of this worker's subscribers that `accepts` selects. */
+  deliverTo(accepts: (session: Session) => boolean, channel: Uint8Array, data: Uint8Array): void {
+    const bytesMax = this.#settings.subscriberOutputBytesMax;
+    this.#subscribers.deliverTo(({ session }) => accepts(session), channel, data, bytesMax);
+  }
+
   /** The number of tracking clients on all workers. */
   get trackerCount(): number {
     return Atomics.load(this.#words, TRACKERS);

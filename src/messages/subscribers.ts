@@ -112,6 +112,26 @@ export class Subscribers {
     return count;
   }
 
+  /** Delivers one message of a channel to those of its subscribers that `accepts` selects. */
+  deliverTo(
+    accepts: (subscriber: Subscriber) => boolean,
+    channel: Uint8Array,
+    bytes: Uint8Array,
+    waitingBytesMax: number,
+  ): void {
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    const run = { bytes, view, starts: [0], ends: [bytes.length] };
+    const direct = this.#find(CHANNEL, channel, 0, channel.length);
+    const chosen = ({ subscribers }: Subscription) => new Set(subscribers.values().filter(accepts));
+    this.#queuedBytesMax = waitingBytesMax + SOCKET_BYTES_MAX;
+    this.#bytesLeft = DELIVERY_BYTES_MAX;
+    if (direct !== undefined) this.#enqueue(chosen(direct), "message", null, direct.name, run);
+    for (const each of this.#matching(channel)) {
+      this.#enqueue(chosen(each), "pmessage", each.name, channel, run);
+    }
+    for (const subscriber of this.#pending.splice(0)) subscriber.send(waitingBytesMax);
+  }
+
   #readerOf(bytes: Uint8Array<ArrayBuffer>, start: number, end: number): MessageReader {
     if (this.#reader.bytes === bytes) {
       this.#reader.begin(start, end);

@@ -7,6 +7,12 @@ export type ClusterRequest =
   | { readonly type: "cancel"; readonly group: number }
   | { readonly type: "retire"; readonly isRetired: boolean }
   | { readonly type: "recover" }
+  /** Makes this replica the primary. A failure has its complete error reply as the value. */
+  | { readonly type: "promote"; readonly isForced: boolean }
+  /** Asks a group's primary to hand over to any replica. The value is as for "promote". */
+  | { readonly type: "switch-over"; readonly group: number }
+  /** The client has its reply to "switch-over", so its connection may be closed. */
+  | { readonly type: "switch-over-answered" }
   /** The value is a list of `SlotState`. */
   | { readonly type: "slot-states" }
   /** The value is the backup's ID. */

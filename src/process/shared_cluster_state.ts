@@ -40,6 +40,8 @@ const WAITING_REPLIES = 19;
 const REPLIES_WANTED = 20;
 const CATALOG_VERSION = 21;
 const ARE_USERS_CANONICAL = 22;
+const BARRIERS = 23;
+const BARRIER_PASSES = 24;
 const REPLICA_COUNT = 31;
 const REPLICA_CURSORS = 32;
 /** The most replicas whose progress is recorded, and so the most that WAIT can count. */
@@ -52,13 +54,25 @@ export function createClusterMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(TEXT_AT + TEXT_BYTES_MAX + SLOT_ROUTES_BYTES);
 }
 
+/** A node's address for each kind of port that it has. */
+export interface PortAddresses {
+  readonly plain?: string;
+  readonly tls?: string;
+  readonly https?: string;
+}
+
 /** A member of the group, as reported by INFO and ROLE. */
 export interface MemberFacts {
   readonly node: string;
   readonly address: string;
   /** The member's HTTP address, if it has one. */
   readonly http?: string;
+  /** Absent if the node's version does not announce them. */
+  readonly ports?: PortAddresses;
+  /** The node is holding its commands, to hand over to a replica. */
+  readonly isSwitching?: boolean;
   readonly role: "loading" | "replica" | "primary";
+  /** A node that sends heartbeats but cannot serve is suspect too. */
   readonly health: "alive" | "suspect" | "dead";
   /** The sequence in the replication log up to which the member has applied everything. */
   readonly sequence: number;
@@ -85,6 +99,22 @@ export interface GroupFacts {
   readonly loads: number;
   /** What keeps this node from working normally, or null. */
   readonly problem: string | null;
+  /** The node has had no contact with its log for so long that it is not ready. */
+  readonly isDown?: boolean;
+  /** Some slots have just lost their primary, or have no known owner yet. */
+  readonly isSettling?: boolean;
+  /** Absent until NATS has been checked. */
+  readonly durability?: Durability;
+}
+
+/** Whether NATS is set up so that acknowledged writes survive the loss of a machine. */
+export interface Durability {
+  /** The oldest version among the servers that have answered. */
+  readonly natsVersion: string;
+  /** The number of copies that JetStream keeps. */
+  readonly copies: number;
+  /** The requirements that are not met. */
+  readonly risks: readonly string[];
 }
 
 /** The facts of a node that has not connected to NATS yet. */
@@ -289,6 +319,29 @@ export class SharedClusterState {
   /** Whether a reply has waited for the replicas since the last call. */
   takeEverywhereWanted(): boolean {
     return Atomics.exchange(this.#words, IS_EVERYWHERE_WANTED, 0) !== 0;
+  }
+
+  /** Resolves to true once each worker has finished its running commands and sent due replies. */
+  async awaitWorkers(workerCount: number, timeoutMs: number): Promise<boolean> {
+    const words = this.#words, endMs = performance.now() + timeoutMs;
+    const wanted = (Atomics.add(words, BARRIERS, 1) + 1) * workerCount;
+    this.slots.noteChange();
+    for (let passes: number; (passes = Atomics.load(words, BARRIER_PASSES)) < wanted;) {
+      const leftMs = endMs - performance.now();
+      if (leftMs <= 0) return false;
+      await Atomics.waitAsync(words, BARRIER_PASSES, passes, leftMs).value;
+    }
+    return true;
+  }
+
+  /** The number of calls of `awaitWorkers()`. Each worker must pass each of them. */
+  get barriers(): number {
+    return Atomics.load(this.#words, BARRIERS);
+  }
+
+  passBarriers(count: number): void {
+    Atomics.add(this.#words, BARRIER_PASSES, count);
+    Atomics.notify(this.#words, BARRIER_PASSES);
   }
 
   /** Changes whenever held replies should be rechecked. */

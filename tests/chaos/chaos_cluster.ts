@@ -23,6 +23,8 @@ export interface ClusterShape {
 
 export class ChaosCluster {
   readonly ports: readonly number[];
+  /** A slot that no fault migrates. */
+  pinnedSlot = -1;
   /** A standalone server. */
   readonly modelPort: number;
   readonly shape: ClusterShape;

@@ -3,6 +3,8 @@
 import { rangesOf, rangesText } from "../../src/bytes/slots.ts";
 import { Topology } from "../../src/cli/cluster/topology.ts";
 import { endpointOf } from "../../src/cli/client/client_options.ts";
+import { askOnce } from "../../src/cli/client/connection.ts";
+import { until } from "../support/polling.ts";
 import { pause } from "./chaos_client.ts";
 import type { ChaosCluster } from "./chaos_cluster.ts";
 import { LOGS } from "../../tools/cluster/cluster_processes.ts";
@@ -10,6 +12,8 @@ import { LOGS } from "../../tools/cluster/cluster_processes.ts";
 /** Longer than a lease, and than it takes a replica to claim. */
 const PAUSED_MS = 5000;
 const CUT_MS = 6000;
+/** So long that clients must find the new primary while the old one is still cut off. */
+const ISOLATED_MS = 16_000;
 /** Longer than NATS takes to elect a leader, and than a primary waits for it. */
 const SPLIT_MS = 15_000;
 const AWAY_MS = 11_000;
@@ -32,9 +36,9 @@ async function kill(cluster: ChaosCluster, group: number): Promise<void> {
   cluster.startNode(port);
 }
 
-async function cutOff(cluster: ChaosCluster, port: number): Promise<void> {
+async function cutOff(cluster: ChaosCluster, port: number, ms = CUT_MS): Promise<void> {
   cluster.cut(port);
-  await pause(CUT_MS);
+  await pause(ms);
   cluster.mend(port);
 }
 
@@ -49,7 +53,9 @@ async function migrate(
   const share = (number: number) => owners.filter((owner) => owner === number).length;
   const [from, to] = [group, group % cluster.shape.groups + 1].sort((a, b) => share(b) - share(a));
   const half = below(2),
-    slots = rangesOf((slot) => owners[slot] === from && (slot >> 8) % 2 === half);
+    slots = rangesOf((slot) =>
+      owners[slot] === from && (slot >> 8) % 2 === half && slot !== cluster.pinnedSlot
+    );
   if (slots.length === 0) return;
   await topology.askPrimary(from!, ["CLUSTER", "GIVE", `${to}`, ...rangesText(slots).split(" ")]);
   await pause(below(300));
@@ -82,6 +88,20 @@ export const FAULTS = {
   /** The primary is partitioned from NATS and all nodes; its clients still reach it. */
   async cut(cluster, group) {
     await cutOff(cluster, await cluster.findPrimary(group));
+  },
+
+  /** The same, for longer than the primary waits for its log. */
+  async isolate(cluster, group) {
+    await cutOff(cluster, await cluster.findPrimary(group), ISOLATED_MS);
+  },
+
+  /** A replica takes over on request. */
+  async switch(cluster, group) {
+    // A busy machine can make an attempt time out.
+    await until("the replica takes over", async () => {
+      const replica = endpointOf({ host: "127.0.0.1", port: await cluster.findReplica(group) });
+      return await askOnce(replica, ["CLUSTER", "FAILOVER"]).then(() => true, () => false);
+    });
   },
 
   /** Slots migrate, and the primary of the source or of the destination is killed meanwhile. */

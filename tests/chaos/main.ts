@@ -4,6 +4,8 @@ import { resolve } from "node:path";
 import { Command } from "commander";
 import { FAULT_KINDS, type FaultKind, MIGRATING_KINDS } from "./chaos_faults.ts";
 import { type Check, runChaos } from "./chaos_run.ts";
+import { RECOVERY_MS_MAX, runClients } from "./client_run.ts";
+import { CLIENT_NAMES } from "./library_clients.ts";
 import {
   ClusterProcesses,
   findNats,
@@ -20,6 +22,8 @@ interface Options {
   readonly rest: number;
   readonly upgradeFrom?: string;
   readonly keepLogs?: string;
+  readonly clients?: true;
+  readonly python?: string;
   readonly portBase: number;
 }
 
@@ -46,25 +50,14 @@ function report(checks: readonly Check[], pauses: ReadonlyMap<string, readonly n
   return checks.every((check) => check.violations.length === 0 || isExcused(check));
 }
 
-async function run(options: Options): Promise<number> {
-  const { groups, upgradeFrom, keepLogs } = options, program = findNats();
-  const kinds = options.only.filter((kind) => groups > 1 || !MIGRATING_KINDS.includes(kind));
-  if (program === null) throw new Error(HOW_TO_GET_NATS);
-  if (options.nodes < 2) throw new Error("--nodes must be at least 2");
-  if (kinds.length === 0) throw new Error("these faults need --groups 2 or more");
-  const faults = Array.from(
-    { length: options.faults ?? kinds.length },
-    (_, i) => kinds[i % kinds.length]!,
-  );
-  const processes = new ClusterProcesses(program, options.portBase),
-    pauses = new Map<string, number[]>();
-  const stopped = new Promise<never>((_, reject) => {
-    for (const signal of ["SIGINT", "SIGTERM"] as const) {
-      Deno.addSignalListener(signal, () => reject(new Error("interrupted")));
-    }
-  });
+async function checkData(
+  processes: ClusterProcesses,
+  options: Options,
+  faults: readonly FaultKind[],
+): Promise<boolean> {
+  const { upgradeFrom } = options, pauses = new Map<string, number[]>();
   let steps = 0;
-  const checks = runChaos(processes, {
+  const checks = await runChaos(processes, {
     ...options,
     faults,
     restMs: options.rest,
@@ -75,8 +68,48 @@ async function run(options: Options): Promise<number> {
       console.log(`${++steps}: ${kind}, writes paused for ${seconds(ms)}${found}`);
     },
   });
+  return report(checks, pauses);
+}
+
+/** Prints a row for each fault, and returns whether all clients have recovered in time. */
+async function checkClients(
+  processes: ClusterProcesses,
+  options: Options,
+  faults: readonly FaultKind[],
+): Promise<boolean> {
+  let worstMs = 0;
+  console.log(`| fault | outage | ${CLIENT_NAMES.join(" | ")} |`);
+  console.log(`|${"---|".repeat(CLIENT_NAMES.length + 2)}`);
+  await runClients(processes, {
+    ...options,
+    faults,
+    onStep: (kind, outageMs, delaysMs) => {
+      worstMs = Math.max(worstMs, ...delaysMs);
+      console.log(`| ${kind} | ${[outageMs, ...delaysMs].map(seconds).join(" | ")} |`);
+    },
+  });
+  return worstMs <= RECOVERY_MS_MAX;
+}
+
+async function run(options: Options): Promise<number> {
+  const { groups, keepLogs } = options, program = findNats();
+  const kinds = options.only.filter((kind) => groups > 1 || !MIGRATING_KINDS.includes(kind));
+  if (program === null) throw new Error(HOW_TO_GET_NATS);
+  if (options.nodes < 2) throw new Error("--nodes must be at least 2");
+  if (kinds.length === 0) throw new Error("these faults need --groups 2 or more");
+  const faults = Array.from(
+    { length: options.faults ?? kinds.length },
+    (_, i) => kinds[i % kinds.length]!,
+  );
+  const processes = new ClusterProcesses(program, options.portBase);
+  const stopped = new Promise<never>((_, reject) => {
+    for (const signal of ["SIGINT", "SIGTERM"] as const) {
+      Deno.addSignalListener(signal, () => reject(new Error("interrupted")));
+    }
+  });
+  const check = options.clients ? checkClients : checkData;
   try {
-    return report(await Promise.race([stopped, checks]), pauses) ? 0 : 1;
+    return await Promise.race([stopped, check(processes, options, faults)]) ? 0 : 1;
   } catch (error) {
     for (const line of processes.lastWords) console.error(line);
     throw error;
@@ -105,6 +138,11 @@ const command = new Command("cluster:chaos")
   .option("--nodes <count>", "nodes per group, 2 or more", number, 2)
   .option("--rest <ms>", "each client's pause between two commands", number, 10)
   .option("--upgrade-from <checkout>", "start with that version, and begin with a rolling upgrade")
+  .option(
+    "--clients",
+    "measure how soon client libraries write again, instead of checking the data",
+  )
+  .option("--python <program>", "the Python whose redis-py --clients uses")
   .option("--keep-logs <directory>", "save the logs of all processes there")
   .option(
     "--port-base <port>",

@@ -32,6 +32,8 @@ interface Disturbances {
   /** Losses of single records, and of the whole log. */
   readonly gaps?: number;
   readonly wipes?: number;
+  /** Whether primaries offer replicas to take over. */
+  readonly hasOffers?: boolean;
   /** Whether an operator intervenes when the group is stuck. */
   readonly hasOperator?: boolean;
 }
@@ -62,6 +64,19 @@ function disturbNode(group: SimulatedGroup): void {
     default:
       group.trim(index);
   }
+}
+
+/** Starts a switch-over, whose offer may arrive long after it was withdrawn. */
+function offer({ nodes, random, time }: SimulatedGroup): void {
+  const primary = nodes.find(({ member }) => member.canSend), target = nodes[random.below(NODES)]!;
+  if (primary === undefined || primary === target) return;
+  const offered = { after: primary.member.last, clockMs: time.nowMs };
+  primary.member.yieldLease();
+  time.after(random.below(2) * random.below(3000), () =>
+    target.link.hear(() => {
+      if (!target.hasEnded) target.member.takeOffer(offered, target.nowMs);
+    }));
+  time.after(random.below(2000), () => primary.member.withdrawOffer());
 }
 
 function joinAll({ nodes }: SimulatedGroup): void {
@@ -112,6 +127,7 @@ async function runHistory(seed: number, disturbances: Disturbances) {
         assert.ok(node.changes.includes(change), `${node.node} may answer without ${change}`);
       }
     }
+    if (disturbances.hasOffers === true && random.below(3) === 0) offer(group);
     const drawn = random.below(30);
     if (drawn < ofNodes) disturbNode(group);
     else if (drawn < ofNodes + lostEnds && group.isBegun) log.loseEnd(1 + random.below(12));
@@ -164,6 +180,11 @@ function histories(what: string, disturbances: Disturbances, isAllKept: boolean)
 histories(
   "a group loses no acknowledged change, whatever happens to its nodes",
   { faults: FAULTS, ofNodes: 9, lostEnds: 0 },
+  true,
+);
+histories(
+  "a switch-over loses no acknowledged change, and allows no stale read",
+  { faults: FAULTS, ofNodes: 4, lostEnds: 0, hasOffers: true },
   true,
 );
 histories(

@@ -21,7 +21,9 @@ const LOCKING_CONFIG = "authorization { user: nobody, password: locked }\n";
 /** Earlier versions could lose whole streams after a crash. */
 const VERSION_MIN = [2, 10, 23];
 
-export const HOW_TO_GET_NATS = `A cluster needs nats-server ${VERSION_MIN.join(".")} or later.
+export const HOW_TO_GET_NATS = `A cluster needs nats-server ${
+  VERSION_MIN.join(".")
+} or later, and 2.12 in production.
   Debian 13:  apt install nats-server
   macOS:      brew install nats-server
   others:     https://github.com/nats-io/nats-server/releases

@@ -5,7 +5,7 @@ import { Connection, type Endpoint, withTimeout } from "../client/connection.ts"
 import { type GroupLine, type NodeLine, Topology } from "./topology.ts";
 
 /** The status must be available even if a node hangs. */
-const VERSION_MS_MAX = 2000;
+const INFO_MS_MAX = 2000;
 /** Several releases report this version. Their `redis_version` tells them apart. */
 const AMBIGUOUS_VERSION = "0.1.0";
 
@@ -20,10 +20,17 @@ async function groupLines(
   { group, slots, nodes }: GroupLine,
 ): Promise<string[]> {
   const count = slotCount(slots);
+  const infos = await Promise.all(
+    nodes.map(({ host, port }) => infoOf(topology.seed.at!(host, port))),
+  );
   const lines = [
     `group ${group}: ${count} slots, ${(100 * count / SLOTS).toFixed(1)} %`,
-    ...await Promise.all(nodes.map((node) => nodeLine(topology.seed, node))),
+    ...nodes.map((node, i) => nodeLine(node, infos[i]!)),
   ];
+  // Nodes may know different NATS servers, so any one's risk counts.
+  const verdicts = infos.flatMap((info) => /^cluster_durability:([ -~]+)/m.exec(info)?.[1] ?? []);
+  const verdict = verdicts.find((text) => text.startsWith("at risk")) ?? verdicts.at(0);
+  if (verdict !== undefined) lines.push(`  durability ${verdict}`);
   const leaving = (await topology.slotStatesOf(group).catch(() => [])).filter((each) => each.group);
   for (const [to, states] of Map.groupBy(leaving, (each) => each.group)) {
     const count = slotCount(states.flatMap(({ slots }) => parseRanges(slots)));
@@ -32,21 +39,21 @@ async function groupLines(
   return lines;
 }
 
-async function nodeLine(
-  seed: Endpoint,
-  { host, port, isPrimary, health }: NodeLine,
-): Promise<string> {
+function nodeLine({ host, port, isPrimary, health }: NodeLine, info: string): string {
   const role = `${isPrimary ? "primary" : "replica"}${health === "online" ? "" : `, ${health}`}`;
-  return `  ${host}:${port}  ${role}  version ${await versionOf(seed.at!(host, port))}`;
+  return `  ${host}:${port}  ${role}  version ${versionOf(info)}`;
 }
 
-/** Asks the node itself, because the heartbeats of older releases carry no version. */
-async function versionOf(node: Endpoint): Promise<string> {
+/** Asks the node itself, because heartbeats carry no version. Returns "" on failure. */
+async function infoOf(node: Endpoint): Promise<string> {
   using connection = new Connection(node);
-  const info = await withTimeout(connection, VERSION_MS_MAX, async () => {
+  return await withTimeout(connection, INFO_MS_MAX, async () => {
     await connection.open();
-    return String(await connection.ask(["INFO", "server"]));
+    return String(await connection.ask(["INFO"]));
   }).catch(() => "");
+}
+
+function versionOf(info: string): string {
   const field = (name: string) =>
     new RegExp(`^${name}:([\\w.+-]+)`, "m").exec(info)?.[1] ?? "unknown";
   const version = field("mayfly_version");

@@ -182,6 +182,7 @@ export class SlotManager {
 
   /** Answers another group's primary. Null if this node is not primary. */
   async answer(request: MigrationRequest): Promise<MigrationResponse | null> {
+    if (this.#options.settings.isHeld) await this.#afterSwitchOver();
     if (this.#incoming === null) return null;
     // A key that has expired at the source must not return if this group's clock is behind.
     if (request.type === "take") this.#options.clock.raise(fromWallMs(request.clockMs));
@@ -239,6 +240,11 @@ export class SlotManager {
     return { copy, stopWatching };
   }
 
+  /** A switch-over waits until nothing is left to commit, so migrations must not write either. */
+  async #afterSwitchOver(): Promise<void> {
+    while (this.#options.settings.isHeld) await sleep(1);
+  }
+
   async #dropStrayKeys(): Promise<void> {
     const { table } = this.#owners, isInTerm = this.inTerm();
     // Drop only slots that were reported, so the operator has had the chance to export them.
@@ -255,7 +261,7 @@ export class SlotManager {
     isGone: (slot: number) => boolean,
   ): Promise<number> {
     // A shorter pause would delay the commits of clients' writes.
-    const yieldToEventLoop = () => sleep(0);
+    const yieldToEventLoop = () => sleep(0).then(() => this.#afterSwitchOver());
     const deletion = new BulkDelete({
       ...this.#options,
       ignoresExpiry: true,

@@ -10,6 +10,7 @@ import {
 } from "../migration/migration_messages.ts";
 import type { SlotTableEntry } from "../migration/slot_table.ts";
 import type { Heartbeat } from "../replication/membership.ts";
+import type { SwitchRequest, SwitchResponse } from "../replication/switch_messages.ts";
 import type { NatsErrorLog } from "./error_log.ts";
 import type { PubSub } from "./message_transport.ts";
 import { groupOfSubject, subjectOf } from "./subjects.ts";
@@ -19,6 +20,7 @@ export interface BusListener {
   onSlotTable(group: number, entries: readonly SlotTableEntry[]): void;
   /** Returns the response, or null to send none, as when this node is not primary. */
   onRequest(request: MigrationRequest): Promise<MigrationResponse | null>;
+  onSwitchRequest(request: SwitchRequest): Promise<SwitchResponse | null>;
 }
 
 export class ClusterBus implements PubSub {
@@ -44,6 +46,10 @@ export class ClusterBus implements PubSub {
     });
     this.subscribe(subjectOf(cluster, "*", "slots"), (subject, bytes) => {
       listener.onSlotTable(groupOfSubject(subject), decodeJson(bytes));
+    });
+    this.#onMessage(subjectOf(cluster, this.#group, "switch"), async (message) => {
+      const response = await listener.onSwitchRequest(decodeJson(message.data));
+      if (response !== null && !this.#connection.isClosed()) message.respond(encodeJson(response));
     });
     this.#onMessage(subjectOf(cluster, this.#group, "ask"), async (message) => {
       const request = decodeMigrationRequest(message.data);
@@ -88,6 +94,17 @@ export class ClusterBus implements PubSub {
       this.#errors.report(`reach the primary of group ${group} for a migration`, error);
       return null;
     }
+  }
+
+  /** Asks a group's primary to hand over. Null on a timeout. */
+  askToSwitch(
+    group: number,
+    request: SwitchRequest,
+    timeout: number,
+  ): Promise<SwitchResponse | null> {
+    const subject = subjectOf(this.#cluster, group, "switch");
+    return this.#connection.request(subject, encodeJson(request), { timeout })
+      .then(({ data }) => decodeJson<SwitchResponse>(data), () => null);
   }
 
   publish(subject: string, bytes: Uint8Array): void {

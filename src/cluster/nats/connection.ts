@@ -4,6 +4,8 @@ import {
   connect,
   credsAuthenticator,
   type NatsConnection,
+  type NodeConnectionOptions,
+  TimeoutError,
   type TlsOptions,
 } from "@nats-io/transport-node";
 import type { Config } from "../../config/config.ts";
@@ -11,6 +13,7 @@ import type { NatsErrorLog } from "./error_log.ts";
 
 /** The timeout per server, after which the next one is tried. */
 const CONNECT_TIMEOUT_MS = 5000;
+const CONNECT_ATTEMPTS = 3;
 
 export interface ConnectionOptions {
   readonly config: Config;
@@ -28,8 +31,9 @@ export function hostsOf({ cluster }: Config): string {
 /** Throws if no server accepts the connection. Once connected, it reconnects for ever. */
 export async function connectNats(options: ConnectionOptions): Promise<NatsConnection> {
   const { config } = options, servers = config.cluster!, tls = tlsOf(config);
-  const connection = await connect({
-    servers: servers.map((url) => new URL(url).host),
+  const hosts = servers.map((url) => new URL(url).host);
+  const connection = await connectWithRetries({
+    servers: hosts,
     ...loginOf(servers[0]!),
     ...config.clusterCredentials === null ? {} : { authenticator: authenticatorOf(options) },
     ...tls === null ? {} : { tls },
@@ -42,8 +46,25 @@ export async function connectNats(options: ConnectionOptions): Promise<NatsConne
     // A stack trace for each request would double the cost of an append.
     noAsyncTraces: true,
   });
+  // The client library forgets the servers that were down during its first attempt.
+  const known = connection.getServers();
+  if (known.filter(({ gossiped }) => !gossiped).length < hosts.length) {
+    const listed = known.filter(({ gossiped }) => gossiped).map(({ listen }) => listen);
+    connection.setServers([...new Set([...hosts, ...listed])]);
+  }
   void logStatus(connection, options);
   return connection;
+}
+
+/** A timeout may only mean that a machine is busy, as when all of them start at once. */
+async function connectWithRetries(options: NodeConnectionOptions): Promise<NatsConnection> {
+  for (let attempt = 1;; attempt++) {
+    try {
+      return await connect(options);
+    } catch (error) {
+      if (!(error instanceof TimeoutError) || attempt === CONNECT_ATTEMPTS) throw error;
+    }
+  }
 }
 
 async function logStatus(

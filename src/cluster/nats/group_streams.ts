@@ -1,6 +1,5 @@
 // Opens and maintains a shard group's JetStream streams: the replication log and the snapshots.
 import type { Config } from "../../config/config.ts";
-import { counted } from "../../config/counted.ts";
 import { RECORD_BYTES_MAX } from "../../limits.ts";
 import type { StorageUsage } from "../migration/group_snapshots.ts";
 import { sleep } from "../replication/sleep.ts";
@@ -63,15 +62,12 @@ export class GroupStreams {
     return this.#logStream.isLegacy;
   }
 
-  /** Creates the streams if needed. Throws if JetStream rejects them or does not answer. */
-  async open(): Promise<void> {
-    const { connection, errors } = this.#jetStream, version = connection.info?.version ?? "";
-    if (isTooOld(version)) {
-      this.#serverLog(
-        "warning",
-        `NATS server ${version} can lose data in a crash: use 2.10.23 or later`,
-      );
-    }
+  /**
+   * Creates the streams if needed, and returns their lowest number of copies. Throws if JetStream
+   * rejects them or does not answer.
+   */
+  async open(): Promise<number> {
+    const { errors } = this.#jetStream;
     const endMs = performance.now() + OPEN_MS_MAX;
     for (;; await sleep(RETRY_MS)) {
       try {
@@ -83,7 +79,7 @@ export class GroupStreams {
     }
   }
 
-  async #open(): Promise<void> {
+  async #open(): Promise<number> {
     let replicas = REPLICAS;
     for (const stream of [this.#logStream, this.#snapshotStream]) {
       const info = await stream.ensure();
@@ -91,12 +87,13 @@ export class GroupStreams {
       await stream.raiseLimit(info)
         .catch((error) => this.#jetStream.errors.report("apply --cluster-max-bytes", error));
     }
-    if (replicas === REPLICAS) return;
-    this.#serverLog(
-      "warning",
-      `JetStream keeps ${counted(replicas, "copy", "copies")} of the shard group's data; ` +
-        `it will keep ${REPLICAS} once a cluster of ${REPLICAS} NATS servers is available`,
-    );
+    return replicas;
+  }
+
+  /** Returns the lowest number of copies among the streams. Throws on failure. */
+  async copies(): Promise<number> {
+    const counts = await Promise.all([this.#logStream.copies(), this.#snapshotStream.copies()]);
+    return Math.min(...counts);
   }
 
   /** Reads the storage usage, and adds missing replicas. For the primary. Throws on failure. */
@@ -146,10 +143,4 @@ export class GroupStreams {
         (error) => this.#jetStream.errors.report("create the lost streams", error),
       ).finally(() => this.#restoring = null);
   }
-}
-
-/** Servers before 2.10.23 can lose whole streams in a crash. */
-function isTooOld(version: string): boolean {
-  const [major = 0, minor = 0, patch = 0] = version.split(/[.-]/).map(Number);
-  return major * 1e6 + minor * 1e3 + patch < 2_010_023;
 }

@@ -46,6 +46,11 @@ export class ManagedStream {
     return info;
   }
 
+  /** Throws on failure. */
+  async copies(): Promise<number> {
+    return (await this.#jetStream.queries.streams.info(this.#names.stream)).config.num_replicas;
+  }
+
   /** Applies a higher limit. A lower one could make JetStream delete records. */
   async raiseLimit({ config: { max_bytes: current }, state }: StreamInfo): Promise<void> {
     const wanted = this.#bytesMax;

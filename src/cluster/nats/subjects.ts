@@ -9,7 +9,7 @@ export function rootOf(cluster: string): string {
 export function subjectOf(
   cluster: string,
   group: number | "*",
-  topic: "log" | "snapshot" | "beat" | "slots" | "ask" | "import",
+  topic: "log" | "snapshot" | "beat" | "slots" | "ask" | "import" | "switch",
 ): string {
   return `${rootOf(cluster)}.${group}.${topic}`;
 }

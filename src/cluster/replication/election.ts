@@ -24,6 +24,8 @@ export interface ElectionView {
   readonly hasSeed: boolean;
   /** The log holds an unrelated history, whose primary this node will replace. */
   readonly hasRival: boolean;
+  /** An operator wants this node to be primary, so it waits only for the lease to end. */
+  readonly isPreferred: boolean;
 }
 
 /** The earliest time for a claim; Infinity if the node must wait for another. */
@@ -39,6 +41,7 @@ export function claimAtMs(view: ElectionView, members: Membership, nowMs: number
   if (peers.some(holdsMore)) return Infinity;
   const rank = peers.filter((peer) => peer.role === "replica" && isBefore(peer, view)).length;
   if (hasRival) return endReachedAtMs + CLAIM_MS + rank * CLAIM_RANK_MS;
+  if (view.isPreferred && !hasResigned) return Math.max(recordAtMs, endReachedAtMs) + CLAIM_MS;
   const hasLivePrimary = members.primary(last.epoch, nowMs) !== null;
   const waitMs = hasResigned ? 0 : hasSeed ? SEED_CLAIM_MS : hasLivePrimary ? STUCK_MS : CLAIM_MS;
   return Math.max(recordAtMs, endReachedAtMs) + waitMs + rank * CLAIM_RANK_MS;
@@ -47,5 +50,5 @@ export function claimAtMs(view: ElectionView, members: Membership, nowMs: number
 /** Whether the peer claims before this node. Ties go to the lower node ID. */
 function isBefore(peer: Peer, { node, last }: ElectionView): boolean {
   const ahead = compareProgress(peer.last, last);
-  return ahead > 0 || ahead === 0 && peer.node < node;
+  return peer.isPreferred === true || ahead > 0 || ahead === 0 && peer.node < node;
 }

@@ -66,7 +66,16 @@ const IDLE = 0;
 const CHECKING = 1;
 const READING = 2;
 
+/** A primary's invitation to claim right after one record. */
+export interface Offer {
+  readonly after: CommittedRecord;
+  /** The latest time that the primary has used for expiry. */
+  readonly clockMs: number;
+}
+
 export class GroupMember {
+  /** An operator wants this replica to be primary, so it gives no other node precedence. */
+  isPreferred = false;
   readonly #options: MemberOptions;
   #history = new LogHistory();
   /** Set if the log has lost records that the store holds; `#history` then follows the log. */
@@ -84,6 +93,9 @@ export class GroupMember {
   #seedSnapshot = "";
   #isLeaving = false;
   #hasResigned = false;
+  /** The primary has given up its lease and appends nothing, so that a replica can claim. */
+  #isYielding = false;
+  #offer: Offer | null = null;
   /** The state that is being saved for a renewal. */
   #saving: LostRecords | null = null;
   /** An operator has chosen this node's data, whatever the log and the other nodes hold. */
@@ -127,6 +139,7 @@ export class GroupMember {
   #recordAtMs = -Infinity;
   #countedAtMs = -Infinity;
   #checkedAtMs = -Infinity;
+  #answeredAtMs = -Infinity;
   /** When `last` was committed, and when the log last answered FULL. */
   #committedAtMs = -Infinity;
   #fullAtMs = -Infinity;
@@ -204,8 +217,23 @@ export class GroupMember {
     return this.#clockMs;
   }
 
+  /** When the log last answered a request or delivered a record. */
+  get contactAtMs(): number {
+    return Math.max(this.#answeredAtMs, this.#countedAtMs, this.#committedAtMs, this.#fullAtMs);
+  }
+
+  /** Whether this node's claim has committed, and it is about to be primary. */
+  get isElected(): boolean {
+    return this.#isElected;
+  }
+
+  get isYielding(): boolean {
+    return this.#isYielding;
+  }
+
   get canSend(): boolean {
-    return this.#isPrimary && this.#own === null && this.#activity === IDLE && !this.#isLeaving;
+    return this.#isPrimary && this.#own === null && this.#activity === IDLE && !this.#isLeaving &&
+      !this.#isYielding;
   }
 
   /** Header fields for the next batch. */
@@ -234,6 +262,32 @@ export class GroupMember {
     this.#isLeaving = true;
     const times = { oldestMs: this.#oldestMs, clockMs };
     this.#sendOwn(encodeEmpty({ ...this.next, ...times, kind: BATCH_RESIGN }), nowMs);
+  }
+
+  /**
+   * Gives up the lease and stops appending, so that a replica may be offered to claim after `last`.
+   * Requires `canSend`.
+   */
+  yieldLease(): void {
+    if (!this.canSend) throw new Error("a primary yielded with a batch in flight");
+    this.#isYielding = true;
+    this.#leaseFromMs = -Infinity;
+  }
+
+  /** Appends again. Either the next record or the replica's claim commits, but never both. */
+  withdrawOffer(): void {
+    this.#isYielding = false;
+  }
+
+  /** Claims without waiting for a lease to end, as long as nothing follows the offer's record. */
+  takeOffer(offer: Offer, nowMs: number): void {
+    this.#offer = offer;
+    this.tick(nowMs);
+  }
+
+  /** Makes a primary read the log, because another node reports to have replaced it. */
+  verify(): void {
+    if (this.#isPrimary && this.#activity === IDLE) this.#check();
   }
 
   /**
@@ -311,6 +365,7 @@ export class GroupMember {
       this.#retryAtMs = nowMs + LOG_RETRY_MS;
       return;
     }
+    this.#answeredAtMs = nowMs;
     const { first, last } = logInfo, position = this.#history.last;
     // If only the record that this node applied last is missing from the log, nothing is lost.
     const isInGap = logInfo.record === null && position.sequence >= Math.max(1, first) &&
@@ -607,7 +662,7 @@ export class GroupMember {
   #isTimeToClaim(nowMs: number): boolean {
     if (this.role !== "replica" || this.#isLeaving || this.#isElected) return false;
     if (this.#saving !== null || this.obstacle(nowMs) !== null) return false;
-    if (this.#isForced) return this.isCaughtUp;
+    if (this.#isForced || this.#isOffered) return this.isCaughtUp;
     const { node, members } = this.#options;
     const view = {
       node,
@@ -619,11 +674,19 @@ export class GroupMember {
       hasResigned: this.#hasResigned && this.#ahead === null,
       hasSeed: this.#seedSnapshot !== "",
       hasRival: this.#ahead?.hasRival === true,
+      isPreferred: this.isPreferred,
     };
     return nowMs >= claimAtMs(view, members, nowMs);
   }
 
+  get #isOffered(): boolean {
+    return this.#offer !== null && this.#ahead === null &&
+      isSameRecord(this.#offer.after, this.last);
+  }
+
   #campaign(nowMs: number): void {
+    // The primary has given up the rest of its lease, so the time may decrease.
+    if (this.#isOffered) this.#clockMs = this.#offer!.clockMs;
     if (this.#ahead === null) return this.#sendClaim(this.#seedSnapshot, nowMs);
     if (this.#ahead.savedAs !== "") return this.#sendClaim(this.#ahead.savedAs, nowMs);
     this.#saving = this.#ahead;
@@ -652,7 +715,7 @@ export class GroupMember {
 
   #stepDown(): void {
     if (!this.#isPrimary) return;
-    this.#isPrimary = false;
+    this.#isPrimary = this.#isYielding = false;
     this.#hasUncommitted = this.#options.state.stepDown();
   }
 

@@ -1,15 +1,29 @@
 // Sends this node's heartbeats, and tracks the other nodes' health, roles and replication progress.
+import { slotCount, SLOTS } from "../../bytes/slots.ts";
+import type { Settings } from "../../config/settings.ts";
 import {
   type GroupFacts,
   type GroupOfSlots,
+  isLeading,
   type MemberFacts,
+  type PortAddresses,
   type SharedClusterState,
 } from "../../process/shared_cluster_state.ts";
 import type { Ring } from "../../wal/ring.ts";
 import { ReplicaProgress } from "./replica_progress.ts";
 import { isSameEpoch } from "./batch.ts";
 import type { GroupMember } from "./group_member.ts";
-import { healthOf, type Heartbeat, Membership, type Peer } from "./membership.ts";
+import {
+  type Condition,
+  type Handover,
+  healthOf,
+  type Heartbeat,
+  Membership,
+  type Peer,
+} from "./membership.ts";
+
+/** How long an incomplete slot map is expected to be completed. It exceeds any election. */
+const SETTLING_MS_MAX = 20_000;
 
 export interface HeartbeatOptions {
   readonly node: string;
@@ -18,6 +32,8 @@ export interface HeartbeatOptions {
   readonly address: string;
   /** The address for HTTP clients; null without HTTP. */
   readonly http: string | null;
+  readonly ports: PortAddresses;
+  readonly settings: Pick<Settings, "maxmemoryBytes">;
   /** The cluster's name. */
   readonly name: string;
   readonly group: number;
@@ -26,13 +42,19 @@ export interface HeartbeatOptions {
   readonly beat: (heartbeat: Heartbeat) => void;
 }
 
-type MemberStatus = Pick<GroupMember, "role" | "last" | "skipped" | "isAhead">;
+type MemberStatus = Pick<GroupMember, "role" | "last" | "skipped" | "isAhead" | "isPreferred">;
 
 export class Heartbeats {
   /** The nodes of this shard group. */
   readonly members = new Membership();
   /** Set while this node needs a snapshot from after this sequence. */
   needsSnapshotAfter: number | null = null;
+  /** Why this node does not serve in its role, or null. */
+  condition: Condition | null = null;
+  /** Set while this primary hands over to a replica. */
+  handover: Handover | null = null;
+  /** The periodic heartbeats since NATS last returned one of this node's own. */
+  unechoedBeats = 0;
 
   readonly #options: HeartbeatOptions;
   readonly #status: () => MemberStatus;
@@ -46,6 +68,7 @@ export class Heartbeats {
   /** The sequences at which this replica must report to the primary: the next and the last. */
   #reportAt = Infinity;
   #lastReportAt = 0;
+  #incompleteSinceMs = Infinity;
 
   /** `status` returns this node's current state. */
   constructor(options: HeartbeatOptions, status: () => MemberStatus) {
@@ -60,7 +83,14 @@ export class Heartbeats {
     );
   }
 
-  /** Returns whether the sender is new, or has a new role. */
+  /** Returns the node of a group that reports itself as its latest primary, if it is alive. */
+  primaryOf(group: number, nowMs: number): Peer | undefined {
+    const members = group === this.#options.group ? this.members : this.#otherGroups.get(group);
+    return members?.alive(nowMs).filter(({ role }) => role === "primary")
+      .sort((a, b) => b.last.epoch.number - a.last.epoch.number).at(0);
+  }
+
+  /** Returns whether the topology has changed. */
   onHeartbeat(heartbeat: Heartbeat, group: number, nowMs: number): boolean {
     if (group !== this.#options.group) {
       const members = this.#otherGroups.get(group) ?? new Membership();
@@ -68,7 +98,10 @@ export class Heartbeats {
       return members.onHeartbeat(heartbeat, nowMs);
     }
     const hasChanged = this.members.onHeartbeat(heartbeat, nowMs);
-    if (heartbeat.node === this.#options.node) return false;
+    if (heartbeat.node === this.#options.node) {
+      this.unechoedBeats = 0;
+      return false;
+    }
     if (heartbeat.isAsking === true && this.#status().role !== "primary") {
       this.#lastReportAt = heartbeat.last.sequence;
       this.#reportAt = Math.min(this.#reportAt, this.#lastReportAt);
@@ -149,17 +182,24 @@ export class Heartbeats {
   /** Publishes the topology to this node's workers. */
   publish(
     slotsByGroup: ReadonlyMap<number, GroupOfSlots["slots"]>,
-    status: Pick<GroupFacts, "loads" | "problem">,
+    status: Pick<GroupFacts, "loads" | "problem" | "isDown" | "durability">,
     nowMs: number,
   ): void {
     const { node, address, name, clusterState } = this.#options, { last, skipped } = this.#status();
     const own = { ...this.#heartbeat(), firstSeenAtMs: nowMs, lastSeenAtMs: nowMs };
+    // A primary that rejects writes must not pass a load balancer's check of the role.
+    if (status.isDown === true && own.role === "primary") own.role = "replica";
     const others = this.members.current.filter((peer) =>
       peer.node !== node && (peer.address !== address || healthOf(peer, nowMs) === "alive")
     );
     const members = factsOf([own, ...others], nowMs);
     const groups = this.#groups(slotsByGroup, members, nowMs);
-    clusterState.setFacts({ name, epoch: last.epoch.number, groups, members, skipped, ...status });
+    this.#incompleteSinceMs = isComplete(groups)
+      ? Infinity
+      : Math.min(this.#incompleteSinceMs, nowMs);
+    const incompleteMs = nowMs - this.#incompleteSinceMs, epoch = last.epoch.number;
+    const isSettling = incompleteMs >= 0 && incompleteMs < SETTLING_MS_MAX;
+    clusterState.setFacts({ name, epoch, groups, members, skipped, isSettling, ...status });
   }
 
   /** All shard groups that have nodes or slots. */
@@ -184,39 +224,54 @@ export class Heartbeats {
   }
 
   #heartbeat(): Heartbeat {
-    const { node, id, address, http } = this.#options, { role, last, isAhead } = this.#status();
-    const { needsSnapshotAfter } = this;
+    const { node, id, address, http, ports, settings } = this.#options;
+    const { role, last, isAhead, isPreferred } = this.#status(),
+      { needsSnapshotAfter, condition, handover } = this;
     return {
       node,
       id,
       address,
       role,
       last,
+      ports,
+      maxmemoryBytes: settings.maxmemoryBytes,
+      canSwitch: true,
+      ...condition === null ? {} : { condition },
+      ...handover === null ? {} : { handover },
       ...http === null ? {} : { http },
       ...isAhead ? { isAhead } : {},
+      ...isPreferred ? { isPreferred } : {},
       ...needsSnapshotAfter === null ? {} : { needsSnapshotAfter },
     };
   }
 }
 
-/** Describes the peers. A deposed primary that has not reported since is shown as a replica. */
+/** Whether every slot belongs to a group with a working primary. */
+function isComplete(groups: readonly GroupOfSlots[]): boolean {
+  const served = groups.filter(({ members }) => members.some(isLeading));
+  return slotCount(served.flatMap(({ slots }) => slots)) >= SLOTS;
+}
+
+/** Describes the peers to clients. A deposed primary that does not know it yet is a replica. */
 function factsOf(peers: readonly Peer[], nowMs: number): MemberFacts[] {
   const epochs = peers.filter(({ role }) => role === "primary").map(({ last }) =>
     last.epoch.number
   );
   return peers.map((peer) => {
-    const { node, id = node, address, http, last: { sequence, epoch: { number: epoch } } } = peer;
-    const health = healthOf(peer, nowMs);
-    const isReplaced = peer.role === "primary" && health === "alive" && epoch < Math.max(...epochs);
-    const role = isReplaced ? "replica" : peer.role;
+    const { node, id = node, address, http, ports, condition, handover, last } = peer;
+    const heard = healthOf(peer, nowMs), epoch = last.epoch.number;
+    const isReplaced = peer.role === "primary" && heard === "alive" && epoch < Math.max(...epochs);
+    const role = condition === "catching-up" ? "loading" : isReplaced ? "replica" : peer.role;
     return {
       node: id,
       address,
       role,
-      health,
-      sequence,
+      health: heard === "alive" && condition === "down" ? "suspect" : heard,
+      sequence: last.sequence,
       epoch,
-      ...http === undefined ? {} : { http },
+      ...http !== undefined && { http },
+      ...ports !== undefined && { ports },
+      ...handover !== undefined && { isSwitching: true },
     };
   });
 }

@@ -1,11 +1,26 @@
 // One node's view of a shard group's members and their health, from their heartbeats.
 import { DEAD_MS, FORGET_MS, SUSPECT_MS } from "../../limits.ts";
+import type { PortAddresses } from "../../process/shared_cluster_state.ts";
 import { type CommittedRecord, type Epoch, isSameEpoch } from "./batch.ts";
 
 export type Role = "loading" | "replica" | "primary";
 export type Health = "alive" | "suspect" | "dead";
 
-/** The wire format of a heartbeat. */
+/** Why a node does not serve in its role: it is catching up, is cut off or stopping, or has exited. */
+export type Condition = "catching-up" | "down" | "gone";
+
+/** A planned change of primary that is under way. */
+export interface Handover {
+  /** The replica that is to take over. */
+  readonly to: string;
+  /**
+   * Set once the primary has given up its lease: the replica may claim after the heartbeat's `last`.
+   * It is the latest time that the primary has used for expiry.
+   */
+  readonly clockMs?: number;
+}
+
+/** The wire format of a heartbeat. Older versions ignore the fields that they do not know. */
 export interface Heartbeat {
   readonly node: string;
   /** The address for RESP clients. */
@@ -23,6 +38,14 @@ export interface Heartbeat {
   readonly isAhead?: boolean;
   /** The sender cannot load the data from a snapshot at or before this sequence. */
   readonly needsSnapshotAfter?: number;
+  readonly ports?: PortAddresses;
+  readonly maxmemoryBytes?: number;
+  readonly condition?: Condition;
+  /** The sender's version supports planned switch-overs. */
+  readonly canSwitch?: boolean;
+  readonly handover?: Handover;
+  /** An operator wants the sender to be primary, so the other replicas let it claim first. */
+  readonly isPreferred?: boolean;
 }
 
 export interface Peer extends Heartbeat {
@@ -34,11 +57,12 @@ export interface Peer extends Heartbeat {
 export class Membership {
   readonly #peers = new Map<string, Peer>();
 
-  /** Returns whether the sender is new, or has a new role. */
+  /** Returns whether the sender is new, or clients must be told something else about it. */
   onHeartbeat(heartbeat: Heartbeat, nowMs: number): boolean {
     const known = this.#peers.get(heartbeat.node), firstSeenAtMs = known?.firstSeenAtMs ?? nowMs;
     this.#peers.set(heartbeat.node, { ...heartbeat, firstSeenAtMs, lastSeenAtMs: nowMs });
-    return known?.role !== heartbeat.role;
+    return known?.role !== heartbeat.role || known.condition !== heartbeat.condition ||
+      known.handover?.to !== heartbeat.handover?.to || healthOf(known, nowMs) !== "alive";
   }
 
   /** Forgets peers that have restarted or have long been silent. Call only while the log works. */
@@ -73,7 +97,8 @@ export class Membership {
   }
 }
 
-export function healthOf({ lastSeenAtMs }: Peer, nowMs: number): Health {
+export function healthOf({ lastSeenAtMs, condition }: Peer, nowMs: number): Health {
+  if (condition === "gone") return "dead";
   const silentMs = nowMs - lastSeenAtMs;
   return silentMs < SUSPECT_MS ? "alive" : silentMs < DEAD_MS ? "suspect" : "dead";
 }

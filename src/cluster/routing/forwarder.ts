@@ -198,7 +198,9 @@ export class Forwarder implements ShardGroups {
   ): Promise<Uint8Array | null> {
     const isOver = () => performance.now() >= endsAtMs;
     const members = this.#cluster.facts?.groups.find(({ number }) => number === group)?.members;
-    if (members?.some(isLeading) !== true) return isOver() ? errorReply(SLOT_NOT_SERVED) : null;
+    // During a switch-over, neither node might take the command.
+    const isServed = members?.some((member) => isLeading(member) && member.isSwitching !== true);
+    if (isServed !== true) return isOver() ? errorReply(SLOT_NOT_SERVED) : null;
     const reply = await this.#requests.ask(
       { group, level, database, holders, args },
       FORWARD_ANSWER_MS,

@@ -39,7 +39,8 @@ export class NodeLink {
   readonly #channels: MovedChannels;
   /** Null except on one worker, which notifies the clients of all workers. */
   readonly #invalidator: MovedSlotInvalidator | null;
-  readonly #sentinel: SentinelEvents | null;
+  readonly #sentinel: SentinelEvents;
+  readonly #cluster: SharedClusterState;
   readonly #announceClock: (nowMs: number) => void;
 
   constructor(
@@ -54,13 +55,14 @@ export class NodeLink {
     this.#slots = cluster.slots;
     const requests = new NodeRequests(this.#inboxes, workerIndex);
     const forwarder = this.forwarder = new Forwarder(requests, cluster, config);
-    this.router = new SlotRouter(cluster, workerIndex, sessions, forwarder);
+    this.router = new SlotRouter(cluster, workerIndex, sessions, forwarder, config);
     this.relay = new MessageRelay(this.#inboxes, messages);
     this.#channels = new MovedChannels(cluster.slots, messages, sessions);
     this.#invalidator = workerIndex === 0
       ? new MovedSlotInvalidator(cluster.slots, messages.tracking)
       : null;
-    this.#sentinel = workerIndex === 0 ? new SentinelEvents(cluster, messages) : null;
+    this.#sentinel = new SentinelEvents(cluster, config, messages);
+    this.#cluster = cluster;
     this.#announceClock = (nowMs) =>
       cluster.slots.announceClock(workerIndex, config.workerCount, nowMs);
   }
@@ -97,9 +99,16 @@ export class NodeLink {
 
   /** Ends waits as soon as a slot moves or the node's role changes. */
   async #followCluster(engine: Engine): Promise<void> {
-    for (;;) {
-      const { version } = this.#slots;
+    for (let passed = 0;;) {
+      const { version } = this.#slots, { barriers } = this.#cluster;
       engine.followCluster();
+      this.#sentinel.poll();
+      if (barriers !== passed) {
+        // Replies that the last commit has released are sent first.
+        await engine.services.yieldToClients();
+        this.#cluster.passBarriers(barriers - passed);
+        passed = barriers;
+      }
       await this.#slots.changed(version, Infinity);
     }
   }
@@ -107,7 +116,7 @@ export class NodeLink {
   /** Call between commands, with the store's clock. Returns the delay until the next call. */
   tick(nowMs: number): number {
     this.#announceClock(nowMs);
-    this.#sentinel?.poll();
+    this.#sentinel.poll();
     this.#channels.poll();
     this.#invalidator?.poll();
     return CLOCK_ANNOUNCE_MS;

@@ -1,37 +1,85 @@
-// Publishes `+switch-master` to this node's subscribers after a failover, as Redis Sentinel does.
-import { masterNameOf } from "../../commands/cluster/sentinel_commands.ts";
-import { CHANNEL, type Messages } from "../../messages/messages.ts";
+// Publishes Redis Sentinel's events to a worker's subscribers: `+switch-master` after a failover,
+// `+slave` for the former primary, and `+sdown` and `-sdown` when a primary stops or resumes serving.
 import {
+  type PortKind,
+  portKindOf,
+  type Ports,
+  viewOf,
+} from "../../commands/cluster/client_view.ts";
+import { masterNamesOf } from "../../commands/cluster/sentinel_commands.ts";
+import type { Messages } from "../../messages/messages.ts";
+import {
+  type GroupFacts,
   hostAndPort,
   isLeading,
   type SharedClusterState,
 } from "../../process/shared_cluster_state.ts";
 
 const encoder = new TextEncoder();
-const SWITCH_MASTER = encoder.encode("+switch-master");
+const PORT_KINDS: readonly PortKind[] = ["plain", "tls", "other"];
+
+/** The last known primary of a group. */
+interface Primary {
+  readonly address: string;
+  readonly isUp: boolean;
+}
 
 export class SentinelEvents {
   readonly #cluster: Pick<SharedClusterState, "facts">;
-  readonly #messages: Pick<Messages, "relay">;
-  /** The address of each group's last known primary. */
-  readonly #primaries = new Map<number, string>();
+  readonly #ports: Ports;
+  readonly #messages: Pick<Messages, "deliverTo">;
+  /** By kind of port and group, because each kind of client gets its own addresses. */
+  readonly #primaries = new Map<string, Primary>();
+  #seen: GroupFacts | null = null;
 
-  constructor(cluster: Pick<SharedClusterState, "facts">, messages: Pick<Messages, "relay">) {
+  constructor(
+    cluster: Pick<SharedClusterState, "facts">,
+    ports: Ports,
+    messages: Pick<Messages, "deliverTo">,
+  ) {
     this.#cluster = cluster;
+    this.#ports = ports;
     this.#messages = messages;
   }
 
-  /** Call it periodically on one worker per node. */
+  /** Call periodically, between commands. */
   poll(): void {
     const { facts } = this.#cluster;
-    for (const group of facts?.groups ?? []) {
-      const before = this.#primaries.get(group.number),
-        now = group.members.find(isLeading)?.address;
-      if (now === undefined || now === before) continue;
-      this.#primaries.set(group.number, now);
+    if (facts === null || facts === this.#seen) return;
+    this.#seen = facts;
+    for (const kind of PORT_KINDS) this.#compare(viewOf(facts, kind), kind);
+  }
+
+  #compare(facts: GroupFacts, kind: PortKind): void {
+    for (const group of facts.groups) {
+      const key = `${kind} ${group.number}`, before = this.#primaries.get(key);
+      const leading = group.members.find(isLeading), address = leading?.address ?? before?.address;
+      if (address === undefined) continue;
+      const now = { address, isUp: leading !== undefined };
+      this.#primaries.set(key, now);
       if (before === undefined) continue;
-      const words = [masterNameOf(facts!, group), ...hostAndPort(before), ...hostAndPort(now)];
-      this.#messages.relay(CHANNEL, SWITCH_MASTER, encoder.encode(words.join(" ")));
+      const events = masterNamesOf(facts, group).flatMap((name) => eventsOf(name, before, now));
+      for (const [channel, text] of events) {
+        this.#messages.deliverTo(
+          (session) => portKindOf(session, this.#ports) === kind,
+          encoder.encode(channel),
+          encoder.encode(text),
+        );
+      }
     }
   }
+}
+
+function eventsOf(name: string, before: Primary, now: Primary): [channel: string, text: string][] {
+  const from = hostAndPort(before.address).join(" "), to = hostAndPort(now.address).join(" ");
+  if (from === to) {
+    return before.isUp === now.isUp
+      ? []
+      : [[now.isUp ? "-sdown" : "+sdown", `master ${name} ${to}`]];
+  }
+  return [
+    ["+switch-master", `${name} ${from} ${to}`],
+    // node-redis looks for the primary after this event, but not after the first.
+    ["+slave", `slave ${before.address} ${from} @ ${name} ${to}`],
+  ];
 }

@@ -1,6 +1,7 @@
 // Decides where a command runs in a cluster: here, after a slot migration, on another node, or not
 // at all.
 import { slotOf } from "../../bytes/slots.ts";
+import { clientView, portKindOf, type Ports, viewOf } from "../../commands/cluster/client_view.ts";
 import { redirection, SEVERAL_SLOTS, slotOfPrefix } from "../../commands/cluster/slot_owner.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
@@ -19,8 +20,9 @@ import { NODE_PRIMARY, type SharedClusterState } from "../../process/shared_clus
 import { HELD, type SlotRoutes } from "../../process/slot_routes.ts";
 import { findArguments, type Invocation } from "../../protocol/key_spec.ts";
 import { RequestBatch } from "../../protocol/request_batch.ts";
-import type { Sessions } from "../../session.ts";
+import type { Session, Sessions } from "../../session.ts";
 import type { Forwarder } from "./forwarder.ts";
+import { reloadHint, StrandedClients } from "./stranded_clients.ts";
 
 /** The slot of a command without keys. */
 const NO_SLOT = -1;
@@ -37,6 +39,8 @@ export class SlotRouter implements Router {
   readonly #worker: number;
   readonly #sessions: Sessions;
   readonly #forwarder: Forwarder;
+  readonly #ports: Ports;
+  readonly #stranded = new StrandedClients();
   /** Whether other shard groups owned slots at `enter()`. */
   #isShared = false;
   #wasPrimary = false;
@@ -55,7 +59,9 @@ export class SlotRouter implements Router {
     worker: number,
     sessions: Sessions,
     forwarder: Forwarder,
+    ports: Ports,
   ) {
+    this.#ports = ports;
     this.#cluster = cluster;
     this.#slots = cluster.slots;
     this.#worker = worker;
@@ -115,7 +121,19 @@ export class SlotRouter implements Router {
     const { count, positions } = findArguments(command.keys, c.batch, c.first, c.argCount);
     if (count === 0) return null;
     const slot = slotOf(c.argBytes(positions[0]));
-    return redirection(this.#cluster, slot, this.#slots.ownGroup);
+    return this.#redirection(c, command, slot, this.#slots.ownGroup);
+  }
+
+  #redirection(c: CommandContext, command: Command, slot: number, owner: number): string {
+    const facts = clientView(c), error = redirection(facts, slot, owner);
+    const isStranded = error === errors.SLOT_NOT_SERVED && facts?.isDown === true;
+    return isStranded ? this.turnAway(c, command, error) : error;
+  }
+
+  turnAway(c: CommandContext, command: Command, error: string): string {
+    this.#stranded.reject(c.session, c.nowMs);
+    const slot = command === EXEC ? this.#slotOfTransaction(c) : slotOfCommand(command, c);
+    return (slot < 0 ? null : reloadHint(c.session, slot)) ?? error;
   }
 
   #routeSlot(
@@ -144,9 +162,12 @@ export class SlotRouter implements Router {
     }
     const readsStrayKeys = c.session.readsStrayKeys === true && path === FROM_CLIENT;
     if (readsStrayKeys && command.has("readonly") && slots.hasStrayKeys(slot)) return null;
-    const error = redirection(this.#cluster, slot, owner);
-    if (path !== FROM_CLIENT || error === errors.SLOT_NOT_SERVED) return error;
-    return this.#forwarder.toSlot(c, command, slot) ?? error;
+    // Proxying works even if the owner has no port for this kind of client.
+    const isServed = redirection(this.#cluster.facts, slot, owner) !== errors.SLOT_NOT_SERVED;
+    const forwarded = path === FROM_CLIENT && isServed
+      ? this.#forwarder.toSlot(c, command, slot)
+      : null;
+    return forwarded ?? this.#redirection(c, command, slot, owner);
   }
 
   #routeSeveralSlots(
@@ -197,8 +218,8 @@ export class SlotRouter implements Router {
     if (isDemoted) blocked.refuse(() => errors.UNBLOCKED_BY_ROLE);
     if (version === this.#redirectedVersion || !isShared) return isDemoted;
     let isComplete = true;
-    blocked.refuse((keys) => {
-      const error = this.#errorForBlocked(keys);
+    blocked.refuse((keys, session) => {
+      const error = this.#errorForBlocked(keys, session);
       if (error !== errors.SLOT_NOT_SERVED) return error;
       // The client is redirected once the new owner has a primary.
       isComplete = false;
@@ -211,7 +232,7 @@ export class SlotRouter implements Router {
   /**
    * Returns the error for a client blocked on `keys`, or null if they are local or still migrating.
    */
-  #errorForBlocked(keys: readonly Uint8Array[]): string | null {
+  #errorForBlocked(keys: readonly Uint8Array[], session: Session): string | null {
     const slots = keys.map((key) => slotOf(key));
     const moved = slots.find((slot) => {
       const owner = this.#slots.ownerOf(slot);
@@ -219,7 +240,9 @@ export class SlotRouter implements Router {
     });
     if (moved === undefined) return null;
     if (slots.some((slot) => slot !== moved)) return errors.CROSS_SLOT;
-    return redirection(this.#cluster, moved, this.#slots.ownerOf(moved));
+    const { facts } = this.#cluster,
+      view = facts && viewOf(facts, portKindOf(session, this.#ports));
+    return redirection(view, moved, this.#slots.ownerOf(moved));
   }
 
   /**

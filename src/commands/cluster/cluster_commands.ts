@@ -2,7 +2,6 @@
 //
 // The file is long because it is one table, with a definition for each subcommand.
 import { slotOf } from "../../bytes/slots.ts";
-import type { GroupFacts } from "../../process/shared_cluster_state.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
   type Command,
@@ -11,7 +10,9 @@ import {
   defineContainer,
   OWN_SINCE,
 } from "../define_command.ts";
-import { CLUSTER_DISABLED, LOADING, NOT_IN_MULTI } from "../../protocol/error_replies.ts";
+import { CLUSTER_DISABLED } from "../../protocol/error_replies.ts";
+import { inCluster, outsideTransaction } from "./client_view.ts";
+import { clusterFailover } from "./failover_commands.ts";
 import { backup, cancelGive, give, recover, retire, slotStates } from "./operator_commands.ts";
 import { countKeysInSlot, getKeysInSlot } from "./slot_keys.ts";
 import { strayKeys } from "./stray_keys.ts";
@@ -27,23 +28,6 @@ import {
 } from "./topology_replies.ts";
 
 const UNSUPPORTED = "ERR not supported: failover is automatic, and `mayfly cluster` migrates slots";
-
-type Handler = (c: CommandContext) => void;
-type NodeHandler = (c: CommandContext, facts: GroupFacts) => void;
-
-/** Wraps a handler so that it replies with an error on a standalone server. */
-function inCluster(run: NodeHandler): Handler {
-  return (c) => {
-    const facts = c.services.cluster?.facts ?? null;
-    if (facts === null) c.reply.error(c.services.cluster === null ? CLUSTER_DISABLED : LOADING);
-    else run(c, facts);
-  };
-}
-
-/** Like `inCluster()`, for a deferred reply, which a transaction or script cannot wait for. */
-function outsideTransaction(run: NodeHandler): Handler {
-  return inCluster((c, facts) => c.isInTransaction ? c.reply.error(NOT_IN_MULTI) : run(c, facts));
-}
 
 function acknowledge(c: CommandContext): void {
   if (c.services.cluster === null) c.reply.error(CLUSTER_DISABLED);
@@ -142,13 +126,15 @@ const CLUSTER_SUBCOMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "O(N)",
   }),
-  unsupported({
+  subcommand({
     name: "cluster|failover",
     syntax: "[options(FORCE | TAKEOVER)]",
     arity: -2,
     flags: ["admin", "stale", "no_async_loading"],
     since: "3.0.0",
     complexity: "O(1)",
+    summary: "Make this replica the primary of its shard group, without losing writes",
+    run: outsideTransaction(clusterFailover),
   }),
   unsupported({
     name: "cluster|flushslots",

@@ -10,16 +10,23 @@ import type { CommandContext, Finish } from "../context/context.ts";
 const REQUEST_MS_MAX = 30_000;
 const INVALID_GROUP = `ERR the group must be a number from 1 to ${GROUPS_MAX}`;
 
+export function askClusterThread(
+  { bus }: CommandContext["services"],
+  request: ClusterRequest,
+): Promise<ClusterResponse> {
+  return bus.ask<ClusterResponse>("cluster-request", request, REQUEST_MS_MAX)
+    .then(([response]) => response, ({ message }: Error) => ({ error: message }));
+}
+
+/** Defers the reply until the cluster thread has answered. */
 function request(
   c: CommandContext,
   request: ClusterRequest,
   write: (reply: ReplyWriter, value: unknown) => void = (reply) => reply.ok(),
 ): void {
-  const asked = c.services.bus.ask<ClusterResponse>("cluster-request", request, REQUEST_MS_MAX);
   c.park(
-    asked.catch(({ message }: Error): ClusterResponse[] => [{ error: message }]).then(
-      ([{ error, value }]): Finish => (reply) =>
-        error === null ? write(reply, value) : reply.error(`ERR ${error}`),
+    askClusterThread(c.services, request).then(({ error, value }): Finish => (reply) =>
+      error === null ? write(reply, value) : reply.error(`ERR ${error}`)
     ),
   );
 }

@@ -3,19 +3,19 @@ import {
   type GroupFacts,
   hostAndPort,
   isLeading,
-  type SharedClusterState,
   STARTING_FACTS,
 } from "../../process/shared_cluster_state.ts";
+import { type Client, clientView } from "./client_view.ts";
 import { shardIdOf } from "./topology_replies.ts";
 
 type InfoLine = readonly [name: string, value: string | number];
 
-export function nodeReplicationLines(clusterState: SharedClusterState): InfoLine[] {
-  const { slots } = clusterState, facts = clusterState.facts ?? STARTING_FACTS;
+export function nodeReplicationLines(client: Client): InfoLine[] {
+  const { slots } = client.services.cluster!, facts = clientView(client) ?? STARTING_FACTS;
   const { name, epoch, members: [own, ...others], skipped, loads, problem } = facts;
   return [
     ...own!.role === "primary" ? primaryLines(facts) : replicaLines(facts),
-    ["master_failover_state", "no-failover"],
+    ["master_failover_state", own!.isSwitching === true ? "failover-in-progress" : "no-failover"],
     ["master_replid", shardIdOf(slots.ownGroup)],
     ["master_replid2", shardIdOf(0)],
     ["master_repl_offset", Math.max(others.find(isLeading)?.sequence ?? 0, own!.sequence)],
@@ -31,6 +31,20 @@ export function nodeReplicationLines(clusterState: SharedClusterState): InfoLine
     ["cluster_loads", loads],
     ["cluster_stray_keys", slots.strayKeyCount],
     ["cluster_problem", problem ?? "none"],
+    ...durabilityLines(facts),
+  ];
+}
+
+function durabilityLines({ durability }: GroupFacts): InfoLine[] {
+  if (durability === undefined) return [["cluster_durability", "unknown"]];
+  const { natsVersion, copies, risks } = durability;
+  return [
+    ["cluster_nats_version", natsVersion],
+    ["cluster_log_copies", copies],
+    [
+      "cluster_durability",
+      risks.length === 0 ? "ok if NATS has sync_interval always" : `at risk: ${risks.join("; ")}`,
+    ],
   ];
 }
 

@@ -1,5 +1,4 @@
-// The discovery commands of Redis Sentinel. Every node answers them, with each shard group as a
-// master.
+// The commands of Redis Sentinel. Every node answers them, with each shard group as a master.
 import {
   type GroupFacts,
   type GroupOfSlots,
@@ -8,32 +7,37 @@ import {
   type MemberFacts,
 } from "../../process/shared_cluster_state.ts";
 import { CLAIM_MS } from "../../limits.ts";
-import { CLUSTER_DISABLED, LOADING } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "../context/context.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
+import { inCluster, type NodeHandler, outsideTransaction } from "./client_view.ts";
+import { sentinelFailover } from "./failover_commands.ts";
 
 const NO_SUCH_MASTER = "ERR No such master with that name";
 
 type Fields = Readonly<Record<string, string | number>>;
 
-/** The cluster's name if one group has all slots, otherwise `<name>-<group>`. */
-export function masterNameOf({ name, groups }: GroupFacts, group: GroupOfSlots): string {
+/** Returns `<name>-<group>`, preceded by the cluster's name if the group has all slots. */
+export function masterNamesOf({ name, groups }: GroupFacts, group: GroupOfSlots): string[] {
   const isOnly = group.slots.length > 0 &&
     groups.every((each) => each === group || !each.slots.length);
-  return isOnly ? name : `${name}-${group.number}`;
+  return [...isOnly ? [name] : [], `${name}-${group.number}`];
 }
 
 function findGroup(c: CommandContext, facts: GroupFacts): GroupOfSlots | undefined {
-  const name = c.argText(2);
-  return facts.groups.find((group) =>
-    name === masterNameOf(facts, group) || name === `${facts.name}-${group.number}`
-  );
+  return facts.groups.find((group) => masterNamesOf(facts, group).includes(c.argText(2)));
 }
 
-/** Returns the primary, or the failed primary until it is replaced. */
-function masterOf({ members }: GroupOfSlots): MemberFacts | undefined {
-  return members.find(isLeading) ?? members.find(({ role }) => role === "primary");
+/**
+ * Returns the primary, or the failed primary until it is replaced. A node that is cut off does not
+ * know of a replacement, and clients ask another node only if it names none.
+ */
+function masterOf(
+  { members: [own] }: GroupFacts,
+  { members }: GroupOfSlots,
+): MemberFacts | undefined {
+  const failed = own.health === "alive" ? members.filter(({ role }) => role === "primary") : [];
+  return members.find(isLeading) ?? failed.sort((a, b) => b.epoch - a.epoch).at(0);
 }
 
 function instanceFields({ address, node, health }: MemberFacts, type: string): Fields {
@@ -51,10 +55,15 @@ function sentinelsOf({ members: [own] }: GroupFacts, { members }: GroupOfSlots):
   return members.filter(({ node, health }) => node !== own!.node && health !== "dead");
 }
 
-function masterFields(facts: GroupFacts, group: GroupOfSlots, master: MemberFacts): Fields {
+function masterFields(
+  facts: GroupFacts,
+  group: GroupOfSlots,
+  master: MemberFacts,
+  name: string,
+): Fields {
   return {
     ...instanceFields(master, "master"),
-    name: masterNameOf(facts, group),
+    name,
     "role-reported": "master",
     "config-epoch": master.epoch,
     "num-slaves": replicasOf(group).length,
@@ -92,7 +101,7 @@ function writeList(reply: ReplyWriter, list: readonly Fields[]): void {
 
 /** SENTINEL GET-MASTER-ADDR-BY-NAME name */
 function masterAddress(c: CommandContext, facts: GroupFacts): void {
-  const group = findGroup(c, facts), master = group && masterOf(group);
+  const master = findGroup(c, facts)?.members.find(isLeading);
   if (master === undefined) return c.reply.nilArray();
   c.reply.array(2);
   for (const text of hostAndPort(master.address)) c.reply.bulkText(text);
@@ -101,32 +110,33 @@ function masterAddress(c: CommandContext, facts: GroupFacts): void {
 /** SENTINEL MASTERS */
 function masters({ reply }: CommandContext, facts: GroupFacts): void {
   const list = facts.groups.flatMap((group) => {
-    const master = masterOf(group);
-    return master === undefined ? [] : [masterFields(facts, group, master)];
+    const master = masterOf(facts, group);
+    if (master === undefined) return [];
+    return masterNamesOf(facts, group).map((name) => masterFields(facts, group, master, name));
   });
   writeList(reply, list);
 }
 
-type Handler = (c: CommandContext, facts: GroupFacts) => void;
-
 /** A handler for the group that argument 2 names. */
-function named(run: (reply: ReplyWriter, facts: GroupFacts, group: GroupOfSlots) => void): Handler {
+function named(
+  run: (c: CommandContext, facts: GroupFacts, group: GroupOfSlots) => void,
+): NodeHandler {
   return (c, facts) => {
     const group = findGroup(c, facts);
     if (group === undefined) c.reply.error(NO_SUCH_MASTER);
-    else run(c.reply, facts, group);
+    else run(c, facts, group);
   };
 }
 
-const master = named((reply, facts, group) => {
-  const found = masterOf(group);
-  if (found === undefined) reply.error(NO_SUCH_MASTER);
-  else writeFields(reply, masterFields(facts, group, found));
+const master = named((c, facts, group) => {
+  const found = masterOf(facts, group);
+  if (found === undefined) c.reply.error(NO_SUCH_MASTER);
+  else writeFields(c.reply, masterFields(facts, group, found, c.argText(2)));
 });
-const replicas = named((reply, _, group) =>
+const replicas = named(({ reply }, _, group) =>
   writeList(reply, replicasOf(group).map((replica) => replicaFields(group, replica)))
 );
-const sentinels = named((reply, facts, group) =>
+const sentinels = named(({ reply }, facts, group) =>
   writeList(
     reply,
     sentinelsOf(facts, group).map((each) => ({
@@ -136,7 +146,13 @@ const sentinels = named((reply, facts, group) =>
   )
 );
 
-function subcommand(name: string, isNamed: boolean, since: string, summary: string, run: Handler) {
+function subcommand(
+  name: string,
+  isNamed: boolean,
+  since: string,
+  summary: string,
+  run: NodeHandler,
+): Command {
   return defineCommand({
     name: `sentinel|${name}`,
     ...isNamed ? { syntax: "master-name" } : {},
@@ -146,11 +162,7 @@ function subcommand(name: string, isNamed: boolean, since: string, summary: stri
     since,
     complexity: "O(N)",
     summary,
-    run: (c) => {
-      const facts = c.services.cluster?.facts ?? null;
-      if (facts === null) c.reply.error(c.services.cluster === null ? CLUSTER_DISABLED : LOADING);
-      else run(c, facts);
-    },
+    run: inCluster(run),
   });
 }
 
@@ -162,6 +174,17 @@ export const SENTINEL_COMMANDS: readonly Command[] = [
     since: "2.8.4",
     summary: "Discover a shard group's primary and replicas, as from Redis Sentinel",
   }, [
+    defineCommand({
+      name: "sentinel|failover",
+      syntax: "master-name [COORDINATED]",
+      arity: -3,
+      flags: ["admin", "noscript", "loading", "stale"],
+      group: "cluster",
+      since: "2.8.4",
+      complexity: "O(1)",
+      summary: "Make a primary hand over to its most advanced replica, without losing writes",
+      run: outsideTransaction(named((c, _, { number }) => sentinelFailover(c, number))),
+    }),
     subcommand(
       "get-master-addr-by-name",
       true,

@@ -1,8 +1,9 @@
 // The slot of a key prefix, and the redirections for slots of other shard groups.
 import { hashTagStart, slotOf } from "../../bytes/slots.ts";
-import { isLeading, type SharedClusterState } from "../../process/shared_cluster_state.ts";
+import { type GroupFacts, isLeading } from "../../process/shared_cluster_state.ts";
 import { HELD, NO_GROUP } from "../../process/slot_routes.ts";
 import { CROSS_SLOT, SLOT_NOT_SERVED } from "../../protocol/error_replies.ts";
+import { type Client, clientView } from "./client_view.ts";
 
 /** The keys are in more than one slot. */
 export const SEVERAL_SLOTS = -2;
@@ -12,8 +13,8 @@ export function slotOfPrefix(bytes: Uint8Array, start = 0, end = bytes.length): 
   return hashTagStart(bytes, start, end) === 0 ? SEVERAL_SLOTS : slotOf(bytes, start, end);
 }
 
-/** The error for a slot of another shard group. */
-export function redirection({ facts }: SharedClusterState, slot: number, owner: number): string {
+/** Returns the error for a slot of the group `owner`. `facts` must be the client's view. */
+export function redirection(facts: GroupFacts | null, slot: number, owner: number): string {
   const group = facts?.groups.find(({ number }) => number === owner);
   const primary = group?.members.find(isLeading);
   return owner === NO_GROUP || primary === undefined
@@ -22,12 +23,13 @@ export function redirection({ facts }: SharedClusterState, slot: number, owner: 
 }
 
 /** For a command that yields: returns an error if its slot has since moved away, or else null. */
-export function movedAwayError(cluster: SharedClusterState | null, slot: number): string | null {
+export function movedAwayError(client: Client, slot: number): string | null {
+  const { cluster } = client.services;
   if (cluster === null || !cluster.slots.isShared) return null;
   if (slot === SEVERAL_SLOTS) return CROSS_SLOT;
   const owner = cluster.slots.ownerOf(slot);
   // A migrating slot is complete here until the handover.
   return owner === cluster.slots.ownGroup || owner === HELD
     ? null
-    : redirection(cluster, slot, owner);
+    : redirection(clientView(client), slot, owner);
 }

@@ -12,8 +12,15 @@ import type { CommandContext } from "../context/context.ts";
 
 /** As in Redis, an ID has 40 hexadecimal digits. */
 const ID_DIGITS = 40;
+const CLUSTER_DOWN = "CLUSTERDOWN The cluster is down";
 
-export function replySlots({ reply }: CommandContext, { groups }: GroupFacts): void {
+/**
+ * Replies with an error instead of a map that is empty or about to be completed. Clients then ask
+ * another node, whereas some keep a map with holes for ever.
+ */
+export function replySlots({ reply }: CommandContext, { groups, isSettling }: GroupFacts): void {
+  const isServed = groups.some((group) => group.slots.length > 0 && hasPrimary(group));
+  if (isSettling === true || !isServed) return reply.error(CLUSTER_DOWN);
   const ranges = groups.filter(hasPrimary)
     .flatMap((group) => group.slots.map((range) => ({ range, members: servingNodes(group) })))
     .sort((a, b) => a.range[0] - b.range[0]);

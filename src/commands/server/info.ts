@@ -131,13 +131,13 @@ function expirySettingLines({ services }: CommandContext): InfoLine[] {
   ];
 }
 
-function replicationLines({ services }: CommandContext): InfoLine[] {
-  if (services.cluster !== null) return nodeReplicationLines(services.cluster);
+function replicationLines(c: CommandContext): InfoLine[] {
+  if (c.services.cluster !== null) return nodeReplicationLines(c);
   return [
     ["role", "master"],
     ["connected_slaves", 0],
     ["master_failover_state", "no-failover"],
-    ["master_replid", services.runId],
+    ["master_replid", c.services.runId],
     ["master_replid2", "0".repeat(40)],
     ["master_repl_offset", 0],
     ["second_repl_offset", -1],

@@ -5,13 +5,14 @@ import {
   isLeading,
   STARTING_FACTS,
 } from "../../process/shared_cluster_state.ts";
+import { clientView } from "../cluster/client_view.ts";
 import type { CommandContext } from "../context/context.ts";
 import { type Command, defineCommand } from "../define_command.ts";
 
 /** ROLE */
 function role(c: CommandContext): void {
   const { cluster } = c.services;
-  if (cluster !== null) return groupRole(c, cluster.facts ?? STARTING_FACTS);
+  if (cluster !== null) return groupRole(c, clientView(c) ?? STARTING_FACTS);
   c.reply.array(3);
   c.reply.bulkText("master");
   c.reply.integer(0);

@@ -47,7 +47,7 @@ function vecget(c: CommandContext): void {
 }
 
 function* readVectors(
-  { runners, services, isInTransaction }: CommandContext,
+  { runners, services, session, isInTransaction }: CommandContext,
   reader: VectorReader,
   slot: number,
 ): WaitingWork<Finish> {
@@ -56,7 +56,7 @@ function* readVectors(
     if (services.diskReader && !isInTransaction) yield* reader.readFromDisk(services.diskReader);
     // Check the slot after reading. A migrated slot's keys are deleted only after it has moved, so
     // the keys were complete if the slot is still here.
-    const rejection = movedAwayError(services.cluster, slot);
+    const rejection = movedAwayError({ services, session }, slot);
     if (rejection !== null) return (reply) => reply.error(rejection);
     if (isDone) break;
   }

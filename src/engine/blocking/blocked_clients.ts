@@ -139,9 +139,9 @@ export class BlockedClients {
    * Unblocks each client with the error that `errorOf` returns for its keys, if any. Coalesced
    * reads are left alone.
    */
-  refuse(errorOf: (keys: readonly Uint8Array[]) => string | null): void {
-    for (const { wait, keys } of [...this.#byTicket.values()]) {
-      const error = wait.isRetry ? null : errorOf(keys);
+  refuse(errorOf: (keys: readonly Uint8Array[], session: Session) => string | null): void {
+    for (const { wait, keys, session } of [...this.#byTicket.values()]) {
+      const error = wait.isRetry ? null : errorOf(keys, session);
       if (error !== null) wait.cancel((reply) => reply.error(error));
     }
   }

@@ -13,7 +13,10 @@ export function withOwnerLocation(
   const candidates = owner === null
     ? facts?.members
     : facts?.groups.flatMap(({ members }) => members).filter(({ address }) => address === owner);
-  const http = candidates?.find(isLeading)?.http;
+  const primary = candidates?.find(isLeading);
+  // A request keeps its scheme. Older nodes announce only their HTTP address.
+  const isSecure = url.startsWith("https:") && primary?.ports !== undefined;
+  const http = isSecure ? primary.ports!.https : primary?.http;
   if (http === undefined) {
     return problem("unavailable", `${owner ?? "the primary"} owns the key but is unreachable`);
   }

@@ -8,9 +8,11 @@ import {
   type LogReader,
   REFUSED,
   type ReplicationLog,
+  UNKNOWN,
 } from "../../../src/cluster/replication/replication_log.ts";
 import type { MigrationRequest } from "../../../src/cluster/migration/migration_messages.ts";
 import { SLOT_OWNED } from "../../../src/cluster/migration/slot_table.ts";
+import type { Heartbeat } from "../../../src/cluster/replication/membership.ts";
 import { Node } from "../../../src/cluster/node.ts";
 import { BlockedKeyNotifier } from "../../../src/cluster/replication/blocked_key_notifier.ts";
 import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
@@ -37,14 +39,17 @@ const RING_BYTES = 2 ** 20;
 const RECORD_BYTES_MAX = 100_000;
 const KEY_BYTES_MAX = 1024;
 
-/** A log that never fails. */
+/** A log that loses nothing. */
 class ListLog implements ReplicationLog {
   readonly fullReason = "";
   readonly #records: Uint8Array[] = [];
   #grown: (() => void)[] = [];
 
+  constructor(readonly cluster: LocalCluster) {}
+
   async append(expected: number, bytes: Uint8Array): Promise<number> {
     await new Promise((resolve) => setTimeout(resolve, 0));
+    if (this.cluster.isLogDown) return UNKNOWN;
     if (expected !== this.#records.length) return REFUSED;
     this.#records.push(bytes.slice());
     for (const tell of this.#grown.splice(0)) tell();
@@ -82,6 +87,10 @@ export class LocalCluster implements AsyncDisposable {
   readonly #logs = new Map<number, ListLog>();
   /** Called before each request between groups. It may delay the request. */
   beforeRequest: (request: MigrationRequest) => Promise<void> | void = () => {};
+  /** Returns the heartbeat as its receiver gets it, or null to lose it. */
+  carry: (heartbeat: Heartbeat) => Heartbeat | null = (heartbeat) => heartbeat;
+  /** Appends time out while this is set. */
+  isLogDown = false;
   /** Holds the scans of migrations. */
   readonly disk = new SimulatedDisk();
 
@@ -94,7 +103,7 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   add(group: number, ...flags: readonly string[]): LocalNode {
-    const log = this.#logs.get(group) ?? new ListLog();
+    const log = this.#logs.get(group) ?? new ListLog(this);
     this.#logs.set(group, log);
     const node = new LocalNode(this, group, log, this.nodes.length, flags);
     this.nodes.push(node);
@@ -159,6 +168,7 @@ export class LocalNode {
       id: `${index}`,
       address: `10.0.0.1:${7001 + index}`,
       http: null,
+      ports: { plain: `10.0.0.1:${7001 + index}` },
       name: "test",
       group,
       log,
@@ -202,13 +212,22 @@ export class LocalNode {
         }
         return null;
       },
+      askToSwitch: async (_, request) => {
+        const answers = cluster.nodes.map(({ node }) => node.switchOver.answer(request));
+        return (await Promise.all(answers)).find((answer) => answer !== null) ?? null;
+      },
+      awaitWorkers: () => Promise.resolve(true),
+      durability: () => null,
       evictFor: (bytes) => this.path.engine.makeRoom(bytes),
       announceSlots: (entries) => {
         for (const { node } of others()) node.onSlotTable(group, entries);
       },
       beat: (heartbeat) => {
         clusterState.slots.announceClock(0, 1, clock.nowMs());
-        for (const { node } of cluster.nodes) node.onHeartbeat(heartbeat, group);
+        const carried = cluster.carry(heartbeat);
+        if (carried !== null) {
+          for (const { node } of cluster.nodes) node.onHeartbeat(carried, group);
+        }
       },
       users: { read: () => users.text, change: (edit) => void users.load(edit(users.text)) },
       onUsersChanged: () => {},

@@ -62,7 +62,8 @@ export class NodeGroup implements AsyncDisposable {
   primary(nodes: readonly RunningServer[] = this.nodes): Promise<RunningServer> {
     return until(() => `a node leads\n${this.output}`, async () => {
       for (const node of nodes) {
-        const [role] = await ask(node, "ROLE").catch((error) => {
+        // A primary that steps down closes its connections.
+        const [role] = await ask(node, "ROLE").catch(() => ask(node, "ROLE")).catch((error) => {
           throw new Error(`a node has ended: ${error}\n${this.output}`);
         }) as string[];
         if (role === "master") return node;

@@ -95,6 +95,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     clusterGroup: 1,
     clusterName: "main",
     clusterAnnounce: null,
+    clusterAnnounceTls: null,
     clusterCredentials: null,
     clusterDomain: null,
     clusterMaxBytes: null,

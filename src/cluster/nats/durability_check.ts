@@ -1,0 +1,111 @@
+// Checks whether NATS keeps acknowledged writes through the loss of a machine.
+//
+// That needs servers of version 2.12 or later, three copies, and `sync_interval: always`. NATS shows
+// the last only to its system account, so it is not checked.
+import type { NatsConnection } from "@nats-io/transport-node";
+import { counted } from "../../config/counted.ts";
+import type { Durability } from "../../process/shared_cluster_state.ts";
+import { REPLICAS } from "./managed_stream.ts";
+
+/** In earlier versions, a server that has lost its disk can help to elect an outdated leader. */
+const SAFE_VERSION = "2.12.0";
+/** Earlier versions can lose whole streams in a crash. */
+const USABLE_VERSION = "2.10.23";
+/** Every server answers this for any account, and names its version in the reply. */
+const PING_SERVERS = "$SYS.REQ.ACCOUNT.PING.CONNZ";
+const PING_MS = 1000;
+/** Servers are upgraded, and streams get their copies, while a node runs. */
+const CHECK_MS = 30_000;
+
+export interface DurabilityOptions {
+  readonly connection: NatsConnection;
+  /** Returns the lowest number of copies among the group's streams. Throws on failure. */
+  copies(): Promise<number>;
+  serverLog(level: "info" | "warning", text: string): void;
+}
+
+export class DurabilityCheck {
+  result: Durability;
+  readonly #options: DurabilityOptions;
+  /** False if the account's permissions forbid the ping. */
+  #mayPing = true;
+
+  /** Starts with the connected server and the known number of copies, and logs the result. */
+  constructor(options: DurabilityOptions, copies: number) {
+    this.#options = options;
+    this.result = assessDurability([options.connection.info?.version ?? ""], copies);
+    this.#report();
+  }
+
+  /** Asks all servers now, and again periodically. */
+  start(): void {
+    void this.refresh();
+    const timer = setInterval(() => void this.refresh(), CHECK_MS);
+    void this.#options.connection.closed().then(() => clearInterval(timer));
+  }
+
+  async refresh(): Promise<void> {
+    const before = this.result;
+    const copies = await this.#options.copies().catch(() => before.copies);
+    const versions = await this.#askVersions();
+    this.result = assessDurability(versions.length > 0 ? versions : [before.natsVersion], copies);
+    if (`${this.result.risks}` !== `${before.risks}`) this.#report();
+  }
+
+  async #askVersions(): Promise<string[]> {
+    const { connection } = this.#options, { info } = connection;
+    const versions = info === undefined ? [] : [info.version];
+    if (!info?.cluster || !this.#mayPing) return versions;
+    try {
+      const options = { strategy: "timer", maxWait: PING_MS } as const;
+      for await (
+        const reply of await connection.requestMany(PING_SERVERS, '{"limit":1}', options)
+      ) {
+        const version = reply.json<{ server?: { ver?: string } }>().server?.ver;
+        if (version !== undefined) versions.push(version);
+      }
+    } catch (error) {
+      this.#mayPing = !/permission/i.test(String(error));
+    }
+    return versions;
+  }
+
+  #report(): void {
+    const { serverLog } = this.#options, { risks, natsVersion, copies } = this.result;
+    if (risks.length > 0) {
+      serverLog(
+        "warning",
+        `the loss of a machine can lose acknowledged writes: ${risks.join("; ")}`,
+      );
+    } else {
+      serverLog(
+        "info",
+        `NATS ${natsVersion} keeps ${copies} copies: acknowledged writes survive the loss of a ` +
+          "machine if every NATS server has sync_interval: always, which this node cannot check",
+      );
+    }
+  }
+}
+
+export function assessDurability(versions: readonly string[], copies: number): Durability {
+  const natsVersion = versions.reduce((a, b) => rankOf(a) <= rankOf(b) ? a : b), risks = [];
+  if (rankOf(natsVersion) < rankOf(SAFE_VERSION)) {
+    const crash = rankOf(natsVersion) < rankOf(USABLE_VERSION)
+      ? " and can lose data in a crash"
+      : "";
+    risks.push(`NATS ${natsVersion} is older than 2.12${crash}`);
+  }
+  if (copies < REPLICAS) {
+    risks.push(
+      `JetStream keeps ${
+        counted(copies, "copy", "copies")
+      } until ${REPLICAS} NATS servers are available`,
+    );
+  }
+  return { natsVersion, copies, risks };
+}
+
+function rankOf(version: string): number {
+  const [major = 0, minor = 0, patch = 0] = version.split(/[.-]/).map((part) => Number(part) || 0);
+  return major * 1e6 + minor * 1e3 + patch;
+}

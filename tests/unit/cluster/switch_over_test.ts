@@ -1,0 +1,136 @@
+// suite: test
+// Planned switch-overs between in-process nodes, with a fault at each step.
+import assert from "node:assert/strict";
+import type { Heartbeat } from "../../../src/cluster/replication/membership.ts";
+import { LocalCluster, type LocalNode } from "../../support/engine/local_node.ts";
+import { until } from "../../support/polling.ts";
+import { concurrently } from "../../support/servers/node_group.ts";
+
+// Waits on shared memory outlive a test.
+const OPTIONS = { sanitizeOps: false, sanitizeResources: false };
+
+const isPrimary = ({ node }: LocalNode) => node.member.role === "primary";
+const isHeld = ({ path }: LocalNode) => path.engine.services.settings.isHeld;
+const promote = ({ node }: LocalNode, isForced = false) => node.switchOver.promote(isForced);
+const isOffer = ({ handover }: Heartbeat) => handover?.clockMs !== undefined;
+
+/** Returns the primary first. It has a write that is not committed yet. */
+async function start(cluster: LocalCluster, count = 2): Promise<LocalNode[]> {
+  const nodes = Array.from({ length: count }, () => cluster.add(1));
+  await until(
+    "all are ready",
+    () => nodes.every(({ isReady }) => isReady) && nodes.some(isPrimary),
+  );
+  nodes.sort((a, b) => Number(isPrimary(b)) - Number(isPrimary(a)));
+  assert.equal(nodes[0].run("incr a"), ":1\r\n");
+  return nodes;
+}
+
+/** One node is primary, has the first write, and replicates another. */
+async function works(nodes: readonly LocalNode[]): Promise<void> {
+  await until("one is primary", () => nodes.filter(isPrimary).length === 1 && !nodes.some(isHeld));
+  assert.equal(nodes.find(isPrimary)!.run("incr a"), ":2\r\n");
+  await until(
+    "all have the write",
+    () => nodes.every((node) => node.run("get a") === "$1\r\n2\r\n"),
+  );
+}
+
+async function twoAtOnce(): Promise<void> {
+  await using cluster = new LocalCluster();
+  const nodes = await start(cluster, 3), [old, , last] = nodes;
+  // As by a reply that waits for a commit, when the lease is gone.
+  cluster.carry = (heartbeat) => {
+    if (isOffer(heartbeat) && isPrimary(old)) old.clusterState.ring!.mark();
+    return heartbeat;
+  };
+  const results = await Promise.all([last, nodes[1], last].map((node) => promote(node)));
+  assert.deepEqual(results, [null, "INPROG Failover already in progress", null]);
+  assert.ok(isPrimary(last));
+  await works(nodes);
+  assert.equal(old.clusterState.facts!.loads, 0, "the former primary has reloaded");
+}
+
+async function olderPeer(): Promise<void> {
+  await using cluster = new LocalCluster();
+  cluster.carry = ({ canSwitch: _, ...heartbeat }) => heartbeat;
+  const nodes = await start(cluster), [primary, replica] = nodes;
+  const older = /^ERR the node at 10.0.0.1:700. runs an older version.*upgrade it first$/;
+  for (const isForced of [false, true]) assert.match((await promote(replica, isForced))!, older);
+  assert.match((await replica.node.switchOver.request(1))!, older);
+  const request = { primary: `${cluster.nodes.indexOf(primary)}` };
+  assert.match((await primary.node.switchOver.answer(request))!.error!, older);
+  assert.ok(isPrimary(primary));
+  await works(nodes);
+}
+
+async function laggingReplica(): Promise<void> {
+  await using cluster = new LocalCluster();
+  const nodes = await start(cluster), [primary, replica] = nodes, { last } = replica.node.member;
+  let wasHeld = false;
+  cluster.carry = (heartbeat) => {
+    wasHeld ||= isHeld(primary);
+    return heartbeat.role === "replica" ? { ...heartbeat, last } : heartbeat;
+  };
+  await primary.committed();
+  assert.match((await promote(replica))!, /has failed: the replica has not caught up$/);
+  assert.ok(isPrimary(primary) && !wasHeld);
+  await works(nodes);
+}
+
+async function lostOffer(): Promise<void> {
+  await using cluster = new LocalCluster();
+  const nodes = await start(cluster), [primary, replica] = nodes;
+  let offer: Heartbeat | undefined, written: Promise<string> | undefined;
+  cluster.carry = (heartbeat) => {
+    if (!isOffer(heartbeat)) return heartbeat;
+    offer = heartbeat;
+    written ??= primary.path.lateReplies("set held 1\r\n");
+    return null;
+  };
+  assert.match((await promote(replica))!, /has failed: the replica has not taken over$/);
+  primary.path.engine.followCluster();
+  assert.equal(await written, "", "a command has run while the replica could take over");
+  replica.node.onHeartbeat(offer!);
+  await works(nodes);
+  assert.ok(isPrimary(primary), "a late offer was taken");
+}
+
+async function lostLog(): Promise<void> {
+  await using cluster = new LocalCluster();
+  const nodes = await start(cluster), [primary, replica] = nodes;
+  let isWithdrawn = false;
+  cluster.carry = (heartbeat) => {
+    if (isOffer(heartbeat)) cluster.isLogDown = true;
+    else isWithdrawn ||= cluster.isLogDown && heartbeat.role === "primary";
+    return heartbeat;
+  };
+  const result = promote(replica);
+  await until("the offer is withdrawn", () => isWithdrawn);
+  assert.ok(isHeld(primary), "the claim may still commit, so no write may be acknowledged");
+  cluster.carry = (heartbeat) => heartbeat;
+  cluster.isLogDown = false;
+  assert.equal(await result === null, isPrimary(replica));
+  await works(nodes);
+}
+
+async function deadPrimary(): Promise<void> {
+  await using cluster = new LocalCluster();
+  const [primary, ...replicas] = await start(cluster, 3);
+  await primary.committed();
+  await primary.node.leave(0);
+  assert.match((await promote(replicas[1]))!, /^ERR Master is down or failed, .* FORCE$/);
+  // The other replica would go first.
+  assert.equal(await promote(replicas[1], true), null);
+  await works(replicas);
+}
+
+Deno.test("a switch-over loses no write", OPTIONS, (test) =>
+  concurrently(test, {
+    "a replica that lags is rejected without holding commands": laggingReplica,
+    "of two requests at once, the first wins": twoAtOnce,
+    "an older peer causes an error": olderPeer,
+    "the primary resumes if the replica does not claim": lostOffer,
+    "commands stay held while the log cannot decide": lostLog,
+    "FORCE chooses the successor of a dead primary": deadPrimary,
+  }));
