@@ -35,7 +35,7 @@ export type Kind =
   | typeof CHANGE_ALL
   | typeof READ_ALL;
 
-/** What is prefetched for a hash command: the field that argument 2 names, or all fields. */
+/** The values of `prefetch` for a hash command: the field that argument 2 names, or all fields. */
 export const ONE_FIELD = 1;
 export const ALL_FIELDS = 2;
 

@@ -6,7 +6,8 @@ import type { CommandContext } from "./context/context.ts";
 const SECONDS_MAX = INT64_MAX / 1000n;
 const SECONDS_MIN = INT64_MIN / 1000n;
 /**
- * Arguments below this give a result under 2^53, which is exact. Larger ones are parsed as BigInt.
+ * Time arguments below this limit give a result under 2^53, which a number holds exactly. Larger
+ * ones are parsed as BigInt.
  */
 const EXACT_MAX = 2 ** 42;
 

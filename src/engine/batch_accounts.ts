@@ -21,15 +21,18 @@ import { COMMANDS } from "../commands/table.ts";
 import { ALONE_FROM, QUEUED } from "./command_numbers.ts";
 
 /**
- * After this many batches only every eighth is timed, with a weight of eight. Two clock reads cost
- * 0.2 to 0.4 µs.
+ * The first this many batches are all timed. After that only every eighth is, and it counts eight
+ * times, because two clock reads cost 0.2 to 0.4 µs.
  */
 const TIMED_ALWAYS = 4096;
 const TIMED_EVERY = 8;
-/** Lookups by namespace cost 0.3 µs per key, so they are sampled, in batches that are not timed. */
+/**
+ * Hits and misses are counted by namespace in only one of this many batches, because that costs 0.3
+ * µs per key. LOOKUPS_PHASE selects a batch that is not timed.
+ */
 const LOOKUPS_EVERY = 32;
 const LOOKUPS_PHASE = 4;
-/** With a slow log threshold below this, each command is timed alone. */
+/** If the slow log's threshold is lower than this, each command is timed individually. */
 const FINE_SLOW_LOG_US = 1000;
 /**
  * The maximum number of short scripts that are timed together. A clock read takes a tenth of a
@@ -63,30 +66,28 @@ export class BatchAccounts {
   /** The total time of the batch's commands that were timed alone. */
   #aloneMs = 0;
   #aloneCount = 0;
-  /** The part of `#aloneMs` that belongs to commands that always run alone, such as INFO. */
+  /** The part of `#aloneMs` spent in commands that are expected to be slow, such as INFO. */
   #expectedMs = 0;
-  /** The preceding scripts that will be timed together with the next command. */
+  /** The number of short scripts that have just run, and will be timed with the next command. */
   #shortCount = 0;
   readonly #isAlone = new Uint8Array(BATCH_COMMANDS_MAX);
-  /** The batch's commands that were rejected. */
+  /** For each command of the batch, 1 if it was rejected. */
   readonly #isRejected = new Uint8Array(BATCH_COMMANDS_MAX);
   #rejectedCount = 0;
-  /**
-   * The index of the first command that is not in the slow log yet (initially -1), and its start
-   * time.
-   */
+  /** The index of the first command not yet considered for the slow log, or −1 initially. */
   #unloggedFrom = -1;
+  /** The time at which command `#unloggedFrom` started. */
   #unloggedSinceMs = 0;
-  /** For `flush()`: the current batch, its first command, and the last command that ran alone. */
+  /** The running batch. `beginAlone()` saves it and the next three fields for `flush()`. */
   #batch!: RequestBatch;
   #numberOf!: Int16Array;
+  /** The index of the first command that the engine was asked to run. */
   #from = 0;
+  /** The index of the command that `beginAlone()` was last called for. */
   #running = 0;
-  /**
-   * The index of the first uncounted command, and the number of grouped commands before it whose
-   * time is already recorded.
-   */
+  /** The index of the batch's first command that has not been counted yet. */
   #countedTo = 0;
+  /** The number of commands that ran in groups and whose time is already recorded. */
   #countedGrouped = 0;
   /** The last error that a call from the running script received. */
   #scriptError: string | null = null;
@@ -148,14 +149,15 @@ export class BatchAccounts {
     if (this.#unloggedFrom === command) return this.#unloggedSinceMs;
     this.#shortCount = 0;
     const nowMs = performance.now();
-    // The command may read the slow log, which must have the earlier commands.
+    // Log the earlier commands now, because this command may read the slow log.
     if (this.logsAll) this.#logUpTo(c.session, c.batch, numberOf, from, command, nowMs);
     return this.#unloggedSinceMs = nowMs;
   }
 
   /**
-   * Counts the commands before the running one, which must run alone, with their errors and
-   * lookups. INFO and STATS call this, also from a transaction or script.
+   * Adds the batch's earlier commands, with their errors and lookups, to the metrics now. INFO and
+   * STATS call this, also from a transaction or script. The running command must have been started
+   * with `beginAlone()`.
    */
   flush(c: CommandContext, silent: ReplyWriter): void {
     const { counters } = this.metrics, from = this.#from, next = this.#running;
@@ -188,8 +190,8 @@ export class BatchAccounts {
   }
 
   /**
-   * Call after a script that was certainly fast. Returns true if it will be timed together with the
-   * next command, which is a script too. Otherwise call `noteAlone()`.
+   * Call after a script that is known to have been fast. Returns true if the next command is a
+   * script too, and both will be timed together. If this returns false, call `noteAlone()`.
    */
   noteShort(
     batch: RequestBatch,
@@ -211,8 +213,8 @@ export class BatchAccounts {
   }
 
   /**
-   * Call after a command that ran alone, possibly after short scripts. The command and those
-   * scripts share the elapsed time equally, unless that time is long and `isShort` is false.
+   * Records the time of a command that ran alone. Any short scripts just before it share that time
+   * equally with it. If the time is long and `isShort` is false, this command gets all of it.
    */
   noteAlone(
     c: CommandContext,
@@ -335,8 +337,8 @@ export class BatchAccounts {
   }
 
   /**
-   * Reports a command that has run to the monitors, in the database in which it ended, as Redis
-   * does.
+   * Reports a command that has run to MONITOR clients. As in Redis, the line shows the database
+   * that is selected after the command.
    */
   noteMonitored(c: CommandContext, index: number, number: number, isInScript = false): void {
     const command = TABLE[number];
@@ -378,9 +380,10 @@ export class BatchAccounts {
       elapsedMs = nowMs - this.#startMs;
       this.#logUpTo(session, batch, numberOf, from, next, nowMs);
     } else if (this.#isTimed) elapsedMs = performance.now() - this.#startMs;
-    // If the wall clock has stepped during the batch, this reports one slow command.
+    // An untimed batch uses the wall clock, so a clock step may be reported as one slow command.
     else elapsedMs = groupedCount > 0 ? wallMs() - toWallMs(this.#nowMs) : 0;
-    // Only an unexplained delay is a reason to time each command of the next batch.
+    // After a slow batch, each command of the next one is timed. Commands that are expected to be
+    // slow do not count toward that.
     this.#wasSlow = elapsedMs - this.#expectedMs >= SLOW_BATCH_MS;
     const groupedMs = groupedCount > 0 ? Math.max(0, elapsedMs - this.#aloneMs) / groupedCount : 0;
     this.#count(session, numberOf, from, next, groupedCount, groupedMs * 1e6);
@@ -463,7 +466,10 @@ export class BatchAccounts {
     if (timed > 0) commands.observe(number, groupedNs, timed, this.#weight);
   }
 
-  /** Logs one command of a slow batch if the mean time of its grouped commands is long. */
+  /**
+   * For a slow batch: reports the first command that ran in a group as having taken `groupedMs`,
+   * the mean time of such commands. It enters the slow log if that exceeds the threshold.
+   */
   #logSlowGroup(
     session: Session,
     batch: RequestBatch,

@@ -45,7 +45,7 @@ export interface KeyService {
   postpone(): void;
 }
 
-/** One per worker. */
+/** Runs write commands under their locks. One per worker. */
 export class ChangeRunner {
   /** Serves blocked clients. The engine sets it later, because it depends on this runner. */
   keys!: KeyService;
@@ -58,7 +58,7 @@ export class ChangeRunner {
   readonly #store: Store;
   readonly #effects: EffectLog | null;
   readonly #admission: Admission;
-  /** The number of each command of the batch. */
+  /** For each request of the batch, its command's index in the command table. */
   readonly #numbers: Int16Array;
   readonly #reservation: MemoryReservation;
   readonly #metrics: WorkerMetrics;
@@ -138,7 +138,8 @@ export class ChangeRunner {
     store.unlockWrite(shard);
     this.#countGroup(group);
     if (c.retry.isRequested) {
-      // A staged block may be the only copy of a value, so such a command cannot be restarted.
+      // Wait only if nothing is staged. Waiting restarts the command and frees its staged blocks,
+      // which may hold the only copy of a value.
       if (c.staging.isEmpty && this.#waitsForLogSpace()) {
         c.reply.rewind();
         c.retry.clear();
@@ -207,8 +208,8 @@ export class ChangeRunner {
   }
 
   /**
-   * Lets a write that is not `denyoom` exceed `maxmemory`. For RENAME and MOVE the excess is a
-   * loan, which ends when the source is freed.
+   * Lets a write that is not `denyoom` exceed `maxmemory`. RENAME and MOVE briefly hold a value
+   * twice, so their excess is recorded as a loan, which ends when the source is freed.
    */
   #allowOverdraft(command: Command): void {
     if (command.deniesOom) return;
@@ -217,8 +218,8 @@ export class ChangeRunner {
   }
 
   /**
-   * Frees the source of a move, or a failed copy, immediately. With lazy freeing, other keys would
-   * be evicted meanwhile.
+   * Frees the source of a move, or the remains of a failed copy, at once. If they were freed
+   * lazily, other keys would be evicted in the meantime.
    */
   #releaseMemory(command: Command): void {
     const c = this.#context,
@@ -249,7 +250,7 @@ export class ChangeRunner {
         if (preparations++ === CHANGE_TRIES_MAX) return;
         if (!this.#provide(command)) return;
       }
-      // Discarding the reply of GETSET unpins the old value, whose shard is locked.
+      // Discarding the reply of GETSET unpins the old value, which locks its shard a second time.
       if (c.isLocked && !c.isInTransaction) this.#shards.within(() => c.reply.rewind());
       else c.reply.rewind();
       c.retry.clear();
@@ -287,8 +288,8 @@ export class ChangeRunner {
     const { retry, staging } = this.#context;
     if (retry.needsLogSpace) return this.#reservation.admitMore();
     if (retry.needsDisk) return this.disk!.evictRequested();
-    // With one key, the staged block may hold an argument. With several keys it holds a result,
-    // which is computed again.
+    // Keep the staged block of a single-key command, because it may hold an argument. That of a
+    // multi-key command holds a result, which the retry computes again.
     if (command.kind !== CHANGE) staging.discard();
     return retry.prepare();
   }
@@ -309,7 +310,7 @@ export class ChangeRunner {
    */
   #waitForDisk(command: Command): void {
     const c = this.#context;
-    // A block that a value was received into stays with its connection.
+    // Do not free the block into which an argument was received. The connection still owns it.
     c.staging.restore(c.staging.take().filter(({ block }) => block !== c.batch.stagedValue));
     c.reply.rewind();
     c.retry.clear();
@@ -330,10 +331,7 @@ export class ChangeRunner {
     return !hasFailed;
   }
 
-  /**
-   * Starts a wait and returns true if the WAL has no space for evictions. Call it before keys of
-   * any shard may be evicted.
-   */
+  /** Reserves WAL space for evictions. If there is none, starts a wait and returns true. */
   #waitsForLogSpace(): boolean {
     if (this.#reservation.admitsRemovals(this.#reservation.logBytes)) return false;
     this.#context.wait = waitForLogSpace(this.#effects!);

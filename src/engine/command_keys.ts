@@ -8,7 +8,7 @@ export function keysOf({ batch, first, argCount }: CommandContext, command: Comm
   return findArguments(command.keys, batch, first, argCount);
 }
 
-/** Returns the position of the last key, for the kinds `*_EACH`, whose keys form one range. */
+/** Returns the position of the last key of a READ_EACH or CHANGE_EACH command. */
 export function lastKeyOf(c: CommandContext, command: Command): number {
   const { count, positions } = keysOf(c, command);
   return positions[count - 1];

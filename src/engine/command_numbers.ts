@@ -5,12 +5,12 @@ import { COMMANDS } from "../commands/table.ts";
 import { ARGUMENTS_TIMED_ALONE, KEYS_TIMED_ALONE } from "../limits.ts";
 import type { Family } from "../telemetry/history.ts";
 
-/** Replaces the number of a command that MULTI has queued. It is counted when it runs. */
+/** Stands in a batch for the number of a command that MULTI has queued. EXEC counts the command. */
 export const QUEUED = -2;
 
 export const COMMAND_NAMES: readonly string[] = COMMANDS.all.map(({ name }) => name);
 
-/** The argument count from which a command is timed individually, and so runs outside a group. */
+/** For each command, the least argument count at which it is timed alone instead of in a group. */
 export const ALONE_FROM: Int32Array = Int32Array.from(COMMANDS.all, (command) => {
   if (command.has("slow_with_count")) return 1 - command.arity;
   if (!command.isSlow) return ARGUMENTS_TIMED_ALONE;

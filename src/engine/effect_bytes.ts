@@ -3,18 +3,22 @@ import { KEY_BYTES_BOUND } from "../config/flags.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { INLINE_VALUE_BYTES_MAX, LONG_VALUE_BYTES_MAX } from "../store/store.ts";
 
-/**
- * The WAL size in addition to the arguments: an effect header per argument, and per command one
- * value that is not an argument.
- */
+/** The WAL size of an effect's header, which is allowed for once per argument. */
 const EFFECT_BYTES_PER_ARGUMENT = 32;
+/** WAL space for one short value that a command logs although it is not an argument. */
 const EFFECT_BYTES_PER_COMMAND = INLINE_VALUE_BYTES_MAX + 256;
-/** Up to this total length the bound simply includes all arguments. Above it, each is examined. */
+/**
+ * Arguments up to this total length are counted in full, without looking at each one. In a longer
+ * command, those that the WAL only refers to are left out.
+ */
 const EFFECT_BYTES_GUESSED_MAX = 262_144;
 /** Arguments up to this length are copied into the ring. */
 const COPIED_BYTES_MAX = Math.max(KEY_BYTES_BOUND, LONG_VALUE_BYTES_MAX);
 
-/** Returns the bound for a command whose arguments are consecutive in the batch's buffer. */
+/**
+ * Returns an upper bound on the WAL size of a command whose arguments are consecutive in the
+ * batch's buffer.
+ */
 export function effectBytes(batch: RequestBatch, first: number, argCount: number): number {
   const { argStart, argEnd } = batch;
   const bytes = argEnd[first + argCount - 1] - argStart[first] +
@@ -24,7 +28,7 @@ export function effectBytes(batch: RequestBatch, first: number, argCount: number
     : scatteredEffectBytes(batch, first, argCount);
 }
 
-/** The part of a command's bound that does not depend on the lengths of its arguments. */
+/** Returns the WAL space that a command may need in addition to the bytes of its arguments. */
 export function fixedBytes(argCount: number): number {
   return argCount * EFFECT_BYTES_PER_ARGUMENT + EFFECT_BYTES_PER_COMMAND;
 }
@@ -45,7 +49,10 @@ export function scatteredEffectBytes(
   return sum + fixedBytes(argCount);
 }
 
-/** Returns the length of a value that was received into a block but will be stored in a record. */
+/**
+ * Returns the length of an argument that was received into a block, if it is short enough to be
+ * copied into the WAL ring. Otherwise returns 0.
+ */
 function receivedBytes(batch: RequestBatch, first: number, argCount: number): number {
   const { stagedArg, stagedValue } = batch;
   if (stagedArg < first || stagedArg >= first + argCount) return 0;
@@ -70,7 +77,9 @@ export function queuedEffectBytes(
   return hasSmallEffects ? bytes - EFFECT_BYTES_PER_COMMAND + SHORT_EFFECT_BYTES : bytes;
 }
 
-/** Returns the disk space of large arguments, which the ring only refers to. */
+/**
+ * Returns the size of the large arguments, which take space in the WAL file but not in its ring.
+ */
 export function referredBytes(batch: RequestBatch, first: number, argCount: number): number {
   const { argStart, argEnd, stagedArg, stagedValue } = batch, last = first + argCount - 1;
   const bytes = argEnd[last] - argStart[first];

@@ -16,7 +16,7 @@ interface Key extends EffectKey {
 }
 
 export class EvictionLog implements VictimSink {
-  /** The space that the running command has reserved, which evictions must not use. */
+  /** The WAL space that the running command has reserved, which evictions must not use. */
   keptBytes = 0;
   nowMs = 0;
 

@@ -26,7 +26,7 @@ export interface EvictionParts {
 /** Returns the periodic task that runs the slices. */
 export function evictionTask(parts: EvictionParts): Task {
   const { shards, workerIndex, workerCount } = parts, count = shards.length;
-  // The shard at which the next slice starts, and the shards that remain in the current pass.
+  // The shard at which the next slice starts, and the number of shards left in this pass.
   let shardNumber = workerIndex, left = 0;
   let activity = NaN, skippedMs = 0;
   return () => {

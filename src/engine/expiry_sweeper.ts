@@ -40,8 +40,9 @@ export interface SweeperParts {
   readonly counters: Float64Array;
   readonly workerIndex: number;
   readonly workerCount: number;
-  /** The clock for expiry times, and a monotonic one for durations. */
+  /** The clock that expiry times refer to. */
   readonly nowMs: () => number;
+  /** A monotonic clock, for durations. */
   readonly elapsedMs: () => number;
   /** Calls back once, after the worker has polled its sockets and served the ready ones. */
   readonly onTurnEnd: (callback: () => void) => void;
@@ -51,7 +52,8 @@ export interface SweeperParts {
 
 export class ExpirySweeper {
   /**
-   * True while expired keys remain on a busy worker, which must call `runBetween()` after batches.
+   * Whether a slice has left expired keys behind. The worker must then call `runBetween()` after
+   * each batch.
    */
   isWaiting = false;
 
@@ -59,16 +61,19 @@ export class ExpirySweeper {
   readonly #shards: readonly Shard[];
   /** The index of the shard at which the next slice starts. */
   #shard = 0;
-  /** The worker's command count at the last check, and when it last increased. */
+  /** The worker's command count at the last check. */
   #commands = 0;
+  /** The time at which the worker was last seen to have run commands. */
   #busyAtMs = -Infinity;
   #lateMsMax = 0;
   #windowFromMs = 0;
-  /** On a busy worker: the earliest time for the next slice, and the time when it is overdue. */
+  /** The earliest time for the next slice on a busy worker. */
   #nextAtMs = 0;
+  /** The time from which the next slice runs even if the worker has no idle moment. */
   #latestAtMs = 0;
-  /** Whether `#onTurnEnd()` is scheduled, and the worker's command count at that time. */
+  /** Whether `#onTurnEnd()` is scheduled. */
   #isScheduled = false;
+  /** The worker's command count when `#onTurnEnd()` was scheduled. */
   #turnCommands = 0;
   /** The time of the next cleanup of expired leases. */
   #leasesAtMs = 0;
@@ -123,8 +128,8 @@ export class ExpirySweeper {
   }
 
   /**
-   * Nothing expires during CLIENT PAUSE, or while the WAL is loaded, where a later effect may
-   * extend a TTL.
+   * Whether active expiry may run. It stops during CLIENT PAUSE, and while a log is replayed,
+   * because a later record may extend a TTL.
    */
   get #isOn(): boolean {
     const { settings, nowMs } = this.#parts;
@@ -148,15 +153,15 @@ export class ExpirySweeper {
     onSlice(tookMs);
     if (hasMore) counters[COUNTER.expirySlicesCut]++;
     this.isWaiting = hasMore;
-    // A slice that overran was probably preempted, so the excess does not lengthen the following
-    // pause.
+    // Compute the pause from little more than the planned length. A slice that took much longer was
+    // probably preempted by the operating system.
     const restMs = Math.min(tookMs, sliceMs + EXPIRY_SLICE_MS_MIN) * rest;
     this.#nextAtMs = endedMs + restMs;
     this.#latestAtMs = this.#nextAtMs + restMs;
     return hasMore;
   }
 
-  /** Returns the length of a slice on a busy worker. The later it starts, the longer it is. */
+  /** Returns the length of a slice on a busy worker. A slice that starts late is made longer. */
   #busySliceMs(nowMs: number, rest: number): number {
     const lateMs = this.isWaiting ? nowMs - this.#nextAtMs : 0;
     return Math.min(EXPIRY_SLICE_BUSY_MS_MAX, EXPIRY_SLICE_MS_MIN + Math.max(0, lateMs) / rest);

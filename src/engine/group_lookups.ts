@@ -7,14 +7,14 @@ import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { COMMANDS } from "../commands/table.ts";
 
-/** Packs two counts into one number, as `hits + misses * MISS`. */
+/** The factor by which two counts are packed into one number, as `hits + misses * MISS`. */
 const MISS = 2 ** 20;
 
 export class GroupLookups {
   readonly #accounts: BatchAccounts;
   /** The cumulative hits and misses after each lookup of the group. */
   readonly #after = new Float64Array(KEYS_PER_GROUP);
-  /** The cumulative counts before the lookup that is counted next. */
+  /** The running totals of hits and misses before the lookup that `#count()` handles next. */
   #hits = 0;
   #misses = 0;
 

@@ -13,7 +13,7 @@ import type { HeldShards } from "./held_shards.ts";
 import { notifyMisses } from "./miss_events.ts";
 import { noteReads } from "./read_notes.ts";
 
-/** One per worker. */
+/** Runs commands whose shards are already locked. One per worker. */
 export class HeldCommands {
   readonly #context: CommandContext;
   readonly #changes: ChangeRunner;

@@ -13,8 +13,8 @@ import { keysOf } from "./command_keys.ts";
 export class HeldShards {
   readonly #store: Store;
   /**
-   * The round in which each shard was last added. A shard is in the set if its entry equals
-   * `#round`.
+   * For each shard, the value of `#round` when it was last added. The shard is in the set if the
+   * two are still equal, so incrementing `#round` empties the set.
    */
   readonly #roundOf: Uint32Array;
   /** Each shard's sequence number at `beginRead()`. */

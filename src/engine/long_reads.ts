@@ -237,7 +237,7 @@ export class LongReader implements LongReads {
   }
 
   /**
-   * Whether this node is a replica, where changes from the replication log do not break watches.
+   * Whether this node is a replica. A watch there does not notice changes from the replication log.
    */
   get #isReplica(): boolean {
     return this.#context.runners.isReplica;

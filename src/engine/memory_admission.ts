@@ -10,10 +10,11 @@ import type { Store } from "../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { MemoryReservation } from "./memory_reservation.ts";
 
-/** How long eviction catches up before other clients are served. */
+/** Eviction works off an overdraft for this long at a time. Other clients are served in between. */
 const SLICE_MS = 2;
 /**
- * Scripts and transactions wait while eviction is behind by more than this fraction of the limit.
+ * Scripts and transactions wait for eviction while memory use exceeds the limit by more than this
+ * fraction.
  */
 const LAG_PART = 1 / 16;
 /** A write that waits for the disk thread checks memory at least this often. */
@@ -27,8 +28,8 @@ export class MemoryAdmission {
   readonly #reservation: MemoryReservation;
   readonly #metrics: WorkerMetrics;
   /**
-   * The state of memory at the start of the script or transaction. It applies until the first
-   * write.
+   * Whether memory was over the limit, with nothing to evict, when the script or transaction began.
+   * This field and the next two are reset by its first write.
    */
   #isFull = false;
   #hasHeadroom = true;
@@ -52,9 +53,9 @@ export class MemoryAdmission {
   }
 
   /**
-   * Call it before a script or transaction locks. It frees some of the overdraft and records the
-   * state of memory. Returns false if the caller must yield and call it again, because eviction is
-   * still catching up. A `storageError` rejects the same writes as full memory does.
+   * Call before a script or transaction locks. Evicts if memory is over the limit, and records
+   * whether memory is full. Returns false if eviction is still catching up, and the caller must
+   * then yield and call it again. If `storageError` is set, `denyoom` writes fail with that error.
    */
   beginAtomic(storageError: string | null): boolean {
     const account = this.#account;

@@ -22,20 +22,18 @@ import { keyHashesOf, keysOf } from "./command_keys.ts";
 import { CHANGE_ALL } from "../commands/command_definition.ts";
 
 /**
- * Enough WAL space for over a thousand evictions. Kept this small because an idle worker holds on
- * to its reservation.
+ * The WAL space reserved for logging evictions, which is enough for over a thousand. It is no
+ * larger because an idle worker holds on to its reservation.
  */
 const REMOVALS_RESERVED_BYTES = RECORDER_CREDIT_BYTES / 2;
-/**
- * The memory to free beyond a write's own size: the initial amount, and the maximum as a fraction
- * of the limit.
- */
+/** The memory that a write's first attempt frees beyond its own size. Each retry doubles it. */
 const SPARE_BYTES = 2 ** 15;
+/** The most memory that is freed beyond a write's own size, as a fraction of the limit. */
 const SPARE_PART = 1 / 4;
 /** Each failed attempt raises the estimate of a write's size by this fraction. */
 const ESTIMATE_STEP = 1 / 8;
 
-/** One per worker. */
+/** Gets memory and WAL space for writes, evicting if necessary. One per worker. */
 export class MemoryReservation {
   readonly evictor: Evictor;
   /** Logs evictions in the WAL, or null without a WAL. */
@@ -44,11 +42,11 @@ export class MemoryReservation {
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
   readonly #metrics: WorkerMetrics;
-  /**
-   * The memory that the running write needs, and whether it reads source keys, which must not be
-   * evicted. Both are set by `cannotFit()`.
-   */
+  /** The memory that the running write needs. Set by `cannotFit()`. */
   #neededBytes = 0;
+  /**
+   * Whether the running write reads source keys, which must not be evicted. Set by `cannotFit()`.
+   */
   #hasSources = false;
 
   constructor(context: CommandContext, effects: EffectLog | null, metrics: WorkerMetrics) {
@@ -68,7 +66,8 @@ export class MemoryReservation {
     const { evictionPolicy, isAdmitting } = settings;
     const kind = clockKindOf(evictionPolicy, isAdmitting);
     if (kind === BY_FREQUENCY) setCounting(settings.lfuLogFactor, settings.lfuDecayMinutes, nowMs);
-    // During a replay, removing a key whose TTL has passed must count as an eviction.
+    // Under CLIENT REPLAY no key may expire. With a time of 0, the evictor takes no key for
+    // expired, and counts each removal as an eviction.
     this.evictor.begin(evictionPolicy, settings.isReplaying ? 0 : nowMs, isAdmitting);
     this.evictor.useRules(settings.cacheRules);
     if (this.evictionLog !== null) {
@@ -80,7 +79,7 @@ export class MemoryReservation {
 
   // ---- WAL space --------------------------------------------------------------------------------
 
-  /** An upper bound on the effects of the running command. */
+  /** An upper bound on the WAL size of the running command's effects. */
   get logBytes(): number {
     const c = this.#context;
     return (c.isInTransaction ? scatteredEffectBytes : effectBytes)(c.batch, c.first, c.argCount);
@@ -177,7 +176,9 @@ export class MemoryReservation {
     return this.sparing(command, () => this.#reclaim(spareBytes, tries));
   }
 
-  /** Runs a function that may evict. Meanwhile the command's own keys are evicted last. */
+  /**
+   * Runs `make`, which may evict keys. During the call, the command's own keys are evicted last.
+   */
   sparing(command: Command, make: () => boolean): boolean {
     this.evictor.spared = this.#sparedKeys(command);
     const hasSucceeded = make();
@@ -200,8 +201,8 @@ export class MemoryReservation {
   }
 
   /**
-   * Whether the retry needs more memory than there would be if all other keys were evicted. The
-   * keys must be locked.
+   * Whether the write that requested a retry would not fit even if all other keys were evicted.
+   * Also records how much memory it needs. Its keys must be locked.
    */
   cannotFit(command: Command): boolean {
     const c = this.#context, { store, retry } = c;

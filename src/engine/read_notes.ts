@@ -21,8 +21,8 @@ export function noteReads(c: CommandContext, command: Command): void {
 }
 
 /**
- * Ends the effect of CLIENT CACHING, which applies to the next command or transaction other than
- * CLIENT itself. Call it after each command.
+ * Ends the effect of CLIENT CACHING. Call it after each command. The effect lasts for one command
+ * or transaction, not counting CLIENT commands.
  */
 export function endCaching({ session }: CommandContext, command: Command | null): void {
   const { tracking, transaction } = session;

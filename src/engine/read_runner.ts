@@ -29,7 +29,7 @@ const runGet = get, GROUP_MAX = READS_PER_GROUP, { READ, READ_ALL } = K;
 
 const pause: () => void = (Atomics as { pause?: () => void }).pause ?? (() => {});
 
-/** One per worker. */
+/** Runs read commands, if possible without a lock. One per worker. */
 export class ReadRunner {
   /** The disk cache, or null if it is off. Set by the engine. */
   disk: DiskTier | null = null;
@@ -42,8 +42,9 @@ export class ReadRunner {
   readonly #metrics: WorkerMetrics;
   readonly #shards: HeldShards;
   readonly #lookups: GroupLookups;
-  /** The shards of a group of reads, and their sequence numbers at its start. */
+  /** For each read of the running group, the number of its shard. */
   readonly #groupShard = new Int32Array(READS_PER_GROUP);
+  /** For each read of the running group, its shard's sequence number before the read. */
   readonly #groupBegun = new Int32Array(READS_PER_GROUP);
 
   constructor(
@@ -66,7 +67,8 @@ export class ReadRunner {
 
   /**
    * Runs a read and the reads that follow it, and validates them all with one Atomics operation at
-   * the end. Returns the index at which to continue. The last command may wait.
+   * the end. Returns the index at which to continue. The last of the commands may have set
+   * `c.wait`.
    */
   run(command: Command, next: number, count: number): number {
     const c = this.#context, store = this.#store, batch = c.batch, shards = this.#groupShard;
@@ -148,8 +150,9 @@ export class ReadRunner {
   }
 
   /**
-   * Reads until the handler asks for no more compressed values. `from` and `to` are the keys of a
-   * READ_EACH command. Returns false, without a reply, if it has requested values on disk.
+   * Runs the read, and repeats it after decompressing any values that the handler has requested.
+   * `from` and `to` are the keys of a READ_EACH command. Returns false, without a reply, if the
+   * handler has requested values on disk.
    */
   #readDecompressing(command: Command, from: number, to: number): boolean {
     const c = this.#context, values = c.decompressedValues, { hits, misses, count } = c;
@@ -329,8 +332,8 @@ export class ReadRunner {
   }
 
   /**
-   * Whether lookups are counted by namespace. Reads under CLIENT NO-TOUCH, such as the key
-   * browser's, are not, because they would count as saved model calls.
+   * Whether lookups are counted by namespace. Reads under CLIENT NO-TOUCH, such as those of the key
+   * browser, are left out, because each hit would be reported as a saved model call.
    */
   #notesLookups(): boolean {
     return this.#accounts.notesLookups && !this.#context.session.isNoTouch;

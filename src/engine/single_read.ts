@@ -29,10 +29,10 @@ export const UNSURE = -1;
 export const REJECTED = -2;
 
 /**
- * The key's offset in the buffer, and the gap before the value. The caller may put text around
- * both.
+ * The key's offset in `SingleReader.bytes`. The caller may write the start of its reply before it.
  */
 export const SINGLE_KEY_AT = 32;
+/** The free bytes between the key and the value, for the caller's text. */
 const SINGLE_VALUE_GAP = 11;
 /** The longest key that the fast path handles. Longer keys are rare. */
 const KEY_BYTES_MAX = 256;
@@ -44,7 +44,10 @@ const IS_SPECIAL = new Uint8Array(128).fill(1, 0, 32);
 for (const special of '"%&+?\\\x7f') IS_SPECIAL[special.charCodeAt(0)] = 1;
 
 export class SingleReader {
-  /** The key is at SINGLE_KEY_AT. After FOUND the value is `bytes[start..end)`. */
+  /**
+   * The buffer for the key, which starts at SINGLE_KEY_AT, and for the value. After FOUND, the
+   * value is `bytes[start..end)`.
+   */
   readonly bytes = new Uint8Array(
     SINGLE_KEY_AT + KEY_BYTES_MAX + SINGLE_VALUE_GAP + INLINE_VALUE_BYTES_MAX + TRAILER_BYTES,
   );
@@ -52,8 +55,9 @@ export class SingleReader {
   end = 0;
   /** Whether the value is ASCII that needs no escapes in JSON. */
   isPlain = false;
-  /** The expiry time, or 0 for none, and the time of the lookup. */
+  /** The key's expiry time, or 0 for none. */
   expiresAtMs = 0;
+  /** The time of the lookup. */
   nowMs = 0;
   /** The error reply, after REJECTED. */
   error = "";

@@ -8,7 +8,10 @@ import { MemberIndex } from "./member_index.ts";
 
 const QUOTE = 34, COLON = 58, BACKSLASH = 92, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
 const SLASH = 47, LETTER_U = 117;
-/** An object with more members is searched for duplicates afterwards, which takes less memory. */
+/**
+ * The most names of one object that are checked for duplicates while it is copied. A larger object
+ * is checked afterwards, which takes less memory.
+ */
 const HASHED_NAMES_MAX = 16_384;
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 
@@ -21,8 +24,8 @@ export class CompactJson {
   }
 
   /**
-   * Returns the bytes for storing inside `depth` containers. Throws a JsonError if the document
-   * would then be nested too deeply.
+   * Returns the text, to be stored `depth` levels deep in a document. Throws a JsonError if the
+   * document would then be nested too deeply.
    */
   at(depth: number): Uint8Array {
     if (depth + this.depth <= JSON_DEPTH_MAX) return this.bytes;

@@ -6,11 +6,14 @@ export type JsonType = "object" | "array" | "string" | "integer" | "number" | "b
 
 const QUOTE = 34, COMMA = 44, POINT = 46, BACKSLASH = 92, LETTER_E = 101;
 const OPEN_ARRAY = 91, CLOSE_ARRAY = 93, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
-/** Digits that a float64 always holds exactly. */
+/** Any integer with at most this many digits is exact as a float64. */
 const EXACT_DIGITS = 15;
 /** Up to this length a loop is faster than the decoder. */
 const SHORT_NUMBER_BYTES = 12;
-/** Longer arrays and objects are skipped with SIMD instructions, which cost a copy and a call. */
+/**
+ * The longest array or object that is skipped byte by byte. The SIMD code for longer ones needs a
+ * copy and a call.
+ */
 const SHORT_CONTAINER_BYTES = 512;
 const encoder = new TextEncoder(), decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 

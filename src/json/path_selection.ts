@@ -28,7 +28,7 @@ const literals = new WeakMap<Expression, JsonNode>();
 export class StepCounter {
   #steps = 0;
 
-  /** `total` also counts the steps of this counter. */
+  /** Steps that are counted here are also added to `total`, if it is given. */
   constructor(readonly stepsMax: number, readonly total?: StepCounter) {}
 
   /**

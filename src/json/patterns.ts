@@ -19,14 +19,17 @@ const UNICODE_CLASS = /\\[pP]/g;
 const IGNORES_CASE = /\(\?[msU]*i/;
 const RANGE_END = /-(?:\\x\{([\da-fA-F]+)\}|([^\0-\x7f]))/gu;
 /**
- * The instructions counted for a class such as `\pL`. Its hundreds of ranges may be copied for each
- * repetition.
+ * The number of instructions charged for a class such as `\pL`. It has hundreds of ranges, which
+ * may be copied for each repetition.
  */
 const UNICODE_CLASS_SIZE = 16;
-/** Case folding visits every code point of a range. This many take as long as one instruction. */
+/** Case folding this many code points takes as long as compiling one instruction. */
 const FOLDED_PER_INSTRUCTION = 16;
 
-/** The heap and the evaluation steps that compiling takes, per instruction and per pattern. */
+/**
+ * The heap bytes, and the path evaluation steps, charged for compiling each instruction and each
+ * pattern.
+ */
 const INSTRUCTION_BYTES = 400, PATTERN_BYTES = 4096;
 const INSTRUCTION_STEPS = 20, PATTERN_STEPS = 200;
 /**
@@ -38,7 +41,7 @@ const STATE_BYTES_PER_UNICODE_CLASS = 16_384;
 
 interface CompiledPattern {
   readonly program: RE2JS;
-  /** An upper bound on one state of its automaton. */
+  /** An upper bound on the size of one state of the pattern's automaton. */
   readonly stateBytes: number;
 }
 
@@ -129,7 +132,10 @@ function operandSize(token: string): number {
   return 1 + (token.match(UNICODE_CLASS)?.length ?? 0) * UNICODE_CLASS_SIZE;
 }
 
-/** An upper bound on the code points in the ranges of a class that end beyond ASCII. */
+/**
+ * Returns an upper bound on the code points that case folding visits in a character class. Only
+ * ranges that end beyond ASCII count.
+ */
 function foldedCodePoints(characterClass: string): number {
   let count = 0;
   for (const [, hex, character] of characterClass.matchAll(RANGE_END)) {

@@ -67,7 +67,8 @@ export class TextEdits {
       kept.push(edit);
     }
     const pieces: Uint8Array[] = [];
-    // Short pieces are collected in `joined`, and those from `joinedStart` on are not listed yet.
+    // Short pieces are concatenated in `joined`. Its bytes from `joinedStart` on have not been
+    // added to `pieces` yet.
     const joined = new JsonOutput(SHORT_PIECE_BYTES);
     let joinedStart = 0, at = 0;
     const listJoined = (): void => {

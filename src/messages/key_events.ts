@@ -110,7 +110,7 @@ const CLASSES: Readonly<Record<ChangeEvent, number>> = {
 };
 /** The events of commands that replace a key's whole value. */
 const OVERWRITING = /^(?:set|\w+store|rename_to|copy_to)$/;
-/** Redis reports the overwrite after these events, and before the others. */
+/** The events that Redis sends before the `overwritten` event. All others come after it. */
 const OVERWRITES_LATE = /^(?:rename_to|copy_to|restore)$/;
 const OVERWRITE_CLASSES = OVERWRITE_EVENTS | TYPE_CHANGE_EVENTS;
 const FIELD_CHANNELS = FIELDS_BY_KEY | FIELDS_BY_EVENT | FIELDS_BY_NAME | FIELDS_BY_EVENT_AND_KEY;

@@ -7,8 +7,9 @@ import { SENDING_BYTES_KEPT_MAX } from "../limits.ts";
 const HEADER_BYTES = 12;
 const INITIAL_BYTES = 1024;
 
-/** Up to these lengths a byte loop and a word loop are faster than a native copy. */
+/** The longest copy for which a loop over bytes is faster than a native copy. */
 const LOOP_BYTES_MAX = 96;
+/** The longest copy for which a loop over words is faster than a native copy. */
 const WORDS_BYTES_MAX = 768;
 /** A word-wise copy may overrun by up to 3 bytes. */
 const COPY_OVERRUN_BYTES = 3;

@@ -15,9 +15,9 @@ const PATTERN_SHARDS = 1;
 const TRACKED_SHARDS = 16;
 /** A table's memory limit is the `maxmemory` at startup, but at least this much. */
 const TABLE_BYTES_MIN = 2 ** 24;
-/** Enough for the word indexes that `Messages` defines. */
+/** The number of shared state words. It must exceed the word indexes in `messages.ts`. */
 const SHARED_WORDS = 48;
-/** Enough for tens of thousands of pattern changes; see `PatternTable`. */
+/** The size of `PatternTable`'s ring of changes. It holds tens of thousands of them. */
 const PATTERN_CHANGES_BYTES = 2 ** 20;
 /**
  * The number of `inTransit` counters, onto which tracking clients are hashed by their number. A
@@ -36,7 +36,7 @@ export interface MessagesMemory {
   readonly state: SharedArrayBuffer;
 }
 
-/** The shared word that counts tracking clients. */
+/** The index of the shared word that counts tracking clients. */
 export const TRACKERS = 34;
 
 /**

@@ -24,8 +24,9 @@ export class Outgoing {
   readonly #isTarget: Uint8Array;
   readonly #frames: Frame[] = [];
   #framesBytes = 0;
-  /** The number of frames that have been completed, and the number that have been sent. */
+  /** The number of frames that have been completed. */
   #framesClosed = 0;
+  /** The number of frames that have been sent. */
   #framesSent = 0;
   #isSending = false;
   #isDue = false;

@@ -50,7 +50,8 @@ export class PatternTable {
     new DataView(record.buffer).setUint32(1, name.length);
     record.set(name, RECORD_HEADER_BYTES);
     this.#lock.locked(() => {
-      // A record longer than the ring puts every reader a lap behind, so nobody reads it.
+      // Do not copy a record that is longer than the ring. It puts every reader more than a lap
+      // behind, so they copy the whole table instead.
       if (record.length <= ring.length) {
         const at = this.#numbers[WRITTEN] % ring.length;
         ring.set(record.subarray(0, ring.length - at), at);

@@ -16,7 +16,7 @@ export class Subscriber implements SessionSubscriptions {
     new Set(),
     new Set(),
   ];
-  /** The encoded messages of the current delivery. Usually there is only one buffer. */
+  /** The first buffer of encoded messages that waits to be sent. Usually it is the only one. */
   #first: Uint8Array<ArrayBuffer> | null = null;
   #others: Uint8Array<ArrayBuffer>[] | null = null;
   /**
@@ -47,8 +47,8 @@ export class Subscriber implements SessionSubscriptions {
   }
 
   /**
-   * Whether messages look like replies in this protocol, so that the client may run only Pub/Sub
-   * commands.
+   * Whether the client may run only Pub/Sub commands, because its protocol cannot tell messages
+   * from replies.
    */
   get isRestricted(): boolean {
     const { format } = this;

@@ -30,7 +30,7 @@ const CHANGED = 16;
 const PREFIX_CHANGED = 17;
 const ALL_CHANGED = 18;
 
-/** The in-transit counter for `ALL_CHANGED`. */
+/** The index in `#inTransit` of the counter for invalidations of all keys. */
 const ALL_CLIENTS = 0;
 
 const EMPTY = new Uint8Array(0);
@@ -108,14 +108,14 @@ export class Tracking implements ChangeListener {
   readonly #keys: TrackedKeys;
   readonly #receivers = new Receivers();
   readonly #counts: Int32Array;
-  /** Invalidations on their way to each client, shared by all workers. */
+  /** Shared counters of the invalidations that are sent but not yet delivered, by client. */
   readonly #inTransit: Int32Array;
   #isSendDue = false;
   #lastNumber = 0;
   #reads = 0;
   /**
-   * The frame that carries the latest invalidation of all keys. Until it is sent, it also covers
-   * further changes.
+   * The number of the outgoing frame that holds the latest invalidation of all keys. Until that
+   * frame is sent, further changes need no invalidation of their own.
    */
   #allChangedFrame = -1;
 
@@ -284,8 +284,8 @@ export class Tracking implements ChangeListener {
   }
 
   /**
-   * Invalidates a key right after the reply. Used when the key was read after its registration had
-   * been removed.
+   * Invalidates a key right after the reply. Call it if the client has read the key but is no
+   * longer registered for it, and so would miss its next change.
    */
   dropRead(session: Session, key: Uint8Array): void {
     const tracker = session.tracking as Tracker | null;
@@ -346,8 +346,8 @@ export class Tracking implements ChangeListener {
   }
 
   /**
-   * Queues invalidations for keys that another worker has written for this blocked client. They
-   * must be sent with the client's reply, not later.
+   * Queues invalidations for the keys that this client's blocking command has written on another
+   * worker. They must be sent with the command's reply, not later.
    */
   catchUp(session: Session, keys: readonly Uint8Array[]): void {
     const own = this.#ownReceiver(session);

@@ -213,7 +213,8 @@ export function isRoutingError(error: string): boolean {
 
 export const NO_SUCH_LEVEL = "ERR the consistency level must be ONE, QUORUM, ALL or STRONG";
 /**
- * Replicas reject these levels, because they may lack a write that the primary has acknowledged.
+ * The error with which a replica rejects the levels ALL and STRONG, because it may lack a write
+ * that the primary has acknowledged.
  */
 export const ONLY_PRIMARY =
   "READONLY only the primary serves commands at consistency level ALL or STRONG";
@@ -263,7 +264,8 @@ export function replyTooLarge(bytesMax: number): string {
 }
 
 /**
- * The error for an atomic reply that exceeds its limit, which may be raised to half of maxmemory.
+ * The error for an atomic reply that is too large. Its limit is the client output limit. If that is
+ * not below its default, the limit is at least half of maxmemory.
  */
 export function atomicReplyTooLarge(
   settings: { readonly clientOutputBytesMax: number; readonly atomicReplyBytesMax: number },

@@ -62,18 +62,22 @@ export const BARE_FRAME: JsonFrame = { result: "", error: "", end: "" };
 export class JsonWriter implements ReplyWriter {
   /** The number of top-level replies since `begin()`. */
   count = 0;
-  /** Whether the last top-level reply was nil, and its text if it was an error. */
+  /** Whether the last top-level reply was nil. */
   isNil = false;
+  /** The text of the last top-level reply if it was an error, and otherwise null. */
   errorText: string | null = null;
   /** Whether everything written since `begin()` is ASCII, not counting value sources. */
   isAscii = true;
 
   #frame: JsonFrame = RESULT_FRAME;
   #frameBytes: readonly Uint8Array[] = frameBytes(RESULT_FRAME);
-  /** The stack of open arrays and maps: elements remaining, elements written, and the type. */
+  /** The number of open arrays and maps. It is the current index into the next three stacks. */
   #depth = 0;
+  /** For each open array or map, the number of elements still to come. */
   readonly #left: number[] = [0];
+  /** For each open array or map, the number of elements written. */
   readonly #written: number[] = [0];
+  /** For each open container: 0 for an array, and 1 or SPLIT_ENTRY for a map. */
   readonly #isMap: number[] = [0];
   #markCount = 0;
   #markDepth = 0;

@@ -23,8 +23,8 @@ export const RANGE = 0;
 /** The argument at `first` is the number of keys that follow it. */
 export const COUNTED = 1;
 /**
- * One value of the last `keyword` option. `last` is its index among the option's values, and the
- * options start at `first`.
+ * The key is a value of the option `keyword`, in its last occurrence. The options start at argument
+ * `first`, and `last` is the key's index among that option's values.
  */
 export const OPTION = 2;
 /** The first half of the arguments after the `keyword` option, as in XREAD. */
@@ -44,8 +44,8 @@ export interface KeySpec {
   readonly step: number;
   readonly keyword: string;
   /**
-   * Each option that takes values, with their number, so that a value is never mistaken for the
-   * keyword.
+   * The options that take values, and how many each takes. The search skips those values, so that
+   * none is mistaken for the keyword.
    */
   readonly options: readonly (readonly [name: string, values: number])[];
   /** Redis's key specification flags, separated by spaces: `RW access delete`. */
@@ -129,8 +129,8 @@ export function nameRange(first: number, last: number = first): KeySpec {
 }
 
 /**
- * Describes a name that follows the option `keyword`. `value` is its index among the option's
- * values.
+ * Describes an argument that is not a key and follows the option `keyword`. `value` is its index
+ * among that option's values.
  */
 export function nameAfter(
   keyword: string,

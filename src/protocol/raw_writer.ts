@@ -17,8 +17,8 @@ export class RawWriter implements ReplyWriter {
   #markNumber = NaN;
 
   constructor(readonly out: ReplyBuffer) {
-    // Copy a large value unless the buffer already has a segment. A body has only one value, so
-    // copies cannot accumulate.
+    // Let the buffer copy a large value while it has no segments, instead of sending it in place. A
+    // body has only one value, so copies cannot accumulate.
     out.copiedBytesMax = 1;
   }
 

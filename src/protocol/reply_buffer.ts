@@ -11,8 +11,8 @@ import {
 } from "../limits.ts";
 
 /**
- * When a value is to be sent in place, up to this many preceding bytes are copied out of the
- * current chunk, so that the chunk can be reused.
+ * A value that is sent in place ends the current chunk. If the chunk holds at most this many bytes,
+ * they are copied out, so that the chunk can be reused.
  */
 const COPIED_PREFIX_BYTES_MAX = 1024;
 
@@ -100,7 +100,9 @@ export class ReplyBuffer {
   segments: Segment[] = [];
   /** The error replies that the engine has not counted yet. */
   readonly errors = new ErrorTexts();
-  /** The memory that the segments use. A value sent in place counts as SENT_VALUE_BYTES. */
+  /**
+   * The bytes of memory that the segments use. A value sent in place counts as SENT_VALUE_BYTES.
+   */
   segmentBytes = 0;
   /** The total length of the values to be sent in place. */
   valueBytes = 0;
@@ -164,7 +166,7 @@ export class ReplyBuffer {
     if (this.errors.length > this.#markErrors) this.errors.length = this.#markErrors;
   }
 
-  /** The memory used by the segments since the mark. */
+  /** The bytes of memory that the segments added since the mark use. */
   get bytesSinceMark(): number {
     let bytes = 0;
     for (let i = this.#markSegments; i < this.segments.length; i++) {

@@ -55,16 +55,18 @@ export class RequestBatch {
   neededBytes = 0;
 
   /**
-   * An incomplete bulk string that is long enough to be received directly into the store: its
-   * argument index in the unfinished command (−1 if there is none), its offset and its length.
+   * The argument index of a partly received bulk string that is long enough to be received directly
+   * into the store, or −1. The index counts within the unfinished command.
    */
   openBulkArgument = -1;
+  /** The offset of that bulk string in the read buffer. */
   openBulkStart = 0;
+  /** The full length of that bulk string. */
   openBulkBytes = 0;
 
   /**
-   * The read buffer offset at which `stagedValue` would have been received, or −1. The connection
-   * sets both before parsing.
+   * The offset in the read buffer at which the bytes of `stagedValue` are missing, or −1. The
+   * connection sets both fields before parsing.
    */
   stagedAt = -1;
   stagedValue: StagedArgument | null = null;

@@ -12,8 +12,8 @@ const CRLF = 0x0a0d;
 /** The length of the shortest bulk string, `$0\r\n\r\n`. */
 const BULK_BYTES_MIN = 6;
 /**
- * Below this many arguments, parsing an incomplete request again costs no more than the read
- * itself. With more, the parser waits for a larger part of the request before it retries.
+ * An incomplete request with fewer arguments than this is parsed again after every read, which
+ * costs no more than the read itself. With more, the parser waits until a larger part has arrived.
  */
 const REPARSED_ARGUMENTS_MAX = 1024;
 

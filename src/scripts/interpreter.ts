@@ -37,8 +37,8 @@ const KEYS_INDEX = 3;
 const ARGV_INDEX = 4;
 const RESERVED_SLOTS = 4;
 /**
- * Instructions granted to the error handler when the error is raised outside a hook, where Lua does
- * not suspend hooks.
+ * The number of Lua instructions that the error handler may run after a script is stopped outside
+ * the hook. Lua suspends hooks only inside one, so the hook could otherwise stop the handler too.
  */
 const ERROR_HANDLER_STEPS = 100;
 /** Stack slots reserved for raising an error inside one of Lua's own functions. */
@@ -103,11 +103,11 @@ export class Interpreter {
   readonly #loading: number;
   readonly #switch: number;
   #functions: FunctionTables | null = null;
-  /**
-   * Whether the stack is as `#setStack()` left it, and the current lengths of KEYS and ARGV there.
-   */
+  /** Whether the Lua stack is still as `#setStack()` left it. */
   #hasStack = false;
+  /** The current length of the reused KEYS table. */
   #keysBefore = 0;
+  /** The current length of the reused ARGV table. */
   #othersBefore = 0;
   /** C strings for the names KEYS and ARGV. */
   readonly #keysName: number;
@@ -387,8 +387,8 @@ export class Interpreter {
   #checkTimeLimit(l: LuaState, stepsToNext = 1): void {
     const reason = this.#host.stopReason();
     if (reason === null) return;
-    // Do not restart a countdown that is already running. In a loop that matches a pattern in each
-    // iteration, it would never reach 0.
+    // Do not restart the hook's instruction countdown if it is already running. A Lua loop that
+    // matches a pattern gets here in each iteration, so the countdown would never reach 0.
     if (!this.#isStopping || stepsToNext === 1) this.#setHook(l, stepsToNext);
     this.#isStopping = true;
     this.#lua.api.lua_checkstack(l, ERROR_SLOTS);

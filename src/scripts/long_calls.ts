@@ -14,11 +14,9 @@ import { unsigned } from "./lua_functions.ts";
 export const LONG_CALL = "_emscripten_system";
 /** The address of the int32 counter that the patch decrements. Lua's C code does not use it. */
 export const CALLS_LEFT_AT = 16;
-/**
- * The host receives either a `lua_State *` tagged with IS_COROUTINE, or a `MatchState *`, which
- * holds its `lua_State *` at MATCH_COROUTINE_AT.
- */
+/** The patch passes the host either a `MatchState *`, or a `lua_State *` with this bit set. */
 export const IS_COROUTINE = 1;
+/** The offset of the `lua_State *` in a `MatchState`. */
 export const MATCH_COROUTINE_AT = 8;
 
 // The following numbers are specific to this build of Lua.
@@ -26,8 +24,9 @@ export const MATCH_COROUTINE_AT = 8;
 const LONG_CALL_NUMBER = 18;
 
 interface PatchedFunction {
-  /** The function's index in the code section, and the expected size of its body. */
+  /** The function's index in the code section. */
   readonly number: number;
+  /** The expected size of the function's body. */
   readonly bytes: number;
   /** The instructions that compute the host's argument from the function's first parameter. */
   readonly argument: readonly number[];

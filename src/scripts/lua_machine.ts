@@ -22,8 +22,8 @@ const PAGE_BYTES = 65_536;
 /** The size of the buffer through which strings are passed to Lua. */
 const SCRATCH_BYTES = PAGE_BYTES;
 /**
- * Pattern match steps or sort comparisons between calls of `onLongCall()`. That is typically 10 µs,
- * but each step may scan a whole string.
+ * The number of pattern matching steps or sort comparisons between calls of `onLongCall()`. They
+ * typically take 10 µs in all, but one step may scan a whole string.
  */
 const STEPS_PER_CALL = 1_000;
 /**

@@ -18,9 +18,7 @@ import { ReplyToLua } from "./reply_to_lua.ts";
 import { decodeLossless } from "../bytes/lossless_utf8.ts";
 import { SCRIPT_LOG_BYTES_MAX, WORD_PADDING_BYTES } from "../limits.ts";
 
-/**
- * For integers below this, Lua's own number formatting produces the digits that commands expect.
- */
+/** Integers below this limit are left to Lua to format. It writes larger ones with an exponent. */
 const SHORT_NUMBER_END = 1e14;
 const LEVEL_MAX = 3;
 const PROPAGATION_MAX = 3;

@@ -83,8 +83,9 @@ class KeyReader {
   readonly #mayRedefineReaders: boolean;
   /** The bracket depth at each token. */
   readonly #depths: Int32Array;
-  /** Local variables that only ever hold elements of KEYS, and the tokens that declare them. */
+  /** The local variables that only ever hold elements of KEYS. */
   readonly #keyNames = new Set<string>();
+  /** The indexes of the tokens that declare those variables. */
   readonly #bindings = new Set<number>();
 
   constructor(tokens: readonly LuaToken[], rangeOf: (command: string) => KeyRange | null) {

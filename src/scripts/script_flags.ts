@@ -10,7 +10,8 @@ export interface ScriptFlags {
   readonly noWrites: boolean;
   readonly allowsOom: boolean;
   /**
-   * The offset of the code. It includes the shebang's newline, so that line numbers stay correct.
+   * The offset at which the code starts. The shebang's newline counts as code, so that line numbers
+   * stay correct.
    */
   readonly codeStart: number;
 }

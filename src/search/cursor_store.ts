@@ -209,7 +209,7 @@ export class CursorStore {
     return this.#words[link];
   }
 
-  /** The address of the word that refers to the cursor, or 0. */
+  /** Returns the address of the list link that points to the cursor with this id, or 0. */
   #linkTo(id: number): number {
     const words = this.#words;
     for (let link = this.#head; words[link] !== 0; link = words[link] + NEXT) {

@@ -52,7 +52,7 @@ export type IndexField = TextField | TagField | NumericField | VectorField;
 export interface IndexDefinition {
   /** A random ID, which distinguishes an index from a later one with the same name. */
   readonly id: number;
-  /** Missing in indexes of the first release, which keep their behaviour: see `isLegacy()`. */
+  /** 2, or undefined if release 0.1 created the index. See `isLegacy()` for how those differ. */
   readonly version?: 2;
   readonly isJson?: boolean;
   readonly prefixes: readonly string[];
@@ -68,7 +68,7 @@ export interface IndexDefinition {
   readonly filter?: string;
   /** Options without a value, such as NOFREQS. */
   readonly options?: readonly string[];
-  /** Counts the changes that require existing keys to be scanned again. */
+  /** The number of changes so far that have required the existing keys to be scanned again. */
   readonly scanNumber?: number;
   readonly aliases?: readonly string[];
 }

@@ -18,13 +18,13 @@ const encoder = new TextEncoder(), decoder = new TextDecoder();
 export interface IndexNumbers {
   readonly name: string;
   readonly database: number;
-  /** The number of documents, whether hashes or JSON. */
+  /** The number of indexed documents. Despite the name, it includes JSON documents. */
   readonly hashes: number;
   readonly bytes: number;
   readonly searches: number;
   /** The time that workers have spent on all searches. */
   readonly searchTimeUs: number;
-  /** Writes of documents that did not fit the schema. */
+  /** The number of writes whose document did not fit the schema. */
   readonly failures: number;
   readonly isFilled: boolean;
 }
@@ -107,7 +107,10 @@ export class SearchIndex {
     return this.word(SLOT.scanned) >= this.scanMark;
   }
 
-  /** Raises `SLOT.scanning` or `SLOT.scanned` to `scanMark`. Returns false if it already was. */
+  /**
+   * Records that the current scan has started (`offset` is `SLOT.scanning`) or finished
+   * (`SLOT.scanned`). Returns false if that was already recorded, or the index has been dropped.
+   */
   markScan(offset: number): boolean {
     for (let old; this.exists && (old = this.word(offset)) < this.scanMark;) {
       const found = Atomics.compareExchange(
@@ -189,7 +192,8 @@ export class SearchIndex {
       if (this.isUsable) change();
     } catch (error) {
       if (!(error instanceof IndexOverflow)) throw error;
-      // The change is half done, and an index that lacks documents would give wrong results.
+      // Memory ran out in the middle of the change. Empty the index and mark it as unusable,
+      // because it would otherwise give wrong results.
       clearSlot(this.heap);
       Atomics.store(memory.words, slot + SLOT.isOverflowed, 1);
     } finally {

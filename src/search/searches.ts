@@ -194,8 +194,8 @@ export class Searches implements ChangeListener, IndexHost {
   refresh(): void {
     const { store: { searches, account }, memory } = this;
     if (searches.changes === this.#changes || memory === null) return;
-    // Read the slots before the definitions. A slot whose index is missing from the definitions
-    // read afterwards then certainly belongs to a dropped index.
+    // Read the slots before the definitions. In the other order, an index that is created in
+    // between would have a slot but no definition, and would be taken for a dropped one.
     const slots = memory.slots();
     this.#changes = searches.changes;
     const listed = searches.list().map((each) => ({

@@ -12,8 +12,9 @@ export interface DenialEntry {
   readonly userName: string;
   /** The wall-clock time of the latest occurrence. */
   readonly atMs: number;
-  /** The ID and the time of the first occurrence. */
+  /** The `entry-id` that ACL LOG reports. */
   readonly id: number;
+  /** The time of the first occurrence. */
   readonly createdAtMs: number;
   readonly client: string;
   readonly count: number;

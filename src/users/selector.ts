@@ -32,11 +32,11 @@ export class Selector {
    */
   #rules = new Map<string, string>();
   /**
-   * For each command, the keys of `#rules` for its subcommands or first arguments, such as
-   * `config|get`.
+   * For each command, the names in `#rules` that refer to one of its subcommands or first
+   * arguments, such as `config|get`.
    */
   #parts = new Map<string, Set<string>>();
-  /** Whether all commands were allowed before `#rules`. */
+  /** Whether the rules start from `+@all` instead of `-@all`. */
   #beganWithAll = false;
   /** The names of the allowed commands. */
   #allowed = new Set<string>();

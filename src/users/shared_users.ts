@@ -3,7 +3,7 @@ import { SharedText } from "../runtime/shared_text.ts";
 
 /** Address space for several hundred thousand users. Pages become resident as they are used. */
 const MEMORY_BYTES = 67_108_864;
-/** The text starts after the counter for ACL LOG entry IDs. */
+/** The offset of the rules' text. The counter for ACL LOG entry IDs precedes it. */
 const TEXT_START = 64;
 
 /** Creates the shared memory with the initial rules. Throws a RangeError if they are too long. */

@@ -14,8 +14,8 @@ import type { Selector } from "./selector.ts";
 import type { User } from "./user.ts";
 
 /**
- * Why a command is denied. Among several selectors, the denial from the selector that passed the
- * most checks is reported.
+ * The reasons why a command is denied, in the order in which they are checked. If all of a user's
+ * selectors deny a command, the highest reason is reported.
  */
 export const DENIED_COMMAND = 1;
 export const DENIED_KEY = 2;

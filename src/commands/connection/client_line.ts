@@ -27,8 +27,8 @@ export function clientLine(session: Session, nowMs: number, workerIndex = 0): st
     "watch": transaction?.watchCount ?? 0,
     "qbuf": input,
     "qbuf-free": readBufferBytes - input,
-    // The zeros are because arguments stay in the read buffer, and reply buffers belong to the
-    // worker.
+    // Some memory fields are always 0, because arguments stay in the read buffer, and reply buffers
+    // belong to the worker.
     "argv-mem": 0,
     "multi-mem": queuedBytes,
     "rbs": 0,

@@ -33,8 +33,8 @@ function pause(c: CommandContext): void {
   }
   if (timeoutMs < 0) return c.reply.error("ERR timeout is negative");
   const { settings, bus } = c.services;
-  // PAUSE WRITE normally replaces a running PAUSE ALL, because Redis would have delayed this
-  // command until that pause ended. In a transaction, the PAUSE ALL stays in force.
+  // PAUSE WRITE replaces a running PAUSE ALL. That matches Redis, which would run this command only
+  // after the PAUSE ALL had ended. Inside a transaction, the PAUSE ALL stays in force.
   const keepsPauseAll = c.isInTransaction && settings.pauseOfAllEndsAtMs > c.nowMs;
   settings.pause(c.nowMs + timeoutMs, onlyWrites && !keepsPauseAll);
   c.runners.announceSettings();

@@ -115,7 +115,7 @@ export interface WaitRequest {
   readonly keys: readonly WaitedKey[];
   /** Whether the reply is a map, which RESP2 clients receive as an array of pairs. */
   readonly hasPairs?: boolean;
-  /** Whether the wait must be polled, because time alone can unblock the client. */
+  /** Whether the wait must be polled, because the client can become ready without any write. */
   readonly isPolled?: boolean;
   readonly onTimeout: Finish;
 }

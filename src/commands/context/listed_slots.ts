@@ -3,7 +3,10 @@ import type { Session } from "../../session.ts";
 import type { SlotMask } from "../../store/store.ts";
 import type { Services } from "../services.ts";
 
-/** The mask follows migrations. A connection that has asked for stray keys sees all keys. */
+/**
+ * Returns the mask of the slots whose keys the client may list, or null for all. The mask is
+ * updated as slots migrate. A connection that has asked for stray keys gets null.
+ */
 export function listedSlots(
   { services, session }: { services: Services; session: Session },
 ): SlotMask {

@@ -6,8 +6,8 @@ import type { CommandContext, Finish } from "./context.ts";
 
 const SLICE_MS = 2;
 /**
- * The fraction of a time slice that a new command starts with while others are queued. It is small,
- * because many commands may arrive at once.
+ * If other commands are queued for time slices, a new command's first slice is only this fraction
+ * of a normal one, because many commands may arrive at once.
  */
 const FIRST_SLICE_FRACTION = 1 / 8;
 export const DISCONNECTED = "ERR the client has disconnected";
@@ -88,8 +88,8 @@ function runFirstSlice<Result>(
 }
 
 /**
- * Resolves when this command may run its next time slice. Other clients run between any two slices,
- * so they wait for only one however many commands are queued.
+ * Resolves when this command may run its next time slice. The worker serves its other clients after
+ * every slice, so their delay does not grow with the number of queued commands.
  */
 function waitForTimeSlice(services: Services): Promise<void> {
   const turn = new Promise<void>((resolve) => queue.push(resolve));

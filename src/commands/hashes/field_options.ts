@@ -38,8 +38,9 @@ interface FieldBlock {
 }
 
 export interface AccessOptions extends FieldBlock {
-  /** Whether the key, and all fields, must exist (true) or be missing (false). */
+  /** True if the key must exist (XX), false if it must not (NX), and otherwise null. */
   needsKey: boolean | null;
+  /** True if all fields must exist (FXX), false if none may (FNX), and otherwise null. */
   needsFields: boolean | null;
   hasExpiryOption: boolean;
   /** The fields' new expiry time, 0 for no TTL, or KEEP_EXPIRY. */

@@ -58,8 +58,8 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   hash.openPeeked();
   // Estimate the size only under the lock, because a lock-free read of it may be torn.
   const bytes = c.isLocked ? hash.bytesBound(PAYLOAD_BYTES_PER_FIELD) + PAYLOAD_BYTES : undefined;
-  // A hash with a few long fields also uses a long read, of one piece, because computing the
-  // checksum takes most of the time.
+  // A hash with a few long fields also gets a long read, with a single piece. Its checksum takes
+  // most of the time, and a long read computes that in steps.
   const pieces = hash.pieces || (bytes !== undefined && bytes > LONG_READ_BYTES ? 1 : 0);
   if (pieces > 0 && hash.persistentCount >= 0) {
     dumpLong(c, bytes!, pieces, (writer, from, end) => writePieces(c, writer, from, end));

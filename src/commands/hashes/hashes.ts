@@ -111,7 +111,10 @@ function readCommand(parts: number) {
   };
 }
 
-/** Replies with the pieces `[from, end)` of a long read. Returns false if the read must restart. */
+/**
+ * Writes the part `[from, end)` of a large hash to the reply. Returns false if the read must
+ * restart.
+ */
 function replyPieces(c: CommandContext, parts: number, from: number, end: number): boolean {
   const { hash } = c;
   if (!hash.resume()) return false;

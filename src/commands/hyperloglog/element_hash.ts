@@ -10,10 +10,9 @@ const INDEX_BITS = 14;
 const INDEX_MASK = (1 << INDEX_BITS) - 1;
 
 export class ElementHash {
-  /**
-   * The element's register, and the value for it: 1 + the trailing zeros in the rest of the hash.
-   */
+  /** The index of the element's register. */
   index = 0;
+  /** The value for that register: 1 + the number of trailing zeros in the rest of the hash. */
   run = 0;
   #high = 0;
   #low = 0;

@@ -7,7 +7,7 @@ import type { CommandContext } from "../context/context.ts";
 /** Returns the seconds since the current key was last accessed. Not valid under an LFU policy. */
 export function idleS(c: CommandContext): number {
   const accessBits = c.store.accessClockOf(c.shard);
-  // Other kinds of clock use the lowest bit as a flag, so round down to an even tick.
+  // Except under BY_RECENCY, the lowest bit is a flag and not part of the time, so clear it.
   const tick = clockKind(c) === BY_RECENCY ? accessBits : accessBits & ~1;
   return c.store.accessClock.idleS(tick, c.nowMs);
 }
@@ -17,7 +17,7 @@ export function useCount(c: CommandContext): number {
   return countAt(c.store.accessClockOf(c.shard), c.accessClock);
 }
 
-/** Returns what access clocks record under the current policy, such as BY_RECENCY. */
+/** Returns what each key's access bits record under the current policy, such as BY_RECENCY. */
 export function clockKind({ services: { settings } }: CommandContext): number {
   return clockKindOf(settings.evictionPolicy, settings.isAdmitting);
 }

@@ -8,7 +8,7 @@ import { EMPTY_PREFIX, SLOTS_MOVING, walFailed } from "../../protocol/error_repl
 import { record, type Shard, slotOfRecord } from "../../store/store.ts";
 import { createBulkDelete, writeFailure } from "../context/bulk_deletion.ts";
 
-/** The scan is repeated at most this often while slots keep moving. */
+/** The most scans of one DELPREFIX. It scans again if hash slots have moved meanwhile. */
 const SCANS_MAX = 20;
 const MINUS = 45;
 
@@ -28,13 +28,14 @@ function delprefix(c: CommandContext): void {
   };
   const { services: { cluster, shardGroups }, session } = c, routes = cluster?.slots ?? null;
   const args = [c.argBytes(0).slice(), ...prefixes];
-  // Copies of another group's keys are left to that group.
+  // Skip keys in another shard group's slots. That group deletes them.
   const isSelected = (shard: Shard, ref: number) =>
     hasPrefix(shard, ref) &&
     (routes === null || routes.ownerOf(slotOfRecord(shard, ref)) === routes.ownGroup);
   const run = async (): Promise<Finish> => {
     let version: number | undefined;
-    // A scan skips the slots that are being handed over, and the handover may fail.
+    // Scan again if the routes have changed. A scan skips slots that are being handed over, and
+    // they stay here if the handover fails.
     for (let scans = 0; scans === 0 || routes?.version !== version; scans++) {
       if (scans === SCANS_MAX || routes !== null && !await endOfHandover(routes)) {
         return (reply) => reply.error(SLOTS_MOVING);
@@ -44,7 +45,8 @@ function delprefix(c: CommandContext): void {
       const error = walFailed(writeFailure(c) ?? "");
       return (reply) => reply.error(error);
     }
-    // A node that asks all groups follows the slots that have moved. A client relies on this node.
+    // If another node sent this command, it asks the other shard groups itself. For a client, this
+    // node must ask them, because slots may have moved there.
     if (session.isNode === true || routes?.isShared !== true) {
       return (reply) => reply.integer(deletion.count);
     }

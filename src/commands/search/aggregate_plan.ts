@@ -62,8 +62,8 @@ class Aggregation implements QueryPlan {
   readonly #columns: DocumentColumns;
   readonly #cursor: CursorOptions | null = null;
   /**
-   * The index of the hidden column that holds each row's line for the cursor, or −1 if the cursor
-   * stores whole rows.
+   * The index of a hidden column whose text identifies each row's document, and is what the cursor
+   * stores. It is −1 if the cursor stores whole rows.
    */
   readonly #lineColumn: number = -1;
   readonly #hasCount: boolean;

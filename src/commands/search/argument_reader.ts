@@ -4,7 +4,7 @@ import { SearchError } from "../../search/definition.ts";
 import { numberOf } from "../../search/text/tokenizer.ts";
 import type { CommandContext } from "../context/context.ts";
 
-/** The length of the longest option. No more of an argument is decoded to compare it with one. */
+/** No option name is longer, so only this much of an argument is decoded to compare it with one. */
 const OPTION_BYTES_MAX = 32;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 

@@ -31,7 +31,7 @@ function* immediately<Result>(result: Result): Work<Result> {
   return result;
 }
 
-/** `foreignCount` documents are in slots of other shard groups, which count them. */
+/** Returns an index's statistics without `foreignCount` documents that other shard groups count. */
 function statisticsOf(index: SearchIndex, foreignCount: number): Statistics {
   const { hashes, bytes, searches, searchTimeUs, failures, isFilled } = index.numbers;
   const stores = [...index.vectors.values()];

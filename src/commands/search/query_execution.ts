@@ -45,8 +45,8 @@ const INFO_PLANNERS: ReadonlySet<Planner> = new Set([planInfo, planAliasList]);
 /** The memory charged for each argument, in addition to its bytes. */
 const ARGUMENT_BYTES = 128;
 /**
- * A hit for another node is in memory three times: as JSON text, in the joined reply, and in the
- * encoded reply.
+ * A hit that is sent to another node is charged at this many times its size. It is in memory as
+ * JSON text, in the joined reply, and in the encoded reply.
  */
 const SHARD_REPLY_COPIES = 3;
 

@@ -23,8 +23,8 @@ import type { ResultList } from "./result_list.ts";
 export const QUERY_SLICE_MS = 1;
 
 /**
- * The most that one step counts towards TIMEOUT. A longer step was interrupted by the operating
- * system or the compiler.
+ * The most time that one step of a query counts toward TIMEOUT. A step takes longer only if the
+ * operating system or the JIT compiler interrupts it.
  */
 const CHARGED_STEP_MS_MAX = 0.5;
 
@@ -67,7 +67,7 @@ export type Planner = (
 /** Counts the time of a query's steps. */
 export class QueryTimer {
   busyMs = 0;
-  /** 0 for no limit. */
+  /** The query's time limit, or 0 for none. */
   timeoutMs = 0;
 
   /** Runs the work, and throws once its steps have taken more than `timeoutMs`. */

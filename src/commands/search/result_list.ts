@@ -12,8 +12,8 @@ import { mapOf, type Tree, treeBytes, writeTree } from "./search_replies.ts";
  */
 const PENDING_BYTES_MAX = 65_536;
 /**
- * The copies of an element that count as memory use if the writer cannot encode it in advance. Such
- * replies are encoded at the end, and then copied or escaped.
+ * If the writer cannot encode elements in advance, each is charged at this many times its size.
+ * Such a reply is encoded at the end, and then copied or escaped.
  */
 const UNBUFFERED_COPIES = 3;
 
@@ -30,8 +30,9 @@ export function replyFormatOf(c: CommandContext): ReplyFormat {
 }
 
 export class ResultList {
-  /** The number of elements, and the memory that they take. */
+  /** The number of elements. */
   length = 0;
+  /** The memory that the elements take. */
   bytes = 0;
   readonly isResp3: boolean;
   #pending: Tree[] = [];

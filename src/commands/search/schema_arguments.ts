@@ -17,7 +17,7 @@ import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
 
 /** A field's number must fit in one byte, because it is part of the dictionary key of each term. */
 const FIELDS_MAX = 250;
-/** The limit exists because an index's shared state has a fixed area for each vector field. */
+/** The most vector fields in an index. Its header has a fixed area for each. */
 const VECTOR_FIELDS_MAX = 16;
 const DIMENSIONS_MAX = 32_768;
 const PREFIXES_MAX = 100;

@@ -6,7 +6,7 @@ import { idleS } from "../keys/key_access.ts";
 import { kindOf } from "../value_kinds.ts";
 import { debugProtocol } from "./debug_protocol.ts";
 
-/** Bounds how long a mistyped argument can stall a worker. */
+/** The longest DEBUG SLEEP, so that a mistyped argument cannot stall a worker for long. */
 const SLEEP_S_MAX = 20;
 
 /** DEBUG SLEEP seconds: blocks this worker and all its clients. */

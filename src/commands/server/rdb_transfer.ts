@@ -122,8 +122,8 @@ export class RdbTransfer {
 }
 
 /**
- * Returns whether a scan that has reached `cursor` has already visited `address`. Cursors count
- * with their bits reversed, so the lowest differing bit decides the order.
+ * Returns whether a scan that has reached `cursor` has already visited the bucket `address`.
+ * Cursors count with their bits reversed, so the lowest differing bit decides the order.
  */
 function isScannedBefore(address: number, cursor: number): boolean {
   const different = address ^ cursor;

@@ -22,7 +22,7 @@ import type { SortRequest } from "./sort_request.ts";
 import { ValueTexts } from "./value_texts.ts";
 import type { Work } from "../../runtime/pacing.ts";
 
-/** The elements and bytes copied per lock acquisition, which takes about 0.2 ms. */
+/** The most elements, and bytes, that are copied while the lock is held, for about 0.2 ms. */
 const ELEMENTS_PER_SLICE = 1024;
 const BYTES_PER_SLICE = 1_048_576;
 /**
@@ -97,8 +97,8 @@ export class SortReader {
   }
 
   /**
-   * Starts watching the key for changes, which `isCurrent()` reports. A read of a single slice
-   * would otherwise not watch it.
+   * Starts watching the key for changes, which `isCurrent()` reports. Without this call, only a key
+   * that takes several slices to read is watched.
    */
   watch(): void {
     if (!this.#isInTransaction) {

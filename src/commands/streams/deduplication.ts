@@ -24,8 +24,8 @@ import { readId } from "./stream_arguments.ts";
 /** The most expired records deleted when one is added. It exceeds 1 so that a backlog shrinks. */
 const EXPIRED_PER_ADD_MAX = 8;
 /**
- * Up to this many records, XINFO checks each one for expiry. That count is exact even if
- * XIDMPRECORD has added old IDs out of order.
+ * With at most this many deduplication records, XINFO checks each one for expiry. Its count is then
+ * exact even if XIDMPRECORD has added old IDs out of order.
  */
 const SCANNED_RECORDS_MAX = 100;
 const NAME_TOO_LONG =

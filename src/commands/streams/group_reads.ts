@@ -291,8 +291,8 @@ function wait(c: CommandContext, options: ReadArguments): void {
     c.argBytes(groupIndex).slice(),
     c.argBytes(groupIndex + 1).slice(),
   ];
-  // `hasEntries()` expects the idle time at a fixed index. Without CLAIM, COUNT -1 is a
-  // placeholder.
+  // `hasEntries()` expects the idle time at a fixed argument index. Without CLAIM, `COUNT -1` fills
+  // those two positions.
   words.push(encode(claimIdleMs < 0 ? "COUNT" : "CLAIM"), encode(String(claimIdleMs)));
   if (countMax !== Infinity) words.push(encode("COUNT"), encode(String(countMax)));
   if (noAck) words.push(encode("NOACK"));

@@ -17,8 +17,9 @@ export interface ReadArguments {
   readonly noAck: boolean;
   /** The argument index of the group name, which the consumer name follows. 0 without GROUP. */
   readonly groupIndex: number;
-  /** The argument index of the first key. `streams` keys are followed by as many IDs. */
+  /** The argument index of the first key. */
   readonly firstKey: number;
+  /** The number of keys. As many IDs follow them. */
   readonly streams: number;
 }
 

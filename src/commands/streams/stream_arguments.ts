@@ -70,7 +70,9 @@ export interface TrimOptions {
   readonly maxLength: number;
   /** MINID: entries with a smaller ID are removed. */
   readonly minId: StreamId;
-  /** `~`: entries are removed in whole nodes. */
+  /**
+   * Whether `~` was given. Entries are then removed only in whole radix tree nodes, as in Redis.
+   */
   readonly isApproximate: boolean;
   /** The maximum number of entries to remove, or 0 for no limit. */
   readonly limit: number;

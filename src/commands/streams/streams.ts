@@ -65,8 +65,8 @@ function xadd(c: CommandContext): void {
   if (producerIndex !== 0) {
     name = readMessageName(c, producerIndex, c.argIs(producerIndex - 1, "IDMP") ? 0 : firstField);
     if (name === null || idKind === 0 && found !== 0 && repliedDuplicate(c, name)) return;
-    // While replaying Redis's log, an ID of `*` marks a duplicate message. Do not add it, even if
-    // its deduplication record has expired on this server by now.
+    // In a replayed Redis log, an XADD that still has the ID `*` was a duplicate on that server. Do
+    // not add it, even if its deduplication record has expired here by now.
     if (idKind === 0 && c.session.replayAtMs) return reply.nil();
   }
   if (found === 0) last.setMin();

@@ -7,8 +7,8 @@ import { acknowledge } from "./entry_deletion.ts";
 import type { TrimOptions } from "./stream_arguments.ts";
 
 /**
- * Approximate trimming removes whole nodes, which in Redis have at most this many entries and
- * bytes.
+ * Redis's limits on the entries and bytes of one radix tree node. Approximate trimming (`~`)
+ * imitates Redis by removing only whole nodes.
  */
 const NODE_ENTRIES = 100;
 const NODE_BYTES = 4_096;
@@ -127,6 +127,7 @@ function countToTrim(stream: Stream, trimming: TrimOptions, entriesAdded: number
   const before = entriesAdded - length;
   const inWholeNodes = (entries: number) => Math.floor((before + entries) / node) * node - before;
   if (policy === "KEEPREF") return inWholeNodes(most);
-  // With DELREF or ACKED, Redis removes entries one by one, but only from nodes within the limit.
+  // With DELREF or ACKED, Redis removes single entries, but only from the radix tree nodes that
+  // LIMIT covers completely.
   return limit === 0 || limit >= length ? count : Math.min(count, inWholeNodes(limit));
 }

@@ -32,7 +32,7 @@ const READ_TRIES_MAX = 4;
 export class VectorReader {
   /** The concatenated vectors. A missing one is all zeros. */
   readonly vectors: Uint8Array<ArrayBuffer>;
-  /** One state per vector. */
+  /** For each vector: FOUND, MISSING or WRONG_LENGTH. */
   readonly states: Uint8Array<ArrayBuffer>;
   hits = 0;
   /** The vectors on disk that `step()` has found, and marked as missing for now. */

@@ -42,12 +42,15 @@ import { type BlockedClients, COALESCED_READ } from "./blocked_clients.ts";
 const HEADER_BYTES = 8;
 
 /**
- * How many consumer groups of one key are remembered as having nothing to read. Each blocked client
- * is compared with all of them.
+ * While a stream's blocked clients are served, up to this many consumer groups are remembered as
+ * having nothing to read. The list is short, because it is searched for each client.
  */
 const UNSERVED_MAX = 32;
 
-/** The polling interval for clients that time alone can unblock. Redis uses the same. */
+/**
+ * The polling interval for blocked clients that can become ready without any write, such as
+ * XREADGROUP with CLAIM. Redis uses the same interval.
+ */
 const POLL_MS = 100;
 
 /**
@@ -96,10 +99,9 @@ export class Unblocker implements ChangeListener, Waits {
   readonly #batch = new RequestBatch();
   #replies: ReplyWriter | null = null;
   readonly #changedKeys: AwaitedKey[] = [];
-  /**
-   * The keys whose clients are served later, and a promise for the resource that was last missing.
-   */
+  /** The keys whose blocked clients could not be served at once. */
   #postponed: AwaitedKey[] = [];
+  /** Resolves when the resource that the postponed clients last lacked may be available. */
   #missingResource: Promise<unknown> | null = null;
   #isServingPostponed = false;
   #pollTimer: ReturnType<typeof setTimeout> | undefined;
@@ -435,7 +437,7 @@ export class Unblocker implements ChangeListener, Waits {
     reply.out.errors.length = 0;
   }
 
-  /** Queues the reply for a claimed ticket, which is sent once the locks are released. */
+  /** Queues the reply for the blocked client with this ticket. It is sent after the unlock. */
   #deliver(ticket: number, worker: number, bytes: Uint8Array): void {
     const c = this.#context, message = new Uint8Array(HEADER_BYTES + bytes.length);
     new Int32Array(message.buffer, 0, 2).set([ticket, c.services.ring?.failures ?? 0]);

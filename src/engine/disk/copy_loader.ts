@@ -1,5 +1,5 @@
-// Reads the disk values that commands have requested into copies, within a memory budget, and frees
-// the copies.
+// Reads values from the disk cache into temporary copies in memory, for the commands that have
+// requested them. The copies share a memory budget.
 
 import type { CommandContext } from "../../commands/context/context.ts";
 import type { DiskCopy } from "../../disk_cache/disk_copy.ts";
@@ -7,17 +7,18 @@ import type { ValueReader } from "../../disk_cache/value_reader.ts";
 import type { CommandCopies } from "../../keyspace/disk_values.ts";
 
 /**
- * The fraction of `maxmemory` that the copies of all waiting commands may take. A single command
- * may exceed it.
+ * The fraction of `maxmemory` that the values read from disk for all waiting commands may take. A
+ * single command may exceed it.
  */
 const BUDGET_PART = 1 / 8;
-/** How often a command checks whether other clients have read their long replies. */
+/** How often a waiting command checks whether slow clients have released the memory it needs. */
 const POLL_MS = 5;
 
-/** One per worker. */
+/** Loads values from the disk cache for waiting commands. One per worker. */
 export class CopyLoader {
-  /** The bytes of copies that each command holds, and their sum. */
+  /** For each command, the total size of the values that it has read from disk. */
   readonly #held = new Map<CommandCopies, number>();
+  /** The sum of the sizes in `#held`. */
   #heldBytes = 0;
   /**
    * Commands that wait for memory, oldest first. They hold no copies yet, so they cannot deadlock.
@@ -69,7 +70,8 @@ export class CopyLoader {
         this.#waiting.delete(command);
         resolve(this.#start(command, copies));
       } else if (this.context.store.account.hasRoomForClients) break;
-      // Slow clients hold the memory that long values need. Short values must not wait for it.
+      // Memory is taken up by replies that slow clients have not read. Skip this command, so that
+      // commands with short values need not wait behind it.
       else isSkipped = true;
     }
     if (!isSkipped) return;

@@ -21,18 +21,21 @@ import { CopyLoader } from "./copy_loader.ts";
 import { Promotion } from "./promotion.ts";
 import { keysNeedingValues } from "./value_needs.ts";
 
-/** After this many waits of one command, keys that were moved to disk yet again are evicted. */
+/**
+ * The most times that one command waits for the disk. Its values may keep moving to disk while it
+ * waits, so after that the keys whose values it still lacks are evicted, and it sees misses.
+ */
 const ROUNDS_MAX = 8;
 /**
- * The read-ahead limit: values for a pipeline's later reads are fetched at the same time, up to
- * this size.
+ * While a command waits for the disk, values for later reads in its pipeline are fetched too, up to
+ * this total size.
  */
 const READ_AHEAD_BYTES = 262_144;
 
 const SWEEP_SLICE_MS = 1;
 const FROZEN_LOOK_MS = 100;
 
-/** One per worker, if the disk cache is on. */
+/** Makes commands wait for their values in the disk cache. One per worker, if that cache is on. */
 export class DiskTier implements DiskActions {
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
@@ -41,8 +44,8 @@ export class DiskTier implements DiskActions {
   readonly #loader: CopyLoader;
   readonly #promotion: Promotion;
   /**
-   * The batch index of the first argument of the first command to run. That command owns the
-   * session's copies.
+   * The position in the batch at which this run started, as an argument index. The values that the
+   * session has already read from disk belong to the command at that position.
    */
   #resumedAt = 0;
   /** The wait that `wait()` returned last. */
@@ -77,8 +80,8 @@ export class DiskTier implements DiskActions {
   }
 
   /**
-   * Call after commands have stopped running. The session keeps its copies only if their command
-   * will soon run again.
+   * Call after commands have stopped running. Frees the values that the session has read from disk,
+   * unless the command that needs them will soon run again.
    */
   end(session: Session, wait: Wait | null, hasProgressed: boolean): void {
     const { diskValues } = this.#context;
@@ -88,7 +91,7 @@ export class DiskTier implements DiskActions {
     if (!isKept) this.release(session);
   }
 
-  /** Frees the session's copies. No lock may be held. */
+  /** Frees the values that the session has read from disk. No lock may be held. */
   release(session: Session): void {
     const { diskValues, store } = this.#context, copies = diskValues.copies.get(session);
     if (copies === undefined) return;
@@ -102,7 +105,7 @@ export class DiskTier implements DiskActions {
 
   // ---- loading ----------------------------------------------------------------------------------
 
-  /** Requests the values that the loaded command may need. Its keys are hashed. */
+  /** Requests the values on disk that the loaded command may need. Its keys must be hashed. */
   requestValues(command: Command, isLocked: boolean): void {
     const c = this.#context, { store, diskValues } = c;
     for (const index of keysNeedingValues(c, command)) {
@@ -113,14 +116,18 @@ export class DiskTier implements DiskActions {
         const copy = diskValues.copyOf(c.session, shard, ref);
         if (copy === null || copy.problem !== null) diskValues.request(shard, ref);
       } else if (ref !== 0 && !c.isInTransaction) {
-        // The value must not move to disk while the command waits for its other values.
+        // Mark the key as used, so that it is not moved to disk while the command waits for its
+        // other values.
         store.noteAccess(shard, shard.slot, c.readClock);
       }
       if (!isLocked) store.unlockRead(shard);
     }
   }
 
-  /** Starts to read the requested values. The loaded command runs again afterwards. No lock may be held. */
+  /**
+   * Starts to read the requested values, and returns a wait after which the loaded command runs
+   * again. No lock may be held.
+   */
   wait(): Wait {
     const c = this.#context, { session, diskValues } = c;
     if (c.first !== this.#resumedAt) this.release(session);
@@ -166,7 +173,7 @@ export class DiskTier implements DiskActions {
     return this.#context.diskValues.takeRequests().every((found) => this.#evict(found, cause));
   }
 
-  /** Returns false if a transaction has no WAL space for the removal. */
+  /** Evicts a key whose value is on disk. Returns false if a transaction lacks the WAL space. */
   #evict(found: KeyOnDisk, cause: DiskEvictionCause): boolean {
     const { store, session, diskValues, services, nowMs, isInTransaction } = this.#context;
     const { evictor, evictionLog } = this.#reservation;
@@ -188,7 +195,7 @@ export class DiskTier implements DiskActions {
     return true;
   }
 
-  /** Sweeps whenever the ring's tail has moved. Never resolves. */
+  /** Calls `sweep()` whenever the disk cache gives up more of its oldest data. Never resolves. */
   async followTail(): Promise<never> {
     const { disk } = this.#context.store;
     for (let tail = 0;; await awaitInRuntime(this.sweep())) {
@@ -197,7 +204,10 @@ export class DiskTier implements DiskActions {
     }
   }
 
-  /** Evicts the keys of this worker's shards that the ring's tail has passed. */
+  /**
+   * Evicts the keys in this worker's shards whose values are in the part of the disk cache's file
+   * that is about to be reused.
+   */
   async sweep(): Promise<void> {
     const { store, services } = this.#context, { disk } = store, effects = this.#effects;
     const { workerIndex, config: { workerCount }, settings } = services;

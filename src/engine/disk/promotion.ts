@@ -11,14 +11,14 @@ import type { EffectLog } from "../../wal/effects.ts";
 import type { MemoryReservation } from "../memory_reservation.ts";
 
 /**
- * A value returns to memory if it is read again before the disk reads in between add up to this
- * fraction of `maxmemory`.
+ * A value returns to memory if it is read twice within a short span. The span is measured in bytes
+ * read from disk meanwhile, and is this fraction of `maxmemory`.
  */
 const REREAD_PART = 1 / 4;
 
 type Outcome = "done" | "no memory" | "no WAL space";
 
-/** One per worker. */
+/** Moves values from the disk cache back into memory. One per worker. */
 export class Promotion {
   readonly #queued: DiskCopy[] = [];
 
@@ -31,8 +31,8 @@ export class Promotion {
   ) {}
 
   /**
-   * Brings a value back into memory for the running write. Evicts if necessary. Returns false if
-   * out of memory.
+   * Brings a value back into memory for the running write, evicting other keys if necessary.
+   * Returns false if it gets no memory, or no WAL space to log the move.
    */
   promote(copy: DiskCopy): boolean {
     const c = this.context, { store, staging, nowMs } = c, { lengthBytes } = copy.reference;

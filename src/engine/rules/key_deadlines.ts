@@ -42,9 +42,11 @@ export function deadlinesAfter(
 }
 
 /**
- * Caps the expiry time at the maximum age. A key without its own TTL expires exactly then, and a
- * key whose TTL was capped expires a millisecond earlier. The difference lets a replacement with
- * KEEPTTL extend only the former, so that no key outlives the TTL that its client set.
+ * Returns the expiry time, capped by the `max-age` deadline `ageEndsAtMs`.
+ *
+ * A key without a TTL of its own expires exactly at the deadline, and one whose TTL was capped a
+ * millisecond earlier. A later write with KEEPTTL can thus tell them apart. It extends only the
+ * first kind, so no key outlives the TTL that its client set.
  */
 function limitExpiry(before: Deadlines, current: Deadlines, ageEndsAtMs: number): number {
   const isImposed = current.expiresAtMs === before.ageEndsAtMs &&

@@ -35,22 +35,25 @@ interface HeldLeases {
 const HELD_PRUNED_MIN = 16;
 const TABLE = COMMANDS.all, READ_OF = TABLE.map(({ definition }) => definition.cachedRead ?? null);
 
-/** One per worker. */
+/** Applies the cache rules `coalesce` and `soft-ttl` to reads. One per worker. */
 export class ReadRules {
   /** Whether the running batch must call `check()`. */
   isActive = false;
 
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
-  /** The number of each command of the batch. */
+  /** For each request of the batch, its command's index in the command table. */
   readonly #numbers: Int16Array;
   readonly #metrics: WorkerNamespaceMetrics;
   readonly #blocked: BlockedClients;
   readonly #held = new WeakMap<Session, HeldLeases>();
-  /** The token of the lease that a session was given while it waited, until its read runs again. */
+  /**
+   * For each session that was granted a lease while it waited, the lease's token. It is kept until
+   * the session's read runs again.
+   */
   readonly #granted = new WeakMap<Session, number>();
   #rules: CacheRules = CacheRules.NONE;
-  /** The index of the next read with a rule, as far as it is known. */
+  /** The batch index of the next read that may have a cache rule. The reads before it have none. */
   #nextWithRule = 0;
 
   constructor(
@@ -119,7 +122,9 @@ export class ReadRules {
     return rule !== null && affectsReads(rule) ? rule : null;
   }
 
-  /** Looks the key up. Returns whether it is missing or stale, and the rule covers that case. */
+  /**
+   * Looks the key up. Returns whether it is missing under `coalesce`, or stale under `soft-ttl`.
+   */
   #needsLease(rule: CacheRule, read: PlainRead): boolean {
     const c = this.#context;
     if (c.peek(1) === 0) return rule.coalesceMs > 0;

@@ -39,7 +39,10 @@ export function isStale({ shard, ref, nowMs }: CommandContext): boolean {
   return softEndsAtMs !== 0 && softEndsAtMs <= nowMs;
 }
 
-/** Returns whether the client got a miss for the key at argument `index`, which was found last. */
+/**
+ * Returns whether the key at argument `index` is stale and was reported to this client as missing.
+ * It must be the key that was looked up last.
+ */
 export function isMissingForClient(c: CommandContext, index: number, rule: CacheRule): boolean {
   if (rule.softTtlMs === 0 || !isStale(c)) return false;
   const { hash, database, start, end } = c.key(index), bytes = c.batch.bytes.subarray(start, end);

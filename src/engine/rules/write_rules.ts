@@ -48,7 +48,7 @@ interface WrittenKey {
   /** Whether the key has a cache rule, or state left by an earlier rule. */
   readonly isRuled: boolean;
   readonly isTransient: boolean;
-  /** Whether the client has got a miss for the stale key, and now refreshes it. */
+  /** Whether the key is stale and this client got a miss for it, so that its write refreshes it. */
   readonly isRefreshed: boolean;
   /** Whether the command's key specification says that it deletes data. */
   readonly deletes: boolean;
@@ -56,7 +56,7 @@ interface WrittenKey {
   change: number;
 }
 
-/** One per worker. */
+/** Runs write handlers under the cache rules of their keys. One per worker. */
 export class WriteRules {
   /** The current rules. Set by the engine before each batch. */
   rules: CacheRules = CacheRules.NONE;
@@ -83,8 +83,8 @@ export class WriteRules {
   }
 
   /**
-   * Records that the transaction or script depends on the key, so its writes must not hide a stale
-   * value.
+   * Records that the running transaction or script has read or watched the key. If the key is
+   * stale, later writes of that transaction or script must still see its value.
    */
   noteSeen(key: EffectKey): void {
     const bytes = bytesOf(key), rule = this.rules.find(bytes, 0, bytes.length);
@@ -175,8 +175,8 @@ export class WriteRules {
   }
 
   /**
-   * Reserves WAL space, moves keys into or out of persistence, and hides transient keys from the
-   * WAL.
+   * Prepares the WAL for the write: reserves space, applies each key's `persist` rule, and filters
+   * out the effects on transient keys. Returns false if the command must be retried.
    */
   #prepareLog(effects: EffectSink, keys: readonly WrittenKey[]): boolean {
     const c = this.#context;
@@ -258,7 +258,9 @@ export class WriteRules {
     return keys.filter((key) => isChanged(key) || !changed.has(nameOf(c.key(key.index))));
   }
 
-  /** Stores the key's state in its record, which the command may have replaced, and logs it. */
+  /**
+   * After the handler: stores the key's deadlines and transient flag in its record, and logs them.
+   */
   #finish(key: WrittenKey, source: WrittenKey): void {
     const c = this.#context, effects = this.#effects, isMoved = key.change === change.TRANSFERRED;
     if (!key.isRuled && !(isMoved && source.isRuled)) return;

@@ -116,7 +116,8 @@ export class FunctionCatalog {
   }
 
   /**
-   * Returns a function name that `added` would duplicate, or null. Replaced libraries do not count.
+   * Returns the name of a function in `added` that is already taken, or null. Functions of the
+   * libraries that `added` replaces do not count.
    */
   clash(added: readonly LoadedLibrary[]): string | null {
     const replaced = new Set(added.map(({ name }) => name)), taken = new Set<string>();

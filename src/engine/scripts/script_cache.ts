@@ -16,8 +16,8 @@ const SHA1_CHARACTERS = 40;
 /** Lowercases four hexadecimal digits at once. */
 const LOWER_CASE_BITS = 0x20202020;
 /**
- * A script is marked as used only once per this many new scripts, because marking takes the table's
- * lock.
+ * A script is marked as used again only after this many changes of the shared table, because
+ * marking takes the table's lock.
  */
 const CHANGES_PER_TOUCH = 16;
 
@@ -140,7 +140,7 @@ export class ScriptCache {
     return script;
   }
 
-  /** Drops all compiled scripts, and continues with this interpreter. */
+  /** Drops all compiled scripts. Later scripts are compiled by `interpreter`. */
   reset(interpreter: Interpreter | null): void {
     if (interpreter !== null && this.#interpreter === interpreter) {
       for (const candidates of this.#bySha1.values()) {

@@ -49,9 +49,9 @@ const WRITES_IN_READ = "ERR Can not execute a script with write flag using *_ro 
 const LIBRARY_MS_MAX = 500;
 /** After this time a script is visible to SCRIPT KILL and FUNCTION STATS. */
 const LONG_MS = 10;
-/** The number of fast calls between two checks of the time. */
+/** The time limit is checked once per this many fast commands that a script calls. */
 const CALLS_PER_TIME_CHECK = 16;
-/** A call whose arguments and reply exceed this size is not fast. */
+/** After a call whose arguments and reply exceed this size, the time limit is checked again. */
 const LONG_CALL_BYTES = 1_048_576;
 const FUNCTION_TRAITS = { mayWriteSharedTables: true, keepsArguments: false, isFunction: true };
 const decoder = new TextDecoder();
@@ -89,8 +89,9 @@ export class ScriptRunner implements Scripts, ScriptHost {
   /** Whether the script ended before the first check of the time. */
   #isShort = false;
   #ranOutOfMemory = false;
-  /** Whether the script runs in EXEC, which holds the shards, and whether all shards are held. */
+  /** Whether the script runs inside EXEC, which already holds the shards. */
   #isNested = false;
+  /** Whether all shards are locked, instead of only those of the declared keys. */
   #holdsAll = false;
   /** The caller's database, which is restored afterwards. */
   #databaseNumber = 0;
@@ -340,7 +341,9 @@ export class ScriptRunner implements Scripts, ScriptHost {
     selectDatabase(session, settings, session.databaseNumber);
   }
 
-  /** Unlocks and starts to wait if the value of a declared key must be read from disk first. */
+  /**
+   * If the value of a declared key is on disk: unlocks, makes the command wait, and returns true.
+   */
   #waitsForDisk(c: CommandContext): boolean {
     const { disk } = this.#held;
     if (disk === null || this.#isNested) return false;
@@ -448,7 +451,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#accounts.endNested(c, command, sinceMs, errorsBefore, true);
     if (command.isSlow) c.services.reportAlive();
     const { out } = reply, replyBytes = out.segmentBytes + out.valueBytes;
-    // Makes the next call check the time.
+    // After a large call, make the next call check the time limit.
     if (batch.argEnd[batch.argCount - 1] + replyBytes > LONG_CALL_BYTES) this.#callCount = -1;
     if (replyBytes <= bytesMax) return null;
     out.discard();
@@ -477,8 +480,8 @@ export class ScriptRunner implements Scripts, ScriptHost {
     services.reportAlive();
     if (this.#beganAtMs === 0) {
       this.#beganAtMs = nowMs;
-      // The hook counts instructions across scripts, so it may fire in a short script. Timing
-      // starts here.
+      // The script's time is measured from this first check on. The Lua hook counts instructions
+      // across scripts, so it may have fired in a script that has only just begun.
       if (!this.#isLoading) return null;
     }
     if (this.#isLoading) {
@@ -539,8 +542,8 @@ export class ScriptRunner implements Scripts, ScriptHost {
 }
 
 /**
- * Returns the words of the script's call as Latin-1, truncated to fit the table of long-running
- * scripts.
+ * Returns the arguments of the command that started the script, as Latin-1. They are truncated to
+ * fit the table of long-running scripts.
  */
 function wordsOf({ batch, first, count }: ScriptArguments): string[] {
   const words: string[] = [], latin1 = new TextDecoder("latin1");

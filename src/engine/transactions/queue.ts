@@ -13,9 +13,9 @@ import { tenureOf, Transaction } from "./transaction.ts";
 export class TransactionQueue {
   readonly #store: Store;
   readonly #counters: Float64Array;
-  /** The memory of all queues. */
+  /** The total bytes of the commands that this worker's sessions have queued. */
   #queuedBytes = 0;
-  /** The memory of all watched keys. */
+  /** The total bytes that this worker's sessions use for watched keys. */
   #watchedBytes = 0;
 
   constructor(store: Store, counters: Float64Array) {

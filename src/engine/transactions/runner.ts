@@ -111,9 +111,9 @@ export class TransactionRunner implements Transactions {
   }
 
   /**
-   * Unlocks, starts a wait and returns true if a value has moved to disk since `prepare()`. A
-   * transaction that has staged large values cannot start again, so it does not wait, and the key
-   * is evicted instead.
+   * Checks whether a value has moved to disk since `prepare()`. If so, unlocks, makes EXEC wait and
+   * returns true. A transaction that has staged large values cannot start again, so it never waits
+   * here, and the key is evicted instead.
    */
   #waitsForDisk(c: CommandContext, transaction: Transaction): boolean {
     const { disk } = this.held;

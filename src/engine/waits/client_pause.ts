@@ -22,8 +22,8 @@ interface PausedCommand {
 export class ClientPause {
   readonly #context: CommandContext;
   /**
-   * The paused commands by ticket. A wait that has ended early leaves null, because its turn must
-   * still be passed on.
+   * The paused commands, by their number in the order of arrival (ticket). A command that stopped
+   * waiting early leaves null, because later tickets are released only after this one.
    */
   readonly #queue = new Map<number, PausedCommand | null>();
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -73,7 +73,10 @@ export class ClientPause {
     });
   }
 
-  /** Ends the waits that are due. Call it when the pause or the turn has changed. */
+  /**
+   * Releases the commands that need not wait any longer. Call it when the pause has changed, or
+   * another worker has released the commands before them.
+   */
   release(): void {
     const { services: { settings }, runners: { clock } } = this.#context, nowMs = clock.nowMs();
     clearTimeout(this.#timer);

@@ -3,7 +3,8 @@ import { NONE } from "../lua_api.ts";
 import type { LibraryFactory } from "./library.ts";
 
 /**
- * Adding this rounds a number to an integer, and moves its low 32 bits to the end of the mantissa.
+ * Adding this constant to a number rounds it to an integer, and leaves its low 32 bits at the end
+ * of the mantissa.
  */
 const TO_BITS = 2 ** 52 + 2 ** 51;
 

@@ -77,10 +77,7 @@ export class Columns {
 export class DocumentColumns extends Columns {
   /** The attributes that the search must read from each document. */
   readonly attributes: Attribute[] = [];
-  /**
-   * The elements of `attributes` that a step refers to. The others are only returned, and are null
-   * here.
-   */
+  /** A copy of `attributes` with null for each one that no pipeline step refers to. */
   readonly usedAttributes: (Attribute | null)[] = [];
   usesScore = false;
   /** How to read each column from a hit. Undefined for computed columns. */

@@ -18,7 +18,7 @@ const PARTS_MAX = 1024;
  * otherwise grow exponentially.
  */
 const RESULT_LENGTH_MAX = 1_000_000;
-/** The length from which a V8 slice shares its parent's memory. V8 copies shorter slices. */
+/** The length from which a substring in V8 refers to its parent string instead of being a copy. */
 const SHARED_SLICE_MIN = 13;
 const DAY_S = 86_400;
 const MONTHS =
@@ -116,7 +116,8 @@ function part(value: Value, from: number, count: number): Value {
 }
 
 /**
- * Copies a slice. It would keep its parent string alive, which the query's budget does not count.
+ * Copies a substring, which would otherwise keep its parent string alive outside the query's memory
+ * budget.
  */
 function copyOf(slice: string): string {
   return slice.length < SHARED_SLICE_MIN ? slice : latin1(bytesOf(slice));

@@ -24,8 +24,8 @@ interface ReducerArguments {
   readonly words: readonly string[];
   column(at: number): (row: Row) => Value;
   /**
-   * Returns a reader of the argument's column that, unlike `column()`, does not convert numbers, so
-   * that 64-bit integers stay exact.
+   * Returns a function that reads the column that argument `at` names. Unlike with `column()`,
+   * numbers are not converted, so 64-bit integers stay exact.
    */
   stored(at: number): (row: Row) => Value;
   number(at: number): number;

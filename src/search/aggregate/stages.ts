@@ -25,7 +25,7 @@ export type Stage = (rows: Flow, run: StageRun) => Flow;
 export interface StageRun {
   /** The query's memory budget, to which a stage charges the values that it creates or keeps. */
   readonly budget: QueryBudget;
-  /** The rows since the last GROUPBY that SORTBY and LIMIT have counted, but not passed on. */
+  /** The number of rows that SORTBY and LIMIT have dropped since the last GROUPBY. */
   omittedCount: number;
 }
 

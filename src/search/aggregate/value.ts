@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { latin1 } from "../../bytes/latin1.ts";
 import { numberOf } from "../text/tokenizer.ts";
 
-/** Strings have one character per byte, so that data which is not UTF-8 is preserved. */
+/** A value in a row. A string has one character per byte, so that binary data is preserved. */
 export type Value = null | number | string | JsonValue | readonly Value[];
 
 /** A value from a JSON document that a plain string cannot stand for. */
@@ -17,7 +17,7 @@ export class JsonValue {
 
 /** The memory of a value in addition to its characters. */
 const VALUE_BYTES = 48;
-/** Longer strings are converted by native code, which costs more to call. */
+/** The longest string that is converted in a loop. Native code is faster only for longer ones. */
 const LOOPED_LENGTH_MAX = 64;
 const encoder = new TextEncoder();
 

@@ -34,9 +34,7 @@ export interface ParsedTerm {
 
 export type ParsedField = ParsedValues & {
   readonly digest: Digest | null;
-  /**
-   * Whether the field's already indexed values and terms are kept, with `values` appended to them.
-   */
+  /** Whether `values` only holds new values, which are appended to those already indexed. */
   readonly keepsOld: boolean;
 };
 

@@ -1,4 +1,4 @@
-// Reads one hash or JSON document after another from the store. Its shard must be locked.
+// A reusable reader for hash and JSON documents in the store. The document's shard must be locked.
 import { copyPiece } from "../../bytes/piecewise_bytes.ts";
 import { copyFromShared } from "../../bytes/shared_copy.ts";
 import { JsonError, JsonNode } from "../../json/json_node.ts";

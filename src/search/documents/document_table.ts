@@ -119,8 +119,9 @@ export class DocumentTable {
   }
 
   /**
-   * Merges the kept entries and the parsed terms by address, and takes over their postings from the
-   * old record. Returns the highest weighted count.
+   * Writes a record's term entries in address order, merging the entries kept from the old record
+   * with the newly parsed terms. Postings of the old record are reused. Returns the highest
+   * weighted count of any term.
    */
   #writeTerms(
     entry: number,

@@ -10,11 +10,15 @@
 import type { IndexMemory } from "../memory/index_memory.ts";
 import { type Digest, DIGEST_WORDS } from "./field_digest.ts";
 
-/** Offsets in 32-bit words. */
+/** The offsets of a document record's 32-bit fields, in words. */
 export const HASH = 8, FIELD_COUNT = 9, TERM_COUNT = 10, LENGTH = 11, FREQUENCY_MAX = 12;
 export const CLUSTER_SLOT = 13, ID = 14, SCORE = 15, KEY = 16;
-/** Offsets in float64s. CREATED and UPDATED hold the index's write counter, not times. */
+/**
+ * The offsets of a document record's float64 fields, in float64s. CREATED and UPDATED hold the
+ * index's write counter, not times.
+ */
 export const CREATED = 0, UPDATED = 1, EXPIRES_AT_MS = 2, FIELD_EXPIRES_AT_MS = 3;
+/** The size of a term's entry in words, and the offsets of two fields in that entry. */
 export const TERM_WORDS = 3, POSITION = 1, COUNT = 2;
 /** Set in a field's `start` word if a digest precedes the field's values. */
 export const HAS_DIGEST = 1 << 30;

@@ -7,7 +7,10 @@
  */
 export const DIGESTED_BYTES_MIN = 256;
 
-/** The words of a digest: a 64-bit hash, and the numbers of values, characters and words. */
+/**
+ * The word offsets in a digest, and its size. A digest holds a 64-bit hash, and then the numbers of
+ * values, characters and words in the field.
+ */
 export const VALUE_COUNT = 2, CHARACTERS = 3, WORD_COUNT = 4, DIGEST_WORDS = 5;
 export type Digest = number[];
 
@@ -18,8 +21,9 @@ export interface ByteRange {
 }
 
 /**
- * Returns the digest of the values. If they start with the values that `old` covers, `keptCount` is
- * the number of those values, and the digest inherits the character and word counts of `old`.
+ * Returns the digest of the values, and `keptCount`. If the values start with those that `old` was
+ * computed from, `keptCount` is the number of those, and the new digest takes over the character
+ * and word counts of `old`.
  */
 export function digestOf(
   values: readonly ByteRange[],

@@ -7,7 +7,8 @@ export const UNIT_BYTES = 4096;
 const UNIT_WORDS = UNIT_BYTES / 4;
 const SLAB_WORDS_MAX = PAGE_WORDS / 2;
 
-// Words of a page's table entry. A slab with free space is in a doubly linked list of its class.
+// Word offsets in a page's table entry. NEXT and PREVIOUS link the slabs of one size class that
+// have free space.
 const OBJECT_WORDS = 1, USED = 2, UNTOUCHED_AT = 3, FREE = 4, NEXT = 5, PREVIOUS = 6;
 
 /** Thrown when the memory that is reserved for all indexes is exhausted. */

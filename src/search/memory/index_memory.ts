@@ -22,7 +22,7 @@ const BYTES_MIN = 2 ** 28;
  */
 const SMALL_PAGES_BYTES = 2 ** 24;
 
-// Words of the header.
+// Word offsets in the header of the whole memory.
 const LOCK = 0;
 /** The page at which the search for a free page starts. No page below it is free. */
 const FREE_FROM = 2;
@@ -40,8 +40,8 @@ export const SLOT_WORDS = 512;
 const TABLE_AT = SLOTS_AT + SEARCH_INDEXES_MAX * SLOT_WORDS;
 const ENTRY_WORDS = 8;
 /**
- * The first word of a page's table entry: its index's slot, or 0 if it is free. The heap uses the
- * others.
+ * The offset of the first word in a page's table entry. It holds the slot of the index that owns
+ * the page, or 0 if the page is free. `index_heap.ts` defines the other words.
  */
 const OWNER = 0;
 const NO_INDEX = -1;
@@ -56,8 +56,9 @@ export const SLOT = {
   id: 2,
   /** A number that changes each time the slot is assigned to an index. */
   epoch: 3,
-  /** Atomic: 1 + the last scan number that was completed, and 1 + the last that was started. */
+  /** Atomic: 1 + the number of the last completed scan of existing keys. */
   scanned: 4,
+  /** Atomic: 1 + the number of the last scan that was started. */
   scanning: 5,
   /** Atomic: whether a thread is doing the index's background work. */
   isMaintained: 6,
@@ -65,21 +66,22 @@ export const SLOT = {
   /** Atomic, 64 bits each: the number of queries, and their total time. */
   queries: 8,
   queryTimeUs: 10,
-  /** Float64: counts the writes. */
+  /** Float64: the number of writes to the index so far. */
   sequence: 12,
   /** Float64: the sum of the documents' lengths. */
   totalLength: 14,
   accountUnits: 16,
   failures: 17,
-  /** Roots of trees. */
+  /** This word and the next two are the roots of crit-bit trees. */
   keys: 18,
   terms: 19,
   wordForms: 20,
   termCount: 21,
   postingCount: 22,
   cursors: 23,
-  /** The table of document ids, and the list of terms that still lack their word forms. */
+  /** The table of document ids. */
   documents: 24,
+  /** The list of terms that still lack their stem or phonetic code. */
   newTerms: 29,
   wordCount: 32,
   cursorPages: 33,
@@ -132,8 +134,8 @@ export class IndexMemory {
   }
 
   /**
-   * The part of the memory that should use huge pages. Without them, nearly every vector of a graph
-   * search misses the TLB.
+   * The part of the memory that should use huge pages. Without them, a graph search has a TLB miss
+   * for nearly every vector.
    */
   get denseBytes(): Uint8Array {
     return new Uint8Array(this.buffer, this.#firstPage * PAGE_BYTES + SMALL_PAGES_BYTES);
@@ -179,7 +181,7 @@ export class IndexMemory {
 
   // ---- pages ------------------------------------------------------------------------------------
 
-  /** The pages that the cursors of all indexes take. */
+  /** The number of pages that the cursors of all indexes take. */
   get cursorPages(): number {
     let pages = 0;
     for (let slot = SLOTS_AT; slot < TABLE_AT; slot += SLOT_WORDS) {
@@ -213,7 +215,10 @@ export class IndexMemory {
     return run === count ? page - count : 0;
   }
 
-  /** Frees the pages of this owner in a range, by default all of them. */
+  /**
+   * Frees those of the `count` pages from `first` on that belong to `owner`. By default it frees
+   * all pages of `owner`.
+   */
   releasePages(owner: number, first = this.#firstPage, count = Infinity): void {
     const { words } = this;
     this.lockWriting(LOCK);

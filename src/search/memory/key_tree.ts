@@ -11,7 +11,7 @@ import type { IndexHeap } from "./index_heap.ts";
 const POSITION = 2, BRANCH_WORDS = 3;
 const SAME = -1;
 
-/** The words that a key takes in a record, its length included. */
+/** Returns the number of words that a key takes in a record, including its length field. */
 export function keyWords(key: Uint8Array): number {
   return 1 + (key.length + 3 >> 2);
 }
@@ -91,7 +91,7 @@ export class KeyTree {
     return null;
   }
 
-  /** Returns a stack of the subtrees that hold all keys from `key` on, with the first on top. */
+  /** Returns a stack of subtrees that together hold all keys ≥ `key`, with the lowest on top. */
   #seek(key: Uint8Array): number[] {
     const words = this.#words, stack: number[] = [], nearest = words[this.#linkTo(key)];
     if (nearest === 0) return stack;

@@ -50,8 +50,8 @@ function resize(heap: IndexHeap, list: number, countMin: number): void {
 }
 
 /**
- * A table from small ids to addresses. A query that releases the lock keeps ids, because an address
- * could dangle. A free id's entry holds the negated link to the next free id.
+ * A table from small ids to addresses. While a query does not hold the lock, it keeps ids instead
+ * of addresses, which could dangle. Free ids form a linked list, whose links are stored negated.
  */
 export class IdTable {
   readonly #words: Int32Array;

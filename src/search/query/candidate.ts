@@ -2,8 +2,8 @@
 import { DocumentView } from "../documents/document_view.ts";
 
 /**
- * The distance between the values of a multi-value field, as in RediSearch. Fields are one position
- * apart.
+ * The gap in word positions between the values of a multi-value field, as in RediSearch. The gap
+ * between two fields is 1.
  */
 const VALUE_GAP = 100;
 /** After this many scans of a document's words, a table of their positions is cheaper. */
@@ -15,8 +15,9 @@ export class Candidate extends DocumentView {
    * has not looked up.
    */
   isNewer = false;
-  /** The numbers of the TEXT fields, and the write sequence when the query started. */
+  /** The numbers of the TEXT fields. */
   textFields: readonly number[] = [];
+  /** The index's write counter when the query started. */
   startSequence = 0;
   #scans = 0;
   #table: Map<number, number[]> | null = null;

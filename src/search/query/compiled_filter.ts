@@ -64,7 +64,8 @@ export class CompiledFilter {
       case "all":
         return scanning(() => true);
       case "and": {
-        // Ranges come last, so that they compare only the vectors that pass the other parts.
+        // Compile vector ranges last, so that they measure only documents that pass the other
+        // parts.
         const others: (matchers.Matcher | null)[] = [], of: matchers.Matcher[] = [];
         for (const each of filter.of) {
           others.push(rangesIn(each).length > 0 ? null : yield* this.#compile(each, context));
@@ -148,8 +149,8 @@ export class CompiledFilter {
   }
 
   /**
-   * Returns the document's distance for a range filter, or undefined if that filter is not among
-   * the reasons why the document matches.
+   * Returns the document's distance for a vector range filter. Returns undefined if the document
+   * matches the query only through other filters, such as another branch of a union.
    */
   distanceWithin(query: VectorQuery, document: Candidate): number | undefined {
     const isReason = this.#branches.get(query)!.every((branch) => branch.test(document));

@@ -11,8 +11,8 @@ const ROOT_NAME = encoder.encode("$");
 export class JsonNumber extends Uint8Array {}
 
 /**
- * Receives the length of each value, or of a further part of it. Throws if the query cannot hold
- * that many bytes.
+ * Charges memory for a value of `bytes` before it is copied. With `isMore`, the bytes extend the
+ * previous value. Throws if the query's budget is exceeded.
  */
 export type Reserve = (bytes: number, isMore?: boolean) => void;
 

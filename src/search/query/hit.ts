@@ -4,7 +4,10 @@ import type { Query } from "./query.ts";
 import type { Scorer } from "./scorers.ts";
 
 export interface Order {
-  /** A field's number, or the position of a distance among the query's vectors. */
+  /**
+   * What to sort by: the score, a field (by number), or the distance from one of the query's
+   * vectors (by its index in `Query.vectors`).
+   */
   readonly by: "score" | { readonly field: number } | { readonly vector: number };
   readonly isDescending: boolean;
 }
@@ -13,14 +16,16 @@ export interface SearchRequest {
   readonly query: Query;
   /** The sort order, or null to stream the hits in the order in which they are found. */
   readonly order: Order | null;
-  /** The number of hits wanted, which may be Infinity. The first `offset` need no content. */
+  /** The number of hits wanted, which may be Infinity. */
   readonly count: number;
+  /** The number of leading hits whose content is not read, because the reply skips them. */
   readonly offset: number;
   readonly scorer: Scorer;
   /** The score of every match if the query has no words. The default is the index's SCORE. */
   readonly wordlessScore?: number;
-  /** The attributes to read from each document, and whether to read the whole document too. */
+  /** The attributes to read from each document. */
   readonly attributes: readonly (Attribute | null)[];
+  /** Whether to read the whole document too. */
   readonly readsAll: boolean;
   /** Dialect 3: JSON values are returned as an array of all matches. */
   readonly returnsArrays: boolean;
@@ -30,7 +35,7 @@ export interface SearchRequest {
 
 export interface ListedDocument {
   readonly id: number;
-  /** The creation sequence number, which tells the document from a later one with the same id. */
+  /** The document's creation sequence number. A later document with the same id has another. */
   readonly created: number;
   /** The score saved with the cursor, if any. It replaces the document's current score. */
   readonly score: number | undefined;
@@ -57,7 +62,7 @@ export interface Hit extends Ranked {
   readonly distances: readonly number[];
   /** The value of each attribute of the request. */
   values: readonly (Uint8Array | null)[];
-  /** All names and values, alternating. */
+  /** The whole document as alternating field names and values, if the request has `readsAll`. */
   all: readonly Uint8Array[];
 }
 

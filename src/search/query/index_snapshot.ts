@@ -12,7 +12,7 @@ import type { Matcher } from "./matchers.ts";
 import type { QueryBudget } from "./query_budget.ts";
 import type { Corpus } from "./scorers.ts";
 
-/** If postings list more than this share of the documents, a full scan is at least as fast. */
+/** If more than this fraction of the documents are candidates, a full scan is at least as fast. */
 const LISTED_SHARE_MAX = 0.5;
 const SORTED_IDS_MAX = 4096;
 
@@ -121,7 +121,7 @@ export class IndexSnapshot implements Corpus {
     }
   }
 
-  /** Counts the documents in slots that are not owned. */
+  /** Counts the documents whose hash slots this shard group does not own. */
   *countForeign(): Work<number> {
     const { index, ownedSlots } = this, { ids } = index.documents, { words } = index.memory;
     const end = ownedSlots === null ? 0 : index.read(() => ids.size);

@@ -4,13 +4,13 @@ import { TERM_WORDS } from "../documents/document_view.ts";
 import type { Candidate } from "./candidate.ts";
 import type { Scorer } from "./scorers.ts";
 
-/** A union with more parts than this first looks up which parts a document may match. */
+/** A union of more parts than this does not test every part. It uses `partLookup()` first. */
 const TESTED_PARTS_MAX = 8;
 
 export interface Matcher {
   /** The most documents that `collect()` lists, or Infinity if the matcher cannot list them. */
   readonly estimate: number;
-  /** If present, every match that is older than the query has one of these terms. */
+  /** If set, each match has one of these terms, unless it was written after the query started. */
   readonly requiredTerms?: readonly number[] | undefined;
   /** Calls `use` with lists of document ids, which together include all matches. */
   collect?(use: (ids: ArrayLike<number>) => void): void;
@@ -65,7 +65,8 @@ export function union(of: readonly Matcher[], { takesBest }: Scorer): Matcher {
 }
 
 /**
- * Returns a function that uses a document's terms to find the parts that it may match, in order.
+ * Returns a function that narrows the parts of a union down to those that a document may match,
+ * judging by its terms. The parts keep their order.
  */
 function partLookup(of: readonly Matcher[]): (document: Candidate) => readonly Matcher[] {
   const byTerm = new Map<number, number[]>(), others: number[] = [];

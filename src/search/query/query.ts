@@ -44,16 +44,20 @@ export interface VectorQuery {
   radius: number;
   /** The distance's name in replies, or null if replies omit the distance. */
   distanceName: string | null;
-  /** Options for the HNSW search: EF_RUNTIME, EPSILON, and whether the query forbids the graph. */
+  /** EF_RUNTIME: the width of the HNSW search. */
   width?: number;
+  /** EPSILON: the fraction by which an HNSW range search looks beyond its radius. */
   epsilon?: number;
+  /** Whether the query forbids the HNSW graph, and so must scan. */
   isExact?: boolean;
 }
 
 export interface Query {
   readonly filter: Filter;
   readonly nearest: VectorQuery | null;
-  /** The KNN clause, if any, and then the range filters: the order of a hit's distances. */
+  /**
+   * The KNN clause, if any, followed by the range filters. A hit's `distances` are in this order.
+   */
   readonly vectors: readonly VectorQuery[];
 }
 

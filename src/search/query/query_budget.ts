@@ -12,7 +12,7 @@ import { BUDGET } from "../memory/index_memory.ts";
 
 /** The pool is granted in these units, so that few charges touch shared memory. */
 const UNIT_BYTES = 16_384;
-/** Only queries up to this size may use the second half of the pool, so that they rarely wait. */
+/** A query that needs more than this may use only half of the pool, so small ones rarely wait. */
 const SMALL_BYTES_MAX = 2 ** 20;
 const POLL_MS = 2;
 
@@ -26,12 +26,15 @@ export class BudgetBusy extends SearchError {
   }
 }
 
-/** The tail of this worker's queue for the role of large query. Only the queue's head polls. */
+/**
+ * The end of this worker's queue of queries that wait to become the one large query. Only the first
+ * in the queue polls.
+ */
 let line: Promise<void> = Promise.resolve();
 
 /** One query's share of the budget. Sizes are estimates that include the objects' overhead. */
 export class QueryBudget {
-  /** Whether this query has the role of the large query. */
+  /** Whether this is the one query that may currently outgrow the shared pool. */
   isLarge = false;
   #usedBytes = 0;
   #grantedBytes = 0;

@@ -34,7 +34,10 @@ import * as values from "./value_filters.ts";
 const NESTING_MAX = 100;
 /** The most filters in a query. They are limited because each is tested on every candidate. */
 const FILTERS_MAX = 10_000;
-/** The most tags in a query. A query is parsed in one step, before its memory is counted. */
+/**
+ * The most tags in a query. The limit is needed because parsing neither yields nor counts toward
+ * the query's memory budget.
+ */
 const TAGS_MAX = 200_000;
 const PARAMETER_BYTES_MAX = 8_000_000;
 const PATTERN_CHARS_MAX = 256;
@@ -70,8 +73,8 @@ class QueryParser extends SyntaxCursor {
   #textFields: readonly number[];
   readonly #allTextFields: readonly number[];
   /**
-   * The value of `$phonetic` for the filters that have it, by their offset. Null if the query has
-   * none.
+   * The value of each `$phonetic` attribute, keyed by its filter's offset in the query text. Null
+   * if the query has no such attribute.
    */
   readonly #phonetics: Map<number, boolean> | null;
   #isPhonetic: boolean | undefined;
@@ -91,7 +94,7 @@ class QueryParser extends SyntaxCursor {
       this.fail(`The query is longer than ${QUERY_CHARACTERS_MAX} characters`);
     }
     if (this.next() === "") return { filter: NOTHING, nearest: null, vectors: [] };
-    // An attribute follows the words that it applies to, so a first pass finds it.
+    // `$phonetic` comes after the words that it applies to, so collect it in a first pass.
     if (this.#phonetics !== null) this.#expression();
     this.at = this.#ranges.length = this.#filterCount = 0;
     this.#tagCount = this.#parameterBytes = 0;

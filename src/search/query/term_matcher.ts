@@ -20,7 +20,7 @@ import type { Scorer } from "./scorers.ts";
  * texts of every document, so no match is missed.
  */
 const EXPANSIONS_MAX = 20_000;
-/** Up to this many terms are looked up in a document one by one. */
+/** With at most this many terms, a document is searched for each of them in turn. */
 const LOOKUPS_MAX = 8;
 /** The memory of a term in addition to its text. */
 const TERM_BYTES = 256;
@@ -82,8 +82,8 @@ export class TermMatcher implements Matcher {
     };
     const positions = (document: Candidate) =>
       document.positionsOf(this.#entries(document).map((entry) => words[entry]));
-    // These closures are bound to constants first, and only then stored in fields. `pacing.ts` says
-    // why.
+    // The closures above are assigned to constants first, because V8 allocates a function literal
+    // in the old generation if it is assigned directly to a property.
     this.score = score;
     this.positions = positions;
     return this;

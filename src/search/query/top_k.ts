@@ -1,4 +1,4 @@
-// Top-k selection with a bounded heap, whose root is the last of the items kept.
+// Top-k selection with a bounded heap. Its root is the kept item that sorts last.
 import { isStepOver, type Work } from "../../runtime/pacing.ts";
 
 /** Up to this many items are sorted without yielding. */

@@ -13,7 +13,7 @@ import { SLOT } from "../memory/index_memory.ts";
 import { KeyTree, keyWords } from "../memory/key_tree.ts";
 import * as list from "../memory/shared_list.ts";
 
-/** The kinds of word forms, which are also the offsets of their entries in a term. */
+/** The kinds of word form. Each is also the offset, in a term, of the address of that entry. */
 export const STEM = 3, SOUND = 4;
 export type FormKind = typeof STEM | typeof SOUND;
 const NEW_POSITION = 5, TERM_KEY = 6, ENTRY_KEY = 1;
@@ -42,7 +42,7 @@ function temporaryKey(field: number, text: string): Uint8Array {
   return key;
 }
 
-/** The start of the keys of the entries for a word form. */
+/** Returns the key prefix shared by the entries of all terms with this stem or phonetic code. */
 export function formPrefix(kind: FormKind, field: number, form: string): Uint8Array {
   const key = encoder.encode(`\0\0${form}\0`);
   key.set([kind, field]);

@@ -12,8 +12,8 @@ const { DOCUMENT, LINKS, TAG } = N;
 const DEFAULT_WIDTH = 80, WIDTH_MAX = 1000;
 const LEVEL_MAX = 8;
 /**
- * The beam for the levels above a new node's own. It is twice as wide as a query's, because a
- * vector that is linked into the wrong cluster stays hard to find.
+ * The search width on the graph levels above the highest one that a new node joins. It is twice a
+ * query's, because a vector that is linked into the wrong cluster stays hard to find.
  */
 const DESCENT_BEAM = beamOf(16);
 /**
@@ -150,7 +150,8 @@ export class GraphBuilder {
     const count = this.#collectLiveLinks(own, level),
       members = this.#members,
       { nodes, costs } = kernel;
-    // Only non-redundant links can make the new link redundant, or become redundant because of it.
+    // A link is redundant if a closer neighbour leads to the same node. Compare the new link only
+    // with non-redundant links, because only they can make it redundant or be made so by it.
     let compared = 0;
     for (let i = 0; i < count; i++) {
       if (members[i] === to) return;
@@ -198,8 +199,8 @@ export class GraphBuilder {
   }
 
   /**
-   * Drops a list's links to deleted nodes, and puts the remaining nodes into `#members`. Returns
-   * their number.
+   * Removes the links to deleted nodes from the link list at address `own`. Puts the nodes that
+   * remain linked into `#members`, and returns their number.
    */
   #collectLiveLinks(own: number, level: number): number {
     const words = this.#words, capacity = this.#links.capacityOf(level);
@@ -217,8 +218,8 @@ export class GraphBuilder {
   // ---- unlinking --------------------------------------------------------------------------------
 
   /**
-   * Links the neighbours of a deleted node to each other, and frees it. Links from other nodes are
-   * left to dangle.
+   * Removes the most recently deleted node from the graph: links its neighbours to each other, and
+   * frees it. Links to it from other nodes are left to dangle.
    */
   #unlinkLast(): void {
     const { store } = this, words = this.#words, links = this.#links;

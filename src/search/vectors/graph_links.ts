@@ -26,7 +26,7 @@ export class GraphLinks {
     return level === 0 ? this.m * 2 : this.m;
   }
 
-  /** Returns the offset of a level's list, which is also the size of all lists below it. */
+  /** Returns the offset of one level's link list within a node's links, in words. */
   offsetOf(level: number): number {
     return LISTS + (level === 0 ? 0 : level + (level + 1) * this.m * 2);
   }

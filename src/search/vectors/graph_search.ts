@@ -1,5 +1,6 @@
-// A best-first search of the graph. It refers to nodes by tag, so it can be paused while the index
-// is unlocked.
+// A best-first search of the HNSW graph. It refers to nodes by tag (id and generation) instead of
+// by address, so it can be paused while the index is unlocked. Nodes are ranked by cost, a number
+// that grows with their distance from the query.
 //
 // A fixed beam wastes time if the nearest vectors are much closer than the rest, and misses them if
 // they are not. So beyond its beam the search also expands the nodes that are almost as close as
@@ -18,14 +19,14 @@ export interface Beam {
   /** The number of results that are kept. */
   readonly width: number;
   /**
-   * Beyond the beam, up to `expansionsMax` more nodes are expanded if their distance is within
-   * `share` of the `k`-th result's distance.
+   * Lets the search go beyond the beam: it also expands nodes that are farther than the `k`-th
+   * result by at most the fraction `share`, until it has made `expansionsMax` expansions.
    */
   readonly margin: Margin | null;
   /**
-   * Nodes below this cost are always expanded, and kept in `within`. They do not count toward the
-   * beam's width, and they extend the margin and its expansion limit. A range search thus looks as
-   * far past its radius as a KNN search for equally many nodes would.
+   * The radius of a range search, as a cost. Nodes inside it are always expanded, and are kept in
+   * `within` instead of the beam. Each of them also allows the margin more expansions, so a range
+   * search looks as far past its radius as a KNN search for equally many nodes would.
    */
   readonly costMax: number;
   /** Filters the results. The search still traverses nodes that it rejects. */
@@ -38,7 +39,7 @@ interface Margin {
   readonly expansionsMax: number;
 }
 
-/** Creates a beam. All beams thus have one shape, which keeps the inner loop monomorphic. */
+/** Creates a beam. Create all beams here: with one object shape, the inner loop is monomorphic. */
 export function beamOf(
   width: number,
   margin: Beam["margin"] = null,
@@ -53,15 +54,15 @@ export function beamOf(
  * cluster, and these levels are small enough for a wider search.
  */
 export const UPPER_BEAM: Beam = beamOf(8);
-/** The margin allows this many expansions for each result that is wanted. */
+/** A search may expand this many nodes for each wanted result before it stops using its margin. */
 export const EXPANSIONS_PER_RESULT = 4;
 const SPARE_SEARCHES_MAX = 4;
 const spares: GraphSearch[] = [];
 
 export class GraphSearch {
-  /** The tags of the best nodes so far, keyed by negated cost, so that the worst is on top. */
+  /** The best graph nodes so far, as a heap of their tags with the farthest on top. */
   readonly results = new NumberHeap();
-  /** The tags of the nodes below the beam's `costMax`, which are not among the `results`. */
+  /** The tags of the graph nodes inside a range search's radius. They are not in `results`. */
   readonly within: number[] = [];
   expansions = 0;
   readonly #candidates = new NumberHeap();
@@ -91,7 +92,10 @@ export class GraphSearch {
     if (spares.length < SPARE_SEARCHES_MAX) spares.push(this);
   }
 
-  /** Moves the search to a level, starting from the results so far. `query` is a node's address. */
+  /**
+   * Moves the search to a level of the graph, starting from the results so far. `query` is the
+   * address of the quantized query vector.
+   */
   enter(query: number, level: number, beam: Beam): void {
     const { results } = this, store = this.#store, { nodes } = this.#kernel;
     // Nodes that are added meanwhile are not visited.
@@ -117,7 +121,7 @@ export class GraphSearch {
     this.#consider(query, count);
   }
 
-  /** Expands up to `countMax` nodes. Returns true when the level is done. */
+  /** Visits the neighbours of up to `countMax` candidates. Returns true when the level is done. */
   expand(query: number, countMax: number): boolean {
     const store = this.#store, { words } = store.heap, candidates = this.#candidates;
     const visited = this.#visited, round = this.#round, { nodes } = this.#kernel;
@@ -130,12 +134,12 @@ export class GraphSearch {
       if (list === 0) continue;
       let count = 0;
       for (let at = list + 1, end = at + words[list]; at < end; at++) {
-        // A stale link leads to an unrelated node. That is harmless, and checking the tag would
-        // cost a cache miss.
+        // A link to a deleted node may lead to an unrelated node that has reused its id. That is
+        // harmless, and checking the generation would cost a cache miss.
         const id = (words[at] ^ words[at] >> 31) >> GENERATION_BITS;
         if (id >= idsEnd) continue;
-        // Counts the node if it is unvisited and not free, without a branch that would be
-        // mispredicted half the time.
+        // Add 1 to `count` if the node exists and is unvisited. This is arithmetic, because a
+        // branch would be mispredicted half the time.
         const next = nodes[count] = words[table + id];
         count += (visited[id] ^ round) + 255 >> 8 & 0 - next >>> 31;
         visited[id] = round;
@@ -162,7 +166,7 @@ export class GraphSearch {
     kernel.compare(query, count, field, true);
     let limit = this.#costLimit();
     for (let i = 0; i < count; i++) {
-      // Vectors whose products overflow come last.
+      // Treat NaN, the result of an overflow, as infinitely far.
       const cost = costs[i] === costs[i] ? costs[i] : Infinity, node = nodes[i];
       if (cost >= limit && limit < Infinity) continue;
       const tag = words[node + TAG], document = words[node + DOCUMENT];

@@ -26,7 +26,9 @@ export class NumberHeap {
     return value;
   }
 
-  /** Keeps the `countMax` largest keys. */
+  /**
+   * Adds an item. If the heap then exceeds `countMax` items, drops the one with the smallest key.
+   */
   pushLimited(key: number, value: number, countMax: number): void {
     if (this.count < countMax) this.push(key, value);
     else if (key > this.keys[0]) this.#replaceTop(key, value);

@@ -19,11 +19,14 @@ import * as N from "./vector_node.ts";
 import type { VectorProbe } from "./vector_probe.ts";
 
 const { DOCUMENT, GENERATION_BITS, TAG } = N;
-/** The defaults without EF_RUNTIME: the beam width, and how far a search goes beyond the beam. */
+/**
+ * The defaults of a graph search without EF_RUNTIME: the least beam width, and the `share` and
+ * `expansionsMax` of its `Margin`.
+ */
 const WIDTH_MIN = 48, MARGIN_SHARE = 0.12, EXPANSIONS_MAX = 400;
-/** Extra candidates compensate for quantization error. */
+/** A search keeps this many more candidates than requested, to make up for quantization error. */
 const WIDTH_SPARE = 8;
-/** The cost of expanding a graph node, as a number of vectors compared in a scan. */
+/** Expanding one graph node takes as long as comparing this many vectors in a scan. */
 const EXPANSION_COST = 24;
 const EXPANSIONS_PER_CHECK = 16;
 const DEFAULT_EPSILON = 0.01;
@@ -33,9 +36,9 @@ const DEFAULT_EPSILON = 0.01;
  */
 const DEVIATIONS = 5;
 const SAMPLES = 200;
-/** Below this share of matches, a scan tests the filter before it compares vectors. */
+/** If a smaller fraction of the documents passes the filter, a scan applies the filter first. */
 const FILTER_FIRST_SHARE = 0.25;
-/** The number of code bytes in one call of the kernel. */
+/** The bytes of quantized vectors that a scan compares in one call of the SIMD kernel. */
 const BATCH_BYTES = 262_144;
 
 /** The bytes charged for an entry of the queue or of a list of ids, including spare capacity. */
@@ -44,19 +47,24 @@ const ENTRY_BYTES = 32;
 const acceptAll = () => true;
 
 export class VectorCandidates {
-  /** Document ids by the lower bound of their distance. An id may appear more than once. */
-  readonly queue = new NumberHeap();
   /**
-   * Whether the graph was used. Otherwise every document that was left out is farther than `limit`.
+   * A min-heap of document ids, keyed by the least distance that each document can have. An id may
+   * appear more than once.
    */
+  readonly queue = new NumberHeap();
+  /** Whether the graph was searched, which may miss near vectors. A scan misses none. */
   isApproximate = false;
+  /** The distance beyond which vectors are left out. It shrinks as near ones are found. */
   limit: number;
-  /** The `count` smallest upper bounds, negated. */
+  /**
+   * For each of the `count` best candidates, the greatest distance that it can have. The distances
+   * are negated, so that the largest is on top. That distance becomes `limit`.
+   */
   readonly #upperBounds = new NumberHeap();
 
   /**
-   * Searches for the `count` nearest vectors, which may be Infinity, within `radius`. A null filter
-   * passes everything.
+   * Prepares a search for the `count` nearest vectors within `radius`. `count` is Infinity for a
+   * range search. A null filter accepts every document.
    */
   constructor(
     readonly snapshot: IndexSnapshot,
@@ -141,7 +149,8 @@ export class VectorCandidates {
       share: MARGIN_SHARE,
       expansionsMax: Math.max(EXPANSIONS_MAX, k * EXPANSIONS_PER_RESULT) / share,
     };
-    // Without a filter nearly all documents pass, so only the results are checked.
+    // Without a filter, skip the check of each visited document, because nearly all are accepted.
+    // `#offer()` still checks the results.
     const accepts = this.filter === null ? acceptAll : (id: number) => this.#accepts(id);
     return beamOf(width, requestedWidth === undefined ? margin : null, accepts);
   }
@@ -175,8 +184,8 @@ export class VectorCandidates {
       if (isTooWide()) return false;
       const { results } = search, ranked: [number, number][] = [];
       while (results.count > 0) ranked.push([-results.keys[0], store.nodeOf(results.pop())]);
-      // The nearest nodes come first, so that the limit excludes most other nodes before their
-      // documents are read.
+      // Offer the nearest vectors first. They lower `limit`, so that most others are dropped
+      // without reading their documents.
       for (const [cost, node] of ranked.reverse()) {
         if (node !== 0) this.#offer(node, cost, errorShare);
       }

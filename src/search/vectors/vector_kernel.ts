@@ -1,5 +1,8 @@
 // The SIMD distance kernel (`vector_kernel.wat`). Each thread has an instance, with a page of the
 // shared memory for its arguments.
+//
+// It compares nodes, which are quantized vectors (`vector_node.ts`). The result of a comparison is
+// a cost: a number that grows linearly with the distance between the two vectors.
 import { SearchError, type VectorField } from "../definition.ts";
 import { type IndexMemory, PAGE_WORDS } from "../memory/index_memory.ts";
 import { VECTOR_KERNEL_CODE } from "./vector_kernel_code.ts";
@@ -23,11 +26,13 @@ interface Exports {
 const kernels = new WeakMap<IndexMemory, VectorKernel>();
 
 export class VectorKernel {
-  /** The input list of node addresses. A comparison writes each node's cost to `costs`. */
+  /** The kernel's input: the addresses of the quantized vectors (nodes) to compare with. */
   readonly nodes: Int32Array;
+  /** The kernel's output: for each of `nodes`, a number that grows with its distance. */
   readonly costs: Float64Array;
-  /** Space for a query's node, and the query that last wrote its node there. */
+  /** The address of a scratch area for one quantized query vector. */
   readonly queryNode: number;
+  /** The query whose vector is in `queryNode` now. */
   queryOwner: object | null = null;
   readonly #exports: Exports;
   readonly #nodesAt: number;
@@ -53,15 +58,15 @@ export class VectorKernel {
   }
 
   /**
-   * Compares a node with the first `count` of `nodes`. Set `areCold` to prefetch nodes that are
-   * scattered and not in the CPU cache.
+   * Compares the quantized vector at `node` with the first `count` of `nodes`, and fills `costs`.
+   * Set `areCold` to prefetch vectors that are scattered and not in the CPU cache.
    */
   compare(node: number, count: number, field: VectorField, areCold = false): void {
     if (areCold) this.#exports.prefetch(this.#nodesAt, count, codeWordsOf(field) * 4);
     this.#costsUntil(node, count, field, NaN);
   }
 
-  /** Whether any of the first `count` of `nodes` has at most this cost. */
+  /** Whether any of the first `count` of `nodes` is as near to `node` as `costMax`, or nearer. */
   hasWithin(node: number, count: number, field: VectorField, costMax: number): boolean {
     return this.#costsUntil(node, count, field, costMax) === 1;
   }

@@ -1,23 +1,24 @@
-// The compressed form of a vector: 7 bits for each number, with a known error.
+// A quantized vector, with 7 bits for each number and a known error. It is called a node, because
+// it is also a node of the HNSW graph if the field has one.
 //
 //   node   low · step · bias · weight · norm · error (float64)
 //          | document · tag · links · pending position | codes
 //
-// The vector minus the field's centre is about low + step × code. With the biases, the product of
-// two such vectors gives their cost, which grows linearly with their distance
-// (`vector_kernel.wat`).
+// Each number of the vector, minus that of the field's centre, is about low + step × code. The cost
+// of two nodes is computed from their dot product and their biases, and grows linearly with their
+// distance (`vector_kernel.wat`).
 import type { VectorField } from "../definition.ts";
 import type { IndexMemory } from "../memory/index_memory.ts";
 
 /**
- * Offsets in float64s. `weight` is step × the sum of the codes, and `error` is the norm of the
- * quantization error. The error is negated if the bias was computed from codes, and is therefore
- * inexact too.
+ * The offsets of a node's float64 fields, in float64s. WEIGHT holds step × the sum of the codes.
+ * ERROR holds the norm of the quantization error. A negative ERROR marks a node that was quantized
+ * again from its codes, whose bias is therefore inexact too.
  */
 export const LOW = 0, STEP = 1, BIAS = 2, WEIGHT = 3, NORM = 4, ERROR = 5;
 /**
- * Offsets in 32-bit words. DOCUMENT is −1 once the vector is deleted. PENDING is the node's
- * position in the list of unlinked nodes, or −1 once it is linked.
+ * The offsets of a node's int32 fields, in words. DOCUMENT holds −1 once the vector is deleted.
+ * PENDING holds the node's position in the list of unlinked nodes, or −1 once it is linked.
  */
 export const DOCUMENT = 12, TAG = 13, LINKS = 14, PENDING = 15, CODES = 16;
 /**
@@ -28,12 +29,15 @@ export const GENERATION_BITS = 7;
 /** The largest code. The SIMD dot product requires one operand to fit in 7 bits. */
 const CODE_MAX = 127;
 
-/** Returns the words that a node's codes take. They are padded with zeros to groups of 16. */
+/** Returns the size of a quantized vector's codes in words. They are padded to 16 bytes. */
 export function codeWordsOf({ dimensions }: VectorField): number {
   return Math.ceil(dimensions / 16) * 4;
 }
 
-/** Writes the float64s and the codes of a node. `centre` is all zeros until the field has one. */
+/**
+ * Quantizes `values` into the node at address `node`. `centre` is subtracted first, and is all
+ * zeros until the field has a centre.
+ */
 export function compress(
   { words, doubles }: IndexMemory,
   node: number,
@@ -70,7 +74,7 @@ export function compress(
   doubles[head + ERROR] = Math.sqrt(squaredError);
 }
 
-/** The vector that a node stands for, without the centre. */
+/** Returns the approximate vector that a node holds, still relative to the field's centre. */
 export function decompress(
   { words, doubles }: IndexMemory,
   node: number,

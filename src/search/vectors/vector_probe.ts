@@ -16,7 +16,7 @@ const ROUNDING_SHARE = 1e-10;
 export class VectorProbe {
   readonly kernel: VectorKernel;
   readonly #memory: IndexMemory;
-  /** A distance is `base + factor × cost`. */
+  /** With `#base`, converts the kernel's result to a distance: `#base + #factor × cost`. */
   readonly #factor: number;
   #base = 0;
   #centreAddress = -1;
@@ -30,7 +30,10 @@ export class VectorProbe {
     this.#factor = query.field.metric === "L2" ? 2 : 1;
   }
 
-  /** The address of the query in node form. Read it again in each step, with the index locked. */
+  /**
+   * The address of the quantized query vector. Other queries use the same scratch area, so read
+   * this again in each step, with the index locked.
+   */
   get node(): number {
     const { kernel, store, query: { values, field } } = this, node = kernel.queryNode;
     if (kernel.queryOwner === this && this.#centreAddress === store.centreAddress) return node;
@@ -54,8 +57,8 @@ export class VectorProbe {
   }
 
   /**
-   * Returns the Cauchy–Schwarz bound on the quantization error of the distance to a node. It may be
-   * NaN.
+   * Returns the most that quantization can have changed the distance to the stored vector at `node`
+   * (the Cauchy–Schwarz bound). The result may be NaN.
    */
   errorOf(node: number): number {
     const { doubles } = this.#memory,

@@ -1,5 +1,5 @@
-// The vectors of one field. Writers only add and retire nodes; `graph_builder.ts` links them in the
-// background.
+// The quantized vectors (nodes) of one field. Writers only add nodes and mark them as deleted.
+// `graph_builder.ts` links them into the HNSW graph, and unlinks them, in the background.
 import { type IndexDefinition, isLegacy, type VectorField } from "../definition.ts";
 import { type IndexHeap, IndexOverflow } from "../memory/index_heap.ts";
 import { SLOT } from "../memory/index_memory.ts";
@@ -7,7 +7,7 @@ import * as list from "../memory/shared_list.ts";
 import { decodeVector, vectorBytesOf } from "./vector_math.ts";
 import * as N from "./vector_node.ts";
 
-/** Offsets in the field's area of the slot. */
+/** Word offsets in the part of the index's header that belongs to this vector field. */
 const NODES = 0,
   PENDING = 5,
   DELETED = 8,
@@ -24,18 +24,17 @@ const IDS_MAX = 2 ** (31 - N.GENERATION_BITS);
 
 export class VectorStore {
   readonly nodes: list.IdTable;
-  /**
-   * The addresses of two lists of nodes: those not linked yet, and those deleted but still linked.
-   */
+  /** The address of the list of nodes that are not linked into the graph yet. */
   readonly pending: number;
+  /** The address of the list of nodes that are deleted, but still linked into the graph. */
   readonly deleted: number;
   /** Whether the field gets an HNSW graph once it has many vectors. */
   readonly isApproximate: boolean;
   /** A buffer for one decoded vector. */
   readonly scratch: Float64Array;
   /**
-   * The words of the exact vector at the end of each node, or 0 for hashes. Nodes of JSON documents
-   * store it because parsing it for each query would be slow.
+   * The size in words of the exact vector that ends each node in a JSON index, or 0 in an index of
+   * hashes. JSON indexes store it because parsing the document for each query would be slow.
    */
   readonly #blobWords: number;
   readonly #area: number;
@@ -115,8 +114,8 @@ export class VectorStore {
     decodeVector(blob, field, this.scratch);
     N.compress(heap.memory, node, this.scratch, this.centre, field);
     if (this.#blobWords > 0) this.blobOf(node).set(blob);
-    // Reuse the old node if its links stay valid, which requires the same codes. Keeping its id
-    // lets a running scan see either version.
+    // Overwrite the old node if it has no graph links, or if the quantized vector is unchanged so
+    // that its links stay valid. It keeps its id, so a running scan sees one of the two versions.
     if (old !== 0 && (words[old + N.LINKS] === 0 || this.#hasSameCodes(old, node))) {
       words.copyWithin(old, node, node + N.DOCUMENT);
       words.copyWithin(old + N.CODES, node + N.CODES, node + this.#nodeWords);
