@@ -1,7 +1,7 @@
 // A case-insensitive hash table from command names in a request buffer to command numbers.
 
 /** Clears the ASCII case bit in each of four bytes. */
-const FOLD = 0xdfdfdfdf | 0;
+const CASE_FOLD_MASK = 0xdfdfdfdf | 0;
 /** Words per bucket: the name's first 8 bytes, its length, and its index + 1 (0 if empty). */
 const BUCKET_WORDS = 4;
 
@@ -38,10 +38,10 @@ export class CommandLookup {
   find(view: DataView, bytes: Uint8Array, start: number, end: number): number {
     const length = end - start;
     if (length <= 0 || length > this.#bytesMax) return -1;
-    let first = view.getInt32(start, true) & FOLD, second = 0;
+    let first = view.getInt32(start, true) & CASE_FOLD_MASK, second = 0;
     if (length < 4) first &= (1 << (length << 3)) - 1;
     else if (length > 4) {
-      second = view.getInt32(start + 4, true) & FOLD;
+      second = view.getInt32(start + 4, true) & CASE_FOLD_MASK;
       if (length < 8) second &= (1 << ((length - 4) << 3)) - 1;
     }
     const table = this.#table, mask = this.#mask;
@@ -73,7 +73,8 @@ export class CommandLookup {
   #insert(name: string, nameIndex: number): void {
     const view = new DataView(new ArrayBuffer(Math.max(8, name.length)));
     for (let i = 0; i < name.length; i++) view.setUint8(i, name.charCodeAt(i));
-    const first = view.getInt32(0, true) & FOLD, second = view.getInt32(4, true) & FOLD;
+    const first = view.getInt32(0, true) & CASE_FOLD_MASK,
+      second = view.getInt32(4, true) & CASE_FOLD_MASK;
     let bucket = bucketOf(first, second, this.#shift);
     for (let at = bucket * BUCKET_WORDS; this.#table[at + 3] !== 0; at = bucket * BUCKET_WORDS) {
       if (this.#names[this.#table[at + 3] - 1] === name) {

@@ -9,7 +9,7 @@ const SECONDS_MIN = INT64_MIN / 1000n;
  * Time arguments below this limit give a result under 2^53, which a number holds exactly. Larger
  * ones are parsed as BigInt.
  */
-const EXACT_MAX = 2 ** 42;
+const EXACT_ARGUMENT_LIMIT = 2 ** 42;
 
 /** The unit and the origin of a time argument. */
 export interface TimeForm {
@@ -34,7 +34,7 @@ export const OUT_OF_RANGE = Infinity;
  */
 export function readExpiryTime(c: CommandContext, index: number, form: TimeForm): number {
   const small = c.argSafeInteger(index), fromMs = form.isRelative ? c.nowMs : fromWallMs(0);
-  if (small < EXACT_MAX && small > -EXACT_MAX) {
+  if (small < EXACT_ARGUMENT_LIMIT && small > -EXACT_ARGUMENT_LIMIT) {
     return fromMs + (form.isSeconds ? small * 1000 : small);
   }
   const time = parseBigInteger(c.bytes, c.argStart(index), c.argEnd(index));

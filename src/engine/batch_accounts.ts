@@ -24,14 +24,14 @@ import { ALONE_FROM, QUEUED } from "./command_numbers.ts";
  * The first this many batches are all timed. After that only every eighth is, and it counts eight
  * times, because two clock reads cost 0.2 to 0.4 µs.
  */
-const TIMED_ALWAYS = 4096;
-const TIMED_EVERY = 8;
+const ALWAYS_TIMED_BATCHES = 4096;
+const BATCHES_PER_TIMING = 8;
 /**
  * Hits and misses are counted by namespace in only one of this many batches, because that costs 0.3
- * µs per key. LOOKUPS_PHASE selects a batch that is not timed.
+ * µs per key. LOOKUP_SAMPLE_OFFSET selects a batch that is not timed.
  */
-const LOOKUPS_EVERY = 32;
-const LOOKUPS_PHASE = 4;
+const BATCHES_PER_LOOKUP_SAMPLE = 32;
+const LOOKUP_SAMPLE_OFFSET = 4;
 /** If the slow log's threshold is lower than this, each command is timed individually. */
 const FINE_SLOW_LOG_US = 1000;
 /**
@@ -55,7 +55,7 @@ export class BatchAccounts {
   /** Whether the batch's lookups are counted by namespace. */
   notesLookups = false;
 
-  #batches = 0;
+  #batchCount = 0;
   #isTimed = false;
   #weight = 1;
   #lookupWeight = 1;
@@ -67,9 +67,9 @@ export class BatchAccounts {
   #aloneMs = 0;
   #aloneCount = 0;
   /** The part of `#aloneMs` spent in commands that are expected to be slow, such as INFO. */
-  #expectedMs = 0;
+  #expectedSlowMs = 0;
   /** The number of short scripts that have just run, and will be timed with the next command. */
-  #shortCount = 0;
+  #shortScriptCount = 0;
   readonly #isAlone = new Uint8Array(BATCH_COMMANDS_MAX);
   /** For each command of the batch, 1 if it was rejected. */
   readonly #isRejected = new Uint8Array(BATCH_COMMANDS_MAX);
@@ -96,12 +96,12 @@ export class BatchAccounts {
 
   /** Call before the first command of a batch. */
   begin(nowMs: number): void {
-    const batches = this.#batches++, { settings } = this.services;
-    const isSampled = batches >= TIMED_ALWAYS;
-    this.#isTimed = !isSampled || batches % TIMED_EVERY === 0;
-    this.#weight = isSampled ? TIMED_EVERY : 1;
-    this.notesLookups = !isSampled || batches % LOOKUPS_EVERY === LOOKUPS_PHASE;
-    this.#lookupWeight = isSampled ? LOOKUPS_EVERY : 1;
+    const batches = this.#batchCount++, { settings } = this.services;
+    const isSampled = batches >= ALWAYS_TIMED_BATCHES;
+    this.#isTimed = !isSampled || batches % BATCHES_PER_TIMING === 0;
+    this.#weight = isSampled ? BATCHES_PER_TIMING : 1;
+    this.notesLookups = !isSampled || batches % BATCHES_PER_LOOKUP_SAMPLE === LOOKUP_SAMPLE_OFFSET;
+    this.#lookupWeight = isSampled ? BATCHES_PER_LOOKUP_SAMPLE : 1;
     this.#nowMs = nowMs;
     this.#isMonitored = this.metrics.monitors > 0;
     const slowUs = settings.slowLogSlowerThanUs;
@@ -120,7 +120,7 @@ export class BatchAccounts {
 
   /** Call instead of `end()` if the batch did not run. */
   cancel(): void {
-    this.#batches--;
+    this.#batchCount--;
   }
 
   /** Ends a batch that was one lookup of the key in argument 1. Call it instead of `end()`. */
@@ -147,7 +147,7 @@ export class BatchAccounts {
     // Reuses the previous command's end time, because a clock read takes as long as a short
     // command.
     if (this.#unloggedFrom === command) return this.#unloggedSinceMs;
-    this.#shortCount = 0;
+    this.#shortScriptCount = 0;
     const nowMs = performance.now();
     // Log the earlier commands now, because this command may read the slow log.
     if (this.logsAll) this.#logUpTo(c.session, c.batch, numberOf, from, command, nowMs);
@@ -166,7 +166,7 @@ export class BatchAccounts {
     c.hits = c.misses = 0;
     const groupedCount = next - from - this.#aloneCount - this.#rejectedCount;
     const groupedMs = Math.max(0, this.#unloggedSinceMs - this.#startMs - this.#aloneMs);
-    this.#count(
+    this.#countCommands(
       c.session,
       this.#numberOf,
       from,
@@ -201,10 +201,10 @@ export class BatchAccounts {
   ): boolean {
     const next = command + 1;
     if (
-      this.isEach || this.logsAll || this.#shortCount === SHORT_SCRIPTS_MAX - 1 ||
+      this.isEach || this.logsAll || this.#shortScriptCount === SHORT_SCRIPTS_MAX - 1 ||
       next === batch.commandCount || numberOf[next] !== numberOf[command]
     ) return false;
-    this.#shortCount++;
+    this.#shortScriptCount++;
     this.#isAlone[command] = 1;
     this.#aloneCount++;
     this.#unloggedFrom = next;
@@ -224,15 +224,15 @@ export class BatchAccounts {
     isShort: boolean,
   ): void {
     const nowMs = performance.now(), elapsedMs = nowMs - sinceMs;
-    const count = isShort || elapsedMs < SHORT_SCRIPTS_MS ? this.#shortCount + 1 : 1;
+    const count = isShort || elapsedMs < SHORT_SCRIPTS_MS ? this.#shortScriptCount + 1 : 1;
     const ms = elapsedMs / count;
-    this.#shortCount = 0;
+    this.#shortScriptCount = 0;
     this.#unloggedFrom = command + 1;
     this.#unloggedSinceMs = nowMs;
     this.#isAlone[command] = 1;
     this.#aloneCount++;
     this.#aloneMs += elapsedMs;
-    if (c.argCount >= ALONE_FROM[number]) this.#expectedMs += elapsedMs;
+    if (c.argCount >= ALONE_FROM[number]) this.#expectedSlowMs += elapsedMs;
     this.metrics.observe(elapsedMs * 1e6, count, 1);
     this.metrics.commands.observe(number, ms * 1e6, count, 1);
     this.#noteSlow(c.session, c.batch, command, number, ms);
@@ -384,17 +384,17 @@ export class BatchAccounts {
     else elapsedMs = groupedCount > 0 ? wallMs() - toWallMs(this.#nowMs) : 0;
     // After a slow batch, each command of the next one is timed. Commands that are expected to be
     // slow do not count toward that.
-    this.#wasSlow = elapsedMs - this.#expectedMs >= SLOW_BATCH_MS;
+    this.#wasSlow = elapsedMs - this.#expectedSlowMs >= SLOW_BATCH_MS;
     const groupedMs = groupedCount > 0 ? Math.max(0, elapsedMs - this.#aloneMs) / groupedCount : 0;
-    this.#count(session, numberOf, from, next, groupedCount, groupedMs * 1e6);
+    this.#countCommands(session, numberOf, from, next, groupedCount, groupedMs * 1e6);
     if (this.#wasSlow && groupedCount > 0) {
       this.#logSlowGroup(session, batch, numberOf, from, next, groupedMs);
     }
-    this.#shortCount = 0;
+    this.#shortScriptCount = 0;
     if (this.#aloneCount > 0) {
       this.#isAlone.fill(0, from, next);
       this.#aloneCount = 0;
-      this.#aloneMs = this.#expectedMs = 0;
+      this.#aloneMs = this.#expectedSlowMs = 0;
     }
   }
 
@@ -402,7 +402,7 @@ export class BatchAccounts {
    * Counts the uncounted commands before `next`. `groupedCount` is the number of the batch's
    * commands that were not timed alone, and `groupedNs` is their mean time.
    */
-  #count(
+  #countCommands(
     session: Session,
     numberOf: Int16Array,
     from: number,
@@ -511,7 +511,7 @@ export class BatchAccounts {
   ): void {
     const slowUs = this.services.settings.slowLogSlowerThanUs;
     if (slowUs < 0 || ms * 1000 < slowUs || TABLE[number].has("skip_slowlog")) return;
-    this.#log(client, batch, Int32Array.of(command), Int32Array.of(number), ms);
+    this.#addToSlowLog(client, batch, Int32Array.of(command), Int32Array.of(number), ms);
   }
 
   /**
@@ -539,11 +539,11 @@ export class BatchAccounts {
     }
     if (count === 0) return;
     const ms = (nowMs - this.#unloggedSinceMs) / count;
-    this.#log(session, batch, commands.subarray(0, count), numbers.subarray(0, count), ms);
+    this.#addToSlowLog(session, batch, commands.subarray(0, count), numbers.subarray(0, count), ms);
   }
 
   /** Adds commands that took `ms` each to the slow log. */
-  #log(
+  #addToSlowLog(
     client: Client,
     batch: RequestBatch,
     commands: Int32Array,

@@ -11,7 +11,7 @@ const EFFECT_BYTES_PER_COMMAND = INLINE_VALUE_BYTES_MAX + 256;
  * Arguments up to this total length are counted in full, without looking at each one. In a longer
  * command, those that the WAL only refers to are left out.
  */
-const EFFECT_BYTES_GUESSED_MAX = 262_144;
+const UNEXAMINED_BYTES_MAX = 262_144;
 /** Arguments up to this length are copied into the ring. */
 const COPIED_BYTES_MAX = Math.max(KEY_BYTES_BOUND, LONG_VALUE_BYTES_MAX);
 
@@ -23,7 +23,7 @@ export function effectBytes(batch: RequestBatch, first: number, argCount: number
   const { argStart, argEnd } = batch;
   const bytes = argEnd[first + argCount - 1] - argStart[first] +
     receivedBytes(batch, first, argCount);
-  return bytes <= EFFECT_BYTES_GUESSED_MAX
+  return bytes <= UNEXAMINED_BYTES_MAX
     ? bytes + fixedBytes(argCount)
     : scatteredEffectBytes(batch, first, argCount);
 }
@@ -84,5 +84,5 @@ export function referredBytes(batch: RequestBatch, first: number, argCount: numb
   const { argStart, argEnd, stagedArg, stagedValue } = batch, last = first + argCount - 1;
   const bytes = argEnd[last] - argStart[first];
   const staged = stagedArg >= first && stagedArg <= last ? stagedValue!.lengthBytes : 0;
-  return staged + (bytes > EFFECT_BYTES_GUESSED_MAX ? bytes : 0);
+  return staged + (bytes > UNEXAMINED_BYTES_MAX ? bytes : 0);
 }

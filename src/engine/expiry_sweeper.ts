@@ -60,9 +60,9 @@ export class ExpirySweeper {
   readonly #parts: SweeperParts;
   readonly #shards: readonly Shard[];
   /** The index of the shard at which the next slice starts. */
-  #shard = 0;
+  #nextShardIndex = 0;
   /** The worker's command count at the last check. */
-  #commands = 0;
+  #lastCommandCount = 0;
   /** The time at which the worker was last seen to have run commands. */
   #busyAtMs = -Infinity;
   #lateMsMax = 0;
@@ -70,13 +70,13 @@ export class ExpirySweeper {
   /** The earliest time for the next slice on a busy worker. */
   #nextAtMs = 0;
   /** The time from which the next slice runs even if the worker has no idle moment. */
-  #latestAtMs = 0;
+  #overdueAtMs = 0;
   /** Whether `#onTurnEnd()` is scheduled. */
   #isScheduled = false;
   /** The worker's command count when `#onTurnEnd()` was scheduled. */
-  #turnCommands = 0;
+  #scheduledCommandCount = 0;
   /** The time of the next cleanup of expired leases. */
-  #leasesAtMs = 0;
+  #leaseCleanupAtMs = 0;
 
   constructor(parts: SweeperParts) {
     this.#parts = parts;
@@ -89,18 +89,18 @@ export class ExpirySweeper {
   runBetween(): void {
     if (this.#isScheduled || this.#parts.elapsedMs() < this.#nextAtMs) return;
     this.#isScheduled = true;
-    this.#turnCommands = this.#parts.counters[COUNTER.commands];
+    this.#scheduledCommandCount = this.#parts.counters[COUNTER.commands];
     this.#parts.onTurnEnd(this.#onTurnEnd);
   }
 
   /** Runs a slice if the last poll of the sockets found no command, or if the slice is overdue. */
   readonly #onTurnEnd = (): void => {
     const { counters, elapsedMs, onTurnEnd } = this.#parts;
-    const commands = counters[COUNTER.commands], isIdle = commands === this.#turnCommands;
-    this.#turnCommands = commands;
+    const commands = counters[COUNTER.commands], isIdle = commands === this.#scheduledCommandCount;
+    this.#scheduledCommandCount = commands;
     this.#isScheduled = this.isWaiting && this.#isOn;
     if (!this.#isScheduled) return;
-    if (!isIdle && elapsedMs() < this.#latestAtMs) return onTurnEnd(this.#onTurnEnd);
+    if (!isIdle && elapsedMs() < this.#overdueAtMs) return onTurnEnd(this.#onTurnEnd);
     this.#isScheduled = false;
     this.#run(false);
   };
@@ -109,12 +109,12 @@ export class ExpirySweeper {
   slice(): number {
     const { counters, nowMs, elapsedMs, store } = this.#parts;
     const commands = counters[COUNTER.commands], beganMs = elapsedMs();
-    if (beganMs >= this.#leasesAtMs) {
-      this.#leasesAtMs = beganMs + LEASE_CLEANING_MS;
+    if (beganMs >= this.#leaseCleanupAtMs) {
+      this.#leaseCleanupAtMs = beganMs + LEASE_CLEANING_MS;
       for (const shard of this.#shards) store.cleanLeases(shard);
     }
-    if (commands !== this.#commands) {
-      this.#commands = commands;
+    if (commands !== this.#lastCommandCount) {
+      this.#lastCommandCount = commands;
       this.#busyAtMs = beganMs;
     }
     if (!this.#isOn) {
@@ -122,7 +122,7 @@ export class ExpirySweeper {
       return EXPIRY_POLL_MS;
     }
     const isIdle = beganMs - this.#busyAtMs >= EXPIRY_IDLE_MS;
-    if (this.isWaiting && !isIdle && beganMs < this.#latestAtMs) return EXPIRY_REST_MS;
+    if (this.isWaiting && !isIdle && beganMs < this.#overdueAtMs) return EXPIRY_REST_MS;
     if (!this.#run(isIdle)) return this.#nextDelayMs(nowMs());
     return isIdle ? 0 : EXPIRY_REST_MS;
   }
@@ -157,7 +157,7 @@ export class ExpirySweeper {
     // probably preempted by the operating system.
     const restMs = Math.min(tookMs, sliceMs + EXPIRY_SLICE_MS_MIN) * rest;
     this.#nextAtMs = endedMs + restMs;
-    this.#latestAtMs = this.#nextAtMs + restMs;
+    this.#overdueAtMs = this.#nextAtMs + restMs;
     return hasMore;
   }
 
@@ -174,13 +174,13 @@ export class ExpirySweeper {
   #sweep(nowMs: number, endMs: number): boolean {
     const { store, elapsedMs } = this.#parts, shards = this.#shards;
     for (let done = 0; done < shards.length; done++) {
-      const shard = shards[this.#shard];
+      const shard = shards[this.#nextShardIndex];
       while (store.isDue(shard, nowMs)) {
         store.sweep(shard, EXPIRY_SWEEP_ENTRIES, nowMs);
         if (shard.lateMs > this.#lateMsMax) this.#lateMsMax = shard.lateMs;
         if (elapsedMs() >= endMs) return true;
       }
-      this.#shard = (this.#shard + 1) % shards.length;
+      this.#nextShardIndex = (this.#nextShardIndex + 1) % shards.length;
     }
     return false;
   }

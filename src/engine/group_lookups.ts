@@ -7,13 +7,13 @@ import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { COMMANDS } from "../commands/table.ts";
 
-/** The factor by which two counts are packed into one number, as `hits + misses * MISS`. */
-const MISS = 2 ** 20;
+/** Two counts are packed into one number, as `hits + misses * MISS_FACTOR`. */
+const MISS_FACTOR = 2 ** 20;
 
 export class GroupLookups {
   readonly #accounts: BatchAccounts;
   /** The cumulative hits and misses after each lookup of the group. */
-  readonly #after = new Float64Array(KEYS_PER_GROUP);
+  readonly #totalsAfter = new Float64Array(KEYS_PER_GROUP);
   /** The running totals of hits and misses before the lookup that `#count()` handles next. */
   #hits = 0;
   #misses = 0;
@@ -24,7 +24,7 @@ export class GroupLookups {
 
   /** Records the counts after the group's lookup number `index`. */
   note(index: number, { hits, misses }: CommandContext): void {
-    this.#after[index] = hits + misses * MISS;
+    this.#totalsAfter[index] = hits + misses * MISS_FACTOR;
   }
 
   /** Counts a group of single-key commands. `hits` and `misses` are the totals before the group. */
@@ -61,7 +61,9 @@ export class GroupLookups {
   }
 
   #count(batch: RequestBatch, key: number, index: number): void {
-    const after = this.#after[index], hits = after % MISS, misses = Math.floor(after / MISS);
+    const after = this.#totalsAfter[index],
+      hits = after % MISS_FACTOR,
+      misses = Math.floor(after / MISS_FACTOR);
     this.#accounts.noteLookup(batch, key, hits - this.#hits, misses - this.#misses);
     this.#hits = hits;
     this.#misses = misses;

@@ -121,7 +121,7 @@ export class HeldShards {
   /** Runs `use` with the write locks made reentrant, for code that would take them again. */
   within(use: () => void): void {
     const store = this.#store, reentrant: Shard[] = [];
-    this.#each((_, shard) => {
+    this.#forEachShard((_, shard) => {
       if (store.isHeld(shard)) return;
       store.beginReentrant(shard);
       reentrant.push(shard);
@@ -135,25 +135,25 @@ export class HeldShards {
 
   /** Locks the shards against writers. */
   lockRead(): void {
-    this.#each((store, shard) => store.lockRead(shard));
+    this.#forEachShard((store, shard) => store.lockRead(shard));
   }
 
   unlockRead(): void {
-    this.#each((store, shard) => store.unlockRead(shard));
+    this.#forEachShard((store, shard) => store.unlockRead(shard));
   }
 
   /** Locks the shards for one write command. */
   lockWrite(): void {
-    this.#each((store, shard) => store.lockWrite(shard));
+    this.#forEachShard((store, shard) => store.lockWrite(shard));
   }
 
   unlockWrite(): void {
-    this.#each((store, shard) => store.unlockWrite(shard));
+    this.#forEachShard((store, shard) => store.unlockWrite(shard));
   }
 
   /** Locks the shards reentrantly, for several commands in a row. */
   hold(): void {
-    this.#each((store, shard) => store.hold(shard));
+    this.#forEachShard((store, shard) => store.hold(shard));
   }
 
   release(): void {
@@ -164,7 +164,7 @@ export class HeldShards {
     }
   }
 
-  #each(use: (store: Store, shard: Shard) => void): void {
+  #forEachShard(use: (store: Store, shard: Shard) => void): void {
     const store = this.#store, roundOf = this.#roundOf, round = this.#round;
     for (let i = this.#low; i <= this.#high; i++) {
       if (roundOf[i] === round) use(store, store.shards[i]);

@@ -16,7 +16,7 @@ const SLICE_MS = 2;
  * Scripts and transactions wait for eviction while memory use exceeds the limit by more than this
  * fraction.
  */
-const LAG_PART = 1 / 16;
+const OVERDRAFT_FRACTION_MAX = 1 / 16;
 /** A write that waits for the disk thread checks memory at least this often. */
 const DISK_POLL_MS = 10;
 const DISK_TOO_SLOW = "the disk cache has not written a batch within --disk-cache-wait-ms: " +
@@ -70,7 +70,7 @@ export class MemoryAdmission {
     this.#isFull = account.isOverdrawn && !hasEvicted;
     this.#hasHeadroom = account.hasHeadroom(0);
     return !hasEvicted ||
-      this.#hasHeadroom && account.overdraftBytes <= account.limitBytes * LAG_PART;
+      this.#hasHeadroom && account.overdraftBytes <= account.limitBytes * OVERDRAFT_FRACTION_MAX;
   }
 
   /**

@@ -29,7 +29,7 @@ const REMOVALS_RESERVED_BYTES = RECORDER_CREDIT_BYTES / 2;
 /** The memory that a write's first attempt frees beyond its own size. Each retry doubles it. */
 const SPARE_BYTES = 2 ** 15;
 /** The most memory that is freed beyond a write's own size, as a fraction of the limit. */
-const SPARE_PART = 1 / 4;
+const SPARE_FRACTION_MAX = 1 / 4;
 /** Each failed attempt raises the estimate of a write's size by this fraction. */
 const ESTIMATE_STEP = 1 / 8;
 
@@ -172,7 +172,7 @@ export class MemoryReservation {
   reclaim(command: Command, tries: number): boolean {
     // The number of pages that a write needs is not known in advance, so each attempt frees more.
     const { limitBytes } = this.#context.store.account;
-    const spareBytes = Math.min(2 ** tries * SPARE_BYTES, limitBytes * SPARE_PART);
+    const spareBytes = Math.min(2 ** tries * SPARE_BYTES, limitBytes * SPARE_FRACTION_MAX);
     return this.sparing(command, () => this.#reclaim(spareBytes, tries));
   }
 

@@ -45,7 +45,7 @@ export class ReadRunner {
   /** For each read of the running group, the number of its shard. */
   readonly #groupShard = new Int32Array(READS_PER_GROUP);
   /** For each read of the running group, its shard's sequence number before the read. */
-  readonly #groupBegun = new Int32Array(READS_PER_GROUP);
+  readonly #groupSequence = new Int32Array(READS_PER_GROUP);
 
   constructor(
     context: CommandContext,
@@ -72,7 +72,7 @@ export class ReadRunner {
    */
   run(command: Command, next: number, count: number): number {
     const c = this.#context, store = this.#store, batch = c.batch, shards = this.#groupShard;
-    const begun = this.#groupBegun, hits = c.hits, misses = c.misses, first = next - 1;
+    const begun = this.#groupSequence, hits = c.hits, misses = c.misses, first = next - 1;
     const notesLookups = this.#notesLookups(), { numberOf } = this.#ahead;
     const { out } = c.reply;
     c.reply.mark();

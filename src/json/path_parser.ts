@@ -70,7 +70,10 @@ export function parsePath(source: string): ParsedPath {
     throw new JsonError(`ERR the path is longer than ${JSON_PATH_LENGTH_MAX} characters`);
   }
   try {
-    const path = new ParsedPath(source, convertQuery(environment.compile(standardize(source))));
+    const path = new ParsedPath(
+      source,
+      convertQuery(environment.compile(toStandardJsonPath(source))),
+    );
     if (paths.size === CACHED_MAX) paths.clear();
     if (source.length <= CACHED_LENGTH_MAX) paths.set(source, path);
     return path;
@@ -86,7 +89,7 @@ function isLegacy(source: string): boolean {
   return !/^\$(?:$|[.[])/.test(source);
 }
 
-function standardize(source: string): string {
+function toStandardJsonPath(source: string): string {
   if (source === ".") return "$";
   const text = !isLegacy(source) ? source : /^[.[]/.test(source) ? `$${source}` : `$.${source}`;
   const match = (pattern: RegExp, at: number) => {

@@ -109,9 +109,9 @@ const CLASSES: Readonly<Record<ChangeEvent, number>> = {
   zunionstore: SORTED_SET_EVENTS,
 };
 /** The events of commands that replace a key's whole value. */
-const OVERWRITING = /^(?:set|\w+store|rename_to|copy_to)$/;
+const OVERWRITING_EVENT = /^(?:set|\w+store|rename_to|copy_to)$/;
 /** The events that Redis sends before the `overwritten` event. All others come after it. */
-const OVERWRITES_LATE = /^(?:rename_to|copy_to|restore)$/;
+const SENT_BEFORE_OVERWRITTEN = /^(?:rename_to|copy_to|restore)$/;
 const OVERWRITE_CLASSES = OVERWRITE_EVENTS | TYPE_CHANGE_EVENTS;
 const FIELD_CHANNELS = FIELDS_BY_KEY | FIELDS_BY_EVENT | FIELDS_BY_NAME | FIELDS_BY_EVENT_AND_KEY;
 const NEWLINE = 10;
@@ -156,8 +156,8 @@ export class KeyEvents implements ChangeListener {
 
   changed(event: ChangeEvent, database: number, key: Uint8Array): void {
     const classes = this.settings.eventClasses, own = classes & CLASSES[event];
-    const overwrites = (classes & OVERWRITE_CLASSES) !== 0 && OVERWRITING.test(event);
-    const isLate = overwrites && OVERWRITES_LATE.test(event);
+    const overwrites = (classes & OVERWRITE_CLASSES) !== 0 && OVERWRITING_EVENT.test(event);
+    const isLate = overwrites && SENT_BEFORE_OVERWRITTEN.test(event);
     if (overwrites && !isLate) this.#sendOverwrite(database, key);
     if (own !== 0) this.#send(event, database, key);
     if (own === HASH_EVENTS && this.subkeys.length > 0) this.#sendFields(event, database, key);

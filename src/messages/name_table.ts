@@ -13,7 +13,7 @@ import {
 } from "../store/store.ts";
 
 /** The number of lock-free attempts before a lookup takes the lock. */
-const READS_MAX = 100;
+const READ_TRIES_MAX = 100;
 /** The index chains scanned per lock hold: about 100 names. */
 const CHAINS_PER_STEP = 25;
 const NO_STAMP = -1;
@@ -43,7 +43,7 @@ export class NameTable {
    */
   lookUp(kind: number, view: DataView, start: number, end: number): number {
     const store = this.#store, shard = this.#find(kind, view, start, end);
-    for (let tries = 0; tries < READS_MAX; tries++) {
+    for (let tries = 0; tries < READ_TRIES_MAX; tries++) {
       const begun = store.beginRead(shard), sum = this.#read(shard);
       if (store.validateRead(shard, begun)) return sum;
     }

@@ -17,7 +17,7 @@ interface Frame {
 
 export class Outgoing {
   readonly #outbox: Outbox;
-  readonly #order: SharedLock;
+  readonly #orderLock: SharedLock;
   readonly #deliver: (bytes: Uint8Array<ArrayBuffer>, end: number) => void;
   readonly #writer = new MessageWriter();
   /** For each worker, whether it is a target of the messages in `#writer`. */
@@ -43,7 +43,7 @@ export class Outgoing {
     deliver: (bytes: Uint8Array<ArrayBuffer>, end: number) => void,
   ) {
     this.#outbox = outbox;
-    this.#order = order;
+    this.#orderLock = order;
     this.#deliver = deliver;
     this.#isTarget = new Uint8Array(outbox.others.length + 1);
   }
@@ -143,7 +143,7 @@ export class Outgoing {
         if (outbox.isLong(bytes.length) || !outbox.reserve(targets, bytes.length)) {
           await outbox.prepare(targets, TOPIC.messages, bytes, Infinity);
         }
-        this.#order.locked(() => {
+        this.#orderLock.locked(() => {
           for (const target of targets) outbox.post(target, TOPIC.messages, bytes);
         });
       }

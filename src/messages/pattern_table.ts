@@ -11,9 +11,9 @@ import { WORD_PADDING_BYTES } from "../limits.ts";
 import type { ListedName, NameTable } from "./name_table.ts";
 import { SharedLock } from "./shared_lock.ts";
 
-const LOCK = 0;
-const VERSION = 1;
-const WRITTEN = 1;
+const LOCK_INDEX = 0;
+const VERSION_INDEX = 1;
+const WRITTEN_BYTES_INDEX = 1;
 const HEADER_BYTES = 16;
 const RECORD_HEADER_BYTES = 5;
 
@@ -35,7 +35,7 @@ export class PatternTable {
     this.#words = new Int32Array(memory, 0, 2);
     this.#numbers = new Float64Array(memory, 0, 2);
     this.#ring = new Uint8Array(memory, HEADER_BYTES);
-    this.#lock = new SharedLock(this.#words, LOCK);
+    this.#lock = new SharedLock(this.#words, LOCK_INDEX);
     this.#copies = new Map(kinds.map((kind) => [kind, new Map()]));
   }
 
@@ -53,12 +53,12 @@ export class PatternTable {
       // Do not copy a record that is longer than the ring. It puts every reader more than a lap
       // behind, so they copy the whole table instead.
       if (record.length <= ring.length) {
-        const at = this.#numbers[WRITTEN] % ring.length;
+        const at = this.#numbers[WRITTEN_BYTES_INDEX] % ring.length;
         ring.set(record.subarray(0, ring.length - at), at);
         ring.set(record.subarray(ring.length - at));
       }
-      this.#numbers[WRITTEN] += record.length;
-      Atomics.add(this.#words, VERSION, 1);
+      this.#numbers[WRITTEN_BYTES_INDEX] += record.length;
+      Atomics.add(this.#words, VERSION_INDEX, 1);
     });
     return true;
   }
@@ -72,7 +72,7 @@ export class PatternTable {
    * Returns all names of this kind. It reflects every `change()` that has returned on any worker.
    */
   current(kind: number): ReadonlyMap<string, ListedName> {
-    if (Atomics.load(this.#words, VERSION) !== this.#version) this.#update();
+    if (Atomics.load(this.#words, VERSION_INDEX) !== this.#version) this.#update();
     return this.#copies.get(kind)!;
   }
 
@@ -97,9 +97,10 @@ export class PatternTable {
     const ring = this.#ring;
     let records: Uint8Array<ArrayBuffer> | null = null;
     this.#lock.locked(() => {
-      const at = this.#readBytes % ring.length, bytes = this.#numbers[WRITTEN] - this.#readBytes;
+      const at = this.#readBytes % ring.length,
+        bytes = this.#numbers[WRITTEN_BYTES_INDEX] - this.#readBytes;
       this.#readBytes += bytes;
-      this.#version = this.#words[VERSION];
+      this.#version = this.#words[VERSION_INDEX];
       if (bytes > ring.length) return;
       const first = ring.subarray(at, at + bytes);
       records = new Uint8Array(bytes + WORD_PADDING_BYTES);

@@ -31,7 +31,7 @@ const PREFIX_CHANGED = 17;
 const ALL_CHANGED = 18;
 
 /** The index in `#inTransit` of the counter for invalidations of all keys. */
-const ALL_CLIENTS = 0;
+const ALL_KEYS_COUNTER_INDEX = 0;
 
 const EMPTY = new Uint8Array(0);
 /** The events that no client causes. */
@@ -112,7 +112,7 @@ export class Tracking implements ChangeListener {
   readonly #inTransit: Int32Array;
   #isSendDue = false;
   #lastNumber = 0;
-  #reads = 0;
+  #readCount = 0;
   /**
    * The number of the outgoing frame that holds the latest invalidation of all keys. Until that
    * frame is sent, further changes need no invalidation of their own.
@@ -144,7 +144,7 @@ export class Tracking implements ChangeListener {
     const prefixes = isBroadcast ? this.#prefixesOf(known, options) : null;
     if (receiver !== undefined) {
       // Keep the client's tracking number, so that the keys it has read stay tracked.
-      if (!this.#countPrefixes(prefixes?.slice(receiver.prefixes?.length) ?? [])) return false;
+      if (!this.#registerPrefixes(prefixes?.slice(receiver.prefixes?.length) ?? [])) return false;
       receiver.isNoLoop = isNoLoop;
       receiver.prefixes = prefixes;
       const tracker = new Tracker(receiver.number, { ...options, prefixes: prefixes ?? [] }, 0);
@@ -221,7 +221,7 @@ export class Tracking implements ChangeListener {
   #addReceiver({ readerId, targetId, isNoLoop, prefixes, hasCachedKeys }: Redirection): number {
     const { sessions, workerIndex, workerCount } = this.#host, session = sessions.get(targetId);
     if (session === undefined) return 0;
-    if (!this.#countPrefixes(prefixes ?? [])) return 0;
+    if (!this.#registerPrefixes(prefixes ?? [])) return 0;
     const number = ++this.#lastNumber * workerCount + workerIndex;
     this.#receivers.add({ number, session, readerId, isNoLoop, prefixes });
     this.#host.countTracker(1);
@@ -236,7 +236,7 @@ export class Tracking implements ChangeListener {
   }
 
   /** Registers one more client for all of the prefixes, or for none on failure. */
-  #countPrefixes(prefixes: readonly Uint8Array[]): boolean {
+  #registerPrefixes(prefixes: readonly Uint8Array[]): boolean {
     for (const [i, prefix] of prefixes.entries()) {
       if (this.#host.countPrefix(prefix, 1)) continue;
       for (const each of prefixes.slice(0, i)) this.#host.countPrefix(each, -1);
@@ -280,7 +280,7 @@ export class Tracking implements ChangeListener {
       // The key cannot be tracked, so invalidate it right after the reply.
       this.#send(new Uint8Array(view.buffer, view.byteOffset + start, end - start), 0, [number]);
     }
-    if (this.#reads++ % TRACKED_READS_PER_CHECK === 0) this.#evictIfFull();
+    if (this.#readCount++ % TRACKED_READS_PER_CHECK === 0) this.#evictIfFull();
   }
 
   /**
@@ -364,7 +364,7 @@ export class Tracking implements ChangeListener {
 
   #isInTransit(number: number): boolean {
     return Atomics.load(this.#inTransit, this.#counterOf(number)) > 0 ||
-      Atomics.load(this.#inTransit, ALL_CLIENTS) > 0;
+      Atomics.load(this.#inTransit, ALL_KEYS_COUNTER_INDEX) > 0;
   }
 
   #counterOf(number: number): number {
@@ -448,7 +448,7 @@ export class Tracking implements ChangeListener {
   /** Invalidates all keys for every client except number `skipped`. */
   #invalidateAll(skipped = 0): void {
     const { outgoing, workerCount } = this.#host, data = Int32Array.of(skipped);
-    Atomics.add(this.#inTransit, ALL_CLIENTS, workerCount);
+    Atomics.add(this.#inTransit, ALL_KEYS_COUNTER_INDEX, workerCount);
     const frame = outgoing.add(
       ALL_CHANGED,
       EMPTY,
@@ -470,7 +470,7 @@ export class Tracking implements ChangeListener {
     const [writer, ...numbers] = new Int32Array(bytes.slice(dataStart, dataEnd).buffer);
     if (kind === ALL_CHANGED) {
       this.#receivers.notifyAllExcept(writer);
-      Atomics.sub(this.#inTransit, ALL_CLIENTS, 1);
+      Atomics.sub(this.#inTransit, ALL_KEYS_COUNTER_INDEX, 1);
     } else if (kind === CHANGED) {
       const { workerCount, workerIndex } = this.#host;
       const local = numbers.filter((number) => number % workerCount === workerIndex);

@@ -1,19 +1,19 @@
 // C's integer conversions as Redis has them on x86-64, where `long` has 64 bits and `int` 32.
 import { type LuaApi, type LuaState, NIL } from "./lua_api.ts";
 
-const LONG_END = 2 ** 63;
+const LONG_LIMIT = 2 ** 63;
 const UNSIGNED_LONG_MAX = 2n ** 64n - 1n;
 const UNSIGNED_TEXT = /^[ \t-\r]*([+-]?)([\da-z]+)[ \t-\r]*(?:\0|$)/i;
 
 /** `(long)value`: truncated. NaN and numbers out of range become −2^63. */
 export function toLong(value: number): number {
-  return Math.abs(value) < LONG_END ? Math.trunc(value) : -LONG_END;
+  return Math.abs(value) < LONG_LIMIT ? Math.trunc(value) : -LONG_LIMIT;
 }
 
 /** `(unsigned long)value`: negative numbers wrap, and those from 2^64 on become 0. */
 export function toUnsignedLong(value: number): bigint {
-  if (value >= 2 * LONG_END) return 0n;
-  return value >= LONG_END ? BigInt(value) : BigInt.asUintN(64, BigInt(toLong(value)));
+  if (value >= 2 * LONG_LIMIT) return 0n;
+  return value >= LONG_LIMIT ? BigInt(value) : BigInt.asUintN(64, BigInt(toLong(value)));
 }
 
 /** `luaL_optinteger()` with a 64-bit result. */

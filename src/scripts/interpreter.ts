@@ -30,7 +30,7 @@ import { PLAIN_NAMES, SANDBOX } from "./sandbox.ts";
 const STEPS_PER_CHECK = 1000;
 const READINGS_PER_CHECK = 100;
 const CHECK_MS = 10;
-const FUNCTION_NAME = "@user_script";
+const CHUNK_NAME = "@user_script";
 const ERROR_HANDLER_INDEX = 1;
 const GLOBALS_INDEX = 2;
 const KEYS_INDEX = 3;
@@ -89,14 +89,14 @@ export class Interpreter {
   readonly #cjson: CjsonLibrary;
   readonly #hook: number;
   #isStopping = false;
-  #readings = 0;
+  #clockReadings = 0;
   /**
    * The time of the last time limit check, or 0 until the hook first fires for the running script.
    */
   #checkedAtMs = 0;
   /** Registry references: the error handler, the cleanup function, and the table of globals. */
   readonly #errorHandler: number;
-  readonly #clean: number;
+  readonly #cleanup: number;
   readonly #globals: number;
   /** Registry references: the `redis` table, and the sandbox's `loading()` and `switch()`. */
   readonly #redis: number;
@@ -106,9 +106,9 @@ export class Interpreter {
   /** Whether the Lua stack is still as `#setStack()` left it. */
   #hasStack = false;
   /** The current length of the reused KEYS table. */
-  #keysBefore = 0;
+  #keysLength = 0;
   /** The current length of the reused ARGV table. */
-  #othersBefore = 0;
+  #argvLength = 0;
   /** C strings for the names KEYS and ARGV. */
   readonly #keysName: number;
   readonly #argvName: number;
@@ -135,7 +135,7 @@ export class Interpreter {
     lua.run(SANDBOX, "=sandbox", 4);
     this.#switch = lua.keep(main);
     this.#loading = lua.keep(main);
-    this.#clean = lua.keep(main);
+    this.#cleanup = lua.keep(main);
     this.#errorHandler = lua.keep(main);
     // The stack now holds `globals` and `protect`. Add `redis` and the error handler to the
     // globals.
@@ -167,7 +167,7 @@ export class Interpreter {
   compile(text: Uint8Array): number | string {
     const lua = this.#lua;
     try {
-      const error = lua.compile(lua.main, text, FUNCTION_NAME);
+      const error = lua.compile(lua.main, text, CHUNK_NAME);
       if (lua.sizeBytes > SCRIPT_MEMORY_BYTES_KEPT_MAX) this.needsReplacement = true;
       return error ?? lua.keep(lua.main);
     } catch (error) {
@@ -249,7 +249,7 @@ export class Interpreter {
         }
       } else this.#replyError(name, to);
       if (traits.mayWriteSharedTables) {
-        api.lua_rawgeti(main, REGISTRY, this.#clean);
+        api.lua_rawgeti(main, REGISTRY, this.#cleanup);
         api.lua_pcall(main, 0, 0, 0);
       }
     } catch (error) {
@@ -276,7 +276,7 @@ export class Interpreter {
     api.lua_settop(main, 0);
     api.lua_rawgeti(main, REGISTRY, this.#errorHandler);
     api.lua_rawgeti(main, REGISTRY, this.#globals);
-    this.#keysBefore = this.#othersBefore = 0;
+    this.#keysLength = this.#argvLength = 0;
     for (const [index, name] of [[KEYS_INDEX, this.#keysName], [ARGV_INDEX, this.#argvName]]) {
       api.lua_createtable(main, 0, 0);
       api.lua_pushvalue(main, index);
@@ -290,7 +290,7 @@ export class Interpreter {
    */
   #runWithReusedTables(script: number, { batch, first, keyCount, count }: ScriptArguments): number {
     if (!this.#hasStack) this.#setStack();
-    const keysBefore = this.#keysBefore, othersBefore = this.#othersBefore;
+    const keysBefore = this.#keysLength, othersBefore = this.#argvLength;
     const failure = this.#lua.runWith(
       script,
       batch,
@@ -301,8 +301,8 @@ export class Interpreter {
       othersBefore,
     );
     if (failure >= 0) {
-      this.#keysBefore = keyCount;
-      this.#othersBefore = count - keyCount;
+      this.#keysLength = keyCount;
+      this.#argvLength = count - keyCount;
     }
     return failure;
   }
@@ -364,7 +364,7 @@ export class Interpreter {
   #isCheckDue(): boolean {
     const nowMs = performance.now();
     this.#checkedAtMs ||= nowMs;
-    const isDue = ++this.#readings % READINGS_PER_CHECK === 0 ||
+    const isDue = ++this.#clockReadings % READINGS_PER_CHECK === 0 ||
       nowMs - this.#checkedAtMs >= CHECK_MS;
     if (isDue) this.#checkedAtMs = nowMs;
     return isDue;

@@ -21,7 +21,7 @@ export const MATCH_COROUTINE_AT = 8;
 
 // The following numbers are specific to this build of Lua.
 /** The function index of `LONG_CALL`. */
-const LONG_CALL_NUMBER = 18;
+const LONG_CALL_INDEX = 18;
 
 interface PatchedFunction {
   /** The function's index in the code section. */
@@ -47,7 +47,7 @@ function counterCode(argument: readonly number[]): Uint8Array {
     ...[0x41, CALLS_LEFT_AT, 0x41, CALLS_LEFT_AT, 0x28, 2, 0], // i32.const, i32.const, i32.load
     ...[0x41, 1, 0x6b, 0x36, 2, 0], // i32.const, i32.sub, i32.store
     ...[0x41, CALLS_LEFT_AT, 0x28, 2, 0, 0x45, 0x04, 0x40], // i32.const, i32.load, i32.eqz, if
-    ...[...argument, 0x10, LONG_CALL_NUMBER, 0x1a, 0x0b], // call, drop, end
+    ...[...argument, 0x10, LONG_CALL_INDEX, 0x1a, 0x0b], // call, drop, end
   ]);
 }
 

@@ -53,9 +53,9 @@ const LETTER_O = 79;
 const LETTER_K = 75;
 
 /** The value that the module's longjmp throws. */
-const JUMP = Infinity;
+const LONGJMP_VALUE = Infinity;
 
-type Function2 = (a: number, b: number) => void;
+type BinaryCallback = (a: number, b: number) => void;
 
 /** The interpreter cannot be used again, because an allocation or an unprotected call failed. */
 export class FatalLuaError extends Error {}
@@ -88,7 +88,7 @@ export class LuaMachine {
     for (const { module: from, name } of WebAssembly.Module.imports(module)) {
       (imports[from] ??= {})[name] = from === "env" ? refused : denied;
     }
-    const functionCache: Function2[] = [];
+    const functionCache: BinaryCallback[] = [];
     Object.assign(imports.env, {
       // Catches Lua's longjmp in JavaScript. With WebAssembly exceptions instead, a script error
       // takes twice as long and nothing is faster.
@@ -97,15 +97,15 @@ export class LuaMachine {
         try {
           (functionCache[tableIndex] ??= api.__indirect_function_table.get(
             tableIndex,
-          ) as Function2)(a, b);
+          ) as BinaryCallback)(a, b);
         } catch (error) {
-          if (error !== JUMP) throw error;
+          if (error !== LONGJMP_VALUE) throw error;
           api.stackRestore(stack);
           api.setThrew(1, 0);
         }
       },
       _emscripten_throw_longjmp: (): never => {
-        throw JUMP;
+        throw LONGJMP_VALUE;
       },
       emscripten_memcpy_js: (to: number, from: number, count: number): void => {
         this.bytes.copyWithin(to, from, from + count);

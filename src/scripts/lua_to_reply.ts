@@ -15,7 +15,7 @@ const DEPTH_MAX = 500;
  */
 const VALUES_PER_TIME_CHECK = 65_536;
 const INT64_MIN = -(2n ** 63n);
-const INT64_END = 2 ** 63;
+const INT64_LIMIT = 2 ** 63;
 
 export class LuaToReply {
   readonly #lua: LuaMachine;
@@ -171,6 +171,6 @@ export class LuaToReply {
 function integer(to: ReplyWriter, value: number): void {
   const whole = Math.trunc(value);
   if (Number.isSafeInteger(whole)) to.integer(whole + 0);
-  else if (whole >= -INT64_END && whole < INT64_END) to.bigInteger(BigInt(whole));
+  else if (whole >= -INT64_LIMIT && whole < INT64_LIMIT) to.bigInteger(BigInt(whole));
   else to.bigInteger(INT64_MIN);
 }

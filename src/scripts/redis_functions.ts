@@ -19,7 +19,7 @@ import { decodeLossless } from "../bytes/lossless_utf8.ts";
 import { SCRIPT_LOG_BYTES_MAX, WORD_PADDING_BYTES } from "../limits.ts";
 
 /** Integers below this limit are left to Lua to format. It writes larger ones with an exponent. */
-const SHORT_NUMBER_END = 1e14;
+const LUA_FORMATTED_INTEGER_LIMIT = 1e14;
 const LEVEL_MAX = 3;
 const PROPAGATION_MAX = 3;
 
@@ -76,7 +76,7 @@ export function createRedisFunctions(
   const convertNumber = (l: LuaState, index: number): boolean => {
     if (api.lua_type(l, index) !== NUMBER) return false;
     const value = api.lua_tonumber(l, index);
-    if (Number.isInteger(value) && Math.abs(value) < SHORT_NUMBER_END && value !== 0) {
+    if (Number.isInteger(value) && Math.abs(value) < LUA_FORMATTED_INTEGER_LIMIT && value !== 0) {
       return api.lua_tolstring(l, index, 0) !== 0;
     }
     if (Number.isSafeInteger(value)) lua.push(l, digits, 0, writeInteger(digits, 0, value + 0));

@@ -20,10 +20,10 @@ export interface ScriptAnalysis {
 }
 
 /** Tables that all scripts share. */
-const SHARED =
+const SHARED_TABLE_NAME =
   /^(?:_G|redis|server|os|string|table|math|coroutine|cjson|cmsgpack|struct|bit|getmetatable|load|loadstring)$/;
 /** Names through which a script could alias `redis` or KEYS, or reach keys of another database. */
-const ALIASING = /^(?:_G|getmetatable|load|loadstring|rawget|rawset|coroutine)$/;
+const ALIASING_NAME = /^(?:_G|getmetatable|load|loadstring|rawget|rawset|coroutine)$/;
 const ARGUMENTS = /^(?:KEYS|ARGV)$/;
 /** Functions that read all of KEYS without modifying it. `pairs` and `ipairs` also return it. */
 const READS_KEYS = /^(?:ipairs|unpack|pairs)$/;
@@ -66,7 +66,7 @@ export function analyzeScript(
 /** Whether a shared table is used as a value, instead of only for a field access. */
 function mayWriteSharedTables(tokens: readonly LuaToken[]): boolean {
   return tokens.some((token, i) =>
-    token.kind === "name" && SHARED.test(token.text) && !isField(tokens, i) &&
+    token.kind === "name" && SHARED_TABLE_NAME.test(token.text) && !isField(tokens, i) &&
     tokens[i + 1]?.text !== "."
   );
 }
@@ -109,7 +109,7 @@ class KeyReader {
     this.#findKeyNames();
     return tokens.every(({ kind, text }, i) => {
       if (kind !== "name" || isField(tokens, i)) return true;
-      if (ALIASING.test(text)) return false;
+      if (ALIASING_NAME.test(text)) return false;
       if (text === "KEYS") return this.#isRead(i);
       if (text !== "redis" && text !== "server") return true;
       if (!this.#is(i + 1, ".")) return false;
@@ -121,7 +121,7 @@ class KeyReader {
   keepsArguments(): boolean {
     return this.#tokens.every(({ kind, text }, i) => {
       if (kind !== "name" || isField(this.#tokens, i)) return true;
-      return ARGUMENTS.test(text) ? this.#isRead(i) : !ALIASING.test(text);
+      return ARGUMENTS.test(text) ? this.#isRead(i) : !ALIASING_NAME.test(text);
     });
   }
 
@@ -148,7 +148,7 @@ class KeyReader {
 
   /** Returns the index after `name[...]` at `i`, or −1. */
   #elementEnd(i: number): number {
-    return this.#is(i + 1, "[") ? this.#closing(i + 1) + 1 : -1;
+    return this.#is(i + 1, "[") ? this.#closingIndex(i + 1) + 1 : -1;
   }
 
   /** Whether the token at `i` is in an expression list, not among the targets of an assignment. */
@@ -281,7 +281,7 @@ class KeyReader {
     }
     // A last argument that expands to several values could add more keys.
     const end = args[args.length - 1];
-    return !isOpen || this.#isSingle(end.start, end.end);
+    return !isOpen || this.#isSingleValue(end.start, end.end);
   }
 
   #isKey(start: number, end: number): boolean {
@@ -297,14 +297,14 @@ class KeyReader {
   }
 
   /** Whether the expression yields exactly one value: a name, a literal or a table element. */
-  #isSingle(start: number, end: number): boolean {
+  #isSingleValue(start: number, end: number): boolean {
     const { kind, text } = this.#tokens[start];
     if (end === start + 1) return text !== "...";
-    return kind === "name" && this.#is(start + 1, "[") && this.#closing(start + 1) + 1 === end;
+    return kind === "name" && this.#is(start + 1, "[") && this.#closingIndex(start + 1) + 1 === end;
   }
 
   #arguments(open: number): { start: number; end: number }[] {
-    const close = this.#closing(open), found: { start: number; end: number }[] = [];
+    const close = this.#closingIndex(open), found: { start: number; end: number }[] = [];
     let start = open + 1;
     for (let at = start; at <= close; at++) {
       const isEnd = at === close ||
@@ -317,7 +317,7 @@ class KeyReader {
   }
 
   /** Returns the index of the bracket that closes the one at `open`. */
-  #closing(open: number): number {
+  #closingIndex(open: number): number {
     let at = open + 1;
     while (at < this.#tokens.length && this.#depths[at] > this.#depths[open]) at++;
     return at;

@@ -14,8 +14,8 @@ import { PAGE_BYTES, PAGE_WORDS, SLOT } from "./memory/index_memory.ts";
 import type { SearchIndex } from "./search_index.ts";
 import { LANGUAGES } from "./text/word_forms.ts";
 
-const NEXT = 0, ID = 1, PAGES = 2, PAGE_ROWS = 3, EXPIRES_AT_MS = 4, IDLE_MS = 6;
-const POSITION = 8, LENGTH = 9, LANGUAGE = 10, LINES = 11;
+const NEXT_AT = 0, ID_AT = 1, PAGES_AT = 2, PAGE_ROWS_AT = 3, EXPIRY_AT = 4, IDLE_MS_AT = 6;
+const POSITION_AT = 8, LENGTH_AT = 9, LANGUAGE_AT = 10, LINES_AT = 11;
 /** About this many bytes are copied each time the lock is held. */
 const BLOCK_BYTES = 32_768;
 const LINE_FEED = 10;
@@ -50,7 +50,7 @@ export class CursorStore {
   /** The number of cursors. The index must be locked. */
   get count(): number {
     let count = 0;
-    for (let at = this.#words[this.#head]; at !== 0; at = this.#words[at + NEXT]) count++;
+    for (let at = this.#words[this.#head]; at !== 0; at = this.#words[at + NEXT_AT]) count++;
     return count;
   }
 
@@ -69,13 +69,13 @@ export class CursorStore {
     this.expire(nowMs());
     this.#change(() => {
       const cursor = this.#allocate(length, bytesMax);
-      words[cursor + ID] = id;
-      words[cursor + PAGE_ROWS] = options.pageRows;
-      words[cursor + POSITION] = lines[0].length + 1;
-      words[cursor + LENGTH] = length;
-      words[cursor + LANGUAGE] = [...LANGUAGES].indexOf(options.language ?? "");
-      this.#doubles[(cursor + IDLE_MS) / 2] = options.idleMs;
-      this.#doubles[(cursor + EXPIRES_AT_MS) / 2] = Infinity;
+      words[cursor + ID_AT] = id;
+      words[cursor + PAGE_ROWS_AT] = options.pageRows;
+      words[cursor + POSITION_AT] = lines[0].length + 1;
+      words[cursor + LENGTH_AT] = length;
+      words[cursor + LANGUAGE_AT] = [...LANGUAGES].indexOf(options.language ?? "");
+      this.#doubles[(cursor + IDLE_MS_AT) / 2] = options.idleMs;
+      this.#doubles[(cursor + EXPIRY_AT) / 2] = Infinity;
     });
     let isComplete = false;
     try {
@@ -104,9 +104,9 @@ export class CursorStore {
       this.#touch(cursor, nowMs);
       return {
         id,
-        pageRows: words[cursor + PAGE_ROWS],
-        position: words[cursor + POSITION],
-        length: words[cursor + LENGTH],
+        pageRows: words[cursor + PAGE_ROWS_AT],
+        position: words[cursor + POSITION_AT],
+        length: words[cursor + LENGTH_AT],
       };
     });
   }
@@ -116,7 +116,7 @@ export class CursorStore {
     if (!this.index.isUsable) return undefined;
     return this.index.read(() => {
       const link = this.#linkTo(id);
-      return link === 0 ? undefined : [...LANGUAGES][this.#words[this.#words[link] + LANGUAGE]];
+      return link === 0 ? undefined : [...LANGUAGES][this.#words[this.#words[link] + LANGUAGE_AT]];
     });
   }
 
@@ -138,12 +138,12 @@ export class CursorStore {
     const words = this.#words, { id } = from;
     return this.#change(() => {
       const cursor = this.#find(id);
-      if (words[cursor + POSITION] !== from.position) {
+      if (words[cursor + POSITION_AT] !== from.position) {
         throw new SearchError("ERR another client has read the cursor meanwhile");
       }
       if (position === from.length) return this.#free(this.#linkTo(id)), 0;
-      words[cursor + POSITION] = position;
-      words[cursor + PAGE_ROWS] = pageRows;
+      words[cursor + POSITION_AT] = position;
+      words[cursor + PAGE_ROWS_AT] = pageRows;
       this.#touch(cursor, nowMs);
       return id;
     });
@@ -157,8 +157,8 @@ export class CursorStore {
     const words = this.#words;
     this.index.write(() => {
       for (let link = this.#head; words[link] !== 0;) {
-        if (this.#doubles[(words[link] + EXPIRES_AT_MS) / 2] <= nowMs) this.#free(link);
-        else link = words[link] + NEXT;
+        if (this.#doubles[(words[link] + EXPIRY_AT) / 2] <= nowMs) this.#free(link);
+        else link = words[link] + NEXT_AT;
       }
     });
   }
@@ -176,7 +176,7 @@ export class CursorStore {
     if (this.count >= SEARCH_CURSORS_MAX) {
       throw new SearchError("ERR Too many cursors allocated for index");
     }
-    const pages = Math.ceil((LINES * 4 + lineBytes) / PAGE_BYTES);
+    const pages = Math.ceil((LINES_AT * 4 + lineBytes) / PAGE_BYTES);
     // Leave most of the address space to the indexes, whatever the budget is.
     const limitBytes = Math.floor(Math.min(bytesMax, memory.buffer.byteLength / 8));
     const fits = (memory.cursorPages + pages) * PAGE_BYTES <= limitBytes;
@@ -187,20 +187,20 @@ export class CursorStore {
           "ask for fewer rows, or read or delete other cursors",
       );
     }
-    words[cursor + NEXT] = words[this.#head];
-    words[cursor + PAGES] = pages;
+    words[cursor + NEXT_AT] = words[this.#head];
+    words[cursor + PAGES_AT] = pages;
     words[this.#head] = cursor;
     words[slot + SLOT.cursorPages] += pages;
     return cursor;
   }
 
   #touch(cursor: number, nowMs: number): void {
-    this.#doubles[(cursor + EXPIRES_AT_MS) / 2] = nowMs + this.#doubles[(cursor + IDLE_MS) / 2];
+    this.#doubles[(cursor + EXPIRY_AT) / 2] = nowMs + this.#doubles[(cursor + IDLE_MS_AT) / 2];
   }
 
   #linesOf(id: number): Uint8Array {
     const cursor = this.#find(id);
-    return this.index.memory.bytesAt(cursor + LINES, this.#words[cursor + LENGTH]);
+    return this.index.memory.bytesAt(cursor + LINES_AT, this.#words[cursor + LENGTH_AT]);
   }
 
   #find(id: number): number {
@@ -212,8 +212,8 @@ export class CursorStore {
   /** Returns the address of the list link that points to the cursor with this id, or 0. */
   #linkTo(id: number): number {
     const words = this.#words;
-    for (let link = this.#head; words[link] !== 0; link = words[link] + NEXT) {
-      if (words[words[link] + ID] === id) return link;
+    for (let link = this.#head; words[link] !== 0; link = words[link] + NEXT_AT) {
+      if (words[words[link] + ID_AT] === id) return link;
     }
     return 0;
   }
@@ -221,8 +221,8 @@ export class CursorStore {
   #free(link: number): void {
     if (link === 0) return;
     const words = this.#words, { memory, slot } = this.index;
-    const cursor = words[link], pages = words[cursor + PAGES];
-    words[link] = words[cursor + NEXT];
+    const cursor = words[link], pages = words[cursor + PAGES_AT];
+    words[link] = words[cursor + NEXT_AT];
     words[slot + SLOT.cursorPages] -= pages;
     memory.releasePages(slot, cursor / PAGE_WORDS, pages);
   }

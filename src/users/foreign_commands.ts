@@ -15,7 +15,7 @@ const COMMANDS: ReadonlySet<string> = new Set(
 /**
  * Container commands that have more subcommands in Redis or Valkey, and the commands of modules.
  */
-const FAMILIES =
+const FOREIGN_NAME_PATTERN =
   /^(?:cluster|debug|module|sentinel)\||^(?:bf|cf|cms|_?ft|json|tdigest|topk|ts)\.\w/;
 
 /** The categories of the modules for probabilistic types and time series. */
@@ -33,5 +33,6 @@ export const FOREIGN_CATEGORIES: ReadonlySet<string> = new Set([
  * and may be `container|subcommand`.
  */
 export function isForeignCommand(name: string): boolean {
-  return COMMANDS.has(name) || COMMANDS.has(name.split("|", 1)[0]) || FAMILIES.test(name);
+  return COMMANDS.has(name) || COMMANDS.has(name.split("|", 1)[0]) ||
+    FOREIGN_NAME_PATTERN.test(name);
 }

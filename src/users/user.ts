@@ -4,7 +4,7 @@ import { sha256Hex } from "../bytes/digest.ts";
 import type { CommandNames } from "./command_names.ts";
 import { Selector } from "./selector.ts";
 
-const HASH = /^[0-9a-f]{64}$/;
+const SHA256_HEX = /^[0-9a-f]{64}$/;
 const BAD_HASH =
   "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters";
 const NO_SUCH_PASSWORD = "The password you are trying to remove from the user does not exist";
@@ -73,11 +73,11 @@ export class User {
       case ">":
         return this.#addPassword(sha256Hex(encoder.encode(rest)));
       case "#":
-        return HASH.test(rest) ? this.#addPassword(rest) : BAD_HASH;
+        return SHA256_HEX.test(rest) ? this.#addPassword(rest) : BAD_HASH;
       case "<":
         return this.#removePassword(sha256Hex(encoder.encode(rest)));
       case "!":
-        return HASH.test(rest) ? this.#removePassword(rest) : BAD_HASH;
+        return SHA256_HEX.test(rest) ? this.#removePassword(rest) : BAD_HASH;
       case "(":
         return this.#addSelector(rule, names);
     }

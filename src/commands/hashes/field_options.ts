@@ -28,7 +28,7 @@ const CONDITIONS: readonly (readonly [word: string, condition: Condition])[] = [
   ["LT", { ...ALWAYS, lt: true }],
 ];
 const FIELDS_TWICE = "ERR FIELDS keyword specified multiple times";
-const NO_BLOCK = "ERR missing FIELDS argument";
+const NO_FIELDS_ARGUMENT = "ERR missing FIELDS argument";
 const COUNT_MAX = 2 ** 31 - 1;
 
 /** The arguments `[from, end)` are the fields, or the fields and their values. */
@@ -129,7 +129,7 @@ export function readExpireOptions(c: CommandContext): FieldBlock & { condition: 
     }
     options.condition = condition;
   }
-  return options.from === 0 ? fail(c, NO_BLOCK) : options;
+  return options.from === 0 ? fail(c, NO_FIELDS_ARGUMENT) : options;
 }
 
 /** Parses the arguments that follow the key in HGETEX and HSETEX. */
@@ -173,5 +173,5 @@ export function readAccessOptions(
       options.needsKey = c.argIs(i, "XX");
     } else return fail(c, `ERR unknown argument: ${c.argExcerpt(i)}`);
   }
-  return options.from === 0 ? fail(c, NO_BLOCK) : options;
+  return options.from === 0 ? fail(c, NO_FIELDS_ARGUMENT) : options;
 }

@@ -20,8 +20,8 @@ import {
   writeNode,
 } from "./reply_formats.ts";
 
-const OPEN = 91, CLOSE = 93;
-const NOTHING = new Uint8Array(0);
+const OPEN_ARRAY = 91, CLOSE_ARRAY = 93;
+const NO_BYTES = new Uint8Array(0);
 const LAYOUT_OPTIONS = ["INDENT", "NEWLINE", "SPACE"] as const;
 /**
  * The longest INDENT, NEWLINE or SPACE text. It is limited because a reply repeats it many times.
@@ -36,7 +36,9 @@ export function get(c: CommandContext): void {
     const option = LAYOUT_OPTIONS.find((name) => c.argIs(at, name));
     if (option !== undefined) {
       if (++at === c.argCount || c.argLength(at) > LAYOUT_BYTES_MAX) throw new JsonError(SYNTAX);
-      (layout ??= { INDENT: NOTHING, NEWLINE: NOTHING, SPACE: NOTHING })[option] = c.argBytes(at);
+      (layout ??= { INDENT: NO_BYTES, NEWLINE: NO_BYTES, SPACE: NO_BYTES })[option] = c.argBytes(
+        at,
+      );
     } else if (at + 1 < c.argCount && c.argIs(at, "FORMAT")) {
       if (!json.isResp3(c) && paths.length === 0) throw new JsonError(NEEDS_RESP3);
       expansion = readFormat(c, ++at, "STRING");
@@ -137,8 +139,8 @@ class DocumentInArray implements ValueSource {
   }
 
   piece(offset: number, bytesMax: number): Uint8Array {
-    if (offset === 0) return Uint8Array.of(OPEN);
-    if (offset === this.lengthBytes - 1) return Uint8Array.of(CLOSE);
+    if (offset === 0) return Uint8Array.of(OPEN_ARRAY);
+    if (offset === this.lengthBytes - 1) return Uint8Array.of(CLOSE_ARRAY);
     return this.document.piece(offset - 1, Math.min(bytesMax, this.lengthBytes - 1 - offset));
   }
 

@@ -24,9 +24,9 @@ const SHORT_PAGE_WORK_MIN = 1_000;
 /** SCAN ends a page once its keys take this many bytes, whatever COUNT is. */
 const SCAN_BYTES_MAX = 2 ** 24;
 /** Keys that KEYS examines per step. */
-const KEYS_STEP = 1_000;
+const KEYS_PER_STEP = 1_000;
 export const PATTERN_TOO_LONG = `ERR pattern is longer than ${PATTERN_BYTES_MAX} bytes`;
-const CURSOR = /^[ \t-\r]*\+?(\d+)$/;
+const CURSOR_PATTERN = /^[ \t-\r]*\+?(\d+)$/;
 const CURSOR_BYTES_MAX = 1024;
 const CURSOR_MAX = 2n ** 64n - 1n;
 const STAR = 42;
@@ -105,7 +105,7 @@ function keys(c: CommandContext): void {
 
 function* listKeys(keyScan: KeyScan, bytesMax: number): Work<Finish> {
   for (;; yield null) {
-    keyScan.step(KEYS_STEP);
+    keyScan.step(KEYS_PER_STEP);
     if (keyScan.isOver) return (reply) => replyKeys(reply, keyScan.found);
     if (keyScan.found.usedBytes > bytesMax) return (reply) => reply.error(keysTooLarge(bytesMax));
   }
@@ -147,7 +147,7 @@ export function readCursor(c: CommandContext, index: number): number {
   if (c.argLength(index) === 2 && c.argText(index) === "-0") return 0;
   const digits = c.argLength(index) > CURSOR_BYTES_MAX
     ? undefined
-    : CURSOR.exec(c.argText(index))?.[1];
+    : CURSOR_PATTERN.exec(c.argText(index))?.[1];
   return digits === undefined || BigInt(digits) > CURSOR_MAX ? NaN : Number(digits);
 }
 

@@ -26,7 +26,7 @@ interface Statistics {
 }
 
 /** Wraps a result as Work that never yields. */
-function* immediately<Result>(result: Result): Work<Result> {
+function* finishedWork<Result>(result: Result): Work<Result> {
   yield* [];
   return result;
 }
@@ -87,7 +87,7 @@ export function planInfo(
           score_field: definition.scoreField?.name,
           indexes_all: "false",
         }),
-        attributes: fields.map((field) => describe(field, isResp3)),
+        attributes: fields.map((field) => describeField(field, isResp3)),
         num_docs: documents,
         max_doc_id: documents,
         num_terms: sum("terms"),
@@ -119,7 +119,7 @@ export function planInfo(
         }),
         stopwords_list: stopwords ?? undefined,
       });
-      return immediately((reply) => writeTree(reply, tree, isResp3));
+      return finishedWork((reply) => writeTree(reply, tree, isResp3));
     },
   };
 }
@@ -127,7 +127,7 @@ export function planInfo(
 /**
  * Describes a field for FT.INFO. In RESP2 its flags follow its name-value pairs in the same array.
  */
-function describe(field: IndexField, isResp3: boolean): Tree {
+function describeField(field: IndexField, isResp3: boolean): Tree {
   const pairs = mapOf({ identifier: field.name, attribute: field.alias, type: field.type });
   const flags = [...field.flags];
   if (field.type === "TEXT") pairs.set("WEIGHT", String(field.weight));
@@ -189,7 +189,7 @@ export function planAliasList(
 }
 
 function replySet(texts: readonly string[]): ReturnType<QueryPlan["finish"]> {
-  return immediately((reply) => {
+  return finishedWork((reply) => {
     reply.set(texts.length);
     for (const text of texts) reply.bulkText(text);
   });

@@ -96,7 +96,7 @@ function histogram(c: CommandContext): void {
 }
 
 function replyHistogram(reply: ReplyWriter, latency: Latency): void {
-  const steps = cumulative(latency);
+  const steps = cumulativeBuckets(latency);
   reply.map(2);
   reply.bulkText("calls");
   reply.integer(latency.timed);
@@ -109,7 +109,7 @@ function replyHistogram(reply: ReplyWriter, latency: Latency): void {
 }
 
 /** Returns cumulative counts by upper bound in µs. Buckets that add nothing are omitted. */
-function cumulative(latency: Latency): [us: number, count: number][] {
+function cumulativeBuckets(latency: Latency): [us: number, count: number][] {
   const steps: [number, number][] = [];
   let count = 0, bucket = 0, reported = 0;
   for (let exponent = EXPONENT_FIRST; exponent <= EXPONENT_LAST; exponent++) {

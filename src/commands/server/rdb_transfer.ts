@@ -16,8 +16,8 @@ const CHAINS_PER_STEP = 32;
 const UNSENT_BYTES_MAX = 1 << 20;
 const DRAIN_POLL_MS = 2;
 /** The most attempts to read a key whose expiry time changes during the read. */
-const READS_MAX = 3;
-const ERROR = 45, BULK = 36;
+const READ_TRIES_MAX = 3;
+const ERROR_PREFIX = 45, BULK_PREFIX = 36;
 const encoder = new TextEncoder();
 
 export class RdbTransfer {
@@ -84,7 +84,7 @@ export class RdbTransfer {
       keys = keys.filter((key, i) => {
         const [before, payload, after] = replies.slice(3 * i, 3 * i + 3);
         if (!(payload instanceof Uint8Array) || after === -2) return false;
-        if (before !== after && reads < READS_MAX) return true;
+        if (before !== after && reads < READ_TRIES_MAX) return true;
         this.#writer.entry(number, key, payload, Math.max(0, after as number));
         return false;
       });
@@ -102,12 +102,12 @@ export class RdbTransfer {
     const cursor = new ReplyCursor(await this.#client(commands));
     return commands.map(([name]) => {
       const type = cursor.type();
-      if (type === BULK) {
+      if (type === BULK_PREFIX) {
         const length = cursor.number();
         return length < 0 ? null : cursor.bytes.subarray(cursor.skip(length), cursor.at - 2);
       }
       const text = cursor.text();
-      if (type !== ERROR) return Number(text);
+      if (type !== ERROR_PREFIX) return Number(text);
       if (!text.startsWith("MOVED ") && !this.session.isClosing) {
         this.services.log("warning", `SYNC was aborted, because ${name} failed: ${text}`);
         this.session.isClosing = true;

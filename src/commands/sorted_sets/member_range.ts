@@ -7,7 +7,7 @@ import { argPosition } from "../strings/string_ranges.ts";
 
 export type RangeKind = "rank" | "score" | "lex";
 
-const OPEN = 40, CLOSED = 91, MINUS = 45, PLUS = 43;
+const EXCLUSIVE_PREFIX = 40, INCLUSIVE_PREFIX = 91, MINUS = 45, PLUS = 43;
 
 /** A parsed range. Each worker reuses one instance. */
 export class MemberRange {
@@ -36,8 +36,8 @@ export class MemberRange {
       c.reply.error(NOT_AN_INTEGER);
       return false;
     }
-    this.#isMinOpen = firstByte(c, minIndex) === OPEN;
-    this.#isMaxOpen = firstByte(c, maxIndex) === OPEN;
+    this.#isMinOpen = firstByte(c, minIndex) === EXCLUSIVE_PREFIX;
+    this.#isMaxOpen = firstByte(c, maxIndex) === EXCLUSIVE_PREFIX;
     if (kind === "lex") {
       if (isLexBound(c, minIndex) && isLexBound(c, maxIndex)) return true;
       c.reply.error(BAD_LEX_RANGE);
@@ -84,7 +84,7 @@ function scoreBound(c: CommandContext, index: number, isOpen: boolean): number {
 /** Whether the argument is `-`, `+`, or a member prefixed with `[` or `(`. */
 function isLexBound(c: CommandContext, index: number): boolean {
   const first = firstByte(c, index);
-  return first === OPEN || first === CLOSED ||
+  return first === EXCLUSIVE_PREFIX || first === INCLUSIVE_PREFIX ||
     (first === MINUS || first === PLUS) && c.argLength(index) === 1;
 }
 

@@ -158,7 +158,7 @@ export class SortReader {
       set.open(shard, ref, this.#nowMs);
       return this.#readSet(set, elementsMax);
     }
-    return type === 0 ? this.#end(0, 0) : WRONG_TYPE;
+    return type === 0 ? this.#finishCopy(0, 0) : WRONG_TYPE;
   }
 
   #readSet(set: MemberSet, elementsMax: number): Outcome {
@@ -170,7 +170,7 @@ export class SortReader {
     // A set has no order, so sort it for STORE, transactions and scripts, whose result must be
     // deterministic.
     const forcesSort = !isSorted && (storeIndex > 0 || this.#isInTransaction);
-    return this.#cursor === 0 ? this.#end(elements.count, 0, forcesSort) : null;
+    return this.#cursor === 0 ? this.#finishCopy(elements.count, 0, forcesSort) : null;
   }
 
   /** Reads a slice of a list or sorted set. If no sorting is needed, copies only LIMIT's range. */
@@ -185,7 +185,7 @@ export class SortReader {
       else this.#copyElements(value, at, end, isBackwards);
     }
     if (elements.lengthBytes > SORTED_BYTES_MAX) return sortTooLarge(SORTED_BYTES_MAX);
-    return elements.count === wanted ? this.#end(count, isSorted ? 0 : from) : null;
+    return elements.count === wanted ? this.#finishCopy(count, isSorted ? 0 : from) : null;
   }
 
   #copyElements(list: List, at: number, end: number, isBackwards: boolean): void {
@@ -231,7 +231,7 @@ export class SortReader {
    * Returns the finished copy. The value has `count` elements, and the copy starts at index
    * `first`.
    */
-  #end(count: number, first: number, forcesSort = false): SortSource {
+  #finishCopy(count: number, first: number, forcesSort = false): SortSource {
     const [from, to] = this.#limitRange(count), { isSorted, isAlphabetic } = this.#request;
     return {
       elements: this.#elements,

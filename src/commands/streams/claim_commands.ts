@@ -210,7 +210,7 @@ function xautoclaim(c: CommandContext): void {
   if (consumer === null) return;
   for (const id of deleted) acknowledge(c, group, id);
   const claimed: StreamId[] = [];
-  let next = candidates[at]?.id ?? START;
+  let next = candidates[at]?.id ?? ZERO_ID;
   for (const { id, deliveries: before } of wanted) {
     const deliveries = before + (hasOnlyIds ? 0 : 1);
     if (!claim(c, group, consumer, { id, deliveries, deliveredAtMs: nowMs })) {
@@ -226,7 +226,7 @@ function xautoclaim(c: CommandContext): void {
   replyClaimed(c, deleted, true);
 }
 
-const START = new StreamId();
+const ZERO_ID = new StreamId();
 
 /** The modes of XNACK, each with a function from the old delivery count to the new one. */
 const RELEASE_MODES: readonly (readonly [word: string, count: (deliveries: number) => number])[] = [

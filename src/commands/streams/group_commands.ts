@@ -22,10 +22,10 @@ import {
 } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
-const KEY = 2;
-const GROUP = 3;
-const CONSUMER = 4;
-const ID = 4;
+const KEY_ARGUMENT = 2;
+const GROUP_ARGUMENT = 3;
+const CONSUMER_ARGUMENT = 4;
+const ID_ARGUMENT = 4;
 /** The argument counts of XGROUP CREATE and XGROUP SETID when every option is given once. */
 const CREATE_ARGUMENTS_MAX = 8, SETID_ARGUMENTS_MAX = 7;
 
@@ -38,7 +38,7 @@ interface GroupOptions {
 function readOptions(c: CommandContext, subcommand: string): GroupOptions | null {
   const { reply, argCount } = c;
   let createsStream = false, entriesRead = UNKNOWN_READ;
-  for (let i = ID + 1; i < argCount; i++) {
+  for (let i = ID_ARGUMENT + 1; i < argCount; i++) {
     if (subcommand === "CREATE" && c.argIs(i, "MKSTREAM")) createsStream = true;
     else if (c.argIs(i, "ENTRIESREAD") && i + 1 < argCount) {
       entriesRead = argPosition(c, ++i);
@@ -53,7 +53,7 @@ function readOptions(c: CommandContext, subcommand: string): GroupOptions | null
 
 /** Opens the stream, which must exist. Returns false after replying with an error. */
 function findStream(c: CommandContext): boolean {
-  const found = c.stream.findForWrite(KEY);
+  const found = c.stream.findForWrite(KEY_ARGUMENT);
   if (found === 0) c.reply.error(errors.NO_KEY_FOR_GROUP);
   return found > 0;
 }
@@ -61,32 +61,34 @@ function findStream(c: CommandContext): boolean {
 /** Opens the stream and returns the group. Returns null after replying with an error. */
 function findGroup(c: CommandContext): Group | null {
   if (!findStream(c)) return null;
-  const group = c.stream.group(GROUP);
-  if (group === null) c.reply.error(errors.noGroupOfKey(c.argText(KEY), c.argText(GROUP)));
+  const group = c.stream.group(GROUP_ARGUMENT);
+  if (group === null) {
+    c.reply.error(errors.noGroupOfKey(c.argText(KEY_ARGUMENT), c.argText(GROUP_ARGUMENT)));
+  }
   return group;
 }
 
 /** XGROUP CREATE key group id | $ [MKSTREAM] [ENTRIESREAD entries-read] */
 function create(c: CommandContext): void {
   const options = readOptions(c, "CREATE"), { stream: access, reply } = c, { stream } = access;
-  const found = options === null ? -1 : access.findForWrite(KEY), lastId = new StreamId();
+  const found = options === null ? -1 : access.findForWrite(KEY_ARGUMENT), lastId = new StreamId();
   if (options === null || found < 0) return;
   if (found === 0 && !options.createsStream) return reply.error(errors.NO_KEY_FOR_GROUP);
   if (c.argCount > CREATE_ARGUMENTS_MAX) {
     return reply.error(wrongSubcommand("XGROUP", c.argText(1)));
   }
-  if (isCharacter(c, ID, "$")) {
+  if (isCharacter(c, ID_ARGUMENT, "$")) {
     if (found !== 0) stream.readLastId(lastId);
-  } else if (!readId(c, ID, lastId)) return;
-  if (access.group(GROUP) !== null) return reply.error(errors.BUSY_GROUP);
-  if (found === 0 && !access.create(KEY)) return;
+  } else if (!readId(c, ID_ARGUMENT, lastId)) return;
+  if (access.group(GROUP_ARGUMENT) !== null) return reply.error(errors.BUSY_GROUP);
+  if (found === 0 && !access.create(KEY_ARGUMENT)) return;
   const entriesRead = Math.min(options.entriesRead, stream.entriesAdded),
-    name = c.argBytes(GROUP).slice();
+    name = c.argBytes(GROUP_ARGUMENT).slice();
   const group = { number: stream.takeNumber(), name, lastId, entriesRead };
   if (!stream.groups.put(group)) return void access.requestMemory(name.length);
   access.noteGroup(group);
-  access.end(KEY);
-  c.notify("xgroup-create", KEY);
+  access.end(KEY_ARGUMENT);
+  c.notify("xgroup-create", KEY_ARGUMENT);
   reply.ok();
 }
 
@@ -96,8 +98,8 @@ function setId(c: CommandContext): void {
   const group = options === null ? null : findGroup(c), lastId = new StreamId();
   if (options === null || group === null) return;
   if (c.argCount > SETID_ARGUMENTS_MAX) return reply.error(wrongSubcommand("XGROUP", c.argText(1)));
-  if (isCharacter(c, ID, "$")) stream.readLastId(lastId);
-  else if (!readRangeBound(c, ID, lastId, false)) return;
+  if (isCharacter(c, ID_ARGUMENT, "$")) stream.readLastId(lastId);
+  else if (!readRangeBound(c, ID_ARGUMENT, lastId, false)) return;
   const changed = {
     ...group,
     lastId,
@@ -105,8 +107,8 @@ function setId(c: CommandContext): void {
   };
   stream.groups.put(changed);
   access.noteGroup(changed);
-  access.end(KEY);
-  c.notify("xgroup-setid", KEY);
+  access.end(KEY_ARGUMENT);
+  c.notify("xgroup-setid", KEY_ARGUMENT);
   reply.ok();
 }
 
@@ -114,12 +116,12 @@ function setId(c: CommandContext): void {
 function destroy(c: CommandContext): void {
   const { stream: access, reply } = c;
   if (!findStream(c)) return;
-  const group = access.group(GROUP);
+  const group = access.group(GROUP_ARGUMENT);
   if (group === null) return reply.integer(0);
   access.stream.groups.remove(group);
   access.noteRemoved(streamRows.groupName(group.number));
-  access.end(KEY);
-  c.notify("xgroup-destroy", KEY);
+  access.end(KEY_ARGUMENT);
+  c.notify("xgroup-destroy", KEY_ARGUMENT);
   reply.integer(1);
 }
 
@@ -127,10 +129,12 @@ function destroy(c: CommandContext): void {
 function createConsumer(c: CommandContext): void {
   const { stream: access, reply } = c, group = findGroup(c);
   if (group === null) return;
-  const start = c.argStart(CONSUMER), end = c.argEnd(CONSUMER), { groups } = access.stream;
+  const start = c.argStart(CONSUMER_ARGUMENT),
+    end = c.argEnd(CONSUMER_ARGUMENT),
+    { groups } = access.stream;
   if (groups.findConsumer(group.number, c.bytes, start, end) !== null) return reply.integer(0);
-  if (addConsumer(c, KEY, group, CONSUMER) === null) return;
-  access.end(KEY);
+  if (addConsumer(c, KEY_ARGUMENT, group, CONSUMER_ARGUMENT) === null) return;
+  access.end(KEY_ARGUMENT);
   reply.integer(1);
 }
 
@@ -138,14 +142,16 @@ function createConsumer(c: CommandContext): void {
 function deleteConsumer(c: CommandContext): void {
   const { stream: access, reply } = c, group = findGroup(c);
   if (group === null) return;
-  const start = c.argStart(CONSUMER), end = c.argEnd(CONSUMER), { groups } = access.stream;
+  const start = c.argStart(CONSUMER_ARGUMENT),
+    end = c.argEnd(CONSUMER_ARGUMENT),
+    { groups } = access.stream;
   const consumer = groups.findConsumer(group.number, c.bytes, start, end);
   if (consumer === null) return reply.integer(0);
   const pending = groups.pendingCount(consumer.number);
   groups.removeConsumer(group.number, consumer);
   access.noteRemoved(streamRows.consumerName(group.number, consumer.number));
-  access.end(KEY);
-  c.notify("xgroup-delconsumer", KEY);
+  access.end(KEY_ARGUMENT);
+  c.notify("xgroup-delconsumer", KEY_ARGUMENT);
   reply.integer(pending);
 }
 

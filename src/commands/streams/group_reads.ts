@@ -35,7 +35,7 @@ import * as errors from "./stream_errors.ts";
 import { failReplyTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 
-const LAST = new StreamId().setMax();
+const MAX_ID = new StreamId().setMax();
 /** The argument indexes of the group and the idle time in the command that `wait()` builds. */
 const GROUP_ARGUMENT = 2;
 const IDLE_ARGUMENT = 5;
@@ -317,7 +317,7 @@ function hasEntries(c: CommandContext): boolean {
   const group = access.group(GROUP_ARGUMENT);
   if (group === null) return true;
   const first = group.lastId.clone(), idleMs = c.argInteger(IDLE_ARGUMENT);
-  if (first.increment() && access.stream.countRange(first, LAST, 1) > 0) return true;
+  if (first.increment() && access.stream.countRange(first, MAX_ID, 1) > 0) return true;
   return idleMs >= 0 && idleEntries(c, group, idleMs, 1).length > 0;
 }
 

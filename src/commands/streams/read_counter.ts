@@ -9,29 +9,29 @@ export class ReadCounter {
   entriesRead: number;
   #lastRead: StreamId;
   readonly #length: number;
-  readonly #added: number;
-  readonly #last = new StreamId();
-  readonly #first = new StreamId();
-  readonly #deleted = new StreamId();
+  readonly #entriesAdded: number;
+  readonly #lastId = new StreamId();
+  readonly #firstId = new StreamId();
+  readonly #maxDeletedId = new StreamId();
 
   constructor(stream: Stream, readonly group: Group) {
     this.entriesRead = group.entriesRead;
     this.#lastRead = group.lastId;
     this.#length = stream.length;
-    this.#added = stream.entriesAdded;
-    stream.readLastId(this.#last);
-    stream.readMaxDeletedId(this.#deleted);
-    if (this.#length > 0 && stream.seek(START)) this.#first.copy(stream.id);
+    this.#entriesAdded = stream.entriesAdded;
+    stream.readLastId(this.#lastId);
+    stream.readMaxDeletedId(this.#maxDeletedId);
+    if (this.#length > 0 && stream.seek(ZERO_ID)) this.#firstId.copy(stream.id);
   }
 
   /** Whether an entry at or after `id` may have been deleted with XDEL or one of its variants. */
   #hasDeletionsFrom(id: StreamId): boolean {
-    return this.#length > 0 && !this.#deleted.isZero && id.compare(this.#deleted) <= 0;
+    return this.#length > 0 && !this.#maxDeletedId.isZero && id.compare(this.#maxDeletedId) <= 0;
   }
 
   /** Whether `id` precedes the first entry, so that unread entries may have been trimmed. */
   #isBeforeFirst(id: StreamId): boolean {
-    return id.compare(this.#first) < 0;
+    return id.compare(this.#firstId) < 0;
   }
 
   /** Advances the counter over `id`, the next entry that the group reads. */
@@ -40,36 +40,36 @@ export class ReadCounter {
     const isExact = this.entriesRead !== UNKNOWN_READ && !this.#isBeforeFirst(before) &&
       !this.#hasDeletionsFrom(before);
     if (isExact) this.entriesRead++;
-    else if (this.#added > 0) this.entriesRead = this.#estimate(id);
+    else if (this.#entriesAdded > 0) this.entriesRead = this.#estimate(id);
     this.#lastRead = id;
   }
 
   /** The number of unread entries, or null if it is unknown. */
   get lag(): number | null {
     const { group: { lastId } } = this;
-    if (this.#added === 0 || this.#length === 0) return 0;
-    if (this.#isBeforeFirst(lastId) && this.#isBeforeFirst(this.#deleted)) return this.#length;
+    if (this.#entriesAdded === 0 || this.#length === 0) return 0;
+    if (this.#isBeforeFirst(lastId) && this.#isBeforeFirst(this.#maxDeletedId)) return this.#length;
     if (this.entriesRead !== UNKNOWN_READ && !this.#hasDeletionsFrom(lastId)) {
-      return this.#added - this.entriesRead;
+      return this.#entriesAdded - this.entriesRead;
     }
     const read = this.#estimate(lastId);
-    return read === UNKNOWN_READ ? null : this.#added - read;
+    return read === UNKNOWN_READ ? null : this.#entriesAdded - read;
   }
 
   /** Returns how many entries were ever added up to and including `id`, or UNKNOWN_READ. */
   #estimate(id: StreamId): number {
-    const added = this.#added, length = this.#length, deleted = this.#deleted;
+    const added = this.#entriesAdded, length = this.#length, deleted = this.#maxDeletedId;
     if (added === 0) return 0;
-    const toLast = id.compare(this.#last);
+    const toLast = id.compare(this.#lastId);
     if (length === 0 && toLast <= 0) return added;
     if (!id.isZero && id.compare(deleted) < 0) return UNKNOWN_READ;
     if (toLast === 0) return added;
     if (toLast > 0) return UNKNOWN_READ;
-    if (!deleted.isZero && deleted.compare(this.#first) >= 0) return UNKNOWN_READ;
-    const toFirst = id.compare(this.#first);
+    if (!deleted.isZero && deleted.compare(this.#firstId) >= 0) return UNKNOWN_READ;
+    const toFirst = id.compare(this.#firstId);
     if (toFirst > 0) return UNKNOWN_READ;
     return toFirst < 0 ? added - length : added - length + 1;
   }
 }
 
-const START = new StreamId();
+const ZERO_ID = new StreamId();

@@ -9,7 +9,7 @@ import { STREAM_NAME_BYTES_MAX } from "../../store/store.ts";
 
 const MINUS = 45;
 const PLUS = 43;
-const OPEN = 40;
+const OPEN_PARENTHESIS = 40;
 
 /** Whether argument `index` is the single character `sign`. */
 export function isCharacter(c: CommandContext, index: number, sign: string): boolean {
@@ -52,7 +52,7 @@ export function readRangeBound(
     else into.setMax();
     return true;
   }
-  const isOpen = end - start > 1 && bytes[start] === OPEN;
+  const isOpen = end - start > 1 && bytes[start] === OPEN_PARENTHESIS;
   const found = readStreamId(into, bytes, isOpen ? start + 1 : start, end);
   if (found === 0 || found === ANY_SEQ) {
     c.reply.error(errors.BAD_ID);

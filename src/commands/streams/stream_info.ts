@@ -20,9 +20,9 @@ import { ReadCounter } from "./read_counter.ts";
 import * as errors from "./stream_errors.ts";
 import { replyEntries } from "./stream_ranges.ts";
 
-const KEY = 2;
-const FIRST = new StreamId();
-const LAST = new StreamId().setMax();
+const KEY_ARGUMENT = 2;
+const ZERO_ID = new StreamId();
+const MAX_ID = new StreamId().setMax();
 const COUNT_DEFAULT = 10;
 /** The number of entries per radix tree node in Redis. */
 const NODE_ENTRIES = 100;
@@ -32,7 +32,7 @@ const NODE_ENTRIES = 100;
  * will be retried.
  */
 function findStream(c: CommandContext): boolean {
-  const found = c.stream.find(KEY);
+  const found = c.stream.find(KEY_ARGUMENT);
   if (found === 0) c.reply.error(NO_SUCH_KEY);
   return found > 0 && c.mayIterate(Infinity);
 }
@@ -74,7 +74,7 @@ function replyCommonFields(c: CommandContext): void {
   text("last-generated-id", stream.readLastId(id).text);
   text("max-deleted-entry-id", stream.readMaxDeletedId(id).text);
   number("entries-added", stream.entriesAdded);
-  text("recorded-first-entry-id", (length > 0 && stream.seek(FIRST) ? stream.id : FIRST).text);
+  text("recorded-first-entry-id", (length > 0 && stream.seek(ZERO_ID) ? stream.id : ZERO_ID).text);
   const { durationS, recordsMax, added, duplicates } = effectiveState(c), live = liveCounts(c);
   number("idmp-duration", durationS);
   number("idmp-maxsize", recordsMax);
@@ -88,17 +88,17 @@ function replyGroupsAndEndEntries({ reply, stream: { stream } }: CommandContext)
   reply.bulkText("groups");
   reply.integer(stream.groups.count);
   reply.bulkText("first-entry");
-  if (stream.length > 0 && stream.seek(FIRST)) replyEntry(reply, stream);
+  if (stream.length > 0 && stream.seek(ZERO_ID)) replyEntry(reply, stream);
   else reply.nil();
   reply.bulkText("last-entry");
-  if (stream.length > 0 && stream.seekLast(LAST)) replyEntry(reply, stream);
+  if (stream.length > 0 && stream.seekLast(MAX_ID)) replyEntry(reply, stream);
   else reply.nil();
 }
 
 function replyFull(c: CommandContext, countMax: number): void {
   const { reply, stream: { stream } } = c, groups = stream.groups.all();
   reply.bulkText("entries");
-  replyEntries(c, stream, FIRST, Math.min(countMax, stream.length));
+  replyEntries(c, stream, ZERO_ID, Math.min(countMax, stream.length));
   reply.bulkText("groups");
   reply.array(groups.length);
   for (const group of groups) {
@@ -199,7 +199,9 @@ function groupsInfo(c: CommandContext): void {
 function consumersInfo(c: CommandContext): void {
   if (!findStream(c)) return;
   const { reply, nowMs, stream: { stream: { groups } } } = c, group = c.stream.group(3);
-  if (group === null) return reply.error(errors.noGroupOfKey(c.argText(KEY), c.argText(3)));
+  if (group === null) {
+    return reply.error(errors.noGroupOfKey(c.argText(KEY_ARGUMENT), c.argText(3)));
+  }
   const consumers = groups.consumers(group.number);
   reply.array(consumers.length);
   for (const consumer of consumers) {

@@ -16,7 +16,7 @@ import * as errors from "./stream_errors.ts";
 import { replyEntries } from "./stream_ranges.ts";
 import { failReplyTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 
-const LAST = new StreamId().setMax();
+const MAX_ID = new StreamId().setMax();
 const encoder = new TextEncoder();
 
 /**
@@ -30,7 +30,7 @@ function readStartIds(c: CommandContext, { firstKey, streams }: ReadArguments): 
     if (isCharacter(c, at, "$")) {
       if (found !== 0) access.stream.readLastId(id);
     } else if (isCharacter(c, at, "+")) {
-      if (found !== 0 && access.stream.seekLast(LAST)) id.copy(access.stream.id).decrement();
+      if (found !== 0 && access.stream.seekLast(MAX_ID)) id.copy(access.stream.id).decrement();
     } else if (isCharacter(c, at, ">")) {
       c.reply.error(errors.NEW_WITHOUT_GROUP);
       return null;
@@ -46,7 +46,7 @@ function readStartIds(c: CommandContext, { firstKey, streams }: ReadArguments): 
 function countAfter(c: CommandContext, seen: StreamId, first: StreamId, countMax: number): number {
   const { stream: access } = c;
   if (!access.exists || !first.copy(seen).increment()) return 0;
-  return Math.min(countMax, access.countRange(first, LAST, countMax));
+  return Math.min(countMax, access.countRange(first, MAX_ID, countMax));
 }
 
 /** XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...] */

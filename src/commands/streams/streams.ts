@@ -71,7 +71,7 @@ function xadd(c: CommandContext): void {
   }
   if (found === 0) last.setMin();
   else stream.readLastId(last);
-  if (last.compare(LAST) === 0) return reply.error(errors.IDS_EXHAUSTED);
+  if (last.compare(MAX_ID) === 0) return reply.error(errors.IDS_EXHAUSTED);
   if (!chooseNextId(c, options)) return;
   content.takeArguments(c, firstField);
   const { bytes, end, words } = content,
@@ -107,7 +107,7 @@ function repliedDuplicate(c: CommandContext, name: MessageName): boolean {
   return true;
 }
 
-const LAST = new StreamId().setMax();
+const MAX_ID = new StreamId().setMax();
 
 /** XTRIM key MAXLEN | MINID [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED] */
 function xtrim(c: CommandContext): void {
@@ -154,7 +154,7 @@ function xsetid(c: CommandContext): void {
   if (id.compare(stream.readMaxDeletedId(new StreamId())) < 0) {
     return reply.error(errors.SETID_BELOW_CURRENT);
   }
-  if (stream.seekLast(LAST)) {
+  if (stream.seekLast(MAX_ID)) {
     if (id.compare(stream.id) < 0) return reply.error(errors.SETID_TOO_SMALL);
     if (added !== -1 && stream.length > added) return reply.error(errors.ADDED_TOO_SMALL);
   }

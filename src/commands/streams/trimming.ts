@@ -12,7 +12,7 @@ import type { TrimOptions } from "./stream_arguments.ts";
  */
 const NODE_ENTRIES = 100;
 const NODE_BYTES = 4_096;
-const START = new StreamId();
+const ZERO_ID = new StreamId();
 
 /** A range of consecutive entries. */
 interface Run {
@@ -51,7 +51,7 @@ export function planTrim(
     stream.groups.pending(group.number, 0, { last }).filter(({ id }) => stream.has(id))
       .map(({ id }) => ({ group, id }))
   );
-  return { runs: [{ first: START, last, count }], references };
+  return { runs: [{ first: ZERO_ID, last, count }], references };
 }
 
 /** Returns up to `countMax` of the oldest entries that every group has read and acknowledged. */
@@ -115,12 +115,12 @@ function countToTrim(stream: Stream, trimming: TrimOptions, entriesAdded: number
   let count = length - maxLength;
   if (maxLength < 0) {
     const last = minId.clone();
-    count = last.decrement() ? stream.countRange(START, last) : 0;
+    count = last.decrement() ? stream.countRange(ZERO_ID, last) : 0;
   }
   if (!isApproximate || count <= 0) return count;
   const most = limit === 0 ? count : Math.min(count, limit);
   if (most >= length) return length;
-  if (!stream.seek(START)) return 0;
+  if (!stream.seek(ZERO_ID)) return 0;
   const node = Math.max(1, Math.min(NODE_ENTRIES, Math.floor(NODE_BYTES / stream.pieceBytes)));
   // Count node boundaries from the first entry ever added, because in Redis a node keeps its
   // boundaries when older entries are removed.

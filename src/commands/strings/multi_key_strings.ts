@@ -16,7 +16,7 @@ import type { TimeForm } from "../moments.ts";
 import { readExactExpiry, timeForm } from "./set_options.ts";
 import { putExpired } from "./strings.ts";
 
-const FIRST_KEY = 2;
+const FIRST_KEY_ARGUMENT = 2;
 const BAD_COUNT = "ERR invalid numkeys value";
 const PAIRS_MISSING = "ERR wrong number of key-value pairs";
 
@@ -28,13 +28,13 @@ let form: TimeForm | null = null;
  * MSETEX numkeys key value [key value ...] [NX | XX] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL]
  */
 function msetex(c: CommandContext): void {
-  const keys = c.argInteger(1), end = FIRST_KEY + keys * 2;
+  const keys = c.argInteger(1), end = FIRST_KEY_ARGUMENT + keys * 2;
   if (!(keys >= 1 && keys < 2 ** 31)) return c.reply.error(BAD_COUNT);
   if (end > c.argCount) return c.reply.error(PAIRS_MISSING);
   if (!readOptions(c, end)) return;
   const { onlyAbsent, onlyPresent, keepsExpiry, expiresAtMs } = options;
   const expiries: number[] = [];
-  for (let i = FIRST_KEY; i < end; i += 2) {
+  for (let i = FIRST_KEY_ARGUMENT; i < end; i += 2) {
     const exists = (onlyAbsent || onlyPresent || keepsExpiry) && c.findForWrite(i) !== 0;
     if (exists ? onlyAbsent : onlyPresent) return c.reply.integer(0);
     // Apply the jitter per key, so that the keys expire at different times.
@@ -42,10 +42,10 @@ function msetex(c: CommandContext): void {
     else expiries.push(exists && keepsExpiry ? c.expiresAtMs : c.defaultExpiry(i));
   }
   if (form !== null && expiresAtMs <= c.nowMs) {
-    for (let i = FIRST_KEY; i < end; i += 2) putExpired(c, i);
+    for (let i = FIRST_KEY_ARGUMENT; i < end; i += 2) putExpired(c, i);
   } else {
-    if (!c.string.putPairs(FIRST_KEY, end, expiries)) return;
-    if (form !== null) { for (let i = FIRST_KEY; i < end; i += 2) c.notify("expire", i); }
+    if (!c.string.putPairs(FIRST_KEY_ARGUMENT, end, expiries)) return;
+    if (form !== null) { for (let i = FIRST_KEY_ARGUMENT; i < end; i += 2) c.notify("expire", i); }
   }
   c.reply.integer(1);
 }

@@ -68,7 +68,7 @@ function setWithOptions(c: CommandContext): void {
   if (onlyAbsent || onlyPresent || keepsExpiry || repliesOld || condition !== null) {
     const exists = c.findForWrite(1) !== 0;
     if (exists && condition !== null) {
-      if (!isReadable(c)) return;
+      if (!openCurrentString(c)) return;
       const error = operandError(c, condition, operandIndex);
       if (error !== null) return c.reply.error(error);
     }
@@ -123,7 +123,7 @@ export function putExpired(c: CommandContext, index: number): void {
 }
 
 /** Opens the current value as a string. If this returns false, the handler must not reply. */
-function isReadable(c: CommandContext): boolean {
+function openCurrentString(c: CommandContext): boolean {
   return c.requireString() && c.openRead() >= 0;
 }
 
@@ -209,7 +209,7 @@ function getex(c: CommandContext): void {
     else return c.reply.error(SYNTAX);
   }
   const exists = c.findForWrite(1) !== 0;
-  if (exists && !isReadable(c)) return;
+  if (exists && !openCurrentString(c)) return;
   const expiresAtMs = form === null || !exists ? 0 : readExpiry(c, timeIndex, form, "getex");
   if (form !== null && exists && expiresAtMs === 0) return;
   const keepsTtl = !exists || (form === null && (!isPersist || c.expiresAtMs === 0));

@@ -24,7 +24,7 @@ export const WRONG_LENGTH = 2;
 export const ID_BYTES = 8;
 /** Keys are looked up in groups of this size, so that their cache misses overlap. */
 const GROUP_KEYS = 64;
-const IN_ORDER = Int32Array.from({ length: GROUP_KEYS }, (_, i) => i);
+const GROUP_INDEXES = Int32Array.from({ length: GROUP_KEYS }, (_, i) => i);
 /** The maximum length of an int64 in decimal. */
 const DIGITS_MAX = 20;
 const READ_TRIES_MAX = 4;
@@ -96,7 +96,7 @@ export class VectorReader {
       const end = this.#ends[i] = writeBigInteger(keys, start + prefixBytes, id);
       this.#hashes[i] = this.#store.hash(key.view, start, end, this.#database);
     }
-    this.#prefetcher.prefetchRecords(this.#hashes, this.#slots, IN_ORDER, count);
+    this.#prefetcher.prefetchRecords(this.#hashes, this.#slots, GROUP_INDEXES, count);
     for (let i = 0; i < count; i++) {
       key.hash = this.#hashes[i];
       key.slotHint = this.#slots[i];

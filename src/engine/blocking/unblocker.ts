@@ -60,7 +60,7 @@ const POLL_MS = 100;
 const LOCK_TRY_MS = 0.2;
 
 /** The first byte of a RESP3 map. */
-const MAP = 37;
+const MAP_PREFIX = 37;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
@@ -69,8 +69,8 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
  */
 const NEXT = 0;
 const NOTHING = 1;
-const LACKING = 2;
-type Outcome = typeof NEXT | typeof NOTHING | typeof LACKING;
+const LACKS_RESOURCE = 2;
+type Outcome = typeof NEXT | typeof NOTHING | typeof LACKS_RESOURCE;
 
 interface ServedReply {
   readonly worker: number;
@@ -148,8 +148,8 @@ export class Unblocker implements ChangeListener, Waits {
   }
 
   changed(_event: ChangeEvent, database: number, key: Uint8Array, hash: number | null): void {
-    if (hash !== null) this.#note({ hash, database, bytes: key, type: 0 });
-    else this.#note(this.clients.keyOf(key, database, 0));
+    if (hash !== null) this.#noteChangedKey({ hash, database, bytes: key, type: 0 });
+    else this.#noteChangedKey(this.clients.keyOf(key, database, 0));
   }
 
   begin(c: CommandContext, request: WaitRequest): void {
@@ -170,14 +170,19 @@ export class Unblocker implements ChangeListener, Waits {
 
   note(c: CommandContext, index: number): void {
     const { batch, first, session: { database } } = c;
-    this.#note({ hash: batch.argHash[first + index], database, bytes: c.argBytes(index), type: 0 });
+    this.#noteChangedKey({
+      hash: batch.argHash[first + index],
+      database,
+      bytes: c.argBytes(index),
+      type: 0,
+    });
   }
 
   wake(key: Uint8Array, database: number): void {
     this.#serveLater([this.clients.keyOf(key.slice(), database, 0)]);
   }
 
-  #note(key: AwaitedKey): void {
+  #noteChangedKey(key: AwaitedKey): void {
     const { store } = this.#context;
     if (!store.waits.isAwaited(store.shardOf(key.hash), key)) return;
     this.isDue = true;
@@ -229,7 +234,7 @@ export class Unblocker implements ChangeListener, Waits {
       { ring, messages } = this.#context.services,
       written = this.clients.writtenKeys(ticket);
     const session = this.clients.served(ticket, (reply, hasPairs) => {
-      if (hasPairs && message[HEADER_BYTES] === MAP) reply.array(1);
+      if (hasPairs && message[HEADER_BYTES] === MAP_PREFIX) reply.array(1);
       copyReply(message, HEADER_BYTES, reply);
     });
     if (session !== null && written.length > 0) messages.tracking.catchUp(session, written);
@@ -267,7 +272,7 @@ export class Unblocker implements ChangeListener, Waits {
       ) {
         const isHeld = shards.has(key.hash) ||
           this.#extraShards.includes(c.store.shardOf(key.hash));
-        if (!isHeld || this.#serveKey(key, shards) === LACKING) this.#postponed.push(key);
+        if (!isHeld || this.#serveKey(key, shards) === LACKS_RESOURCE) this.#postponed.push(key);
       }
     });
     this.isDue = false;
@@ -326,7 +331,7 @@ export class Unblocker implements ChangeListener, Waits {
         if (!isSkipped && (outcome !== NEXT || findType() !== found)) break;
         entry = next;
       }
-      if (isGone && outcome !== LACKING) continue;
+      if (isGone && outcome !== LACKS_RESOURCE) continue;
       // The key has another type now, on which other clients may be blocked.
       if (entry === 0 || outcome !== NEXT) return outcome;
     }
@@ -386,12 +391,12 @@ export class Unblocker implements ChangeListener, Waits {
     session.database = key.database;
     loadArguments(c, this.#batch, args.slice(0, -1));
     hashKeys(c, command, key.database);
-    if (!this.#holdExtraShards(command, shards)) return LACKING;
+    if (!this.#holdExtraShards(command, shards)) return LACKS_RESOURCE;
     if (command.hasReply !== undefined && !command.hasReply(c)) return NOTHING;
     const decision = this.#admission.admit(command, UNBLOCKING);
     if (decision !== null && typeof decision !== "string") {
       this.#missingResource = decision.done;
-      return LACKING;
+      return LACKS_RESOURCE;
     }
     const ticket = waits.ticketOf(entry);
     if (waits.claim(entry, ticket)) this.#run(command, decision, ticket, waits.workerOf(entry));

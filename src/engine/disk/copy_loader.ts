@@ -10,7 +10,7 @@ import type { CommandCopies } from "../../keyspace/disk_values.ts";
  * The fraction of `maxmemory` that the values read from disk for all waiting commands may take. A
  * single command may exceed it.
  */
-const BUDGET_PART = 1 / 8;
+const BUDGET_FRACTION = 1 / 8;
 /** How often a waiting command checks whether slow clients have released the memory it needs. */
 const POLL_MS = 5;
 
@@ -59,7 +59,7 @@ export class CopyLoader {
   #fits(copies: readonly DiskCopy[]): boolean {
     const { store: { account }, services: { config } } = this.context;
     if (!account.hasRoomForClients && copies.some(({ isLong }) => isLong)) return false;
-    const budgetBytes = account.limitBytes * BUDGET_PART / config.workerCount;
+    const budgetBytes = account.limitBytes * BUDGET_FRACTION / config.workerCount;
     return this.#heldBytes === 0 || this.#heldBytes + lengthOf(copies) <= budgetBytes;
   }
 

@@ -25,7 +25,7 @@ import { keysNeedingValues } from "./value_needs.ts";
  * The most times that one command waits for the disk. Its values may keep moving to disk while it
  * waits, so after that the keys whose values it still lacks are evicted, and it sees misses.
  */
-const ROUNDS_MAX = 8;
+const DISK_WAITS_MAX = 8;
 /**
  * While a command waits for the disk, values for later reads in its pipeline are fetched too, up to
  * this total size.
@@ -33,7 +33,7 @@ const ROUNDS_MAX = 8;
 const READ_AHEAD_BYTES = 262_144;
 
 const SWEEP_SLICE_MS = 1;
-const FROZEN_LOOK_MS = 100;
+const PAUSED_SWEEP_POLL_MS = 100;
 
 /** Makes commands wait for their values in the disk cache. One per worker, if that cache is on. */
 export class DiskTier implements DiskActions {
@@ -137,13 +137,13 @@ export class DiskTier implements DiskActions {
     for (const found of diskValues.takeRequests()) {
       const known = copies.get(found.reference.position);
       if (known !== undefined && known.problem === null && isSame(known, found)) continue;
-      if (known !== undefined || copies.rounds > ROUNDS_MAX) this.#evict(found, "not_loaded");
-      else this.#add(copies, found, added);
+      if (known !== undefined || copies.rounds > DISK_WAITS_MAX) this.#evict(found, "not_loaded");
+      else this.#addCopy(copies, found, added);
     }
     for (const found of diskValues.upcoming.splice(0)) {
       if (copies.has(found.reference.position)) continue;
       if (copies.bytes + found.reference.lengthBytes > READ_AHEAD_BYTES) break;
-      this.#add(copies, found, added);
+      this.#addCopy(copies, found, added);
     }
     return this.#lastWait = Wait.toRetry(DISK, this.#loader.load(copies, added));
   }
@@ -157,7 +157,7 @@ export class DiskTier implements DiskActions {
     return this.wait();
   }
 
-  #add(copies: CommandCopies, found: KeyOnDisk, added: DiskCopy[]): void {
+  #addCopy(copies: CommandCopies, found: KeyOnDisk, added: DiskCopy[]): void {
     const copy = new DiskCopy(this.#context.store, found),
       { position, lengthBytes } = found.reference;
     copies.set(position, copy);
@@ -222,7 +222,7 @@ export class DiskTier implements DiskActions {
         let pause: Promise<unknown> | undefined;
         this.#betweenBatches(() => {
           if (settings.pauseEndsAtMs > this.#context.nowMs || effects?.rejectionReason() != null) {
-            pause = new Promise((resolve) => setTimeout(resolve, FROZEN_LOOK_MS));
+            pause = new Promise((resolve) => setTimeout(resolve, PAUSED_SWEEP_POLL_MS));
           }
           const endsAtMs = performance.now() + SWEEP_SLICE_MS;
           while (pause === undefined && !isDone && performance.now() < endsAtMs) {

@@ -14,7 +14,7 @@ import type { MemoryReservation } from "../memory_reservation.ts";
  * A value returns to memory if it is read twice within a short span. The span is measured in bytes
  * read from disk meanwhile, and is this fraction of `maxmemory`.
  */
-const REREAD_PART = 1 / 4;
+const REREAD_WINDOW_FRACTION = 1 / 4;
 
 type Outcome = "done" | "no memory" | "no WAL space";
 
@@ -57,7 +57,9 @@ export class Promotion {
    */
   noteRead(copy: DiskCopy): void {
     const { store: { disk, account }, services } = this.context;
-    if (!disk.isReadAgain(copy.reference.position, account.limitBytes * REREAD_PART)) return;
+    if (!disk.isReadAgain(copy.reference.position, account.limitBytes * REREAD_WINDOW_FRACTION)) {
+      return;
+    }
     copy.hold();
     if (this.#queued.push(copy) > 1) return;
     void services.yieldToClients().then(() => this.betweenBatches(() => this.#promoteQueued()));
@@ -68,7 +70,7 @@ export class Promotion {
     const mayWrite = settings.pauseEndsAtMs <= nowMs && this.effects?.rejectionReason() == null;
     for (const copy of this.#queued.splice(0)) {
       const { lengthBytes } = copy.reference;
-      if (lengthBytes <= account.limitBytes * REREAD_PART) {
+      if (lengthBytes <= account.limitBytes * REREAD_WINDOW_FRACTION) {
         disk.demandBytes = Math.max(disk.demandBytes, lengthBytes);
         const isPossible = mayWrite && disk.hasRoom(account, 1, lengthBytes) &&
           this.effects?.admit(logBytesOf(copy), nowMs, lengthBytes) !== false;

@@ -2,11 +2,11 @@
 import type { EffectKey, EffectSink } from "../../wal/effects.ts";
 
 /** The methods whose second argument is a key. */
-const KEYED: ReadonlySet<keyof EffectSink> = new Set(
+const KEYED_METHODS: ReadonlySet<keyof EffectSink> = new Set(
   ["put", "putEnd", "range", "remove", "expire", "elements", "listElements"] as const,
 );
 /** The methods that add an element to the preceding effect. */
-const CONTINUING: ReadonlySet<keyof EffectSink> = new Set(
+const CONTINUING_METHODS: ReadonlySet<keyof EffectSink> = new Set(
   [
     "field",
     "fieldName",
@@ -25,8 +25,8 @@ export function filterEffects(
   let isDropping = false;
   return new Proxy(sink, {
     get: (_, name: keyof EffectSink) => (...args: unknown[]) => {
-      if (KEYED.has(name)) isDropping = isDropped(args[1] as EffectKey);
-      if (isDropping && (KEYED.has(name) || CONTINUING.has(name))) return;
+      if (KEYED_METHODS.has(name)) isDropping = isDropped(args[1] as EffectKey);
+      if (isDropping && (KEYED_METHODS.has(name) || CONTINUING_METHODS.has(name))) return;
       return Reflect.apply(sink[name], sink, args);
     },
   });

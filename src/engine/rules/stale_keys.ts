@@ -10,17 +10,17 @@ import type { LeaseHolders, Session } from "../../session.ts";
 import { entries, type KeyRange, record } from "../../store/store.ts";
 
 /** Holder IDs from this number on identify a user, and lower IDs identify a connection. */
-const USERS_FROM = 2 ** 30;
+const FIRST_USER_HOLDER_ID = 2 ** 30;
 
 /** Added to connection IDs, because connections of different nodes may have the same ID. */
-const CONNECTION_SALT = Math.floor(Math.random() * USERS_FROM);
+const CONNECTION_SALT = Math.floor(Math.random() * FIRST_USER_HOLDER_ID);
 
 export function holdersOf(session: Session): LeaseHolders {
   let hash = 0;
   for (const each of session.user) hash = Math.imul(hash ^ each.codePointAt(0)!, 0x01000193);
-  const user = USERS_FROM | hash >>> 2;
+  const user = FIRST_USER_HOLDER_ID | hash >>> 2;
   return [
-    session.isOneRequest ? user : (session.id + CONNECTION_SALT) % (USERS_FROM - 1) + 1,
+    session.isOneRequest ? user : (session.id + CONNECTION_SALT) % (FIRST_USER_HOLDER_ID - 1) + 1,
     user,
   ];
 }

@@ -42,10 +42,10 @@ import { FunctionCatalog, type LoadedLibrary } from "./function_catalog.ts";
 import { FunctionLibraries } from "./function_libraries.ts";
 import { type CachedScript, ScriptCache } from "./script_cache.ts";
 
-const UNDECLARED = "ERR Script attempted to access a key that is not among its KEYS";
+const UNDECLARED_KEY = "ERR Script attempted to access a key that is not among its KEYS";
 const READ_ONLY = "ERR Write commands are not allowed from read-only scripts.";
 
-const WRITES_IN_READ = "ERR Can not execute a script with write flag using *_ro command.";
+const WRITE_SCRIPT_IN_RO = "ERR Can not execute a script with write flag using *_ro command.";
 const LIBRARY_MS_MAX = 500;
 /** After this time a script is visible to SCRIPT KILL and FUNCTION STATS. */
 const LONG_MS = 10;
@@ -71,7 +71,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   readonly #libraries: FunctionLibraries;
   #replies: ReplyWriter | null = null;
   /** Creates an interpreter. Null until the Lua module is loaded. */
-  #create: (() => Interpreter) | null = null;
+  #createInterpreter: (() => Interpreter) | null = null;
   #interpreter: Interpreter | null = null;
 
   /** Whether a library is being loaded, which has its own time limit. */
@@ -123,14 +123,14 @@ export class ScriptRunner implements Scripts, ScriptHost {
 
   /** Loads the interpreter. Returns null if it is ready. */
   prepare(): Promise<void> | null {
-    if (this.#create !== null) return null;
+    if (this.#createInterpreter !== null) return null;
     const parts = Promise.all([
       loadLuaModule(),
       import("../../scripts/interpreter.ts"),
       JSON_HANDLERS.load(),
     ]);
     return parts.then(([module, { Interpreter }]) => {
-      this.#create = () => new Interpreter(module, this);
+      this.#createInterpreter = () => new Interpreter(module, this);
     });
   }
 
@@ -141,13 +141,13 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (keyCount !== keyCount) return c.failNotInteger();
     if (keyCount > count) return c.reply.error(errors.KEYS_TOO_MANY);
     if (keyCount < 0) return c.reply.error(errors.KEYS_NEGATIVE);
-    const interpreter = this.#open(), at = c.first + 1;
+    const interpreter = this.#openInterpreter(), at = c.first + 1;
     const script = isNamed ? this.#cache.named(c.batch, at) : this.#cache.ofText(c.batch, at);
     if (script === null) return c.reply.error(errors.NO_SCRIPT);
     if (typeof script === "string") return c.reply.error(`ERR ${script}`);
     const { flags } = script;
     if (isReadOnly && flags.isDeclared && !flags.noWrites) {
-      return c.reply.error(WRITES_IN_READ);
+      return c.reply.error(WRITE_SCRIPT_IN_RO);
     }
     this.#isReadOnly = isReadOnly || flags.noWrites;
     if (!this.#admit(c, flags.isDeclared, flags.allowsOom)) return;
@@ -174,7 +174,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (keyCount > count) return c.reply.error(errors.KEYS_TOO_MANY);
     if (keyCount < 0) return c.reply.error(errors.KEYS_NEGATIVE);
     const noWrites = found.flags.includes("no-writes");
-    if (isReadOnly && !noWrites) return c.reply.error(WRITES_IN_READ);
+    if (isReadOnly && !noWrites) return c.reply.error(WRITE_SCRIPT_IN_RO);
     this.#isReadOnly = noWrites;
     if (!this.#admit(c, true, found.flags.includes("allow-oom"))) return;
     const args = { batch: c.batch, first: c.first + 3, keyCount, count }, { reply } = c;
@@ -266,7 +266,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   #openFunctions(): Interpreter {
-    const interpreter = this.#open();
+    const interpreter = this.#openInterpreter();
     this.#isLoading = true;
     this.#beganAtMs = 0;
     this.#catalog.begin(interpreter);
@@ -275,7 +275,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   load(c: CommandContext): void {
-    this.#open();
+    this.#openInterpreter();
     const script = this.#cache.ofText(c.batch, c.first + 2);
     if (typeof script === "string") return c.reply.error(`ERR ${script}`);
     if (!this.#storePermanently(c, script)) return c.reply.error(errors.SCRIPTS_FULL);
@@ -293,10 +293,10 @@ export class ScriptRunner implements Scripts, ScriptHost {
     return true;
   }
 
-  #open(): Interpreter {
+  #openInterpreter(): Interpreter {
     if (this.#interpreter === null || this.#interpreter.needsReplacement) {
       this.#replies ??= this.#silent.createBuffered();
-      this.#interpreter = this.#create!();
+      this.#interpreter = this.#createInterpreter!();
     }
     this.#cache.begin(this.#interpreter);
     return this.#interpreter;
@@ -435,7 +435,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
       const reason = this.stopReason();
       if (reason !== null) return reason;
     }
-    if (!this.#holdsAll && !this.#holdsKeys(command)) return UNDECLARED;
+    if (!this.#holdsAll && !this.#holdsKeys(command)) return UNDECLARED_KEY;
     const outOfMemory = command.isWrite
       ? this.#admission.memory.checkWrite(command.deniesOom)
       : null;

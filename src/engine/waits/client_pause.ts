@@ -38,7 +38,7 @@ export class ClientPause {
    */
   check(command: Command): Wait | null {
     const c = this.#context, { settings } = c.services;
-    const isWrite = command === EXEC ? this.#transactionWrites() : this.#writes(command, c);
+    const isWrite = command === EXEC ? this.#transactionWrites() : this.#mayWrite(command, c);
     const pausesAll = settings.pauseOfAllEndsAtMs > c.nowMs;
     if (!isWrite && (!pausesAll || command.has("while_paused"))) return null;
     return this.#enqueue(isWrite);
@@ -58,7 +58,7 @@ export class ClientPause {
     return wait;
   }
 
-  #writes(command: Command, call: Invocation): boolean {
+  #mayWrite(command: Command, call: Invocation): boolean {
     if (!command.mayWrite) return command.has("paused_as_write");
     return command.isWrite || !this.#context.runners.scripts.declaresNoWrites(command.name, call);
   }
@@ -69,7 +69,7 @@ export class ClientPause {
     const batch = new RequestBatch();
     return transaction.commands.some((queued) => {
       transaction.load(queued, batch);
-      return this.#writes(queued.command, { batch, first: 0, argCount: batch.argCount });
+      return this.#mayWrite(queued.command, { batch, first: 0, argCount: batch.argCount });
     });
   }
 

@@ -6,12 +6,12 @@ import type { LibraryFactory } from "./library.ts";
  * Adding this constant to a number rounds it to an integer, and leaves its low 32 bits at the end
  * of the mantissa.
  */
-const TO_BITS = 2 ** 52 + 2 ** 51;
+const ROUNDING_BIAS = 2 ** 52 + 2 ** 51;
 
 export const createBitLibrary: LibraryFactory = (lua) => {
   const { api } = lua, conversion = new DataView(new ArrayBuffer(8));
   const bits = (l: number, argument: number): number => {
-    conversion.setFloat64(0, api.lua_tonumber(l, argument) + TO_BITS, true);
+    conversion.setFloat64(0, api.lua_tonumber(l, argument) + ROUNDING_BIAS, true);
     const found = conversion.getInt32(0, true);
     if (found === 0 && api.lua_isnumber(l, argument) === 0) {
       api.luaL_typerror(l, argument, lua.name("number"));

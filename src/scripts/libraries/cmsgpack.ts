@@ -7,7 +7,7 @@ import type { LibraryFactory } from "./library.ts";
 
 /** Deeper tables are written as nil, which ends the recursion for a table that contains itself. */
 const NESTING_MAX = 16;
-const INT64_END = 2 ** 63;
+const INT64_LIMIT = 2 ** 63;
 
 export const createCmsgpackLibrary: LibraryFactory = (lua) => {
   const { api } = lua;
@@ -64,19 +64,19 @@ class Packer {
   /** Writes an integer in its shortest form, and any other number as the smallest exact float. */
   #number(value: number): void {
     const { to } = this;
-    if (Number.isInteger(value) && value >= -INT64_END && value < INT64_END) {
+    if (Number.isInteger(value) && value >= -INT64_LIMIT && value < INT64_LIMIT) {
       if (value >= 0) {
         if (value < 128) to.byte(value);
         else if (value < 2 ** 32) this.#header(value, 0xcc, 0xcd, 0xce);
-        else this.#wide(0xcf, (view, at) => view.setBigUint64(at, BigInt(value)));
+        else this.#integer64(0xcf, (view, at) => view.setBigUint64(at, BigInt(value)));
       } else if (value >= -32) to.byte(value & 0xff);
       else if (value >= -(2 ** 31)) this.#negative(value);
-      else this.#wide(0xd3, (view, at) => view.setBigInt64(at, BigInt(value)));
+      else this.#integer64(0xd3, (view, at) => view.setBigInt64(at, BigInt(value)));
     } else if (Math.fround(value) === value) {
       to.byte(0xca);
       const at = to.take(4);
       to.view.setFloat32(at, value);
-    } else this.#wide(0xcb, (view, at) => view.setFloat64(at, value));
+    } else this.#integer64(0xcb, (view, at) => view.setFloat64(at, value));
   }
 
   #negative(value: number): void {
@@ -88,7 +88,7 @@ class Packer {
     else to.view.setInt32(at, value);
   }
 
-  #wide(type: number, write: (view: DataView, at: number) => void): void {
+  #integer64(type: number, write: (view: DataView, at: number) => void): void {
     this.to.byte(type);
     const at = this.to.take(8);
     write(this.to.view, at);

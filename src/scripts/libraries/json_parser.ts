@@ -171,26 +171,26 @@ export class JsonParser {
     }
     if (byte === QUOTE) return this.#string();
     if (byte === MINUS || (byte >= 48 && byte <= 57)) {
-      return !this.#allowsInvalidNumbers && this.#isInvalid()
+      return !this.#allowsInvalidNumbers && this.#isNonJsonNumber()
         ? this.#fail("invalid number")
         : this.#digits();
     }
-    if (this.#is("true") || this.#is("false")) {
+    if (this.#isNextWord("true") || this.#isNextWord("false")) {
       this.#number = byte === 116 ? 1 : 0;
       this.#at += byte === 116 ? 4 : 5;
       return "T_BOOLEAN";
     }
-    if (this.#is("null")) {
+    if (this.#isNextWord("null")) {
       this.#at += 4;
       return "T_NULL";
     }
     const mayBeNumber = "+iInN".includes(String.fromCharCode(byte));
-    return mayBeNumber && this.#allowsInvalidNumbers && this.#isInvalid()
+    return mayBeNumber && this.#allowsInvalidNumbers && this.#isNonJsonNumber()
       ? this.#digits()
       : this.#fail("invalid token");
   }
 
-  #is(word: string): boolean {
+  #isNextWord(word: string): boolean {
     for (let i = 0; i < word.length; i++) {
       if (this.#bytes[this.#at + i] !== word.charCodeAt(i)) return false;
     }
@@ -198,7 +198,7 @@ export class JsonParser {
   }
 
   /** Whether the input starts with a number that strtod() accepts but JSON does not. */
-  #isInvalid(): boolean {
+  #isNonJsonNumber(): boolean {
     const text = String.fromCharCode(...this.#bytes.slice(this.#at, this.#at + 4)).toLowerCase();
     return /^(?:\+|-?(?:0[x\d]|inf|nan))/.test(text);
   }
@@ -257,19 +257,19 @@ export class JsonParser {
 
   /** Decodes `\uXXXX` or a surrogate pair of them. Returns null if it is invalid. */
   #unicode(): string | null {
-    const unit = this.#unit(this.#at);
+    const unit = this.#codeUnitAt(this.#at);
     if (unit < 0) return null;
     if ((unit & 0xf800) !== 0xd800) {
       this.#at += 6;
       return String.fromCharCode(unit);
     }
-    const second = this.#unit(this.#at + 6);
+    const second = this.#codeUnitAt(this.#at + 6);
     if ((unit & 0x400) !== 0 || (second & 0xfc00) !== 0xdc00 || second < 0) return null;
     this.#at += 12;
     return String.fromCharCode(unit, second);
   }
 
-  #unit(at: number): number {
+  #codeUnitAt(at: number): number {
     const text = String.fromCharCode(...this.#bytes.slice(at, at + 6));
     return /^\\u[\da-f]{4}$/i.test(text) ? parseInt(text.slice(2), 16) : -1;
   }

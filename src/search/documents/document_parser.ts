@@ -99,14 +99,14 @@ export class DocumentParser {
       const values = source.isJson
         ? jsonValues(source.select(field), field)
         : hashValues(source, field);
-      document.fields.push(values && this.#field(values, number, document, oldDigest));
+      document.fields.push(values && this.#parseField(values, number, document, oldDigest));
     });
     const { scoreField } = this.definition, score = scoreField && source.firstValue(scoreField);
     if (score) document.score = numberOf(decoder.decode(score));
     return document;
   }
 
-  #field(
+  #parseField(
     all: readonly ByteRange[],
     number: number,
     document: ParsedDocument,
@@ -123,7 +123,7 @@ export class DocumentParser {
     if (field.type === "VECTOR") {
       return {
         type: "VECTOR",
-        values: added.map((each) => this.#blob(each, field)),
+        values: added.map((each) => this.#vectorBlob(each, field)),
         digest,
         keepsOld,
       };
@@ -178,7 +178,7 @@ export class DocumentParser {
     };
   }
 
-  #blob(value: ByteRange, field: VectorField): Uint8Array {
+  #vectorBlob(value: ByteRange, field: VectorField): Uint8Array {
     const blob = value instanceof JsonNode ? jsonVector(value, field) : value.text.slice();
     const bytes = vectorBytesOf(field);
     if (blob.length !== bytes) fail(field, `the vector has ${blob.length} bytes, not ${bytes}`);

@@ -19,8 +19,8 @@ export interface Expiry {
 export class DocumentTable {
   readonly ids: IdTable;
   readonly keys: KeyTree;
-  readonly #old: D.DocumentView;
-  readonly #other: D.DocumentView;
+  readonly #oldView: D.DocumentView;
+  readonly #otherView: D.DocumentView;
 
   /** `vectors` maps the number of each vector field to its store. */
   constructor(
@@ -31,15 +31,15 @@ export class DocumentTable {
   ) {
     this.ids = new IdTable(heap, heap.slot + SLOT.documents);
     this.keys = new KeyTree(heap, heap.slot + SLOT.keys, D.KEY);
-    this.#old = new D.DocumentView(heap.memory);
-    this.#other = new D.DocumentView(heap.memory);
+    this.#oldView = new D.DocumentView(heap.memory);
+    this.#otherView = new D.DocumentView(heap.memory);
   }
 
   /** Adds or replaces a document. `hash` is the store's hash of the key. */
   put(key: Uint8Array, hash: number, document: ParsedDocument, expiry: Expiry): void {
     const { heap, dictionary } = this, { words, doubles, floats } = heap.memory;
     const { terms, fields } = document, oldRecord = this.keys.find(key);
-    const old = oldRecord === 0 ? null : this.#old.open(oldRecord);
+    const old = oldRecord === 0 ? null : this.#oldView.open(oldRecord);
     const kept = fields.some((field) => field?.keepsOld) ? this.#keptEntries(old!, fields) : [];
     let termCount = kept.length;
     for (const term of terms) {
@@ -77,7 +77,7 @@ export class DocumentTable {
     }, valuesAt);
     this.keys.put(record, key);
     this.ids.set(id, record);
-    this.#countWords(this.#other.open(record), 1);
+    this.#adjustWordCount(this.#otherView.open(record), 1);
     if (old !== null) this.#release(old);
   }
 
@@ -90,7 +90,7 @@ export class DocumentTable {
   /** The digest of a field as it is indexed, if it has one. Needs only the read lock. */
   digestOf(key: Uint8Array, field: number): Digest | null {
     const record = this.keys.find(key);
-    return record === 0 ? null : this.#other.open(record).digestOf(field);
+    return record === 0 ? null : this.#otherView.open(record).digestOf(field);
   }
 
   setExpiry(key: Uint8Array, expiresAtMs: number): void {
@@ -101,7 +101,7 @@ export class DocumentTable {
   remove(key: Uint8Array): void {
     const record = this.keys.find(key);
     if (record === 0) return;
-    const old = this.#old.open(record), { id } = old;
+    const old = this.#oldView.open(record), { id } = old;
     this.keys.remove(record);
     this.#release(old);
     this.ids.remove(id);
@@ -187,7 +187,7 @@ export class DocumentTable {
       const term = words[entry], position = words[entry + D.POSITION];
       const moved = position < 0 ? -1 : this.dictionary.removePosting(term, position);
       if (moved < 0) continue;
-      words[this.#other.open(this.ids.get(moved)).findTerm(term) + D.POSITION] = position;
+      words[this.#otherView.open(this.ids.get(moved)).findTerm(term) + D.POSITION] = position;
     }
     for (const [number, store] of this.vectors) {
       for (let i = 0; i < old.countOf(number); i++) {
@@ -195,11 +195,11 @@ export class DocumentTable {
         if (node !== 0) store.remove(node);
       }
     }
-    this.#countWords(old, -1);
+    this.#adjustWordCount(old, -1);
     heap.free(old.record);
   }
 
-  #countWords(document: D.DocumentView, sign: 1 | -1): void {
+  #adjustWordCount(document: D.DocumentView, sign: 1 | -1): void {
     const { slot, memory: { words, doubles } } = this.heap;
     doubles[(slot + SLOT.totalLength) / 2] += sign * document.length;
     for (const field of this.textFields) {

@@ -7,9 +7,9 @@ export const UNIT_BYTES = 4096;
 const UNIT_WORDS = UNIT_BYTES / 4;
 const SLAB_WORDS_MAX = PAGE_WORDS / 2;
 
-// Word offsets in a page's table entry. NEXT and PREVIOUS link the slabs of one size class that
-// have free space.
-const OBJECT_WORDS = 1, USED = 2, UNTOUCHED_AT = 3, FREE = 4, NEXT = 5, PREVIOUS = 6;
+// Word offsets in a page's table entry. The last two link the slabs of one size class that have
+// free space.
+const OBJECT_WORDS_AT = 1, USED_AT = 2, UNTOUCHED_AT = 3, FREE_AT = 4, NEXT_AT = 5, PREVIOUS_AT = 6;
 
 /** Thrown when the memory that is reserved for all indexes is exhausted. */
 export class IndexOverflow extends Error {}
@@ -39,15 +39,15 @@ export class IndexHeap {
     const { words } = this, size = roundToClass(wordCount), head = this.#slabListOf(size);
     if (words[head] === 0) this.#link(this.#takePages(1, size), head);
     const page = words[head], entry = this.memory.entryOf(page);
-    let address = words[entry + FREE];
-    if (address !== 0) words[entry + FREE] = words[address];
+    let address = words[entry + FREE_AT];
+    if (address !== 0) words[entry + FREE_AT] = words[address];
     else {
       const at = words[entry + UNTOUCHED_AT];
       address = page * PAGE_WORDS + at;
       words[entry + UNTOUCHED_AT] = at + size;
       this.#charge(unitsOf(at + size) - unitsOf(at));
     }
-    if (++words[entry + USED] === Math.floor(PAGE_WORDS / size)) this.#unlink(page, head);
+    if (++words[entry + USED_AT] === Math.floor(PAGE_WORDS / size)) this.#unlink(page, head);
     return address;
   }
 
@@ -55,13 +55,13 @@ export class IndexHeap {
   free(address: number): void {
     if (address === 0) return;
     const { words } = this, page = Math.floor(address / PAGE_WORDS);
-    const entry = this.memory.entryOf(page), size = words[entry + OBJECT_WORDS];
+    const entry = this.memory.entryOf(page), size = words[entry + OBJECT_WORDS_AT];
     if (size > SLAB_WORDS_MAX) return this.#release(page, size);
     const head = this.#slabListOf(size);
-    if (words[entry + USED]-- === Math.floor(PAGE_WORDS / size)) this.#link(page, head);
-    words[address] = words[entry + FREE];
-    words[entry + FREE] = address;
-    if (words[entry + USED] > 0) return;
+    if (words[entry + USED_AT]-- === Math.floor(PAGE_WORDS / size)) this.#link(page, head);
+    words[address] = words[entry + FREE_AT];
+    words[entry + FREE_AT] = address;
+    if (words[entry + USED_AT] > 0) return;
     this.#unlink(page, head);
     this.#release(page, words[entry + UNTOUCHED_AT]);
   }
@@ -81,8 +81,8 @@ export class IndexHeap {
   #takePages(count: number, objectWords: number): number {
     const page = this.memory.takePages(count, this.slot), entry = this.memory.entryOf(page);
     if (page === 0) throw new IndexOverflow();
-    this.words.fill(0, entry + USED, entry + PREVIOUS + 1);
-    this.words[entry + OBJECT_WORDS] = objectWords;
+    this.words.fill(0, entry + USED_AT, entry + PREVIOUS_AT + 1);
+    this.words[entry + OBJECT_WORDS_AT] = objectWords;
     return page;
   }
 
@@ -104,17 +104,17 @@ export class IndexHeap {
 
   #link(page: number, head: number): void {
     const { words, memory } = this, next = words[head];
-    words[memory.entryOf(page) + NEXT] = next;
-    words[memory.entryOf(page) + PREVIOUS] = 0;
-    if (next !== 0) words[memory.entryOf(next) + PREVIOUS] = page;
+    words[memory.entryOf(page) + NEXT_AT] = next;
+    words[memory.entryOf(page) + PREVIOUS_AT] = 0;
+    if (next !== 0) words[memory.entryOf(next) + PREVIOUS_AT] = page;
     words[head] = page;
   }
 
   #unlink(page: number, head: number): void {
     const { words, memory } = this, entry = memory.entryOf(page);
-    const next = words[entry + NEXT], previous = words[entry + PREVIOUS];
-    words[previous === 0 ? head : memory.entryOf(previous) + NEXT] = next;
-    if (next !== 0) words[memory.entryOf(next) + PREVIOUS] = previous;
+    const next = words[entry + NEXT_AT], previous = words[entry + PREVIOUS_AT];
+    words[previous === 0 ? head : memory.entryOf(previous) + NEXT_AT] = next;
+    if (next !== 0) words[memory.entryOf(next) + PREVIOUS_AT] = previous;
   }
 }
 

@@ -23,12 +23,12 @@ const BYTES_MIN = 2 ** 28;
 const SMALL_PAGES_BYTES = 2 ** 24;
 
 // Word offsets in the header of the whole memory.
-const LOCK = 0;
+const LOCK_AT = 0;
 /** The page at which the search for a free page starts. No page below it is free. */
-const FREE_FROM = 2;
+const FREE_FROM_AT = 2;
 /** The high-water mark of pages. Pages from this number on have never been used. */
-const USED_TO = 3;
-const LAST_EPOCH = 4;
+const USED_TO_AT = 3;
+const LAST_EPOCH_AT = 4;
 /**
  * The words of the queries' memory budget (`query_budget.ts`). They are accessed atomically, and
  * have a cache line of their own.
@@ -43,7 +43,7 @@ const ENTRY_WORDS = 8;
  * The offset of the first word in a page's table entry. It holds the slot of the index that owns
  * the page, or 0 if the page is free. `index_heap.ts` defines the other words.
  */
-const OWNER = 0;
+const OWNER_AT = 0;
 const NO_INDEX = -1;
 
 /**
@@ -91,7 +91,7 @@ export const SLOT = {
   vectors: 192,
 } as const;
 
-const WRITER = 1 << 30, WRITER_WAITS = 1 << 29;
+const WRITER_BIT = 1 << 30, WRITER_WAITS_BIT = 1 << 29;
 const SPINS_MAX = 1000;
 const WAIT_MS = 100;
 
@@ -149,26 +149,26 @@ export class IndexMemory {
   /** Returns the slot of the index with this id, assigning one if needed, or 0 if all are taken. */
   slotOf(id: number): number {
     const { words } = this;
-    this.lockWriting(LOCK);
+    this.lockWriting(LOCK_AT);
     let slot = this.#findSlot(id);
     if (slot === 0 && (slot = this.#findSlot(0)) !== 0) {
       words.fill(0, slot + SLOT.scanned, slot + SLOT_WORDS);
-      Atomics.store(words, slot + SLOT.epoch, ++words[LAST_EPOCH]);
+      Atomics.store(words, slot + SLOT.epoch, ++words[LAST_EPOCH_AT]);
       Atomics.store(words, slot + SLOT.id, id);
     }
-    this.unlockWriting(LOCK);
+    this.unlockWriting(LOCK_AT);
     return slot;
   }
 
   /** The slots that are in use. */
   slots(): { slot: number; id: number; epoch: number }[] {
     const { words } = this, found = [];
-    this.lockRead(LOCK);
+    this.lockRead(LOCK_AT);
     for (let slot = SLOTS_AT; slot < TABLE_AT; slot += SLOT_WORDS) {
       const id = Atomics.load(words, slot + SLOT.id);
       if (id !== 0) found.push({ slot, id, epoch: words[slot + SLOT.epoch] });
     }
-    this.unlockRead(LOCK);
+    this.unlockRead(LOCK_AT);
     return found;
   }
 
@@ -200,18 +200,18 @@ export class IndexMemory {
    */
   takePages(count: number, owner = NO_INDEX): number {
     const { words } = this;
-    this.lockWriting(LOCK);
-    let page = Math.max(words[FREE_FROM], this.#firstPage), run = 0;
-    while (page < this.#pageCount && words[this.entryOf(page) + OWNER] !== 0) page++;
-    words[FREE_FROM] = page;
+    this.lockWriting(LOCK_AT);
+    let page = Math.max(words[FREE_FROM_AT], this.#firstPage), run = 0;
+    while (page < this.#pageCount && words[this.entryOf(page) + OWNER_AT] !== 0) page++;
+    words[FREE_FROM_AT] = page;
     for (; run < count && page < this.#pageCount; page++) {
-      run = words[this.entryOf(page) + OWNER] === 0 ? run + 1 : 0;
+      run = words[this.entryOf(page) + OWNER_AT] === 0 ? run + 1 : 0;
     }
     if (run === count) {
-      for (let i = page - count; i < page; i++) words[this.entryOf(i) + OWNER] = owner;
-      words[USED_TO] = Math.max(words[USED_TO], page);
+      for (let i = page - count; i < page; i++) words[this.entryOf(i) + OWNER_AT] = owner;
+      words[USED_TO_AT] = Math.max(words[USED_TO_AT], page);
     }
-    this.unlockWriting(LOCK);
+    this.unlockWriting(LOCK_AT);
     return run === count ? page - count : 0;
   }
 
@@ -221,12 +221,12 @@ export class IndexMemory {
    */
   releasePages(owner: number, first = this.#firstPage, count = Infinity): void {
     const { words } = this;
-    this.lockWriting(LOCK);
-    for (let page = first; page < Math.min(first + count, words[USED_TO]); page++) {
-      if (words[this.entryOf(page) + OWNER] === owner) words[this.entryOf(page) + OWNER] = 0;
+    this.lockWriting(LOCK_AT);
+    for (let page = first; page < Math.min(first + count, words[USED_TO_AT]); page++) {
+      if (words[this.entryOf(page) + OWNER_AT] === owner) words[this.entryOf(page) + OWNER_AT] = 0;
     }
-    words[FREE_FROM] = Math.min(words[FREE_FROM], first);
-    this.unlockWriting(LOCK);
+    words[FREE_FROM_AT] = Math.min(words[FREE_FROM_AT], first);
+    this.unlockWriting(LOCK_AT);
   }
 
   // ---- locks ------------------------------------------------------------------------------------
@@ -237,7 +237,7 @@ export class IndexMemory {
   lockRead(lock: number): void {
     for (let spins = 0;; spins++) {
       const state = Atomics.load(this.words, lock);
-      if (state >= WRITER_WAITS) this.#wait(lock, state, spins);
+      if (state >= WRITER_WAITS_BIT) this.#wait(lock, state, spins);
       else if (Atomics.compareExchange(this.words, lock, state, state + 1) === state) return;
     }
   }
@@ -250,15 +250,15 @@ export class IndexMemory {
   lockWriting(lock: number): void {
     for (let spins = 0;; spins++) {
       const state = Atomics.load(this.words, lock);
-      if ((state & ~WRITER_WAITS) === 0) {
-        if (Atomics.compareExchange(this.words, lock, state, WRITER) === state) return;
-      } else if ((state & WRITER_WAITS) === 0) Atomics.or(this.words, lock, WRITER_WAITS);
+      if ((state & ~WRITER_WAITS_BIT) === 0) {
+        if (Atomics.compareExchange(this.words, lock, state, WRITER_BIT) === state) return;
+      } else if ((state & WRITER_WAITS_BIT) === 0) Atomics.or(this.words, lock, WRITER_WAITS_BIT);
       else this.#wait(lock, state, spins);
     }
   }
 
   unlockWriting(lock: number): void {
-    Atomics.and(this.words, lock, ~WRITER);
+    Atomics.and(this.words, lock, ~WRITER_BIT);
     this.#wake(lock);
   }
 

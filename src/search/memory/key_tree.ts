@@ -8,8 +8,8 @@
 // 16 + bit index.
 import type { IndexHeap } from "./index_heap.ts";
 
-const POSITION = 2, BRANCH_WORDS = 3;
-const SAME = -1;
+const POSITION_AT = 2, BRANCH_WORDS = 3;
+const NO_DIFFERENCE = -1;
 
 /** Returns the number of words that a key takes in a record, including its length field. */
 export function keyWords(key: Uint8Array): number {
@@ -27,7 +27,7 @@ export class KeyTree {
   /** The record with this key, or 0. */
   find(key: Uint8Array): number {
     const record = this.#words[this.#linkTo(key)];
-    return record !== 0 && this.#difference(record, key) === SAME ? record : 0;
+    return record !== 0 && this.#firstDifference(record, key) === NO_DIFFERENCE ? record : 0;
   }
 
   /** A copy of a record's key. */
@@ -45,11 +45,11 @@ export class KeyTree {
       words[start + (i >> 2)] = (i & 3 ? words[start + (i >> 2)] : 0) | key[i] << (i & 3) * 8;
     }
     let link = this.#linkTo(key);
-    const position = words[link] === 0 ? SAME : this.#difference(words[link], key);
-    if (position === SAME) return void (words[link] = record);
+    const position = words[link] === 0 ? NO_DIFFERENCE : this.#firstDifference(words[link], key);
+    if (position === NO_DIFFERENCE) return void (words[link] = record);
     link = this.#linkTo(key, position);
     const branch = this.heap.allocate(BRANCH_WORDS), side = sideOf(key, position);
-    words[branch + POSITION] = position;
+    words[branch + POSITION_AT] = position;
     words[branch + side] = record;
     words[branch + 1 - side] = words[link];
     words[link] = -branch;
@@ -61,7 +61,7 @@ export class KeyTree {
     let parentLink = 0, link = this.root;
     while (words[link] < 0) {
       parentLink = link;
-      link = -words[link] + sideOf(key, words[POSITION - words[link]]);
+      link = -words[link] + sideOf(key, words[POSITION_AT - words[link]]);
     }
     if (parentLink === 0) return void (words[link] = 0);
     const branch = -words[parentLink];
@@ -81,8 +81,8 @@ export class KeyTree {
     const words = this.#words, stack = this.#seek(from);
     for (let node; (node = stack.pop()) !== undefined;) {
       for (; node < 0; node = words[-node]) stack.push(words[1 - node]);
-      const difference = this.#difference(node, prefix);
-      if (difference !== SAME && difference >> 4 < prefix.length) break;
+      const difference = this.#firstDifference(node, prefix);
+      if (difference !== NO_DIFFERENCE && difference >> 4 < prefix.length) break;
       if (visit(node)) continue;
       const key = this.keyOf(node), next = new Uint8Array(key.length + 1);
       next.set(key);
@@ -95,14 +95,14 @@ export class KeyTree {
   #seek(key: Uint8Array): number[] {
     const words = this.#words, stack: number[] = [], nearest = words[this.#linkTo(key)];
     if (nearest === 0) return stack;
-    const position = this.#difference(nearest, key);
+    const position = this.#firstDifference(nearest, key);
     let node = words[this.root];
-    while (node < 0 && (position === SAME || words[POSITION - node] < position)) {
-      const side = sideOf(key, words[POSITION - node]);
+    while (node < 0 && (position === NO_DIFFERENCE || words[POSITION_AT - node] < position)) {
+      const side = sideOf(key, words[POSITION_AT - node]);
       if (side === 0) stack.push(words[1 - node]);
       node = words[side - node];
     }
-    if (position === SAME || sideOf(key, position) === 0) stack.push(node);
+    if (position === NO_DIFFERENCE || sideOf(key, position) === 0) stack.push(node);
     return stack;
   }
 
@@ -113,20 +113,20 @@ export class KeyTree {
   #linkTo(key: Uint8Array, positionMax = 2 ** 31): number {
     const words = this.#words;
     let link = this.root;
-    for (let node; (node = words[link]) < 0 && words[POSITION - node] < positionMax;) {
-      link = sideOf(key, words[POSITION - node]) - node;
+    for (let node; (node = words[link]) < 0 && words[POSITION_AT - node] < positionMax;) {
+      link = sideOf(key, words[POSITION_AT - node]) - node;
     }
     return link;
   }
 
   /** The first position at which a record's key differs from this one. */
-  #difference(record: number, key: Uint8Array): number {
+  #firstDifference(record: number, key: Uint8Array): number {
     const length = this.#words[record + this.keyAt], common = Math.min(length, key.length);
     for (let i = 0; i < common; i++) {
       const bits = this.#byteAt(record, i) ^ key[i];
       if (bits !== 0) return i * 16 + Math.clz32(bits) - 23;
     }
-    return length === key.length ? SAME : common * 16;
+    return length === key.length ? NO_DIFFERENCE : common * 16;
   }
 
   #byteAt(record: number, index: number): number {

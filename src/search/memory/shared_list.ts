@@ -4,28 +4,28 @@
 //   table   list · first free id + 1 · live count
 import { type IndexHeap, roundToClass } from "./index_heap.ts";
 
-const COUNT = 1, CAPACITY = 2, FREE = 3, LIVE = 4;
+const COUNT_AT = 1, CAPACITY_AT = 2, FREE = 3, LIVE = 4;
 
 export function countOf(words: Int32Array, list: number): number {
-  return words[list + COUNT];
+  return words[list + COUNT_AT];
 }
 
 /** The address of the first item, valid until the list changes. */
 export function itemsOf(words: Int32Array, list: number): number {
-  return words[list + CAPACITY] === 0 ? list : words[list];
+  return words[list + CAPACITY_AT] === 0 ? list : words[list];
 }
 
 export function viewOf(words: Int32Array, list: number): Int32Array {
   const items = itemsOf(words, list);
-  return words.subarray(items, items + words[list + COUNT]);
+  return words.subarray(items, items + words[list + COUNT_AT]);
 }
 
 /** Appends an item, and returns its position. */
 export function push(heap: IndexHeap, list: number, item: number): number {
-  const { words } = heap, count = words[list + COUNT];
-  if (count > 0 && count >= words[list + CAPACITY]) resize(heap, list, count + (count >> 1) + 2);
+  const { words } = heap, count = words[list + COUNT_AT];
+  if (count > 0 && count >= words[list + CAPACITY_AT]) resize(heap, list, count + (count >> 1) + 2);
   words[itemsOf(words, list) + count] = item;
-  return words[list + COUNT]++;
+  return words[list + COUNT_AT]++;
 }
 
 /**
@@ -33,9 +33,9 @@ export function push(heap: IndexHeap, list: number, item: number): number {
  * removed item was the last.
  */
 export function removeAt(heap: IndexHeap, list: number, position: number): number {
-  const { words } = heap, count = --words[list + COUNT], items = itemsOf(words, list);
+  const { words } = heap, count = --words[list + COUNT_AT], items = itemsOf(words, list);
   const moved = words[items + position] = words[items + count];
-  if (count * 4 < words[list + CAPACITY]) resize(heap, list, count * 2);
+  if (count * 4 < words[list + CAPACITY_AT]) resize(heap, list, count * 2);
   return position === count ? -1 : moved;
 }
 
@@ -43,10 +43,10 @@ function resize(heap: IndexHeap, list: number, countMin: number): void {
   const { words } = heap, old = itemsOf(words, list);
   const capacity = countMin === 0 ? 0 : roundToClass(countMin);
   const items = capacity === 0 ? 0 : heap.allocate(capacity);
-  words.copyWithin(items, old, old + words[list + COUNT]);
+  words.copyWithin(items, old, old + words[list + COUNT_AT]);
   if (old !== list) heap.free(old);
   words[list] = items;
-  words[list + CAPACITY] = capacity;
+  words[list + CAPACITY_AT] = capacity;
 }
 
 /**
@@ -62,7 +62,7 @@ export class IdTable {
 
   /** The exclusive upper bound of all ids. */
   get size(): number {
-    return this.#words[this.address + COUNT];
+    return this.#words[this.address + COUNT_AT];
   }
 
   get liveCount(): number {
@@ -72,7 +72,7 @@ export class IdTable {
   /** Returns the id's address, or 0 if the id is free. */
   get(id: number): number {
     const words = this.#words, { address } = this;
-    return id < words[address + COUNT] ? Math.max(0, words[itemsOf(words, address) + id]) : 0;
+    return id < words[address + COUNT_AT] ? Math.max(0, words[itemsOf(words, address) + id]) : 0;
   }
 
   set(id: number, value: number): void {
@@ -93,7 +93,7 @@ export class IdTable {
     this.set(id, -words[address + FREE]);
     words[address + FREE] = id + 1;
     if (--words[address + LIVE] > 0) return;
-    words[address + COUNT] = words[address + FREE] = 0;
+    words[address + COUNT_AT] = words[address + FREE] = 0;
     resize(this.heap, address, 0);
   }
 }

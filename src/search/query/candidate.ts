@@ -19,33 +19,33 @@ export class Candidate extends DocumentView {
   textFields: readonly number[] = [];
   /** The index's write counter when the query started. */
   startSequence = 0;
-  #scans = 0;
-  #table: Map<number, number[]> | null = null;
+  #scanCount = 0;
+  #positionsByTerm: Map<number, number[]> | null = null;
 
   override open(record: number): this {
     super.open(record);
     this.isNewer = this.updated > this.startSequence;
-    this.#scans = 0;
-    this.#table = null;
+    this.#scanCount = 0;
+    this.#positionsByTerm = null;
     return this;
   }
 
   /** The ascending positions of these terms. */
   positionsOf(terms: readonly number[]): number[] {
     if (terms.length === 0) return [];
-    if (++this.#scans <= SCANS_MAX && terms.length <= SCANS_MAX) {
+    if (++this.#scanCount <= SCANS_MAX && terms.length <= SCANS_MAX) {
       const positions: number[] = [];
       this.#eachWord((term, position) => terms.includes(term) && positions.push(position));
       return positions;
     }
-    if (this.#table === null) {
-      const table = this.#table = new Map<number, number[]>();
+    if (this.#positionsByTerm === null) {
+      const table = this.#positionsByTerm = new Map<number, number[]>();
       this.#eachWord((term, position) =>
         table.get(term)?.push(position) ?? table.set(term, [position])
       );
     }
-    if (terms.length === 1) return this.#table.get(terms[0]) ?? [];
-    return terms.flatMap((term) => this.#table!.get(term) ?? []).sort((a, b) => a - b);
+    if (terms.length === 1) return this.#positionsByTerm.get(terms[0]) ?? [];
+    return terms.flatMap((term) => this.#positionsByTerm!.get(term) ?? []).sort((a, b) => a - b);
   }
 
   #eachWord(visit: (term: number, position: number) => void): void {

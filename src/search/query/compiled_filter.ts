@@ -47,7 +47,7 @@ export class CompiledFilter {
    */
   testLoaded(document: Candidate, source: DocumentSource): boolean {
     if (document.isNewer || this.request.listed !== undefined) {
-      for (const range of this.#ranges.keys()) this.#measure(range, document, source);
+      for (const range of this.#ranges.keys()) this.#updateDistance(range, document, source);
     }
     return this.matcher.test(document);
   }
@@ -134,14 +134,17 @@ export class CompiledFilter {
     const { queue } = yield* candidates.find(true);
     snapshot.budget.charge(queue.count * DISTANCE_BYTES);
     while (queue.count > 0) {
-      snapshot.load(queue.pop(), (document, source) => this.#measure(query, document, source));
+      snapshot.load(
+        queue.pop(),
+        (document, source) => this.#updateDistance(query, document, source),
+      );
       if (isStepOver()) yield null;
     }
     return distances;
   }
 
   /** Computes a document's exact distance, and adds it to the range's matches or removes it. */
-  #measure(query: VectorQuery, document: Candidate, source: DocumentSource): void {
+  #updateDistance(query: VectorQuery, document: Candidate, source: DocumentSource): void {
     const distance = this.probes.get(query)!.exactDistance(document, source),
       within = this.#ranges.get(query)!;
     if (reportedDistance(distance, query.field) <= query.radius) within.set(document.id, distance);

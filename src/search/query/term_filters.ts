@@ -31,9 +31,9 @@ export class TermFilters {
    */
   word(fields: readonly number[], source: string, isPhonetic?: boolean): Filter {
     const parts = this.#tokenizer.words(source).map((word) =>
-      this.#expanded(fields, word, isPhonetic)
+      this.#expandedFilter(fields, word, isPhonetic)
     );
-    return this.#adjacent(parts, false);
+    return this.#adjacencyFilter(parts, false);
   }
 
   /** A parameter's value matches as one term, or as the words that it splits into. */
@@ -45,8 +45,8 @@ export class TermFilters {
   }
 
   phrase(fields: readonly number[], source: string): Filter {
-    if (source === "") return this.#empty(fields);
-    return this.#adjacent(
+    if (source === "") return this.#emptyValueFilter(fields);
+    return this.#adjacencyFilter(
       this.#tokenizer.words(source).map((text) => ({ kind: "term", fields, text })),
       true,
     );
@@ -60,7 +60,7 @@ export class TermFilters {
     hasTrailingStar: boolean,
   ): Filter {
     const words = this.#tokenizer.split(source), last = words.length - 1;
-    return this.#adjacent(
+    return this.#adjacencyFilter(
       words.map((word, i) => {
         const before = hasLeadingStar && i === 0, after = hasTrailingStar && i === last;
         return before || after
@@ -93,7 +93,7 @@ export class TermFilters {
       return affixFilter(fields, part, hasLeadingStar, hasTrailingStar);
     }
     const text = normalTag(plain, field);
-    return text === "" ? this.#empty(fields) : { kind: "term", fields, text };
+    return text === "" ? this.#emptyValueFilter(fields) : { kind: "term", fields, text };
   }
 
   hasEmpty(fields: readonly number[]): boolean {
@@ -105,14 +105,14 @@ export class TermFilters {
     throw new SearchError("Phrases, SLOP and INORDER need an index without NOOFFSETS");
   }
 
-  #adjacent(of: Filter[], isRequired: boolean): Filter {
+  #adjacencyFilter(of: Filter[], isRequired: boolean): Filter {
     if (of.length < 2) return of[0] ?? NOTHING;
     if (isRequired) this.requirePositions();
     if (hasOption(this.definition, "NOOFFSETS")) return { kind: "and", of };
     return { kind: "and", of, slop: 0, isInOrder: true };
   }
 
-  #empty(fields: readonly number[]): Filter {
+  #emptyValueFilter(fields: readonly number[]): Filter {
     const { definition } = this;
     if (this.hasEmpty(fields)) return { kind: "term", fields, text: "" };
     if (
@@ -130,7 +130,7 @@ export class TermFilters {
    * Returns a filter for the word, its stem and its phonetic code. The exact word also matches the
    * stem, so it scores higher.
    */
-  #expanded(fields: readonly number[], text: string, isPhonetic?: boolean): Filter {
+  #expandedFilter(fields: readonly number[], text: string, isPhonetic?: boolean): Filter {
     const { definition, options: { isVerbatim, expander } } = this;
     const of: Filter[] = [{ kind: "term", fields, text }];
     const stemmed = fields.filter((field) => isStemmed(definition, definition.fields[field]));

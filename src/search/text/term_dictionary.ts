@@ -16,8 +16,8 @@ import * as list from "../memory/shared_list.ts";
 /** The kinds of word form. Each is also the offset, in a term, of the address of that entry. */
 export const STEM = 3, SOUND = 4;
 export type FormKind = typeof STEM | typeof SOUND;
-const NEW_POSITION = 5, TERM_KEY = 6, ENTRY_KEY = 1;
-const FORM_END = 0xff;
+const NEW_POSITION_AT = 5, TERM_KEY_AT = 6, ENTRY_KEY_AT = 1;
+const FORM_TERMINATOR = 0xff;
 const SHORT_KEY_BYTES = 64;
 const encoder = new TextEncoder(), decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const shortKeys = Array.from({ length: SHORT_KEY_BYTES }, () => null as Uint8Array | null);
@@ -46,7 +46,7 @@ function temporaryKey(field: number, text: string): Uint8Array {
 export function formPrefix(kind: FormKind, field: number, form: string): Uint8Array {
   const key = encoder.encode(`\0\0${form}\0`);
   key.set([kind, field]);
-  key[key.length - 1] = FORM_END;
+  key[key.length - 1] = FORM_TERMINATOR;
   return key;
 }
 
@@ -57,8 +57,8 @@ export class TermDictionary {
   readonly #newTerms: number;
 
   constructor(readonly heap: IndexHeap) {
-    this.terms = new KeyTree(heap, heap.slot + SLOT.terms, TERM_KEY);
-    this.forms = new KeyTree(heap, heap.slot + SLOT.wordForms, ENTRY_KEY);
+    this.terms = new KeyTree(heap, heap.slot + SLOT.terms, TERM_KEY_AT);
+    this.forms = new KeyTree(heap, heap.slot + SLOT.wordForms, ENTRY_KEY_AT);
     this.#words = heap.words;
     this.#newTerms = heap.slot + SLOT.newTerms;
   }
@@ -69,15 +69,15 @@ export class TermDictionary {
   }
 
   fieldOf(term: number): number {
-    return this.#words[term + TERM_KEY + 1] & 255;
+    return this.#words[term + TERM_KEY_AT + 1] & 255;
   }
 
   textOf(term: number): string {
-    const words = this.#words, length = words[term + TERM_KEY];
+    const words = this.#words, length = words[term + TERM_KEY_AT];
     let text = "";
     // Build short ASCII words by hand, because TextDecoder is ten times slower for them.
     for (let i = 1; i < length; i++) {
-      const byte = words[term + TERM_KEY + 1 + (i >> 2)] >>> (i & 3) * 8 & 255;
+      const byte = words[term + TERM_KEY_AT + 1 + (i >> 2)] >>> (i & 3) * 8 & 255;
       if (byte > 127 || i === SHORT_KEY_BYTES) {
         return decoder.decode(this.terms.keyOf(term).subarray(1));
       }
@@ -108,9 +108,9 @@ export class TermDictionary {
     const words = this.#words, key = temporaryKey(field, text);
     let term = this.terms.find(key);
     if (term !== 0) return term;
-    term = this.heap.allocate(TERM_KEY + keyWords(key));
-    words.fill(0, term, term + TERM_KEY);
-    words[term + NEW_POSITION] = hasForms ? list.push(this.heap, this.#newTerms, term) : -1;
+    term = this.heap.allocate(TERM_KEY_AT + keyWords(key));
+    words.fill(0, term, term + TERM_KEY_AT);
+    words[term + NEW_POSITION_AT] = hasForms ? list.push(this.heap, this.#newTerms, term) : -1;
     this.terms.put(term, key);
     words[this.heap.slot + SLOT.termCount]++;
     return term;
@@ -146,17 +146,17 @@ export class TermDictionary {
     const key = new Uint8Array(prefix.length + 4);
     key.set(prefix);
     for (let i = 0; i < 4; i++) key[prefix.length + i] = term >>> i * 8;
-    const entry = this.#words[term + kind] = this.heap.allocate(ENTRY_KEY + keyWords(key));
+    const entry = this.#words[term + kind] = this.heap.allocate(ENTRY_KEY_AT + keyWords(key));
     this.#words[entry] = term;
     this.forms.put(entry, key);
   }
 
   /** Takes a term off the list of new terms. */
   markComplete(term: number): void {
-    const words = this.#words, position = words[term + NEW_POSITION];
+    const words = this.#words, position = words[term + NEW_POSITION_AT];
     if (position < 0) return;
     const moved = list.removeAt(this.heap, this.#newTerms, position);
-    if (moved >= 0) words[moved + NEW_POSITION] = position;
-    words[term + NEW_POSITION] = -1;
+    if (moved >= 0) words[moved + NEW_POSITION_AT] = position;
+    words[term + NEW_POSITION_AT] = -1;
   }
 }

@@ -58,7 +58,7 @@ export class GraphBuilder {
   step(vectorsMin: number): boolean {
     const { index, store } = this, words = this.#words;
     if (index.read(() => list.countOf(words, store.deleted)) > 0) {
-      index.write(() => this.#unlinkLast());
+      index.write(() => this.#unlinkLastDeleted());
       return true;
     }
     // The search is the expensive part, so it runs under the read lock, alongside queries.
@@ -95,7 +95,7 @@ export class GraphBuilder {
     for (let level = links.topLevelOf(store.entry); level >= 0; level--) {
       search.enter(node, level, level > top ? DESCENT_BEAM : this.#beam);
       search.expand(node, this.#beam.width * 4);
-      candidates = withResults(candidates, search);
+      candidates = appendDistantResults(candidates, search);
       if (level <= top) levels[level] = this.#select(node, candidates, level);
     }
     search.release();
@@ -221,7 +221,7 @@ export class GraphBuilder {
    * Removes the most recently deleted node from the graph: links its neighbours to each other, and
    * frees it. Links to it from other nodes are left to dangle.
    */
-  #unlinkLast(): void {
+  #unlinkLastDeleted(): void {
     const { store } = this, words = this.#words, links = this.#links;
     const last = list.countOf(words, store.deleted) - 1;
     const node = words[list.itemsOf(words, store.deleted) + last];
@@ -283,7 +283,7 @@ export class GraphBuilder {
  * nearest first. The distant results provide links between clusters. Without them, only the first
  * vectors of a graph would have such links, which would vanish with those vectors.
  */
-function withResults(above: readonly Candidate[], { results }: GraphSearch): Candidate[] {
+function appendDistantResults(above: readonly Candidate[], { results }: GraphSearch): Candidate[] {
   const candidates: Candidate[] = [];
   results.sort();
   for (let i = 0; i < results.count; i++) {

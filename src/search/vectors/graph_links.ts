@@ -10,7 +10,7 @@ import type { VectorField } from "../definition.ts";
 import { LINKS } from "./vector_node.ts";
 
 export const TOP_LEVEL = 0, IN_DEGREE = 1;
-const LISTS = 2;
+const LISTS_AT = 2;
 const DEFAULT_M = 16, M_MIN = 4, M_MAX = 256;
 
 export class GraphLinks {
@@ -28,7 +28,7 @@ export class GraphLinks {
 
   /** Returns the offset of one level's link list within a node's links, in words. */
   offsetOf(level: number): number {
-    return LISTS + (level === 0 ? 0 : level + (level + 1) * this.m * 2);
+    return LISTS_AT + (level === 0 ? 0 : level + (level + 1) * this.m * 2);
   }
 
   topLevelOf(node: number): number {

@@ -25,7 +25,7 @@ const { DOCUMENT, GENERATION_BITS, TAG } = N;
  */
 const WIDTH_MIN = 48, MARGIN_SHARE = 0.12, EXPANSIONS_MAX = 400;
 /** A search keeps this many more candidates than requested, to make up for quantization error. */
-const WIDTH_SPARE = 8;
+const SPARE_CANDIDATES = 8;
 /** Expanding one graph node takes as long as comparing this many vectors in a scan. */
 const EXPANSION_COST = 24;
 const EXPANSIONS_PER_CHECK = 16;
@@ -34,8 +34,8 @@ const DEFAULT_EPSILON = 0.01;
  * The graph search bounds a distance's quantization error by this many standard deviations, not by
  * the worst case, because the errors of the dimensions mostly cancel out.
  */
-const DEVIATIONS = 5;
-const SAMPLES = 200;
+const ERROR_DEVIATIONS = 5;
+const FILTER_SAMPLES = 200;
 /** If a smaller fraction of the documents passes the filter, a scan applies the filter first. */
 const FILTER_FIRST_SHARE = 0.25;
 /** The bytes of quantized vectors that a scan compares in one call of the SIMD kernel. */
@@ -109,11 +109,11 @@ export class VectorCandidates {
     const { filter, snapshot } = this, { ids } = snapshot.index.documents;
     if (filter === null) return 1;
     const listedShare = filter.estimate / Math.max(1, ids.liveCount);
-    if (listedShare < 4 / SAMPLES || ids.size < SAMPLES * 4) {
-      return Math.min(listedShare, 4 / SAMPLES);
+    if (listedShare < 4 / FILTER_SAMPLES || ids.size < FILTER_SAMPLES * 4) {
+      return Math.min(listedShare, 4 / FILTER_SAMPLES);
     }
     let live = 0, matches = 0;
-    for (let i = 0; i < SAMPLES; i++) {
+    for (let i = 0; i < FILTER_SAMPLES; i++) {
       // Sample in steps of the golden ratio, so that no period in the data biases the estimate.
       const id = Math.floor(i * 0.6180339887 % 1 * ids.size);
       if (ids.get(id) !== 0) live++;
@@ -136,7 +136,7 @@ export class VectorCandidates {
       (isRange ? undefined : attributes.EF_RUNTIME ?? attributes.SEARCH_WINDOW_SIZE);
     const width = Math.max(
       requestedWidth === undefined ? WIDTH_MIN : Number(requestedWidth),
-      k + WIDTH_SPARE,
+      k + SPARE_CANDIDATES,
     );
     const expansions =
       (requestedWidth === undefined ? Math.max(width, EXPANSIONS_MAX / 2) : width) / share;
@@ -158,7 +158,7 @@ export class VectorCandidates {
   /** Searches the graph. Returns false if it has given up, because a scan is cheaper. */
   *#searchGraph(beam: Beam): Work<boolean> {
     const { snapshot: { index }, probe } = this, { store, query } = probe;
-    const errorShare = Math.min(1, DEVIATIONS / Math.sqrt(store.field.dimensions));
+    const errorShare = Math.min(1, ERROR_DEVIATIONS / Math.sqrt(store.field.dimensions));
     const search = index.read(() => {
       const started = GraphSearch.start(store), { node } = probe;
       const top = store.entry === 0

@@ -8,12 +8,12 @@ import { decodeVector, vectorBytesOf } from "./vector_math.ts";
 import * as N from "./vector_node.ts";
 
 /** Word offsets in the part of the index's header that belongs to this vector field. */
-const NODES = 0,
-  PENDING = 5,
-  DELETED = 8,
-  CENTRE = 11,
-  ENTRY = 12,
-  GENERATION = 13,
+const NODES_AT = 0,
+  PENDING_AT = 5,
+  DELETED_AT = 8,
+  CENTRE_AT = 11,
+  ENTRY_AT = 12,
+  GENERATION_AT = 13,
   AREA_WORDS = 20;
 /**
  * The number of vectors whose median becomes the field's centre. Codes are relative to the centre,
@@ -44,9 +44,9 @@ export class VectorStore {
   constructor(readonly heap: IndexHeap, definition: IndexDefinition, readonly field: VectorField) {
     const number = definition.fields.filter(({ type }) => type === "VECTOR").indexOf(field);
     const area = this.#area = heap.slot + SLOT.vectors + number * AREA_WORDS;
-    this.nodes = new list.IdTable(heap, area + NODES);
-    this.pending = area + PENDING;
-    this.deleted = area + DELETED;
+    this.nodes = new list.IdTable(heap, area + NODES_AT);
+    this.pending = area + PENDING_AT;
+    this.deleted = area + DELETED_AT;
     this.isApproximate = field.algorithm !== "FLAT" && !isLegacy(definition);
     this.#blobWords = definition.isJson ? Math.ceil(vectorBytesOf(field) / 4) : 0;
     this.#words = heap.words;
@@ -68,16 +68,16 @@ export class VectorStore {
 
   /** The node at which graph searches start, or 0. */
   get entry(): number {
-    return this.#words[this.#area + ENTRY];
+    return this.#words[this.#area + ENTRY_AT];
   }
 
   set entry(node: number) {
-    this.#words[this.#area + ENTRY] = node;
+    this.#words[this.#area + ENTRY_AT] = node;
   }
 
   /** The address of the centre, or 0 if there is none yet. It changes when the centre does. */
   get centreAddress(): number {
-    return this.#words[this.#area + CENTRE];
+    return this.#words[this.#area + CENTRE_AT];
   }
 
   get centre(): Float64Array {
@@ -122,7 +122,7 @@ export class VectorStore {
       heap.free(node);
       return old;
     }
-    const id = this.nodes.add(node), generation = words[this.#area + GENERATION]++;
+    const id = this.nodes.add(node), generation = words[this.#area + GENERATION_AT]++;
     if (id >= IDS_MAX) throw new IndexOverflow();
     words[node + N.DOCUMENT] = document;
     words[node + N.TAG] = id << N.GENERATION_BITS | generation & (1 << N.GENERATION_BITS) - 1;
@@ -147,7 +147,7 @@ export class VectorStore {
     heap.free(node);
     if (this.nodes.liveCount > 0) return;
     heap.free(this.centreAddress);
-    words[this.#area + CENTRE] = 0;
+    words[this.#area + CENTRE_AT] = 0;
   }
 
   setPending(node: number, isPending: boolean): void {
@@ -171,7 +171,7 @@ export class VectorStore {
     const { heap, field } = this, { memory } = heap, { dimensions } = field;
     const nodes = [...list.viewOf(this.#words, this.nodes.address)].filter((node) => node > 0);
     const vectors = nodes.map((node) => N.decompress(memory, node, dimensions));
-    this.#words[this.#area + CENTRE] = heap.allocate(dimensions * 2);
+    this.#words[this.#area + CENTRE_AT] = heap.allocate(dimensions * 2);
     const { centre } = this, column = new Float64Array(nodes.length);
     for (let i = 0; i < dimensions; i++) {
       for (let j = 0; j < column.length; j++) column[j] = vectors[j][i];
