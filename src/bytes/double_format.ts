@@ -3,11 +3,14 @@ import { writeInteger } from "./number_format.ts";
 
 /** The length of the longest result, such as `-1234567890123456700000000`. */
 export const DOUBLE_BYTES_MAX = 25;
-/** Integers up to here are written with all their digits. */
+/** Integers up to this magnitude are written with all their digits. */
 const EXACT_MAX = 2 ** 62;
-/** The most zeros after an integer's digits that are written out. */
+/** The most trailing zeros that are written out. An integer with more gets an exponent. */
 const TRAILING_ZEROS_MAX = 7;
-/** A number with more decimal places gets an exponent, unless it is from 0.001 to 10,000. */
+/**
+ * A number with more decimal places than this gets an exponent. Numbers from 0.001 to 10,000 never
+ * do.
+ */
 const DECIMAL_PLACES_MAX = 6;
 
 /** Formats a double. Non-finite values become `inf`, `-inf` and `nan`. */

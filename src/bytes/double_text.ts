@@ -12,8 +12,8 @@ const TEXT_BYTES_MAX = 5_120;
 
 const ZERO = 48, POINT = 46, PLUS = 43, MINUS = 45;
 /**
- * A float64 holds an integer of this many digits exactly, and also the power of ten that it is
- * divided by.
+ * The most digits that `parsePlain()` accepts. It divides an integer by a power of ten, and up to
+ * this length both are exact as float64.
  */
 const PLAIN_DIGITS_MAX = 15;
 const POWERS = Array.from({ length: PLAIN_DIGITS_MAX + 1 }, (_, digits) => 10 ** digits);

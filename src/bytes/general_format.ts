@@ -12,7 +12,7 @@ export function formatGeneral(value: number, digits: number): string {
   if (magnitude < POWERS_OF_TEN[Math.min(digits, SAFE_DIGITS)]) {
     if (Number.isInteger(value)) return Object.is(value, -0) ? "-0" : String(value);
     if (magnitude >= 1e-4 && digits <= SAFE_DIGITS) {
-      // If the shortest text that identifies the number fits, rounding gives the same digits.
+      // If JavaScript's shortest form has at most `digits` digits, it is also the rounded form.
       const shortest = String(value);
       if (shortest.length <= digits + (value < 0 ? 2 : 1)) return shortest;
     }
@@ -34,7 +34,7 @@ export function formatGeneral(value: number, digits: number): string {
  */
 function rounded(value: number, digits: number): string {
   const up = value.toExponential(digits - 1);
-  // Only a number whose next digit rounds to 5 can be halfway.
+  // A tie is possible only if the value, printed with one more digit, ends in 5.
   if (!value.toExponential(digits).includes("5e")) return up;
   const [exact] = value.toExponential(EXACT_DIGITS_MAX).split("e");
   const from = exact.indexOf(".") + digits;

@@ -3,7 +3,9 @@
 const CR = 13;
 const MINUS = 45;
 const ZERO = 48;
-/** The most digits that are accumulated one by one. With more, every step would round. */
+/**
+ * The longest integer that is parsed digit by digit. A longer one would accumulate rounding errors.
+ */
 const EXACT_DIGITS_MAX = 15;
 const decoder = new TextDecoder();
 

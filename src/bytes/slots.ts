@@ -30,8 +30,8 @@ export function slotOf(bytes: Uint8Array, start = 0, end = bytes.length): number
 }
 
 /**
- * Returns the offset of the hash tag's content in `bytes[start..end)`, or 0 if there is no tag. All
- * keys with such a prefix share its slot.
+ * Returns the offset of the hash tag's content in `bytes[start..end)`, or 0 if there is no tag. If
+ * these bytes are a key prefix with a tag, all keys with that prefix are in the same slot.
  */
 export function hashTagStart(bytes: Uint8Array, start: number, end: number): number {
   // Avoid indexOf(), which would search past the key and possibly through the whole store.

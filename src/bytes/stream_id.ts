@@ -164,8 +164,9 @@ function uint64Text(high: number, low: number): string {
   return String(BigInt(high) * BigInt(WORD) + BigInt(low));
 }
 
-/** Results of `readStreamId()` for a sequence number that is omitted, or given as `*`. */
+/** The result of `readStreamId()` for an ID without a sequence number. */
 export const WITHOUT_SEQ = 1;
+/** The result of `readStreamId()` for an ID whose sequence number is `*`. */
 export const ANY_SEQ = 2;
 
 /**

@@ -19,20 +19,24 @@ import {
 
 export const BATCH_BYTES_MAX = 4 * 2 ** 20;
 /**
- * A batch of at most this size stays in the buffer until it is committed. A larger batch consists
- * of a single block.
+ * The size of the write buffer. A batch that fits is not written until it is committed. A larger
+ * batch always consists of a single value, stored in a block.
  */
 export const BUFFER_BYTES = BATCH_BYTES_MAX + LONG_VALUE_BYTES_MAX + 65_536;
 
 export class BatchWriter {
   readonly #buffer = ioBytes(BUFFER_BYTES);
-  /** 53 random bits. */
+  /** The ID of this server run, which is stored with each value: 53 random bits. */
   readonly #runId = Number(crypto.getRandomValues(new BigUint64Array(1))[0] >> 11n);
-  /** The position of the buffer's first byte, and the bytes in it. */
+  /** The ring position of the buffer's first byte. */
   #position = 0;
+  /** The number of bytes in the buffer. */
   #filled = 0;
 
-  /** `onWritten` is called after each part of a value that is longer than the buffer. */
+  /**
+   * `onWritten` reports progress. It is called after each partial write of a value that is longer
+   * than the buffer.
+   */
   constructor(
     readonly file: RingFile,
     readonly state: DiskState,

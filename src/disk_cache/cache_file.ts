@@ -17,11 +17,15 @@ export interface CacheFile {
   readonly capacityBytes: number;
   /** Whether reads and writes bypass the page cache. */
   readonly isDirect: boolean;
-  /** Whether its contents were created now, so that no earlier reference is valid. */
+  /**
+   * Whether the file was created at this start, so that references from earlier runs are invalid.
+   */
   readonly isNew: boolean;
 }
 
-/** Keeps the lock from being garbage collected. */
+/**
+ * The open lock files. They are kept here, because garbage collection would close and unlock them.
+ */
 const locks: Deno.FsFile[] = [];
 
 /**
@@ -55,7 +59,10 @@ export function prepareCacheFile(
   }
 }
 
-/** Reserves the space if it can, so that the disk cache cannot fill the WAL's disk later. */
+/**
+ * Initializes the file. Preallocates its space if possible, so that the disk cache cannot fill the
+ * WAL's disk later.
+ */
 function create(
   fd: number,
   header: Uint8Array,
@@ -63,7 +70,7 @@ function create(
   freeBytesNow: () => number,
 ): void {
   fs.ftruncateSync(fd, 0);
-  // A reservation that fails takes all free space first, which other programs would notice.
+  // Check first, because a failing fallocate() briefly takes all free space from other programs.
   const freeBytes = freeBytesNow();
   if (freeBytes < fileBytes) {
     throw new Error(`it needs ${fileBytes} bytes, and ${freeBytes} are free`);
@@ -91,11 +98,17 @@ function allowsDirectIo(path: string): boolean {
   }
 }
 
-/** One thread's descriptors. They are opened at once, so the file may be renamed or deleted later. */
+/**
+ * One thread's descriptors for the file. They are all opened up front, so the file may be renamed
+ * or deleted later.
+ */
 export class OpenCacheFile implements RingFile {
-  /** The runtime serves one call per descriptor at a time, so each concurrent read has its own. */
+  /**
+   * The descriptors that are not in use. Each concurrent read needs its own, because the runtime
+   * serves one call per descriptor at a time.
+   */
   readonly #idle: number[];
-  /** Null if all reads go through the runtime's thread pool. */
+  /** The reader for Linux AIO, or null if all reads go through the runtime's thread pool. */
   readonly #nativeReads: FileReads | null = null;
 
   /** At most `count` reads may be in flight. With a `loop`, they use AIO if the system allows it. */
@@ -109,7 +122,10 @@ export class OpenCacheFile implements RingFile {
     }
   }
 
-  /** A read that AIO refuses or fails is repeated in the thread pool, which may wait or name the error. */
+  /**
+   * Reads through AIO if possible. If AIO refuses or fails, repeats the read in the thread pool,
+   * where it may block and where errors have a message.
+   */
   read(into: Uint8Array, offset: number): Promise<number> {
     return this.#nativeReads?.read(into, offset)
       .then((result) => result >= 0 ? result : this.#readInPool(into, offset)) ??

@@ -28,13 +28,18 @@ const SWEEP_LOOK_MS = 2;
 const RETRY_MS = 1000;
 /** After a sample that finds nothing to write, pause for this multiple of the sample's duration. */
 const SAMPLE_PAUSE_FACTOR = 50, SAMPLE_PAUSE_MS_MIN = 5;
-/** Such a pause ends early once this part of the keys has left, because large values may have replaced them. */
+/**
+ * That pause ends early once this fraction of the keys has been removed. Large values that can move
+ * to disk may have replaced them.
+ */
 const OUTDATED_PART = 1 / 8;
-/** Memory stays free for a large write for this long. */
+/**
+ * How long after the last shortage the extra memory for a large write (`demandBytes`) is kept free.
+ */
 const DEMAND_MS = 5000;
 /**
- * The fraction of `maxmemory` that keys with values on disk may take. Above it, the oldest
- * KEYS_EVICTED_PART of the ring's contents is evicted.
+ * If keys whose values are on disk take more than KEYS_PART_MAX of `maxmemory`, the oldest
+ * KEYS_EVICTED_PART of the ring's contents is evicted, with its keys.
  */
 const KEYS_PART_MAX = 1 / 2, KEYS_EVICTED_PART = 1 / 16;
 /**
@@ -42,10 +47,13 @@ const KEYS_PART_MAX = 1 / 2, KEYS_EVICTED_PART = 1 / 16;
  * wraparound old.
  */
 const TICKS_AHEAD = 2048;
-/** With fewer keys, insertions alone advance the access clock too slowly to order them. */
+/**
+ * Below this many keys, each move also advances the access clock. Insertions alone would advance it
+ * too slowly to order the keys.
+ */
 const COARSE_CLOCK_KEYS = 8192;
 const DAY_MS = 86_400_000;
-/** The write limit allows a burst of an hour's share. */
+/** The largest burst that the write limit allows, as a fraction of the daily limit. */
 const BURST_PART = 1 / 24;
 
 export interface DemoterOptions {
@@ -53,9 +61,9 @@ export interface DemoterOptions {
   readonly settings: Settings;
   readonly file: RingFile;
   readonly effects: EffectLog | null;
-  /** 0 means no limit. */
+  /** The most bytes written to disk per day, or 0 for no limit. */
   readonly bytesPerDayMax: number;
-  /** How long writes wait for a batch. */
+  /** How long a write that lacks memory waits for the next batch before it evicts. */
   readonly waitMs: number;
   nowMs(): number;
   log(level: "info" | "warning" | "error", text: string): void;
@@ -78,7 +86,7 @@ export class Demoter {
   #allowedAtMs: number;
   #hasLoggedLimit = false;
 
-  /** The store must have been loaded. */
+  /** Create it only after the store has been loaded, because it appends after the loaded values. */
   constructor(options: DemoterOptions) {
     const { store, file, effects, nowMs } = this.#options = options;
     const state = this.#state = store.disk;
@@ -91,7 +99,10 @@ export class Demoter {
     state.raiseTail(state.tailFor(state.head));
   }
 
-  /** Does one step. Returns the time to rest in ms, or null if there is no work until memory is short. */
+  /**
+   * Moves at most one batch. Returns the time to pause in ms, or null if there is no work until
+   * memory is short.
+   */
   step(): number | null {
     const { store, settings, effects } = this.#options, state = this.#state;
     const nowMs = this.#options.nowMs();
@@ -122,7 +133,7 @@ export class Demoter {
     return this.#moveBatch(nowMs);
   }
 
-  /** Whether a rest should end, because memory no longer holds what the last sample found. */
+  /** Whether so many keys have been removed since the last sample that a pause should end early. */
   get isSampleOutdated(): boolean {
     const { entries, evicted } = this.#keyCounts(), then = this.#sampled;
     return Math.max(evicted - then.evicted, then.entries - entries) > then.entries * OUTDATED_PART;
@@ -133,7 +144,7 @@ export class Demoter {
     return { entries: store.diskTotals().entries, evicted: store.totals().evicted };
   }
 
-  /** Lets writers wait for the next batch. */
+  /** Tells the workers to wait for the disk instead of evicting, until `waitMs` after `fromMs`. */
   #promise(fromMs: number): void {
     const { waitMs } = this.#options;
     this.#state.readyUntilMs = waitMs === 0 ? 0 : fromMs + waitMs;
@@ -144,7 +155,10 @@ export class Demoter {
     return restMs;
   }
 
-  /** Turns the slots of moved values into free pages. Returns whether that has freed enough. */
+  /**
+   * Compacts the shards, which turns the slots of moved values into free pages. Returns whether
+   * enough memory is free now.
+   */
   #compact(): boolean {
     const { store } = this.#options, state = this.#state;
     for (let shards = store.shards; shards.length > 0;) {
@@ -194,13 +208,17 @@ export class Demoter {
     this.#setStatus("ok", "");
     const { entries } = store.diskTotals();
     if (entries < COARSE_CLOCK_KEYS) store.accessClock.noteEvicted(moved, Math.max(256, entries));
-    // After a slow batch, date the promise from the batch's start, so that it has already expired.
+    // After a slow batch, count the wait from the batch's start. It has then already expired, so
+    // the workers evict instead of waiting.
     const endMs = this.#options.nowMs();
     this.#promise(endMs - nowMs > waitMs ? nowMs : endMs);
     return 0;
   }
 
-  /** Has the workers evict the oldest values. Returns whether `bytes` can be written now. */
+  /**
+   * Asks the workers to evict the oldest values on disk. Returns whether `bytes` can be written
+   * now.
+   */
   #makeSpace(bytes: number): boolean {
     const state = this.#state, { head } = state;
     state.raiseTail(state.tailFor(head + bytes));
@@ -208,7 +226,8 @@ export class Demoter {
   }
 
   /**
-   * Has the workers evict the oldest keys with values on disk, if such keys take too much memory.
+   * Asks the workers to evict the oldest keys with values on disk, if such keys take too much
+   * memory.
    */
   #limitKeys(): void {
     const { store } = this.#options, state = this.#state, { head, tail } = state;

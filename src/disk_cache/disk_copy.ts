@@ -11,21 +11,22 @@ import type { KeyOnDisk } from "./reference_eviction.ts";
 
 const UNIT_BYTES = 4096;
 const POOLED_BYTES_MAX = 2 ** 21;
-/** This thread's unused buffers, by their size in units. */
+/** This thread's unused buffers, indexed by their size in multiples of UNIT_BYTES. */
 const pool: Uint8Array[][] = [];
 let pooledBytes = 0;
 
 export class DiskCopy implements KeyOnDisk {
   readonly key: KeyRange;
   readonly reference: DiskReference;
-  /** Null until it has been read and checked. */
+  /** The value, or null until it has been read and checked. */
   value: StringValue | null = null;
   /** Why the read failed, or null. */
   problem: string | null = null;
-  /** Whether it was not read, because the command's other copies take too much memory. */
+  /** Whether the read was refused, because the command's other copies take too much memory. */
   isOverLimit = false;
-  /** Whether a command has read it, and whether that may bring the value back into memory. */
+  /** Whether a command has used this copy. */
   isUsed = false;
+  /** Whether that use may bring the value back into memory. */
   mayPromote = false;
 
   readonly #store: Store;
@@ -55,7 +56,7 @@ export class DiskCopy implements KeyOnDisk {
     return new FlatBytes(this.#memory.subarray(0, lengthBytes));
   }
 
-  /** Returns bytes `[from, to)` for a reply, which keeps the copy until it has been sent. */
+  /** Returns bytes `[from, to)` for a reply. The result holds this copy until the reply is sent. */
   source(from: number, to: number): ValueSource {
     const value = this.value!;
     this.hold();
@@ -71,7 +72,7 @@ export class DiskCopy implements KeyOnDisk {
     this.#holders++;
   }
 
-  /** The last call frees the memory, and takes a shard's lock. */
+  /** Releases one hold on the copy. The last release frees its memory, which may lock a shard. */
   release(): void {
     const memory = this.#memory;
     if (--this.#holders > 0 || memory === null) return;

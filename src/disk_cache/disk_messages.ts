@@ -9,11 +9,11 @@ export interface DiskThreadStart {
   readonly file: CacheFile;
   readonly storeMemory: StoreMemory;
   readonly settingsMemory: SharedArrayBuffer;
-  /** Null without persistence. */
+  /** The WAL ring, or null without persistence. */
   readonly ringMemory: SharedArrayBuffer | null;
 }
 
 export type MessageFromDisk =
   | { readonly type: "log"; readonly level: "info" | "warning" | "error"; readonly text: string }
-  /** A broken invariant. */
+  /** The disk thread has found a broken invariant. */
   | { readonly type: "failed"; readonly error: string };

@@ -13,16 +13,16 @@ import {
   type Store,
 } from "../store/store.ts";
 
-/** About 300 keys. */
+/** The number of buckets scanned per lock acquisition: up to about 300 keys. */
 const CHAINS_PER_HOLD = 32;
 
-/** A key, and the reference that it had. */
+/** A key, and the disk reference that it had when it was looked up. */
 export interface KeyOnDisk {
   readonly key: KeyRange;
   readonly reference: DiskReference;
 }
 
-/** Without the lock the result may be torn. */
+/** Copies a record's key and disk reference. Without the lock the result may be torn. */
 export function keyOnDisk(store: Store, shard: Shard, ref: number): KeyOnDisk {
   return { key: store.copyKey(shard, ref), reference: diskReferences.referenceOf(shard, ref) };
 }
@@ -36,8 +36,9 @@ export function findOnDisk(shard: Shard, { key, reference }: KeyOnDisk): number 
 }
 
 /**
- * Evicts the key if it still has the reference, and returns whether it did. `evictor.isStarved` then
- * says whether the WAL lacked space. The shard may be held by a transaction, but not locked.
+ * Evicts the key if it still has the same disk reference, and returns whether it did. Afterwards,
+ * `evictor.isStarved` says whether the WAL lacked space. Takes the shard's lock, unless a
+ * transaction of this thread holds it.
  */
 export function evictOnDisk(
   store: Store,
@@ -53,7 +54,10 @@ export function evictOnDisk(
   return isEvicted;
 }
 
-/** Evicts a shard's keys with values below `position`. Yields between steps: true if the WAL lacks space. */
+/**
+ * Evicts the shard's keys whose values are on disk below `position`. Between steps it yields
+ * whether the WAL lacks space.
+ */
 export function* sweepShard(
   store: Store,
   evictor: Evictor,

@@ -15,7 +15,7 @@ export const SECTOR_BYTES = 4096;
 export const ITEM_HEADER_BYTES = 24;
 const WASM_PAGE_BYTES = 65_536;
 
-/** Offsets are in the file. Each method may throw or reject. */
+/** Access to the disk cache's file, by file offset. Each method may throw or reject. */
 export interface RingFile {
   /** Resolves to the number of bytes read. Calls may overlap. */
   read(into: Uint8Array, offset: number): Promise<number>;
@@ -43,7 +43,7 @@ export function locate(
 
 const headerFields = new Float64Array(3), headerBytes = new Uint8Array(headerFields.buffer);
 
-/** The next call overwrites the result. */
+/** Encodes an item's header, in a buffer that the next call overwrites. */
 export function itemHeader(
   { runId, position, lengthBytes }: Omit<DiskReference, "checksum">,
 ): Uint8Array {
@@ -51,7 +51,7 @@ export function itemHeader(
   return headerBytes;
 }
 
-/** Allocates a buffer that starts at a page. Throws a RangeError if address space is limited. */
+/** Allocates a page-aligned buffer. Throws a RangeError if address space is limited. */
 export function alignedBytes(count: number): Uint8Array<ArrayBuffer> {
   const pages = Math.ceil(count / WASM_PAGE_BYTES);
   const { buffer } = new WebAssembly.Memory({ initial: pages, maximum: pages });

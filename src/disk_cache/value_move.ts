@@ -1,7 +1,8 @@
 // Moves a batch of values from memory to the disk cache: copy, write, sync, compare, replace.
 //
-// Values change in place and have no version, so their bytes are compared under the lock. A block
-// is pinned instead, which keeps it from changing. No lock is held during I/O.
+// No lock is held during I/O, so a value may change while it is written. Values have no version
+// number, so their bytes are compared with the copy afterwards, under the lock. A block is pinned
+// instead, which keeps it from changing.
 
 import { FlatBytes, startsWith } from "../bytes/piecewise_bytes.ts";
 import { decompressValue } from "../bytes/value_codec.ts";
@@ -38,8 +39,9 @@ export function storedFormLogBytes(keyBytes: number, valueBytes: number): number
 }
 
 /**
- * Logs a key in full after its value has moved to or from the disk. Replay skips a partial change
- * to a reference, which is correct only because such a put always follows.
+ * Logs a put of the whole key after its value has moved to or from the disk. Replay relies on this
+ * put: it skips partial changes to a key whose value is on disk, because a later put holds their
+ * result.
  */
 export function logStoredForm(effects: EffectLog, shard: Shard, ref: number, hash: number): void {
   const start = record.keyStartOf(shard, ref), end = start + record.keyBytesOf(shard, ref);

@@ -21,8 +21,8 @@ import {
 
 const CHUNK_BYTES = 262_144;
 /**
- * All reads fail if none completes during this many checks. Checks are counted instead of time,
- * because the thread may be busy.
+ * If no read completes during this many timer checks, all pending reads fail. Counting checks
+ * instead of elapsed time keeps a busy thread from mistaking its own delay for a stalled disk.
  */
 const STALLED_CHECKS = 8;
 const CHECK_MS = 250;
@@ -32,8 +32,9 @@ interface Job {
   readonly target: PiecewiseBytes;
   readonly resolve: (problem: string | null) => void;
   readonly startedAtMs: number;
-  /** The position of the next chunk, and the end of the last. */
+  /** The ring position of the next chunk to read. */
   next: number;
+  /** The ring position at which the last chunk ends. */
   readonly end: number;
   running: number;
 }
@@ -42,11 +43,12 @@ interface Outcome {
   bytes: Uint8Array | null | undefined;
 }
 
-/** One per worker. */
+/** Reads values from the disk cache. Each worker has one reader. */
 export class ValueReader {
   readonly #buffers: Uint8Array[];
-  /** The jobs that have not ended, and the subset that has chunks left to start. */
+  /** The reads that have not ended. */
   readonly #jobs = new Set<Job>();
+  /** The reads that still have chunks to start. */
   #queue: Job[] = [];
   #timer: ReturnType<typeof setInterval> | undefined;
   #quietChecks = 0;
@@ -81,7 +83,10 @@ export class ValueReader {
     });
   }
 
-  /** Starts to read a value for long work. The returned work ends with its bytes, or null if they cannot be read. */
+  /**
+   * Starts reading a value for a long-running task. Returns a generator whose result is the value's
+   * bytes, or null if they cannot be read.
+   */
   readForWork(
     reference: DiskReference,
     into = new Uint8Array(reference.lengthBytes),
@@ -155,7 +160,10 @@ function* untilRead(reading: Promise<void>, outcome: Outcome): WaitingWork<Uint8
   return outcome.bytes;
 }
 
-/** Checks the chunk's part of the item's header, and copies its part of the value. */
+/**
+ * Copies the value's bytes from a chunk to the job's target, after checking any header bytes in
+ * that chunk. Returns an error message, or null.
+ */
 function copyChunk({ reference, target }: Job, position: number, chunk: Uint8Array): string | null {
   const itemAt = reference.position - position, valueAt = itemAt + ITEM_HEADER_BYTES;
   if (valueAt > 0) {

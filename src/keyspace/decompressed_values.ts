@@ -40,7 +40,10 @@ export class DecompressedValues {
     return this.#values.size === 0 && !this.isImmediate;
   }
 
-  /** Returns the decompressed value of a record, or null after requesting its decompression. */
+  /**
+   * Returns the decompressed value of a record, or null after requesting its decompression. Returns
+   * "damaged" if it is corrupt, and "too-much" if the command would exceed PLAIN_BYTES_PER_COMMAND.
+   */
   of(shard: Shard, ref: number): Uint8Array | null | "damaged" | "too-much" {
     const id = shard.number * SHARD_STEP + ref, found = this.#values.get(id);
     if (found !== undefined && compressed.storedEquals(shard, ref, found.stored)) {

@@ -9,14 +9,17 @@ import { type KeyOnDisk, keyOnDisk } from "../disk_cache/reference_eviction.ts";
 import type { Session } from "../session.ts";
 import { diskReferences, type Shard, type Store } from "../store/store.ts";
 
-/** The copies of one session's waiting or running command, by position. */
+/** The copies that were read for one session's current command, by their position on disk. */
 export class CommandCopies extends Map<number, DiskCopy> {
-  /** The times that the command has waited for the disk. */
+  /** How often the command has waited for the disk. */
   rounds = 0;
   bytes = 0;
 }
 
-/** What handlers need from the engine. Neither may be called under a lock, except a transaction's. */
+/**
+ * The disk operations that the engine provides to handlers. The caller must hold no lock other than
+ * a transaction's.
+ */
 export interface DiskActions {
   /** Evicts the requested keys. Returns false if the evictions cannot be logged. */
   evictRequested(): boolean;
@@ -25,14 +28,12 @@ export interface DiskActions {
 }
 
 export class DiskValues {
-  /** Null while the disk cache is off. */
+  /** The engine's disk operations, or null while the disk cache is off. */
   actions: DiskActions | null = null;
   readonly copies = new Map<Session, CommandCopies>();
-  /**
-   * The values that the running command needs, and those that later reads of its pipeline will
-   * need.
-   */
+  /** The values on disk that the running command needs. */
   requests: KeyOnDisk[] = [];
+  /** The values on disk that later reads in the same pipeline will need. */
   upcoming: KeyOnDisk[] = [];
 
   constructor(readonly store: Store) {}
@@ -41,7 +42,10 @@ export class DiskValues {
     return this.requests.length > 0;
   }
 
-  /** Returns the session's copy for the record's reference, in any state, or null. */
+  /**
+   * Returns the session's copy of this record's value, even if its read is unfinished or has
+   * failed. Returns null if there is none.
+   */
   copyOf(session: Session, shard: Shard, ref: number): DiskCopy | null {
     const copy = this.copies.get(session)?.get(diskReferences.positionOf(shard, ref));
     if (copy === undefined) return null;
@@ -53,7 +57,7 @@ export class DiskValues {
     this.requests.push(keyOnDisk(this.store, shard, ref));
   }
 
-  /** Requests the value if the ring is about to overwrite it. */
+  /** Requests the value if it is about to be evicted from the disk cache. */
   requestIfDue(shard: Shard, ref: number): void {
     if (this.store.disk.isDueForEviction(diskReferences.positionOf(shard, ref))) {
       this.request(shard, ref);
@@ -61,7 +65,8 @@ export class DiskValues {
   }
 
   /**
-   * Returns and clears the requests. Also call it if the reads that made them may have been torn.
+   * Returns and clears the requests. Call it after a torn read too, to discard the requests that
+   * the read has made.
    */
   takeRequests(): KeyOnDisk[] {
     return this.requests.splice(0);

@@ -26,7 +26,10 @@ export interface NewDocument {
   readonly expiresAtMs: number;
 }
 
-/** Stores all the documents or none. For CHANGE_ALL commands; each key may appear only once. */
+/**
+ * Stores all the documents or none. Each key may appear only once, and the command must lock all
+ * its keys (CHANGE_ALL).
+ */
 export function putDocuments(
   c: KeyAccess,
   documents: readonly NewDocument[],

@@ -23,7 +23,7 @@ import { PaddedBytes } from "./padded_bytes.ts";
 
 export { KEEP_EXPIRY };
 
-/** Values are every second argument of a command. */
+/** The distance from one value argument to the next, in a list of field-value pairs. */
 const PAIR_STEP = 2;
 
 /** Changes the fields of one hash at a time. The shard must be locked for writing. */

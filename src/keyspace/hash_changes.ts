@@ -112,7 +112,7 @@ export class HashChanges {
     const { view } = this.c.batch;
     hash.find(view, start, end);
     if (hash.location.isOutside) {
-      // A computed number is stored outside the segment if its field name is very long.
+      // Even a short computed value is stored outside the segment if its field name is very long.
       const value = joinPieces(hash.outsideValue(), 0, hash.lengthBytes);
       const padded = new PaddedBytes().set(value);
       this.c.effects!.field(view, start, end, expiresAtMs, padded.view, 0, value.length);

@@ -34,7 +34,9 @@ export class HashReader {
    */
   #scanned = new Int32Array(5 * 16);
   readonly #scannedExpiry: number[] = [];
-  /** Holds the range of the name that `readName()` returned. */
+  /**
+   * The reader behind `readName()`. Its `start` and `end` locate the name in the returned buffer.
+   */
   readonly names = new NameReader();
   readonly #onScanned = (hash: Hash): void => this.#addScanned(hash);
 
@@ -171,8 +173,8 @@ export class HashReader {
   }
 
   /**
-   * The number of segments for a long read to iterate over. It is 0 if the hash must be read in one
-   * step, because it is short or has expired fields. Needs the lock.
+   * The number of segments, if the hash is to be read in several time slices. It is 0 if the hash
+   * must be read in one step, because it is short or has expired fields. Needs the lock.
    */
   get pieces(): number {
     const { c, hash } = this;

@@ -31,7 +31,7 @@ export const UNLOCKED_SCAN_MAX = 256;
 const COLLECTION_MARGIN_BYTES = 1_048_576;
 
 export class KeyAccess extends KeyReader {
-  /** The access stamp that writes store in the index. */
+  /** The access stamp that a write records for its key. */
   accessClock = 0;
   /**
    * Called for each event of the running write. This field and the next two are set only while a
@@ -116,7 +116,8 @@ export class KeyAccess extends KeyReader {
   hasLogSpace(bytes: number): boolean {
     if (this.effects === null) return true;
     bytes += this.extraLogBytes;
-    // Argument 2 may be a second key. If it is a long member instead, `bytes` already includes it.
+    // Add space for the keys. Argument 2 may be a second key, so it is counted too. If it is longer
+    // than any key, it is a member, which `bytes` already includes.
     const secondBytes = this.argCount > 2 ? this.argLength(2) : 0;
     const second = secondBytes > LONG_VALUE_BYTES_MAX ? 0 : secondBytes;
     const keyBytes = this.argLength(1) + second + LOG_OVERHEAD_BYTES;

@@ -47,8 +47,9 @@ export const EMPTY_VIEW = new DataView(new ArrayBuffer(8));
 export class KeyReader extends CommandArguments {
   session!: Session;
   reply!: ReplyWriter;
-  /** The command's time, and the access stamp that reads store in the index (−1 for none). */
+  /** The time at which the command runs. */
   nowMs = 0;
+  /** The access stamp that a read records for its key, or −1 to record nothing. */
   readClock = 0;
 
   /** The record that the last lookup found, and its shard. */
@@ -352,8 +353,9 @@ export class KeyReader extends CommandArguments {
   }
 
   /**
-   * Prepares the string found for `piece()`, and returns its length. Returns −1 if the handler must
-   * return and be run again, under the lock, after decompression or after a read from disk.
+   * Prepares the string found for `piece()`, and returns its length. Returns −1 if the value first
+   * needs the lock, decompression or a read from disk. The handler must then return, and is run
+   * again.
    */
   openRead(): number {
     const { shard, ref } = this;
@@ -415,7 +417,10 @@ export class KeyReader extends CommandArguments {
     if (this.#pins.length > 0) this.#pins.length = 0;
   }
 
-  /** For `prepare()`: locks the key's shard for reading and looks the key up. */
+  /**
+   * Locks the key's shard for reading, looks the key up, and returns the shard. For use in a
+   * command's `prepare()`.
+   */
   lockRead(index: number): Shard {
     const shard = this.store.shardOf(this.key(index).hash);
     this.store.lockRead(shard);

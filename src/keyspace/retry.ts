@@ -65,8 +65,9 @@ export class Retry {
   }
 
   /**
-   * Records a request. Only a pending request for memory can be replaced. Memory has the lowest
-   * priority, because a preparation may change how much is needed.
+   * Records a request, unless one for anything other than memory is already pending. A pending
+   * request for memory is overwritten, because the amount needed may change once the new request
+   * has been served.
    */
   #request(reason: number, bytes: number, preparation: (() => boolean) | null): false {
     if (this.#reason > MEMORY) return false;

@@ -139,8 +139,8 @@ export class SetAccess {
   }
 
   /**
-   * The number of segments for a long read to iterate over. It is 0 if the set must be read in one
-   * step, because it is short or has expired members. Needs the lock.
+   * The number of segments, if the set is to be read in several time slices. It is 0 if the set
+   * must be read in one step, because it is short or has expired members. Needs the lock.
    */
   get pieces(): number {
     const { set } = this;

@@ -25,7 +25,7 @@ const SCORE_TABLE_BYTES_PER_MEMBER = 12;
  * one takes a second.
  */
 const MANY_MEMBERS = 1_000;
-/** Adding a member costs at most as much as removing this many. */
+/** How many members can be removed in the time it takes to add one, at most. */
 const REMOVED_PER_ADDED = 4;
 /** A local copy, which V8 treats as a constant. An imported binding is looked up on each use. */
 const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
@@ -72,7 +72,7 @@ export class SortedSetAccess {
     this.set.open(this.c.shard, this.c.ref);
   }
 
-  /** Returns a separate cursor for each source of a command that reads several sorted sets. */
+  /** Returns the cursor for source key `number`, in a command that reads several sorted sets. */
   source(number: number): SortedSet {
     if (number >= KEPT_CURSORS) return this.c.store.createSortedSet();
     return this.#sources[number] ??= this.c.store.createSortedSet();

@@ -15,8 +15,9 @@ export class SourceCursors<Cursor> {
   constructor(readonly c: KeyAccess, readonly create: () => Cursor) {}
 
   /**
-   * Returns a cursor for the key that was just found, or undefined after an error reply. A repeated
-   * key has two cursors: one may be iterated while the other is searched.
+   * Returns a cursor for the key that was just found, or undefined after an error reply. A key that
+   * is named several times gets two cursors, so that one can iterate while the other searches.
+   * Further repetitions share the second.
    */
   open(): Cursor | undefined {
     const { shard, ref, reply } = this.c, address = shard.number * 2 ** 32 + ref;

@@ -136,7 +136,7 @@ export class Staging {
         // The value is too short to stay in a block, so it will be copied into the key's record.
         // Until then the block counts as client memory.
       } else if (block.shard !== shard) {
-        // A SELECT has changed the key's shard.
+        // The block was received into the wrong shard, because a SELECT has run since.
         block = this.#moveToShard(block, shard, nowMs);
       } else if (!this.#charge(block, nowMs)) return false;
     } else {
@@ -250,8 +250,9 @@ export class Staging {
   }
 
   /**
-   * Completes a staged block by copying in the old value, unless that was a block and is already
-   * copied. Returns false if the value has changed since it was staged. Needs the lock.
+   * Completes a staged append by copying the old value to the start of the block. An old value that
+   * is itself a block was already copied during staging. Returns false if the value has changed
+   * since it was staged. Needs the lock.
    */
   finishAppend(staged: Staged, shard: Shard, ref: number): boolean {
     const page = blockIdOf(shard, ref);

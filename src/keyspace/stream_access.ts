@@ -29,13 +29,13 @@ export class StreamAccess {
   readonly content: StreamEntryWriter = new StreamEntryWriter();
   /** Whether this command has created the stream, which `end()` then links. */
   #isNew = false;
-  /**
-   * The rows to log: the ID of the new entry in `content` (empty if there is none), the other
-   * changed rows, and the deleted rows.
-   */
+  /** The ID of the entry that this command has added, as text. Its fields are in `content`. */
   readonly #entryName = new Uint8Array(ID_BYTES_MAX);
+  /** The length of that ID, or 0 if no entry was added. */
   #entryNameBytes = 0;
+  /** The other rows that this command has changed, for the WAL. */
   #changed: StreamRow[] = [];
+  /** The rows that this command has deleted, for the WAL. */
   #removed: StreamRow[] = [];
 
   constructor(readonly c: KeyAccess) {
@@ -182,7 +182,7 @@ export class StreamAccess {
   logBytes(): number {
     const { c, stream } = this;
     stream.open(c.shard, c.ref);
-    // A text row is longer in the WAL than its few words in memory.
+    // Rows are logged as text, which is longer than their binary form in memory.
     return stream.rowBytes * 2 + ROW_LOG_BYTES;
   }
 

@@ -32,7 +32,8 @@ export class StreamEntryWriter {
     const bytesMax = stringBytes + (strings + 1) * HEADER_BYTES_MAX;
     if (this.bytes.length < bytesMax) {
       this.#allocate(bytesMax * 2 < BYTES_KEPT_MAX ? bytesMax * 2 : bytesMax);
-      // Commands run synchronously, so the current command has ended when the microtask runs.
+      // Release an oversized buffer after this command. Commands run synchronously, so it has ended
+      // when the microtask runs.
       if (bytesMax > BYTES_KEPT_MAX) queueMicrotask(() => this.#allocate(INITIAL_BYTES));
     }
     this.end = 0;
@@ -76,10 +77,10 @@ export class StreamEntryWriter {
 
 /** Iterates over an entry's fields and values. It stays in bounds even during a torn read. */
 export class StreamEntryReader {
-  /** Twice the number of fields. */
+  /** The number of strings in the entry: a name and a value for each field. */
   strings = 0;
   bytes: Uint8Array = new Uint8Array(0);
-  /** The current string. */
+  /** The current string is `bytes[start..end)`. */
   start = 0;
   end = 0;
   #last = 0;

@@ -23,7 +23,10 @@ export const LONG_AGO_MS = 1;
 export interface OpenValue {
   /** The index slot of the key that the cursor is on. */
   readonly slot: number;
-  /** The number of elements. Absent for types that are never left empty, or that may stay empty. */
+  /**
+   * The number of elements, by which the loader detects an empty collection. Types that need no
+   * such check omit it.
+   */
   readonly count?: number;
   openForWrite(shard: Shard, ref: number, slot: number, ownerHash: number, nowMs: number): void;
   /** Links the prepared value to its key. */

@@ -57,12 +57,11 @@ const decoder = new TextDecoder();
 const IN_ORDER = Int32Array.from({ length: LOAD_GROUP }, (_, i) => i);
 
 export class EntryLoader implements RecordTarget {
-  /**
-   * The number of effects applied, the number skipped because their key was missing, and the last
-   * database map (null if there was none).
-   */
+  /** The number of effects applied. */
   effects = 0;
+  /** The number of effects skipped, as when their key was missing. */
   ignored = 0;
+  /** The last database map that was read, or null if there was none. */
   table: Uint8Array | null = null;
   readonly longNames: LongNames;
 
@@ -139,7 +138,9 @@ export class EntryLoader implements RecordTarget {
   /** Called after each change of a key, with its shard still locked. */
   protected changed(_shard: Shard, _key: KeyRange): void {}
 
-  /** Applies the pending puts, which refer to the buffer that the next frame overwrites. */
+  /**
+   * Applies the pending puts. They point into the frame's buffer, which the next frame overwrites.
+   */
   endFrame(): string | null {
     return this.#flushBatch();
   }

@@ -13,11 +13,10 @@ export class HashEffects {
   readonly #hash: Hash;
   #writer!: EffectWriter;
   #fields = 0;
-  /**
-   * The receivers of values that are stored in blocks: `#refer` for a put, `#pinned` for a merge.
-   */
+  /** During a put, the receiver of values that are stored in blocks. */
   #refer: BlockSink | undefined = undefined;
   #referredBytes = 0;
+  /** During a merge, the list that receives values that are stored in blocks. */
   #pinned: PinnedElement[] | null = null;
   readonly #add = (hash: Hash): void => this.#addField(hash);
 

@@ -49,8 +49,8 @@ export async function helpLoading(options: LoadHelperOptions): Promise<void> {
       if ("error" in decoded) return parallel.flagError();
       const share = new SnapshotShare(file, decoded.ok.segmentId, loader, parallel);
       while (share.step()) {
-        // Only the WAL thread logs warnings. Leaving this frame uncounted makes that thread load
-        // the snapshot again.
+        // Only the WAL thread logs warnings. Flag an error and leave this frame uncounted, so that
+        // the WAL thread loads the snapshot again and logs the warning itself.
         if (hasWarning) return parallel.flagError();
         parallel.addProgress(share.records - records, loader.effects - effects);
         records = share.records;

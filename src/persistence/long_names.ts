@@ -10,7 +10,7 @@ import { KEY_BYTES_BOUND } from "../config/flags.ts";
 import { WORD_PADDING_BYTES } from "../limits.ts";
 import { type KeyRange, STREAM_NAME_BYTES_MAX } from "../store/store.ts";
 
-/** How much of the original name a replacement, or a warning, retains. */
+/** The number of leading bytes of a long name that are kept in its replacement and in warnings. */
 const PREFIX_BYTES = 40;
 /** The number of names that are reported individually. */
 const WARNINGS_MAX = 20;
@@ -26,7 +26,9 @@ export class LongNames {
   /** `keyBytesMax` is the value of --max-key-bytes. */
   constructor(readonly keyBytesMax: number) {}
 
-  /** Reports a key that the store can hold but commands cannot name. */
+  /**
+   * Warns of a loaded key that exceeds --max-key-bytes. It is kept, but commands cannot name it.
+   */
   reportAboveLimit(database: number, key: Uint8Array): void {
     this.#warn(
       `${describeKey(database, key)} exceeds --max-key-bytes ${this.keyBytesMax}: it is loaded ` +

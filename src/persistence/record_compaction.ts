@@ -13,7 +13,10 @@ import type { RecordBuffer } from "./record_buffer.ts";
 /** Appends the whole state of a key to the record: its value, or its deletion if `ref` is 0. */
 export type KeyLogger = (shard: Shard, ref: number, key: KeyRange) => void;
 
-/** The effects on a key are replaced if they are this many times its size in memory. */
+/**
+ * The effects on a key are replaced if their total size is at least this many times the key's
+ * memory.
+ */
 const REDUNDANCY_MIN = 2;
 
 export class RecordCompaction {
@@ -81,7 +84,10 @@ export class RecordCompaction {
     return { hash: 0, database: bytes[at + 2], view, start, end: start + length };
   }
 
-  /** Replaces the effects on the first key of `pairs`, which all have the same hash. */
+  /**
+   * Replaces the effects on one key. `pairs` is a run of `#sortedByHash()` with the same hash. If
+   * several keys share that hash, only the first is handled.
+   */
   #replace(pairs: Int32Array): void {
     const buffer = this.#buffer, key = { ...this.#keyOf(pairs[0])!, hash: pairs[1] };
     const isOnKey = (index: number) => this.#hasKey(index, key);
@@ -91,7 +97,8 @@ export class RecordCompaction {
     }
     const shard = this.#store.shardOf(key.hash), found = entries.findKey(shard, key);
     const ref = found !== 0 && record.isTransient(shard, found) ? 0 : found;
-    // A compressed value cannot be logged whole, so keep its effects. They only change its expiry.
+    // Keep the effects on a compressed value, because it cannot be logged whole. Such effects only
+    // change its expiry time.
     if (ref !== 0 && record.isEncoded(shard, ref)) return;
     if (ref !== 0 && loggedBytes < REDUNDANCY_MIN * this.#store.bytesOf(shard, ref)) return;
     const { length, totalBytes, parts } = buffer, partCount = parts.length;

@@ -27,7 +27,7 @@ export class SetEffects {
   put(writer: EffectWriter, shard: Shard, ref: number, nowMs: number): boolean {
     const set = this.#set, before = writer.length;
     set.open(shard, ref, nowMs);
-    // Reserve the space at once, because growing by doubling would leave as much garbage again.
+    // Reserve all the space now. Growing the buffer by doubling would allocate twice as much.
     if (set.isLarge) writer.reserve(set.bytesBound(FIELD_OVERHEAD_BYTES));
     const lengthAt = openPut(writer, shard, ref, VALUE_SET);
     let members = 0;

@@ -275,7 +275,8 @@ class SnapshotWriter {
   }
 
   /**
-   * Copies a deferred string if the key still has that type. Otherwise the WAL has its later state.
+   * Copies a deferred string. Skips it if the key has since been deleted or has changed its type,
+   * because the WAL then has the later state.
    */
   #copyLong(shard: Shard, key: KeyRange, type: number): void {
     const { store, pause } = this.#options;

@@ -33,7 +33,7 @@ export class SortedSetEffects {
     const { set } = this;
     set.open(shard, ref);
     if (set.count === 0) return false;
-    // Reserve the space at once, because growing by doubling would leave as much garbage again.
+    // Reserve all the space now. Growing the buffer by doubling would allocate twice as much.
     if (set.isLarge) writer.reserve(set.bytesBound(FIELD_OVERHEAD_BYTES));
     const lengthAt = openPut(writer, shard, ref, VALUE_SORTED_SET);
     set.seekRank(0);

@@ -24,18 +24,15 @@ import { filesOf } from "../wal/files/segment.ts";
 import { SnapshotManager } from "./snapshot_manager.ts";
 import type { SnapshotWritten } from "./snapshot_writer.ts";
 
-/**
- * The pause after a failed snapshot: a minimum, and a multiple of the time that the attempt took.
- */
+/** The minimum pause after a failed snapshot. */
 const RETRY_PAUSE_MS = 1000;
+/** The pause after a failed snapshot, as a multiple of the time that the attempt took. */
 const RETRY_PAUSE_FACTOR = 4;
 /** A smaller backward step of the system clock does not justify a snapshot. */
 const CLOCK_STEP_MS_MIN = 1000;
-/**
- * The number of segments for which the disk must have free space before one is prefilled, and how
- * long prefilling pauses otherwise.
- */
+/** A WAL segment is prefilled only if the disk has free space for this many segments. */
 const PREFILL_FREE_SEGMENTS = 4;
+/** How long prefilling pauses after it has failed or found too little space. */
 const PREFILL_PAUSE_MS = 30_000;
 
 interface WalCompactorOptions {
@@ -61,11 +58,12 @@ export class WalCompactor {
   readonly #options: WalCompactorOptions;
   readonly #space: SpaceManager;
   readonly #snapshots: SnapshotManager;
-  /** The earliest times of the next automatic snapshot and prefill, on the `nowMs()` clock. */
+  /** The earliest time of the next automatic snapshot, on the `nowMs()` clock. */
   #retryAfterMs = -Infinity;
+  /** The earliest time at which the next segment is prefilled, on the same clock. */
   #prefillAfterMs = -Infinity;
   #startedAtMs = 0;
-  /** The total backward step of the clock when the last snapshot began. */
+  /** How far the system clock had been set back in total when the last snapshot began. */
   #setBackMs = 0;
 
   constructor(options: WalCompactorOptions) {
@@ -241,8 +239,8 @@ export class WalCompactor {
         this.#prefillAfterMs = nowMs() + PREFILL_PAUSE_MS;
         return;
       }
-      // Under a quota, the prefilled file could use up all remaining space unnoticed, so create the
-      // WAL's reserve first.
+      // A disk quota does not show in the reported free space, so the prefilled file could use up
+      // all that is left. Create the WAL's reserve first.
       this.#space.prepare();
       makeSpare(disk, SEGMENT_BYTES_MAX);
       ring.request(REQUEST_SPARE);

@@ -14,7 +14,10 @@ import { EffectRecorder } from "./effect_recorder.ts";
 import { helpLoading } from "./load_helper.ts";
 
 export interface WorkerLog {
-  /** Null in a cluster, where the replication log replaces the WAL on disk. */
+  /**
+   * Lets this worker write the WAL file itself. Null in a cluster, where the replication log
+   * replaces the WAL on disk.
+   */
   readonly inPlace: InPlaceWriter | null;
   readonly recorder: EffectRecorder;
 }

@@ -22,10 +22,11 @@ export function notifyChange(shard: Shard, event: ChangeEvent, key: KeyRange): v
 }
 
 /**
- * Reports the expiry or eviction of a record's key, but only to listeners for all keys. WATCH is
- * not notified, because it detects a missing key itself, and a WATCH that began after the key had
- * expired must not abort its transaction. A stream is always reported, because clients may be
- * blocked on its groups.
+ * Reports the expiry or eviction of a record's key to this thread's listeners. It does so if the
+ * key is a stream, because clients may be blocked on its groups, or if any listener wants all keys.
+ *
+ * WATCH is not notified. It detects a missing key itself, and a WATCH that began after the key had
+ * expired must not abort its transaction.
  */
 export function notifyRecordChange(shard: Shard, event: ChangeEvent, ref: number): void {
   if (shard.words[L.LISTENERS] === 0 && typeOf(shard, ref) !== L.TYPE_STREAM) return;

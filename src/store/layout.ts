@@ -11,11 +11,11 @@ export const ALIGN_BYTES = 48;
 /** The seqlock. Bit 0 is the write lock, bit 1 the read lock, and the other bits count changes. */
 export const LOCK = 0;
 export const WAITERS = 1;
-/**
- * The number of primary buckets. The word HIGH_MASK holds the next higher power of two, minus one.
- */
+/** The number of primary buckets. */
 export const BUCKETS = 2;
+/** The lowest power of two above the number of primary buckets, minus one. */
 export const HIGH_MASK = 3;
+/** The number of keys in the shard. */
 export const ENTRIES = 4;
 /**
  * The lowest overflow bucket. Overflow buckets are allocated downwards from the end of the bucket
@@ -27,8 +27,8 @@ export const OVERFLOW_USED = 7;
 /** Index memory charged to the account, in 4 KiB units. */
 export const INDEX_UNITS = 8;
 /**
- * Number of interests in this shard's changes (see `interests.ts`). Every write checks it, so it
- * shares a cache line with the lock.
+ * The number of listeners, watches, blocked clients and leases that must learn of this shard's
+ * changes (see `interests.ts`). Every write checks it, so it shares a cache line with the lock.
  */
 export const INTERESTS = 9;
 /**
@@ -39,8 +39,9 @@ export const INTERESTS = 9;
 export const ADDED_MASK = 10;
 /** The number of listeners for all keys. They are also counted in INTERESTS. */
 export const LISTENERS = 11;
-/** Number of compressed values, and the memory that compression saves, in 8-byte units. */
+/** The number of compressed values. */
 export const COMPRESSED = 12;
+/** The memory that compression saves, in 8-byte units. */
 export const COMPRESSED_UNITS = 13;
 /** Pages of blocks that only the WAL or clients hold. They are not included in PAGES_USED. */
 export const PAGES_UNKEYED = 14;
@@ -55,8 +56,9 @@ export const PAGES_USED = 18;
 export const SLAB_PAGES = 19;
 /** Free slots in slab pages, in 8-byte units. This is what compaction could recover. */
 export const FREE_SLOT_UNITS = 20;
-/** The page being evacuated, as page number + 1, and the offset reached in it, in units. */
+/** The page that compaction is emptying (evacuating), as page number + 1, or 0 for none. */
 export const EVACUATING = 21;
+/** The offset in that page at which evacuation continues, in 8-byte units. */
 export const EVACUATE_AT = 22;
 /** The size class at which the search for a sparse page resumes. */
 export const EVACUATE_SEARCH = 23;
@@ -83,28 +85,33 @@ export const CLASSES_MAX = 96;
 /** Which databases have keys in each part of the index. See `database_groups.ts`. */
 export const DATABASE_GROUPS = CLASS_HEADS + CLASSES_MAX;
 export const GROUP_COUNT = 256;
-/** Statistics. `_ACTIVELY` counts what the background sweep removed. */
+/** The number of expired keys that the background sweep has removed. */
 export const EXPIRED_ACTIVELY = DATABASE_GROUPS + GROUP_COUNT;
+/** The number of expired hash fields that have been removed. */
 export const EXPIRED_FIELDS = EXPIRED_ACTIVELY + 1;
+/** The number of expired hash fields that the background sweep has removed. */
 export const EXPIRED_FIELDS_ACTIVELY = EXPIRED_ACTIVELY + 2;
 export const WATCHED_KEYS = EXPIRED_ACTIVELY + 3;
-/**
- * The number of values ever queued for lazy freeing, and how many of them had been queued when the
- * list was last empty.
- */
+/** The number of values ever queued for lazy freeing. */
 export const LAZY_VALUES = EXPIRED_ACTIVELY + 4;
+/**
+ * The value that LAZY_VALUES had when the queue was last empty. That many values are fully freed.
+ */
 export const LAZY_VALUES_FREED = EXPIRED_ACTIVELY + 5;
-/** Values in the disk cache: their number, their size, and the memory of their keys in 8-byte units. */
+/** The number of values in the disk cache. */
 export const DISK_VALUES = EXPIRED_ACTIVELY + 6;
+/** The total size of the values in the disk cache, in KiB. */
 export const DISK_VALUE_KIB = EXPIRED_ACTIVELY + 7;
+/** The estimated memory of the keys whose values are in the disk cache, in 8-byte units. */
 export const DISK_KEY_UNITS = EXPIRED_ACTIVELY + 8;
 /**
- * The ID of the cache rules that protect keys from eviction, or 0 if there are no such rules. The
- * next two words count the keys that these rules protect, and the protected keys that have a TTL.
- * See `protected_keys.ts`.
+ * The ID of the cache rules for which the next two counts are valid, or 0 if no rule protects keys
+ * from eviction. See `protected_keys.ts`.
  */
 export const PROTECTION_ID = EXPIRED_ACTIVELY + 16;
+/** The number of keys that cache rules protect from eviction. */
 export const PROTECTED_KEYS = PROTECTION_ID + 1;
+/** The number of protected keys that have a TTL. */
 export const PROTECTED_EXPIRING = PROTECTION_ID + 2;
 export const HEADER_WORDS = PROTECTION_ID + 16;
 
@@ -153,11 +160,9 @@ export const PAGE_WAL_PINS = 3;
  */
 export const PAGE_NEXT = 4;
 export const PAGE_PREVIOUS = 5;
-/**
- * In a block's first page: the number of pins by readers and the WAL, and the chain's last page as
- * page number + 1.
- */
+/** In a block's first page, the number of pins by readers and the WAL. */
 export const PAGE_PINS = 6;
+/** In a block's first page, the block's last page, as page number + 1. */
 export const PAGE_LAST = 7;
 /** The owning shard's number + 1, or 0 for a free page. */
 export const PAGE_OWNER = 8;
@@ -292,31 +297,32 @@ export const ACCOUNT_LIMIT = 1;
  */
 export const ACCOUNT_LENT = 2;
 /**
- * The level from which the overdraft is measured if that is above the limit (see `account.ts`), and
- * how much memory the reserved address space can give to keys.
+ * The base of the overdraft: memory use is allowed to exceed this level or the limit, whichever is
+ * higher. See `account.ts`.
  */
 export const ACCOUNT_PLANNED = 3;
+/** The most memory that keys can get from the reserved address space. */
 export const ACCOUNT_CAPACITY = 4;
-/**
- * Memory not counted as used, in a separate cache line: the memory that only the WAL holds, its
- * limit, and the memory that only clients hold.
- */
+/** The memory that only the WAL holds. It does not count as used, and starts a new cache line. */
 export const ACCOUNT_WAL = 16;
+/** The limit on ACCOUNT_WAL, at which writers wait. */
 export const ACCOUNT_WAL_MAX = 17;
+/** The memory that only clients hold. It is not included in ACCOUNT_USED. */
 export const ACCOUNT_CLIENTS = 18;
 /** Index memory that is resident but unused. */
 export const ACCOUNT_IDLE = 19;
 /**
- * How much memory other than keys (client buffers, unused index) is allowed before it counts as
- * used. The next word is the size of the WAL ring, which has been subtracted from that allowance.
+ * How much memory client buffers and unused index may take before it counts as used. The size of
+ * the WAL ring has already been subtracted from this allowance.
  */
 export const ACCOUNT_UNKEYED_MAX = 20;
+/** The size of the WAL ring. */
 export const ACCOUNT_RING = 21;
 /**
  * The size of the blocks that the WAL has yet to write, whether or not a key still refers to them.
- * The next word is the limit on that size.
  */
 export const ACCOUNT_UNWRITTEN = 22;
+/** The limit on ACCOUNT_UNWRITTEN, at which writers wait. */
 export const ACCOUNT_UNWRITTEN_MAX = 23;
 export const ACCOUNT_UNIT_BYTES = 4096;
 export const PAGE_ACCOUNT_UNITS = PAGE_BYTES / ACCOUNT_UNIT_BYTES;

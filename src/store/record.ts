@@ -280,8 +280,8 @@ export function deadlinesOf(shard: Shard, ref: number): Deadlines {
 }
 
 /**
- * Returns whether the record has deadlines that the WAL must log separately, because the effect
- * that stores a value cannot express them.
+ * Returns whether the WAL needs a separate effect for the record's deadlines. A put effect cannot
+ * hold a maximum age, or the soft TTL of a collection.
  */
 export function needsDeadlines(shard: Shard, ref: number): boolean {
   const header = shard.i32[ref * 2];

@@ -79,7 +79,8 @@ export function scanDatabase(
   database: number,
   visit: (shard: Shard, ref: number) => void,
 ): number {
-  // True if the current group was scanned from its start and has had no key of the database.
+  // Whether the current group of buckets (see `database_groups.ts`) was scanned from its start, and
+  // no key of the database was found in it.
   let isEmpty = false;
   const visitSlot = (slot: number) => {
     const ref = shard.buckets[slot + L.BUCKET_REFS];
@@ -169,8 +170,8 @@ export function randomKey(
     scanShard(shard, bucket, 1, choice.visit);
     if (choice.key !== null) return choice.key;
   }
-  // The database has few keys among many others. Scan each shard from a random group that may have
-  // one, and then from the start.
+  // The random buckets had no key of the database, so its keys are rare. Scan each shard from a
+  // random group of buckets that may have such a key, and then from the shard's start.
   const first = shards.indexOf(randomShard(shards, database, count));
   for (let i = 0; i < shards.length; i++) {
     const shard = shards[(first + i) % shards.length], groups = groupsOfDatabase(shard, database);

@@ -40,7 +40,7 @@ function regionsOf(bucketCount: number) {
   return { bounds, watches, admission, end };
 }
 
-/** Returns the address space that one shard reserves. */
+/** Returns the address space of one shard whose index is sized for `reachBytes` of records. */
 export function shardBytes(reachBytes: number): number {
   return regionsOf(reachBytes / BYTES_PER_BUCKET).end;
 }
@@ -84,8 +84,12 @@ export class Shard {
   readonly buckets: Int32Array<SharedArrayBuffer>;
   /** The access clocks in the buckets, which are the only data that a lock-free reader writes. */
   readonly clocks: Uint16Array<SharedArrayBuffer>;
-  /** The expiry index, in Unix ms, and the offsets of its three levels above the leaves. */
+  /**
+   * The nodes of the expiry index: lower bounds of expiry times in Unix ms, starting with one leaf
+   * per bucket.
+   */
   readonly bounds: Float64Array<SharedArrayBuffer>;
+  /** The offsets in `bounds` of the first, second and third level above the leaves. */
   readonly boundsFirst: number;
   readonly boundsSecond: number;
   readonly boundsThird: number;
@@ -96,17 +100,16 @@ export class Shard {
   readonly view: DataView<SharedArrayBuffer>;
   /** The change counters for WATCH. See `watch_table.ts`. */
   readonly watches: Int32Array<SharedArrayBuffer>;
-  /**
-   * The admission filter's access counts. See `frequency_sketch.ts`, and `admission_window.ts` for
-   * `window`.
-   */
+  /** The admission filter's estimates of how often keys are accessed. See `frequency_sketch.ts`. */
   readonly sketch: Int32Array<SharedArrayBuffer>;
+  /** The most blocks of counters that `sketch` may grow to. */
   readonly sketchBlocksMax: number;
+  /** The hashes of the newest keys, which await admission. See `admission_window.ts`. */
   readonly window: Int32Array<SharedArrayBuffer>;
   /** Masks that keep a torn bucket number or reference within its view. */
   readonly bucketMask: number;
   readonly unitMask: number;
-  /** The mask for a torn page number. */
+  /** The mask that keeps a torn page number in range. */
   readonly pageMask: number;
   /** The bank (shared pool of pages) that holds this shard's slots, and that bank's first page. */
   readonly bank: number;
@@ -122,8 +125,8 @@ export class Shard {
   /** Set by `sweepExpired()`: how overdue the oldest deleted key was, in ms. */
   lateMs = 0;
   /**
-   * The keys that the cache rules protect, by this thread's version of the rules. Null if no rule
-   * protects keys.
+   * Tests which keys the cache rules protect from eviction, according to this thread's version of
+   * the rules. Null if no rule protects keys.
    */
   protection: Protection | null = null;
   /** Whether this thread has write-locked the shard through the `Store`. */

@@ -172,9 +172,9 @@ export function leaveWrite(words: Int32Array): void {
 let onWait = () => {}, isHolderBusy = () => true;
 
 /**
- * Sets this thread's heartbeat, which is called at least once a second while the thread waits for a
- * lock. The wait counts as a deadlock, and throws, once `isBusy()` has been false for a minute. By
- * default a thread waits for ever.
+ * Sets the function that this thread calls at least once a second while it waits for a lock.
+ * `isBusy()` says whether the lock's holder may still be working. Once it has been false for a
+ * minute, the wait is treated as a deadlock and throws. By default a thread waits for ever.
  */
 export function setWaitHeartbeat(heartbeat: () => void, isBusy: () => boolean = () => true): void {
   onWait = heartbeat;

@@ -35,7 +35,7 @@ export interface StoreMemory {
   readonly leases: SharedArrayBuffer;
   readonly ruleState: SharedArrayBuffer;
   readonly disk: SharedArrayBuffer;
-  /** Null outside a cluster. */
+  /** The number of keys in each hash slot (see `slot_counts.ts`), or null outside a cluster. */
   readonly slotCounts: SharedArrayBuffer | null;
   /** The random 64-bit key of the hash function. */
   readonly hashKey: readonly [number, number];
@@ -53,8 +53,9 @@ export interface StoreOptions extends StoreSizing {
   readonly isServing?: boolean;
   /** Whether keys are also counted by hash slot, for a cluster node. */
   readonly countsSlots?: boolean;
-  /** For tests: the hash function's key, and the initial value of the lock words. */
+  /** For tests: a fixed key for the hash function. */
   readonly hashKey?: readonly [number, number];
+  /** For tests: the initial value of each shard's lock word. */
   readonly lockStart?: number;
   /** The initial tick of the access clock. */
   readonly tickStart?: number;

@@ -9,7 +9,10 @@ export interface StoreSizing {
   readonly loadBytes?: number;
   /** Threads that serve clients. The default is 4. */
   readonly workerCount?: number;
-  /** Reserves for `maxmemoryBytes` and its headroom only, not for raising the limit later. */
+  /**
+   * Whether to reserve address space only for `maxmemoryBytes` and its headroom, with none for
+   * raising the limit later.
+   */
   readonly isCompact?: boolean;
   /**
    * Whether the store is only an internal table of names. Such a store needs no headroom, and has
@@ -70,16 +73,16 @@ const LIMIT_PER_BANK = 2 ** 29;
  */
 const LOADED_SIZE_FACTOR = 2;
 /**
- * The address space of all banks, as a multiple of the limit. Two parts allow the limit to be
- * doubled, and one is for buffers of clients and the WAL.
+ * The address space of all banks, as a multiple of the memory limit. Twice the limit is for keys,
+ * so that the limit can be doubled later. The rest is for buffers of clients and the WAL.
  */
 const RESERVE_FACTOR = 3;
 /** The index of a shard covers twice the shard's share of the home banks. */
 const INDEX_SHARE_FACTOR = 2;
 /**
- * The ratio of `reachBytes` to the memory limit in a compact plan. With the smallest records, of 16
- * bytes, the buckets take 55 % of the limit. They may take half of `reachBytes`: 64 bytes for every
- * 128.
+ * The ratio of `reachBytes` to the memory limit in a compact plan. An index has one 64-byte bucket
+ * per 128 bytes of reach, so it can grow to half of `reachBytes`. That half must cover 55 % of the
+ * limit, which the buckets take if all records have the smallest size, 16 bytes.
  */
 const REACH_PER_LIMIT = 1.15;
 /**
@@ -99,9 +102,7 @@ const OVERDRAFT_BYTES_MAX = 2 ** 30;
  */
 const SLACK_FRACTION = 1 / 8;
 
-/**
- * Returns how far keys can exceed `maxmemoryBytes`, in any plan, before the reservation is full.
- */
+/** Returns how many bytes of address space every plan reserves for keys beyond `maxmemoryBytes`. */
 export function overdraftBytes(maxmemoryBytes: number): number {
   return Math.min(OVERDRAFT_BYTES_MAX, maxmemoryBytes * OVERDRAFT_FRACTION);
 }

@@ -86,7 +86,10 @@ export function insertEntry(
   if (words[L.ENTRIES] * 8 > words[L.BUCKETS] * GROW_LOAD_EIGHTHS) split(shard);
 }
 
-/** Reports an insertion to the admission window, if enabled, and in batches to the access clock. */
+/**
+ * Reports an insertion to the admission window, if admission is on. Also reports insertions to the
+ * access clock, ADDED_PER_REPORT at a time.
+ */
 function noteAdded(shard: Shard, hash: number): void {
   const words = shard.words;
   if (words[L.ADDED_MASK] === 0) enterWindow(shard, hash, words[L.ENTRIES]);
@@ -189,7 +192,8 @@ export function nextCursor(shard: Shard, cursor: number): number {
 }
 
 /**
- * Like `nextCursor()`, for any table. `mask` is the size of its last complete doubling, minus 1.
+ * Like `nextCursor()`, for any linear hash table. `mask` + 1 is the greatest power of two that does
+ * not exceed its number of buckets.
  */
 export function cursorAfter(cursor: number, mask: number): number {
   return reverseBits((reverseBits(cursor | ~mask) + 1) | 0);

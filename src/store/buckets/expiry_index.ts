@@ -127,7 +127,8 @@ export function nextBucketUntil(
 }
 
 /**
- * Estimates the fraction of buckets whose bound has passed, from about 64 groups. Needs no lock.
+ * Estimates the fraction of buckets that may hold an expired key, by sampling about 64 runs of 64
+ * buckets. Needs no lock.
  */
 export function dueFraction(shard: Shard, nowMs: number): number {
   const { bounds, boundsFirst } = shard, groups = nodesAbove(shard.words[L.BOUNDS_USED], 1);

@@ -29,7 +29,7 @@ export function sweepExpired(shard: Shard, entriesMax: number, nowMs: number): n
     count = collectChain(shard, bucket, count);
   }
   let due = 0, earliestMs = nowMs, elements = 0;
-  // A separate loop, so that the cache misses of many records overlap.
+  // The records are read in a loop of their own, so that their cache misses overlap.
   for (let i = 0; i < count; i++) {
     const hash = dueHash[i], ref = dueRef[i], expiresAtMs = expiresAtMsOf(shard, ref);
     const isKeyExpired = expiresAtMs !== 0 && expiresAtMs <= nowMs;
@@ -87,7 +87,10 @@ function restoreBound(shard: Shard, hash: number, expiresAtMs: number): void {
   lowerBound(shard, bucketNumber(shard, hash >>> shard.addressShift), expiresAtMs);
 }
 
-/** Appends a chain's entries to the `count` in the scratch space, and returns the new count. */
+/**
+ * Appends a chain's entries to the scratch space, which already holds `count` entries. Returns the
+ * new count.
+ */
 function collectChain(shard: Shard, bucket: number, count: number): number {
   const buckets = shard.buckets;
   for (let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS; base !== 0;) {

@@ -20,8 +20,9 @@ const SLACK_SHIFT = 3;
 export class ChainBuilder {
   /** The first part of the chain, or 0 if it is empty. */
   head = 0;
-  /** The number of fields added, and the size of their entries and slots. */
+  /** The number of fields added. */
   fields = 0;
+  /** The size of their entries and slots, in words. */
   words = 0;
   /** The earliest expiry time of the fields, or 0 for none. */
   earliestMs = 0;

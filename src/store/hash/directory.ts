@@ -236,7 +236,10 @@ export function lowerExpiryBound(shard: Shard, header: number, expiresAtMs: numb
   lowerTimeAt(shard, header + REAP_EARLIEST, expiresAtMs);
 }
 
-/** Notes the expiry time of a field in a segment that the current expiry pass has visited. */
+/**
+ * Lowers the earliest expiry time that the current expiry pass has seen. Call it for a field in a
+ * segment that the pass has already visited.
+ */
 export function lowerPassBound(shard: Shard, header: number, expiresAtMs: number): void {
   lowerTimeAt(shard, header + REAP_EARLIEST, expiresAtMs);
 }

@@ -2,9 +2,10 @@
 import { compareOutside, referenceOf, stubHash } from "../memory/outside_name.ts";
 import type { Shard } from "../shard.ts";
 
-/** Positions of the name's tag and length in a slot, and the length that marks a long entry. */
+/** The bit positions of the name's tag and length in a slot. */
 const TAG_SHIFT = 12;
 const BYTES_SHIFT = 20;
+/** The name length in a slot that marks a long entry, whose real lengths are in its header. */
 const LONG_BYTES = 31;
 const LONG_BITS = LONG_BYTES << BYTES_SHIFT;
 // Exported as copies, because an exported constant is loaded at each use, even in its own module.
@@ -17,16 +18,15 @@ export class FieldName {
   start = 0;
   end = 0;
   bytes = 0;
-  /** The slot's tag and length bits, for a short entry and for a long one. */
+  /** The tag and length bits that the field's slot has if its entry is short. */
   pattern = 0;
+  /** The same bits if its entry is long. */
   longPattern = 0;
   /** The keyed hash, set by a lookup in a large hash and by any lookup of an outside name. */
   hash = 0;
-  /**
-   * Used only for a name that is too long to be stored in its segment. `shard` is the shard being
-   * searched, and `reference` locates the name's bytes once they are found or stored.
-   */
+  /** For a name that is stored outside its segment: the shard that is being searched. */
   shard: Shard | null = null;
+  /** For such a name: the reference to its bytes, once they have been found or stored. */
   reference = 0;
 
   /**

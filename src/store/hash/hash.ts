@@ -52,10 +52,11 @@ const SHRINK_WORDS_MIN = 64;
 /** `reserve()` reserves this many times the data's size, to allow for segment splits. */
 const RESERVE_FACTOR = 3;
 /**
- * Extra pages to reserve if available, because growing parts pass through many size classes. If no
- * pages are available, extra free slots are required instead.
+ * Extra pages that `reserve()` takes if they are available, because growing parts pass through many
+ * size classes.
  */
 const RESERVE_EXTRA_PAGES = 16;
+/** Extra free slots that `reserve()` requires if no pages are available. */
 const RESERVE_EXTRA_SLOTS = 8;
 /** Up to this length, copying by words is faster than `set()`. */
 const WORD_COPY_BYTES_MAX = 320;
@@ -257,7 +258,7 @@ export class Hash extends HashReader {
     if (O.isOrderFull(shard, this.header, bytes)) {
       const wanted = O.orderedDirectoryBytes(fields);
       if (wanted > bytes && !this.#resizeDirectory(wanted)) return this.#dropOrder();
-      // Compaction may already list the new field. Listing it twice does no harm.
+      // `compactOrder()` may already add the new field. Appending it again below does no harm.
       O.compactOrder(shard, this.header, this.k0, this.k1);
     }
     O.appendToOrder(shard, this.header, this.name.hash);

@@ -16,7 +16,7 @@ import { dropValues, unitsOutside, wordOfPart } from "./outside_fields.ts";
  */
 const SYNC_FREE_SEGMENTS_MAX = 256;
 const SYNC_FREE_OUTSIDE_UNITS_MAX = 131_072;
-/** Converts 8-byte units of outside values to a number of 8 KiB parts. */
+/** Shifting a size in 8-byte units right by this gives the number of 8 KiB parts that it fills. */
 const UNITS_PER_PART_SHIFT = 10;
 
 /** Frees everything outside the record, or queues it for lazy freeing. The record is freed next. */

@@ -47,10 +47,13 @@ export class HashReader {
   protected isInParts = false;
   /** The word index of the directory, or of a small hash's only segment. */
   protected header = 0;
-  /** The current segment: its part (0 for the record), first word, size in words, and number. */
+  /** The part that holds the current segment, or 0 if the segment is in the record. */
   protected part = 0;
+  /** The word index at which the current segment starts. */
   protected base = 0;
+  /** The size of the current segment, in words. */
   protected capacity = 0;
+  /** The current segment's number in the directory. */
   protected number = 0;
   protected index = 0;
   /** The slot that the next lookup tries first. */
@@ -226,7 +229,10 @@ export class HashReader {
     return true;
   }
 
-  /** Restarts `findPredicted()` at the slot of the first field requested from the previous hash. */
+  /**
+   * Makes `findPredicted()` start again, at the slot in which the first lookup in the previous hash
+   * found its field.
+   */
   resetPrediction(): void {
     this.predicted = this.#predictedFirst;
   }

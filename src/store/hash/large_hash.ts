@@ -16,7 +16,10 @@ import {
 } from "../memory/part.ts";
 import * as S from "./segment.ts";
 
-/** Segments are split above this average size, and merged below a third of it. */
+/**
+ * A hash splits a segment when its segments average more fields or words than these. It merges two
+ * when they average less than a third of both.
+ */
 const FIELDS_PER_SEGMENT = 32;
 const WORDS_PER_SEGMENT = 1024;
 const MERGE_DIVISOR = 3;
@@ -92,8 +95,8 @@ export function partWithSpace(
 }
 
 /**
- * Prepends a new part to a segment, with space for `words`, or of `wanted` words if that is more.
- * Returns 0 if out of memory.
+ * Prepends a new part to a segment. The part has space for at least `words` of entries, and is
+ * enlarged to a total of `wanted` words if possible. Returns 0 if out of memory.
  */
 export function prependPart(
   shard: Shard,

@@ -32,11 +32,9 @@ const SHRINK_BYTES_MIN = 256;
  * split.
  */
 export const STEPS_MAX = 8;
-/**
- * `reserve()` reserves this many times the data's size, and if available some extra pages, because
- * growing parts pass through many size classes.
- */
+/** `reserve()` reserves this many times the data's size. */
 const RESERVE_FACTOR = 3;
+/** Extra pages that it takes if available, because growing parts pass through many size classes. */
 const RESERVE_EXTRA_PAGES = 16;
 
 const scratchBytes = new Uint8Array(L.INLINE_VALUE_BYTES_MAX);
@@ -105,7 +103,8 @@ export class ListLayout extends ListReader {
   }
 
   /**
-   * Moves past the end of a full leaf: to its neighbour if that has space, or else to a new leaf.
+   * Finds a leaf for an element that belongs at either end of the current, full leaf. Moves to the
+   * neighbour on that side if it has space, and otherwise to a new leaf.
    */
   #moveToNeighbour(index: number, number: number, bytes: number): boolean {
     const tree = this.tree, segment = this.segment, isFirst = index === 0;
@@ -266,7 +265,10 @@ export class ListLayout extends ListReader {
     return true;
   }
 
-  /** Merges the leaf with a neighbour if both are sparse. */
+  /**
+   * Merges the current leaf with an adjacent leaf, if both are small enough (see MERGED_BYTES_MAX)
+   * and memory is available.
+   */
   protected merge(): void {
     const { shard } = this, segment = this.segment, tree = this.tree;
     if (segment.bytesWith(0, 0, segment.isNumbered) > MERGED_BYTES_MAX / 2) return;

@@ -21,8 +21,9 @@ import { hasParts, typeOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { ListSegment } from "./segment.ts";
 
-/** The offset of the outside size in a large list's record, and the record's length, in words. */
+/** The word offset, in a large list's record, of the total size of its outside elements. */
 export const OUTSIDE_UNITS = T.TREE_WORDS;
+/** The length of a large list's value in its record, in words. */
 export const LARGE_WORDS = T.TREE_WORDS + 1;
 /** What a leaf stores for an outside element: its length and its reference. */
 export const OUTSIDE_BYTES = 8;

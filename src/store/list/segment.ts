@@ -321,7 +321,7 @@ export class ListSegment {
       this.#shiftOffsets(slot, last - count, -bytes);
     }
     this.count -= count;
-    // An empty segment gets its vacated slots back.
+    // Reset an empty segment, so that its vacated slots can be used again.
     if (this.count === 0) this.clear(this.isBackwards);
     else this.#storeCounts();
   }

@@ -31,9 +31,9 @@ import {
 } from "../layout.ts";
 
 /**
- * The fraction of the limit that non-key memory may take without counting as used. Buffers,
- * compiled code and the C library add 20 to 40 MB, and the process should not grow by more than
- * 1.25 times the limit.
+ * The fraction of the limit that memory other than keys may take without counting as used. It is
+ * small because the process should stay within 1.25 times the limit, and buffers, compiled code and
+ * the C library already add 20 to 40 MB.
  */
 const OVERHEAD_FRACTION = 1 / 16;
 /**
@@ -42,7 +42,8 @@ const OVERHEAD_FRACTION = 1 / 16;
  */
 const KEYS_SHARE_SHIFT = 1;
 /**
- * Eviction for values that are being received can reduce the keys' share to a quarter of the limit.
+ * To make room for values that clients are sending, keys may be evicted until they take
+ * `limit >>> KEYS_SHARE_RECEIVING_SHIFT`, which is a quarter of the limit.
  */
 const KEYS_SHARE_RECEIVING_SHIFT = 2;
 
@@ -50,18 +51,17 @@ const KEYS_SHARE_RECEIVING_SHIFT = 2;
 const USED = ACCOUNT_USED, LIMIT = ACCOUNT_LIMIT, LENT = ACCOUNT_LENT;
 
 /**
- * The minimum overdraft. The overdraft is the memory beyond the limit for commands that cannot stop
- * halfway. It is as large as the limit, and at least this size, provided that the reserved address
- * space can hold it.
+ * The minimum size of the overdraft. The overdraft is the memory beyond the limit that commands may
+ * use if they cannot stop halfway. Its size is the limit or this minimum, whichever is larger, but
+ * no more than the reserved address space can hold.
  */
 const OVERDRAFT_UNITS_MIN = 2 ** 26 / ACCOUNT_UNIT_BYTES;
 
-/** How far a thread may exceed the limit, in eighths of the overdraft. */
+/** Values of `Account.overdraft`, in eighths of the overdraft. Most commands get none of it. */
 export const NO_OVERDRAFT = 0;
-/**
- * Scripts and transactions get seven eighths. The last eighth is for commands that drain the cache.
- */
+/** The eighths of the overdraft that scripts and transactions may use. */
 export const ATOMIC_OVERDRAFT = 7;
+/** Commands that drain the cache may use all of it, so they work when nothing else does. */
 export const DRAINING_OVERDRAFT = 8;
 /**
  * A script or transaction may start only if it stays below this many eighths of the overdraft. The
@@ -251,7 +251,7 @@ export class Account {
     const words = this.#words, limit = Atomics.load(words, ACCOUNT_LIMIT);
     const base = Math.max(limit, Atomics.load(words, ACCOUNT_PLANNED));
     const available = Math.max(0, Atomics.load(words, ACCOUNT_CAPACITY) - base);
-    // RENAME copies its key, which may be larger than the limit.
+    // A draining RENAME copies its key, which may be as large as `base` and so exceed the limit.
     const size = Math.max(eighths === DRAINING_OVERDRAFT ? base : limit, OVERDRAFT_UNITS_MIN);
     return base + Math.floor(Math.min(available, size) * eighths / 8);
   }
@@ -267,14 +267,17 @@ export class Account {
 
   // ---- memory held for the WAL ------------------------------------------------------------------
 
-  /** Adjusts the units that only the WAL needs, and wakes waiting writers. */
+  /**
+   * Adds `units`, which may be negative, to the memory that only the WAL holds. Wakes waiting
+   * writers if that memory falls below its bound.
+   */
   addForLog(units: number): void {
     this.#addBounded(ACCOUNT_WAL, ACCOUNT_WAL_MAX, units);
   }
 
   /**
-   * Like `addForLog()`, for units that the WAL has not yet written, whether or not a key needs
-   * them.
+   * Like `addForLog()`, for the memory of all blocks that the WAL has yet to write, including those
+   * that a key still refers to.
    */
   addUnwritten(units: number): void {
     this.#addBounded(ACCOUNT_UNWRITTEN, ACCOUNT_UNWRITTEN_MAX, units);
@@ -355,10 +358,10 @@ export class Account {
   }
 
   /**
-   * Returns the units to evict before a value of `units` is received. The keys may shrink to a
-   * quarter of the limit for this, because storing the value would evict that much anyway. Memory
-   * held for the WAL is included in the result. It never causes a rejection, because it is freed
-   * soon.
+   * Returns how many units must be evicted before a client may send a value of `units`. The keys
+   * may shrink to a quarter of the limit for this, because storing the value would evict that much
+   * anyway. The result also makes up for memory that only the WAL holds. That memory is freed soon,
+   * so it never causes a value to be rejected.
    */
   unitsToEvictForClients(units: number): number {
     const more = units + Atomics.load(this.#words, ACCOUNT_WAL);

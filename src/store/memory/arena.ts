@@ -17,9 +17,9 @@ export const CLASS_UNITS: Int32Array = classSizes();
 /** The size class for each size in units. */
 const CLASS_OF_UNITS: Uint8Array = classTable(CLASS_UNITS);
 /**
- * Below this many pages, a shard prefers a free slot up to a quarter larger to a new page. A small
- * shard cannot afford a half-empty page per size class: with 16 shards, a 64 MiB cache took 1.4 to
- * 1.7 times the size of its values.
+ * A shard with fewer pages than this uses a free slot that is up to a quarter too large, rather
+ * than take a new page. A small shard cannot afford a half-empty page per size class: with 16
+ * shards, a 64 MiB cache took 1.4 to 1.7 times the size of its values.
  */
 const FEW_PAGES = 512;
 const NEARBY_SIZE_FACTOR = 1.25;
@@ -214,7 +214,7 @@ export function beginEvacuation(shard: Shard, fillMax = 0.8): boolean {
   for (let i = 0; i < classCount && seen < SEARCH_PAGES; i++) {
     if (++sizeClass >= classCount) sizeClass = 0;
     const head = words[L.CLASS_HEADS + sizeClass], size = CLASS_UNITS[sizeClass];
-    // The records need another page of the class to move to.
+    // Skip a class unless it has two pages with free slots: one to empty, and one to move into.
     if (head === 0 || pages[(head - 1) * L.PAGE_WORDS + L.PAGE_NEXT] === 0) continue;
     let last = 0;
     for (let page = head; page !== 0 && seen < SEARCH_PAGES; seen++) {

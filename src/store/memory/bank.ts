@@ -25,11 +25,11 @@ export interface BankMemory {
 }
 
 // Word offsets in a bank's part of `taken`. The bitmap starts in a separate cache line.
-/** Pages in use. */
+/** The number of pages in use. */
 const USED = 0;
 /** One above the highest page that was ever in use. */
 const HIGH_WATER = 1;
-/** Free pages below HIGH_WATER that were returned to the operating system. */
+/** The number of free pages below HIGH_WATER that were returned to the operating system. */
 const RELEASED = 2;
 const LINE_WORDS = 16;
 const BITS = LINE_WORDS;
@@ -158,8 +158,9 @@ export class Banks {
   }
 
   /**
-   * Claims a free page that has been used before, without counting it as used. Returns false if it
-   * is not available. The caller then calls `freeReleased()`.
+   * Takes a free page that has been used before, so that its memory can be returned to the
+   * operating system. The page does not count as used. Returns false if it is not available. After
+   * a success, the caller must call `freeReleased()`.
    */
   claim(page: number): boolean {
     const bank = page >>> this.pageShift,

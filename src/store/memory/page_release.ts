@@ -23,11 +23,14 @@ const CHECKS_BEFORE_RELEASE = 5;
 /** Work is done in slices of about this length, with a pause after each. */
 const SLICE_MS = 0.5, PAUSE_MS = 2;
 /**
- * Free memory that the banks, or the indexes, keep for reuse: at least this size, or this fraction
- * of their used memory.
+ * How much free memory stays resident for reuse, in the banks and likewise in the indexes: this
+ * fraction of their used memory, but at least this size.
  */
 const SPARE_BYTES_MIN = 4 * 2 ** 20, SPARE_FRACTION = 1 / 8;
-/** Pages claimed at once, and index bytes released per lock acquisition. */
+/**
+ * The size of one step of releasing: in pages for a bank, and in bytes per lock acquisition for an
+ * index.
+ */
 const STEP_PAGES = 32, STEP_BYTES = 2 * 2 ** 20;
 /**
  * Pages at the start of a bank that never use huge pages. A huge page wastes up to 2 MiB, and a
@@ -39,7 +42,7 @@ export class PageRelease {
   readonly #shards: readonly Shard[];
   readonly #banks: Banks;
   readonly #advice: PageAdvice;
-  /** By bank: the first page for which huge pages are requested. */
+  /** For each bank, the first page for which huge pages are requested. */
   readonly #hugeFrom: number[] = [];
   #checks = 0;
   #work: Generator<void> | null = null;

@@ -100,8 +100,9 @@ export class OrderedTree {
   }
 
   /**
-   * Chooses among the children up to `last` whose first key is `key`, using `ties`. Returns the
-   * child before them if the target sorts before them all.
+   * Uses `ties` to choose among the children that start with `key`, of which `last` is the last
+   * one. Returns the chosen child's index. If the target sorts before all of them, that is the
+   * preceding child.
    */
   #breakTie(node: number, key: number, last: number, level: number, ties: TieBreaker): number {
     return this.#lastChildAtOrBefore(
@@ -113,7 +114,10 @@ export class OrderedTree {
     );
   }
 
-  /** Returns the last child in `(low, high]` that `ties` accepts, or else `low`. */
+  /**
+   * Returns the index of the last child in `(low, high]` that starts at or before the target,
+   * according to `ties`. Returns `low` if there is none.
+   */
   #lastChildAtOrBefore(
     node: number,
     low: number,
@@ -220,7 +224,7 @@ export class OrderedTree {
       const count = N.childCount(shard, node);
       if (index <= count >>> 1) sum += N.elementsOf(shard, node, 0, index);
       else {
-        // Sum the shorter side, and subtract it from the total.
+        // Fewer children follow than precede, so subtract the following ones from the total.
         const isRoot = level + 1 === this.#height;
         const all = isRoot ? this.count : N.elementsAt(shard, this.#pathWord(level + 1));
         sum += all - N.elementsOf(shard, node, index, count);
@@ -255,7 +259,10 @@ export class OrderedTree {
     this.#changeKey(0, key);
   }
 
-  /** Sets the first key of the path's child at `level`, and of the ancestors that start with it. */
+  /**
+   * Sets the first key of the current leaf's ancestor at `level` (0 is the leaf itself). Continues
+   * upwards for as long as the changed child is the first of its parent.
+   */
   #changeKey(level: number, key: number): void {
     for (; level < this.#height; level++) {
       N.setKeyAt(this.shard, this.#pathWord(level), key);
@@ -379,7 +386,10 @@ export class OrderedTree {
     return this.#height > 0 && this.#indexes[0] > 0 && this.previous();
   }
 
-  /** Completes a merge: counts the elements of `neighbour` in the current leaf, and frees it. */
+  /**
+   * Completes a merge, after the caller has copied the elements of `neighbour` into the current
+   * leaf. Adds them to the leaf's count, and frees the neighbour.
+   */
   mergeNeighbour(): void {
     const { shard } = this, node = this.#nodes[0], index = this.#indexes[0] + 1;
     const word = N.childWord(shard, node, index), part = N.partAt(shard, word);

@@ -8,7 +8,7 @@ import { dropTree, HEIGHT, isNode, ROOT, UNITS } from "./tree_parts.ts";
 
 /** A tree up to this size, a few hundred parts, is freed immediately. */
 const SYNC_FREE_UNITS_MAX = 16_384;
-/** Converts 8-byte units of outside values to a number of 8 KiB parts. */
+/** Shifting a size in 8-byte units right by this gives the number of 8 KiB parts that it fills. */
 const UNITS_PER_PART_SHIFT = 10;
 
 /** Frees a leaf's outside values, and returns their size in 8-byte units. */

@@ -41,18 +41,19 @@ const CLOCK_MASK = 0xffff;
 const COUNT_START = 5;
 const COUNT_MAX = 255;
 /**
- * The decay rate of LFU counters when `lfu-decay-time` follows the cache's turnover (the time in
- * which as many keys are added as exist). A counter loses one per 2^shift idle periods, which is a
- * quarter of a turnover. Decaying four times faster costs 5 points of hit ratio against exact
- * counts on a Zipf workload. Decaying four times slower costs 2 points when popularity shifts.
+ * An LFU counter loses one per 2^shift idle periods. This applies when `lfu-decay-time` follows the
+ * cache's turnover, the time in which as many keys are added as exist. Four periods are a quarter
+ * of a turnover. On a Zipf workload, decaying four times faster costs 5 points of hit ratio against
+ * exact counts. Decaying four times slower costs 2 points when popularity shifts.
  */
 const TURNOVER_DECAY_SHIFT = 2;
 const MINUTE_MS = 60_000;
 /**
- * Two age thresholds, in ticks and in periods. A clock older than the first is moved forward, so
+ * Two age thresholds for access clocks, in ticks. A clock older than the first is moved forward, so
  * that it does not wrap. A clock that seems older than the second is taken to be in the future.
  */
 const TICK_AGES: readonly [number, number] = [49_152, 61_440];
+/** The same two thresholds for LFU clocks, in periods. */
 const PERIOD_AGES: readonly [number, number] = [192, 240];
 const PERIODS_SKIPPED = 128;
 
@@ -71,7 +72,10 @@ export function setCounting(logFactor: number, minutes: number, nowMs: number): 
   minutesPeriod = minutes <= 0 ? 0 : (Math.floor(nowMs / (MINUTE_MS * minutes)) & 0xff) << 8;
 }
 
-/** Returns a nonzero ID for the encoding of clocks. Clocks are comparable while it is unchanged. */
+/**
+ * Returns a nonzero ID for the way in which access clocks are encoded: their kind and, under LFU,
+ * the decay time. Only clocks with the same encoding can be compared.
+ */
 export function clockEncoding(kind: number): number {
   return kind === BY_FREQUENCY ? ((decayMinutes + 1) << KIND_SHIFT) | (kind + 1) : kind + 1;
 }

@@ -10,7 +10,7 @@ const SECOND = 1;
 const ADDED = 16;
 const TABLE = 32;
 const TICKS = 65_536;
-/** Log2 of the ticks per turnover of the cache. */
+/** The clock ticks 2^TURNOVER_SHIFT times while as many keys are added as exist. */
 const TURNOVER_SHIFT = 12;
 /**
  * The most ticks by which one eviction pass advances the clock. Other threads still use stamps from

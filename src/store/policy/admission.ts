@@ -27,12 +27,12 @@ import { isVolatile } from "../../config/eviction_policies.ts";
 import type { Choice } from "./victim_choice.ts";
 
 /**
- * The most keys that one call takes from the window. It moves on to the next key if a key has been
- * deleted or cannot be evicted.
+ * The most keys that one `contest()` takes from the window. It needs more than one if a key has
+ * been deleted or cannot be evicted.
  */
 const CANDIDATES_TRIED = 16;
 
-/** Whether the shard counts accesses, which `contest()` requires. */
+/** Whether the admission filter is on for the shard. `contest()` may be called only then. */
 export function isAdmitting(shard: Shard): boolean {
   return shard.words[L.ADDED_MASK] === 0;
 }

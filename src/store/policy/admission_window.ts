@@ -6,8 +6,8 @@
 import { WINDOW_HEAD, WINDOW_TAIL } from "./frequency_sketch.ts";
 
 /**
- * During eviction the window holds between 1/128 and 3/128 of the keys. Background eviction runs
- * before new keys arrive, so it needs the keys above the minimum as its candidates.
+ * During eviction the window holds between 1/128 and 3/128 of the keys. The keys above the minimum
+ * are a stock of candidates for background eviction, which runs before new keys refill the window.
  */
 const WINDOW_MIN_SHIFT = 7;
 const WINDOW_MAX_FACTOR = 3;

@@ -14,8 +14,12 @@ import type { Shard } from "../shard.ts";
 import { CLOCK_ENCODING, WALK_BUCKET, WALK_TICK } from "./eviction_state.ts";
 
 const TICKS = 65_536;
-/** Ticks per round. Under LFU a round must fit in 48 one-minute periods at one tick per second. */
+/** The ticks in which the scan covers a whole shard once. */
 const ROUND_TICKS = 8192;
+/**
+ * The same under LFU. A round must then take at most 48 one-minute periods, even if the clock ticks
+ * only once a second.
+ */
 const ROUND_TICKS_BY_FREQUENCY = 2048;
 /** Buckets per call: 64 KiB, about 20 µs. Later calls catch up on any backlog. */
 const BUCKETS_MAX = 1024;

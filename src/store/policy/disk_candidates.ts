@@ -1,9 +1,10 @@
-// Which strings may move to the disk cache, the order in which they do, and which keys the evictor
-// takes while the disk cache is on.
+// Which strings may move to the disk cache (the candidates), the order in which they do, and which
+// keys the evictor takes while the disk cache is on.
 //
-// A hand circles the index of all shards. Keys are in hash order, so each stretch is a random
-// sample, and its stalest quarter is due. That reads four record headers per key that moves, times
-// the ratio of keys to candidates, and needs no marks that every write would have to maintain.
+// A cursor, the hand, cycles through the indexes of all shards. Keys are in hash order, so each
+// stretch of buckets is a random sample. The stalest quarter of its candidates is moved. If all
+// keys are candidates, sampling thus reads four record headers per key that moves, and
+// proportionally more otherwise. In return, writes do not have to maintain a list of candidates.
 
 import { clockOf, slotOfHash, visitChain } from "../buckets/bucket_index.ts";
 import * as L from "../layout.ts";
@@ -27,7 +28,7 @@ import type { ExemptionTest } from "./sieve_hand.ts";
 const SAMPLE_CANDIDATES_MAX = 2048, SAMPLE_CANDIDATES_MIN = 64, SAMPLE_KEYS = 65_536;
 const OTHERS_SAMPLED_MAX = 256;
 const DUE_PART = 1 / 4;
-/** About 300 keys, or 20 µs. */
+/** Buckets sampled per lock acquisition: about 300 keys, or 20 µs. */
 const CHAINS_PER_HOLD = 64;
 /**
  * While candidates and free memory make up at least this fraction of `maxmemory`, only candidates
@@ -38,8 +39,9 @@ const CANDIDATES_PART_MIN = 1 / 4;
 export interface DiskCandidate {
   readonly shard: Shard;
   readonly hash: number;
-  /** The access clock and the plain length when the key was sampled. */
+  /** The key's access clock when it was sampled. */
   readonly clock: number;
+  /** The uncompressed length of the value when it was sampled. */
   readonly lengthBytes: number;
   readonly staleness: number;
 }
@@ -47,7 +49,10 @@ export interface DiskCandidate {
 export interface CandidateSample {
   /** The candidates that should move to disk, the stalest last. */
   readonly due: DiskCandidate[];
-  /** Whether other keys take most of the memory. They then compete with candidates by staleness. */
+  /**
+   * Whether keys that cannot move to disk take most of the memory. A candidate is then due only if
+   * it is at least as stale as the median of those keys.
+   */
   readonly isCrowded: boolean;
 }
 
@@ -58,7 +63,10 @@ export function isCandidate(disk: DiskState, shard: Shard, ref: number): boolean
     typeOf(shard, ref) === L.TYPE_STRING;
 }
 
-/** Returns the candidate's record and sets `shard.slot`, or 0 if it was used or changed. Requires the lock. */
+/**
+ * Returns the candidate's record, and sets `shard.slot`. Returns 0 if the key was accessed or
+ * changed since it was sampled. Requires the lock.
+ */
 export function findCandidate(disk: DiskState, candidate: DiskCandidate): number {
   const { shard, hash, clock, lengthBytes } = candidate, slot = slotOfHash(shard, hash);
   if (slot === 0 || shard.clocks[clockOf(slot)] !== clock) return 0;
@@ -69,7 +77,8 @@ export function findCandidate(disk: DiskState, candidate: DiskCandidate): number
 }
 
 /**
- * Extends the evictor's exemption test, so that it also skips the keys that should be evicted last.
+ * Returns a test for the keys that the evictor should skip: those that `covers` exempts, those
+ * whose value is on disk, and those that `disk.victims` currently excludes.
  */
 export function exemptionWithDisk(disk: DiskState, covers: ExemptionTest | null): ExemptionTest {
   return (shard, ref) => {
@@ -81,7 +90,10 @@ export function exemptionWithDisk(disk: DiskState, covers: ExemptionTest | null)
   };
 }
 
-/** Returns why the evictor removes this record, or null if it could never have been on disk. */
+/**
+ * Returns the cause under which the disk cache counts this key's eviction. Returns null if its
+ * value is neither on disk nor a candidate.
+ */
 export function evictionCause(
   disk: DiskState,
   shard: Shard,
@@ -99,7 +111,10 @@ export class CandidateSampler {
 
   constructor(readonly shards: readonly Shard[], readonly disk: DiskState) {}
 
-  /** Samples the next stretch of the index, at most one lap. `stamp` is later than any access. */
+  /**
+   * Samples the next stretch of buckets, visiting none twice. Staleness is measured against
+   * `stamp`, which must be later than any access.
+   */
   sample(stamp: number): CandidateSample {
     const { shards, disk } = this, candidates: DiskCandidate[] = [], others: number[] = [];
     const sum = (word: number) => shards.reduce((total, { words }) => total + words[word], 0);

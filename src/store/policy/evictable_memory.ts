@@ -26,17 +26,15 @@ const KEYS_GROWTH_MAX = 1 + 1 / 16, USED_GROWTH_MAX = 1 + 1 / 64;
 
 /** The result of a scan that found too little evictable memory. */
 interface Shortfall {
-  /** Identifies the policy and the rules. */
+  /** Identifies the eviction policy and the cache rules for which the result is valid. */
   readonly basis: string;
   readonly candidates: number;
   readonly usedBytes: number;
   readonly validUntilMs: number;
   readonly evictableBytes: number;
-  /**
-   * The hashes of the keys that the write had to keep, joined into a string. `keptBytes` is their
-   * share of `evictableBytes`.
-   */
+  /** The hashes of the keys that the write had to keep, joined into a string. */
   readonly kept: string;
+  /** The part of `evictableBytes` that those keys take. */
   readonly keptBytes: number;
 }
 
@@ -51,8 +49,8 @@ export class EvictableMemory {
   }
 
   /**
-   * Whether a write of `bytes` fits once keys have been evicted, except those with the hashes in
-   * `kept`.
+   * Whether a write of `bytes` can be made to fit by eviction. Keys whose hashes are in `kept` must
+   * not be evicted.
    */
   covers(bytes: number, policy: number, kept: readonly number[]): boolean {
     const shards = this.#shards, { account, protection } = shards[0];
@@ -85,8 +83,8 @@ export class EvictableMemory {
   }
 
   /**
-   * Adds up the evictable keys. Returns null as soon as the keys whose hashes are not in `kept` add
-   * up to `enoughBytes`.
+   * Adds up the memory of the evictable keys. Stops and returns null as soon as it has found
+   * `enoughBytes`, not counting the keys whose hashes are in `kept`.
    */
   #sum(
     enoughBytes: number,

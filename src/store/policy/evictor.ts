@@ -77,13 +77,14 @@ const VICTIMS_PER_WRITE = 16;
 const VICTIMS_PER_TRY = 128;
 /** Keys evicted per lock acquisition by `reclaim()` and in the background: about 20 µs. */
 const VICTIMS_PER_LOCK = 64;
-/**
- * Records moved per compaction step: for a write that is waiting for memory, and per lock
- * acquisition otherwise.
- */
+/** Records moved per compaction step for a write that is waiting for memory. */
 const MOVES_PER_WRITE = 256;
+/** Records moved per lock acquisition in all other compaction steps. */
 const MOVES_PER_LOCK = 1024;
-/** After this many tries of one write, the emptiest page is evicted regardless of the policy. */
+/**
+ * After a write has failed this often, the keys of the emptiest page are evicted, regardless of the
+ * policy's order.
+ */
 const TRIES_BEFORE_PAGE = 6;
 /** `emptiestPage()` compares this many of the emptiest pages, and as many of the oldest pages. */
 const PAGES_RANKED = 16;
@@ -113,7 +114,10 @@ const RECLAIM_SPARE_PAGES = 4;
 /** Parts of deleted values that are freed in one step under memory pressure. */
 const PARTS_PER_LOCK = 512;
 
-/** A large value evicts at most 1/2^shift of a shard's keys before moving to the next shard. */
+/**
+ * Eviction for a large value takes at most `keys >>> shift` of a shard's keys, a sixteenth, before
+ * it moves to the next shard.
+ */
 const SHARE_PER_LOCK_SHIFT = 4;
 /** The most pages that are compacted after each eviction from the pool. */
 const COMPACTIONS_PER_VICTIM = 16;
@@ -184,8 +188,9 @@ export class Evictor {
   readonly #ages: ShardAges;
   /** The next shard for `reclaim()`. */
   #nextShard = 0;
-  /** The extra shards that a transaction has locked for eviction, and whether it may lock any. */
+  /** The shards that the running transaction has locked only in order to evict from them. */
   readonly #extraShards: Shard[] = [];
+  /** Whether a transaction is running, and may add to `#extraShards`. */
   #mayHoldExtra = false;
 
   constructor(store: EvictableStore, sink: VictimSink | null) {
@@ -226,7 +231,7 @@ export class Evictor {
   }
 
   /**
-   * Returns whether eviction can make a write of `bytes` fit, without evicting anything. With
+   * Returns whether eviction could make a write of `bytes` fit. This call evicts nothing. With
    * `keepsSpared`, the keys in `spared` do not count as evictable, because the write reads them.
    * Under `noeviction` it returns true.
    */
@@ -360,8 +365,8 @@ export class Evictor {
   }
 
   /**
-   * Frees pages in the shards with the oldest keys. Returns false if a few steps per page are not
-   * enough.
+   * Frees `pages` pages by evicting from the shards with the oldest keys. Returns false if they are
+   * not free after OLDEST_STEPS_PER_PAGE steps per page.
    */
   #reclaimOldest(pages: number, isReserved: boolean): boolean {
     const { account, accessClock } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
@@ -379,8 +384,8 @@ export class Evictor {
   #reclaimAcrossShards(pages: number, isReserved: boolean, isInTransaction: boolean): boolean {
     const { account } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
     const hasRoom = () => isReserved ? account.reserve(units) : account.hasRoom(units);
-    // If some keys cannot be evicted, they may keep every page in use. Limit the evictions then, so
-    // that the write can try the freed slots.
+    // Keys that cannot be evicted may be on every page, so that no page ever becomes free. Limit
+    // the evictions in that case, and let the write try the slots that were freed.
     const victimsMax = this.#isRestricted ? pages * VICTIMS_PER_WRITE : Infinity;
     let isFreed = false;
     for (let round = 0; round < ROUNDS_MIN + pages; round++) {
@@ -509,7 +514,8 @@ export class Evictor {
         if (isInTransaction) return removed > 0;
         this.#sink!.awaitRoom();
       }
-      // In a sparse index, the hand may pass many buckets in a round without finding a key.
+      // A round without evictions does not prove that no victim is left, because sampling may have
+      // seen only empty buckets. Give up only if there are no candidates, or some keys are exempt.
       const isExhausted = candidates === 0 || this.#isRestricted;
       if (removed === before && !this.isStarved && isExhausted) break;
     }
@@ -596,8 +602,8 @@ export class Evictor {
     const { shards, accessClock } = this.#store, entries = shard.words[L.ENTRIES] * shards.length;
     const removed = this.#evict(shard, count, unitsMax);
     const isCoarse = shards.length > 1 && entries < COARSE_CLOCK_KEYS_MAX;
-    // Advance the clock only under SIEVE. LFU counts decay with the clock, and a faster decay costs
-    // up to 7 points of hit ratio at this size.
+    // Advance the clock only under SIEVE. Under LFU, extra ticks would make the counters decay
+    // faster, which costs up to 7 points of hit ratio in a cache this small.
     if (isCoarse && this.#choice.policy === ALLKEYS_SIEVE) {
       accessClock.noteEvicted(removed, Math.max(entries, shards.length * KEYS_PER_SHARD_MAX));
     }
@@ -735,11 +741,14 @@ export class Evictor {
     return true;
   }
 
-  /** Moves records in order to free a page. Returns 1 if a page is being evacuated, else 0. */
+  /**
+   * Does a step of compaction, which moves records out of a sparse page to free it. Returns 1 if
+   * there was work, and 0 if no page is worth compacting. Callers add this to their progress count.
+   */
   #compact(shard: Shard, movesMax: number): number {
     const isInProgress = hasLazyFreeWork(shard) || shard.words[L.EVACUATING] !== 0;
-    // Accept any page if some keys are not evictable. Those keys can keep all pages nearly full,
-    // however many other keys are evicted.
+    // If some keys are not evictable, they can keep all pages nearly full however many other keys
+    // are evicted. In that case, compact a page even if it is not sparse.
     const isAnyPage = this.#isRestricted && shard.words[L.FREE_SLOT_UNITS] >= 2 * L.PAGE_UNITS;
     if (!isInProgress && !beginEvacuation(shard, isAnyPage ? 1 : undefined)) return 0;
     this.#store.moveRecords(shard, movesMax);
@@ -808,15 +817,19 @@ function usedUnits(words: Int32Array): number {
   return words[L.PAGES_USED] * L.PAGE_UNITS - words[L.FREE_SLOT_UNITS];
 }
 
-/** Whether this kind of clock holds the tick of the last access, apart from its lowest bit. */
+/**
+ * Whether this kind of access clock stores the tick of the last access. Its lowest bit may be a
+ * flag instead.
+ */
 function hasTicks(kind: number): boolean {
   return kind === BY_RECENCY || kind === BY_SEGMENT;
 }
 
 /**
- * Returns the slab page with the fewest slots that belong to large values, or −1 if there is none.
- * Such slots are avoided because evicting one evicts its whole value, and the newest large value
- * may be alone on a nearly empty page. Ties go to the emptier page.
+ * Chooses a slab page to empty, among the emptiest and the oldest pages, or returns −1 if there is
+ * none. It prefers the page with the fewest slots of large values, and then the emptier page.
+ * Evicting such a slot evicts its whole value, and a nearly empty page may hold part of the newest
+ * large value.
  */
 function emptiestPage(shard: Shard): number {
   let best = -1, least = Infinity;

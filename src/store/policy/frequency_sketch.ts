@@ -17,7 +17,7 @@
 
 // Word offsets. Words that every access reads are in a rarely written cache line.
 const BLOCK_MASK = 12;
-/** The next block to halve plus 1, or 0 if no halving is in progress. */
+/** The number of the next block to halve, plus 1. It is 0 if no halving is in progress. */
 const AGEING = 13;
 const USES = 28;
 /** The head and tail counters of the admission window. See `admission_window.ts`. */

@@ -13,8 +13,8 @@ import { type EvictionState, VICTIM_TICK } from "./eviction_state.ts";
  */
 export const LARGE_VALUE_BYTES = 4096;
 /**
- * Shards are compared only up to this many keys each. With more, random differences between their
- * ages stay below TOLERANCE.
+ * Ages are compared only while a shard has at most this many keys. With more keys, the shards' ages
+ * differ by less than TOLERANCE anyway.
  */
 const KEYS_PER_SHARD_MAX = 8192;
 const TOLERANCE = 1 / 32;
@@ -28,7 +28,7 @@ export function hasFewLargeValues({ words }: Shard): boolean {
 export class ShardAges {
   constructor(readonly shards: readonly Shard[], readonly states: readonly EvictionState[]) {}
 
-  /** Returns the shard whose keys are evicted at the greatest age. */
+  /** Returns the shard whose last victim has the oldest access time. */
   oldest(tick: number): Shard {
     return this.shards.reduce((a, b) => this.#ageOf(b, tick) > this.#ageOf(a, tick) ? b : a);
   }

@@ -16,13 +16,15 @@ import type { Shard } from "../shard.ts";
 /** Where the sweep resumes: a bucket, and the number of keys already seen in its chain. */
 const SWEEP_BUCKET = 4;
 const SWEEP_SEEN = 5;
-/** The band's first stamp, its width in stamps, and the stamp at which it was chosen. */
+/** The first stamp of the current band. */
 const BAND_FIRST = 6;
+/** The width of the current band, in stamps. */
 const BAND_WIDTH = 7;
+/** The stamp at which the current band was chosen. */
 const BAND_CHOSEN = 8;
 /**
- * The sweep's histogram by stamp. Unvisited keys count four times, since visited keys will not be
- * evicted.
+ * The start of the histogram, which counts the sweep's keys by their stamp. An unvisited key counts
+ * four times as much as a visited one, because only unvisited keys will be evicted.
  */
 const BINS_AT = 32;
 const STAMPS_PER_BIN = 64;
@@ -116,7 +118,8 @@ function nextBand(state: Int32Array, entries: number, now: number): void {
 }
 
 /**
- * Returns the width of a band from `first`, at most `last` + 1, or 0 if it would hold too few keys.
+ * Returns the width, in stamps, of the band that starts at stamp `first`. `last` is the greatest
+ * offset from `first` that it may cover. Returns 0 if the band would hold too few keys.
  */
 function bandWidth(state: Int32Array, first: number, last: number, entries: number): number {
   const goal = (entries * UNVISITED_WEIGHT) >>> BAND_SHIFT;

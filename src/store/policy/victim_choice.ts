@@ -37,16 +37,20 @@ import { chooseBySieve, type ExemptionTest } from "./sieve_hand.ts";
 /** Keys sampled per victim. */
 const SAMPLE_KEYS = 16;
 /**
- * With large values, plain LRU samples one key per this many bytes of mean value size, up to a
- * limit.
+ * For large values, the sample size of plain LRU is the mean value size divided by
+ * BYTES_PER_SAMPLED_KEY, and at most SAMPLE_KEYS_MAX.
  */
 const BYTES_PER_SAMPLED_KEY = 32, SAMPLE_KEYS_MAX = 512;
-/** The minimum number of unprotected keys in a sample: a fifth, as in the paper. */
+/**
+ * With fewer unprotected keys than this in a sample, a protected key is demoted. It is a fifth of
+ * the sample, as in the W-TinyLFU paper.
+ */
 const UNPROTECTED_MIN = 3;
 /** Buckets examined per victim. Each costs a few cache misses if its records are read. */
 const CHAINS_MAX = 256;
 /**
- * Buckets examined until the first evictable key is found, if most keys have their value on disk.
+ * The most buckets examined to find a first evictable key while the disk cache exempts keys from
+ * eviction.
  */
 const CHAINS_WITH_DISK_MAX = 1024;
 /**
@@ -63,8 +67,9 @@ export interface Choice {
   /** Whether accesses are counted for admission. */
   isAdmitting: boolean;
   nowMs: number;
-  /** The current access tick, and the stamp of an access at that tick. */
+  /** The current tick of the access clock. */
   tick: number;
+  /** The result of `accessStamp()` for that tick. */
   stamp: number;
   /** Tests whether a key is exempt from eviction. Null if no key is. */
   isExempt: ExemptionTest | null;
@@ -78,7 +83,7 @@ export function chooseVictim(shard: Shard, state: Int32Array, choice: Choice): n
   if (isExempt !== null && candidateCount(shard, policy) === 0) return 0;
   if (policy === VOLATILE_TTL) {
     const soonest = chooseSoonest(shard);
-    // If elements of collections expire before any key, the expiry index finds only those elements.
+    // Fall back to sampling if that key is exempt, or the expiry index found only hash fields.
     if (soonest !== 0 && !isExempt?.(shard, buckets[soonest + L.BUCKET_REFS])) return soonest;
   }
   const isSegmented = clockKindOf(policy, choice.isAdmitting) === BY_SEGMENT;
@@ -146,9 +151,10 @@ export function chooseVictim(shard: Shard, state: Int32Array, choice: Choice): n
 }
 
 /**
- * Returns the sample size for `chooseStalest()`. Large values are often the blocks of one prompt,
- * and evicting one block makes the prompt's later blocks useless. A large sample also costs little
- * compared with copying such values.
+ * Returns the sample size for `chooseStalest()`, which grows with the size of the values. Large
+ * values are often the cached blocks of an LLM prompt, where evicting one block makes all later
+ * ones useless, so an exact order matters more. A large sample also costs little compared with
+ * copying such values.
  */
 export function sampleKeysOf({ words }: Shard): number {
   const entries = words[L.ENTRIES], meanBytes = words[L.PAGES_USED] * L.PAGE_BYTES / entries;

@@ -23,7 +23,7 @@ import { POOL_HAND } from "./eviction_state.ts";
 import { candidateCount, policyKeyCount } from "./protected_keys.ts";
 import type { Choice } from "./victim_choice.ts";
 
-/** The pool is used up to this mean number of evictable keys per shard. */
+/** The pool is used only while the shards average at most this many evictable keys. */
 export const KEYS_PER_SHARD_MAX = 64;
 /**
  * Background eviction skips a shard that has less than this fraction of the mean number of keys.
@@ -53,6 +53,7 @@ export interface Candidate {
    * slot is then used only to update the access clock.
    */
   readonly slot: number;
+  /** The key's 16-bit access clock when it was listed. */
   readonly cell: number;
   /** The age of the key's access clock, in ticks. */
   readonly age: number;
@@ -61,8 +62,8 @@ export interface Candidate {
 }
 
 /**
- * Whether the policy has so few keys to choose from that they must be ranked across shards.
- * Protected keys count, because the pool has to read them too. Takes no lock.
+ * Whether the policy has so few keys to choose from that they must be ranked across shards. Keys
+ * that a cache rule protects are counted too, because the pool has to read them. Takes no lock.
  */
 export function hasFewCandidates(shards: readonly Shard[], policy: number): boolean {
   if (shards.length === 1) return false;
@@ -86,8 +87,8 @@ export class VictimPool {
   readonly #choice: Choice;
   readonly #kind: number;
   /**
-   * The first shard's eviction state, which holds SIEVE's hand. Races between threads only move the
-   * hand.
+   * The first shard's eviction state, which holds SIEVE's hand. Threads may race on it, which at
+   * worst misplaces the hand.
    */
   readonly #state: Int32Array;
   readonly #handAge: number;

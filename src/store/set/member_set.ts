@@ -21,7 +21,7 @@ import * as N from "./integer_set.ts";
 export const INTEGER_SET_MAX = 512;
 /** The buffer size for an integer as text, including the slack that is read past its end. */
 const INTEGER_TEXT_WORDS = 7;
-/** The size of a hash entry and its slot for a short integer as text. */
+/** The estimated words that an integer member takes once the set is converted to a hash. */
 const WORDS_PER_INTEGER = 5;
 const SMALL_WORDS = 2048;
 /**

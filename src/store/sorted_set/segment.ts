@@ -35,7 +35,7 @@ export const OFFSET_MASK = 0x7ff;
 const LENGTH_SHIFT = 11;
 const LENGTH_MASK = 31;
 const LONG = 31;
-/** A longer member gets a segment of its own. */
+/** The longest member, in words, that shares a segment with others. A longer one gets its own. */
 const SHARED_WORDS_MAX = 1024;
 /** A local copy is compiled as a constant; an import is loaded at each use. */
 const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
@@ -244,8 +244,8 @@ function toBigEndian(word: number): number {
 }
 
 /**
- * Returns how many members sort before (`score`, `member`). A `member` of −1 sorts before all
- * members with that score, and +1 after them.
+ * Returns how many members sort before (`score`, `member`). In place of a member, pass −1 to count
+ * none of the members with that score, or 1 to count all of them.
  */
 export function rankOf(
   i32: Int32Array,

@@ -172,7 +172,7 @@ export class SortedSet extends SortedSetLayout {
       this.tree.changeKey(S.scoreAt(i32, this.base, 0));
       return true;
     }
-    // If only the target leaf changes, the path to the old position stays valid.
+    // The cursor at the old position stays valid if the member fits in another leaf as it is.
     const isOldPathValid = this.tree.leaf !== leaf &&
       S.canTake(i32, this.base, this.member.bytes) &&
       S.hasRoom(i32, this.base, this.capacity, this.member.bytes, width);

@@ -12,7 +12,10 @@ import * as S from "./segment.ts";
 /** The fill limits of a leaf, in members and heap words. They leave space for a few more. */
 const LEAF_MEMBERS = 112;
 const LEAF_HEAP_WORDS_MAX = 1_800;
-/** A sort key is a float64 with a member's index in the low 27 bits and its hash's top 26 above. */
+/**
+ * Members are sorted by hash as float64 numbers. The low 27 bits of each number are the member's
+ * index, and the 26 bits above them are the top bits of its hash.
+ */
 const INDEX_RANGE = 2 ** 27;
 const HASH_SHIFT = 6;
 

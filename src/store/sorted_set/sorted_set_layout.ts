@@ -20,18 +20,17 @@ export const SMALL_WORDS_MAX = 2048;
 /** Below both of these limits, a large set is converted back to a small one. */
 const TO_SMALL_MEMBERS = 48;
 const TO_SMALL_WORDS = 768;
-/** A segment is allocated with an eighth of extra space, and shrinks when a third is unused. */
+/** A segment is allocated with `words >>> SLACK_SHIFT` of extra space: an eighth. */
 const SLACK_SHIFT = 3;
+/** A segment shrinks when it uses less than this fraction of its space. */
 const SHRINK_FRACTION = 2 / 3;
 const SHRINK_WORDS_MIN = 32;
 /** Adjacent leaves merge if they are within these limits together. */
 export const MERGED_MEMBERS_MAX = 80;
 const MERGED_WORDS_MAX = 1200;
-/**
- * `reserve()` reserves this many times the data's size, and if available some extra pages, because
- * growing parts pass through many size classes.
- */
+/** `reserve()` reserves this many times the data's size. */
 const RESERVE_FACTOR = 3;
+/** Extra pages that it takes if available, because growing parts pass through many size classes. */
 const RESERVE_EXTRA_PAGES = 16;
 
 const movedMember = new Member();
@@ -100,7 +99,7 @@ export class SortedSetLayout extends SortedSetReader {
   protected addLeaf(score: number, isAfter: boolean): boolean {
     const { shard, member } = this;
     if (!isOutsideName(member.bytes)) return this.#addLeaf(score, isAfter);
-    // A member whose score changes keeps its stored bytes.
+    // An outside member that is reinserted with a new score already has its bytes stored.
     const { view, start, bytes } = member, isNew = member.reference === 0;
     if (isNew) member.reference = storeName(shard, this.ownerHash, 0, view, start, start + bytes);
     if (member.reference === 0) return false;
@@ -191,7 +190,10 @@ export class SortedSetLayout extends SortedSetReader {
     this.#resizeLeaf(used, used + (used >>> SLACK_SHIFT), 0);
   }
 
-  /** Merges the leaf with a neighbour if both are sparse. */
+  /**
+   * Merges the current leaf with an adjacent leaf, if together they are within MERGED_MEMBERS_MAX
+   * and MERGED_WORDS_MAX. Leaves them apart if out of memory. The cursor may move either way.
+   */
   protected merge(): void {
     const { shard } = this, { i32 } = shard, tree = this.tree;
     if (tree.neighbour === 0 && !tree.toLeftNeighbour()) return;

@@ -16,8 +16,9 @@ import * as S from "./segment.ts";
 import * as P from "./sorted_set_parts.ts";
 
 /**
- * A ZSCAN step returns at least 1/64 of the members that share its first score. It has to search
- * all of those members, so smaller steps would repeat too much work.
+ * If many members have the same score, a ZSCAN step returns at least `ties >>> TIES_SHIFT` of them,
+ * which is 1/64. Each step has to search all of those members, so smaller steps would repeat too
+ * much work.
  */
 const TIES_SHIFT = 6;
 
@@ -38,9 +39,11 @@ export class SortedSetReader implements TieBreaker {
   /** The word index of the record's value. */
   protected header = 0;
   protected ownerHash = 0;
-  /** The current segment, its size in words, and the current member's index in it. */
+  /** The word index at which the current segment starts. */
   protected base = 0;
+  /** The size of the current segment, in words. */
   protected capacity = 0;
+  /** The current member's index in that segment. */
   protected index = 0;
   /** The member being looked up or inserted. */
   protected readonly member = new Member();

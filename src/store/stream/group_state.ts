@@ -22,10 +22,9 @@ export interface Group extends Named {
 }
 
 export interface Consumer extends Named {
-  /**
-   * The times of the consumer's last attempt to read or claim, and of its last successful attempt.
-   */
+  /** The time of the consumer's last attempt to read or claim entries. */
   readonly seenAtMs: number;
+  /** The time of its last successful attempt, or NEVER_ACTIVE. */
   readonly activeAtMs: number;
 }
 
@@ -35,14 +34,15 @@ export interface Pending {
   /** The consumer's number. */
   readonly consumer: number;
   readonly deliveries: number;
-  /** If the consumer is NO_CONSUMER, the time at which the entry was released. */
+  /** The time of the last delivery or, if `consumer` is NO_CONSUMER, of the entry's release. */
   readonly deliveredAtMs: number;
 }
 
 /** A stream's deduplication settings (XCFGSET) and counters. */
 export interface DedupState {
-  /** 0 means the server's setting. */
+  /** How long a message is remembered, or 0 to use the server's setting. */
   readonly durationS: number;
+  /** The most messages remembered per producer, or 0 to use the server's setting. */
   readonly recordsMax: number;
   readonly added: number;
   readonly duplicates: number;

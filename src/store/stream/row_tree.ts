@@ -173,7 +173,8 @@ export class RowTree implements TieBreaker {
           this.#loadRow(index);
           return true;
         }
-        // A row's content grows only when the WAL is replayed onto a newer state.
+        // The new content is longer, which happens only when the WAL is replayed onto a newer
+        // state. Make space for it, or else remove the old row and insert the new one.
         if (!this.#repack(words)) this.remove(key, key);
         continue;
       }

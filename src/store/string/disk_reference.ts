@@ -16,7 +16,10 @@ import { keyBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 
 export const DISK_REFERENCE_BYTES = 24;
-/** What a key on disk takes in addition to its name: header, reference, expiry time and index. */
+/**
+ * The memory of a key whose value is on disk, without its name, in 8-byte units. It covers the
+ * header, the reference, the expiry time and the index entry.
+ */
 const KEY_OVERHEAD_UNITS = 8;
 
 export interface DiskReference {
@@ -26,7 +29,7 @@ export interface DiskReference {
   readonly runId: number;
 }
 
-/** Without the lock the result may be torn. */
+/** Reads the disk reference from a record. Without the lock the result may be torn. */
 export function referenceOf(shard: Shard, ref: number): DiskReference {
   const { view } = shard, at = valueStartOf(shard, ref);
   return {
@@ -63,7 +66,8 @@ export function isSameReference(a: DiskReference, b: DiskReference): boolean {
 }
 
 /**
- * Marks a plain string whose bytes are a disk reference as being on disk. Requires the write lock.
+ * Marks a string's record as being on disk. Its value must already hold the bytes of a disk
+ * reference. Requires the write lock.
  */
 export function markOnDisk(shard: Shard, ref: number): void {
   shard.i32[ref * 2] |= L.FLAG_ENCODED | L.FLAG_ON_DISK;

@@ -10,7 +10,7 @@ import { type StringValue, stringValue } from "./string_value.ts";
 /** A string that was copied in its stored form, so that it can be decoded after unlocking. */
 export type StringCopy =
   | { readonly diskReference: DiskReference }
-  /** `decode()` returns null if the value is corrupt. */
+  /** A copy of a value in memory. `decode()` returns its plain bytes, or null if it is corrupt. */
   | { readonly diskReference: null; decode(): Uint8Array | null };
 
 /** Returns the length that clients see. Also safe in a lock-free read. */

@@ -13,7 +13,10 @@ import type { Account } from "../memory/account.ts";
 export const DISK_STATUSES = ["off", "ok", "failed", "write-limit"] as const;
 export type DiskStatus = typeof DISK_STATUSES[number];
 
-/** Why a key was evicted although the disk cache is on. The first three concern values in memory. */
+/**
+ * Why a key was evicted although the disk cache is on. The first three causes apply to keys whose
+ * value was still in memory.
+ */
 export const DISK_EVICTION_CAUSES = [
   "disk_behind",
   "disk_failed",
@@ -45,7 +48,7 @@ export type DiskCounter = typeof COUNTERS[number];
 export const ANY_IN_MEMORY = 0, ONLY_CANDIDATES = 1, NO_CANDIDATES = 2;
 
 export interface DiskOptions {
-  /** A multiple of the sector size. 0 if the file could not be opened. */
+  /** The size of the ring: a multiple of the sector size, or 0 if the file could not be opened. */
   readonly capacityBytes: number;
   readonly valueBytesMin: number;
   /** The size of the file system, or 0 if it is unknown. */
@@ -53,21 +56,22 @@ export interface DiskOptions {
 }
 
 const REGIONS = 16;
-/** A longer value would empty much of the disk cache. */
+/** The longest value, as a fraction of the ring. A longer one would displace too many others. */
 const VALUE_PART_MAX = 1 / 4;
 /**
- * The reserve: writes wait while less memory than this is free. It is enough for a group of short
- * writes.
+ * The size of the reserve, which is the free memory below which writes wait for the disk. It is a
+ * fraction of `maxmemory` within bounds, and is enough for a group of short writes.
  */
 const RESERVE_PART = 1 / 32, RESERVE_BYTES_MIN = 2 ** 20, RESERVE_PART_MAX = 1 / 8;
 const LOG_INTERVAL_MS = 60_000;
 const LATENCY_BUCKETS = 1024;
 const RECENT_READS = 65_536;
 
-// The numbers, as float64. Each has one writer, except DEMAND, where a lost update is repeated.
+// Indexes into `#numbers`. Each number has one writer, except DEMAND. A lost update of DEMAND is
+// harmless, because the update is repeated.
 const CAPACITY = 0, VALUE_MIN = 1, DRIVE = 2, HEAD = 3, TAIL = 4, READY_UNTIL = 5, DEMAND = 6;
 const WRITTEN_EVER = 7, READ_LOGGED_AT = 8, SLOW_LOGGED_AT = 9, NUMBERS = 16;
-// The signals, as int32.
+// Indexes into `#signals`.
 const STATUS = 0, VICTIMS = 1, IS_ASLEEP = 2, PROGRESS = 3, TAIL_MOVES = 4, SIGNALS = 16;
 
 export function createDiskMemory(shardCount: number, options?: DiskOptions): SharedArrayBuffer {
@@ -91,11 +95,13 @@ export class DiskState {
   readonly valueBytesMin: number;
   readonly valueBytesMax: number;
   readonly driveBytes: number;
-  /** By shard: no reference is below this position. */
+  /**
+   * For each shard, the ring position below which all keys with values on disk have been evicted.
+   */
   readonly swept: Float64Array;
   /**
-   * For each shard, the end position of the last value that a loaded reference points to. Guarded
-   * by that shard's lock.
+   * For each shard, the highest ring position at which the value of a loaded key ends. Guarded by
+   * that shard's lock.
    */
   readonly loadedEnds: Float64Array;
   /** The histogram of read latency. */
@@ -104,7 +110,8 @@ export class DiskState {
   readonly #counters: BigInt64Array;
   readonly #signals: Int32Array;
   /**
-   * Pairs of a position's low bits and the total KiB read at the time that position was last read.
+   * A hash table of recently read values, with two words each: a tag made from the value's
+   * position, and the total KiB that had been read from disk by then.
    */
   readonly #recentReads: Int32Array;
 
@@ -157,7 +164,10 @@ export class DiskState {
     return Math.min(...this.swept) + this.capacityBytes;
   }
 
-  /** Returns the tail that keeps one region free ahead of `head`. */
+  /**
+   * Returns the position below which values must be evicted, so that a whole region stays free
+   * ahead of `head`.
+   */
   tailFor(head: number): number {
     return Math.max(0, Math.ceil(head / this.regionBytes) + 1 - REGIONS) * this.regionBytes;
   }
@@ -169,7 +179,7 @@ export class DiskState {
     this.#signal(TAIL_MOVES);
   }
 
-  /** Resolves when the tail is above `position`, or at least has moved. */
+  /** Resolves at once if the tail is above `position`, and otherwise when the tail next moves. */
   async tailAbove(position: number): Promise<void> {
     const moves = Atomics.load(this.#signals, TAIL_MOVES);
     if (this.tail <= position) await Atomics.waitAsync(this.#signals, TAIL_MOVES, moves).value;
@@ -183,9 +193,9 @@ export class DiskState {
   // ---- writers and the disk thread --------------------------------------------------------------
 
   /**
-   * Until this time, the disk thread is expected to free memory by moving values to disk. A time in
-   * the past means that the disk is too slow. 0 means that, for another reason, no memory is
-   * expected.
+   * The time until which writes that lack memory wait for the disk thread instead of evicting. If
+   * it has passed, the disk is too slow. It is 0 if the disk thread cannot free memory for another
+   * reason.
    */
   get readyUntilMs(): number {
     return this.#numbers[READY_UNTIL];
@@ -195,7 +205,10 @@ export class DiskState {
     this.#signal(PROGRESS);
   }
 
-  /** The size of the largest recent write, for which memory is kept free too. */
+  /**
+   * The size of the largest recent write. The disk thread keeps this much memory free in addition
+   * to the reserves.
+   */
   get demandBytes(): number {
     return this.#numbers[DEMAND];
   }
@@ -209,8 +222,8 @@ export class DiskState {
   }
 
   /**
-   * Whether `bytes` plus `reserves` times the reserve are free. The disk thread keeps two reserves
-   * free.
+   * Whether the free memory is at least `reserves * reserveBytes() + bytes`. The disk thread keeps
+   * two reserves free.
    */
   hasRoom(account: Account, reserves: number, bytes: number): boolean {
     const wantedBytes = this.reserveBytes(account) * reserves + bytes;
@@ -244,8 +257,9 @@ export class DiskState {
   // ---- reads and statistics ---------------------------------------------------------------------
 
   /**
-   * Notes a read of the value at `position`. Returns whether it was also read within the last
-   * `windowBytes` of reads. Collisions and races only make the answer wrong.
+   * Records a read of the value at `position`. Returns whether that value was also among the last
+   * `windowBytes` read from disk. The answer may be wrong after a collision or a race, which is
+   * harmless.
    */
   isReadAgain(position: number, windowBytes: number): boolean {
     const recent = this.#recentReads, tag = (position / 8 + 1) | 0;
@@ -257,7 +271,10 @@ export class DiskState {
     return isAgain;
   }
 
-  /** Returns true at most once a minute for each problem in the whole server, except in a race. */
+  /**
+   * Returns whether the problem may be logged now. That is true once a minute per problem across
+   * all threads, or more often if they race.
+   */
   takeLogTurn(problem: "read" | "slow", nowMs: number): boolean {
     const at = problem === "read" ? READ_LOGGED_AT : SLOW_LOGGED_AT;
     if (nowMs - this.#numbers[at] < LOG_INTERVAL_MS) return false;

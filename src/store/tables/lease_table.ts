@@ -37,8 +37,9 @@ const PARTITION_HEADER_WORDS = LISTS + LIST_COUNT;
 const NEXT = 0;
 const HASH = 1;
 const DATABASE = 2;
-/** The first token issued since the key last changed, and the latest one. */
+/** The first token issued since the key last changed. */
 const FIRST_TOKEN = 3;
+/** The latest token issued for the key. */
 const TOKEN = 4;
 const KEY_BYTES = 5;
 const TAKEN_AT = 6;
@@ -50,10 +51,11 @@ const LEASE_WORDS = 32;
 const KEY_BYTES_STORED = (LEASE_WORDS - KEY) * 4;
 
 /**
- * The holder of a lease that GETLEASE took. All other leases are implicit, which means that a plain
+ * The HOLDER of a lease that GETLEASE took. All other leases are implicit, which means that a plain
  * read took them under a cache rule.
  */
 const EXPLICIT = 0;
+/** The HOLDER of an implicit lease on a missing key. */
 const AFTER_MISS = -1;
 /** The number of leases that are examined to find one to drop. */
 const DROP_TRIES_MAX = 256;
@@ -85,8 +87,8 @@ export class LeaseTable implements ChangeListener {
   /** The clock for lease expiry. Tests replace it. */
   nowMs: () => number = monotonicMs;
   /**
-   * Called under the lock when this thread stores the key of an implicit lease, with the lease's
-   * age.
+   * Called under the lock when this thread stores a value in a key that has an implicit lease.
+   * `ageMs` is the time since the lease was taken.
    */
   onFilled: ((key: Uint8Array, ageMs: number) => void) | null = null;
   readonly #waits: WaitTable;
@@ -161,9 +163,9 @@ export class LeaseTable implements ChangeListener {
    * `holder` identifies the client that is to refresh it, and is above 0.
    *
    * Many misses are never followed by a write. Once the table is half full, each new lease
-   * therefore replaces an old one that no client waits for. Leases of stale keys cannot be dropped,
-   * so they leave a quarter of the table to other implicit leases. The last quarter is for
-   * GETLEASE.
+   * therefore tries to replace an old one that no client waits for. If none can be replaced, a
+   * lease for a stale key is refused, because it could not be dropped later. A lease for a missing
+   * key is refused once the table is three quarters full, which leaves the rest for GETLEASE.
    */
   takeImplicit(
     shard: Shard,
@@ -182,8 +184,9 @@ export class LeaseTable implements ChangeListener {
   }
 
   /**
-   * Drops the next implicit lease that has expired, or that followed a miss and has no waiting
-   * client. The hand visits leases roughly from oldest to newest.
+   * Drops one implicit lease, and returns whether it found one. A lease qualifies if it has
+   * expired, or if it is for a missing key and no client waits for it. The search cycles through
+   * the leases roughly from oldest to newest.
    */
   #dropImplicit(shard: Shard): boolean {
     const words = this.#words, partition = this.#partitionOf(shard), nowMs = this.nowMs();
@@ -203,7 +206,7 @@ export class LeaseTable implements ChangeListener {
     return false;
   }
 
-  /** Whether this client was sent a miss for the stale key, and its lease is still running. */
+  /** Whether the client `holder` has a running lease to refresh this stale key. */
   isRefreshedBy(shard: Shard, key: LeasedKey, holder: number): boolean {
     const lease = this.findRunning(shard, key);
     return lease !== 0 && this.#words[lease + HOLDER] === holder;

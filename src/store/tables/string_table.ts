@@ -17,7 +17,7 @@ const COMPACTIONS = 5;
 /** Bytes of removed texts and of tombstones. */
 const DEAD = 6;
 const EVICTED = 7;
-/** A tombstone's text length. */
+/** The text length that marks a tombstone. */
 const TOMBSTONE = -1;
 const HEADER_BYTES = 64;
 const TEXT_HEADER_BYTES = 16;

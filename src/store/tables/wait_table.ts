@@ -15,10 +15,11 @@ import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 
 /**
- * Address space per shard, enough for 130,000 clients that wait for one key. With more than 16
- * shards, the address space of 16 is divided among them.
+ * The address space of one shard's partition, which is enough for 130,000 clients that wait for one
+ * key.
  */
 const PARTITION_BYTES = 2 ** 24;
+/** With more shards than this, partitions shrink so that the table does not grow further. */
 const PARTITIONS_MAX = 16;
 /** The value types that clients can wait for. */
 const AWAITED_TYPES = [L.TYPE_STRING, L.TYPE_LIST, L.TYPE_SORTED_SET, L.TYPE_STREAM];
@@ -78,9 +79,10 @@ export interface WaitEntry {
   /** The first entry of the same wait, or 0 if this is the first. */
   readonly firstEntry: number;
   readonly worker: number;
-  /** The command to run: its row in the command table, its arguments, and the index of the key. */
+  /** The index in the command table of the command to run. */
   readonly row: number;
   readonly args: readonly Uint8Array[];
+  /** The index in `args` of the awaited key. */
   readonly keyArgument: number;
 }
 
