@@ -18,15 +18,16 @@ export function flagTables(): string {
   const parameters = changeableParameters();
   for (const group of FLAG_GROUPS) {
     lines.push("", `### ${group}`, "");
-    lines.push("| flag | default | CONFIG SET | meaning |", "|---|---|---|---|");
-    for (const name of FLAG_NAMES) {
-      const { group: own, fallback, byDefault, help } = FLAGS[name] as Flag<unknown>;
-      if (own !== group) continue;
+    const names = FLAG_NAMES.filter((name) => FLAGS[name].group === group);
+    const hasParameters = names.some((name) => parameters.has(name));
+    const head = ["flag", "default", ...hasParameters ? ["CONFIG SET"] : [], "meaning"];
+    lines.push(`| ${head.join(" | ")} |`, `|${"---|".repeat(head.length)}`);
+    for (const name of names) {
+      const { fallback, byDefault, help } = FLAGS[name] as Flag<unknown>;
       const parameter = parameters.get(name);
-      lines.push(
-        `| ${code(flagTerm(name))} | ${fallback === null ? byDefault ?? "" : code(fallback)} | ` +
-          `${parameter === undefined ? "" : code(parameter)} | ${escaped(help)} |`,
-      );
+      const cells = [code(flagTerm(name)), fallback === null ? byDefault ?? "" : code(fallback)];
+      if (hasParameters) cells.push(parameter === undefined ? "" : code(parameter));
+      lines.push(`| ${cells.join(" | ")} | ${escaped(help)} |`);
     }
   }
   return lines.slice(1).join("\n");

@@ -100,8 +100,8 @@ export const MEMORY_GROUPS: readonly MetricGroup[] = [
       info: "admission_admitted_keys", stats: "admission_admitted_keys", prometheus: "mayfly_admission_admitted_keys_total" },
   ]),
   group({ items: (s) => s.store.shardStats(), labels: { shard: (_, i) => i }, dashboard: "shards", rows: [
-    { help: "Contended lock acquisitions, by shard.", read: (it) => it.lockWaits, prometheus: "mayfly_shard_lock_waits_total" },
-    { help: "Lock-free reads that were retried, by shard.", read: (it) => it.readRetries, prometheus: "mayfly_shard_read_retries_total" },
+    { help: "Contended lock acquisitions.", read: (it) => it.lockWaits, prometheus: "mayfly_shard_lock_waits_total" },
+    { help: "Lock-free reads that were retried.", read: (it) => it.readRetries, prometheus: "mayfly_shard_read_retries_total" },
     { help: "Keys by shard.", read: (it) => it.entries, prometheus: "mayfly_shard_keys" },
     { help: "Pages in use by shard.", read: (it) => it.pageBytes, prometheus: "mayfly_shard_page_bytes" },
   ] }),

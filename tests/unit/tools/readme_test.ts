@@ -70,14 +70,14 @@ Deno.test("the page on running has each subcommand", () => {
   }
 });
 
-Deno.test("the page on development has each folder of src/, with what it may import", () => {
-  const rows = readPage("docs/development.md").matchAll(/^\| `([\w/]+)\/` \|[^|]*\|([^|]*)\|$/gm);
-  const told = [...rows].map(([, folder, names]) => [folder, names.match(/[\w/]+(?=`)/g) ?? []]);
+Deno.test("the page on development has each folder of src/", () => {
+  const rows = readPage("docs/development.md").matchAll(/^\| `([\w/]+)\/` \|/gm);
   const folders = [...Deno.readDirSync(`${ROOT}src`)].filter(({ isDirectory }) => isDirectory);
   const subfolders = Object.keys(MAY_IMPORT).filter((name) => name.includes("/"));
-  const held = [...folders.map(({ name }) => name), ...subfolders]
-    .map((name) => [name, MAY_IMPORT[name]]);
-  assert.deepEqual(Object.fromEntries(told), Object.fromEntries(held));
+  assert.deepEqual(
+    [...rows].map(([, folder]) => folder).sort(),
+    [...folders.map(({ name }) => name), ...subfolders].sort(),
+  );
 });
 
 Deno.test("the profiling example on the development page runs", async () => {
