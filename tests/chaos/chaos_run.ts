@@ -17,8 +17,8 @@ export interface ChaosOptions extends ClusterShape {
    * A checkout of an earlier version. The nodes start with it, and are upgraded before the faults.
    */
   readonly upgradeFrom?: string | undefined;
-  /** `violations` counts the differences and returned keys so far. */
-  onStep(kind: string, pausedMs: number, violations: number): void;
+  /** `violations` has the differences and returned keys so far. */
+  onStep(kind: string, pausedMs: number, violations: readonly string[]): void;
 }
 
 export interface Check {
@@ -51,7 +51,7 @@ export async function runChaos(
     await cluster.isReady();
     await pause(SETTLE_MS);
     await compare();
-    onStep(kind, record.longestPauseMs(beganMs), model.differences.length + record.returned.length);
+    onStep(kind, record.longestPauseMs(beganMs), [...model.differences, ...record.returned]);
   };
   const injectAll = async () => {
     await record.untilWritten();

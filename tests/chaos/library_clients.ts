@@ -4,7 +4,7 @@
 // They use the libraries' default options. As an application would, each repeats a failed write,
 // and creates its client again only if that has never connected.
 //
-// They run in two processes. The input line `START PORTS KEYS` starts a set of clients, and replaces
+// They run in two processes, until their input ends. The input line `START PORTS KEYS` starts a set of clients, and replaces
 // the earlier set of that name. Each attempt prints the client's name, a tab, and `ok` or the error.
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
@@ -36,7 +36,9 @@ export class LibraryClients implements Disposable {
     this.#keys = keys;
     const deno = ["run", "-A", "-c", pathOf("../deno.json"), pathOf("library_writers.ts")];
     this.#processes = [[python, "-B", pathOf("library_writers.py")], [Deno.execPath(), ...deno]]
-      .map(([program, ...args]) => spawn(program, args, { stdio: ["pipe", "pipe", "inherit"] }));
+      .map(([program, ...args]) =>
+        spawn(program, args, { detached: true, stdio: ["pipe", "pipe", "inherit"] })
+      );
     for (const { stdout } of this.#processes) {
       createInterface({ input: stdout! }).on("line", (line) => {
         const [name, result] = line.split("\t");

@@ -64,7 +64,9 @@ async function checkData(
     upgradeFrom: upgradeFrom && `${resolve(upgradeFrom)}/`,
     onStep: (kind, ms, violations) => {
       pauses.set(kind, [...pauses.get(kind) ?? [], ms]);
-      const found = violations === 0 ? "" : `; violations so far: ${violations}`;
+      const found = violations.length === 0
+        ? ""
+        : `; ${violations.length} violations so far, such as ${violations.at(-1)}`;
       console.log(`${++steps}: ${kind}, writes paused for ${seconds(ms)}${found}`);
     },
   });

@@ -4,6 +4,12 @@ import { askOnce, type Endpoint, ErrorReply, type Reply } from "../client/connec
 
 type SlotsRow = readonly [first: number, last: number, ...nodes: [string, number, string][]];
 
+export class SlotsUnserved extends Error {
+  constructor(seed: Endpoint) {
+    super(`some slots of the cluster at ${seed.name} have no primary`);
+  }
+}
+
 export class ClusterMap {
   /** Each slot's primary; undefined if it has none. */
   readonly owners = new Array<Endpoint | undefined>(SLOTS).fill(undefined);
@@ -28,6 +34,7 @@ export class ClusterMap {
       rows = await askOnce(seed, ["CLUSTER", "SLOTS"]);
     } catch (error) {
       if (!(error instanceof ErrorReply)) throw error;
+      if (error.reason.startsWith("CLUSTERDOWN")) throw new SlotsUnserved(seed);
       // A user may lack the permission for CLUSTER on a standalone server as well as in a cluster.
       const info = await askOnce(seed, ["INFO", "cluster"]).catch(() => "");
       if (String(info).includes("cluster_enabled:1")) throw error;

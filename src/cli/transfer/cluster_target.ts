@@ -1,7 +1,7 @@
 // Imports into a cluster: sends each key to the primary of its slot, and follows slots that move.
 import { slotOf } from "../../bytes/slots.ts";
 import type { Endpoint } from "../client/connection.ts";
-import { ClusterMap } from "./cluster_map.ts";
+import { ClusterMap, SlotsUnserved } from "./cluster_map.ts";
 import { CommandBatch } from "./command_batch.ts";
 import { type ImportTally, ImportTarget } from "./import_target.ts";
 
@@ -43,7 +43,9 @@ export class ClusterTarget {
       if (redirected.length === 0) return;
       entries = redirected;
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
-      this.#map = await ClusterMap.read(this.#seed) ?? this.#map;
+      this.#map = await ClusterMap.read(this.#seed).catch((error) => {
+        if (!(error instanceof SlotsUnserved)) throw error;
+      }) ?? this.#map;
     }
   }
 

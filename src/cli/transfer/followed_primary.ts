@@ -1,7 +1,7 @@
 // A primary that `mayfly import --follow` replicates: where it is, and how far it has written.
 import { slotOf } from "../../bytes/slots.ts";
 import { Connection, ConnectionError, type Endpoint, withTimeout } from "../client/connection.ts";
-import { ClusterMap } from "./cluster_map.ts";
+import { ClusterMap, SlotsUnserved } from "./cluster_map.ts";
 
 const REPLY_MS_MAX = 5000;
 
@@ -42,7 +42,7 @@ export class FollowedPrimary implements Disposable {
   static async findAll(seed: Endpoint): Promise<FollowedPrimary[]> {
     const map = await ClusterMap.read(seed);
     if (map?.isComplete === false) {
-      throw new Error(`some slots of the cluster at ${seed.name} have no primary`);
+      throw new SlotsUnserved(seed);
     }
     return (map?.primaries ?? [seed]).map((endpoint) => new FollowedPrimary(endpoint, map));
   }

@@ -1,6 +1,6 @@
 // The servers that hold a source's keys: one, or all primaries of a cluster.
 import { askOnce, type Endpoint } from "../client/connection.ts";
-import { ClusterMap } from "./cluster_map.ts";
+import { ClusterMap, SlotsUnserved } from "./cluster_map.ts";
 import type { RetryingEndpoint } from "./retrying_connection.ts";
 
 export interface SourceNodes {
@@ -19,7 +19,7 @@ export function singleNode(node: RetryingEndpoint): SourceNodes {
 export async function findSourceNodes(seed: Endpoint): Promise<SourceNodes> {
   const map = await ClusterMap.read(seed);
   if (map === null) return singleNode(seed);
-  if (!map.isComplete) throw new Error(`some slots of the cluster at ${seed.name} have no primary`);
+  if (!map.isComplete) throw new SlotsUnserved(seed);
   const runIds = await Promise.all(map.primaries.map((node) => checkNode(node, map)));
   const verify = async () => {
     for (const [i, node] of map.primaries.entries()) {

@@ -22,7 +22,7 @@ import {
   type Peer,
 } from "./membership.ts";
 
-/** How long an incomplete slot map is expected to be completed. It exceeds any election. */
+/** How long slots without any live node are expected to return. */
 const SETTLING_MS_MAX = 20_000;
 
 export interface HeartbeatOptions {
@@ -68,7 +68,8 @@ export class Heartbeats {
   /** The sequences at which this replica must report to the primary: the next and the last. */
   #reportAt = Infinity;
   #lastReportAt = 0;
-  #incompleteSinceMs = Infinity;
+  /** When the slot map was last complete, or about to be. */
+  #expectedAtMs = -Infinity;
 
   /** `status` returns this node's current state. */
   constructor(options: HeartbeatOptions, status: () => MemberStatus) {
@@ -194,12 +195,19 @@ export class Heartbeats {
     );
     const members = factsOf([own, ...others], nowMs);
     const groups = this.#groups(slotsByGroup, members, nowMs);
-    this.#incompleteSinceMs = isComplete(groups)
-      ? Infinity
-      : Math.min(this.#incompleteSinceMs, nowMs);
-    const incompleteMs = nowMs - this.#incompleteSinceMs, epoch = last.epoch.number;
-    const isSettling = incompleteMs >= 0 && incompleteMs < SETTLING_MS_MAX;
+    const epoch = last.epoch.number, isSettling = this.#isSettling(groups, nowMs);
     clusterState.setFacts({ name, epoch, groups, members, skipped, isSettling, ...status });
+  }
+
+  /** Whether some slots lack a primary, and one is to be expected. */
+  #isSettling(groups: readonly GroupOfSlots[], nowMs: number): boolean {
+    const slotsOf = (test: (member: MemberFacts) => boolean) =>
+      slotCount(groups.filter(({ members }) => members.some(test)).flatMap(({ slots }) => slots));
+    const served = slotsOf(isLeading);
+    // Silence counts only while this node hears of some primary, and no node is about to be one.
+    const isElecting = slotsOf(({ health }) => health === "alive") > served;
+    if (served === 0 || served >= SLOTS || isElecting) this.#expectedAtMs = nowMs;
+    return served < SLOTS && nowMs - this.#expectedAtMs < SETTLING_MS_MAX;
   }
 
   /** All shard groups that have nodes or slots. */
@@ -244,12 +252,6 @@ export class Heartbeats {
       ...needsSnapshotAfter === null ? {} : { needsSnapshotAfter },
     };
   }
-}
-
-/** Whether every slot belongs to a group with a working primary. */
-function isComplete(groups: readonly GroupOfSlots[]): boolean {
-  const served = groups.filter(({ members }) => members.some(isLeading));
-  return slotCount(served.flatMap(({ slots }) => slots)) >= SLOTS;
 }
 
 /** Describes the peers to clients. A deposed primary that does not know it yet is a replica. */

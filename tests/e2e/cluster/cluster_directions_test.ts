@@ -16,7 +16,7 @@ import { runHere } from "../../support/servers/tool_run.ts";
 
 const NO_SANITIZERS = { sanitizeOps: false, sanitizeResources: false };
 
-async function isCutOff(port: number): Promise<void> {
+async function isCutOff(port: number, folder: string): Promise<void> {
   const node = { port };
   await untilReply(
     node,
@@ -31,6 +31,8 @@ async function isCutOff(port: number): Promise<void> {
   assert.match(`${await ask(node, "CLUSTER", "INFO")}`, /cluster_state:fail/);
   assert.match(`${await ask(node, "ROLE")}`, /^slave,,0,/);
   assert.match(`${await ask(node, "CLUSTER", "FAILOVER", "FORCE")}`, /^-ERR /);
+  const exported = await runHere("export", `${folder}/dump.rdb`, "--port", `${port}`);
+  assert.match(exported.error, /some slots of the cluster at .* have no primary/);
   const ready = await fetch(`http://127.0.0.1:${port + 100}/readyz`);
   assert.equal(ready.status, 503, await ready.text());
   using client = await connect(port, { timeoutMs: WAIT_MS });
@@ -58,7 +60,7 @@ Deno.test("twelve clients find the primary after a partition, a switch-over and 
     for (const port of [old, replica]) cluster.cut(port);
     await untilReply({ port: next }, /^master/, "ROLE");
     clients.start("during", [old, replica, next]);
-    await Promise.all([old, replica].map(isCutOff));
+    await Promise.all([old, replica].map((port) => isCutOff(port, processes.directory)));
     await clients.untilAllWrite();
     for (const port of [old, replica]) cluster.mend(port);
     await cluster.isReady();
