@@ -71,8 +71,8 @@ export class Clock {
    */
   nowMs(): number {
     const state = this.#state, latest = state[LATEST];
-    // Read the offset first. If another thread notices a step in between, the result is then too
-    // early, never too late.
+    // Read the offset before the system clock. If another thread raises the offset in between, the
+    // result is too early, which is safe, and never too late.
     const offsetMs = loadFloat(state, OFFSET), ms = this.readWallMs() + offsetMs;
     const passedMs = ms - latest;
     // Do not store an unchanged time, which would invalidate the cache line on every other core.

@@ -6,8 +6,8 @@
 // ---- commands and eviction ----------------------------------------------------------------------
 
 /**
- * MGET, EXISTS and DEL are atomic up to this many keys. More would tie up all shards for
- * milliseconds.
+ * MGET, EXISTS and DEL are atomic up to this many keys. An atomic command with more keys would
+ * block all shards for milliseconds.
  */
 export const KEYS_PER_GROUP = 512;
 /**
@@ -27,15 +27,21 @@ export const READ_TRIES_MAX = 64;
  * Reads of a batch that are validated together. All are repeated if one of their shards changed.
  */
 export const READS_PER_GROUP = 32;
-/** Lock-free attempts for a group of keys, where each attempt takes longer than for one key. */
+/**
+ * The lock-free attempts to read a group of keys. There are fewer than for one key, because each
+ * attempt takes longer.
+ */
 export const READ_GROUP_TRIES_MAX = 4;
-/** Attempts at an append whose result is built outside the lock. The last is built under it. */
+/**
+ * The attempts at an append that builds its result outside the lock, and starts again if the value
+ * has changed meanwhile. The last attempt holds the lock throughout.
+ */
 export const CHANGE_TRIES_MAX = 4;
 /** Eviction rounds under the shard's lock for one write. The last ones empty whole pages. */
 export const EVICTION_TRIES_MAX = 8;
 /**
- * Eviction rounds over all shards for one write, each requesting more. Freed memory is reserved for
- * the write, so two or three suffice unless it can never fit.
+ * The most eviction rounds over all shards for one write. Each round asks for more memory. Freed
+ * memory is reserved for the write, so two or three rounds suffice unless the write can never fit.
  */
 export const RECLAIM_TRIES_MAX = 16;
 /**
@@ -43,14 +49,12 @@ export const RECLAIM_TRIES_MAX = 16;
  * is EVICTION_TURN_MS.
  */
 export const EVICTION_POLL_MS = 50;
-/** The interval between those checks while no command runs and memory use is constant. */
+/** The longer interval that applies while no command runs and memory use is constant. */
 export const EVICTION_QUIET_MS = 1000;
 export const EVICTION_TURN_MS = 2;
-/**
- * The time slice of background eviction, and the time slice of compaction while memory is not
- * short.
- */
+/** The time slice of background eviction while there is more to evict. */
 export const EVICTION_TURN_BUSY_MS = 1;
+/** The time slice of background compaction while memory is not short. */
 export const EVICTION_TURN_SPARE_MS = 0.1;
 /** The pause after eviction has failed to free memory, because each attempt takes milliseconds. */
 export const RECLAIM_PAUSE_MS = 100;
@@ -90,14 +94,14 @@ export const LONG_REQUEST_BYTES_MIN = 8_192;
 /** An empty read buffer up to this size is kept until reads have become small. */
 export const READ_BUFFER_BYTES_KEPT_MAX = 16_376;
 /**
- * Larger read buffers are kept up to this size each and this total per worker. Others are freed at
- * once.
+ * A larger read buffer is kept while it is at most READ_BUFFER_BYTES_LARGE_MAX, and all such
+ * buffers of the worker total at most READ_BUFFERS_LARGE_BYTES. Otherwise it is freed at once.
  */
 export const READ_BUFFER_BYTES_LARGE_MAX = 1_048_576;
 export const READ_BUFFERS_LARGE_BYTES = 16 * 1024 * 1024;
 /** The largest read buffer that a worker keeps, for a second or two, as its single spare. */
 export const READ_BUFFER_BYTES_SPARE_MAX = 4_194_304;
-/** Consecutive reads that use less than a quarter of the buffer before it shrinks. */
+/** A read buffer shrinks after this many consecutive reads that use less than a quarter of it. */
 export const READ_BUFFER_SMALL_READS = 64;
 /**
  * A worker buffers a value of up to half its share of `maxmemory`, or up to this size if that is
@@ -105,7 +109,7 @@ export const READ_BUFFER_SMALL_READS = 64;
  * store, or rejected.
  */
 export const GATHERED_VALUE_BYTES_MIN = 67_108_864;
-/** The maximum size of a request, not counting one buffered large value. */
+/** A request may be this much longer than the longest value that is buffered. */
 export const REQUEST_OVERHEAD_BYTES_MAX = 1_048_576;
 /**
  * A bulk string of this length is received directly into the store if its command allows that,
@@ -122,10 +126,12 @@ export const REPLY_CHUNK_BYTES = 65_536;
 export const REPLY_CHUNKS_KEPT_MAX = 64;
 /**
  * The size of a pooled buffer for long replies. These buffers are freed after a second without use.
- * Replies above REPLIES_GATHERED_BYTES are sent before the next command runs, so that they take one
- * write and the next replies reuse buffers that are still in the CPU cache.
  */
 export const LARGE_CHUNK_BYTES = 328_704;
+/**
+ * Once replies exceed this size, they are sent before the next command runs. They then take one
+ * write, and the next replies reuse buffers that are still in the CPU cache.
+ */
 export const REPLIES_GATHERED_BYTES = 262_144;
 export const LARGE_CHUNKS_KEPT_MAX = 64;
 /**
@@ -152,12 +158,13 @@ export const UNREAD_BYTES_MAX = 4_194_304;
  */
 export const UNREAD_VALUES_BYTES_MAX = 67_108_864;
 /**
- * The queue memory counted for a value that is sent in place: its pin, its header and a separate
- * write.
+ * The queue memory that is counted for a value that is sent without a copy. It stands for the
+ * value's pin, its header and its separate write.
  */
 export const SENT_VALUE_BYTES = 512;
 /**
- * A message from this size is queued for its subscribers by reference, and a shorter one is copied.
+ * A Pub/Sub message of at least this size is queued for its subscribers by reference. A shorter one
+ * is copied for each.
  */
 export const SHARED_MESSAGE_BYTES_MIN = 4096;
 /** The size of the buffers for input that is read while a client's commands wait. */
@@ -204,13 +211,13 @@ export const EXPIRY_SWEEP_ENTRIES = 64;
 export const EXPIRY_SLICE_MS_MAX = 2;
 export const EXPIRY_IDLE_MS = 20;
 /**
- * The time slice of active expiry while commands arrive: two or three lock acquisitions. It
- * preferably runs in a loop iteration without commands, so a new command waits no longer than this.
- * A timer is not used because it fires after 2 ms at best. That needs slices of 0.4 to 0.8 ms,
- * which made one GET in ten wait a millisecond. An overdue slice is longer, up to
- * EXPIRY_SLICE_BUSY_MS_MAX.
+ * The time slice of active expiry while commands arrive, which is enough for two or three lock
+ * acquisitions. A slice preferably runs in a loop iteration without commands, so a new command
+ * waits no longer than this. Slices are not driven by a timer, which fires after 2 ms at best. They
+ * would then have to take 0.4 to 0.8 ms, which made one GET in ten wait a millisecond.
  */
 export const EXPIRY_SLICE_MS_MIN = 0.05;
+/** The longest slice while commands arrive, which is used when expiry is overdue. */
 export const EXPIRY_SLICE_BUSY_MS_MAX = 0.4;
 /** The delay of the timer that resumes expiry when a worker's commands have just stopped. */
 export const EXPIRY_REST_MS = 2;
@@ -218,8 +225,8 @@ export const EXPIRY_REST_MS = 2;
 export const EXPIRY_PART_BASE = 0.13;
 export const EXPIRY_PART_PER_EFFORT = 0.04;
 /**
- * Expiry's share of time doubles for each EXPIRY_LAG_STEP_MS of lag, and when memory use exceeds
- * EXPIRY_MEMORY_SHORT of `maxmemory`. It is capped at EXPIRY_PART_MAX.
+ * Expiry's share of time doubles for each EXPIRY_LAG_STEP_MS of lag. It also doubles while memory
+ * use exceeds the fraction EXPIRY_MEMORY_SHORT of `maxmemory`. It never exceeds EXPIRY_PART_MAX.
  */
 export const EXPIRY_LAG_STEP_MS = 1000;
 export const EXPIRY_MEMORY_SHORT = 0.9;
@@ -227,8 +234,9 @@ export const EXPIRY_PART_MAX = 0.5;
 /** The expiry forecast's keys per lock acquisition (about 30 µs), and its time slice. */
 export const FORECAST_ENTRIES_PER_HOLD = 128;
 export const FORECAST_TURN_MS = 1;
-/** Each second's estimate samples this many ranges of a shard's buckets, and keys per range. */
+/** The expiry forecast divides each shard's buckets into this many ranges. */
 export const FORECAST_PARTS = 8;
+/** The number of keys that it samples from each range, once a second. */
 export const FORECAST_ENTRIES_PER_PART = 32;
 
 // ---- errors and waits ---------------------------------------------------------------------------
@@ -238,14 +246,17 @@ export const FORECAST_ENTRIES_PER_PART = 32;
  * number of codes.
  */
 export const ERROR_CODES_MAX = 128;
-/** The model names that a worker's proxy counts separately. Clients choose them. */
+/**
+ * The number of model names that a worker's proxy counts separately. It is limited because clients
+ * choose the names.
+ */
 export const MODEL_LABELS_MAX = 64;
 export const MODEL_LABEL_BYTES_MAX = 128;
 export const ERROR_CODE_BYTES_MAX = 32;
 
 /**
- * How long WAIT, WAITAOF and search queries go on for a half-closed client, which may or may not
- * still read.
+ * How long WAIT, WAITAOF and search queries continue after their client has half-closed its socket.
+ * Such a client may have left, or may still read the reply.
  */
 export const HALF_CLOSED_WAIT_MS = 1000;
 
@@ -283,7 +294,8 @@ export const HTTP_QUERY_PARAMETERS_MAX = 64;
 /** The minimum of a worker's memory budget for the bodies of pending requests. */
 export const HTTP_BODY_BUDGET_BYTES_MIN = 67_108_864;
 /**
- * A request that needs no more than this is never refused because of the bodies of other requests.
+ * Each request may always use this much memory for its body, even if the worker's budget is
+ * exhausted.
  */
 export const HTTP_BODY_BYTES_FREE = 4096;
 /** Commands of one request that run before the worker yields: a few ms. */
@@ -318,11 +330,9 @@ export const HTTP_SOCKET_CLOSE_MS_MAX = 10_000;
  * have disconnected.
  */
 export const HTTP_SOCKET_OPEN_MS_MAX = 2_000;
-/**
- * The time that a client has to authenticate, and the time that an unauthenticated client then has
- * to answer the close frame.
- */
+/** The time that a WebSocket client has to authenticate. */
 export const HTTP_SOCKET_AUTH_MS_MAX = 5_000;
+/** The time that an unauthenticated client has to answer a close frame. */
 export const HTTP_SOCKET_CLOSE_MS_UNAUTHENTICATED = 1_000;
 /**
  * Messages are passed to the runtime only while it holds fewer unsent bytes than this, because it
@@ -331,16 +341,13 @@ export const HTTP_SOCKET_CLOSE_MS_UNAUTHENTICATED = 1_000;
 export const HTTP_SOCKET_HANDED_BYTES_MAX = 1_048_576;
 /** The interval for polling a slow client's progress, which the runtime does not report. */
 export const HTTP_SOCKET_POLL_MS = 5;
-/**
- * The interval of statistics for subscribers, and the backlog above which a client skips an update.
- */
+/** The interval at which WebSocket subscribers get statistics. */
 export const HTTP_SOCKET_STATS_MS = 1000;
+/** A subscriber with this many unread bytes skips an update. */
 export const HTTP_SOCKET_STATS_BEHIND_BYTES = 65_536;
-/**
- * The slow commands that a dashboard shows, and the seconds between refreshes, each of which
- * queries all workers.
- */
+/** The number of slow commands that a dashboard shows. */
 export const DASHBOARD_SLOW_COMMANDS = 25;
+/** The seconds between two refreshes of that list. Each refresh queries all workers. */
 export const DASHBOARD_SLOW_LOG_TICKS = 5;
 /** History samples per message. Encoding them delays the worker's clients by 3 ms. */
 export const DASHBOARD_SAMPLES_PER_MESSAGE = 100;
@@ -348,8 +355,8 @@ export const DASHBOARD_SAMPLES_PER_MESSAGE = 100;
 export const HTTP_LISTEN_PAUSE_MS_MIN = 100;
 export const HTTP_LISTEN_PAUSE_MS_MAX = 2_000;
 /**
- * The seconds that an HTTP connection has to send a last request before it is closed, once
- * descriptors have run out.
+ * Once descriptors have run out, existing HTTP connections are closed after this many sweeps, one a
+ * second. Until then, each can send a last request.
  */
 export const HTTP_RETIRED_SWEEPS_MAX = 10;
 /** How long requests in flight may take once the server stops. */
@@ -368,13 +375,13 @@ export const HLD_TEXT_BYTES_MAX = 256;
 /** Ring space that a worker reserves at a time: one shared update per thousand small writes. */
 export const RECORDER_CREDIT_BYTES = 262_144;
 /**
- * A WAL record's length has 32 bits. The last command of a script or transaction may add up to 1
- * GiB to this limit.
+ * The size limit of a WAL record. It is 1 GiB below the range of the 32-bit length field, because
+ * the last command of a script or transaction may exceed the limit by that much.
  */
 export const WAL_RECORD_BYTES_MAX = 3 * 2 ** 30;
 /**
- * The ring's minimum size, in total and per worker, so that idle workers' reservations leave most
- * of it free.
+ * The ring's minimum size, in total and per worker. Each worker reserves some ring space even while
+ * it is idle, and most of the ring should stay free.
  */
 export const RING_BYTES_MIN = 8_388_608;
 export const RING_BYTES_PER_WORKER = 1_048_576;
@@ -382,16 +389,15 @@ export const RING_BYTES_PER_WORKER = 1_048_576;
 export const INBOX_BYTES = 1_048_576;
 /** Published messages that a worker queues for other workers. Above this, publishers wait. */
 export const MESSAGES_WAITING_BYTES_MAX = 16_777_216;
-/** The largest buffer for such queued messages that a worker keeps. */
+/** The largest buffer that a worker keeps for the messages that it queues for other workers. */
 export const SENDING_BYTES_KEPT_MAX = 262_144;
 /** The tracking table for client-side caching. A key takes about 40 bytes plus its name. */
 export const TRACKED_BYTES_MAX = 268_435_456;
-/** Clients tracked per key. Further ones are sent an invalidation immediately. */
+/** The most clients that track one key. A further client gets an invalidation immediately. */
 export const TRACKED_CLIENTS_MAX = 3_000;
-/**
- * Reads between checks of the table's size, and the minimum number of keys then evicted from it.
- */
+/** The tracking table's size is checked after this many reads. */
 export const TRACKED_READS_PER_CHECK = 64;
+/** The number of keys that are sampled for eviction when the table is too large. */
 export const TRACKED_KEYS_PER_ROUND = 128;
 /**
  * The memory limit for all subscribed channel names, and separately for all patterns. Above it,
@@ -426,21 +432,22 @@ export const SNAPSHOT_RESERVE_BYTES_MAX = 67_108_864;
  * fills this margin within a few checks.
  */
 export const FREE_SPACE_MARGIN_BYTES_MAX = 67_108_864;
-/** A shorter WAL is not compacted for lack of disk space. */
+/** A WAL below this size is never compacted to free disk space. */
 export const SHORT_LOG_BYTES_MIN = 1_048_576;
 /** The interval at which a connection that waits for ring space checks again. */
 export const CREDIT_POLL_MS = 100;
 /**
- * Writers wait while large values that were replaced or evicted before reaching the WAL exceed this
- * fraction of `maxmemory`, within these bounds. A few such values are enough to keep a disk busy.
+ * A large value that is replaced or evicted keeps its memory until it has been written to the WAL.
+ * Writers wait while such values exceed this fraction of `maxmemory`, clamped to the two bounds
+ * below. A few such values are enough to keep a disk busy.
  */
 export const LOG_HELD_PART = 1 / 16;
 export const LOG_HELD_BYTES_MIN = 4_194_304;
 export const LOG_HELD_BYTES_MAX = 67_108_864;
 /**
- * Writers also wait while all large values not yet in the WAL, including those still stored, exceed
- * this fraction of `maxmemory`. Below it, a value has usually been written before it is evicted, so
- * its memory is free immediately.
+ * Writers also wait while all large values that are not yet in the WAL exceed this fraction of
+ * `maxmemory`. With this limit, a value is usually written before it is evicted, so eviction frees
+ * its memory immediately.
  */
 export const LOG_UNWRITTEN_PART = 1 / 8;
 /**
@@ -455,11 +462,9 @@ export const UNSYNCED_MS_MAX = 1000;
 export const HEAL_TRY_MS = 500;
 /** Bucket chains that a snapshot copies per lock acquisition: about 50 µs. */
 export const SNAPSHOT_CHAINS_PER_HOLD = 32;
-/**
- * The fields of a large hash that a snapshot copies per lock acquisition, and their approximate
- * bytes unless one field is larger.
- */
+/** The most fields of a large hash that a snapshot copies per lock acquisition. */
 export const SNAPSHOT_FIELDS_PER_HOLD = 64;
+/** The approximate limit on their size. A single field may be larger. */
 export const SNAPSHOT_BYTES_PER_HOLD = 262_144;
 /**
  * Keys that expired this recently are still included in a snapshot. A running batch judges expiry
@@ -467,7 +472,7 @@ export const SNAPSHOT_BYTES_PER_HOLD = 262_144;
  * existing key.
  */
 export const SNAPSHOT_EXPIRED_MS = 60_000;
-/** The payload of a snapshot frame, except for a single longer value. */
+/** The payload size of a snapshot frame. A frame with a single long value may be larger. */
 export const SNAPSHOT_FRAME_BYTES = 262_144;
 /**
  * A snapshot is taken when the WAL has this size and is this many percent larger than the last
@@ -477,7 +482,7 @@ export const COMPACT_BYTES_MIN = 104_857_600;
 export const COMPACT_PERCENT = 100;
 /** Effects that are loaded together, so that their cache misses overlap. */
 export const LOAD_GROUP = 64;
-/** A line of the WAL's text format: nearly the longest string that the runtime allows. */
+/** The longest line of the WAL's text format, which is nearly the runtime's longest string. */
 export const EFFECT_LINE_BYTES_MAX = 524_288_000;
 /**
  * The limit on the effects of one record that is read from text, because they are buffered in
@@ -491,8 +496,8 @@ export const TEXT_GROUP_BYTES_MAX = 1_073_741_824;
 export const HISTORY_SAMPLES = 900;
 export const HISTORY_SAMPLE_MS = 1000;
 /**
- * The time slice for a sample's estimates, and the pause between slices. 16 shards take about 10 ms
- * in total.
+ * The time slice for computing the per-second estimates, and the pause between slices. The
+ * estimates for 16 shards take about 10 ms in total.
  */
 export const SAMPLE_TURN_MS = 0.1;
 export const SAMPLE_REST_MS = 2;
@@ -500,16 +505,14 @@ export const SAMPLE_REST_MS = 2;
  * A worker's periodic tasks share a timer with this period. Its lateness is the event loop's lag.
  */
 export const TICK_MS = 100;
-/**
- * The number of namespaces whose lookups a worker counts, the number that are reported, and the
- * longest name.
- */
+/** The number of namespaces whose lookups a worker counts. */
 export const NAMESPACE_SLOTS = 128;
+/** The most namespaces that are reported. */
 export const NAMESPACES_REPORTED_MAX = 50;
 export const NAMESPACE_BYTES_MAX = 64;
 /**
- * Keys sampled per second to estimate keys and bytes by namespace. Up to this many, counts are
- * exact.
+ * The number of keys that are sampled per second to estimate the size of each namespace. The result
+ * is exact if the store has no more keys than this.
  */
 export const CENSUS_ENTRIES_PER_SAMPLE = 512;
 /** Keys per step, so that no shard is locked for more than about 50 µs. */
@@ -526,8 +529,8 @@ export const SHARED_CENSUS_BYTES = 32_760;
 /** Any command with at least this many arguments is timed individually. */
 export const ARGUMENTS_TIMED_ALONE = 65;
 /**
- * A command whose time depends only on its number of arguments is timed individually from this
- * many.
+ * A command whose cost depends only on its number of keys, such as MGET, is timed individually if
+ * it has at least this many arguments.
  */
 export const KEYS_TIMED_ALONE = 9;
 /**
@@ -546,8 +549,8 @@ export const SLICE_MS_MAX = 100;
 export const URING_ENTRIES = 512;
 export const EPOLL_EVENTS_MAX = 256;
 /**
- * Clients that are served before their replies are sent. It is below REPLY_CHUNKS_KEPT_MAX, so that
- * the pool suffices.
+ * The most clients that are served before their replies are sent. It is below
+ * REPLY_CHUNKS_KEPT_MAX, so that the pool has a reply buffer for each.
  */
 export const READS_PER_SUBMISSION_MAX = 56;
 /** Buffers and bytes of one vectored read or write. A value of 1 MiB fits with its header. */
@@ -560,7 +563,10 @@ export const SEND_ROUND_BYTES_MAX = 65_536;
  * reads.
  */
 export const SENDS_PER_TURN_MAX = 100;
-/** After a batch that took this long, the worker times each command of the next one. */
+/**
+ * If a batch takes this long, not counting commands that are expected to be slow, the worker times
+ * each command of the next batch individually.
+ */
 export const SLOW_BATCH_MS = 1;
 /** The arguments per slow log entry and the bytes per argument, as in Redis. */
 export const SLOW_LOG_ARGUMENTS_MAX = 32;
@@ -598,8 +604,8 @@ export const IN_PLACE_SYNC_MS_MAX = 0.5;
 // ---- what clients and commands may allocate -----------------------------------------------------
 
 /**
- * The bytes that a client may queue in MULTI. A worker's clients together may queue this much, or a
- * share of `maxmemory`.
+ * The most bytes that a client may queue in MULTI. All clients of a worker together may queue this
+ * much, or the worker's share of a quarter of `maxmemory` if that is more.
  */
 export const TRANSACTION_BYTES_MAX = 67_108_864;
 /** The approximate overhead of a queued command and of each argument. */
@@ -612,20 +618,20 @@ export const WATCHED_KEYS_MAX = 65_536;
 /** The heap that a watched key takes in addition to its name. */
 export const WATCH_BYTES = 640;
 /**
- * The memory limit of a worker's clients, which applies separately to watched keys, subscriptions
- * and the keys that they are blocked on. The worker's share of a quarter of `maxmemory` applies if
- * it is more.
+ * A worker has three memory limits for its clients' state: for watched keys, for subscriptions, and
+ * for the keys that clients are blocked on. Each is the worker's share of a quarter of `maxmemory`,
+ * but at least this much.
  */
 export const CLIENT_STATE_BYTES_MIN = 134_217_728;
 /**
  * The longest client name, library name or library version. The slow log and ACL LOG keep copies.
  */
 export const CLIENT_NAME_BYTES_MAX = 4096;
-/** The distinct keys with a value that SUNION, ZINTER and the other set operations read. */
+/** The most distinct existing keys that SUNION, ZINTER or another set operation may read. */
 export const SOURCE_KEYS_MAX = 262_144;
 /**
- * The members and bytes that ZUNION and BITOP read again because keys are repeated. Reaching either
- * limit takes a few seconds.
+ * If ZUNION or BITOP names a key several times, it reads the key each time. These are the limits on
+ * the members and bytes that are read repeatedly. Reaching either takes a few seconds.
  */
 export const REPEATED_MEMBERS_MAX = 20_000_000;
 export const REPEATED_BYTES_MAX = 2 ** 32;
@@ -639,7 +645,7 @@ export const SORTED_BYTES_MAX = 2 ** 30 - 1;
  * bytes, or this much if that is more.
  */
 export const SORTED_VALUES_BYTES_MIN = 268_435_456;
-/** The part of an argument that an error quotes. */
+/** The most bytes of an argument that an error message quotes. */
 export const QUOTED_ARGUMENT_BYTES_MAX = 1024;
 /**
  * The most bytes of rules in one ACL SETUSER, and the most selectors of one user. Each worker keeps
@@ -648,8 +654,8 @@ export const QUOTED_ARGUMENT_BYTES_MAX = 1024;
 export const ACL_RULES_BYTES_MAX = 4_194_304;
 export const ACL_SELECTORS_MAX = 1000;
 /**
- * The elements of one listpack, ziplist or intset in a DUMP payload, each of which becomes an
- * object. Redis writes hundreds.
+ * The most elements of one listpack, ziplist or intset in a DUMP payload. Each becomes a heap
+ * object. Redis writes only hundreds.
  */
 export const PACKED_ELEMENTS_MAX = 524_288;
 /**
@@ -665,8 +671,8 @@ export const SCRIPT_LOG_BYTES_MAX = 16_384;
 /** The total source size of the scripts that a worker keeps compiled. */
 export const SCRIPTS_COMPILED_BYTES_MAX = 16_777_216;
 /**
- * WAL space that EXEC waits for before locking, if its commands may store more than their
- * arguments. Anything beyond this is taken without waiting, or not at all.
+ * The extra WAL space that EXEC reserves before locking, if its commands may log more than their
+ * arguments. Under the locks, a command cannot wait for more space, and fails if there is none.
  */
 export const GROWTH_LOG_BYTES = 1_048_576;
 /**
@@ -712,7 +718,10 @@ export const SCRIPT_MEMORY_BYTES_KEPT_MAX = 33_554_432;
 export const SCRIPT_MS_MAX = 20_000;
 /** Compiled scripts per worker. Beyond this, scripts are compiled again when they are called. */
 export const SCRIPTS_COMPILED_MAX = 1_000;
-/** How long after its lease expires a client may still store the value. Models can take minutes. */
+/**
+ * How long after its lease has expired a client may still store the value. A model call can take
+ * minutes.
+ */
 export const LEASE_KEPT_MS = 600_000;
 /** The interval at which a worker removes old leases, while any exist. */
 export const LEASE_CLEANING_MS = 60_000;
@@ -723,7 +732,8 @@ export const LEASE_CLEANING_MS = 60_000;
 // well before any replica may claim the primary role, even if one clock runs 10 % faster.
 
 /**
- * A primary serves reads from memory for this long after first sending its last accepted record.
+ * The duration of a primary's lease, during which it serves reads from memory. It counts from when
+ * the primary first sent the last record that the replication log has accepted.
  */
 export const LEASE_MS = 2000;
 /**
@@ -747,8 +757,8 @@ export const SLOT_TRIES_MAX = 60;
 /** The longest that commands wait for a slot's handover. The migration then restarts. */
 export const SLOT_HOLD_MS_MAX = 2000;
 /**
- * A migration step takes this much data, within these numbers of slots. Each step scans the whole
- * store.
+ * The target size of one migration step, and the bounds on its number of slots. Steps are large,
+ * because each scans the whole store.
  */
 export const STEP_BYTES = 33_554_432;
 export const STEP_SLOTS_MIN = 1024;
@@ -760,8 +770,8 @@ export const COPY_BACKLOG_BYTES_MAX = 268_435_456;
 /** A backup whose client has read nothing for this long is discarded. */
 export const BACKUP_IDLE_MS_MAX = 60_000;
 /**
- * A node with seed data claims the primary role before the others, but waits this long to hear from
- * nodes with newer data.
+ * A node that starts with existing data (a seed) claims the primary role before the others. It
+ * first waits this long to hear from nodes with newer data.
  */
 export const SEED_CLAIM_MS = 1000;
 /**
@@ -770,8 +780,8 @@ export const SEED_CLAIM_MS = 1000;
  */
 export const BATCH_DELAY_MS = 40;
 /**
- * The longest that a primary delays a commit to collect the next writes of the clients that its
- * previous commit has answered.
+ * The longest that a primary delays a commit so that the clients answered by the previous commit
+ * can send their next writes and join this one.
  */
 export const REGROUP_MS_MAX = 4;
 /**
@@ -786,7 +796,10 @@ export const CLUSTER_COMPACT_BYTES_MIN = 16_777_216;
 export const CLUSTER_COMPACT_RECORDS_MIN = 50_000;
 /** How long a trim waits for replicas that have not read the records yet. */
 export const TRIM_DELAY_MS_MAX = 5000;
-/** How often a worker announces its clock, which bounds expiry on replicas. */
+/**
+ * How often a worker announces its current time to the cluster thread. Replicas do not expire keys
+ * beyond the announced time.
+ */
 export const CLOCK_ANNOUNCE_MS = 100;
 /** A replica delays its claim by this much for each replica that is ahead of it. */
 export const CLAIM_RANK_MS = 1000;
@@ -803,8 +816,8 @@ export const SILENT_MS = 2000;
 /** The interval between attempts to reach the replication log. */
 export const LOG_RETRY_MS = 200;
 /**
- * A node switches NATS servers after this long without a reply. A change of the stream's leader
- * takes as long.
+ * A node switches to another NATS server after this long without a reply. A shorter time would be
+ * reached whenever the stream elects a new leader.
  */
 export const LOG_SERVER_MS = 5000;
 /** How long an append may take before the same bytes are sent again. */
@@ -814,8 +827,8 @@ export const LOG_BEAT_MS = 500;
 /** The chunks of a snapshot that are uploaded concurrently. */
 export const SNAPSHOT_CHUNKS_IN_FLIGHT = 4;
 /**
- * The longest record of the replication log. It gives 3/4 of the throughput of records eight times
- * as large, at 1/8 of the latency.
+ * The longest record of the replication log. Compared with records eight times as large, this gives
+ * 3/4 of the throughput at 1/8 of the latency.
  */
 export const RECORD_BYTES_MAX = 524_288;
 /**
@@ -840,7 +853,9 @@ export const DOWN_MS = 10_000;
 export const NODE_TICK_MS = 50;
 /** The interval between attempts to load a group's state. */
 export const RELOAD_MS = 500;
-/** Replaying a short record takes as long as replaying this many bytes of a long record. */
+/**
+ * The fixed cost of replaying a record, expressed as the bytes that could be replayed in that time.
+ */
 export const RECORD_REPLAY_BYTES = 2048;
 /** The pause after a snapshot of the group could not be stored. */
 export const SNAPSHOT_RETRY_MS = 30_000;
@@ -871,8 +886,8 @@ export const JSON_PATH_MATCHES_MAX = 1_000_000;
 /** The longest regular expression in a JSONPath. Compiling it cannot be interrupted. */
 export const JSON_PATTERN_LENGTH_MAX = 1000;
 /**
- * The instructions of a compiled regular expression, with counted repetitions written out. Each
- * takes about 200 bytes.
+ * The most instructions of a compiled regular expression, with repetitions such as `{100}`
+ * expanded. Each takes about 200 bytes.
  */
 export const JSON_PATTERN_SIZE_MAX = 20_000;
 /**
@@ -893,8 +908,8 @@ export const JSON_COMMAND_STEPS_MAX = 100_000_000;
  */
 export const SEARCH_INDEXES_MAX = 128;
 /**
- * The characters of one document that an index accepts. They are split into words while the shard
- * is locked.
+ * The most characters of one document that an index accepts. They are limited because they are
+ * split into words while the shard is locked.
  */
 export const SEARCH_TEXT_LENGTH_MAX = 16_000_000;
 /** The open cursors per index, as in RediSearch. */

@@ -6,8 +6,8 @@ export const REPLY_OFF = 1;
 export const REPLY_SKIP = 2;
 
 /**
- * How cache rules treat a client's plain reads: they may wait for a lease, never wait, or are
- * exempt.
+ * How cache rules treat a client's ordinary reads. A read may wait for another client's lease
+ * (READ_MAY_WAIT), must not wait (READ_NO_WAIT), or ignores the rules (READ_PLAIN).
  */
 export const READ_MAY_WAIT = 0;
 export const READ_NO_WAIT = 1;
@@ -15,14 +15,15 @@ export const READ_PLAIN = 2;
 export type ReadMode = typeof READ_MAY_WAIT | typeof READ_NO_WAIT | typeof READ_PLAIN;
 
 /**
- * The IDs of a client as the holder of a stale key's lease: one for its connection, and one for its
- * user.
+ * The two IDs that can identify a client as the holder of a stale key's lease: the ID of its
+ * connection, and the ID of its user.
  */
 export type LeaseHolders = readonly [connection: number, user: number];
 
 /**
- * Consistency levels, as bits for what a reply waits for: a commit to the replication log, an
- * append sent after the command has run, and all replicas.
+ * The consistency levels, as bit masks of what a reply waits for. Bit 0 is the commit of the
+ * changes to the replication log. Bit 1 is an append that was sent after the command ran, which
+ * proves that the node is still the primary. Bit 2 is the acknowledgment of all replicas.
  */
 export const CONSISTENCY_ONE = 0;
 export const CONSISTENCY_QUORUM = 1;
@@ -35,11 +36,11 @@ export interface SessionConsistency {
   readonly running: number;
   /** The level of the command that starts next. */
   readonly upcoming: number;
-  /** Called when a command starts. Returns whether the following ones have the same level. */
+  /** Called when a command starts. Returns whether the following commands have the same level. */
   step(): boolean;
   /**
-   * Returns the combined levels of the commands since the last call, or the previous result if none
-   * ran.
+   * Returns the union of the levels of all commands since the last call. Returns the previous
+   * result if no command has run.
    */
   take(): number;
 }
@@ -69,11 +70,9 @@ export interface SessionTracking {
   isCaching: boolean;
   /** Whether the client is also notified of keys that it has not read. */
   readonly isBroadcast: boolean;
-  /**
-   * The ID of the client that receives the invalidations (0 for the tracking client itself), and
-   * whether that client has disconnected.
-   */
+  /** The ID of the client that receives the invalidations, or 0 for the tracking client itself. */
   readonly redirectId: number;
+  /** Whether the client with `redirectId` has disconnected. */
   readonly isBroken: boolean;
 }
 
@@ -102,7 +101,9 @@ export interface Session {
   readonly localAddress: string;
   readonly createdAtMs: number;
   lastCommandAtMs: number;
-  /** The commands that have run, including those of its transactions and scripts. */
+  /**
+   * The number of commands that have run, including those of the client's transactions and scripts.
+   */
   commandCount: number;
   /**
    * The last command's name in lower case, such as `get` or `client|list`. Empty before the first
@@ -111,10 +112,9 @@ export interface Session {
   lastCommand: string;
   /** The RESP version: 2 or 3. */
   protocolVersion: number;
-  /**
-   * The database's number in the store, as of the settings' `databaseVersion`. SWAPDB changes it.
-   */
+  /** The selected database's number in the store. It differs from `databaseNumber` after SWAPDB. */
   database: number;
+  /** The value of `Settings.databaseVersion` when `database` was last looked up. */
   databaseVersion: number;
   /** The number that the client selected: 0 to 15. */
   databaseNumber: number;
@@ -125,8 +125,9 @@ export interface Session {
   /** The user's permissions, or null if the user is unrestricted. */
   permissions: SessionPermissions | null;
   /**
-   * The version of the users that `permissions` reflects. The engine refreshes stale permissions.
-   * Infinity for internal sessions.
+   * The version of the ACL users from which `permissions` was derived. The engine refreshes the
+   * permissions when that version changes. Infinity for internal sessions, which are never
+   * refreshed.
    */
   permissionsVersion: number;
   name: string;
@@ -136,7 +137,7 @@ export interface Session {
   capabilities?: string;
   /** One of REPLY_ON, REPLY_OFF, REPLY_SKIP. */
   replyMode: number;
-  /** Set by CLIENT NO-TOUCH: the client's reads do not update the access clocks. */
+  /** Set by CLIENT NO-TOUCH: the client's reads do not update the keys' LRU or LFU data. */
   isNoTouch: boolean;
   /**
    * Set by CLIENT NO-EVICT, and only shown by CLIENT LIST. It has no effect, because a client is
@@ -170,7 +171,7 @@ export interface Session {
   readonly speaksJson: boolean;
   /** True for commands that another node forwards, which may have keys in several slots. */
   readonly isNode?: boolean;
-  /** True if the client's next command has another session, as with HTTP. */
+  /** True if the session lasts for only one request, as with HTTP. */
   readonly isOneRequest?: boolean;
   /** The lease holder IDs of a forwarded command's client, as the other node has computed them. */
   holders?: LeaseHolders;
@@ -186,8 +187,8 @@ export interface Session {
    */
   readsStrayKeys?: boolean;
   /**
-   * The latest time at which the client's commands count as running, which may be Infinity. Set by
-   * CLIENT REPLAY, and 0 or absent for an ordinary client.
+   * Set by CLIENT REPLAY: an upper bound, possibly Infinity, on the current time that the client's
+   * commands see. 0 or absent for an ordinary client.
    */
   replayAtMs?: number;
   /** The state of MULTI and WATCH, or null outside of MULTI while nothing is watched. */
@@ -202,11 +203,11 @@ export interface Session {
   /** Returns the buffered input and output bytes, for CLIENT LIST. */
   bufferedBytes(): { input: number; output: number };
   /**
-   * A promise while the worker's unread replies exceed their limit. It must be awaited before
-   * building a long reply.
+   * While the worker's unread replies exceed their limit, a promise that must be awaited before a
+   * long reply is built. Otherwise null.
    */
   readonly outputWait?: Promise<void> | null;
-  /** For CLIENT LIST. Only TCP connections have it. */
+  /** The traffic counters for CLIENT LIST. Only TCP connections have them. */
   readonly traffic?: SessionTraffic;
 }
 

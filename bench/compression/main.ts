@@ -21,8 +21,9 @@ import { RESULTS } from "./results.ts";
 
 const SIZES = [1024, 4096, 16_384, 49_152];
 const CONNECTIONS = 10;
-/** The number of distinct values per kind and size, and limits on the bytes and count of keys. */
+/** The number of distinct values per kind and size. */
 const VALUES = 250;
+/** The limits on the total size and the number of the stored keys. */
 const KEYS_BYTES = 24 * 1024 * 1024;
 const KEYS_MAX = 10_000;
 /** CPU time has a resolution of 10 ms, so each measurement is sized to take several hundred ms. */

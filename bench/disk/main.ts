@@ -201,7 +201,10 @@ async function compareRestarts(): Promise<void> {
   }
 }
 
-/** A block is a hit only if all earlier blocks of its prompt are. Like LMCache, the client asks with EXISTS first. */
+/**
+ * Replays a trace of prompts, which consist of cached blocks. A block is a hit only if all earlier
+ * blocks of its prompt are. Like LMCache, the client asks with EXISTS first.
+ */
 async function replayTrace(): Promise<void> {
   if (options.trace === undefined) return console.log("the trace is left out without --trace");
   const file = Deno.readFileSync(options.trace);

@@ -11,7 +11,7 @@ export interface ReadLoad extends Address {
   readonly pauseMs?: number;
 }
 
-/** Misses count only towards `missPart`. */
+/** The result of a read load. Misses are excluded from all figures except `missPart`. */
 export interface ReadResult {
   readonly perS: number;
   readonly p50Ms: number;

@@ -1,4 +1,5 @@
-// Starts the servers of `bench:disk`, and keeps their files out of the page cache, which would otherwise hold all the data.
+// Starts the servers of `bench:disk`, and keeps their files out of the page cache, which would
+// otherwise hold all the data.
 import fs from "node:fs";
 import { LIBC_PATHS } from "../../src/runtime/libc.ts";
 import { runtimeFlags } from "../../tools/build/runtime_flags.ts";

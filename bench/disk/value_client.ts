@@ -10,7 +10,10 @@ export interface Address {
   readonly protocol: Protocol;
 }
 
-/** Each value starts with its key, which every read checks. The rest cannot be compressed. */
+/**
+ * A client whose values start with their key, which every read checks. The rest of a value is
+ * incompressible.
+ */
 export class ValueClient implements Disposable {
   readonly #input: Buffer;
   #value: Buffer | null = null;

@@ -27,7 +27,10 @@ interface Workload {
   readonly name: string;
   readonly path: string;
   readonly body?: string;
-  /** The bare handler's equivalent path. If null, keys per second are compared with GET /get. */
+  /**
+   * The bare handler's equivalent path. If there is none, the route's keys per second are compared
+   * with those of GET /get.
+   */
   readonly barePath: string | null;
   readonly keysPerRequest: number;
 }

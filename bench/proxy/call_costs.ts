@@ -55,7 +55,10 @@ export async function measureDelays(model: MockModel, proxy: ProxyClient): Promi
   console.log(`delay added to a token, first client and 3 followers: ${added.join(", ")} ms`);
 }
 
-/** Returns, for each client, the median time from the model writing a token to reading it. */
+/**
+ * Returns, for each client, the median delay between the model writing a token and the client
+ * reading it.
+ */
 async function tokenDelaysMs(model: MockModel, url: string, clients: number): Promise<number[]> {
   const request = chat(`${++lastPrompt}`, { stream: true }), readers = [];
   model.calls = [];

@@ -26,7 +26,10 @@ const K = 10;
 const FIRST_QUERIES = 300;
 const WIDTHS = [10, 25, 50, 100, 200, 400, 800];
 const EXACT = "HYBRID_POLICY ADHOC_BF";
-/** Filters by the share of documents that pass. The fields `n` and `t` are uniform in 0 to 999. */
+/**
+ * Query filters, named by the share of documents that pass. The fields `n` and `t` are uniformly
+ * distributed from 0 to 999.
+ */
 const FILTERS = { "0.1 %": "@t:{0}", "1 %": "@n:[0 9]", "10 %": "@n:[0 99]", "50 %": "@n:[0 499]" };
 
 export async function measureVectors(options: VectorOptions): Promise<void> {

@@ -20,7 +20,8 @@ export interface CacheRule {
   persists: boolean;
   evicts: boolean;
   /**
-   * Whether clients share pooled connections. A connection that holds a lease may then wait too.
+   * Whether clients share pooled connections. If so, a read waits for a lease even on the
+   * connection that holds the lease, because it may come from another client.
    */
   isPooled: boolean;
 }

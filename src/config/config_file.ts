@@ -174,7 +174,8 @@ export function readLine(
 }
 
 /**
- * Returns the value's range in the text after the name, or null if free text makes it ambiguous.
+ * Returns the range of the value in `rest`, the text after the name. Returns null if the value is
+ * free text and it is unclear whether a quote or `#` belongs to it.
  */
 function valueOf(rest: string, isFree: boolean): { start: number; end: number } | null {
   // The second pattern accepts a quoted Windows path that ends with a backslash.

@@ -53,9 +53,9 @@ export function rewriteConfigFile(
 }
 
 /**
- * Replaces the `user` lines with `lines`, which are in the format of ACL LIST. An unchanged default
- * user is added only if the file defines it, so that `requirepass` stays in effect. `passwordHash`
- * is the hash of the password at startup.
+ * Replaces the `user` lines with `lines`, which are in the format of ACL LIST. The default user is
+ * left out if it is unchanged and the file does not define it, because its line would override
+ * `requirepass`. `passwordHash` is the hash of the password at startup.
  */
 export function rewriteUsers(
   text: string,
@@ -84,8 +84,8 @@ export function rewriteParameters(
 ): string {
   const list = (of: Settings, log: LogSettings | null) =>
     withRedisParameters(listParameters(of, config, config.maxmemoryBytes, log), of);
-  // The settings that a restarted server would have after reading the rewritten flags, but before
-  // applying these lines.
+  // Compare with the settings that a restarted server would have from the rewritten flags alone,
+  // without any parameter lines.
   const { clientOutputBytesMax } = settings;
   const restarted = list(
     new Settings(createSettingsMemory({ ...config, clientOutputBytesMax })),

@@ -25,7 +25,7 @@ export const TYPE_CHANGE_EVENTS: number = bitOf("c");
 export const MISS_EVENTS: number = bitOf("m");
 export const BY_KEY: number = bitOf("K");
 export const BY_EVENT: number = bitOf("E");
-/** The channels for events on hash fields, by what their names contain. */
+/** The channels for events on hash fields. Each constant says what the channel's name contains. */
 export const FIELDS_BY_KEY: number = bitOf("S");
 export const FIELDS_BY_EVENT: number = bitOf("T");
 export const FIELDS_BY_NAME: number = bitOf("I");
@@ -45,7 +45,7 @@ export const EVENT_CLASSES: LiveValue = {
     return bits;
   },
   write: (value) => {
-    // `A` also stands for the full list of earlier Redis versions, which lacks the class `a`.
+    // Print `A` even if the class `a` is missing, because earlier Redis versions do not have it.
     const bits = Number(value),
       isAll = ((bits | bitOf("a")) & ALL) === ALL,
       rest = isAll ? bits & ~ALL : bits;

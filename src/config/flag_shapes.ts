@@ -19,7 +19,9 @@ export interface Shape<Value> {
    * significant.
    */
   readonly isFree?: true;
-  /** Set for a comma-separated list. Repeating such a flag could mean to add or to replace. */
+  /**
+   * Set for a comma-separated list. Repeating such a flag is ambiguous: it could add or replace.
+   */
   readonly isList?: true;
 }
 

@@ -21,8 +21,8 @@ interface SpelledLine {
 const LETTERS: Readonly<Record<string, string>> = { p: "port" };
 
 /**
- * Matches dashes, name and value. A space may separate them, as in container manifests that pass
- * `--port 6380` as one argument.
+ * Matches a flag's dashes, name and value. The value follows `=` or a space, because container
+ * manifests may pass `--port 6380` as one argument.
  */
 const FLAG = /^([-\u2010-\u2015\u2212]+)([^=\s]+)(?:(?:=|\s+)(.*))?$/s;
 

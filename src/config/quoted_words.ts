@@ -26,8 +26,8 @@ export function unquote(quoted: string): string | null {
 }
 
 /**
- * Whether each backslash starts an escape that Redis writes for a path. If not, the text is a
- * Windows path.
+ * Whether every backslash starts an escape that Redis would write in a path: `\\`, `\"` or a
+ * non-ASCII `\xNN`. Any other backslash indicates a Windows path.
  */
 export function hasOnlyPathEscapes(quoted: string): boolean {
   return /^(?:[^\\]|\\[\\"]|\\x[89a-f][\da-f])*$/.test(quoted);

@@ -93,8 +93,9 @@ export function meaningOf(typed: string): Meaning | null {
 }
 
 /**
- * Returns the flags that a Redis config file implies through other values or Redis's defaults, each
- * with the line that causes it. `textOf` returns what the file sets explicitly.
+ * Returns the flags that a Redis config file sets indirectly, through other directives or through
+ * Redis's defaults. Each comes with the line that causes it. `textOf` returns a flag's explicit
+ * value in the file.
  */
 export function impliedSettings(
   parameters: readonly FileParameter[],

@@ -21,7 +21,7 @@ export interface ReservationRequest {
   /** True if the user gave no --maxmemory, so that it may be lowered. */
   readonly isDefault: boolean;
   readonly loadBytes: number;
-  /** The machine's memory if the system commits every reservation, or else null. */
+  /** The machine's memory if reserved pages count against a commit limit, otherwise null. */
   readonly committedFromBytes: number | null;
   bytesOf(reservation: Reservation): number;
   /** Returns whether the system would grant `bytes` and still leave the runtime its share. */
@@ -35,7 +35,10 @@ export interface ReservationRequest {
 const GROWTH_MAX = 2;
 /** A default maxmemory that does not fit shrinks in steps of this factor. */
 const SHRINK_FACTOR = 7 / 8;
-/** If reservations are committed, a default maxmemory takes at most this fraction of memory. */
+/**
+ * If reserved pages count against a commit limit, a default maxmemory may reserve at most this
+ * fraction of the machine's memory.
+ */
 const COMMITTED_PART = 1 / 2;
 
 /**
@@ -48,8 +51,8 @@ export function chooseReservation(
   const { maxmemoryBytes, committedFromBytes, bytesOf, isGranted } = request;
   const all = candidates(request);
   const share = (committedFromBytes ?? Infinity) * COMMITTED_PART;
-  // An explicit maxmemory is never lowered. A default one must fit the share of committed memory,
-  // not counting the reservation for the data files, which is no reason to lower it.
+  // An explicit maxmemory is never lowered. A default maxmemory must fit in `share`. The extra
+  // reservation for loading the data files is not counted, because it should not lower maxmemory.
   const isAcceptable = (each: Reservation) =>
     (!request.isDefault && each.isCompact) || each === all.at(-1) ||
     bytesOf({ ...each, loadBytes: 0 }) <= share;

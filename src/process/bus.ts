@@ -10,7 +10,9 @@ import { TOPIC } from "./topics.ts";
 const MAIN_QUESTIONS = ["rewrite-config", "shutdown", "snapshot", "cluster-request"] as const;
 export type MainQuestion = typeof MAIN_QUESTIONS[number];
 
-/** All request kinds. Every worker answers those that are not for the main thread. */
+/**
+ * All kinds of request. A `MainQuestion` goes to the main thread, and any other to every worker.
+ */
 export type BusKind =
   | MainQuestion
   | "client-list"

@@ -26,9 +26,9 @@ const HEAD = 32;
  */
 const SLEEPING = 48;
 
-/** A frame's form: which part of its message it holds. */
+/** The forms of a frame, which say what part of a message it holds. WHOLE is a complete message. */
 export const WHOLE = 0;
-/** More parts follow. */
+/** A part of a long message. More parts follow, up to a LAST_PART. */
 export const PART = 1;
 export const LAST_PART = 2;
 /** The message is cancelled, and its earlier parts must be discarded. */
@@ -89,7 +89,8 @@ export class Inbox {
     const words = this.#words, units = unitsOf(lengthBytes);
     let free = Atomics.load(words, FREE_UNITS);
     while (free >= units) {
-      // Leave the rest to waiting writers, so that small frames cannot starve large ones.
+      // While writers are waiting, keep the last half of the inbox for them, so that small frames
+      // cannot starve large ones.
       if (free < this.#halfUnits && Atomics.load(words, WAITERS) !== 0) return false;
       const seen = Atomics.compareExchange(words, FREE_UNITS, free, free - units);
       if (seen === free) return true;
@@ -192,7 +193,8 @@ export class Inbox {
     Atomics.add(words, WAITERS, 1);
     const epoch = Atomics.load(words, SPACE_EPOCH);
     const isFree = Atomics.load(words, FREE_UNITS) >= this.#halfUnits;
-    // Always await, so that `spaceFreed()` stores the promise before it is cleared below.
+    // Await even if there is space. Otherwise `#spaceFreed` would be cleared below before
+    // `spaceFreed()` has set it.
     await (isFree ? null : Atomics.waitAsync(words, SPACE_EPOCH, epoch, SPACE_POLL_MS).value);
     Atomics.sub(words, WAITERS, 1);
     this.#spaceFreed = null;

@@ -22,7 +22,10 @@ const DISK_FILES_PER_WORKER = 2;
  * copy of a descriptor that is being accepted.
  */
 const LOOP_FILES_PER_WORKER = 5;
-/** The largest shares of a low limit that go to HTTP and to lingering sockets. */
+/**
+ * If the open file limit is too low, HTTP connections and lingering sockets get at most these
+ * fractions of the available descriptors.
+ */
 const HTTP_PART = 1 / 8;
 const LINGERING_PART = 1 / 16;
 
@@ -90,8 +93,9 @@ export function findClientCapacity(
 }
 
 /**
- * Returns the highest limit up to `clientsMax` that CONFIG SET may set, with `connected` clients.
- * It probes beyond what startup did, so other threads may briefly find no free descriptor.
+ * Returns how many clients the open file limit allows, up to `clientsMax`, for CONFIG SET.
+ * `connected` is the current number of clients. This probes for more descriptors than startup did,
+ * so other threads may briefly find none free.
  */
 export function clientsAllowed(
   capacity: ClientCapacity,

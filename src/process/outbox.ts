@@ -45,8 +45,8 @@ export class Outbox {
   }
 
   /**
-   * Waits for space without holding any, and sends all but the last part of a long message. Returns
-   * false if `timeoutMs` passed before anything was sent.
+   * Waits until all targets have space, and reserves it. For a long message, also sends all parts
+   * except the last. Returns false if `timeoutMs` passed before anything was sent.
    */
   async prepare(
     targets: readonly number[],

@@ -12,7 +12,7 @@ export const HELD = 0xffff;
 /** The number of workers that the layout provides for, which is more than any server has. */
 const WORKERS_MAX = 256;
 
-// Int32 words.
+// The indexes of the int32 words at the start of the memory.
 const IS_SHARED = 0;
 const VERSION = 1;
 const OWN_GROUP = 2;
@@ -61,22 +61,24 @@ export class SlotRoutes {
     return this.#words[OWN_GROUP]!;
   }
 
-  /** The number of a group, NO_GROUP or HELD. */
+  /** Returns the number of the group that owns the slot, or NO_GROUP or HELD. */
   ownerOf(slot: number): number {
     return Atomics.load(this.#owners, slot);
   }
 
   /**
-   * Returns a number that stays the same for as long as this node sees every change of the slot's
-   * keys. It is NaN, and so equal to no other, unless this group serves the slot.
+   * Returns the slot's tenure: a number that changes whenever this node may have missed a change to
+   * the slot's keys. WATCH compares tenures. Returns NaN, which equals nothing, if this group does
+   * not serve the slot.
    */
   tenureOf(slot: number): number {
     return this.ownerOf(slot) === this.ownGroup ? Atomics.load(this.#tenures, slot) : NaN;
   }
 
   /**
-   * Has a 1 for each slot whose keys this node lists and counts; null for all slots. The store may
-   * also hold keys that are being imported, or that another group has already taken.
+   * An array with a 1 for each slot whose keys this node lists and counts, or null if that is all
+   * slots. The store may also hold keys that are being imported, or that another group has already
+   * taken.
    */
   get listedSlots(): Uint8Array | null {
     return this.isShared ? this.#isListed : null;
@@ -115,7 +117,10 @@ export class SlotRoutes {
     return this.#hasStrayKeys[slot] !== 0;
   }
 
-  /** `slots` has a 1 for each slot with stray keys. */
+  /**
+   * Publishes the number of stray keys, which are keys in slots of other groups. `slots` has a 1
+   * for each slot that has any.
+   */
   setStrayKeys(count: number, slots: Uint8Array): void {
     this.#hasStrayKeys.set(slots);
     Atomics.store(this.#words, STRAY_KEYS, count);
@@ -181,7 +186,10 @@ export class SlotRoutes {
     return isNew;
   }
 
-  /** Call before the store is reloaded, which skips changes. */
+  /**
+   * Changes the tenure of every slot. Call it before the store is reloaded, because a reload does
+   * not report individual changes.
+   */
   endTenures(): void {
     for (let slot = 0; slot < SLOTS; slot++) Atomics.add(this.#tenures, slot, 1);
   }

@@ -60,8 +60,8 @@ export interface SupervisorOptions {
 export const EXIT_ENVIRONMENT = 1;
 export const EXIT_BROKEN_INVARIANT = 70;
 /**
- * A worker counts as dead after this many checks, one a second, without a new heartbeat while the
- * process is idle.
+ * While the process is idle, a worker counts as dead after this many checks without a heartbeat.
+ * There is one check per second.
  */
 export const SILENT_CHECKS_MAX = 30;
 /**
@@ -71,8 +71,8 @@ export const SILENT_CHECKS_MAX = 30;
  */
 export const START_CHECKS_MAX = 600;
 /**
- * The limit on checks without a heartbeat while a worker runs commands, when it may be waiting for
- * space in the WAL.
+ * The limit on checks without a heartbeat while a worker runs commands. It is high, because a
+ * command may be waiting for space in the WAL.
  */
 export const RUNNING_CHECKS_MAX = 600;
 const CHECK_INTERVAL_MS = 1000;
@@ -205,7 +205,9 @@ export class Supervisor {
     }
   }
 
-  /** Has the first worker import an RDB file, once all have started. Call it before `loaded()`. */
+  /**
+   * Asks the first worker to import an RDB file, once all have started. Call it before `loaded()`.
+   */
   async importFile(path: string): Promise<ImportedMessage> {
     await this.#started.promise;
     this.#workers[0].postMessage({ type: "import", path });

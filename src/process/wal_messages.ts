@@ -17,7 +17,7 @@ export interface LogThreadStart {
   readonly messagesMemory: unknown;
   /** The ACL users, which a cluster replicates. */
   readonly usersMemory?: SharedArrayBuffer | undefined;
-  /** Whether the disk cache is on, and has the file of the last run. */
+  /** Whether the disk cache is on and has reopened the previous run's file. */
   readonly hasDiskValues?: boolean | undefined;
   /** The inboxes between the workers and the cluster thread. */
   readonly nodeInboxes: readonly SharedArrayBuffer[];

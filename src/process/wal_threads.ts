@@ -26,7 +26,7 @@ export interface LogThreadsOptions {
   readonly searchMemory: unknown;
   readonly messagesMemory: unknown;
   readonly usersMemory?: SharedArrayBuffer;
-  /** Whether the disk cache is on, and has the file of the last run. */
+  /** Whether the disk cache is on and has reopened the previous run's file. */
   readonly hasDiskValues?: boolean;
   readonly spawn: (name: "log" | "keeper") => LogThread;
   /** Whether the process can open the files that a new thread needs. */
@@ -39,10 +39,9 @@ export interface LogThreadsOptions {
   readonly showProgress: ((line: string) => void) | null;
 }
 
-/**
- * Loading progress is first reported after this long, and then at this interval without a terminal.
- */
+/** The delay before loading progress is first reported. */
 const REPORT_AFTER_MS = 1000;
+/** The interval between later reports, if there is no terminal. */
 const REPORT_EVERY_MS = 5000;
 /** The time allowed for writing the ring to disk at shutdown. */
 const STOP_MS_MAX = 30_000;

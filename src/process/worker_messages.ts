@@ -7,7 +7,7 @@ import { type LogRecord } from "./logger.ts";
 
 /** The connection limits that follow from the open file limit. */
 export interface ClientCapacity {
-  /** The configured limit, or less. */
+  /** The client limit: `--max-clients`, or less if there are too few descriptors. */
   readonly clientsMax: number;
   /** The number of clients for which descriptors were probed at startup. */
   readonly clientsTried: number;
@@ -15,7 +15,7 @@ export interface ClientCapacity {
   readonly httpMax: number;
   /** Sockets in a lingering close, per worker. */
   readonly lingeringMax: number;
-  /** The number of files that could be opened at startup if that was too few, else null. */
+  /** If too few files could be opened at startup, their number. Otherwise null. */
   readonly filesMax: number | null;
 }
 

@@ -6,7 +6,10 @@
 import { JSON_DEPTH_MAX } from "../bytes/json_syntax.ts";
 
 const UNSIGNED = 0, NEGATIVE = 1, BYTES = 2, TEXT = 3, ARRAY = 4, MAP = 5, TAG = 6, SIMPLE = 7;
-/** From this value on, the low five bits of a header give the size of its argument. */
+/**
+ * If the low five bits of a header are below this, they are its argument. Otherwise they give the
+ * size of the argument that follows.
+ */
 const SIZED = 24;
 const LITERALS: Readonly<Record<number, string>> = { 20: "false", 21: "true", 22: "null" };
 /** The text is encoded in pieces of this many characters, so that no long string is ever built. */

@@ -70,7 +70,7 @@ const SHAPES: Readonly<Record<number, string>> = {
   27: "x",
   28: "a",
 };
-/** Valkey 9 and later number their versions from here, and use types above 22 differently. */
+/** The first RDB version number of Valkey 9 and later, which use types above 22 differently. */
 const VERSION_VALKEY = 80;
 const VALKEY_TYPE_MAX = 22;
 /** Stream types. Redis 7.0 added metadata for streams and groups, and 7.2 for consumers. */
@@ -84,7 +84,8 @@ const ARRAY_FLOAT = 2;
 const decoder = new TextDecoder();
 
 /**
- * SHAPES, parsed into a number of leading bytes, the repeated parts, and the parts that occur once.
+ * SHAPES in parsed form: `bytes` to skip first, the parts to repeat for `each` element, and the
+ * parts that occur `once`.
  */
 const PARTS = Object.fromEntries(
   Object.entries(SHAPES).map(([type, shape]) => {
@@ -113,8 +114,9 @@ export class RdbFileReader {
   /** The number of bytes read from the file. */
   readBytes = 0;
 
-  /** Whether other data may follow the RDB data, as in an AOF. It then starts at `endBytes`. */
+  /** Whether other data may follow the RDB data, as in an AOF. */
   isPreamble = false;
+  /** The file offset at which such other data starts. */
   endBytes = 0;
 
   /** The string that `openText()` found. */

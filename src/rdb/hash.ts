@@ -226,8 +226,9 @@ class ListFields implements HashFields {
   }
 }
 
-/** The types that encode fields as separate strings, and those that pack them into one. */
+/** The types that encode each name and value as a separate string. */
 const TABLES: ReadonlySet<number> = new Set([TYPE_HASH, TYPE_HASH_EXPIRY, TYPE_HASH_TIMES]);
+/** The types that pack all fields into one string, each with its decoder. */
 const LISTS: ReadonlyMap<number, (bytes: Uint8Array) => Uint8Array[] | null> = new Map([
   [TYPE_HASH_ZIPLIST, ziplistElements],
   [TYPE_HASH_LISTPACK, listpackElements],

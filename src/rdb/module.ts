@@ -19,7 +19,10 @@ const VERSION_BITS = 10n;
 const PART_END = 0, PART_UNSIGNED = 2, PART_FLOAT = 3, PART_DOUBLE = 4, PART_STRING = 5;
 
 const JSON_NAME = "ReJSON-RL";
-/** RedisJSON 2.0 stores a document's text. Version 2 added an index name, and 8.8 stores CBOR. */
+/**
+ * RedisJSON's encoding versions: text with an index name, text alone (RedisJSON 2.0), and CBOR
+ * (RedisJSON 8.8).
+ */
 const JSON_WITH_INDEX = 2, JSON_TEXT = 3, JSON_CBOR = 4;
 const JSON_ID =
   [...JSON_NAME].reduce((id, letter) => id << 6n | BigInt(LETTERS.indexOf(letter)), 0n) <<

@@ -19,7 +19,8 @@ import { PACKED_ELEMENTS_MAX } from "../limits.ts";
 const TEXT_NAN = 253;
 
 /**
- * A payload may have one group, consumer or pending entry per this many bytes of its size limit.
+ * Limits the groups, consumers and pending entries of a payload: one is allowed for every this many
+ * bytes of the payload's size limit, and at least OBJECTS_MIN.
  */
 const OBJECT_BYTES = 64;
 const OBJECTS_MIN = 65_536;
@@ -78,8 +79,8 @@ export class RdbReader {
   }
 
   /**
-   * Rewinds to `at`. This lifts the limit, because the compressed strings have already been
-   * counted.
+   * Rewinds to `at`, and removes the decompression limit, because the strings that are read again
+   * have already been counted.
    */
   rewindTo(at: number): void {
     this.at = at;

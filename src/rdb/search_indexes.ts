@@ -15,7 +15,7 @@ const VERSION_INDEX_ALL = 24;
 const VERSION_VAMANA = 25;
 
 const HAS_STOPWORDS = 0x8, HAS_SYNONYMS = 0x100, IS_TEMPORARY = 0x200, IS_WIDE = 0x80;
-/** Options that apply if their bit is clear. */
+/** Index options that are set if their bit in the index's flags is 0. */
 const OMISSIONS = { NOOFFSETS: 0x1, NOFIELDS: 0x2, NOFREQS: 0x10, NOHL: 0x40 };
 const FIELD_TYPES = { TEXT: 1, NUMERIC: 2, GEO: 4, TAG: 8, VECTOR: 0x10, GEOSHAPE: 0x20 };
 const FIELD_OPTIONS = {
@@ -116,8 +116,8 @@ function readField(reader: ModuleReader): string[] {
 function readVector(reader: ModuleReader): string[] {
   const numbers = (count: number) => Array.from({ length: count }, () => reader.unsigned());
   const isOld = reader.version < VERSION_VAMANA;
-  // The algorithm follows the vector's size. A graph's algorithm is wrapped in a tiered index,
-  // which adds a threshold.
+  // The definition starts with two numbers: the vector's size and the algorithm. For a graph, that
+  // algorithm is "tiered", and two more numbers follow: the graph's algorithm and a threshold.
   const algorithm = numbers(2)[1] === FLAT ? FLAT : numbers(2)[0];
   const [type, dimensions, metric] = numbers(4);
   const words = [

@@ -7,7 +7,7 @@ import { checkPackedCount } from "./reader.ts";
 
 const HEADER_BYTES = 10;
 const END = 0xff;
-/** Marks a previous-element length that follows in four more bytes. */
+/** In place of the previous element's length, this byte means that four bytes of length follow. */
 const LONG_LENGTH = 0xfe;
 const LONG_TEXT = 0x80;
 /** The size of an integer, by its encoding byte. */

@@ -16,13 +16,13 @@ export interface ThreadHeap {
 }
 
 const MIB = 2 ** 20;
-/** The heap growth that triggers a collection, in a quiet thread and in any thread. */
+/** The heap growth that triggers a collection: a little in a quiet thread, more in a busy one. */
 const QUIET_GROWTH_BYTES = 6 * MIB, BUSY_GROWTH_BYTES = 96 * MIB;
 /** A quiet thread also collects after this many clients have left. */
 const CLIENTS_LEFT_MIN = 200;
 /**
- * A thread is quiet if it runs fewer commands than this in QUIET_MS. Pools of buffers have been
- * trimmed by then.
+ * A thread is quiet if it runs fewer than QUIET_COMMANDS_MAX commands in QUIET_MS. That period is
+ * long enough for the buffer pools to have released their unused buffers.
  */
 const QUIET_COMMANDS_MAX = 300, QUIET_MS = 3000;
 
@@ -34,11 +34,14 @@ export class HeapRelease {
   #periodCommands = 0;
   #clientsPeak = 0;
   #baselineBytes: number;
-  /** The lowest baseline so far. */
+  /**
+   * The lowest value that `#baselineBytes`, the heap size from which growth is measured, has had.
+   */
   #floorBytes: number;
   /**
-   * Objects that survive a collection may become garbage later, without any heap growth. A quiet
-   * thread above `#floorBytes` therefore collects again, doubling the interval each time.
+   * The delay after which a quiet thread collects again if its heap is still above `#floorBytes`.
+   * It doubles each time. Repeating is needed because surviving objects can become garbage without
+   * any heap growth.
    */
   #repeatAfterMs = Infinity;
   #collectedAtMs = 0;

@@ -42,7 +42,7 @@ const SYMBOLS = {
   malloc_trim: { parameters: [SIZE], result: INT },
   errnoAddress: { name: "__errno_location", parameters: [], result: LONG },
   copyFrom: { name: "memcpy", parameters: [BUFFER, LONG, SIZE], result: "void" },
-  /** Returns its first argument, which is how the address of a buffer is found. */
+  /** Used to get a buffer's address, because memmove returns its first argument. */
   memmove: { parameters: [BUFFER, BUFFER, SIZE], result: LONG },
   // glibc has no wrappers for these. The first argument is the number of the system call.
   io_uring_setup: { name: "syscall", parameters: [INT, INT, BUFFER], result: INT },

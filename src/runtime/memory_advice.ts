@@ -2,7 +2,10 @@
 import { addressOf, type Libc } from "./libc.ts";
 
 const MADV_DONTNEED = 4, MADV_HUGEPAGE = 14, MADV_NOHUGEPAGE = 15;
-/** With larger base pages, as on some arm64 kernels, a huge page has 32 or 512 MiB instead of 2. */
+/**
+ * Huge pages are used only with this base page size. With larger base pages, as on some arm64
+ * kernels, a huge page has 32 or 512 MiB instead of 2.
+ */
 const HUGE_PAGES_BASE_BYTES = 4096;
 
 /**

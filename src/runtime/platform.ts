@@ -15,7 +15,7 @@ export interface Platform {
    */
   readonly hasReusePort: boolean;
   readonly hasUnixSockets: boolean;
-  /** The system calls and structures that `libc.ts` assumes. */
+  /** Whether the system has the calls and structures that `libc.ts` assumes. */
   readonly hasLinuxSystemCalls: boolean;
   /** A handle must be open for writing to be synced, even that of a directory. */
   readonly syncNeedsWriteAccess: boolean;

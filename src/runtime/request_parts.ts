@@ -31,8 +31,8 @@ export function wholeText(request: Request, lengthBytes: number): string | null 
   const inner = (request as unknown as Opaque)[INNER];
   const text = inner?.consumeTextBody?.() ?? null;
   if (text === null || !text.includes(REPLACEMENT)) return text;
-  // U+FFFD is either genuine or replaces an invalid sequence, which is usually shorter than the
-  // three bytes of U+FFFD.
+  // U+FFFD may be in the original, or may replace an invalid sequence. A replacement usually
+  // changes the encoded length, because U+FFFD takes three bytes.
   return encoder.encode(text).length === lengthBytes ? text : "";
 }
 

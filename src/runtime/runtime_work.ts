@@ -17,7 +17,7 @@ interface WakeWord {
 export const runtimeWork = {
   /** The runtime has started or finished an operation since the loop last cleared this. */
   isNoted: false,
-  /** Promises that only the runtime can settle. */
+  /** The number of pending promises that only the runtime can settle. */
   awaitedCount: 0,
   /** The words on which this thread sleeps now. */
   wakeWords: new Set<WakeWord>(),
@@ -28,7 +28,7 @@ export function noteRuntimeWork(): void {
   runtimeWork.isNoted = true;
 }
 
-/** Keeps the runtime's loop in charge until `promise` settles. */
+/** Awaits `promise`, and keeps the native loop from blocking the thread meanwhile. */
 export async function awaitInRuntime<Value>(promise: Promise<Value>): Promise<Value> {
   runtimeWork.awaitedCount++;
   try {
@@ -57,8 +57,8 @@ export function wakeSleeper(words: Int32Array, index: number): void {
 }
 
 /**
- * Makes `wakeSleeper()` also signal this eventfd, or no eventfd for 0. Returns false if a wake-up
- * is already on its way.
+ * Sets the eventfd that `wakeSleeper()` signals in addition to the word. 0 means none. Returns
+ * false if a wake-up is already on its way.
  */
 export function redirectWakeUps(eventFd: number): boolean {
   let isAsleep = true;

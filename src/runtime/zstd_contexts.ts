@@ -20,9 +20,15 @@ export function zlib(): Zlib {
 /** As in `zlib.constants`. */
 const ZSTD_E_END = 2;
 const ZSTD_C_COMPRESSION_LEVEL = 100;
-/** The default level 3 takes twice the time at 1 KiB, and saves only 0 to 3 % of the input. */
+/**
+ * Compression level 1. The default level 3 takes twice the time at 1 KiB, and saves only another 0
+ * to 3 % of the input.
+ */
 const PARAMS = { [ZSTD_C_COMPRESSION_LEVEL]: 1 };
-/** Calls per value. A zstd block holds 128 KiB, more than the longest compressed value. */
+/**
+ * The most zstd calls for one value. Few are needed, because a zstd block holds 128 KiB, which is
+ * more than the longest value that is compressed.
+ */
 const CALLS_MAX = 8;
 /** Test input for checking that the handles behave as expected. */
 const PROBE = new TextEncoder().encode("mayfly ".repeat(40));

@@ -21,7 +21,8 @@ export class AuthThrottle {
     this.counters[COUNTER.passwordFailures]++;
     const nowMs = this.readMs();
     this.#nextAtMs = Math.max(this.#nextAtMs + STEP_MS, nowMs + PASSWORD_WAIT_MS_MIN);
-    // Cap the schedule too, so that it recovers quickly after a burst.
+    // Cap the stored time and not just the delay, so that delays return to normal soon after a
+    // burst.
     this.#nextAtMs = Math.min(this.#nextAtMs, nowMs + PASSWORD_WAIT_MS_MAX);
     return this.#nextAtMs - nowMs;
   }

@@ -16,7 +16,7 @@ import type { QueuePool } from "./tcp/output_queue.ts";
 export class ReplyChunkPool implements QueuePool {
   readonly #short: Chunk[] = [];
   readonly #large: Chunk[] = [];
-  /** The number of large chunks that have been unused since `trim()`. */
+  /** The number of large chunks that have been unused since the last `trim()`. */
   #largeSpare = 0;
   /**
    * Small chunks for short queued replies, one per client. Under `--fsync always` every reply is
@@ -89,8 +89,8 @@ export class ReplyChunkPool implements QueuePool {
   }
 
   /**
-   * Frees a large chunk now, because a garbage collection triggered by this memory would cost more
-   * than the long reply did.
+   * Frees a large chunk explicitly. Left as garbage, it could trigger a collection that costs more
+   * than its reply did. A fast-copy chunk cannot be freed, and returns to the pool.
    */
   #free(chunk: Chunk): void {
     if (isFastCopy(chunk.bytes)) this.#large.push(chunk);

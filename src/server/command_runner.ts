@@ -178,7 +178,8 @@ export class CommandRunner {
     gate.begin();
     if (gate.judge(session) !== null) return UNSURE;
     const found = engine.single.look(session, url, from);
-    // The value may come from a write that is not yet synced, so use the full path, which waits.
+    // If the value may come from a write that is not yet synced, return UNSURE. The caller then
+    // runs an ordinary GET, which waits for the sync.
     return found === REJECTED || gate.judge(session) === null ? found : UNSURE;
   }
 
@@ -226,8 +227,8 @@ export class CommandRunner {
         return this.#continueAfter(turn, () => {}, session, commands, from, writer);
       }
       this.#fill(commands, from);
-      // Do not let a coalesced read wait, because a later batch may hold the write that it would
-      // wait for.
+      // If more commands follow this batch, do not let a coalesced read wait. One of those commands
+      // may be the write that it would wait for.
       if (from + batch.commandCount < commands.length) session.readDeadlineMs = -1;
       const { outcome, next, wait, writeReply } = engine.run(session, batch, 0, writer, writer);
       from += next;

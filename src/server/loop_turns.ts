@@ -19,7 +19,10 @@ export interface Turns {
 export class LoopTurns implements Turns {
   #endedAtMs = -Infinity;
   #running: Promise<void> | null = null;
-  /** Opened on first use. Null before that, and if there is no loopback address. */
+  /**
+   * The socket to which we send. It is opened on first use, and stays null without a loopback
+   * address.
+   */
   #socket: Deno.DatagramConn | null = null;
   readonly #buffer = new Uint8Array(BYTE.length);
 
@@ -44,8 +47,8 @@ export class LoopTurns implements Turns {
   async #turn(): Promise<void> {
     try {
       const socket = this.#socket ??= openDatagrams();
-      // Receive before sending, or the read would complete without a poll. A stray datagram only
-      // makes one yield ineffective.
+      // Start the receive before the send. Otherwise it would complete at once, without the event
+      // loop polling. A stray datagram is harmless, because it only makes one yield ineffective.
       const received = socket.receive(this.#buffer);
       // If the send fails, this promise is never awaited.
       received.catch(() => {});

@@ -68,7 +68,7 @@ export interface CommandTotals {
   readonly failed: number;
   /** Calls that were not allowed to run. */
   readonly rejected: number;
-  /** The mean of the calls that were timed. */
+  /** The mean duration of the calls that were timed. */
   readonly meanNs: number;
 }
 
@@ -85,7 +85,7 @@ export class CommandMetrics {
     const at = command * SCALARS;
     const calls = this.#sum(at + CALLS), rejected = this.#sum(at + REJECTED);
     if (calls <= 0 && rejected === 0) return null;
-    // A call that was rejected while it ran may have been timed.
+    // Ignore times without calls. They come from calls that were timed and then rejected.
     const timed = calls <= 0 ? 0 : this.#sum(at + TIMED);
     const meanNs = timed === 0 ? 0 : this.#sum(at + SUM_NS) / timed;
     return { calls: Math.max(0, calls), failed: this.#sum(at + FAILED), rejected, meanNs };

@@ -41,10 +41,12 @@ function* countAll(store: Store, nowMs: number): Work<ForecastCounts> {
 }
 
 /**
- * Estimates how many keys and bytes expire within each horizon, exactly if there are few keys. Each
- * shard's buckets are divided into parts, because buckets that linear hashing has split hold half
- * as many keys as the others. Each part is sampled from the fraction `startPart` on. Yields every
- * few tens of microseconds.
+ * Estimates how many keys and bytes expire within each horizon. The result is exact if there are
+ * few keys. Yields every few tens of microseconds.
+ *
+ * Buckets that linear hashing has split hold half as many keys as the others. Each shard's buckets
+ * are therefore divided into parts, and each part is sampled from the relative position `startPart`
+ * (0 to 1) on.
  */
 export function* forecastInSteps(
   store: Store,

@@ -23,7 +23,8 @@ export function keepCommands(
   const argFrom = commandArg[first], argTo = commandArg[last + 1];
   const start = argStart[argFrom], end = argEnd[argTo - 1];
   const isStaged = batch.stagedArg >= argFrom && batch.stagedArg < argTo;
-  // The arguments of a script's call are scattered in the interpreter's memory.
+  // Copy the arguments one by one unless they form one short range. Those of a script's call, for
+  // example, are scattered in the interpreter's memory.
   if (commands.length === 1 || isStaged || end - start > BYTES_KEPT_MAX * commands.length) {
     const cut = Array.from(commands, (command, i) => slowArguments(batch, command, secretsOf(i)));
     return (index) => cut[index];

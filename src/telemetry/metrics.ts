@@ -53,7 +53,7 @@ const CELLS = COUNTER_CELLS + BUCKETS + 8;
 const SUM_NS = COUNTER_CELLS + BUCKETS;
 const TIMED = SUM_NS + 1;
 
-/** The process-wide words. They are followed by each worker's number of MONITOR clients. */
+/** The indexes of the process-wide words. Each worker's number of MONITOR clients follows them. */
 const MONITORS = 0;
 const SLOW_LOG_NUMBER = 1;
 const USED_PEAK_KIB = 2;
@@ -170,7 +170,9 @@ export class WorkerMetrics {
     histogram[TIMED - COUNTER_CELLS] += count * weight;
   }
 
-  /** The MONITOR clients of all workers. The load is not atomic, because each batch reads it. */
+  /**
+   * The number of MONITOR clients of all workers. It is a plain load, because each batch reads it.
+   */
   get monitors(): number {
     return this.#process[MONITORS];
   }
@@ -213,7 +215,7 @@ export class Metrics {
     return this.#cells[workerIndex * CELLS + COUNTER[name]];
   }
 
-  /** Connections in MONITOR mode. */
+  /** The number of connections in MONITOR mode. */
   get monitors(): number {
     return Atomics.load(this.#process, MONITORS);
   }

@@ -13,8 +13,8 @@ const WORDS = 2;
 const HITS = 0;
 const MISSES = 1;
 /**
- * The slot's lookups, including those inherited from earlier names. A new name replaces the slot
- * with the fewest.
+ * The cell with the slot's total lookups, including those of its earlier names. A new name takes
+ * the slot with the lowest total.
  */
 const SEEN = 2;
 /** The number of values computed under a lease, and their total time. */
@@ -175,7 +175,7 @@ export interface NamespaceLookups {
   readonly misses: number;
   /** The mean time to compute a value under a lease, or 0 if none was. */
   readonly computeMs: number;
-  /** The following are exact counts. */
+  /** The number of values computed under a lease. This count and those below are exact. */
   readonly computed: number;
   readonly staleHits: number;
   readonly coalesced: number;

@@ -12,13 +12,13 @@ export interface NamespaceNumbers {
   readonly misses: number;
   readonly keys: number;
   readonly bytes: number;
-  /** The mean time to compute a value under a lease, and that time multiplied by the hits. */
+  /** The mean time to compute a value under a lease. */
   readonly computeS: number;
+  /** The time that the cache has saved: `computeS` for each hit. */
   readonly savedS: number;
-  /**
-   * The number of values stored under a lease, and the namespace's hits if it has any such values.
-   */
+  /** The number of values that were stored under a lease. */
   readonly modelCalls: number;
+  /** The number of hits, or 0 if `modelCalls` is 0. */
   readonly savedCalls: number;
   /** Running leases, and the clients that wait for them. */
   readonly leases: number;

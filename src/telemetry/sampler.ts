@@ -55,7 +55,7 @@ export function startSampling(
   const pause = () => new Promise((resolve) => pauseTimer = setTimeout(resolve, SAMPLE_REST_MS));
   const timer = setInterval(async () => {
     history.add(sampler.take(nowMs()));
-    // With many shards an estimate takes longer than the interval, and is then made less often.
+    // With many shards, an estimate can take longer than the interval. Do not start a second one.
     if (isEstimating) return;
     isEstimating = true;
     await pause();
@@ -113,7 +113,10 @@ export class Sampler {
     };
   }
 
-  /** Returns the upper edge of the longest fsync's bucket, which is at most twice its duration. */
+  /**
+   * Returns the longest fsync since the last call, rounded up to the edge of its histogram bucket.
+   * That overestimates it by a factor of at most two.
+   */
   #longestSyncUs(): number {
     const before = this.#syncTimes, times = this.services.ring?.syncTimes() ?? NO_TIMES;
     const longest = times.findLastIndex((count, i) => count > (before[i] ?? 0));

@@ -67,7 +67,7 @@ export class SlowLog {
       this.#first = 0;
       this.#count = this.#groups.reduce((sum, group) => sum + group!.count, 0);
     }
-    // A group's IDs are reserved atomically, so all or none are below `before`.
+    // A group's IDs are reserved in one step, so either all of them are below `before` or none is.
     const known = resets ? [] : groups.filter(({ firstNumber }) => firstNumber < before);
     const count = Math.min(this.entriesMax(), known.reduce((sum, group) => sum + group.count, 0));
     const entries: SlowEntry[] = [], wanted = Math.min(newest, count);
@@ -81,8 +81,8 @@ export class SlowLog {
   }
 
   /**
-   * Drops the oldest groups. It keeps one entry more than is shown, because the requesting command
-   * may be the newest.
+   * Drops the oldest groups. Keeps one entry more than `entriesMax`, because the newest entry may
+   * be the SLOWLOG command itself, which its own reply omits.
    */
   #dropOldest(): void {
     const entriesMax = this.entriesMax(), groups = this.#groups;

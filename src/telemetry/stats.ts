@@ -35,7 +35,8 @@ export function latencyStats(latency: Latency) {
     p95_latency_us: round(latency.percentileUs(0.95)),
     p99_latency_us: round(p99Us),
     p50_less_than_1ms: p50Us < 1000,
-    // A percentile is the middle of a bucket, so this starts at the next bucket.
+    // The percentile is the middle of a bucket. The factor 1.001 excludes that bucket from the
+    // count.
     p99_tail_events: latency.timed === 0 ? 0 : latency.countBetween(p99Us / 1000 * 1.001, Infinity),
     histogram,
   };

@@ -29,8 +29,9 @@ export class TtlCensus {
   }
 
   /**
-   * Samples each part of each shard's index, from the fraction `start` of the part on. The result
-   * is exact if few keys have TTLs.
+   * Updates the estimates from a sample. Each shard's buckets are divided into equal ranges, and
+   * each range is sampled from the relative position `start` (0 to 1) on. The result is exact if
+   * few keys have TTLs.
    */
   *update(store: Store, nowMs: number, start: number): Generator<void> {
     const [keys, sumMs, hashes] = [0, 1, 2].map(() => new Float64Array(DATABASE_COUNT));

@@ -95,8 +95,8 @@ export interface EffectSink {
   /** Adds a sorted set member with its score. */
   memberScore(view: DataView, start: number, end: number, score: number): void;
   /**
-   * Adds a stream row with an ASCII name and the contents `bytes[0..end)`. For a range, these are
-   * the names of its first and last row.
+   * Adds a stream row with an ASCII name and the contents `bytes[0..end)`. To add a range of rows,
+   * pass the first row's name as `name`, and the last row's name as the contents.
    */
   streamRow(name: string, bytes: Uint8Array, end: number): void;
   /** Like `streamRow()`, with the name in `name[0..nameEnd)`. */
@@ -132,8 +132,8 @@ export interface EffectLog extends EffectSink {
    */
   admit(boundBytes: number, nowMs: number, referredBytes?: number): boolean;
   /**
-   * Returns whether `boundBytes` can be logged now, in addition to the pending effects and to
-   * `keptBytes` for a later record.
+   * Returns whether there is WAL space now for `boundBytes` more. The pending effects keep their
+   * space, and so do `keptBytes`, which the caller needs for a later record.
    */
   admitAdditional(keptBytes: number, boundBytes: number, nowMs: number): boolean;
   /**
@@ -143,12 +143,16 @@ export interface EffectLog extends EffectSink {
   admitHeld(boundBytes: number): boolean;
   /**
    * Collects all effects until `publish()` in one record, for a transaction or script. Call it
-   * before each command. `keptBytes` bounds the bytes that this command and the later ones will
-   * log, not counting the bytes that they request through `admitHeld()` and `hasSpaceFor()`.
-   * Returns false if the record is full, so that no further write may run.
+   * before each command. Returns false if the record is full, so that no further write may run.
+   *
+   * `keptBytes` is an upper bound on what this command and the later ones will log. It excludes
+   * space that they request themselves, through `admitHeld()` or `hasSpaceFor()`.
    */
   beginAtomic(keptBytes: number): boolean;
-  /** Whether an eviction can be logged in addition to `keptBytes` for the running command. */
+  /**
+   * Returns whether there is WAL space for an eviction of up to `boundBytes`, without using the
+   * `keptBytes` that the running command needs.
+   */
   admitEviction(keptBytes: number, boundBytes: number, nowMs: number): boolean;
   waitForSpace(): Promise<void>;
   /**

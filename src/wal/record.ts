@@ -7,7 +7,7 @@
 // can publish a record by storing that word. `effect_kinds.ts` lists the effects.
 
 export const RECORD_HEADER_BYTES = 8;
-/** The low half of a header's first word. The word's high half is the length's low 16 bits. */
+/** The constant low 16 bits of a header's first word. Its high 16 bits hold part of the length. */
 const RECORD_WORD = 0x47d6;
 /**
  * Like RECORD_WORD, for a record that refers to blocks in the store. It occurs only in the ring.
@@ -25,7 +25,7 @@ export const ARRAY_0 = 0x90, ARRAY_6 = 0x96, ARRAY_7 = 0x97, ARRAY_16 = 0xdc, AR
 export const BIN_8 = 0xc4, BIN_16 = 0xc5, BIN_32 = 0xc6;
 export const UINT_32 = 0xce, UINT_64 = 0xcf, FLOAT_64 = 0xcb;
 export const MINUS_ONE = 0xff;
-/** The weight of the upper word of a 64-bit time. */
+/** The factor of the upper 32 bits of a 64-bit time. */
 export const HIGH_WORD = 2 ** 32;
 
 export function recordFirstWord(lengthBytes: number, hasParts: boolean): number {

@@ -26,8 +26,8 @@ const REASON_BYTES_MAX = 200;
 const TAIL = 0;
 const CREDIT = 16;
 /**
- * KiB that are not in the ring but will reach the WAL: blocks that records refer to, and
- * reservations for them.
+ * The KiB that will be written to the WAL but are not in the ring: large values that records refer
+ * to, and the space reserved for such values.
  */
 const REFERRED_KIB = 17;
 /**
@@ -156,10 +156,10 @@ export class Ring extends WalState {
 
   /**
    * Whether the disk has space for all waiting bytes. A producer checks this after taking credit,
-   * and returns the credit if not.
+   * and gives the credit back if there is no space.
    */
   get hasSpace(): boolean {
-    // Read in this order, so that bytes written meanwhile are counted twice rather than missed.
+    // Read `waitingBytes` first, so that bytes written meanwhile are counted twice, never missed.
     const waitingBytes = this.waitingBytes, bytesMax = this.number("bytesMax");
     return bytesMax === 0 || this.number("bytes") + waitingBytes <= bytesMax;
   }
@@ -189,8 +189,8 @@ export class Ring extends WalState {
   setSpace(bytesMax: number): void {
     const hasRisen = bytesMax > this.number("bytesMax");
     this.setNumber("bytesMax", Math.max(1, bytesMax));
-    // A memory barrier. A producer that has not seen the new limit has already taken its credit or
-    // reservation, so `hasSpace` counts it from here on.
+    // This addition is only a memory barrier. After it, a producer either sees the new limit, or
+    // has already taken its credit, which `hasSpace` then counts.
     Atomics.add(this.words, REFERRED_KIB, 0);
     if (hasRisen && Atomics.load(this.words, CREDIT_WAITERS) !== 0) this.#wakeCreditWaiters();
   }
@@ -297,8 +297,8 @@ export class Ring extends WalState {
   }
 
   /**
-   * Appends an empty record as a marker. Once the marker is synced, a sync has completed since this
-   * call. If the ring is full, the records already in it serve as the marker.
+   * Appends an empty record, so that the caller can wait for a sync that ends after this call. If
+   * the ring is full, nothing is appended, because its records need such a sync anyway.
    */
   mark(): void {
     if (this.takeCredit(1)) this.append(NO_BYTES, NO_VIEW, 0, false);

@@ -12,11 +12,9 @@ export const CONTROL_BYTES = 2048;
 
 /** The word that the WAL thread sleeps on. It is incremented for each wake-up. */
 export const WAKE = 48;
-/**
- * The holder of the writer role, then the current segment: its serial number, whether it is open,
- * and its file ID.
- */
+/** The index of the word that says which thread holds the writer role. */
 const ROLE = 52;
+/** The indexes of the current segment's serial number, its open flag, and its file ID. */
 const SEGMENT_SERIAL = 53;
 const SEGMENT_OPEN = 54;
 const SEGMENT_ID = 56;
@@ -24,13 +22,13 @@ const FSYNC = 64;
 const INTERVAL_MS = 65;
 const REQUESTS = 66;
 const DONE = 72;
-/** The words that coordinate the parallel loading of a snapshot. */
+/** The index of the first of the words that coordinate the parallel loading of a snapshot. */
 const PARALLEL_LOAD = 80;
-// The LOG_NUMBER values, as float64, starting at word 96.
+// The float64 index of the LOG_NUMBER values, which start at word 96.
 const NUMBERS = 96 / 2;
 /**
- * A float64 histogram of sync times, with buckets up to 2^10 ns, 2^11 ns and so on. The last bucket
- * is unbounded.
+ * The float64 index of the histogram of sync times. Its buckets end at 2^10 ns, 2^11 ns and so on,
+ * and the last is unbounded.
  */
 const SYNC_TIMES = 1024 / 8;
 export const SYNC_TIME_EXPONENT_MIN = 10;
@@ -99,8 +97,9 @@ const LOG_NUMBER = {
   isReopened: 26,
   /** The size of the current segment. `sizeBytes` is the size of all other segments. */
   segmentBytes: 27,
-  /** The records written since startup, and the bytes written but not yet synced. */
+  /** The number of records written since startup. */
   groups: 28,
+  /** The bytes that are written but not yet synced. */
   unsyncedBytes: 29,
   /**
    * A snapshot starts when the WAL has reached this size and is this many percent larger than the

@@ -38,7 +38,7 @@ export function junitTotals(run: TestRun): TestTotals {
   const passed = counted.filter((one) => one.outcome === "passed").length;
   const failedCount = counted.filter((one) => one.outcome === "failed").length;
   const skipped = counted.filter((one) => one.outcome === "skipped")
-    // The report also marks filtered-out tests as skipped, but the output does not list them.
+    // The report also marks filtered-out tests as skipped. Count only those that the output lists.
     .filter((one) => !run.filtered || run.stdout.includes(`${one.name} ... ignored`))
     .map((one) => `${one.file}: ${one.name}`);
 

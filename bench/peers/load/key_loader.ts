@@ -5,7 +5,8 @@ import { openSocket } from "./load_connection.ts";
 import { ReplyScanner } from "../../../src/cli/client/reply_scanner.ts";
 import { keyPicker, keyText, type Protocol, RequestWriter, valueText } from "./requests.ts";
 
-// A batch's replies fit the socket buffers, so writing it all before reading cannot deadlock.
+// A batch is small enough for its replies to fit the socket buffers, so writing all of it before
+// reading cannot deadlock.
 const BATCH_REQUESTS = 500;
 const READ_BYTES = 64 * 1024;
 const SAMPLE_KEYS = 1000;

@@ -73,7 +73,8 @@ export const LOAD_DEFAULTS = {
   seconds: 3,
 } as const;
 
-// Opening 10,000 connections takes a few seconds, but a hung server must not take minutes.
+// The time allowed for startup. Opening 10,000 connections takes a few seconds, but a hung server
+// must not stall the benchmark for minutes.
 const START_SECONDS_MAX = 20;
 const SLOWNESS_MAX = 10;
 

@@ -4,7 +4,8 @@ import { readReplies } from "../../../src/cli/client/closed_loop.ts";
 import { writeAll } from "../../../src/cli/client/socket.ts";
 import { type LoadConnection, openSocket } from "./load_connection.ts";
 
-// A batch's replies fit the socket buffers, so writing it all before reading cannot deadlock.
+// A batch is small enough for its replies to fit the socket buffers, so writing all of it before
+// reading cannot deadlock.
 const BATCH_REQUESTS = 100;
 const BATCH_CHARACTERS = 1 << 20;
 const READ_BYTES = 64 * 1024;

@@ -21,7 +21,10 @@ export interface CustomCommand {
   readonly valueBytes?: number;
   /** The approximate size of one request plus its reply, if that is large. */
   readonly movedBytes?: number;
-  /** A command that creates what the measured one removes. It runs first, equally often. */
+  /**
+   * An unmeasured command that creates what the measured command removes. It runs first, and
+   * equally often.
+   */
   readonly before?: readonly string[];
   /** True if some servers may lack the command. Those servers are skipped. */
   readonly isNew?: boolean;

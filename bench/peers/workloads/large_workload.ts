@@ -11,7 +11,8 @@ import { type Bench, measured, withServer, type WorkloadGroup } from "./workload
 
 const SMALL_KEY_BYTES = 64;
 const SMALL_VALUE_BYTES = 64;
-// Far below any server's capacity, because only the delay from large values is of interest.
+// The rate of small reads. It is far below any server's capacity, because only the delay that large
+// values cause is of interest.
 const SMALL_RATE_PER_S = 5000;
 const LARGE_EXTRA_SECONDS = 1;
 

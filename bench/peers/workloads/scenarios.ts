@@ -18,14 +18,19 @@ export interface Scenario {
   readonly reconnects?: boolean;
   /** Default: one thread, and no persistence. */
   readonly server?: Partial<StartOptions>;
-  /** The highest acceptable ratio to the better of Redis and Valkey. */
+  /**
+   * The highest acceptable CPU time and p99 latency, as ratios to the better of Redis and Valkey.
+   */
   readonly cpuTarget?: number;
   readonly p99Target?: number;
 }
 
 const KIB = 1024, MIB = KIB * KIB, DEFAULT_VALUE_BYTES = 64;
 const KEY = "key:__rand_int__", GET = ["GET", KEY], SET = ["SET", KEY];
-/** Large values fill this multiple of `Sizes.largeBytes`, which far exceeds the CPU caches. */
+/**
+ * The data set of a large-value scenario is DATA_FACTOR times `Sizes.largeBytes`, which far exceeds
+ * the CPU caches.
+ */
 const DATA_FACTOR = 2, KEYS_MIN = 4;
 
 const COUNTER_SCRIPT =

@@ -21,8 +21,8 @@ export const SCRIPT_GROUP: WorkloadGroup = {
       group: "scripts",
       pipeline: 16,
       commands: [
-        // Random choice covers about two thirds of the keys, so about two thirds of the releases
-        // find a lock.
+        // The SETs choose keys at random and so lock about two thirds of them. About two thirds of
+        // the releases therefore find a lock.
         {
           name: "release",
           words: ["EVALSHA", sha, "1", LOCK, OWNER],

@@ -20,8 +20,8 @@ const SIZES: Readonly<Record<string, number>> = {
 const MGET_KEYS = 10;
 const PIPELINE = 16;
 /**
- * Few clients, so that with 16 requests each the data in flight stays far below the servers' buffer
- * limits.
+ * The number of clients. It is small, so that 16 requests from each stay far below the servers'
+ * buffer limits.
  */
 const CLIENTS = 8;
 /** The memory test's data size in multiples of `Sizes.largeBytes`, so that toy runs stay small. */

@@ -10,10 +10,16 @@ import { hasPreamble } from "./aof_files.ts";
 import { CorruptLog, LogReader, textOf, type Words } from "./log_reader.ts";
 import { commandsFor, isOversized } from "./value_commands.ts";
 
-/** About 127 years. An expiry time at or above this value is a shifted one. */
+/**
+ * The time that is added to every expiry time during the replay: about 127 years. An expiry time at
+ * or above this value is known to be shifted.
+ */
 export const EXPIRY_SHIFT_MS = 4e12;
 
-/** Later times are reduced to this one, in the year 255,000, so that shifting them is exact. */
+/**
+ * The latest expiry time, in the year 255,000. Later times are clamped, so that adding
+ * EXPIRY_SHIFT_MS stays exact.
+ */
 const EXPIRY_MS_MAX = 8e15;
 
 /** The RDB types of hashes whose fields have TTLs. */
@@ -27,11 +33,9 @@ const EXPIRY_ARGUMENTS: Readonly<Record<string, number>> = {
 };
 
 export class AofCommands {
-  /**
-   * Set while reading: whether any hash field has a TTL, and whether the last file ends with an
-   * incomplete write.
-   */
+  /** Whether any hash field that has been read has a TTL. */
   hasFieldTtls = false;
+  /** Whether the last file ends with an incomplete write. Set while reading. */
   isTruncated = false;
   /** The module types whose data was skipped. */
   readonly unreadable: string[] = [];

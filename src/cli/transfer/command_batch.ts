@@ -125,8 +125,8 @@ export class CommandBatch {
   /** Appends an integer as a bulk string. */
   integer(value: number): void {
     this.#reserve(INTEGER_BYTES_MAX + FRAME_BYTES);
-    // Leave space for a two-digit length, as timestamps have. For a shorter one the digits are
-    // moved.
+    // Write the digits first, after space for a header with a two-digit length, which is right for
+    // timestamps. If the header turns out shorter, the digits are moved.
     const bytes = this.#bytes, at = this.length, digitsAt = at + 5;
     const end = writeInteger(bytes, digitsAt, value), count = end - digitsAt;
     this.#writeHeader(DOLLAR, count);

@@ -33,9 +33,11 @@ export class Follower implements Disposable {
   #link: ReplicationLink | null = null;
   #isLinked = false;
   #snapshot: FileSource | null = null;
-  /** The newest position, the oldest one not yet applied, and the newest one applied. */
+  /** The primary's most recently polled position. */
   #latest: Position | null = null;
+  /** The oldest polled position that the target has not reached yet. */
   #awaited: Position | null = null;
+  /** The newest polled position that the target has reached. */
   #reached: Position | null = null;
   #isStopping = false;
   #isReceiving = true;
@@ -69,7 +71,10 @@ export class Follower implements Disposable {
     this.#endPause();
   }
 
-  /** How long ago the primary had the data that the target has now. */
+  /**
+   * The replication lag: the time since the primary was at the position that the target has
+   * reached.
+   */
   get lagMs(): number {
     return performance.now() - (this.#reached?.askedAtMs ?? -Infinity);
   }
@@ -108,7 +113,7 @@ export class Follower implements Disposable {
         using link = this.#link = new ReplicationLink(this.primary.endpoint);
         const old = this.#history, history = await link.synchronize(old, this.#latest!.sourceMs);
         if (history !== old) this.#replaceHistory(history);
-        // The history was discarded while the primary was agreeing to continue it.
+        // The primary agreed to resume, but we have discarded that history meanwhile. Start again.
         else if (history !== this.#history) continue;
         if (old !== null) {
           this.notify(

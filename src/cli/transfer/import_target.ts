@@ -62,7 +62,9 @@ export class ImportTarget {
     this.link.close();
   }
 
-  /** Sends a batch with one command per key. Errors that `willRetry` accepts are not counted. */
+  /**
+   * Sends a batch with one command per key. An error is not counted if `willRetry` returns true.
+   */
   async store(
     batch: CommandBatch,
     database: number,

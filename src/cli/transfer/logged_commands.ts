@@ -2,7 +2,9 @@
 // equivalents. The server itself accepts the logged forms of XADD and XTRIM after CLIENT REPLAY.
 import { textOf, type Words } from "./log_reader.ts";
 
-/** A command to send, and the errors that its logged form would have ignored. */
+/**
+ * A command to send. `ignored` matches errors that the logged form of the command would not raise.
+ */
 export interface Replay {
   readonly words: Words;
   readonly ignored?: RegExp;
@@ -20,7 +22,7 @@ const dropIndex = (words: Words): Replay => ({
   ignored: NO_INDEX,
 });
 
-/** Restores the keyword FIELDS, in whose place Valkey accepts and logs any word. */
+/** Sets the third word to FIELDS. Valkey accepts any word there, and logs it unchanged. */
 function withKeyword(words: Words): Replay {
   return { words: words.length > 2 ? words.with(2, "FIELDS") : words };
 }

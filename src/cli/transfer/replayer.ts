@@ -18,7 +18,7 @@ export type RawReply = Uint8Array | number | null | RawReply[];
 export class Replayer extends Connection {
   #batch = new CommandBatch();
   #spare = new CommandBatch();
-  /** The errors that entries of the batch may ignore. */
+  /** For entries of the batch, by index, the errors that do not count as failures. */
   #ignored = new Map<number, RegExp>();
   #hasDatabase = true;
 

@@ -69,7 +69,10 @@ export async function walVerify(
   if (cut !== null) throw new ToolFailure(EXIT_TORN, tornText(path, cut));
 }
 
-/** One line per file. `newer` names the first needed file that this version cannot read. */
+/**
+ * Returns one line per file. `newer` names the first file that recovery needs but that only a newer
+ * version can read.
+ */
 function describeFiles(
   { disk, snapshots, segments }: LockedDirectory,
   progress: (doneBytes: number) => void,
@@ -95,7 +98,7 @@ function describeFiles(
     try {
       return `${name}: ${describeFile(name)}${note}`;
     } catch (error) {
-      // Recovery decides whether the file matters.
+      // Only report the error here. Recovery decides later whether the file is needed.
       if (isProgramError(error)) throw error;
       return `${name}: ${(error as Error).message}${note}`;
     }

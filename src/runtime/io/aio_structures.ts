@@ -21,5 +21,5 @@ export const IOCB = {
 /** Offsets in `struct io_event`, in 32-bit words. */
 export const IO_EVENT = { words: 8, userData: 0, result: 4 } as const;
 
-/** Has the kernel signal the eventfd in `resultFd` when the request completes. */
+/** Makes the kernel signal the eventfd in `resultFd` when the request completes. */
 export const FLAG_RESFD = 1;

@@ -43,7 +43,7 @@ export class Completions {
       for (let i = from; i < end; i++) reads[i].completeRead();
     }
     if (reads.length > count) reads.splice(0, count);
-    // Setting the length would free the array's storage.
+    // Empty the array with `pop()`, because setting its length to 0 would free its storage.
     else while (reads.length > 0) reads.pop();
   }
 

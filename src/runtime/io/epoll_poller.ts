@@ -119,8 +119,8 @@ export class EpollPoller implements Poller {
       for (let i = 0; i < reads.length; i++) this.#read(reads[i]);
       reads.length = 0;
     }
-    // A round that has sent replies is usually followed by a round that waits, so every second
-    // check for events can be skipped.
+    // Skip `epoll_wait()` after finishing operations, because the next round usually calls it
+    // anyway. Never skip it twice in a row, so that other sockets are not starved.
     const hasFinished = this.#finishedCount > 0;
     this.#hasSkippedWait = hasFinished && mayWait && !this.#hasSkippedWait;
     if (!this.#hasSkippedWait) this.#handleEvents(mayWait && !hasFinished);
@@ -154,7 +154,8 @@ export class EpollPoller implements Poller {
         ? this.#libc.recv(socket.fd, buffers as BufferSource, buffers.length, 0)
         : this.#libc.recvmsg(socket.fd, this.#headerOf(buffers), 0),
     );
-    // Retry now, because no new event would announce the input that an interrupted call has left.
+    // Retry an interrupted call now. Events are edge-triggered, so none would report this input
+    // again.
     if (result === -EINTR) return this.#read(entry);
     socket.mayHaveInput = entry.hasEnded || result === lengthOf(buffers);
     entry.awaitsInput = result === -EAGAIN;

@@ -35,7 +35,10 @@ const IDLE_MS = 10_000;
  * How long the runtime's loop stays in charge after it had work, since more work usually follows.
  */
 const RUNTIME_LINGER_MS = 2;
-/** Turns of the runtime in which an event on one of its sockets reaches JavaScript. */
+/**
+ * The number of iterations of the runtime's loop that an event on one of its sockets needs to reach
+ * JavaScript.
+ */
 const DRAIN_TURNS = 3;
 
 export class EventLoop implements SocketLoop {
@@ -49,8 +52,9 @@ export class EventLoop implements SocketLoop {
   #drainTurnsLeft = 0;
   #lastCompletionAtMs = -Infinity;
   #runtimeUntilMs = 0;
-  /** The promises of `wait()` callers, before and after all sockets have been checked for them. */
+  /** The promise of the `wait()` callers for whom the sockets have yet to be checked. */
   #turn: PromiseWithResolvers<void> | null = null;
+  /** The promise of the `wait()` callers that resume at the end of the next round. */
   #dueTurn: PromiseWithResolvers<void> | null = null;
   #turnEndedAtMs = -Infinity;
 
@@ -71,9 +75,7 @@ export class EventLoop implements SocketLoop {
     poller.enableSignal();
   }
 
-  /**
-   * Takes the socket out of `conn`, which is closed, and returns its descriptor, or −1 on failure.
-   */
+  /** Closes `conn` but keeps its socket open. Returns the socket's descriptor, or −1 on failure. */
   detach(conn: Deno.Conn): number {
     return this.#link.detach(conn);
   }
@@ -86,7 +88,7 @@ export class EventLoop implements SocketLoop {
     return new NativeSocket(this, fd);
   }
 
-  /** See `RuntimeLink.detachWhere()`. */
+  /** Takes over a listener's descriptor from the runtime. See `RuntimeLink.detachWhere()`. */
   detachWhere(isWanted: (fd: number) => boolean): number {
     return this.#link.detachWhere(isWanted);
   }
@@ -115,8 +117,8 @@ export class EventLoop implements SocketLoop {
   schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // Use an immediate, because a round that ran inside a microtask could not run the continuations
-    // of its operations.
+    // Use an immediate and not a microtask. A round runs the continuations of its operations as
+    // microtasks, which is impossible from inside a microtask.
     setImmediate(this.#serve);
   }
 
@@ -198,8 +200,9 @@ export class EventLoop implements SocketLoop {
   /** Hands control back to the runtime's loop, which then does the waiting. */
   #release(): void {
     this.#state = RUNTIME;
-    // By its next turn the runtime has found the eventfd empty. The runtime then sees a signal only
-    // by polling all of its sockets, so a stream of signals cannot starve those sockets.
+    // Enable the signal only in the runtime's next iteration, when it has found the eventfd empty.
+    // It can then see a new signal only by polling all of its sockets, so frequent signals cannot
+    // starve those sockets.
     if (!this.#isReleasing) setImmediate(this.#enableSignal);
     this.#isReleasing = true;
   }
@@ -215,7 +218,7 @@ export class EventLoop implements SocketLoop {
   readonly #drain = (): void => {
     if (--this.#drainTurnsLeft > 0) return void setImmediate(this.#drain);
     const link = this.#link, startedAtMs = performance.now();
-    // A scheduled round is an immediate, which would end the slice at once.
+    // Do not block while a round is scheduled, because its immediate would end the wait at once.
     if (this.#isScheduled) return void setImmediate(this.#drain);
     if (!this.#isRuntimeQuiet(startedAtMs)) return this.#release();
     const isAsleep = redirectWakeUps(link.eventFd);
@@ -236,7 +239,7 @@ export class EventLoop implements SocketLoop {
   #block(nowMs: number): number {
     const { poller } = this, link = this.#link, { core } = link, timers = this.#timers;
     const endMs = timers.next(nowMs, nowMs + SLICE_MS_MAX);
-    // The immediate that is running counts too.
+    // This count includes the immediate that is running now.
     const immediateCount = core.getActiveImmediateCount();
     this.#state = BLOCKING;
     this.#isScheduled = true;

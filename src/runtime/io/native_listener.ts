@@ -9,7 +9,7 @@ import type { EventLoop } from "./event_loop.ts";
 import { SocketAddress } from "./socket_address.ts";
 import { setTcpOptions } from "./socket_options.ts";
 
-/** Established connections are served between two such groups of new ones. */
+/** The most clients that are accepted before the established connections are served again. */
 const ACCEPTS_PER_ROUND = 32;
 /** EMFILE, ENFILE, ENOBUFS and ENOMEM. Any other error concerns only one client. */
 const RESOURCE_ERRORS = [24, 23, 105, 12];
@@ -26,11 +26,17 @@ export class NativeListener {
   readonly #libc: Libc;
   readonly #watch: Socket;
   readonly #address: SocketAddress;
-  /** Null if the socket listens on all interfaces, so that it differs between clients. */
+  /**
+   * The local address of all clients. Null if the socket listens on all interfaces, because the
+   * address then differs between clients.
+   */
   readonly #local: Deno.NetAddr | null;
-  /** Clients inherit the listener's TCP options, which saves three system calls for each. */
+  /**
+   * The keepalive time that is set on the listener. Clients inherit the listener's TCP options,
+   * which saves three system calls per client.
+   */
   #inheritedKeepaliveS = -1;
-  /** Whether clients may be queued that connected before the options were last set. */
+  /** Whether the backlog may hold clients that connected before the options last changed. */
   #hasOlderClients = true;
   #isClosed = false;
 
@@ -67,7 +73,10 @@ export class NativeListener {
     this.listener.close();
   }
 
-  /** Returns what `EventLoop.watch()` expects. */
+  /**
+   * Accepts a group of clients. Returns false if the backlog is empty, true if there may be more,
+   * or a promise to pause after a lack of resources.
+   */
   #acceptQueued(): boolean | Promise<void> {
     const libc = this.#libc, address = this.#address, { host } = this;
     this.#renewOptions();

@@ -79,8 +79,8 @@ export class RuntimeLink {
   }
 
   /**
-   * Takes the socket out of `conn`, which is closed, and returns its descriptor. Returns −1 and
-   * leaves `conn` as it is on failure.
+   * Closes `conn` but keeps its socket open, and returns the socket's descriptor. On failure,
+   * returns −1 and leaves `conn` open.
    */
   detach(conn: Deno.Conn): number {
     const libc = this.#libc;
@@ -89,8 +89,7 @@ export class RuntimeLink {
     const own = libc.fcntl(fd, F_DUPFD_CLOEXEC, 0);
     if (own < 0) return -1;
     epollControl(libc, this.epollFd, EPOLL_CTL_DEL, fd, 0);
-    // Closing `conn` shuts its socket down, so its descriptor is made to refer to something else
-    // first.
+    // Closing `conn` would shut the socket down, so first point its descriptor at something else.
     libc.dup3(this.#timerFd, fd, O_CLOEXEC);
     // The runtime frees its state for the socket only if it can remove the descriptor from its
     // epoll instance.
@@ -134,8 +133,8 @@ function whenReadable(fd: number, callback: () => void): PipeHandle {
  */
 function findEpollOf(libc: Libc, fd: number): number {
   for (let candidate = 0; candidate < STARTUP_FD_MAX; candidate++) {
-    // Adding succeeds on another thread's instance, and is undone. It is harmless, because no
-    // events are requested.
+    // If the candidate is another thread's instance, adding succeeds and must be undone. That
+    // thread notices nothing, because no events are requested.
     if (epollControl(libc, candidate, EPOLL_CTL_ADD, fd, 0) === 0) {
       epollControl(libc, candidate, EPOLL_CTL_DEL, fd, 0);
     } else if (errno() === EEXIST) return candidate;

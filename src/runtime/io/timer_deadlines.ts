@@ -10,8 +10,8 @@
 const DELAY_MS_MAX = 600_000;
 const PAGE_MS = 1024;
 /**
- * The runtime rounds deadlines up, so a timer may fire in any of the first ATTEMPTS milliseconds
- * from its deadline.
+ * The number of milliseconds, from its deadline on, in which a timer may fire. It is more than one
+ * because the runtime rounds deadlines up.
  */
 const ATTEMPTS = 3;
 
@@ -19,9 +19,9 @@ type Callback = (...args: unknown[]) => void;
 type SetTimer = (callback: Callback, delayMs?: number, ...args: unknown[]) => unknown;
 
 export class TimerDeadlines {
-  /** The earliest time recorded since the loop last set this. */
+  /** The earliest deadline that was recorded since the event loop last reset this field. */
   earliestMs = Infinity;
-  /** For each millisecond, the number of timers that can fire then. */
+  /** For each millisecond, the number of timers that can fire then, in pages of PAGE_MS. */
   readonly #pages = new Map<number, Int32Array>();
   #firstPage = 0;
 

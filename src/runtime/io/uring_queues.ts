@@ -24,8 +24,8 @@ const SETUP_SUBMIT_ALL = 1 << 7, SETUP_TASKRUN_FLAG = 1 << 9, SETUP_SINGLE_ISSUE
  */
 const SETUP_COOP_TASKRUN = 1 << 8;
 /**
- * The queues are in our own buffers, since without the pointer API no view of foreign memory can be
- * made. Needs Linux 6.5.
+ * Places the queues in buffers that we allocate. Queues that the kernel maps could only be accessed
+ * through Deno's pointer API, which is not permitted. Needs Linux 6.5.
  */
 const SETUP_NO_MMAP = 1 << 14;
 const ENTER_GETEVENTS = 1, ENTER_REGISTERED_RING = 16;
@@ -57,25 +57,28 @@ const PARAMS = {
   ringsAddress: 28,
 } as const;
 const SQE_WORDS = 16, CQE_WORDS = 4;
-/** Upper bound of the counters and flags in front of the completions. */
+/** An upper bound on the words that the ring's counters and flags take before the completions. */
 const RINGS_HEAD_WORDS = 256;
 
-/** The kernel writes to these for as long as the thread lives, so they are never freed. */
+/**
+ * The buffers of all queues. They are never freed, because the kernel writes to them for as long as
+ * the thread lives.
+ */
 const queueBuffers: ArrayBuffer[] = [];
 
 const { isWeaklyOrdered } = platform;
 
 export interface UringOptions {
-  /** A power of two. */
+  /** The size of the submission queue, a power of two. */
   readonly entryCount: number;
   /** For tests: waits as on a kernel before 6.15. */
   readonly lacksNoIowait?: boolean;
 }
 
 export class UringQueues {
-  /** Entries that the kernel has not consumed yet. */
+  /** The number of submission entries that the kernel has not consumed yet. */
   queuedCount = 0;
-  /** The completion that `next()` took. */
+  /** The user data and the result of the completion that `next()` took. */
   userData = 0;
   result = 0;
 
@@ -83,7 +86,10 @@ export class UringQueues {
   /** The registered index of the ring, which saves a descriptor lookup in each call. */
   readonly #index: number;
   readonly #enterFlags: number;
-  /** A `struct pollfd` for the ring, if waiting in `io_uring_enter()` would count as iowait. */
+  /**
+   * A `struct pollfd` with which to wait for the ring on kernels that count a wait in
+   * `io_uring_enter()` as iowait. Null on other kernels.
+   */
   readonly #pollFd: Int32Array<ArrayBuffer> | null = null;
   readonly #rings: Int32Array;
   readonly #entries: Uint32Array;
@@ -123,7 +129,8 @@ export class UringQueues {
       this.#index = update[0];
       if (!hasNoIowait) this.#pollFd = Int32Array.of(fd, POLLIN);
     } finally {
-      // The registration keeps the ring open.
+      // The descriptor is needed only for `poll()`, because the ring's registration keeps the ring
+      // open.
       if (this.#pollFd === null) libc.close(fd);
     }
     this.#libc = libc;
@@ -203,8 +210,8 @@ export class UringQueues {
   /** Takes the next completion into `userData` and `result`. Returns false if there is none. */
   next(): boolean {
     const rings = this.#rings, head = this.#cqHead;
-    // The kernel's own threads may add completions too, so the tail is acquired and the head
-    // released.
+    // Kernel threads may add completions concurrently, so the tail is loaded with acquire ordering,
+    // and the head is stored with release ordering.
     const tail = isWeaklyOrdered ? Atomics.load(rings, this.#cqTailAt) : rings[this.#cqTailAt];
     if (head === tail) return this.#takeOverflow();
     const at = this.#cqesAt + (head & this.#completionMask) * CQE_WORDS;

@@ -16,8 +16,8 @@ export class BodyBudget {
 
   /**
    * Charges bytes to a holder. Returns false, charging nothing, if other holders have exhausted the
-   * budget. A holder's first few bytes are always granted, because the number of holders is
-   * limited.
+   * budget. Each holder may always have HTTP_BODY_BYTES_FREE, which is safe because the number of
+   * holders is limited.
    */
   hold(holder: BodyHolder, bytes: number): boolean {
     if (holder.heldBytes + bytes > HTTP_BODY_BYTES_FREE) {

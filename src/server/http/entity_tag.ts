@@ -62,7 +62,7 @@ export function tagListHas(header: string, tag: string, allowsWeak: boolean): bo
 
 /** Each piece of this size contributes one checksum to a long value's tag. */
 const PIECE_BYTES = 65_536;
-/** Other clients are served after this many bytes. */
+/** The number of bytes that are hashed before other clients get a turn. */
 const TURN_BYTES = 1_048_576;
 
 /**

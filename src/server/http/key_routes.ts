@@ -35,7 +35,7 @@ import { READ_PLAIN } from "../../session.ts";
 export const KEY_ROUTE = "/v1/keys/{key}";
 const KEY_OFFSET = KEY_ROUTE.indexOf("{");
 const NO_SUCH_KEY = "the key does not exist";
-/** Stands for a value above TAGGED_AT_ONCE_BYTES_MAX. */
+/** The result of `matchingCondition()` for a value longer than TAGGED_AT_ONCE_BYTES_MAX. */
 const LONG = "long";
 const STATE = new TextDecoder();
 /** PTTL's reply for a key without a TTL. */
@@ -328,6 +328,6 @@ async function fill(
     return null;
   });
   if (failure !== null) return failure;
-  // An unfilled part would expose the bytes of other values.
+  // Reject a short body, because the rest of the block would expose the bytes of other values.
   return filled === block.lengthBytes ? block : "bad-request";
 }

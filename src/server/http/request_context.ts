@@ -1,5 +1,5 @@
-// One HTTP request as its route sees it: its user and session, its body, and the worker's shared
-// parts.
+// The context that a route handler gets: the request's user, session and body, and the objects that
+// all requests of a worker share.
 import { ConsistencyChoice } from "../../commands/cluster/consistency_choice.ts";
 import type { Services } from "../../commands/services.ts";
 import type { Engine } from "../../engine/engine.ts";
@@ -30,7 +30,7 @@ export interface HttpTools {
   readonly counters: Float64Array;
   /** Why the server should get no requests now, or null. */
   notReadyReason(): string | null;
-  /** Accepts a WebSocket client. A null user must send AUTH. */
+  /** Accepts a WebSocket client. If the request has no user, the client must send AUTH. */
   upgrade(context: RequestContext): Promise<Response>;
 }
 

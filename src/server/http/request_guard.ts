@@ -48,7 +48,7 @@ export class RequestGuard {
   readonly #services: GuardServices;
   /** Whether there is only the default user, without a password or restrictions. */
   #isUnrestricted = false;
-  /** In protected mode without a password, only local clients are served. */
+  /** Whether only local clients are served, as in protected mode without a password. */
   #isLocalOnly = false;
   #isProtected = false;
   #usersVersion = -1;
@@ -82,7 +82,7 @@ export class RequestGuard {
       if (refusal !== null) return refusal;
       if (pathStart > 0) this.#acceptedStart = url.slice(0, pathStart + 1);
     }
-    // Reading a header costs as much as a lookup, so headers are only read where they matter.
+    // Reading a header costs as much as a key lookup, so headers are read only when needed.
     const { method } = request;
     const isSafe = method === "GET" ? !takesLease(url, path) : SAFE_METHODS.has(method);
     if (path === SOCKET_PATH || !isSafe) {
@@ -142,7 +142,7 @@ export class RequestGuard {
     return response;
   }
 
-  /** Follows CONFIG SET protected-mode and changes of users. */
+  /** Updates the cached checks after CONFIG SET protected-mode or a change of users. */
   #followSettings(): void {
     const { settings: { isProtected }, users } = this.#services;
     if (isProtected === this.#isProtected && users.version === this.#usersVersion) return;
@@ -193,8 +193,8 @@ function takesLease(url: string, path: string): boolean {
 }
 
 /**
- * Returns the bytes that the client sent for a header's text, whose characters up to U+00FF stand
- * for those bytes.
+ * Returns the original bytes of a header value. The runtime decodes headers as Latin-1, so each
+ * character up to U+00FF is one byte.
  */
 function bytesOf(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);

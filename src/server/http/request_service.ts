@@ -68,8 +68,8 @@ export class RequestService implements HttpHandler {
   readonly #tools: HttpTools;
   readonly #guard: RequestGuard;
   /**
-   * The consistency level of requests that specify none. Null if a replica can serve the default
-   * level too.
+   * The consistency level for requests that specify none. It is set only in a cluster whose default
+   * level is above QUORUM, because a replica cannot serve such a level. Otherwise it is null.
    */
   readonly #defaultLevel: number | null;
   #sockets: SocketClients | null = null;

@@ -71,7 +71,7 @@ export function dispatch(context: RequestContext, path: string): Answer {
     if (route.path === path && route.method === method) return route.handle(context);
   }
   const answer = app.fetch(request, { context, path });
-  // A key's HEAD response has its own length.
+  // The key route sets the length of its HEAD responses itself.
   return method === "HEAD" && path !== KEY_ROUTE ? andThen(answer, withUnknownLength) : answer;
 }
 

@@ -24,8 +24,8 @@ const TEXT_HEADERS = { "content-type": "text/plain;charset=UTF-8" };
 const STORED = '{"status":"OK","message":"Key inserted/updated successfully."}';
 const HEAD = '{"status":"OK","key":"';
 /**
- * The text between key and value. It is exactly as long as the gap between them in the single
- * reader's buffer.
+ * The JSON between key and value. It exactly fills the gap that `SingleReader` leaves between them
+ * in its buffer.
  */
 const MIDDLE = '","value":"';
 const END = '"}';
@@ -103,7 +103,7 @@ function valueResponse(c: RequestContext, key: string | Uint8Array, writer: RawW
 }
 
 function json(c: RequestContext, text: string): Response {
-  // Counted as ASCII, because measuring the UTF-8 length costs more than the figure is worth.
+  // Count one byte per character, because the exact UTF-8 length is costly to compute.
   c.countSent(text.length);
   return quickResponse(text, [JSON_TYPE, FRESH]);
 }
@@ -139,7 +139,7 @@ function store(c: RequestContext, text: BodyText): Answer {
   return andThen(waiting, () => {
     const error = writer.errorText;
     writers.releaseRaw(writer);
-    // The client's arguments cause ERR: a key or value that is too long, or a TTL out of range.
+    // An ERR reply is the client's fault: its key or value is too long, or its TTL is out of range.
     if (error !== null) return error.startsWith("ERR ") ? badRequest() : commandProblem(error);
     c.countSent(STORED.length);
     return new Response(STORED, JSON_INIT);

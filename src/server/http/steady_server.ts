@@ -61,7 +61,7 @@ export class SteadyServer {
     this.#retire(this.#current.server, this.#current.service);
   }
 
-  /** Call once a second. Closes the connections of servers that were retired long enough ago. */
+  /** Closes the connections of servers that were retired long enough ago. Call it once a second. */
   sweep(): void {
     for (const retired of this.#retired) {
       if (++retired.sweeps < HTTP_RETIRED_SWEEPS_MAX) continue;

@@ -41,7 +41,7 @@ export class Charge {
   readonly #pool: Bytes[];
   readonly #blocks: Bytes[] = [];
   readonly #owned: Bytes[] = [];
-  /** The used part of the last block. */
+  /** The number of bytes that are in use in the last block. */
   #blockBytes = BLOCK_BYTES;
   #bytes = 0;
 
@@ -55,7 +55,7 @@ export class Charge {
     this.#counters[COUNTER.proxyBytesNow] += bytes;
   }
 
-  /** Returns memory with arbitrary contents, which is valid until `release()`. */
+  /** Returns uninitialized memory, which is valid until `release()`. */
   allocate(lengthBytes: number): Bytes {
     if (lengthBytes === 0 || lengthBytes > BLOCK_BYTES) {
       this.add(lengthBytes);

@@ -21,7 +21,10 @@ export interface AnswerDescription extends Description {
   readonly headers: Header[];
 }
 
-/** The body is an item of `data` without the value of its `index`, which belongs at `indexAt`. */
+/**
+ * Describes one cached embedding. Its body is an element of the answer's `data` array, with the
+ * value of `index` cut out at the offset `indexAt`.
+ */
 export interface EmbeddingDescription extends Description {
   readonly indexAt: number;
   readonly model: string;

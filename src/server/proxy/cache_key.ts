@@ -21,7 +21,10 @@ export class CacheKeys {
     return prefixOf(model) + this.#begin("answer", request).update(body).digest("hex");
   }
 
-  /** Returns a function that gives the key of one input, which replaces the value at `input`. */
+  /**
+   * Returns a function that computes the cache key of one input of an embeddings request. The key
+   * covers that input, and everything in the request except the list at `input`.
+   */
   ofInputs(model: string, request: Request, body: Uint8Array, input: Span): (of: Span) => string {
     const prefix = prefixOf(model);
     const shared = this.#begin(`input at ${input.start}`, request)

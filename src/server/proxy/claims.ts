@@ -16,7 +16,7 @@ export type ClaimResult<Found> = { readonly found: Found } | "claimed" | "busy" 
 /** Decodes a stored value. Returns null if the value must be replaced. */
 export type Decoder<Found> = (value: Uint8Array<ArrayBuffer>) => Found | null;
 
-/** The arguments that make SET conditional. */
+/** The options that make SET succeed only while the claim holds. */
 type Condition = readonly ["LEASE" | "IFDEQ", string];
 
 const decoder = new TextDecoder();
@@ -43,7 +43,10 @@ export class Claims {
     return this.#take(keys, decode, 0);
   }
 
-  /** Claims the keys whatever they hold. Calls that are running for them can no longer store. */
+  /**
+   * Claims the keys even if they have a value or a lease. Calls that are already running for them
+   * can then no longer store their answers.
+   */
   async seize(keys: readonly string[]): Promise<void> {
     const results = await this.take(keys, () => null);
     const busy = keys.filter((_, i) => results[i] === "busy");

@@ -1,7 +1,7 @@
 // Which headers are forwarded, hashed and stored, and the cache's own: Cache-Control and
 // Cache-Status.
 
-/** The name is in lower case. */
+/** An HTTP header, with its name in lower case. */
 export type Header = [name: string, value: string];
 
 const HOP_BY_HOP: readonly string[] = [
@@ -95,7 +95,7 @@ function listItems(value: string): string[] {
 export interface CacheDirectives {
   readonly noStore: boolean;
   readonly onlyIfCached: boolean;
-  /** Whether to call the model, whatever is cached or running. */
+  /** Whether to call the model even if an answer is cached or an equal call is running. */
   readonly refreshes: boolean;
   /** The oldest acceptable answer, or Infinity if the client names no limit. */
   readonly maxAgeS: number;
@@ -123,7 +123,7 @@ function parseDirectives(value: string): CacheDirectives {
   };
 }
 
-/** Returns the headers with this cache's member of Cache-Status (RFC 9211), which comes last. */
+/** Returns the headers with this cache's entry appended to Cache-Status (RFC 9211). */
 export function withCacheStatus(headers: readonly Header[], parameters: string): Header[] {
   const before = headerValue(headers, "cache-status"), own = `mayfly; ${parameters}`;
   return before === undefined

@@ -1,4 +1,4 @@
-// What the parts of one worker's proxy share, and the form in which they take and answer requests.
+// The objects that one worker's proxy components share, and their request and answer types.
 import type { Turns } from "../loop_turns.ts";
 import type { BodySource, Bytes } from "./body_source.ts";
 import type { BufferBudget, Charge } from "./buffer_budget.ts";

@@ -52,7 +52,7 @@ export interface ProxyServiceOptions extends HandlerLog {
 }
 
 /**
- * Requests that pass through for these reasons are known to keep no state on the upstream, so they
+ * Requests that bypass the cache for these reasons have no side effects on the upstream, so they
  * may be sent twice.
  */
 const FREE_OF_EFFECTS: readonly BypassReason[] = ["sampled", "store", "answer"];

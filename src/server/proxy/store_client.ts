@@ -44,7 +44,10 @@ class ProxySession extends HttpSession {
     return deadline.signal;
   }
 
-  /** Returns whether the commands ended in time. Waits for another node cannot be cancelled. */
+  /**
+   * Waits for the commands, and returns false if the time limit passes first. They may then still
+   * be running, because a wait for another node cannot be cancelled.
+   */
   async finish(waiting: Promise<void>): Promise<boolean> {
     const late = new Promise<boolean>((resolve) => {
       this.abortSignal().addEventListener("abort", () => resolve(false));
@@ -65,7 +68,8 @@ class ChargedWriter extends ValueWriter {
   charge: Charge | null = null;
 
   override bulk(bytes: Uint8Array, start: number, end: number): void {
-    // A torn read may pass any range. Its reply is then discarded.
+    // A lock-free read that is torn may pass an invalid range, so clamp it. The reply is discarded
+    // later.
     const to = this.#allocate(Math.max(0, Math.min(end, bytes.length) - start));
     copyOut(bytes, start, to.length, to, 0);
     this.values.push(to);
@@ -142,8 +146,8 @@ export class StoreClient {
   }
 
   /**
-   * Runs commands in a new session. Reads pass a charge. Without one, the commands run on a
-   * primary.
+   * Runs commands in a new session. For a read, `charge` provides the memory of the replies. If it
+   * is null, the commands run only on a primary.
    */
   async #run(commands: readonly Command[], charge: Charge | null): Promise<Reply[]> {
     if (this.#isClosed) return commands.map(() => undefined);

@@ -42,7 +42,9 @@ export class ClientBalancer {
     this.#settings.joinBalancing(this.#workerIndex);
   }
 
-  /** Passes the client to another worker and returns true, or counts the client for this worker. */
+  /**
+   * Returns true if the client was passed to another worker. Otherwise counts it for this worker.
+   */
   passOn(client: AcceptedClient): boolean {
     const target = this.#target(), { outbox } = this.#bus;
     if (target !== this.#workerIndex) {

@@ -4,7 +4,7 @@
 import type { KeyPrefetcher, Store } from "../../store/store.ts";
 import type { ReadBuffer } from "./read_buffer.ts";
 
-/** More records than this would push each other out of the cache before they are used. */
+/** The most requests per round. The records of more would evict each other from the CPU cache. */
 const REQUESTS_MAX = 64;
 const KEY_BYTES_MAX = 256;
 const ASTERISK = 0x2a, DOLLAR = 0x24, CR = 0x0d, ZERO = 0x30;

@@ -25,8 +25,8 @@ export class LingeringClose {
 
   /** Takes over a socket and closes it. No write may be in progress. */
   end(socket: Socket): void {
-    // Above the limit, close at once. A client that ends so many connections is not reading their
-    // replies.
+    // If too many sockets are lingering, close this one at once. Clients that leave so many
+    // connections open are not reading the replies anyway.
     if (this.#count >= this.#countMax) socket.close();
     else void this.#linger(socket);
   }

@@ -43,7 +43,7 @@ export class OutputBudget {
   /** Long messages that are queued by reference, each with the number of queues that hold it. */
   readonly #shared = new Map<Uint8Array, number>();
   #sharedBytes = 0;
-  /** When each client was first seen with its current total of sent bytes. */
+  /** For each client, its total of sent bytes, and since when that total has not changed. */
   readonly #progress = new WeakMap<BudgetClient, { sentBytes: number; sinceMs: number }>();
   #largest: BudgetClient | null = null;
   #shortage: Shortage | null = null;
@@ -54,7 +54,7 @@ export class OutputBudget {
     this.#counters = counters;
   }
 
-  /** Returns what commands must wait for, or null if they may run. */
+  /** The promise that commands must wait for, or null if they may run. */
   get wait(): Promise<void> | null {
     if (this.#shortage === null && this.#exceeds(1)) {
       this.#shortage = { end: Promise.withResolvers(), startMs: performance.now() };
@@ -83,8 +83,8 @@ export class OutputBudget {
   }
 
   /**
-   * Whether messages, which cannot be held back like replies, have brought the total to twice the
-   * limit.
+   * Whether the total has reached twice the limit. Pushed messages can cause that, because delaying
+   * commands does not stop them.
    */
   get isOverrun(): boolean {
     return this.wait !== null && this.#exceeds(2);

@@ -1,13 +1,15 @@
-// Send rounds: delays replies until all clients that became ready together have been served.
+// Send rounds, which delay replies until all clients that became ready together have been served.
 //
-// Each send wakes its client, and waking clients that share a thread or core one by one took a
-// fifth of the server's time in pipelines of SETs. Sending together wakes them once, as Redis does
-// before it polls. The event loop resolves the reads of one poll together, so a microtask queued by
-// the first connection runs after the last.
+// Each send wakes the client's thread, and many clients often share one thread. Waking it for every
+// reply took a fifth of the server's time in pipelines of SETs. Sending the replies together wakes
+// it once. Redis does the same before it polls.
 //
-// When thousands are ready, such as a channel's subscribers, sends are spread over iterations of
-// the event loop. Beyond about 128 operations at a time the runtime defers and repeatedly polls
-// them, which took a third of the time of such writes.
+// A round ends in a microtask that its first connection queues. The event loop resolves all reads
+// of one poll together, so that microtask runs after the last connection has been served.
+//
+// When thousands of clients are ready, such as a channel's subscribers, the sends are spread over
+// several iterations of the event loop. The runtime defers operations beyond about 128 and polls
+// them repeatedly, which took a third of the time of such writes.
 import { setImmediate } from "node:timers";
 import { SEND_ROUND_BYTES_MAX, SENDS_PER_TURN_MAX } from "../../limits.ts";
 
@@ -27,7 +29,8 @@ export class SendRound {
   #next = 0;
   #bytes = 0;
   /**
-   * Whether sends are deferred to the next loop iteration. Producers should then await `ended()`.
+   * Whether some sends are deferred to the next loop iteration. Connections should then await
+   * `ended()` before they produce more output.
    */
   isDeferred = false;
   #ended: PromiseWithResolvers<void> | null = null;
@@ -47,18 +50,18 @@ export class SendRound {
     return (this.#ended ??= Promise.withResolvers()).promise;
   }
 
-  /** Schedules `sender` for the end of the round, which is now if many bytes are pending. */
+  /** Schedules `sender` for the end of the round. Ends the round now if many bytes are pending. */
   add(sender: Sender, bytes: number): void {
     this.#bytes += bytes;
     if (this.#senders.push(sender) === 1) queueMicrotask(this.#end);
-    // Send early, because producing this much took time, so the first clients have waited long
-    // enough.
+    // End the round early. Producing this many bytes took time, during which the first clients have
+    // been waiting.
     if (this.#bytes >= SEND_ROUND_BYTES_MAX) this.#send();
   }
 
   /**
-   * Calls the senders in order. If the round ends early, the microtask handles the senders added
-   * afterwards.
+   * Calls the next senders in order. Senders that are added after an early end of the round are
+   * called by the round's microtask.
    */
   #send(): void {
     const senders = this.#senders, end = Math.min(senders.length, this.#next + SENDS_PER_TURN_MAX);
@@ -68,7 +71,7 @@ export class SendRound {
       this.isDeferred = true;
       setImmediate(this.#sendDeferred);
     }
-    // Under constant load the list never becomes empty.
+    // Remove finished senders even if others remain, because under constant load some always do.
     if (end === senders.length || end >= FINISHED_KEPT_MAX) {
       senders.splice(0, end);
       this.#next = 0;

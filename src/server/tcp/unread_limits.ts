@@ -3,26 +3,25 @@ import type { Settings } from "../../config/settings.ts";
 import { REPLY_CHUNK_BYTES, UNREAD_BYTES_MAX, UNREAD_VALUES_BYTES_MAX } from "../../limits.ts";
 
 /**
- * The unread bytes that are always allowed: two pooled chunks, since a write in flight holds a
- * whole one.
+ * The unread bytes that every client is allowed. It is two pooled chunks, because a write in flight
+ * already occupies a whole chunk.
  */
 const GRANTED_BYTES = 2 * REPLY_CHUNK_BYTES;
-/** Fractions of the limits for one client and for all, so that many slow readers can coexist. */
+/** One client's commands wait once its unread replies reach this fraction of its own limit. */
 const CLIENT_LIMIT_FRACTION = 1 / 4;
+/** They also wait at this fraction of the worker's limit, so that many slow readers fit in it. */
 const TOTAL_LIMIT_FRACTION = 1 / 64;
 /** The minimum of `budgetBytes`, which keeps a small cache from holding back its clients. */
 const BUDGET_BYTES_MIN = 32 * 2 ** 20;
 
 export class UnreadLimits {
-  /**
-   * The limit on one client's queued replies and requests together. `allBytesMax` limits the
-   * worker's total replies and its total requests separately.
-   */
+  /** The limit on one client's queued replies and requests together. */
   clientBytesMax = 0;
+  /** The limit on the replies of all the worker's clients, and separately on their requests. */
   allBytesMax = 0;
   /**
-   * A client's commands wait while its unread replies exceed this size, or earlier if the worker's
-   * total is exceeded.
+   * A client's commands wait while its unread replies exceed this size. They wait earlier if all
+   * clients together exceed `allBytesMax`.
    */
   unreadBytesMax = 0;
   /** The same limit for large values that are sent directly from the store. */

@@ -39,7 +39,8 @@ export class RenewedListener implements Acceptor {
     const old = this.#current;
     this.#current = listener;
     void this.#acceptLoop(listener);
-    // A fallback: with frequent connections, `#acceptLoop()` has closed the old listener by then.
+    // `#acceptLoop()` closes the old listener after its next connection. This timer closes it if
+    // none arrives.
     if (old !== null) setTimeout(() => this.#closeReplaced(old), TLS_LISTENERS_OVERLAP_MS);
   }
 
@@ -74,8 +75,8 @@ export class RenewedListener implements Acceptor {
       if (!isOpen && listener !== this.#current) return;
       this.#deliver(accepted);
       if (!isOpen && this.#isClosed) return;
-      // After an error, wait for the next `accept()`. The caller backs off unless a client was at
-      // fault.
+      // After an error, continue only when the caller calls `accept()` again, so that the caller
+      // can back off.
       while (!isOpen && this.#waiting.length === 0) {
         await new Promise<void>((resolve) => this.#onAccept.push(resolve));
       }
@@ -90,8 +91,8 @@ export class RenewedListener implements Acceptor {
 }
 
 /**
- * Returns true if no connection was pending. That is the time to close a listener, because the
- * kernel resets any connections in its backlog.
+ * Returns true if no connection was pending. Only then is it safe to close the listener, because
+ * the kernel resets any connections in its backlog.
  */
 async function isBacklogEmpty(accepted: Promise<unknown>): Promise<boolean> {
   let isDone = false;

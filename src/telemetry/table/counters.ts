@@ -115,7 +115,7 @@ export interface LabelledRows<Name extends string = string> {
   readonly section: string;
   /** The name of a value's INFO line. */
   readonly line: (value: string, index: number) => string;
-  /** The field that holds the quoted value, if the line's name does not. */
+  /** The INFO field that shows the label's value, if the line's name does not include the value. */
   readonly valueField?: string;
   readonly counters: Readonly<Record<Name, MetricNames>>;
 }

@@ -9,7 +9,10 @@ import { fixed, quoted } from "./metric_names.ts";
 const forecast = (s: MetricSource) => new SharedForecast(s.services.metrics.memory.forecast).read();
 const ttls = (s: MetricSource) => new TtlCensus(s.services.metrics.memory.ttls);
 
-/** The longest delay of a deletion in the last second, or of an expired key that still exists. */
+/**
+ * Returns how late expiry is: the longest delay of a deletion in the last second, or the time that
+ * an existing key is overdue, whichever is more.
+ */
 function expiryLagMs(s: MetricSource): number {
   let lagMs = s.counter("expiryLateMsMaxNow");
   for (const shard of s.store.shards) {

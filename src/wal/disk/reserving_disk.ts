@@ -12,15 +12,16 @@ export const LOG_RESERVE = "reserve-log.tmp";
 export const SNAPSHOT_RESERVE = "reserve-snapshot.tmp";
 export type Reserve = typeof LOG_RESERVE | typeof SNAPSHOT_RESERVE;
 
-/** The minimum that is released from a reserve at a time: for data, and for a file header. */
+/** The least space that is released from a reserve for a write of data. */
 const RELEASE_BYTES_MIN = 1024 * 1024;
+/** The least space that is released for a file header. */
 const HEADER_BYTES = 65_536;
 
 export class ReservingDisk implements Disk {
   readonly path: string;
   /**
-   * Whether new snapshots consume their reserve as they grow. Otherwise they use the free space
-   * first, which may include space that was granted to the WAL.
+   * Whether a new snapshot uses up its reserve before the free space. Otherwise it uses the free
+   * space first, including space that was promised to the WAL.
    */
   isReserveSpentFirst = false;
   readonly #disk: Disk;

@@ -23,8 +23,8 @@ import {
 /** The most that a reserve grows in one step. */
 const RESERVE_STEP_BYTES = 8 * 1024 * 1024;
 /**
- * The assumed snapshot size per byte of memory, until one has been measured. It errs on the low
- * side, so that a snapshot is attempted.
+ * The assumed snapshot size per byte of memory, until a snapshot has been measured. It is an
+ * underestimate, so that in case of doubt a snapshot is attempted.
  */
 const INITIAL_SNAPSHOT_RATIO = 1 / 2;
 /**
@@ -32,8 +32,8 @@ const INITIAL_SNAPSHOT_RATIO = 1 / 2;
  */
 const FAILURES_MAX = 3;
 /**
- * After the disk was found full, its size is taken to be the bytes then in use, even if the file
- * system reports more. This cap lasts this long.
+ * Once the disk has been found full, the size of our files at that time is taken as its capacity,
+ * even if the file system reports free space. This is how long that assumption lasts.
  */
 const FULL_CAP_MS = 3_600_000;
 
@@ -52,16 +52,15 @@ interface SpaceManagerOptions {
 
 export class SpaceManager {
   readonly #options: SpaceManagerOptions;
-  /** The last snapshot's size per byte of used memory, and the used memory when it began. */
+  /** The last snapshot's size per byte of used memory. */
   #snapshotRatio = INITIAL_SNAPSHOT_RATIO;
+  /** The used memory when the latest snapshot began. */
   #usedBytes = 0;
   /** The number of snapshots that have failed since the last successful one. */
   #failures = 0;
-  /**
-   * The size of the WAL's reserve after it last grew, and the WAL's total written bytes when both
-   * reserves were last found complete.
-   */
+  /** The size of the WAL's reserve after it last grew. */
   #reservedForLogBytes = 0;
+  /** The WAL's total written bytes when both reserves were last found complete, or −1. */
   #writtenBytes = -1;
   /** The total size of our files when the disk was last found full, and when that was. */
   #fullBytes = Infinity;
@@ -80,15 +79,16 @@ export class SpaceManager {
     const { ring } = this.#options, writtenBytes = ring.number("bytes");
     const missingBytes = ring.takeMissingSpace();
     if (writtenBytes === this.#writtenBytes && missingBytes === 0) return false;
-    // While the ring is not empty, writing its records may unblock the waiting command. Once the
-    // ring is empty, `waitingBytes` counts only the credit that other threads hold.
+    // A waiting command is stuck only if the ring is empty, because until then writing the ring's
+    // records may unblock it. With an empty ring, `waitingBytes` is the credit that other threads
+    // hold.
     const isStuck = missingBytes > 0 && ring.isEmpty;
     const wantedBytes = isStuck ? missingBytes + ring.waitingBytes : 0;
     const use = this.#measure(), missing = missingReserve(use);
     const left = { ...use, freeBytes: use.freeBytes - missing.log };
     if (isCompactionDue(left, this.#isFull(use), wantedBytes)) return true;
     this.#limitBetweenSnapshots(writtenBytes, left, wantedBytes);
-    // Growing the WAL's reserve takes free space, so it must not use what was promised to commands.
+    // Growing the WAL's reserve takes free space, so do it only while commands have enough.
     if (missing.log > 0 && ring.hasSpace) this.#reserve(missing.log);
     else if (missing.snapshot > 0) this.#reserve(missing.snapshot, SNAPSHOT_RESERVE);
     else if (missing.log === 0) this.#writtenBytes = writtenBytes;
@@ -115,8 +115,8 @@ export class SpaceManager {
   /** Called when a snapshot has finished or failed. The next `check()` refills the reserves. */
   end(isSuccess: boolean): void {
     const { ring, usedBytes } = this.#options, bytes = ring.number("snapshotBytes");
-    // Keys were added and removed during the snapshot. Dividing by the smaller of the two memory
-    // sizes errs on the high side.
+    // Memory use may have changed during the snapshot. Divide by the smaller of its two values, so
+    // that the ratio is rather too high than too low.
     if (isSuccess) {
       this.#snapshotRatio = bytes / Math.max(1, Math.min(this.#usedBytes, usedBytes()));
     }

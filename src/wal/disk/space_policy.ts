@@ -11,11 +11,9 @@ import {
   SNAPSHOT_RESERVE_BYTES_MAX,
 } from "../../limits.ts";
 
-/**
- * The disk space that a snapshot must free to be worth writing, as a fraction of the snapshot's
- * size. The second ratio applies on a nearly full disk.
- */
+/** A snapshot is worth writing if it frees at least this fraction of its own size. */
 const GAIN_RATIO = 1 / 4;
+/** The lower fraction that applies on a nearly full disk. */
 const GAIN_RATIO_MIN = 1 / 16;
 /** The space kept for a snapshot, as a multiple of its expected size. */
 const SNAPSHOT_MARGIN = 1 + 1 / 32;
@@ -37,10 +35,9 @@ export interface DiskUse extends DiskSpace {
   /** The size of all segments, and of the last snapshot (0 if there is none). */
   readonly logBytes: number;
   readonly snapshotBytes: number;
-  /**
-   * The size of all keys in a snapshot: an upper bound, and an estimate based on the last snapshot.
-   */
+  /** An upper bound on the size of all keys in a snapshot. */
   readonly entryBytesMax: number;
+  /** An estimate of the same size, based on the last snapshot. */
   readonly entryBytes: number;
   readonly reservedForLogBytes: number;
   readonly reservedForSnapshotBytes: number;
@@ -100,9 +97,9 @@ export function isCompactionDue(use: DiskUse, isFull: boolean, wantedBytes = 0):
 }
 
 /**
- * Returns how many bytes the WAL may write before the next check. Returns Infinity if no snapshot
- * would fit or free much. Call it with the same `wantedBytes` after `isCompactionDue()` has
- * returned false.
+ * Returns how many bytes the WAL may write before the next check. Returns Infinity if limiting the
+ * WAL is pointless, because a snapshot would not fit or would free little. Call it after
+ * `isCompactionDue()` has returned false, with the same `wantedBytes`.
  */
 export function logBound(use: DiskUse, wantedBytes = 0): number {
   const spare = spareBytes(use);

@@ -11,8 +11,8 @@ export class SpareFiles {
   readonly #count: number;
   readonly #spares: OpenFile[] = [];
   /**
-   * Finished files that are kept open only for their descriptors. A deleted one still occupies its
-   * disk space.
+   * Files that are no longer needed, but stay open as spare descriptors. Such a file occupies disk
+   * space even after it has been deleted.
    */
   readonly #finished: OpenFile[] = [];
 

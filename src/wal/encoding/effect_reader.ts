@@ -26,13 +26,14 @@ export class EffectReader extends MessageCursor {
   keyStart = 0;
   keyEnd = 0;
   type = 0;
-  /** The end of the soft TTL. 0 means none. */
+  /** When the soft TTL and the maximum age end. 0 means none. */
   softEndsAtMs = 0;
   ageEndsAtMs = 0;
   /** The offset in the string at which a range effect writes. */
   offset = 0;
   /**
-   * The bounds of the value, range or database table, or of the elements for an `ElementReader`.
+   * The bounds of the effect's data: a value, a range of a string, the database table, or elements
+   * that an `ElementReader` can decode.
    */
   valueStart = 0;
   valueEnd = 0;

@@ -162,8 +162,9 @@ export class DirectoryWriter {
   /** Starts the WAL. `sequence` is the number of its first record, at least 1. */
   beginLog(sequence: number): void {
     if (this.#firstSequence !== 0) throw new Error("the WAL was started twice");
-    // A WAL that starts after 1 needs a snapshot. Conversely, a WAL with a snapshot must not start
-    // at 1, or a server could start on it before the snapshot has been renamed.
+    // A WAL that starts after sequence 1 needs a snapshot. Conversely, a WAL that has a snapshot
+    // must not start at 1. It would look complete by itself, so a server could start on it if we
+    // crashed before renaming the snapshot.
     if (sequence > 1) this.beginSnapshot();
     this.#firstSequence = this.#sequence = this.hasSnapshot ? Math.max(2, sequence) : sequence;
   }

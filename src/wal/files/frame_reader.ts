@@ -15,7 +15,8 @@ export class FrameReader {
   bytes: Uint8Array<ArrayBuffer>;
   view: DataView<ArrayBuffer>;
   /**
-   * The file offset of the last frame read. After `next()` fails, the offset of the missing frame.
+   * The file offset of the last frame read. If `next()` has failed, the offset at which it expected
+   * a frame.
    */
   offset = FILE_HEADER_BYTES;
   /** The file offset of the next frame. */

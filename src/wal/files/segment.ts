@@ -12,8 +12,8 @@ import { crc32 } from "node:zlib";
 export const FILE_HEADER_BYTES = 64;
 export const FORMAT_VERSION = 1;
 /**
- * Flag for a segment that was started after a WAL failure. It is valid only with a snapshot of this
- * sequence or later.
+ * The flag of a segment that was started after a WAL failure. Such a segment is valid only together
+ * with a snapshot whose sequence is at least the segment's first.
  */
 export const AFTER_FAILURE = 1;
 const MAGIC_WAL = "MAYFLYW1";

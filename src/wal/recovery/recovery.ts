@@ -41,10 +41,9 @@ export interface Recovered {
     readonly records: number;
     readonly snapshotRecords: number;
     readonly readBytes: number;
-    /**
-     * The torn write at the end of the last segment, and the files that are obsolete or invalid.
-     */
+    /** The torn write at the end of the last segment, or null if there is none. */
     readonly cut: { readonly name: string; readonly offset: number; readonly bytes: number } | null;
+    /** The files to delete, because they are obsolete or invalid. */
     readonly dropped: readonly string[];
     /** Whether the WAL ends with a clean shutdown. */
     readonly isClosed: boolean;
@@ -346,8 +345,8 @@ class Recovery {
 }
 
 /**
- * Returns how many of these segments, from the first, hold nothing newer than a snapshot of this
- * sequence.
+ * Returns how many of the first segments are covered by the snapshot with this sequence, and so are
+ * no longer needed.
  */
 export function coveredSegments(names: readonly string[], sequence: number): number {
   let covered = 0;

@@ -59,8 +59,8 @@ export class FrameAppender {
    */
   drain(): boolean {
     this.assertRole();
-    // Stop at the current tail. Following later records would write a series of small frames while
-    // clients wait for the sync.
+    // Stop at the current tail. Otherwise records that keep arriving would be written as many small
+    // frames, while clients wait for the sync.
     const ring = this.ring, end = ring.tail;
     let wrote = false;
     while (((end - ring.head) | 0) > 0) {

@@ -64,7 +64,7 @@ export class LogWriter extends FrameAppender {
    */
   takeOver(): boolean {
     const ring = this.ring;
-    // Continue after the sequence numbers that workers have used, even if their last write failed.
+    // Skip the sequence numbers that workers have used, even if their last write failed.
     this.resume();
     if (!ring.hasFailedInPlace) return true;
     this.abandon();

@@ -36,7 +36,7 @@ interface WriterLoopOptions {
   readonly writer: LogWriter;
   /** The wait functions. In production they are the ring's own, which block the thread. */
   readonly waiting: Pick<Ring, "gather" | "rest" | "sleep">;
-  /** The server's clock, which writers use to see how far the WAL has fallen behind. */
+  /** The server's clock. Workers compare its times to see how far the WAL has fallen behind. */
   readonly clock: Clock;
   /** A monotonic clock, for intervals. */
   readonly nowMs: () => number;
@@ -48,11 +48,12 @@ export class WriterLoop {
   #idleRounds = 0;
   #syncedAtMs = -Infinity;
   #inFlightUnits = 0;
-  /**
-   * When the policy changes from `always`, replies still wait for the records written under it. A
-   * sync is then owed up to the position `#syncOwedTo`.
-   */
+  /** The fsync policy in the previous iteration. */
   #lastFsync: number;
+  /**
+   * Set when the policy changes from `always` to another. Replies to earlier writes still wait for
+   * a sync, so one more is needed, up to the position `#syncOwedTo`.
+   */
   #isSyncOwed = false;
   #syncOwedTo = 0;
   #reopenAfterMs = -Infinity;
@@ -140,7 +141,7 @@ export class WriterLoop {
       hadRequests = true;
       writer.spareIsReady();
       ring.complete(REQUEST_SPARE, spare);
-      // The first segment after startup is created before a prefilled file exists.
+      // At startup no prefilled file exists yet, so switch to the first one as soon as it is ready.
       if (!writer.isPrefilled) writer.adoptSpare();
     }
     const rotate = ring.pendingRequest(REQUEST_ROTATE);
@@ -153,8 +154,8 @@ export class WriterLoop {
     const sync = ring.pendingRequest(REQUEST_SYNC);
     if (sync >= 0) {
       hadRequests = true;
-      // A change that the caller has seen in memory may come after a record that is not yet
-      // published. In that case, the next iteration completes the request.
+      // `drainAll()` fails if it stops at a record that is not yet published. The requester may
+      // depend on a later record, so the request is then left for the next iteration.
       if (writer.drainAll()) {
         if (writer.hasUnsynced) writer.sync();
         ring.complete(REQUEST_SYNC, sync);

@@ -20,10 +20,10 @@ interface Subscriber {
   send(text: string): void;
 }
 
-/** The samples of one message. */
+/** The encoded contents of one message to the dashboard. */
 interface Part extends SentState {
   readonly text: string;
-  /** Whether these are the latest samples. */
+  /** Whether the samples reach up to the present, so that no further message is needed. */
   readonly isAll: boolean;
 }
 

@@ -3,7 +3,7 @@
 // JSON.parse gives a number's source only to a reviver, which makes it ten times slower. So the
 // reviver is only used for a second pass, if a number may have changed.
 
-/** The source of a numeric `id` that a double would change. */
+/** The original text of a numeric `id` that would change if it were parsed as a double. */
 export class WrittenNumber {
   constructor(readonly text: string) {}
 }
@@ -48,7 +48,7 @@ function mayHaveRounded(value: unknown, text: string): boolean {
     hasNumber && SUSPICIOUS.test(text);
 }
 
-/** Returns a number as it was written, or an integer as plain digits. */
+/** Returns a number's original text. An exact integer such as `1e3` is returned as plain digits. */
 function writtenText(source: string, value: number): string {
   if (WHOLE.test(source) || !Number.isSafeInteger(value) || Object.is(value, -0)) return source;
   const digits = source.replace(/e.*$/i, "").replace(/[-.]/g, "").replace(/^0+|0+$/g, "");

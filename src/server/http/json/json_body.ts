@@ -9,7 +9,7 @@ import { utf8 } from "../../../protocol/reply_copy.ts";
 import { asciiText, utf8Text } from "../../../runtime/byte_text.ts";
 import { type Downloads, type Pieces, sourceBytes } from "../downloads.ts";
 
-/** Other clients are served after this many bytes of a value. */
+/** The number of bytes of a value that are quoted before other clients get a turn. */
 const BYTES_PER_TURN = 1_048_576;
 /** Pieces of a multiple of this size need no base64 padding. */
 const BASE64_BYTES = 3;
@@ -62,7 +62,7 @@ export function quotedText(bytes: Uint8Array, start: number, end: number): strin
   return `"${asciiText(bytes, start, end)}"`;
 }
 
-/** Returns a value in blocks as JSON between `head` and `end`, as a stream if it is large. */
+/** Returns `head`, a large value as JSON, and `end`. The result is a stream if it is long. */
 export function quotedSource(
   source: ValueSource,
   head: string,

@@ -14,11 +14,9 @@ const BACKSLASH = 92;
 const CLOSE_ARRAY = 93;
 const OPEN_OBJECT = 123;
 const CLOSE_OBJECT = 125;
-/**
- * The estimated heap size of a parsed value and of an array or object, including the command that
- * is built from them.
- */
+/** The estimated heap size of one parsed value, including its share of the resulting command. */
 const VALUE_BYTES = 32;
+/** The same estimate for an array or object. */
 const CONTAINER_BYTES = 96;
 
 /** For each open container, the number of further commas that it may have. */

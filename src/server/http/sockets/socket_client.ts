@@ -56,10 +56,9 @@ export class SocketClient {
   readonly #listener: SocketListener;
   /** Messages that arrived while a command waits. */
   readonly #pending: string[] = [];
-  /**
-   * The memory of the queued messages and of the waiting message, charged to the worker's budget.
-   */
+  /** The memory of the messages in `#pending`, charged to the worker's budget. */
   readonly #queued = { heldBytes: 0 };
+  /** The memory of the message whose command is waiting, charged to the same budget. */
   readonly #running = { heldBytes: 0 };
   #isWaiting = false;
   /** Whether the client was disconnected for not reading. */
@@ -210,7 +209,7 @@ export class SocketClient {
     if (issue !== null) return this.#fail(`ERR ${issue}`, prefix);
     const request = value as z.infer<typeof SocketRequest>;
     if ("command" in request) {
-      // Counted as ASCII, because measuring the UTF-8 length costs more than the figure is worth.
+      // Count one byte per character, because the exact UTF-8 length is costly to compute.
       this.#tools.counters[COUNTER.bytesIn] += text.length;
       const tooLong = sizeError([words!], this.#tools.services.settings.valueBytesMax);
       if (tooLong === null) this.#run(words!, prefix);
@@ -410,8 +409,8 @@ function commandOf(message: unknown): (string | Uint8Array)[] | string | null {
 }
 
 /**
- * Returns the start of the reply, with the message's ID. An ID that a double cannot represent is
- * removed from the message.
+ * Returns the start of the reply's JSON, including the message's ID. If a double cannot represent
+ * the ID, also sets the ID in `message` to null.
  */
 function takePrefix(message: unknown): string {
   if (typeof message !== "object" || message === null || !("id" in message)) return "{";

@@ -157,7 +157,7 @@ export class SocketClients {
     if (this.#dashboards.size > 0) this.#dashboards.tick();
   }
 
-  /** Sends one reading to all subscribers, except those that lag behind. */
+  /** Runs STATS once and sends the result to all subscribers, except those that lag behind. */
   async #sendStats(): Promise<void> {
     const { runner, writers, services } = this.#tools, writer = writers.takeValues();
     // This session is exempt from ACL rules, because each subscriber's permission is checked below.

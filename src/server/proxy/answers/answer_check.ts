@@ -79,7 +79,7 @@ export class AnswerCheck {
     if (api === "custom" && !JSON_TYPE.test(contentType)) return true;
     if (jsonErrorOffset(body) >= 0) return false;
     const span = wholeSpan(body), answer = outline(body, span);
-    // Text Embeddings Inference answers with lists.
+    // An answer need not be an object: Text Embeddings Inference answers a rerank with an array.
     if (answer === null) {
       return api === "custom" || api === "rerank" && typeOf(body, span) === "array";
     }

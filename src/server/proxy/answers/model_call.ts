@@ -35,7 +35,7 @@ export interface CallRequest {
 export interface CallHead {
   readonly status: number;
   readonly headers: Header[];
-  /** Cache-Status parameters that say what is known so far about storing the answer. */
+  /** The Cache-Status parameters that say whether the answer is stored, as far as that is known. */
   readonly storing: string;
   /** The body's length, or null if it is still arriving. */
   readonly lengthBytes: number | null;
@@ -177,8 +177,8 @@ export class ModelCall {
   }
 
   /**
-   * Copies the body into the buffer. Its bytes are published at once if the clients already have
-   * the response headers.
+   * Copies the body into the buffer. If the clients already have the response headers, each piece
+   * is made available to them at once.
    */
   async #receive(body: BodySource, hasEvents: boolean, onOverflow: () => void): Promise<void> {
     const check = this.#check, buffer = this.#buffer;
@@ -245,7 +245,7 @@ export class ModelCall {
   #watchReaders(): void {
     clearTimeout(this.#unattended);
     if (this.#buffer.readerCount > 0) return;
-    // Abort a retired call at once, because nobody can join it.
+    // A call that has retired accepts no new clients, so abort it without a delay.
     this.#unattended = setTimeout(() => {
       this.#retire().catch(this.#parts.logError);
       this.#abort.abort();

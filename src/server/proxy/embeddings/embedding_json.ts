@@ -6,13 +6,16 @@ import { elementsOf, isObject, parseJson, type Span, typeOf } from "../json_span
 import { INPUTS_MAX } from "../proxy_limits.ts";
 import { fieldsOf } from "../request_kind.ts";
 
-/** An element of `data` without the value of its `index`, which belongs at `indexAt`. */
+/**
+ * An element of the answer's `data` array, with the value of `index` cut out at the offset
+ * `indexAt`.
+ */
 export interface Item {
   readonly body: Bytes;
   readonly indexAt: number;
 }
 
-/** An answer's fields. `data` is a placeholder, which keeps its position. */
+/** An answer's top-level fields. `data` is only a placeholder, which preserves the field order. */
 export type Envelope = Record<string, unknown>;
 
 const encoder = new TextEncoder();
