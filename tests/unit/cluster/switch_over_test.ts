@@ -2,12 +2,15 @@
 // Planned switch-overs between in-process nodes, with a fault at each step.
 import assert from "node:assert/strict";
 import type { Heartbeat } from "../../../src/cluster/replication/membership.ts";
+import { randomCommands, readCommands } from "../../chaos/chaos_commands.ts";
+import { encodeCommand } from "../../support/clients/resp_client.ts";
 import { LocalCluster, type LocalNode } from "../../support/engine/local_node.ts";
 import { until } from "../../support/polling.ts";
 import { concurrently } from "../../support/servers/node_group.ts";
 
 // Waits on shared memory outlive a test.
 const OPTIONS = { sanitizeOps: false, sanitizeResources: false };
+const ROUNDS = Number(Deno.env.get("MAYFLY_SWITCH_OVERS") ?? 20);
 
 const isPrimary = ({ node }: LocalNode) => node.member.role === "primary";
 const isHeld = ({ path }: LocalNode) => path.engine.services.settings.isHeld;
@@ -49,6 +52,30 @@ async function twoAtOnce(): Promise<void> {
   assert.ok(isPrimary(last));
   await works(nodes);
   assert.equal(old.clusterState.facts!.loads, 0, "the former primary has reloaded");
+}
+
+/** A former primary applies its successor's changes to data that it has written itself. */
+async function backAndForth(): Promise<void> {
+  await using cluster = new LocalCluster();
+  const nodes = await start(cluster);
+  const run = ({ path }: LocalNode, command: string[]) => path.longReplies(encodeCommand(command));
+  // Without the commands whose code is loaded on first use.
+  const isBuiltIn = ([name]: string[]) => name !== "EVAL" && !name.startsWith("JSON.");
+  const contentsOf = (node: LocalNode) =>
+    readCommands("t").filter(isBuiltIn).map((
+      read,
+    ) => [read[0], read[1], ...run(node, read).split("\r\n").sort()]);
+  for (let round = 0; round < ROUNDS; round++) {
+    const primary = nodes.find(isPrimary)!, replica = nodes.find((node) => node !== primary)!;
+    for (let i = 1; i <= 10; i++) {
+      for (const command of randomCommands("t", round * 10 + i).filter(isBuiltIn)) {
+        run(primary, command);
+      }
+    }
+    await promote(replica);
+    await until("both serve", () => nodes.every((node) => node.run("exists a") === ":1\r\n"));
+    assert.deepEqual(contentsOf(primary), contentsOf(replica), `round ${round}`);
+  }
 }
 
 async function olderPeer(): Promise<void> {
@@ -129,6 +156,7 @@ Deno.test("a switch-over loses no write", OPTIONS, (test) =>
   concurrently(test, {
     "a replica that lags is rejected without holding commands": laggingReplica,
     "of two requests at once, the first wins": twoAtOnce,
+    "both nodes hold the same data after each of many": backAndForth,
     "an older peer causes an error": olderPeer,
     "the primary resumes if the replica does not claim": lostOffer,
     "commands stay held while the log cannot decide": lostLog,
