@@ -111,7 +111,8 @@ export class ChaosModel {
     this.comparisons++;
     for (;; await pause(100)) {
       using node = connectionTo(port);
-      const found = await withTimeout(node, TIMEOUT_MS, async () => {
+      // On a primary, each of the reads waits for a commit.
+      const found = await withTimeout(node, CATCH_UP_MS, async () => {
         await node.open();
         return await read(node, tag);
       }).catch((error: Error) => error);
