@@ -1,8 +1,9 @@
-// The notation in which the growth benchmark writes commands for a size N.
+// The notation in which the growth and command benchmarks write commands for a size N.
 //
 //   A; B        two commands
 //   'a b'       one argument with spaces
 //   {n} {mid}   N, and N / 2
+//   {text}      N letters
 //   [f# v]      these arguments N times, with # from 1 to N
 //   <t#|>       the same within one argument
 //   * A         the command N times, with # from 1 to N
@@ -12,6 +13,7 @@ import { encodeCommands } from "../../tests/support/engine/engine_client.ts";
 export interface Request {
   /** The request in RESP, with one character per byte. */
   readonly text: string;
+  readonly commandCount: number;
   readonly isFromOther: boolean;
 }
 
@@ -20,18 +22,21 @@ export interface Request {
  * pipeline.
  */
 export function expand(script: string, size: number): Request[] {
-  const requests: { text: string; isFromOther: boolean }[] = [];
+  const requests: { text: string; commandCount: number; isFromOther: boolean }[] = [];
   for (const command of script.split("; ")) {
     const [, repeats, other, body] = /^(\* )?(& )?(.*)$/s.exec(command)!;
     const sized = body.replaceAll("{n}", String(size)).replaceAll("{mid}", String(size >> 1))
+      .replaceAll("{text}", () => "a".repeat(size))
       .replace(/<([^<> ]*#[^<> ]*)>/g, (_, part) => numbered(part, size).join(""));
     const lines = repeats === undefined
       ? [sized.replace(/(?<= )\[([^\]]*#[^\]]*)\]/g, (_, part) => numbered(part, size).join(" "))]
       : numbered(sized, size);
     for (const line of lines) {
       const text = encodeCommands([wordsOf(line)]), last = requests.at(-1);
-      if (other === undefined && last?.isFromOther === false) last.text += text;
-      else requests.push({ text, isFromOther: other !== undefined });
+      if (other === undefined && last?.isFromOther === false) {
+        last.text += text;
+        last.commandCount++;
+      } else requests.push({ text, commandCount: 1, isFromOther: other !== undefined });
     }
   }
   return requests;

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { groupChart, SCHEMES } from "./report/chart.ts";
 import { Command, InvalidArgumentError } from "commander";
 import { judge, type Judgement } from "./report/bars.ts";
-import { killChildren } from "./servers/children.ts";
+import { withScratchDir } from "./servers/children.ts";
 import { describeMachine } from "./report/machine.ts";
 import { findPeers } from "./servers/peers.ts";
 import { machineTicks, stealPercent } from "./servers/process_cpu.ts";
@@ -163,26 +163,11 @@ function save(report: Report, dir: string): void {
 
 if (import.meta.main) {
   const options = parseOptions();
-  const scratchDir = Deno.makeTempDirSync({ prefix: "mayfly-bench-" });
-  // Stop all servers and remove their files, however the run ends.
-  const end = (code: number) => {
-    killChildren();
-    Deno.removeSync(scratchDir, { recursive: true });
-    Deno.exit(code);
-  };
-  const stop = (text: string, code: number) => {
-    console.error(text);
-    end(code);
-  };
-  Deno.addSignalListener("SIGINT", () => stop("Interrupted", 130));
-  Deno.addSignalListener("SIGTERM", () => stop("Terminated", 143));
-  setTimeout(
-    () => stop(`Gave up after ${options.minutesMax} minutes`, 1),
-    options.minutesMax * 60_000,
-  );
-  try {
-    end(await runBench(options, scratchDir));
-  } catch (error) {
-    stop(error instanceof Error ? error.message : String(error), 1);
-  }
+  await withScratchDir(async (scratchDir) => {
+    const timeout = new Promise<never>((_, reject) => {
+      const error = new Error(`Gave up after ${options.minutesMax} minutes`);
+      setTimeout(() => reject(error), options.minutesMax * 60_000);
+    });
+    Deno.exitCode = await Promise.race([runBench(options, scratchDir), timeout]);
+  });
 }

@@ -95,6 +95,8 @@ const BENCHMARKS = [
   plainStep("bench", ["bench", "-A", CONFIG, "--no-check", "bench/"], TOY_ENV),
   plainStep("bench:peers", ["run", "-A", CONFIG, "bench/peers/main.ts"], TOY_ENV),
   plainStep("bench:growth", ["run", "-A", CONFIG, "bench/growth/main.ts"], TOY_ENV),
+  plainStep("bench:commands", ["run", "-A", CONFIG, "bench/commands/main.ts"], TOY_ENV),
+  plainStep("bench:threads", ["run", "-A", CONFIG, "bench/threads/main.ts"], TOY_ENV),
 ];
 
 /**

@@ -35,6 +35,25 @@ export function killChildren(): void {
   running.clear();
 }
 
+/** Runs `work` with a new folder. However it ends, the children and the folder are removed. */
+export async function withScratchDir(work: (scratchDir: string) => Promise<void>): Promise<void> {
+  const scratchDir = Deno.makeTempDirSync({ prefix: "mayfly-bench-" });
+  const end = (code: number) => {
+    killChildren();
+    Deno.removeSync(scratchDir, { recursive: true });
+    Deno.exit(code);
+  };
+  Deno.addSignalListener("SIGINT", () => end(130));
+  Deno.addSignalListener("SIGTERM", () => end(143));
+  try {
+    await work(scratchDir);
+  } catch (error) {
+    console.error(error instanceof Error ? error.message : error);
+    Deno.exitCode = 1;
+  }
+  end(Deno.exitCode);
+}
+
 /**
  * Starts `command`. Its output is drained into bounded buffers, since a full pipe would block it.
  */

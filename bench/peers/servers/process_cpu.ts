@@ -52,6 +52,31 @@ export function processCpuUs(pid: number): number {
   return cpuUsFromStat(Deno.readTextFileSync(`/proc/${pid}/stat`));
 }
 
+/** Returns the text of a file of each thread. */
+function threadFiles(pid: number, file: string): string[] {
+  return [...Deno.readDirSync(`/proc/${pid}/task`)].flatMap(({ name }) => {
+    try {
+      return Deno.readTextFileSync(`/proc/${pid}/task/${name}/${file}`);
+    } catch {
+      // The thread has just ended.
+      return [];
+    }
+  });
+}
+
+/**
+ * Like `processCpuUs()`, but exact. The kernel adds a thread's time when it goes to sleep, so this
+ * waits up to a second until all threads sleep. Their background work is thereby included.
+ */
+export async function settledCpuUs(pid: number): Promise<number> {
+  const isRunning = (stat: string) => stat[stat.lastIndexOf(")") + 2] === "R";
+  for (const endAtMs = performance.now() + 1000; performance.now() < endAtMs;) {
+    if (!threadFiles(pid, "stat").some(isRunning)) break;
+    await new Promise((resolve) => setTimeout(resolve, 1));
+  }
+  return threadFiles(pid, "schedstat").reduce((sum, text) => sum + parseInt(text), 0) / 1000;
+}
+
 /** Returns a process's resident memory in bytes. Throws if it has exited. */
 export function processRssBytes(pid: number): number {
   return rssBytesFromStatus(Deno.readTextFileSync(`/proc/${pid}/status`));

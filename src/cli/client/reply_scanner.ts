@@ -7,8 +7,7 @@ const LF = 10;
 const decoder = new TextDecoder("latin1");
 
 /**
- * Counts replies without buffering their values, so a 64 MiB value costs no memory. Nested RESP
- * arrays are not supported.
+ * Counts replies without buffering their values, so a 64 MiB value costs no memory.
  */
 export class ReplyScanner {
   /** Requested keys that did not exist. */
@@ -93,11 +92,10 @@ export class ReplyScanner {
       }
       case 42: { // *
         const elements = this.#line[1] === 45 ? 0 : this.#number(1);
-        if (this.#elementsLeft > 0) {
-          throw new Error("Cannot read a reply: nested arrays are not supported");
-        }
-        this.#elementsLeft = elements;
-        return elements === 0 ? 1 : 0;
+        if (elements === 0) return this.#finishElement();
+        // A nested array's elements take its place among those that are left.
+        this.#elementsLeft += this.#elementsLeft > 0 ? elements - 1 : elements;
+        return 0;
       }
       default:
         throw new Error(`Cannot read a reply: received "${this.#lineText()}"`);

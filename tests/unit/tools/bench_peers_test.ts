@@ -372,3 +372,14 @@ Deno.test("groupChart() draws each workload and server to scale, in both schemes
 Deno.test("Listeners.received() times out although no message arrives", async () => {
   await assert.rejects(new Listeners().received(1, 1), /miss messages/);
 });
+
+Deno.test("ReplyScanner counts a reply with nested arrays once, wherever it is split", () => {
+  const text = "*3\r\n*2\r\n:1\r\n*0\r\n*-1\r\n*1\r\n*1\r\n-ERR x\r\n+OK\r\n";
+  const bytes = new TextEncoder().encode(text), firstEnd = text.indexOf("+OK");
+  for (let at = 0; at < bytes.length; at++) {
+    const scanner = new ReplyScanner("resp", -1), first = scanner.feed(bytes.subarray(0, at));
+    assert.equal(first, at < firstEnd ? 0 : 1);
+    assert.equal(first + scanner.feed(bytes.subarray(at)), 2);
+    assert.equal(scanner.errors, 1);
+  }
+});

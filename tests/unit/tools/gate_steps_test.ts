@@ -24,7 +24,7 @@ Deno.test("gateSteps() gives each task its suites, slow files first", () => {
   assert.deepEqual(names("test"), [...CHECKS, E2E, UNIT]);
   assert.deepEqual(names("test:long"), [SIM]);
   assert.deepEqual(names("test:all"), [...CHECKS, SIM, E2E, UNIT]);
-  const benchmarks = ["bench", "bench:peers", "bench:growth"];
+  const benchmarks = ["bench", "bench:peers", "bench:growth", "bench:commands", "bench:threads"];
   assert.deepEqual(names("ok"), [...CHECKS, SIM, E2E, UNIT, ...benchmarks]);
 });
 

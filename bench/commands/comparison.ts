@@ -1,0 +1,120 @@
+// Measures one case of the command benchmark on all servers, in alternating rounds.
+import { median } from "../peers/report/statistics.ts";
+import type { RunningServer } from "../peers/servers/peers.ts";
+import type { Case } from "./cases.ts";
+import { ErrorReplyError, type Pipeline, repeated, ScriptClient } from "./script_client.ts";
+
+const DEPTH_MAX = 500;
+/** Pipelines of expensive or large calls are shorter. */
+const PIPELINE_US_MAX = 2000, PIPELINE_BYTES_MAX = 1 << 20;
+const WARM_MS = 80, WARM_STEPS = 4, ROUND_MS = 6, ROUNDS = 5;
+/**
+ * V8 may still be compiling after the warm-up, so a case above this ratio is warmed further and
+ * measured again. The last measurement counts, not the best.
+ */
+const RETRY_RATIO_MIN = 1.2, RETRY_WARM_MS = [200, 400];
+/** How a peer rejects a command or option that it does not have. */
+const UNSUPPORTED = /unknown (?:sub)?command|syntax error/i;
+
+export interface Comparison {
+  /** CPU time per script by server name. A peer that lacks the command is absent. */
+  readonly cpuUs: ReadonlyMap<string, number>;
+  /** The median over the rounds of mayfly's time relative to the better peer's, or NaN. */
+  readonly ratio: number;
+}
+
+/** One server's side of a case. Durations are its CPU time, so a busy machine only delays them. */
+class Contender {
+  pipeline: Pipeline;
+  /** The latest CPU time per script. */
+  callUs = Infinity;
+
+  constructor(readonly client: ScriptClient, readonly call: Pipeline) {
+    this.pipeline = call;
+  }
+
+  get name(): string {
+    return this.client.server.peer.name;
+  }
+
+  /** Runs the pipeline for about `ms`, and at least once. Returns the CPU time that this took. */
+  async run(ms: number): Promise<number> {
+    const { depth } = this.pipeline,
+      count = Math.max(1, Math.round(ms * 1000 / this.callUs / depth));
+    this.callUs = await this.client.cpuUs(this.pipeline, count);
+    return this.callUs * depth * count / 1000;
+  }
+
+  /** The pauses between its steps let V8's compiler threads finish. */
+  async warm(ms: number): Promise<void> {
+    for (let leftMs = ms; leftMs > 0;) leftMs -= await this.run(ms / WARM_STEPS);
+  }
+}
+
+/** `servers` starts with mayfly. `timeScale` multiplies all durations; 0 only checks the replies. */
+export async function compare(
+  servers: readonly RunningServer[],
+  { dataset, script }: Case,
+  size: number,
+  timeScale: number,
+): Promise<Comparison> {
+  using clients = new DisposableStack();
+  const contenders: Contender[] = [];
+  for (const server of servers) {
+    const client = clients.use(await ScriptClient.open(server, size));
+    try {
+      await client.run(`FLUSHALL; ${dataset.setup}`);
+      const contender = new Contender(client, await client.encode(script));
+      // The second call finds the data as the script leaves it.
+      await client.send(repeated(contender.call, 2));
+      contenders.push(contender);
+    } catch (error) {
+      const isUnsupported = error instanceof ErrorReplyError && UNSUPPORTED.test(error.message);
+      if (isUnsupported && server !== servers[0]) continue;
+      throw new Error(`${server.peer.name}: ${(error as Error).message}`, { cause: error });
+    }
+  }
+  if (timeScale === 0) return { cpuUs: new Map(), ratio: NaN };
+  await chooseDepth(contenders);
+  let comparison = await measure(contenders, WARM_MS, timeScale);
+  for (const warmMs of RETRY_WARM_MS) {
+    if (comparison.ratio > RETRY_RATIO_MIN) {
+      comparison = await measure(contenders, warmMs, timeScale);
+    }
+  }
+  return comparison;
+}
+
+/** Chooses one depth for all, on a peer if there is one, because mayfly's code is still cold. */
+async function chooseDepth(contenders: readonly Contender[]): Promise<void> {
+  const last = contenders.at(-1)!;
+  const depthMax = Math.min(DEPTH_MAX, PIPELINE_BYTES_MAX / last.call.bytes.length);
+  // The first estimate includes the cost of a round trip.
+  for (let step = 0; step < 2; step++) {
+    await last.run(0);
+    const depth = Math.ceil(Math.min(depthMax, PIPELINE_US_MAX / last.callUs));
+    for (const each of contenders) each.pipeline = repeated(each.call, depth);
+  }
+  for (const each of contenders) await each.run(0);
+}
+
+async function measure(
+  contenders: readonly Contender[],
+  warmMs: number,
+  timeScale: number,
+): Promise<Comparison> {
+  const own = contenders.filter(({ name }) => name.startsWith("mayfly"));
+  for (const each of own) await each.warm(warmMs * timeScale);
+  const times = contenders.map((): number[] => []);
+  for (let round = 0; round < ROUNDS; round++) {
+    for (const [i, each] of contenders.entries()) {
+      await each.run(ROUND_MS * timeScale);
+      times[i].push(each.callUs);
+    }
+  }
+  const [best] = times.slice(own.length).sort((a, b) => median(a) - median(b));
+  return {
+    cpuUs: new Map(contenders.map(({ name }, i) => [name, median(times[i])])),
+    ratio: best === undefined ? NaN : median(times[0].map((us, round) => us / best[round])),
+  };
+}
