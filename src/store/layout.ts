@@ -7,14 +7,10 @@ import { DATABASE_COUNT } from "../limits.ts";
 
 export const ALIGN_BYTES = 48;
 
-// ---- shard header: indexes of int32 words; a lookup needs only the first cache line -------------
+// ---- shard header: indexes of int32 words -------------------------------------------------------
 /** The seqlock. Bit 0 is the write lock, bit 1 the read lock, and the other bits count changes. */
 export const LOCK = 0;
 export const WAITERS = 1;
-/** The number of primary buckets. */
-export const BUCKETS = 2;
-/** The lowest power of two above the number of primary buckets, minus one. */
-export const HIGH_MASK = 3;
 /** The number of keys in the shard. */
 export const ENTRIES = 4;
 /**
@@ -113,6 +109,13 @@ export const PROTECTION_ID = EXPIRED_ACTIVELY + 16;
 export const PROTECTED_KEYS = PROTECTION_ID + 1;
 /** The number of protected keys that have a TTL. */
 export const PROTECTED_EXPIRING = PROTECTION_ID + 2;
+/**
+ * The number of primary buckets. Every lookup reads it and the next word, so they are in a cache
+ * line of their own, which other workers' writes rarely invalidate.
+ */
+export const BUCKETS = PROTECTION_ID + 12;
+/** The lowest power of two above the number of primary buckets, minus one. */
+export const HIGH_MASK = BUCKETS + 1;
 export const HEADER_WORDS = PROTECTION_ID + 16;
 
 // ---- buckets -----------------------------------------------------------------------------------
