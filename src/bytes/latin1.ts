@@ -1,7 +1,12 @@
 // Latin-1 decoding, which turns bytes into a string that can be compared or used as a map key.
+import { asciiText } from "../runtime/byte_text.ts";
+import { pooledBytes } from "./pooled_arrays.ts";
 
 /** The number of bytes converted per call. More arguments might overflow the stack. */
 const CALL_BYTES_MAX = 1024;
+const SHORT_BYTES_MAX = 256;
+/** Up to this length, appending characters is faster than a native call. */
+const FLAT_CHARACTERS_MAX = 8;
 
 /** Returns one character, from 0 to 255, per byte. */
 export function latin1(bytes: Uint8Array): string {
@@ -11,4 +16,21 @@ export function latin1(bytes: Uint8Array): string {
     text += String.fromCharCode.apply(null, bytes.subarray(at, at + CALL_BYTES_MAX) as never);
   }
   return text;
+}
+
+/** Returns `bytes[start..end)` as text if it is short ASCII, for which a decoder is slow, or null. */
+export function shortAscii(bytes: Uint8Array, start: number, end: number): string | null {
+  if (end - start > SHORT_BYTES_MAX) return null;
+  for (let at = start; at < end; at++) if (bytes[at] > 127) return null;
+  if (end - start > FLAT_CHARACTERS_MAX) return asciiText(bytes, start, end);
+  let text = "";
+  for (let at = start; at < end; at++) text += String.fromCharCode(bytes[at]);
+  return text;
+}
+
+/** Encodes an intermediate result that has no character above 255. Faster than `TextEncoder`. */
+export function latin1Bytes(text: string): Uint8Array {
+  const bytes = pooledBytes(text.length);
+  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+  return bytes;
 }

@@ -13,6 +13,11 @@ const DECIMAL_EXPONENT_MAX = 10_000;
 /** Redis rejects texts of this length or more. */
 const TEXT_LENGTH_MAX = 5_120;
 const FRACTION_DIGITS = 17;
+const POWERS_OF_TEN = Array.from({ length: 24 }, (_, exponent) => 10n ** BigInt(exponent));
+/** A float64 can hold every smaller integer's exponent. */
+const HUGE_BITS = 1000, HUGE = 1n << BigInt(HUGE_BITS);
+const FLOAT = new DataView(new ArrayBuffer(8)), FLOAT_BIAS = 1023;
+const ZERO_DIGIT = 48;
 
 export interface LongDouble {
   /** The signed mantissa, which is 0n for zero. */
@@ -32,11 +37,11 @@ const NAMED_INFINITE = /^[+-]?inf(?:inity)?$/i;
  */
 function parseLongDouble(text: string): LongDouble | typeof INFINITE | null {
   if (text.length >= TEXT_LENGTH_MAX) return null;
-  if (NAMED_INFINITE.test(text)) return INFINITE;
   const decimal = DECIMAL.exec(text), match = decimal ?? HEXADECIMAL.exec(text);
-  if (match === null) return null;
+  if (match === null) return NAMED_INFINITE.test(text) ? INFINITE : null;
   const [, sign, digits, exponentText] = match;
-  const [whole, fraction = ""] = digits.split(".");
+  const point = digits.indexOf("."), whole = point < 0 ? digits : digits.slice(0, point);
+  const fraction = point < 0 ? "" : digits.slice(point + 1);
   const magnitude = BigInt((decimal === null ? "0x" : "") + (whole + fraction || "0"));
   if (magnitude === 0n) return LONG_DOUBLE_ZERO;
   const writtenExponent = Number(exponentText ?? 0);
@@ -49,8 +54,8 @@ function parseLongDouble(text: string): LongDouble | typeof INFINITE | null {
     const exponent = writtenExponent - fraction.length;
     if (Math.abs(writtenExponent) > DECIMAL_EXPONENT_MAX) return null;
     read = exponent >= 0
-      ? rounded(signed * 10n ** BigInt(exponent), 1n, 0)
-      : rounded(signed, 10n ** BigInt(-exponent), 0);
+      ? rounded(signed * powerOfTen(exponent), 1n, 0)
+      : rounded(signed, powerOfTen(-exponent), 0);
   }
   return read === INFINITE || read.mantissa === 0n ? null : read;
 }
@@ -79,14 +84,15 @@ export function isLess(a: LongDouble, b: LongDouble): boolean {
 
 /** Formats like printf's `%.17Lf` without trailing zeros, which is what Redis stores. */
 export function formatLongDouble({ mantissa, exponent }: LongDouble): string {
-  const scaled = mantissa * 10n ** BigInt(FRACTION_DIGITS);
+  const scaled = mantissa * powerOfTen(FRACTION_DIGITS);
   const units = exponent >= 0
     ? scaled << BigInt(exponent)
     : divideRounded(scaled, 1n << BigInt(-exponent));
   const digits = (units < 0n ? -units : units).toString().padStart(FRACTION_DIGITS + 1, "0");
   const point = digits.length - FRACTION_DIGITS;
-  const fraction = digits.slice(point).replace(/0+$/, "");
-  const text = digits.slice(0, point) + (fraction === "" ? "" : `.${fraction}`);
+  let end = digits.length;
+  while (end > point && digits.charCodeAt(end - 1) === ZERO_DIGIT) end--;
+  const text = digits.slice(0, point) + (end === point ? "" : `.${digits.slice(point, end)}`);
   // A value that rounds to zero has no sign, because Redis replaces "-0" with "0".
   return units < 0n ? `-${text}` : text;
 }
@@ -98,34 +104,44 @@ function rounded(
   exponent: number,
 ): LongDouble | typeof INFINITE {
   if (numerator === 0n) return { mantissa: 0n, exponent: 0 };
-  const size = bitLength(numerator) - bitLength(denominator);
+  const magnitude = numerator < 0n ? -numerator : numerator;
+  const size = bitLength(magnitude) - bitLength(denominator);
   // The quotient may have one bit too many. Check that first, to avoid double rounding.
-  let shift = MANTISSA_BITS - size;
-  if (bitLength(scaledQuotient(numerator, denominator, shift)) > MANTISSA_BITS) shift--;
-  shift = Math.min(shift, exponent - EXPONENT_MIN);
+  const isLonger = size >= 0
+    ? magnitude >= denominator << BigInt(size)
+    : magnitude << BigInt(-size) >= denominator;
+  const shift = Math.min(MANTISSA_BITS - size - (isLonger ? 1 : 0), exponent - EXPONENT_MIN);
   const mantissa = shift >= 0
     ? divideRounded(numerator << BigInt(shift), denominator)
     : divideRounded(numerator, denominator << BigInt(-shift));
-  if (bitLength(mantissa) + exponent - shift > EXPONENT_MAX) return INFINITE;
-  return { mantissa, exponent: exponent - shift };
-}
-
-function scaledQuotient(numerator: bigint, denominator: bigint, shift: number): bigint {
-  return shift >= 0
-    ? (numerator << BigInt(shift)) / denominator
-    : numerator / (denominator << BigInt(-shift));
+  exponent -= shift;
+  const isLarge = exponent + MANTISSA_BITS >= EXPONENT_MAX;
+  if (isLarge && bitLength(mantissa < 0n ? -mantissa : mantissa) + exponent > EXPONENT_MAX) {
+    return INFINITE;
+  }
+  return { mantissa, exponent };
 }
 
 /** Divides, rounding to nearest with ties to even. The denominator must be positive. */
 function divideRounded(numerator: bigint, denominator: bigint): bigint {
+  if (denominator === 1n) return numerator;
   const isNegative = numerator < 0n, magnitude = isNegative ? -numerator : numerator;
   let quotient = magnitude / denominator;
-  const twice = (magnitude % denominator) * 2n;
+  const twice = (magnitude - quotient * denominator) << 1n;
   if (twice > denominator || (twice === denominator && (quotient & 1n) === 1n)) quotient++;
   return isNegative ? -quotient : quotient;
 }
 
+/** `value` must be positive. */
 function bitLength(value: bigint): number {
-  const hex = (value < 0n ? -value : value).toString(16);
-  return (hex.length - 1) * 4 + (32 - Math.clz32(parseInt(hex[0], 16)));
+  if (value >= HUGE) return HUGE_BITS + bitLength(value >> BigInt(HUGE_BITS));
+  FLOAT.setFloat64(0, Number(value));
+  const bits = (FLOAT.getUint16(0) >>> 4) - FLOAT_BIAS + 1;
+  // The conversion may have rounded up to a power of two.
+  const isPower = (FLOAT.getUint32(0) & 0xfffff) === 0 && FLOAT.getUint32(4) === 0;
+  return isPower && value >> BigInt(bits - 1) === 0n ? bits - 1 : bits;
+}
+
+function powerOfTen(exponent: number): bigint {
+  return POWERS_OF_TEN[exponent] ?? 10n ** BigInt(exponent);
 }

@@ -1,5 +1,6 @@
 // Lossless UTF-8 decoding. Each invalid byte becomes a lone surrogate from U+DC80 to U+DCFF, which
 // is encoded as the same byte again, like Python's `surrogateescape`.
+import { shortAscii } from "./latin1.ts";
 
 const SURROGATE_BASE = 0xdc00;
 const REPLACEMENT = "\ufffd";
@@ -11,7 +12,7 @@ const PARTS_MAX = 4096;
 
 /** Decodes any bytes, so that `encodeLossless()` returns exactly the same bytes. */
 export function decodeLossless(bytes: Uint8Array): string {
-  const text = decoder.decode(bytes);
+  const text = shortAscii(bytes, 0, bytes.length) ?? decoder.decode(bytes);
   if (!text.includes(REPLACEMENT)) return text;
   const parts: string[] = [];
   let from = 0, done = "";

@@ -1,6 +1,10 @@
 // Copying and comparison of values that are stored in several pieces of shared memory.
+import { Buffer } from "node:buffer";
 import { copyFromShared, copyIn, copyOut, copyToShared } from "./shared_copy.ts";
 import { VECTOR_BUFFERS_MAX } from "../limits.ts";
+
+/** Up to this length, a loop compares faster than a native call. */
+const BYTE_LOOP_MAX = 128;
 
 export interface PiecewiseBytes {
   /**
@@ -74,10 +78,18 @@ export function joinPieces(
   count: number,
 ): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(count);
-  for (let at = 0; at < count;) {
-    at += copyPiece(from, offset + at, count - at, bytes, at);
-  }
+  readPieces(from, offset, count, bytes);
   return bytes;
+}
+
+/** Copies `count` bytes from `offset` on to the start of `to`. */
+export function readPieces(
+  from: PiecewiseBytes,
+  offset: number,
+  count: number,
+  to: Uint8Array,
+): void {
+  for (let at = 0; at < count;) at += copyPiece(from, offset + at, count - at, to, at);
 }
 
 /** Copies `count` bytes at `offset` to the same offset in another value. */
@@ -122,15 +134,13 @@ export function comparePieces(a: PiecewiseBytes, b: PiecewiseBytes, count: numbe
   return 0;
 }
 
-/** Compares a word at a time if both are aligned, which is four times as fast. */
+/** Whether `b` starts with `a`. */
 function areEqual(a: Uint8Array, b: Uint8Array): boolean {
-  const count = a.length, words = ((a.byteOffset | b.byteOffset) & 3) === 0 ? count >>> 2 : 0;
-  if (words > 0) {
-    const first = new Int32Array(a.buffer, a.byteOffset, words);
-    const second = new Int32Array(b.buffer, b.byteOffset, words);
-    for (let i = 0; i < words; i++) if (first[i] !== second[i]) return false;
+  const count = a.length;
+  if (count > BYTE_LOOP_MAX) {
+    return Buffer.compare(a, b.length > count ? b.subarray(0, count) : b) === 0;
   }
-  for (let i = words * 4; i < count; i++) if (a[i] !== b[i]) return false;
+  for (let i = 0; i < count; i++) if (a[i] !== b[i]) return false;
   return true;
 }
 

@@ -16,6 +16,8 @@ const SHARED_PAGES_MAX = 262_144;
 const STEP_BYTES = 16_384;
 /** Up to this length, V8's own copy is just as fast. */
 const DIRECT_BYTES_MAX = 256;
+/** Up to this many words, a loop moves them faster than a call. */
+const LOOP_WORDS_MAX = 32;
 const LINE_BYTES = 64;
 
 /** Memory that can be posted to other threads. */
@@ -31,19 +33,23 @@ export interface SharedBytes {
 type Copy = (from: number, to: number, count: number) => void;
 
 interface Copies {
+  readonly memory: WebAssembly.Memory;
   readonly buffer: ArrayBufferLike;
   /** `take` copies from the shared to the thread-local memory, and `put` the other way. */
   readonly take: Copy;
   readonly put: Copy;
+  /** Copies within the shared memory. */
+  readonly move: Copy;
 }
 
 const copiesByMemory: Copies[] = [];
 /** The thread-local memory. Null until this thread opens a shared WebAssembly memory. */
 let own: WebAssembly.Memory | null = null;
 let localBuffer: ArrayBuffer | null = null;
-let localUsedBytes = STEP_BYTES;
+let localUsedBytes = 2 * STEP_BYTES;
 /** The start of `own`: a bounce buffer for copies between shared memory and ordinary buffers. */
 let bounce = new Uint8Array(0);
+let scratch = new Uint8Array(0);
 
 /**
  * Reserves `count` zeroed regions of shared memory. Throws a RangeError if address space runs out.
@@ -89,14 +95,29 @@ export function openSharedMemory(memory: SharedMemory): SharedArrayBuffer {
   if (memory instanceof SharedArrayBuffer) return memory;
   const buffer = memory.buffer as ArrayBufferLike as SharedArrayBuffer;
   if (copiesOf(buffer) !== null) return buffer;
-  own ??= createLocalMemory();
-  const code = Uint8Array.from(atob(SHARED_COPY_CODE), (each) => each.charCodeAt(0));
-  const { exports } = new WebAssembly.Instance(new WebAssembly.Module(code), {
-    shared: { memory },
-    own: { memory: own },
-  });
-  copiesByMemory.push({ buffer, take: exports.take as Copy, put: exports.put as Copy });
+  const { take, put, move } = instantiate(SHARED_COPY_CODE, memory);
+  copiesByMemory.push({ memory, buffer, take: take as Copy, put: put as Copy, move: move as Copy });
   return buffer;
+}
+
+/** Instantiates a module, given in Base64, that imports a shared memory and the thread's own. */
+export function instantiate(base64: string, memory: WebAssembly.Memory): WebAssembly.Exports {
+  const code = Uint8Array.from(atob(base64), (each) => each.charCodeAt(0));
+  const imports = { shared: { memory }, own: { memory: own ??= createLocalMemory() } };
+  return new WebAssembly.Instance(new WebAssembly.Module(code), imports).exports;
+}
+
+/** Returns the WebAssembly memory of a buffer that `openSharedMemory()` has returned, or null. */
+export function wasmMemoryOf(buffer: ArrayBufferLike): WebAssembly.Memory | null {
+  return copiesOf(buffer)?.memory ?? null;
+}
+
+/**
+ * Returns 16 KiB of the thread-local WebAssembly memory, for use within one synchronous function.
+ * Empty until this thread has opened a shared WebAssembly memory.
+ */
+export function localScratch(): Uint8Array<ArrayBuffer> {
+  return scratch;
 }
 
 function createLocalMemory(): WebAssembly.Memory {
@@ -104,6 +125,7 @@ function createLocalMemory(): WebAssembly.Memory {
   const memory = new WebAssembly.Memory({ initial: pages, maximum: pages });
   localBuffer = memory.buffer as ArrayBuffer;
   bounce = new Uint8Array(localBuffer, 0, STEP_BYTES);
+  scratch = new Uint8Array(localBuffer, STEP_BYTES, STEP_BYTES);
   return memory;
 }
 
@@ -187,4 +209,19 @@ export function copyIn(
     bounce.set(from.subarray(start + done, start + done + step));
     copies.put(0, at + done, step);
   }
+}
+
+/**
+ * Like `words.copyWithin()`, which in shared memory moves single bytes unless the distance is a
+ * multiple of 8.
+ */
+export function moveWords(words: Int32Array, to: number, from: number, end: number): void {
+  const count = end - from;
+  if (count > LOOP_WORDS_MAX) {
+    const copies = copiesOf(words.buffer), start = words.byteOffset;
+    if (copies === null || Math.min(from, to) < 0 || Math.max(from, to) + count > words.length) {
+      words.copyWithin(to, from, end);
+    } else copies.move(start + from * 4, start + to * 4, count * 4);
+  } else if (to < from) { for (let i = 0; i < count; i++) words[to + i] = words[from + i]; }
+  else for (let i = count - 1; i >= 0; i--) words[to + i] = words[from + i];
 }

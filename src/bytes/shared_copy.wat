@@ -8,4 +8,8 @@
       (local.get $to) (i64.trunc_f64_u (local.get $from)) (local.get $count)))
   (func (export "put") (param $from i32) (param $to f64) (param $count i32)
     (memory.copy $shared $own
-      (i64.trunc_f64_u (local.get $to)) (local.get $from) (local.get $count))))
+      (i64.trunc_f64_u (local.get $to)) (local.get $from) (local.get $count)))
+  (func (export "move") (param $from f64) (param $to f64) (param $count i32)
+    (memory.copy $shared $shared
+      (i64.trunc_f64_u (local.get $to)) (i64.trunc_f64_u (local.get $from))
+      (i64.extend_i32_u (local.get $count)))))

@@ -3,6 +3,9 @@
 // 64 bytes take 4 ns, against 15 ns with 4-byte words and 50 ns with a native copy. V8 keeps the
 // BigInt in a register.
 
+/** Up to this length, `copyShort()` is faster than a native copy. */
+export const SHORT_COPY_BYTES_MAX = 512;
+
 /** Copies the bytes `[start, end)` to `at`. Both buffers need 3 bytes of slack after the range. */
 export function copyShort(
   from: DataView,
@@ -16,4 +19,19 @@ export function copyShort(
     to.setBigInt64(at, from.getBigInt64(start, true), true);
   }
   if (start < end) to.setInt32(at, from.getInt32(start, true), true);
+}
+
+/** V8 keeps arrays up to this length in its heap, where they are cheap to allocate. */
+const HEAP_BYTES_MAX = 64;
+
+/** Like `bytes.slice()`, in a fraction of its time for a short range. */
+export function copyOfRange(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): Uint8Array<ArrayBuffer> {
+  if (end - start > HEAP_BYTES_MAX || end < start) return bytes.slice(start, end);
+  const copy = new Uint8Array(end - start);
+  for (let i = 0; i < copy.length; i++) copy[i] = bytes[start + i];
+  return copy;
 }

@@ -1,4 +1,5 @@
-// Word, byte and DataView views of the same memory, all starting at offset 0.
+// Word, byte and DataView views of the same memory, all starting at the same address.
+import { dataViewOf, pooledWords } from "./pooled_arrays.ts";
 
 export interface WordMemory {
   readonly i32: Int32Array;
@@ -10,4 +11,10 @@ export interface WordMemory {
 export function createWordMemory(words: number): WordMemory {
   const i32 = new Int32Array(words), { buffer } = i32;
   return { i32, u8: new Uint8Array(buffer), view: new DataView(buffer) };
+}
+
+/** Like `createWordMemory()`, for an intermediate result. See `pooled_arrays.ts`. */
+export function pooledWordMemory(words: number): WordMemory {
+  const i32 = pooledWords(words);
+  return { i32, u8: new Uint8Array(i32.buffer, i32.byteOffset, words * 4), view: dataViewOf(i32) };
 }

@@ -2,11 +2,13 @@
 // DIGEST returns it.
 //
 // It is implemented here because commands need it synchronously, and in steps for large values.
+import { type BulkKernels, kernelsOf } from "./bulk_kernels.ts";
+import { copyPiece, type PiecewiseBytes } from "./piecewise_bytes.ts";
+import { localScratch } from "./shared_copy.ts";
 
 /** A value that is read piece by piece. */
-export interface HashInput {
+export interface HashInput extends PiecewiseBytes {
   readonly lengthBytes: number;
-  piece(offset: number, bytesMax: number): Uint8Array;
 }
 
 const SECRET = new DataView(
@@ -32,7 +34,21 @@ const BLOCK_BYTES = 1024;
 const SCRAMBLE_SECRET_AT = 128;
 const LAST_STRIPE_SECRET_AT = 121;
 /** The 1 KiB blocks hashed per step, which takes about a quarter of a millisecond. */
-const BLOCKS_PER_STEP = 128;
+const BLOCKS_PER_STEP = 128, KERNEL_BLOCKS_PER_STEP = 1024;
+
+/** The layout of `hashBlocks()`: sums, secret, blocks. */
+const KERNEL_SECRET_AT = 64, KERNEL_BLOCKS_AT = 256;
+const SECRET_BYTES = new Uint8Array(SECRET.buffer);
+const FIRST_SUMS = BigUint64Array.of(
+  P32[2],
+  P64[0],
+  P64[1],
+  P64[2],
+  P64[3],
+  P32[1],
+  P64[4],
+  P32[0],
+);
 
 const scratch = new Uint8Array(BLOCK_BYTES);
 const input = new DataView(scratch.buffer);
@@ -43,16 +59,7 @@ const word = (view: DataView, at: number): bigint => BigInt(view.getUint32(at, t
 
 export class Xxh3 {
   readonly #value: HashInput;
-  readonly #sums = BigUint64Array.of(
-    P32[2],
-    P64[0],
-    P64[1],
-    P64[2],
-    P64[3],
-    P32[1],
-    P64[4],
-    P32[0],
-  );
+  readonly #sums = FIRST_SUMS.slice();
   #at = 0;
   /** The hash as 16 hexadecimal digits, once `step()` has returned true. */
   hex = "";
@@ -65,6 +72,8 @@ export class Xxh3 {
   step(): boolean {
     const length = this.#value.lengthBytes, sums = this.#sums;
     if (length <= SHORT_BYTES_MAX) return this.#finish(shortHash(this.#load(0, length)));
+    const kernels = length > BLOCK_BYTES ? kernelsOf(this.#value.piece(this.#at, 1).buffer) : null;
+    if (kernels !== null && !this.#hashBlocks(kernels)) return false;
     for (let blocks = 0; this.#at + BLOCK_BYTES < length; this.#at += BLOCK_BYTES) {
       if (blocks++ === BLOCKS_PER_STEP) return false;
       accumulate(sums, this.#load(this.#at, BLOCK_BYTES) / STRIPE_BYTES, 0);
@@ -82,6 +91,24 @@ export class Xxh3 {
     return this.#finish(avalanche(hash));
   }
 
+  /** Hashes the next blocks with SIMD. Returns true if only the last block is left. */
+  #hashBlocks(kernels: BulkKernels): boolean {
+    const state = localScratch(), value = this.#value;
+    const sums = new BigUint64Array(state.buffer, state.byteOffset, 8);
+    const last = Math.floor((value.lengthBytes - 1) / BLOCK_BYTES) * BLOCK_BYTES;
+    const end = Math.min(last, this.#at + KERNEL_BLOCKS_PER_STEP * BLOCK_BYTES);
+    sums.set(this.#sums);
+    state.set(SECRET_BYTES, KERNEL_SECRET_AT);
+    while (this.#at < end) {
+      const count = Math.min(end - this.#at, state.length - BLOCK_BYTES);
+      this.#copy(this.#at, count, state, KERNEL_BLOCKS_AT);
+      kernels.hashBlocks(state.byteOffset, count / BLOCK_BYTES);
+      this.#at += count;
+    }
+    this.#sums.set(sums);
+    return end === last;
+  }
+
   #finish(hash: bigint): true {
     this.hex = hash.toString(16).padStart(16, "0");
     return true;
@@ -89,15 +116,16 @@ export class Xxh3 {
 
   /** Copies `count` bytes into `scratch`, and returns `count`. */
   #load(offset: number, count: number): number {
-    for (let at = 0; at < count;) {
-      const piece = this.#value.piece(offset + at, count - at);
-      if (piece.length === 0) {
-        throw new RangeError(`Cannot hash: the value ends at byte ${offset + at}`);
-      }
-      scratch.set(piece, at);
-      at += piece.length;
-    }
+    this.#copy(offset, count, scratch, 0);
     return count;
+  }
+
+  #copy(offset: number, count: number, to: Uint8Array, toAt: number): void {
+    for (let at = 0; at < count;) {
+      const copied = copyPiece(this.#value, offset + at, count - at, to, toAt + at);
+      if (copied === 0) throw new RangeError(`Cannot hash: the value ends at byte ${offset + at}`);
+      at += copied;
+    }
   }
 }
 

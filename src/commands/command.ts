@@ -82,6 +82,8 @@ export class Command implements AclCommand {
   readonly hasReplyArguments: CommandDefinition["hasReplyArguments"];
 
   readonly #flags: readonly CommandFlag[];
+  #listedFlags: readonly RedisFlag[] | null = null;
+  #categories: readonly Category[] | null = null;
 
   /**
    * `subcommands` maps each subcommand's lower-case name to the subcommand. It is null unless the
@@ -138,16 +140,17 @@ export class Command implements AclCommand {
   }
 
   /** The flags that COMMAND lists. */
-  get listedFlags(): RedisFlag[] {
+  get listedFlags(): readonly RedisFlag[] {
     const { unlistedFlags = NONE, listedOnlyFlags = NONE } = this.definition as CommandDefinition;
-    return REDIS_FLAGS.filter((flag) =>
+    return this.#listedFlags ??= REDIS_FLAGS.filter((flag) =>
       this.has(flag) && !unlistedFlags.some((each) => each === flag) ||
       listedOnlyFlags.some((each) => each === flag)
     );
   }
 
   /** The ACL categories, in no particular order. */
-  get categories(): Category[] {
+  get categories(): readonly Category[] {
+    if (this.#categories !== null) return this.#categories;
     const { categories, group } = this.definition;
     const ofGroup = this.subcommands === null ? GROUP_CATEGORIES[group] : undefined;
     const all = new Set<Category>(categories ?? (ofGroup === undefined ? [] : [ofGroup]));
@@ -157,7 +160,7 @@ export class Command implements AclCommand {
     if (this.has("readonly") && !all.has("scripting")) all.add("read");
     if (this.has("blocking")) all.add("blocking");
     if (this.has("admin")) all.add("admin").add("dangerous");
-    return [...all];
+    return this.#categories = [...all];
   }
 }
 

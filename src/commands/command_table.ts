@@ -5,10 +5,6 @@ import type { Command } from "./command.ts";
 import { CATEGORIES } from "./command_definition.ts";
 import { CommandLookup } from "./command_lookup.ts";
 
-/** No subcommand has a longer name. */
-const SUBCOMMAND_BYTES_MAX = 64;
-const decoder = new TextDecoder();
-
 export class CommandTable implements AclCommands {
   /** Commands and subcommands by number. The top-level commands come first. */
   readonly all: readonly Command[];
@@ -16,6 +12,8 @@ export class CommandTable implements AclCommands {
   /** Finds the number of a top-level command. */
   readonly lookup: CommandLookup;
   readonly #byName: ReadonlyMap<string, Command>;
+  /** By command number: a container's subcommands, and a lookup of their index. */
+  readonly #containers: readonly ({ commands: Command[]; lookup: CommandLookup } | null)[];
 
   /** Assigns the commands their numbers. Throws if a name occurs twice. */
   constructor(readonly topLevel: readonly Command[]) {
@@ -23,6 +21,10 @@ export class CommandTable implements AclCommands {
     this.all = [...topLevel, ...subcommands];
     this.all.forEach((command, number) => command.number = number);
     this.lookup = new CommandLookup(topLevel.map(({ name }) => name));
+    this.#containers = topLevel.map(({ subcommands }) =>
+      subcommands &&
+      { commands: [...subcommands.values()], lookup: new CommandLookup([...subcommands.keys()]) }
+    );
     this.#byName = new Map(this.all.map((command) => [command.name, command]));
   }
 
@@ -46,10 +48,9 @@ export class CommandTable implements AclCommands {
     const { view, bytes, argStart, argEnd } = batch;
     const number = this.lookup.find(view, bytes, argStart[first], argEnd[first]);
     if (number < 0) return null;
-    const command = this.all[number];
-    if (command.subcommands === null || argCount < 2) return command;
-    const start = argStart[first + 1], end = argEnd[first + 1];
-    if (end - start > SUBCOMMAND_BYTES_MAX) return null;
-    return command.subcommands.get(decoder.decode(bytes.slice(start, end)).toLowerCase()) ?? null;
+    const container = this.#containers[number];
+    if (container === null || argCount < 2) return this.all[number];
+    const index = container.lookup.find(view, bytes, argStart[first + 1], argEnd[first + 1]);
+    return index < 0 ? null : container.commands[index];
   }
 }

@@ -229,8 +229,16 @@ export function withRedisParameters(
   parameters: readonly Parameter[],
   settings: Settings,
 ): readonly Parameter[] {
-  return [...parameters, clientBufferLimits(settings), ...redisParameters(settings)];
+  let all = combined.get(parameters);
+  if (all?.settings !== settings) {
+    const list = [...parameters, clientBufferLimits(settings), ...redisParameters(settings)];
+    combined.set(parameters, all = { settings, list });
+  }
+  return all.list;
 }
+
+/** Building the list takes longer than all the rest of INFO or CONFIG GET. */
+const combined = new WeakMap<readonly Parameter[], { settings: Settings; list: Parameter[] }>();
 
 /**
  * Applies all pairs or none, for CONFIG SET. Names are case-insensitive. Returns null, or Redis's

@@ -257,6 +257,7 @@ export class Engine implements Runners {
     this.#begin(session, batch, from, resp);
     let next = from;
     while (next < count && result.outcome === DONE) {
+      if (next >= this.#ahead.hashedTo) this.#ahead.passAgain(batch, next, session.database);
       const number = this.#numberOf[next];
       c.first = batch.commandArg[next];
       c.argCount = batch.commandArg[next + 1] - c.first;
@@ -497,12 +498,12 @@ export class Engine implements Runners {
   }
 
   #runUnlocked(command: Command, index: number): void {
-    const c = this.#context, { session, batch } = c, { database } = session;
+    const c = this.#context, { session } = c, { database } = session;
     // Set before the handler runs, because CLIENT INFO and CLIENT LIST show their own name.
     session.lastCommand = command.name;
     command.run(c);
     // After SELECT, hash the remaining keys again, because a key's hash includes its database.
-    if (session.database !== database) this.#ahead.pass(batch, index + 1, session.database);
+    if (session.database !== database) this.#ahead.hashedTo = index + 1;
   }
 
   /**

@@ -8,7 +8,7 @@ import { ONE_FIELD } from "../commands/command_definition.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { findArguments } from "../protocol/key_spec.ts";
 
-const TABLE = COMMANDS.all, LOOKUP = COMMANDS.lookup;
+const TABLE = COMMANDS.all, LOOKUP = COMMANDS.lookup, SELECT = COMMANDS.get("select").number;
 /** By command number: the position of its only key, NO_KEYS, SEVERAL_KEYS or CONTAINER. */
 const NO_KEYS = 0, SEVERAL_KEYS = -1, CONTAINER = -2;
 const KEY_AT = Int8Array.from(TABLE, ({ subcommands, hasOneKey, firstKey, keys }) => {
@@ -22,6 +22,8 @@ export class LookAhead {
   readonly numberOf = new Int16Array(BATCH_COMMANDS_MAX);
   /** The last argument of the batch that was prefetched. */
   loadedTo = 0;
+  /** The first command whose keys are not hashed for the current database. */
+  hashedTo = 0;
 
   readonly #store: Store;
   readonly #loader: KeyPrefetcher;
@@ -35,13 +37,24 @@ export class LookAhead {
     this.#loader = store.createPrefetcher(BATCH_COMMANDS_MAX);
   }
 
+  /**
+   * Repeats the pass for another database, up to the next SELECT. Going on to the end each time
+   * would take quadratic time.
+   */
+  passAgain(batch: RequestBatch, from: number, database: number): void {
+    let to = from;
+    while (to < batch.commandCount && this.numberOf[to++] !== SELECT);
+    this.pass(batch, from, database, to);
+  }
+
   /** Resolves each command and hashes its keys. Prefetches them if there are several. */
-  pass(batch: RequestBatch, from: number, database: number): void {
-    const { view, bytes, argStart, argEnd, argHash, argSlot, commandArg, commandCount } = batch;
+  pass(batch: RequestBatch, from: number, database: number, to: number = batch.commandCount): void {
+    const { view, bytes, argStart, argEnd, argHash, argSlot, commandArg } = batch;
+    this.hashedTo = to;
     const store = this.#store, numberOf = this.numberOf, keyArg = this.#keyArg;
     const hashArg = this.#hashArg;
     let keys = 0, named = -1, lastWord = 0, lastBytes = -1, hashes = 0;
-    for (let i = from; i < commandCount; i++) {
+    for (let i = from; i < to; i++) {
       const first = commandArg[i], argCount = commandArg[i + 1] - first;
       const start = argStart[first], end = argEnd[first];
       const word = view.getInt32(start, true);

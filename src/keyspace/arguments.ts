@@ -1,5 +1,6 @@
 // The arguments of the running command, read in place from its batch. Argument 0 is the command
 // name.
+import { shortAscii } from "../bytes/latin1.ts";
 import { parseBigInteger, parseInteger } from "../bytes/number_format.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { isWord } from "../protocol/key_spec.ts";
@@ -45,7 +46,8 @@ export class CommandArguments {
 
   /** Decodes an argument as UTF-8. Invalid bytes become U+FFFD. */
   argText(index: number): string {
-    return decoder.decode(this.argBytes(index).slice());
+    return shortAscii(this.batch.bytes, this.argStart(index), this.argEnd(index)) ??
+      decoder.decode(this.argBytes(index).slice());
   }
 
   /** Returns the start of an argument as text, for an error message or a log. */

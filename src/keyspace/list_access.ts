@@ -1,6 +1,9 @@
 // Read and write access to lists through a cursor (`c.list`). Each change is logged and raises its
 // event.
-import { joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
+import { dataViewOf, pooledBytes } from "../bytes/pooled_arrays.ts";
+import { copyOut } from "../bytes/shared_copy.ts";
+import { copyShort, SHORT_COPY_BYTES_MAX } from "../bytes/short_copy.ts";
+import { readPieces, startsWith } from "../bytes/piecewise_bytes.ts";
 import { WORD_PADDING_BYTES } from "../limits.ts";
 import { type ChangeEvent, INLINE_VALUE_BYTES_MAX, type List, TYPE_LIST } from "../store/store.ts";
 import { REMOVE_ELEMENTS } from "../wal/effect_kinds.ts";
@@ -84,12 +87,12 @@ export class ListAccess {
 
   /** Copies the current element. Needs the lock. */
   copyElement(): ElementCopy {
-    const { list } = this,
-      length = list.lengthBytes,
-      bytes = new Uint8Array(length + WORD_PADDING_BYTES);
-    if (list.isOutside) bytes.set(joinPieces(list.outsideValue, 0, length));
-    else bytes.set(list.shard.u8.subarray(list.start, list.start + length));
-    return { bytes, view: new DataView(bytes.buffer), length };
+    const { list } = this, length = list.lengthBytes;
+    const bytes = pooledBytes(length + WORD_PADDING_BYTES), view = dataViewOf(bytes);
+    if (list.isOutside) readPieces(list.outsideValue, 0, length, bytes);
+    else if (length > SHORT_COPY_BYTES_MAX) copyOut(list.shard.u8, list.start, length, bytes, 0);
+    else copyShort(list.shard.view, list.start, list.start + length, view, 0);
+    return { bytes, view, length };
   }
 
   /** Returns an upper bound on the WAL size of the list at `c.ref`. Needs the lock. */

@@ -3,8 +3,9 @@
 // A member takes 24 bytes here, whatever its length. The references are valid until a source
 // changes or its lock is released. Storing the result leaves the sources in place until the new
 // value is complete.
+import { pooledFloats, pooledWords } from "../bytes/pooled_arrays.ts";
 import { comparePieces, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
-import { createWordMemory, type WordMemory } from "../bytes/word_memory.ts";
+import { createWordMemory, pooledWordMemory, type WordMemory } from "../bytes/word_memory.ts";
 import {
   isOutsideName,
   type MemberSet,
@@ -23,7 +24,7 @@ import { replyName } from "./long_names.ts";
  * `dropDuplicate()`.
  */
 const MEMORY = 0, WORD = 1, BYTES = 2, HASH = 3, REF_WORDS = 4;
-const CAPACITY_MIN = 4;
+const CAPACITY_MIN = 16;
 /** Integer sets store no text, so their members are copied into chunks of this size. */
 const TEXT_CHUNK_WORDS = 256;
 /**
@@ -63,8 +64,8 @@ export class MemberRefs {
    */
   constructor(store: Store, expected: number) {
     this.#store = store;
-    this.#scores = new Float64Array(Math.max(CAPACITY_MIN, expected + 1));
-    this.#refs = new Int32Array(this.#scores.length * REF_WORDS);
+    this.#scores = pooledFloats(Math.max(CAPACITY_MIN, expected + 1));
+    this.#refs = pooledWords(this.#scores.length * REF_WORDS);
   }
 
   // ---- building ---------------------------------------------------------------------------------
@@ -80,7 +81,7 @@ export class MemberRefs {
     if (!set.isIntegerSet) return this.#push(set.shard, set.nameWord, bytes, score);
     const words = (bytes + 3) >>> 2, from = set.memory.i32;
     if (this.#textWords + words >= this.#text.i32.length) {
-      this.#text = createWordMemory(TEXT_CHUNK_WORDS);
+      this.#text = pooledWordMemory(TEXT_CHUNK_WORDS);
       this.#textWords = 0;
     }
     this.#push(this.#text, this.#textWords, bytes, score);
@@ -100,8 +101,8 @@ export class MemberRefs {
   }
 
   #grow(): void {
-    const scores = new Float64Array(this.#scores.length * 2);
-    const refs = new Int32Array(scores.length * REF_WORDS);
+    const scores = pooledFloats(this.#scores.length * 2);
+    const refs = pooledWords(scores.length * REF_WORDS);
     scores.set(this.#scores);
     refs.set(this.#refs);
     this.#scores = scores;
@@ -137,7 +138,7 @@ export class MemberRefs {
 
   /** Indexes the first `count` members. The table is sized to be at most two thirds full. */
   #buildTable(count: number): void {
-    const table = new Int32Array(2 ** Math.ceil(Math.log2(this.#scores.length * 1.5)));
+    const table = pooledWords(1 << 32 - Math.clz32(Math.ceil(this.#scores.length * 1.5) - 1));
     const mask = table.length - 1;
     for (let number = 0; number < count; number++) {
       let slot = slotOf(this.#refs[number * REF_WORDS + HASH], mask);
@@ -157,7 +158,7 @@ export class MemberRefs {
   sort(): this {
     this.#table = NO_TABLE;
     if (this.areInOrder()) return this;
-    const order = new Int32Array(this.count);
+    const order = pooledWords(this.count);
     for (let i = 0; i < order.length; i++) order[i] = i;
     this.#order = order.sort((a, b) => this.#compare(a, b));
     return this;

@@ -2,24 +2,25 @@
 //
 // Names are packed into chunks. Each is stored as one word with its length in bytes, followed by
 // the name padded to whole words. A position combines a chunk number and a word offset.
-import { createWordMemory, type WordMemory } from "../bytes/word_memory.ts";
+import { pooledWords } from "../bytes/pooled_arrays.ts";
+import { createWordMemory, pooledWordMemory, type WordMemory } from "../bytes/word_memory.ts";
 import type { Store } from "../store/store.ts";
 
 const CHUNK_BITS = 16;
 const CHUNK_WORDS = 1 << CHUNK_BITS;
-/** The first chunk is small, because most lists are short. */
-const FIRST_CHUNK_WORDS = 1024;
+/** The chunks start small and grow, because most lists are short. */
+const FIRST_CHUNK_WORDS = 128;
 /** Names are read up to 3 bytes past their end. */
 const SLACK_WORDS = 1;
 /** The initial size of the hash table, a power of two. Each entry has two words. */
-const INITIAL_TABLE_SIZE = 256;
+const INITIAL_TABLE_SIZE = 64;
 /**
  * 2^32 divided by the golden ratio. Large sets are iterated in the order of their hashes' low bits.
  * Without scattering, those would fill the table from one end and make probe sequences very long.
  */
 const SCATTER = 0x9e3779b1;
 
-const EMPTY_MEMORY = createWordMemory(0);
+const EMPTY_MEMORY = createWordMemory(0), NO_TABLE = new Int32Array(0);
 
 interface Chunk extends WordMemory {
   filled: number;
@@ -40,7 +41,7 @@ export class NameList {
    * A hash table of the names added since `resetDuplicates()`. Each entry is a hash and a position
    * + 1.
    */
-  #table = new Int32Array(INITIAL_TABLE_SIZE * 2);
+  #table = NO_TABLE;
   #tableCount = 0;
   /** The position of the iterator. */
   #chunk = 0;
@@ -64,6 +65,7 @@ export class NameList {
    * of 4.
    */
   add(memory: WordMemory, start: number, nameBytes: number): boolean {
+    if (this.#table === NO_TABLE) this.#table = pooledWords(INITIAL_TABLE_SIZE * 2);
     const hash = this.#store.hash(memory.view, start, start + nameBytes, 0), table = this.#table;
     const mask = table.length / 2 - 1;
     let entry = Math.imul(hash, SCATTER) >>> Math.clz32(mask);
@@ -134,17 +136,15 @@ export class NameList {
   }
 
   #addChunk(wordsMin: number): Chunk {
-    const isFirst = this.#chunks.length === 0 && wordsMin <= FIRST_CHUNK_WORDS;
-    const memory = createWordMemory(
-      Math.max(isFirst ? FIRST_CHUNK_WORDS : CHUNK_WORDS, wordsMin),
-    );
-    const chunk = { ...memory, filled: 0 };
+    const lastWords = this.#chunks.at(-1)?.i32.length ?? FIRST_CHUNK_WORDS / 4;
+    const memory = pooledWordMemory(Math.max(Math.min(CHUNK_WORDS, lastWords * 4), wordsMin));
+    const chunk = { i32: memory.i32, u8: memory.u8, view: memory.view, filled: 0 };
     this.#chunks.push(chunk);
     return chunk;
   }
 
   #growTable(): void {
-    const old = this.#table, table = new Int32Array(old.length * 2), mask = table.length / 2 - 1;
+    const old = this.#table, table = pooledWords(old.length * 2), mask = table.length / 2 - 1;
     for (let i = 0; i < old.length; i += 2) {
       if (old[i + 1] === 0) continue;
       let entry = Math.imul(old[i], SCATTER) >>> Math.clz32(mask);

@@ -1,4 +1,5 @@
 // A growable list of byte strings in one buffer outside the store, for intermediate results.
+import { dataViewOf, pooledBytes, pooledFloats } from "../bytes/pooled_arrays.ts";
 import { copyFromShared } from "../bytes/shared_copy.ts";
 import { WORD_PADDING_BYTES } from "../limits.ts";
 
@@ -12,10 +13,10 @@ const KEPT_BYTES_MAX = 1_048_576;
 export class PackedStrings {
   count = 0;
   /** The concatenated strings. `view` covers the same bytes. */
-  bytes: Uint8Array<ArrayBuffer> = new Uint8Array(INITIAL_BYTES);
-  view: DataView<ArrayBuffer> = new DataView(this.bytes.buffer);
+  bytes: Uint8Array<ArrayBuffer> = pooledBytes(INITIAL_BYTES);
+  view: DataView<ArrayBuffer> = dataViewOf(this.bytes);
   /** The end offset of each string. */
-  #ends: Float64Array = new Float64Array(STRINGS_START);
+  #ends: Float64Array = pooledFloats(STRINGS_START);
 
   get lengthBytes(): number {
     return this.startOf(this.count);
@@ -45,7 +46,7 @@ export class PackedStrings {
   /** Allocates space for more strings, for example before a lock is taken. */
   reserve(count: number, lengthBytes: number): void {
     if (this.count + count > this.#ends.length) {
-      const ends = new Float64Array((this.count + count) * 2);
+      const ends = pooledFloats((this.count + count) * 2);
       ends.set(this.#ends);
       this.#ends = ends;
     }
@@ -63,9 +64,9 @@ export class PackedStrings {
   }
 
   #resize(capacityBytes: number): void {
-    const bytes = new Uint8Array(capacityBytes);
+    const bytes = pooledBytes(capacityBytes);
     bytes.set(this.bytes.subarray(0, this.lengthBytes));
     this.bytes = bytes;
-    this.view = new DataView(bytes.buffer);
+    this.view = dataViewOf(bytes);
   }
 }

@@ -1,4 +1,5 @@
 // A packed list of members and scores outside the store, for intermediate results.
+import { pooledFloats } from "../bytes/pooled_arrays.ts";
 import { NameReader, type SortedSet } from "../store/store.ts";
 import { PackedStrings } from "./packed_strings.ts";
 
@@ -6,11 +7,11 @@ const INITIAL_MEMBERS = 16;
 const names = new NameReader();
 
 export class ScoredMembers extends PackedStrings {
-  #scores = new Float64Array(INITIAL_MEMBERS);
+  #scores = pooledFloats(INITIAL_MEMBERS);
 
   add(from: Uint8Array, start: number, end: number, score: number): void {
     if (this.count === this.#scores.length) {
-      const scores = new Float64Array(this.count * 2);
+      const scores = pooledFloats(this.count * 2);
       scores.set(this.#scores);
       this.#scores = scores;
     }

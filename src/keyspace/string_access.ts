@@ -1,7 +1,9 @@
 // Write access to strings (`c.string`). The file is long because all writes share one reused value
 // buffer and the same retry logic.
 import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
-import { APPEND_LOCKED_BYTES_MAX, COMPRESS_BYTES_MIN } from "../limits.ts";
+import { readPieces } from "../bytes/piecewise_bytes.ts";
+import { createFastCopyBytes } from "../bytes/shared_copy.ts";
+import { APPEND_LOCKED_BYTES_MAX, COMPRESS_BYTES_MIN, WORD_PADDING_BYTES } from "../limits.ts";
 import {
   type Block,
   type ChangeEvent,
@@ -31,6 +33,14 @@ const RANGE_VALUE_BYTES_MIN = 512;
  * and another page for its record.
  */
 const SIZE_CLASS_MARGIN_BYTES = 131_072;
+
+/** The thread's buffer for computed values. Its pages are committed only when they are used. */
+let scratch: { bytes: Uint8Array; view: DataView } | null = null;
+
+function createScratch() {
+  const bytes = createFastCopyBytes(LONG_VALUE_BYTES_MAX + WORD_PADDING_BYTES);
+  return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length) };
+}
 
 export class StringAccess {
   readonly #value: ValueRange = { bytes: new Uint8Array(0), view: EMPTY_VIEW, start: 0, end: 0 };
@@ -357,21 +367,30 @@ export class StringAccess {
     type: number = TYPE_STRING,
     softEndsAtMs = 0,
   ): boolean {
+    this.#paddedValue(bytes.length).set(bytes);
+    return this.#putValue(keyIndex, expiresAtMs, type, softEndsAtMs);
+  }
+
+  /** Points `#value` at a buffer for `length` bytes, which is padded for copies by words. */
+  #paddedValue(length: number): Uint8Array {
+    const value = this.#value, { bytes, view } = scratch ??= createScratch();
+    value.view = view;
+    value.start = 0;
+    value.end = length;
+    return value.bytes = bytes;
+  }
+
+  #putValue(keyIndex: number, expiresAtMs: number, type: number, softEndsAtMs: number): boolean {
     const { c } = this;
     c.store.beginUnloggedChange();
     const key = c.key(keyIndex), value = this.#value, shard = c.store.shardOf(key.hash);
-    if (isCopiedToLog(bytes.length) && !c.hasLogSpace(bytes.length)) return false;
-    // Padded, because the store copies whole words.
-    value.bytes = new Uint8Array(bytes.length + 8);
-    value.bytes.set(bytes);
-    value.view = new DataView(value.bytes.buffer);
-    value.start = 0;
-    value.end = bytes.length;
+    const length = value.end;
+    if (isCopiedToLog(length) && !c.hasLogSpace(length)) return false;
     if (!entries.putString(shard, key, value, expiresAtMs, c.accessClock, softEndsAtMs)) {
-      return this.#requestMemory(bytes.length);
+      return this.#requestMemory(length);
     }
     this.#logText(shard, key, type);
-    if (bytes.length >= COMPRESS_BYTES_MIN) c.compressor.enqueue(key, bytes.length);
+    if (length >= COMPRESS_BYTES_MIN) c.compressor.enqueue(key, length);
     return true;
   }
 
@@ -419,7 +438,9 @@ export class StringAccess {
     if (!this.isPlain(fromIndex)) return false;
     const type = c.type, softEndsAtMs = record.softEndsAtMsOf(c.shard, c.ref);
     if (!record.isBlock(c.shard, c.ref)) {
-      return this.putBytes(toIndex, c.valueCopy(), expiresAtMs, type, softEndsAtMs);
+      const { value } = c;
+      readPieces(value, 0, value.lengthBytes, this.#paddedValue(value.lengthBytes));
+      return this.#putValue(toIndex, expiresAtMs, type, softEndsAtMs);
     }
     const staged = c.staging.of(toIndex);
     if (staged !== null && c.staging.isCopy(staged, c.shard, c.ref)) {

@@ -2,6 +2,9 @@
 //
 // It is a small store of its own, with one database per kind of name. Lookups are lock-free, and a
 // name needs no JavaScript object.
+import { dataViewOf, pooledBytes } from "../bytes/pooled_arrays.ts";
+import { copyOfRange } from "../bytes/short_copy.ts";
+import { pooledWordMemory } from "../bytes/word_memory.ts";
 import { latin1 } from "../bytes/latin1.ts";
 import {
   entries,
@@ -58,9 +61,9 @@ export class NameTable {
    * memory.
    */
   change(kind: number, name: Uint8Array, workerIndex: number, by: 1 | -1): boolean {
-    const store = this.#store, padded = new Uint8Array(name.length + 4);
+    const store = this.#store, padded = pooledBytes(name.length + 4);
     padded.set(name);
-    const shard = this.#find(kind, new DataView(padded.buffer), 0, name.length);
+    const shard = this.#find(kind, dataViewOf(padded), 0, name.length);
     store.lockWrite(shard);
     const isDone = this.#change(shard, workerIndex, by);
     store.unlockWrite(shard);
@@ -81,7 +84,7 @@ export class NameTable {
     const visit = (shard: Shard, ref: number) => {
       if (record.databaseOf(shard, ref) !== kind) return;
       const start = record.keyStartOf(shard, ref), first = record.valueStartOf(shard, ref) >>> 2;
-      const name = shard.u8.slice(start, start + record.keyBytesOf(shard, ref));
+      const name = copyOfRange(shard.u8, start, start + record.keyBytesOf(shard, ref));
       found.set(latin1(name), { name, counts: shard.i32.slice(first, first + this.counts.length) });
     };
     for (const shard of this.#store.shards) {
@@ -123,9 +126,8 @@ export class NameTable {
     const key = this.#key, ref = entries.findKey(shard, key), count = this.counts.length;
     if (ref === 0) {
       if (by < 0) throw new Error(`no client of worker ${workerIndex} wants the name`);
-      const words = new Int32Array(count + 1), bytes = new Uint8Array(words.buffer);
-      words[workerIndex] = 1;
-      const view = new DataView(words.buffer);
+      const { i32, u8: bytes, view } = pooledWordMemory(count + 1);
+      i32[workerIndex] = 1;
       return entries.putString(shard, key, { bytes, view, start: 0, end: count * 4 }, 0, NO_STAMP);
     }
     const first = record.valueStartOf(shard, ref) >>> 2;

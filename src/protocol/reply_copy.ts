@@ -14,7 +14,7 @@ const WORD_LOOP_MAX = 768;
  */
 export const PIECE_BYTES_MAX = 65_536;
 /** Strings up to this length try an ASCII fast path first. */
-const ASCII_LOOP_MAX = 128;
+export const ASCII_LOOP_MAX = 256;
 
 const CR = 13;
 const LF = 10;
@@ -67,6 +67,21 @@ export function copyWords(
 export function clampLength(words: Int32Array, start: number, lengthBytes: number): number {
   const available = words.length * 4 - start;
   return lengthBytes > available ? Math.max(available, 0) : lengthBytes < 0 ? 0 : lengthBytes;
+}
+
+/**
+ * Appends `text` if it is ASCII, which is several times as fast as encoding a short string. The
+ * caller must have ensured the space.
+ */
+export function copyAscii(out: ReplyBuffer, text: string): boolean {
+  const { bytes, position } = out, { length } = text;
+  for (let i = 0; i < length; i++) {
+    const code = text.charCodeAt(i);
+    if (code > 127) return false;
+    bytes[position + i] = code;
+  }
+  out.position = position + length;
+  return true;
 }
 
 /**

@@ -29,6 +29,11 @@ export interface ReplyWriter {
    * this one. Absent if the protocol does not allow that.
    */
   createBuffered?(): ReplyWriter;
+  /**
+   * Writes a long reply that never changes. `cache` keeps its bytes, so `write` runs once for each
+   * protocol version. Absent if the protocol does not allow that.
+   */
+  constant?(cache: Uint8Array[], write: (reply: ReplyWriter) => void): void;
   /** `+OK`. */
   ok(): void;
   /** A simple string: ASCII without CR and LF. */

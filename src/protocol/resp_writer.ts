@@ -12,7 +12,9 @@ import {
 } from "../bytes/number_format.ts";
 import { ReplyBuffer, type ValueSource } from "./reply_buffer.ts";
 import {
+  ASCII_LOOP_MAX,
   clampLength,
+  copyAscii,
   copyBytes,
   copyLineText,
   copyWords,
@@ -62,6 +64,18 @@ export class RespWriter implements ReplyWriter {
    */
   createBuffered(): RespWriter {
     return new RespWriter(new ReplyBuffer(this.out.pool));
+  }
+
+  constant(cache: Uint8Array[], write: (reply: ReplyWriter) => void): void {
+    const index = this.#isResp3 ? 1 : 0;
+    if (cache[index] === undefined) {
+      const writer = this.createBuffered(), { out } = writer;
+      writer.#isResp3 = this.#isResp3;
+      write(writer);
+      cache[index] = out.takeBytes();
+      out.pool.release(out.chunk);
+    }
+    this.out.write(cache[index], 0, cache[index].length);
   }
 
   useVersion(version: number): void {
@@ -117,6 +131,14 @@ export class RespWriter implements ReplyWriter {
   }
 
   bulkText(text: string): void {
+    const out = this.out, { length } = text;
+    if (length <= ASCII_LOOP_MAX) {
+      out.ensure(FRAME_BYTES_MAX + length);
+      const start = out.position;
+      header(out, DOLLAR, length);
+      if (copyAscii(out, text)) return crlf(out, out.position);
+      out.position = start;
+    }
     const bytes = utf8(text);
     this.bulk(bytes, 0, bytes.length);
   }

@@ -13,8 +13,20 @@ const END = 0xff;
  * listpack is malformed.
  */
 export function listpackElements(bytes: Uint8Array): Uint8Array[] | null {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  const end = bytes.length - 1, elements: Uint8Array[] = [];
+  return listpackValues(bytes)?.map(textOf) ?? null;
+}
+
+/** An element of a listpack. Integers of 64 bits are in decimal text. */
+export type ListpackValue = Uint8Array | number;
+
+export function textOf(value: ListpackValue): Uint8Array {
+  return typeof value === "number" ? integerText(value) : value;
+}
+
+/** Like `listpackElements()`, but leaves integers as numbers. */
+export function listpackValues(bytes: Uint8Array): ListpackValue[] | null {
+  const { buffer, byteOffset } = bytes, view = new DataView(buffer, byteOffset, bytes.length);
+  const end = bytes.length - 1, elements: ListpackValue[] = [];
   if (end < HEADER_BYTES || view.getUint32(0, true) !== bytes.length || bytes[end] !== END) {
     return null;
   }
@@ -49,10 +61,10 @@ export function listpackElements(bytes: Uint8Array): Uint8Array[] | null {
     const start = at + headerBytes;
     elements.push(
       textBytes >= 0
-        ? bytes.subarray(start, start + textBytes)
+        ? new Uint8Array(buffer, byteOffset + start, textBytes)
         : first === 0xf4
         ? bigIntegerText(view.getBigInt64(at + 1, true))
-        : integerText(number),
+        : number,
     );
     at += entryBytes + backLengthBytes(entryBytes);
   }

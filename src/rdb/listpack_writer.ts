@@ -1,15 +1,16 @@
 // A writer for listpacks, in which Redis stores stream entries. `listpack.ts` describes the layout.
+import { dataViewOf, pooledBytes } from "../bytes/pooled_arrays.ts";
 
 const HEADER_BYTES = 6;
 const END = 0xff;
 const COUNT_MAX = 65_535;
-const INITIAL_BYTES = 4_096;
+const INITIAL_BYTES = 1_024;
 /** The maximum size of an element's header and trailing length. */
 const ELEMENT_OVERHEAD_BYTES = 14;
 
 export class ListpackWriter {
-  #bytes = new Uint8Array(INITIAL_BYTES);
-  #view = new DataView(this.#bytes.buffer);
+  #bytes = pooledBytes(INITIAL_BYTES);
+  #view = dataViewOf(this.#bytes);
   #end = HEADER_BYTES;
   #count = 0;
 
@@ -75,7 +76,7 @@ export class ListpackWriter {
       ? 4
       : 5;
     for (let i = size - 1; i >= 0; i--) {
-      const bits = Math.floor(length / 2 ** (7 * i)) & 127;
+      const bits = length >>> 7 * i & 127;
       this.#bytes[this.#end++] = i === size - 1 ? bits : bits | 128;
     }
     this.#count++;
@@ -91,9 +92,9 @@ export class ListpackWriter {
 
   #reserve(count: number): void {
     if (this.#end + count <= this.#bytes.length) return;
-    const grown = new Uint8Array((this.#end + count) * 2);
+    const grown = pooledBytes((this.#end + count) * 2);
     grown.set(this.#bytes.subarray(0, this.#end));
     this.#bytes = grown;
-    this.#view = new DataView(grown.buffer);
+    this.#view = dataViewOf(grown);
   }
 }

@@ -21,7 +21,7 @@
 import { latin1 } from "../bytes/latin1.ts";
 import { parseInteger } from "../bytes/number_format.ts";
 import { StreamId } from "../bytes/stream_id.ts";
-import { listpackElements } from "./listpack.ts";
+import { type ListpackValue, listpackValues, textOf } from "./listpack.ts";
 import { ListpackWriter } from "./listpack_writer.ts";
 import type { RdbReader } from "./reader.ts";
 import type { RdbWriter } from "./writer.ts";
@@ -224,7 +224,6 @@ function writeGroup(writer: RdbWriter, group: StreamGroup, type: number): void {
 /** Encodes as many leading entries as fit one node. `end` is their number. */
 function nodeOf(entries: readonly StreamEntry[]): { bytes: Uint8Array; end: number } {
   const names = entries[0].strings.filter((_, i) => i % 2 === 0), first = entries[0].id;
-  const body: ((writer: ListpackWriter) => void)[] = [];
   let end = 0, bytes = 0;
   for (; end < entries.length; end++) {
     const { id, strings } = entries[end];
@@ -233,7 +232,6 @@ function nodeOf(entries: readonly StreamEntry[]): { bytes: Uint8Array; end: numb
     const seq = difference(id.seqHigh, id.seqLow, first.seqHigh, first.seqLow);
     // An entry whose ID difference is not a safe integer starts a new node.
     if (end > 0 && (bytes > NODE_BYTES_MAX || !isSafe(ms) || !isSafe(seq))) break;
-    body.push((writer) => writeEntry(writer, strings, names, ms, seq));
   }
   const writer = new ListpackWriter();
   writer.integer(end);
@@ -241,24 +239,23 @@ function nodeOf(entries: readonly StreamEntry[]): { bytes: Uint8Array; end: numb
   writer.integer(names.length);
   for (const name of names) writer.string(name);
   writer.integer(0);
-  for (const write of body) write(writer);
+  for (let i = 0; i < end; i++) writeEntry(writer, entries[i], names, first);
   return { bytes: writer.finish(), end };
 }
 
 function writeEntry(
   writer: ListpackWriter,
-  strings: readonly Uint8Array[],
+  { id, strings }: StreamEntry,
   names: readonly Uint8Array[],
-  ms: number,
-  seq: number,
+  first: StreamId,
 ): void {
   const fields = strings.length / 2;
   const isSame = fields === names.length && names.every((name, i) => isEqual(name, strings[i * 2]));
   writer.integer(isSame ? SAME_FIELDS : 0);
-  writer.integer(ms);
-  writer.integer(seq);
+  writer.integer(difference(id.msHigh, id.msLow, first.msHigh, first.msLow));
+  writer.integer(difference(id.seqHigh, id.seqLow, first.seqHigh, first.seqLow));
   if (!isSame) writer.integer(fields);
-  for (const [i, each] of strings.entries()) if (!isSame || i % 2 === 1) writer.string(each);
+  for (let i = isSame ? 1 : 0; i < strings.length; i += isSame ? 2 : 1) writer.string(strings[i]);
   writer.integer(isSame ? fields + 3 : fields * 2 + 4);
 }
 
@@ -271,7 +268,9 @@ function isSafe(number: number): boolean {
 }
 
 function isEqual(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i]);
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
 }
 
 /** Writes a string verbatim, even if it looks like an integer. */
@@ -344,7 +343,7 @@ function* readEntries(reader: RdbReader): Generator<StreamEntry | null, void> {
   if (nodes === null) return yield null;
   for (let i = 0; i < nodes; i++) {
     const id = reader.string(), packed = id === null ? null : reader.string();
-    const elements = packed === null ? null : listpackElements(packed), entries: StreamEntry[] = [];
+    const elements = packed === null ? null : listpackValues(packed), entries: StreamEntry[] = [];
     if (id?.length !== ID_BYTES || elements === null) return yield null;
     if (!readNode(rawId(id, 0), elements, entries)) return yield null;
     yield* entries;
@@ -374,33 +373,36 @@ function readProducers(reader: RdbReader): StreamProducers | null {
 }
 
 /** Appends a node's entries to `entries`. Returns false if the node is malformed. */
-function readNode(first: StreamId, all: readonly Uint8Array[], entries: StreamEntry[]): boolean {
+function readNode(first: StreamId, all: readonly ListpackValue[], entries: StreamEntry[]): boolean {
   let at = 0;
   const number = () => at < all.length ? integerOf(all[at++]) : NaN;
-  const take = (count: number) => all.slice(at, at += count);
   const count = number() + number(), nameCount = number();
   if (!(nameCount >= 0)) return false;
-  const names = take(nameCount);
+  const names = all.slice(at, at += nameCount).map(textOf);
   // A zero ends the node's master entry.
   if (!(count >= 0) || number() !== 0) return false;
   for (let i = 0; i < count; i++) {
-    const flags = number(), id = new StreamId();
+    const flags = number();
     if (flags !== flags || at + 2 > all.length) return false;
-    [id.msHigh, id.msLow] = sum(first.msHigh, first.msLow, all[at++]);
-    [id.seqHigh, id.seqLow] = sum(first.seqHigh, first.seqLow, all[at++]);
-    if (id.msHigh !== id.msHigh || id.seqHigh !== id.seqHigh) return false;
+    const ms = sum(first.msHigh, first.msLow, all[at++]);
+    const seq = sum(first.seqHigh, first.seqLow, all[at++]);
+    if (ms === null || seq === null) return false;
     const isSame = (flags & SAME_FIELDS) !== 0, fields = isSame ? names.length : number();
-    if (!(fields >= 0 && fields <= all.length - at)) return false;
-    const found = take(isSame ? fields : fields * 2);
-    const strings = isSame ? names.flatMap((name, field) => [name, found[field]]) : found;
-    if (!(number() > 0) || strings.length !== fields * 2) return false;
+    if (!(fields >= 0 && fields * (isSame ? 1 : 2) <= all.length - at)) return false;
+    const strings: Uint8Array[] = [];
+    for (let field = 0; field < fields; field++) {
+      strings.push(isSame ? names[field] : textOf(all[at++]), textOf(all[at++]));
+    }
+    if (!(number() > 0)) return false;
+    const id = new StreamId().set(ms[0], ms[1], seq[0], seq[1]);
     if ((flags & DELETED) === 0) entries.push({ id, strings });
   }
   return at === all.length;
 }
 
 /** Returns NaN if the text is not an integer. */
-function integerOf(bytes: Uint8Array): number {
+function integerOf(bytes: ListpackValue): number {
+  if (typeof bytes === "number") return bytes;
   const small = parseInteger(bytes, 0, bytes.length);
   if (small === small) return small;
   const text = decoder.decode(bytes);
@@ -424,16 +426,16 @@ function hasDuplicateNames(named: readonly { readonly name: Uint8Array }[]): boo
 }
 
 /**
- * Adds the decimal `text` to a 64-bit number, and returns the high and low word. Both are NaN if
- * the text is not an integer.
+ * Adds an element to a 64-bit number, and returns the high and low word. Returns null if the
+ * element is not an integer.
  */
-function sum(high: number, low: number, text: Uint8Array): [number, number] {
-  const change = integerOf(text), exact = high * 2 ** 32 + low + change;
+function sum(high: number, low: number, element: ListpackValue): [number, number] | null {
+  const change = integerOf(element), exact = high * 2 ** 32 + low + change;
   if (high < 2 ** 20 && isSafe(change) && isSafe(exact) && exact >= 0) {
-    return [Math.floor(exact / 2 ** 32), exact % 2 ** 32];
+    return [Math.floor(exact / 2 ** 32), exact >>> 0];
   }
-  if (change !== change) return [NaN, NaN];
-  const whole = (BigInt(high) << 32n) + BigInt(low) + BigInt(decoder.decode(text));
+  if (change !== change) return null;
+  const whole = (BigInt(high) << 32n) + BigInt(low) + BigInt(decoder.decode(textOf(element)));
   return [Number(whole >> 32n & 0xffffffffn), Number(whole & 0xffffffffn)];
 }
 

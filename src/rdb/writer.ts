@@ -1,4 +1,5 @@
 // A writer for the primitives of DUMP payloads: lengths, strings, times and floats.
+import { dataViewOf, pooledBytes } from "../bytes/pooled_arrays.ts";
 import { parseInteger } from "../bytes/number_format.ts";
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { copyFromShared } from "../bytes/shared_copy.ts";
@@ -26,8 +27,8 @@ export class RdbWriter {
 
   /** `initialBytes` is the expected size, if known. */
   constructor(initialBytes = INITIAL_BYTES) {
-    this.#bytes = new Uint8Array(initialBytes);
-    this.#view = new DataView(this.#bytes.buffer);
+    this.#bytes = pooledBytes(initialBytes);
+    this.#view = dataViewOf(this.#bytes);
   }
 
   /** Empties the writer, and reuses its buffer. */
@@ -134,9 +135,9 @@ export class RdbWriter {
   #reserve(count: number): void {
     const needed = this.#filled + count;
     if (needed <= this.#bytes.length) return;
-    const grown = new Uint8Array(needed * 2);
+    const grown = pooledBytes(needed * 2);
     grown.set(this.#bytes.subarray(0, this.#filled));
     this.#bytes = grown;
-    this.#view = new DataView(grown.buffer);
+    this.#view = dataViewOf(grown);
   }
 }

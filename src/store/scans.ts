@@ -2,6 +2,7 @@
 // holds one shard's read lock.
 //
 // The functions are documented in `store.ts`, through which they are called.
+import { copyOfRange } from "../bytes/short_copy.ts";
 import { nextCursor, visitChain, visitCursor } from "./buckets/bucket_index.ts";
 import {
   clearDatabaseBit,
@@ -199,7 +200,7 @@ class KeyChoice {
     }
     if (record.isExpired(shard, ref, this.nowMs) || Math.random() * ++this.#seen >= 1) return;
     const start = record.keyStartOf(shard, ref);
-    this.key = shard.u8.slice(start, start + record.keyBytesOf(shard, ref));
+    this.key = copyOfRange(shard.u8, start, start + record.keyBytesOf(shard, ref));
   };
 }
 
@@ -207,7 +208,7 @@ class KeyChoice {
 function randomShard(shards: readonly Shard[], database: number, count: number): Shard {
   let left = Math.random() * count, number = 0;
   for (; number < shards.length - 1; number++) {
-    left -= Atomics.load(shards[number].words, L.DB_ENTRIES + database);
+    left -= shards[number].words[L.DB_ENTRIES + database];
     if (left < 0) break;
   }
   return shards[number];

@@ -56,7 +56,11 @@ export function unlockAllReads(): void {
 /** Takes the read lock, which excludes other lock holders but not lock-free readers. */
 export function lockRead(words: Int32Array): void {
   if (heldShards.length > 0 && heldShards.includes(words)) return;
-  acquire(words, READ_LOCKED);
+  const value = words[LOCK];
+  if (
+    (value & (WRITE_LOCKED | READ_LOCKED)) !== 0 ||
+    Atomics.compareExchange(words, LOCK, value, value | READ_LOCKED) !== value
+  ) acquire(words, READ_LOCKED);
   readLocked.push(words);
 }
 
@@ -64,8 +68,8 @@ export function unlockRead(words: Int32Array): void {
   if (heldShards.length > 0 && heldShards.includes(words)) return;
   const last = readLocked.pop()!;
   if (last !== words) readLocked[readLocked.indexOf(words)] = last;
-  Atomics.store(words, LOCK, Atomics.load(words, LOCK) & ~READ_LOCKED);
-  if (Atomics.load(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
+  Atomics.store(words, LOCK, words[LOCK] & ~READ_LOCKED);
+  if (loadAcquire(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
 }
 
 /**

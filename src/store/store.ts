@@ -483,7 +483,7 @@ export class Store {
 
   /** Like `createHash()`, for streams. */
   createStream(): Stream {
-    return new Stream();
+    return new Stream(this.#k0, this.#k1);
   }
 
   /** Returns whether the record's block is pinned, and so must not change. Requires the lock. */

@@ -2,6 +2,7 @@
 // same instant.
 //
 // The functions are documented in `store.ts`, through which they are called.
+import { loadAcquire } from "../runtime/seqlock.ts";
 import type { Account } from "./memory/account.ts";
 import { sketchBytes } from "./policy/frequency_sketch.ts";
 import * as L from "./layout.ts";
@@ -65,8 +66,8 @@ export function entryCounts(
 ): { entries: number; expiring: number } {
   let count = 0, expiring = 0;
   for (const shard of shards) {
-    count += Atomics.load(shard.words, L.DB_ENTRIES + database);
-    expiring += Atomics.load(shard.words, L.DB_EXPIRING + database);
+    count += loadAcquire(shard.words, L.DB_ENTRIES + database);
+    expiring += loadAcquire(shard.words, L.DB_EXPIRING + database);
   }
   const { slotCounts } = shards[0];
   if (slots === null || slotCounts === null || count === 0) return { entries: count, expiring };
@@ -90,7 +91,7 @@ export function totals(
   const { banks } = shards[0];
   let residentPages = 0;
   for (let bank = 0; bank < banks.count; bank++) residentPages += banks.residentOf(bank);
-  const sum = (word: number) => shards.reduce((total, s) => total + Atomics.load(s.words, word), 0);
+  const sum = (word: number) => shards.reduce((total, s) => total + loadAcquire(s.words, word), 0);
   const lazyFreed = shards.reduce(
     (total, { words }) =>
       total + words[words[L.LAZY_FREE_HEAD] === 0 ? L.LAZY_VALUES : L.LAZY_VALUES_FREED],

@@ -111,13 +111,18 @@ export class History {
     return samples;
   }
 
+  /** Returns the last sample after `afterMs`. */
+  latest(afterMs: number): Sample | undefined {
+    const written = Atomics.load(this.#written, 0), at = ((written - 1) % RING_SLOTS) * CELLS;
+    return written > 0 && this.#cells[at] > afterMs ? this.#sampleAt(at) : undefined;
+  }
+
   #sampleAt(at: number): Sample {
-    const cells = this.#cells;
-    const fields = Object.fromEntries(SAMPLE_FIELDS.map((field, i) => [field, cells[at + i]]));
-    return {
-      ...fields as Record<SampleField, number>,
-      families: [...cells.subarray(at + FAMILY_AT, at + HEAT_AT)],
-      heat: [...cells.subarray(at + HEAT_AT, at + CELLS)],
-    };
+    const cells = this.#cells, families: number[] = [], heat: number[] = [];
+    const sample = {} as Record<SampleField, number>;
+    SAMPLE_FIELDS.forEach((field, i) => sample[field] = cells[at + i]);
+    for (let i = FAMILY_AT; i < HEAT_AT; i++) families.push(cells[at + i]);
+    for (let i = HEAT_AT; i < CELLS; i++) heat.push(cells[at + i]);
+    return Object.assign(sample, { families, heat });
   }
 }

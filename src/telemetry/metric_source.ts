@@ -6,7 +6,7 @@ import type { Store } from "../store/store.ts";
 import type { LogNumber } from "../wal/wal_state.ts";
 import { History, type Sample } from "./history.ts";
 import type { Counter } from "./metrics.ts";
-import type { SearchIndexNumbers, ServerFacts } from "./server_facts.ts";
+import type { MessageNumbers, SearchIndexNumbers, ServerFacts } from "./server_facts.ts";
 
 /** The age at which a history sample no longer counts as current. One is taken every second. */
 const SAMPLE_AGE_MS_MAX = 3000;
@@ -23,6 +23,7 @@ export interface DatabaseNumbers {
 
 export class MetricSource {
   #totals?: ReturnType<Store["totals"]>;
+  #messages?: MessageNumbers;
   #rssBytes?: number;
   #databases?: readonly DatabaseNumbers[];
   #indexes?: readonly SearchIndexNumbers[];
@@ -44,6 +45,10 @@ export class MetricSource {
     return this.#totals ??= this.services.metrics.sinceReset(this.store.totals());
   }
 
+  get messages(): MessageNumbers {
+    return this.#messages ??= this.services.messages.numbers();
+  }
+
   get rssBytes(): number {
     return this.#rssBytes ??= this.services.residentBytes();
   }
@@ -52,7 +57,8 @@ export class MetricSource {
     return this.#databases ??= Array.from({ length: DATABASE_COUNT }, (_, number) => {
       const stored = this.services.settings.databaseAt(number);
       const slots = this.services.cluster?.slots.listedSlots;
-      return { number, stored, ...this.store.entryCounts(stored, slots) };
+      const { entries, expiring } = this.store.entryCounts(stored, slots);
+      return { number, stored, entries, expiring };
     });
   }
 
@@ -63,6 +69,6 @@ export class MetricSource {
   /** The rates of the last full second. */
   get lastSample(): Sample | undefined {
     return this.#sample ??= new History(this.services.metrics.memory.history)
-      .since(toWallMs(this.nowMs) - SAMPLE_AGE_MS_MAX).at(-1);
+      .latest(toWallMs(this.nowMs) - SAMPLE_AGE_MS_MAX);
   }
 }

@@ -73,21 +73,57 @@ function named(names: Names, value: Value): [string, NonNullable<Value>][] {
   return Object.entries(names).map(([name, format]) => [name, format(value as number)]);
 }
 
-/**
- * Returns the table's lines for one section of INFO. A `#` in a name stands for the item's index.
- */
-export function infoLines(source: MetricSource, title: string): InfoLine[] {
-  const lines: InfoLine[] = [];
-  const isWanted = (row: Metric, { section }: MetricGroup) =>
-    row.info !== undefined && (row.section ?? section) === title;
-  forEachItem(source, isWanted, (values, { line }, item, index) => {
-    const fields = values.flatMap(([row, value]) => named(row.info!, value)) as InfoLine[];
-    const name = line?.(item, index);
-    if (name === undefined) {
-      for (const [field, value] of fields) lines.push([field.replace("#", `${index}`), value]);
-    } else if (name !== null) lines.push([name, fields.map((field) => field.join("=")).join(",")]);
-  });
-  return lines;
+/** A row's field in INFO. A `#` in its name stands for the item's index. */
+interface InfoField {
+  readonly name: string;
+  readonly isNumbered: boolean;
+  readonly format: ((value: number) => string | number) | null;
+}
+
+interface InfoGroup {
+  readonly group: MetricGroup;
+  readonly rows: readonly { readonly read: Metric["read"]; readonly fields: InfoField[] }[];
+}
+
+/** The rows of each section, selected on first use. */
+const infoGroups = new Map<string, InfoGroup[]>();
+
+function selectInfoGroups(title: string): InfoGroup[] {
+  const fieldsOf = (names: Names) =>
+    (typeof names === "string" ? [[names, null] as const] : Object.entries(names))
+      .map(([name, format]) => ({ name, isNumbered: name.includes("#"), format }));
+  return METRIC_GROUPS.map((group) => ({
+    group,
+    rows: group.rows
+      .filter(({ info, section }) => info !== undefined && (section ?? group.section) === title)
+      .map(({ read, info }) => ({ read, fields: fieldsOf(info!) })),
+  })).filter(({ rows }) => rows.length > 0);
+}
+
+/** Calls `visit` with each of the table's lines for one section of INFO. */
+export function forEachInfoLine(
+  source: MetricSource,
+  title: string,
+  visit: (name: string, value: string | number) => void,
+): void {
+  if (!infoGroups.has(title)) infoGroups.set(title, selectInfoGroups(title));
+  for (const { group, rows } of infoGroups.get(title)!) {
+    group.items(source).forEach((item, index) => {
+      const lineName = group.line?.(item, index);
+      if (lineName === null) return;
+      let joined = "";
+      for (const { read, fields } of rows) {
+        const value = read(item, source) as string | number | null;
+        if (value === null) continue;
+        for (const { name, isNumbered, format } of fields) {
+          const shown = format === null ? value : format(value as number);
+          if (lineName !== undefined) joined += `${joined === "" ? "" : ","}${name}=${shown}`;
+          else visit(isNumbered ? name.replace("#", `${index}`) : name, shown);
+        }
+      }
+      if (lineName !== undefined) visit(lineName, joined);
+    });
+  }
 }
 
 /** Returns the values of the rows that have a name in this column. */

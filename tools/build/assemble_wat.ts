@@ -7,6 +7,7 @@ const FOLDER = new URL("../../src/", import.meta.url);
 const LINE_CHARACTERS = 80;
 /** The constant that each generated module exports, by the name of its `.wat` file. */
 export const TEXTS: Readonly<Record<string, string>> = {
+  "bytes/bulk_kernels": "BULK_KERNELS_CODE",
   "bytes/shared_copy": "SHARED_COPY_CODE",
   "json/container_end": "CONTAINER_END_CODE",
   "scripts/integer_arguments": "INTEGER_ARGUMENTS_CODE",

@@ -77,6 +77,8 @@ export function keysAfterCount(c: CommandContext, end: number): WaitedKey[] {
  * timeout. Returns -1 after replying with an error.
  */
 export function readTimeout(c: CommandContext, index: number): number {
+  const wholeSeconds = c.argSafeInteger(index);
+  if (wholeSeconds >= 0 && wholeSeconds < 2 ** 31) return wholeSeconds * 1_000;
   const seconds = parseLongDoubleBytes(c.argBytes(index));
   let error = "", timeoutMs = 0;
   if (seconds === null) error = TIMEOUT_NO_NUMBER;

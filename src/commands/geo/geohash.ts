@@ -12,6 +12,8 @@ const ALPHABET = "0123456789bcdefghjkmnpqrstuvwxyz";
 const CHARACTER_BITS = 5;
 const POLE = 90;
 const WORD = 2 ** 32, HALF_WORD = 2 ** 16;
+/** A table, because `**` with a variable exponent takes longer than the rest of a conversion. */
+const POWERS_OF_TWO = Float64Array.from({ length: SCORE_BITS + 1 }, (_, bits) => 2 ** bits);
 
 /**
  * A grid cell at a precision of `steps` bits per coordinate. `x` counts from the west, `y` from the
@@ -36,17 +38,21 @@ export function cellAt(
 ): Cell {
   const x = (longitude + LONGITUDE_MAX) / (LONGITUDE_MAX * 2);
   const y = (latitude + latitudeMax) / (latitudeMax * 2);
-  return { x: Math.trunc(x * 2 ** steps), y: Math.trunc(y * 2 ** steps), steps };
+  return {
+    x: Math.trunc(x * POWERS_OF_TWO[steps]),
+    y: Math.trunc(y * POWERS_OF_TWO[steps]),
+    steps,
+  };
 }
 
 /** Returns the lowest score in the cell. */
 export function scoreOf({ x, y, steps }: Cell): number {
-  return interleave(x, y) * 2 ** (SCORE_BITS - 2 * steps);
+  return interleave(x, y) * POWERS_OF_TWO[SCORE_BITS - 2 * steps];
 }
 
 /** Returns the exclusive upper bound of the cell's scores. */
 export function scoreEndOf({ x, y, steps }: Cell): number {
-  return (interleave(x, y) + 1) * 2 ** (SCORE_BITS - 2 * steps);
+  return (interleave(x, y) + 1) * POWERS_OF_TWO[SCORE_BITS - 2 * steps];
 }
 
 function interleave(x: number, y: number): number {
@@ -57,7 +63,7 @@ function interleave(x: number, y: number): number {
 
 /** Decodes a score to the centre of its cell. */
 export function positionOf(score: number): Position {
-  const [high, low] = wordsOf(score);
+  const whole = toUint64(score), high = Math.floor(whole / WORD) | 0, low = whole | 0;
   const x = packEvenBits(low >>> 1) + packEvenBits(high >>> 1) * HALF_WORD;
   const y = packEvenBits(low) + packEvenBits(high) * HALF_WORD;
   const { west, east, south, north } = boundsOf({ x, y, steps: STEPS_MAX });
@@ -69,7 +75,7 @@ export function positionOf(score: number): Position {
 
 /** Returns the cell's bounds in degrees. */
 export function boundsOf({ x, y, steps }: Cell) {
-  const scale = 2 ** steps, width = LONGITUDE_MAX * 2, height = LATITUDE_MAX * 2;
+  const scale = POWERS_OF_TWO[steps], width = LONGITUDE_MAX * 2, height = LATITUDE_MAX * 2;
   return {
     west: -LONGITUDE_MAX + x / scale * width,
     east: -LONGITUDE_MAX + (x + 1) / scale * width,
@@ -83,19 +89,18 @@ export function geohashOf(score: number): string {
   const { x, y } = cellAt(positionOf(score), STEPS_MAX, POLE), bits = interleave(x, y);
   let text = "";
   for (let left = SCORE_BITS - CHARACTER_BITS; left >= 0; left -= CHARACTER_BITS) {
-    text += ALPHABET[Math.floor(bits / 2 ** left) % ALPHABET.length];
+    text += ALPHABET[bits / POWERS_OF_TWO[left] & ALPHABET.length - 1];
   }
   return text + ALPHABET[0];
 }
 
 /**
- * Converts a score to the high and low word of a uint64. ZADD can store any score, so values out of
- * range convert as they do on x86-64.
+ * Returns an integer with the same low 64 bits as the score converted to a uint64. ZADD can store
+ * any score, so values out of range convert as they do on x86-64.
  */
-function wordsOf(score: number): [number, number] {
-  const whole = Math.trunc(score), high = Math.floor(whole / WORD);
-  if (!(whole >= -(2 ** 63))) return [2 ** 31, 0];
-  return whole < 2 ** 64 ? [high >>> 0, (whole - high * WORD) >>> 0] : [0, 0];
+function toUint64(score: number): number {
+  const whole = Math.trunc(score);
+  return !(whole >= -(2 ** 63)) ? 2 ** 63 : whole < 2 ** 64 ? whole : 0;
 }
 
 /** Spreads the low 16 bits to the even bit positions. */

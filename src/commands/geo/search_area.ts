@@ -99,10 +99,12 @@ export class SearchArea {
     if (this.vertices !== null) {
       if (!isInside(position, this.vertices)) return -1;
     } else if (!this.isCircle) {
-      const { longitude } = position;
-      const sideways = distanceBetween(position, { ...position, longitude: center.longitude });
+      const { longitude, latitude } = position;
       const upwards = distanceBetween(position, { longitude, latitude: center.latitude });
-      if (sideways > width / 2 || upwards > height / 2) return -1;
+      if (upwards > height / 2) return -1;
+      if (distanceBetween(position, { longitude: center.longitude, latitude }) > width / 2) {
+        return -1;
+      }
     }
     const distance = distanceBetween(center, position);
     return this.isCircle && distance > width ? -1 : distance;
@@ -169,7 +171,7 @@ function stepsFor(radius: number, latitude: number): number {
 
 /** Returns a neighbouring cell, wrapping around at the edges of the map. */
 function neighbour({ x, y, steps }: Cell, east: number, north: number): Cell {
-  const mask = 2 ** steps - 1;
+  const mask = (1 << steps) - 1;
   return {
     x: east === 0 ? x : (x + east) & mask,
     y: north === 0 ? y : (y + north) & mask,

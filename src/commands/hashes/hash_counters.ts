@@ -1,4 +1,5 @@
 // HINCRBY and HINCRBYFLOAT, with the same range and precision as in Redis.
+import { latin1Bytes } from "../../bytes/latin1.ts";
 import {
   FIELD_NOT_A_FLOAT,
   FIELD_NOT_AN_INTEGER,
@@ -68,7 +69,7 @@ function hincrbyfloat(c: CommandContext): void {
   if (old === null) return c.reply.error(FIELD_NOT_A_FLOAT);
   const sum = old === INFINITE ? INFINITE : addLongDoubles(old, increment);
   if (sum === INFINITE) return c.reply.error(NOT_FINITE);
-  const text = encoder.encode(formatLongDouble(sum));
+  const text = latin1Bytes(formatLongDouble(sum));
   if (store(c, text, "hincrbyfloat")) c.reply.bulk(text, 0, text.length);
 }
 
@@ -84,8 +85,6 @@ function store(
   c.hash.commit(event, 1);
   return created >= 0;
 }
-
-const encoder = new TextEncoder();
 
 export const HASH_COUNTER_COMMANDS: readonly Command[] = [
   defineCommand({

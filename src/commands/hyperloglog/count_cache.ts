@@ -1,6 +1,7 @@
 // A per-worker cache of recent PFCOUNT results. Redis caches the count in the value, but in mayfly
 // a read must not write. Comparing a sketch with a cached copy is many times faster than computing
 // its count.
+import { Buffer } from "node:buffer";
 
 /** The number of cache entries, which together hold at most 1 MiB of sketches. */
 const CACHE_ENTRIES = 64;
@@ -11,16 +12,7 @@ const cache = new Array<{ readonly sketch: Uint8Array; readonly count: number } 
 /** Returns the cached count for exactly this sketch, or −1. `keyHash` selects the cache entry. */
 export function findCachedCount(keyHash: number, sketch: Uint8Array): number {
   const entry = cache[(keyHash >>> 8) % CACHE_ENTRIES];
-  return entry !== undefined && isEqual(entry.sketch, sketch) ? entry.count : -1;
-}
-
-function isEqual(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.length !== b.length) return false;
-  const first = new DataView(a.buffer, a.byteOffset), second = new DataView(b.buffer, b.byteOffset);
-  let at = 0;
-  while (at + 4 <= a.length && first.getInt32(at, true) === second.getInt32(at, true)) at += 4;
-  while (at < a.length && a[at] === b[at]) at++;
-  return at === a.length;
+  return entry !== undefined && Buffer.compare(entry.sketch, sketch) === 0 ? entry.count : -1;
 }
 
 /**

@@ -1,6 +1,7 @@
 // PFADD, PFCOUNT and PFMERGE: approximate counting of distinct elements, in 12 KiB per key.
 import { CORRUPTED_SKETCH, NO_SKETCH } from "../../protocol/error_replies.ts";
-import { fillPieces } from "../../bytes/piecewise_bytes.ts";
+import { fillPieces, readPieces } from "../../bytes/piecewise_bytes.ts";
+import { createFastCopyBytes } from "../../bytes/shared_copy.ts";
 import { record } from "../../store/store.ts";
 import {
   CHANGE,
@@ -29,27 +30,37 @@ import {
 } from "./sketch.ts";
 
 const hash = new ElementHash();
+/** Reused, because allocating them takes several times as long as a PFADD. Created on first use. */
+let sketchBuffer: Uint8Array | null = null, registerBuffer: Uint8Array | null = null;
+
+function emptyRegisters(): Uint8Array {
+  return (registerBuffer ??= new Uint8Array(REGISTERS)).fill(0);
+}
 
 /**
- * Returns a copy of the sketch at the current key. Returns null after replying with an error, or if
- * the handler will be retried.
+ * Returns a copy of the sketch at the current key, valid until the next call. Returns null after
+ * replying with an error, or if the handler will be retried.
  */
 function readSketch(c: CommandContext): Uint8Array | null {
   if (!c.requireString()) return null;
   const length = c.valueBytes <= BYTES_MAX ? c.openRead() : 0;
   if (length < 0) return null;
-  const bytes = length >= HEADER_BYTES && length <= BYTES_MAX ? c.valueCopy() : null;
-  if (bytes !== null && isSketch(bytes, bytes.length)) return bytes;
+  if (length >= HEADER_BYTES && length <= BYTES_MAX) {
+    const buffer = sketchBuffer ??= createFastCopyBytes(BYTES_MAX), { value } = c;
+    // Without the lock, the value may have changed since its length was read.
+    const count = Math.min(length, value.lengthBytes);
+    readPieces(value, 0, count, buffer);
+    if (isSketch(buffer, count)) return buffer.subarray(0, count);
+  }
   c.reply.error(NO_SKETCH);
   return null;
 }
 
 /**
- * Stores the changed sketch, whose old bytes are `before`. Returns false if memory is short, in
- * which case the handler must not reply.
+ * Stores the changed sketch. Returns false if memory is short, in which case the handler must not reply.
  */
-function store(c: CommandContext, sketch: Sketch, before: Uint8Array | null): boolean {
-  if (before !== null && isDense(before)) return storeRegisters(c, sketch);
+function store(c: CommandContext, sketch: Sketch): boolean {
+  if (sketch.wasDense) return storeRegisters(c, sketch);
   const exists = c.ref !== 0, expiresAtMs = exists ? c.expiresAtMs : c.defaultExpiry(1);
   const softEndsAtMs = exists ? record.softEndsAtMsOf(c.shard, c.ref) : 0;
   sketch.invalidateCount();
@@ -89,13 +100,13 @@ function pfadd(c: CommandContext): void {
     if (result < 0) return c.reply.error(CORRUPTED_SKETCH);
     if (result > 0) isChanged = true;
   }
-  if (!isChanged || store(c, sketch, before)) c.reply.integer(isChanged ? 1 : 0);
+  if (!isChanged || store(c, sketch)) c.reply.integer(isChanged ? 1 : 0);
 }
 
 /** PFCOUNT key [key ...] */
 function pfcount(c: CommandContext): void {
   if (c.argCount === 2) return countOne(c);
-  const registers = new Uint8Array(REGISTERS);
+  const registers = emptyRegisters();
   let isAny = false;
   for (let i = 1; i < c.argCount; i++) {
     if (c.find(i) === 0) continue;
@@ -114,16 +125,16 @@ function countOne(c: CommandContext): void {
   let count = cachedCount(bytes);
   if (count < 0) count = findCachedCount(keyHash, bytes);
   if (count < 0) {
-    const registers = new Uint8Array(REGISTERS);
+    const registers = emptyRegisters();
     if (!mergeRegisters(registers, bytes)) return c.reply.error(CORRUPTED_SKETCH);
-    cacheCount(keyHash, bytes, count = cardinalityOf(registers));
+    cacheCount(keyHash, bytes.slice(), count = cardinalityOf(registers));
   }
   c.reply.integer(count);
 }
 
 /** PFMERGE destkey [sourcekey ...] */
 function pfmerge(c: CommandContext): void {
-  const registers = new Uint8Array(REGISTERS);
+  const registers = emptyRegisters();
   let isAnyDense = false, before: Uint8Array | null = null;
   for (let i = 1; i < c.argCount; i++) {
     if (c.find(i) === 0) continue;
@@ -131,13 +142,13 @@ function pfmerge(c: CommandContext): void {
     if (bytes === null) return;
     if (isDense(bytes)) isAnyDense = true;
     if (!mergeRegisters(registers, bytes)) return c.reply.error(CORRUPTED_SKETCH);
-    if (i === 1) before = bytes;
+    if (i === 1) before = c.argCount > 2 ? bytes.slice() : bytes;
   }
   c.findForWrite(1);
   const sketch = new Sketch(before, c.services.settings.sparseSketchBytesMax);
   if (isAnyDense) sketch.toDense();
-  for (let i = 0; i < REGISTERS; i++) if (registers[i] !== 0) sketch.set(i, registers[i]);
-  if (store(c, sketch, before)) c.reply.ok();
+  sketch.setAll(registers);
+  if (store(c, sketch)) c.reply.ok();
 }
 
 export const HYPERLOGLOG_COMMANDS: readonly Command[] = [

@@ -13,6 +13,7 @@ export const HEADER_BYTES = 16;
 export const DENSE_BYTES = HEADER_BYTES + REGISTERS * 6 / 8;
 /** A sparse sketch needs at most two bytes per register. */
 export const BYTES_MAX = HEADER_BYTES + REGISTERS * 2;
+import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 
 const MAGIC = [0x48, 0x59, 0x4c, 0x4c];
 const ENCODING = 4;
@@ -25,6 +26,8 @@ const STALE_BIT = 0x80;
 const WIDE = 0x40;
 const VALUE = 0x80;
 const ZEROS_MAX = 64;
+/** The capacity of a new sketch beyond its length. */
+const SPARE_BYTES = 64;
 const VALUES_MAX = 4;
 const SPARSE_VALUE_MAX = 32;
 /** After a change, this many runs are checked for neighbours that can be merged. */
@@ -33,7 +36,8 @@ const RUNS_MERGED_MAX = 5;
 /** Whether `bytes` starts with a valid header for a HyperLogLog of `lengthBytes`. */
 export function isSketch(bytes: Uint8Array, lengthBytes: number): boolean {
   if (lengthBytes < HEADER_BYTES || lengthBytes > BYTES_MAX) return false;
-  if (MAGIC.some((byte, i) => bytes[i] !== byte) || bytes[ENCODING] > SPARSE) return false;
+  for (let i = 0; i < MAGIC.length; i++) if (bytes[i] !== MAGIC[i]) return false;
+  if (bytes[ENCODING] > SPARSE) return false;
   return bytes[ENCODING] !== DENSE || lengthBytes === DENSE_BYTES;
 }
 
@@ -66,6 +70,7 @@ export function mergeRegisters(registers: Uint8Array, bytes: Uint8Array): boolea
   for (let at = HEADER_BYTES; at < bytes.length; at += runBytes(bytes, at)) {
     const end = index + runLength(bytes, at), value = runValue(bytes, at);
     if (end > REGISTERS) return false;
+    if (value === 0) index = end;
     for (; index < end; index++) if (value > registers[index]) registers[index] = value;
   }
   return index === REGISTERS;
@@ -95,7 +100,7 @@ function valueRun(value: number, length: number): number {
   return VALUE | ((value - 1) << 2) | (length - 1);
 }
 
-/** A mutable copy of a sketch. A change may reallocate its bytes. */
+/** A sketch that is being changed. A change may reallocate its bytes. */
 export class Sketch {
   /** The sketch in the first `#length` bytes, followed by spare capacity. */
   #bytes: Uint8Array;
@@ -104,19 +109,18 @@ export class Sketch {
   /** The byte range of the changed registers in a dense sketch. */
   changedFrom = Infinity;
   changedTo = 0;
+  readonly wasDense: boolean;
 
   /**
-   * Copies `bytes`, or creates an empty sketch if it is null. A sparse sketch that grows beyond
+   * Takes over `bytes`, or creates an empty sketch if it is null. A sparse sketch that grows beyond
    * `sparseBytesMax` becomes dense.
    */
   constructor(bytes: Uint8Array | null, sparseBytesMax: number) {
     this.#sparseBytesMax = sparseBytesMax;
     this.#length = bytes?.length ?? HEADER_BYTES + 2;
-    this.#bytes = new Uint8Array(this.#length + 64);
-    if (bytes !== null) {
-      this.#bytes.set(bytes);
-      return;
-    }
+    this.wasDense = bytes !== null && isDense(bytes);
+    this.#bytes = bytes ?? pooledBytes(this.#length + SPARE_BYTES);
+    if (bytes !== null) return;
     this.#bytes.set(MAGIC);
     this.#bytes[ENCODING] = SPARSE;
     this.#bytes.set([WIDE | ((REGISTERS - 1) >>> 8), (REGISTERS - 1) & 0xff], HEADER_BYTES);
@@ -139,6 +143,23 @@ export class Sketch {
     if (isDense(this.#bytes)) return this.#setDense(index, value);
     if (value <= SPARSE_VALUE_MAX) return this.#setSparse(index, value);
     return this.toDense() ? this.#setDense(index, value) : -1;
+  }
+
+  /** Sets all registers to `registers`, none of which may be lower than the current one. */
+  setAll(registers: Uint8Array): void {
+    const words = new Int32Array(registers.buffer, registers.byteOffset, REGISTERS / 4);
+    for (let word = 0, at = HEADER_BYTES; word < words.length; word++, at += 3) {
+      if (words[word] === 0) continue;
+      const i = word * 4, bytes = this.#bytes;
+      const four = registers[i] | registers[i + 1] << 6 | registers[i + 2] << 12 |
+        registers[i + 3] << 18;
+      if (isDense(bytes) && four === (bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16)) {
+        continue;
+      }
+      for (let each = i; each < i + 4; each++) {
+        if (registers[each] !== 0) this.set(each, registers[each]);
+      }
+    }
   }
 
   #setDense(index: number, value: number): number {
@@ -164,7 +185,7 @@ export class Sketch {
     this.#bytes.set(header);
     this.#bytes[ENCODING] = DENSE;
     this.#length = DENSE_BYTES;
-    for (let i = 0; i < REGISTERS; i++) if (registers[i] !== 0) this.#setDense(i, registers[i]);
+    this.setAll(registers);
     return true;
   }
 
@@ -195,7 +216,7 @@ export class Sketch {
   #splice(at: number, removed: number, run: readonly number[]): void {
     const length = this.#length + run.length - removed;
     if (length > this.#bytes.length) {
-      const longer = new Uint8Array(length * 2);
+      const longer = pooledBytes(length * 2);
       longer.set(this.#bytes);
       this.#bytes = longer;
     }

@@ -47,8 +47,10 @@ function moveTo(
 
 /** Whether two arguments are the same bytes. */
 export function isSameKey(c: CommandContext, a: number, b: number): boolean {
-  const first = c.argBytes(a), second = c.argBytes(b);
-  return first.length === second.length && first.every((byte, i) => byte === second[i]);
+  const { bytes } = c, first = c.argStart(a), second = c.argStart(b), length = c.argEnd(a) - first;
+  if (length !== c.argEnd(b) - second) return false;
+  for (let i = 0; i < length; i++) if (bytes[first + i] !== bytes[second + i]) return false;
+  return true;
 }
 
 /** MOVE key db */

@@ -10,6 +10,7 @@ import {
   listedSubcommands,
 } from "../define_command.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { writeDocs } from "./command_docs.ts";
 import { listedKeySpecs, writeInfo, writeStatuses } from "./command_info.ts";
 import type { CommandTable } from "../command_table.ts";
@@ -17,28 +18,43 @@ import { failReplyTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 
 const encoder = new TextEncoder();
 
-function replyAll({ reply }: CommandContext, table: CommandTable): void {
-  reply.array(table.topLevel.length);
-  for (const command of table.topLevel) writeInfo(reply, command);
+/** The encoded replies that describe all commands, which many clients request when they connect. */
+const ALL_INFO: Uint8Array[] = [], ALL_NAMES: Uint8Array[] = [];
+
+function replyConstant(
+  { reply }: CommandContext,
+  cache: Uint8Array[],
+  write: (reply: ReplyWriter) => void,
+): void {
+  if (reply.constant === undefined) write(reply);
+  else reply.constant(cache, write);
+}
+
+function replyAll(c: CommandContext, { topLevel }: CommandTable): void {
+  replyConstant(c, ALL_INFO, (reply) => {
+    reply.array(topLevel.length);
+    for (const command of topLevel) writeInfo(reply, command);
+  });
+}
+
+function writeNames(reply: ReplyWriter, commands: readonly Command[]): void {
+  reply.array(commands.length);
+  for (const { name } of commands) reply.bulkText(name);
 }
 
 /** COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern] */
 function list(c: CommandContext, table: CommandTable): void {
-  const { topLevel } = table;
-  const all = [...topLevel, ...topLevel.flatMap(listedSubcommands)];
-  let matching = all;
-  if (c.argCount > 2) {
-    if (c.argCount !== 5 || !c.argIs(2, "FILTERBY")) return c.reply.error(SYNTAX);
-    if (c.argIs(3, "MODULE")) matching = [];
-    else if (c.argIs(3, "ACLCAT")) {
-      const category = c.argText(4).toLowerCase();
-      matching = all.filter(({ categories }) => categories.some((each) => each === category));
-    } else if (c.argIs(3, "PATTERN") && c.argLength(4) <= PATTERN_BYTES_MAX) {
-      matching = all.filter(({ name }) => globMatches(c.argBytes(4), encoder.encode(name), true));
-    } else return c.reply.error(SYNTAX);
-  }
-  c.reply.array(matching.length);
-  for (const { name } of matching) c.reply.bulkText(name);
+  const all = () => [...table.topLevel, ...table.topLevel.flatMap(listedSubcommands)];
+  if (c.argCount === 2) return replyConstant(c, ALL_NAMES, (reply) => writeNames(reply, all()));
+  if (c.argCount !== 5 || !c.argIs(2, "FILTERBY")) return c.reply.error(SYNTAX);
+  let matching: Command[] = [];
+  if (c.argIs(3, "ACLCAT")) {
+    const category = c.argText(4).toLowerCase();
+    matching = all().filter(({ categories }) => categories.some((each) => each === category));
+  } else if (c.argIs(3, "PATTERN") && c.argLength(4) <= PATTERN_BYTES_MAX) {
+    matching = all().filter(({ name }) => globMatches(c.argBytes(4), encoder.encode(name), true));
+  } else if (!c.argIs(3, "MODULE")) return c.reply.error(SYNTAX);
+  writeNames(c.reply, matching);
 }
 
 /** COMMAND GETKEYS command [arg ...], COMMAND GETKEYSANDFLAGS command [arg ...] */

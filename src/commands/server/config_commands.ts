@@ -1,5 +1,6 @@
 // CONFIG and its subcommands, which use Redis's parameter names.
 import { sha256Hex } from "../../bytes/digest.ts";
+import { latin1Bytes } from "../../bytes/latin1.ts";
 import { CACHE_RULES_BYTES_MAX } from "../../config/cache_rules.ts";
 import { isPassword } from "../../config/flags.ts";
 import type { Parameter } from "../../config/parameter_kinds.ts";
@@ -40,7 +41,6 @@ const TOO_MANY_ARGUMENTS = `ERR CONFIG takes at most ${ARGUMENTS_MAX} arguments`
  * password of 512 characters.
  */
 const ARGUMENT_BYTES_MAX = 4096;
-const encoder = new TextEncoder();
 
 /**
  * CONFIG GET pattern [pattern ...]. A name without wildcards is echoed in the client's spelling.
@@ -55,10 +55,10 @@ function get(c: CommandContext): void {
     else literalNames.set(text.toLowerCase(), text);
   }
   const { parameters, settings } = c.services;
-  const matching = withRedisParameters(parameters, settings).filter(({ name }) => {
-    const bytes = encoder.encode(name);
-    return literalNames.has(name) || patterns.some((pattern) => globMatches(pattern, bytes, true));
-  });
+  const matching = withRedisParameters(parameters, settings).filter(({ name }) =>
+    literalNames.has(name) ||
+    patterns.some((pattern) => globMatches(pattern, latin1Bytes(name), true))
+  );
   c.reply.map(matching.length);
   for (const parameter of matching) {
     c.reply.bulkText(literalNames.get(parameter.name) ?? parameter.name);

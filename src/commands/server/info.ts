@@ -2,7 +2,7 @@
 // server's settings.
 import { toWallMs } from "../../clock.ts";
 import { withRedisParameters } from "../../config/parameters.ts";
-import { type InfoLine, infoLines, METRIC_GROUPS } from "../../telemetry/metric_table.ts";
+import { forEachInfoLine, type InfoLine, METRIC_GROUPS } from "../../telemetry/metric_table.ts";
 import { MetricSource } from "../../telemetry/metric_source.ts";
 import { quoted } from "../../telemetry/table/metric_names.ts";
 import { MODULES } from "../../version.ts";
@@ -31,6 +31,7 @@ const ON_DEMAND: ReadonlySet<string> = new Set([
   "Namespaces",
   "Search",
 ]);
+const LINE_BREAKS = /[\p{Cc}\p{Zl}\p{Zp}]/gu;
 const ALL_SECTIONS = /^(?:all|everything)$/;
 
 /** The lines that precede a section's metrics. */
@@ -50,15 +51,15 @@ export function replyInfo(c: CommandContext): void {
   const requested: string[] = [];
   for (let i = 1; i < c.argCount; i++) requested.push(c.argText(i));
   const source = currentMetrics(c);
-  c.reply.verbatim(infoText(
-    wantedTitles(requested).filter((title) => title !== "Disk" || c.store.disk.status !== "off")
-      .map((
-        title,
-      ) => [
-        title,
-        [...LEADING_LINES[title]?.(c) ?? [], ...infoLines(source, title)],
-      ]),
-  ));
+  let text = "";
+  const add = (name: string, value: string | number) => text += infoLine(name, value);
+  for (const title of wantedTitles(requested)) {
+    if (title === "Disk" && c.store.disk.status === "off") continue;
+    text += `${text === "" ? "" : "\r\n"}# ${title}\r\n`;
+    for (const [name, value] of LEADING_LINES[title]?.(c) ?? []) add(name, value);
+    forEachInfoLine(source, title, add);
+  }
+  c.reply.verbatim(text);
 }
 
 /**
@@ -83,15 +84,10 @@ export function wantedTitles(requested: readonly string[]): string[] {
   );
 }
 
-/** Formats the sections of INFO. Line breaks in a value, such as a path, become spaces. */
-export function infoText(
-  sections: readonly (readonly [title: string, lines: readonly InfoLine[]])[],
-): string {
-  const line = ([name, value]: InfoLine) =>
-    `${name}:${
-      typeof value === "string" ? value.replace(/[\p{Cc}\p{Zl}\p{Zp}]/gu, " ") : value
-    }\r\n`;
-  return sections.map(([title, lines]) => `# ${title}\r\n${lines.map(line).join("")}`).join("\r\n");
+/** Formats a line of INFO. Line breaks in a value, such as a path, become spaces. */
+export function infoLine(name: string, value: string | number): string {
+  const isClean = typeof value !== "string" || value.search(LINE_BREAKS) < 0;
+  return `${name}:${isClean ? value : value.replace(LINE_BREAKS, " ")}\r\n`;
 }
 
 function serverLines({ services, nowMs }: CommandContext): InfoLine[] {

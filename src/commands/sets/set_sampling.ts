@@ -90,6 +90,7 @@ function srandmember(c: CommandContext): void {
   if (found === 0 || count === 0) return hasCount ? reply.array(0) : reply.nil();
   if (!members.mayIterate()) return;
   if (count < 0) return replyWithRepeats(c, -count);
+  if (!hasCount && members.set.random()) return replyMember(c, members.set);
   const chosen = sample(c, count);
   if (hasCount) reply.array(chosen.count);
   replyMembers(c, chosen);

@@ -1,4 +1,5 @@
 // A stable merge sort of indexes that yields between short steps.
+import { pooledWords } from "../../bytes/pooled_arrays.ts";
 import type { Work } from "../../runtime/pacing.ts";
 
 /** The number of items sorted, or merged, in one step. Either takes a fraction of a millisecond. */
@@ -15,7 +16,7 @@ export function* sortedIndexes(
   compareItems: (a: number, b: number) => number,
 ): Work<Int32Array> {
   const compare = (a: number, b: number) => compareItems(a, b) || a - b;
-  let from = new Int32Array(count);
+  let from = pooledWords(count);
   for (let start = 0; start < count; start += RUN_ITEMS) {
     const run = from.subarray(start, start + RUN_ITEMS);
     for (let i = 0; i < run.length; i++) run[i] = start + i;
@@ -23,7 +24,7 @@ export function* sortedIndexes(
     if (count <= RUN_ITEMS) return from;
     yield null;
   }
-  let into = new Int32Array(count);
+  let into = pooledWords(count);
   for (let width = RUN_ITEMS; width < count; width *= 2, [from, into] = [into, from]) {
     // Only the first `wanted` items of each run matter.
     const usedPerRun = Math.min(width, wanted);

@@ -1,5 +1,6 @@
 // One SORT command as work that yields between steps. It copies the elements, looks up their
 // weights, sorts them, and looks up the values that GET names.
+import { pooledFloats } from "../../bytes/pooled_arrays.ts";
 import { parseDouble } from "../../bytes/double_text.ts";
 import { SORTED_BYTES_MAX, SORTED_VALUES_BYTES_MIN } from "../../limits.ts";
 import { NOT_SORTABLE, sortTooLarge } from "../../protocol/error_replies.ts";
@@ -114,7 +115,7 @@ export class SortJob {
    * are ordered by the elements' bytes.
    */
   *#byNumber(elements: ValueTexts, by: KeyPattern | null): WaitingWork<Comparison | string> {
-    const weights = new Float64Array(elements.count),
+    const weights = pooledFloats(elements.count),
       values = by === null ? elements : new ValueTexts();
     for (let i = 0; i < elements.count; i++) {
       if (by !== null) {

@@ -1,5 +1,6 @@
 // Copies the elements of a list, set or sorted set for SORT, in slices that each hold the shard's
 // read lock. If the key changes between two slices it starts again, so the copy is consistent.
+import { dataViewOf, pooledBytes } from "../../bytes/pooled_arrays.ts";
 import {
   type KeyRange,
   type KeyWatch,
@@ -75,10 +76,10 @@ export class SortReader {
   constructor(c: CommandContext, request: SortRequest) {
     const { store } = c,
       key = c.key(1),
-      bytes = new Uint8Array(c.argLength(1) + WORD_PADDING_BYTES);
+      bytes = pooledBytes(c.argLength(1) + WORD_PADDING_BYTES);
     bytes.set(c.argBytes(1));
-    const end = c.argLength(1), view = new DataView(bytes.buffer);
-    this.#key = { ...key, view, start: 0, end, slotHint: 0 };
+    const end = c.argLength(1), view = dataViewOf(bytes);
+    this.#key = { hash: key.hash, database: key.database, view, start: 0, end, slotHint: 0 };
     this.#store = store;
     this.#shard = store.shardOf(key.hash);
     this.#nowMs = c.nowMs;

@@ -1,4 +1,5 @@
 // Looks up the values of SORT's BY and GET patterns, taking the read lock for each.
+import { dataViewOf, pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
 import {
   copyString,
@@ -22,10 +23,10 @@ const KEY_BYTES_START = 256;
 export class ValueLookup {
   hits = 0;
   misses = 0;
-  readonly #hash: Hash;
+  #hash: Hash | null = null;
   #onDisk: DiskReference | null = null;
-  #bytes = new Uint8Array(KEY_BYTES_START);
-  #view = new DataView(this.#bytes.buffer);
+  #bytes = pooledBytes(KEY_BYTES_START);
+  #view = dataViewOf(this.#bytes);
 
   /** `stamp` is the access stamp to record, for eviction, on the keys that are read. */
   constructor(
@@ -35,9 +36,7 @@ export class ValueLookup {
     readonly stamp: number,
     /** The disk cache's reader. If it is null, values on disk count as missing. */
     readonly diskReader: ValueReader | null,
-  ) {
-    this.#hash = store.createHash();
-  }
+  ) {}
 
   /** Appends the pattern's value for element `index` to `found`, or a missing value. */
   add(pattern: KeyPattern, elements: ValueTexts, index: number, found: ValueTexts): void {
@@ -69,8 +68,8 @@ export class ValueLookup {
 
   #ensureCapacity(bytes: number): void {
     if (bytes <= this.#bytes.length) return;
-    this.#bytes = new Uint8Array(bytes * 2);
-    this.#view = new DataView(this.#bytes.buffer);
+    this.#bytes = pooledBytes(bytes * 2);
+    this.#view = dataViewOf(this.#bytes);
   }
 
   /**
@@ -88,7 +87,7 @@ export class ValueLookup {
     else this.hits++;
     const type = ref === 0 ? 0 : record.typeOf(shard, ref);
     if (fieldAt >= 0) {
-      const values = this.#hash;
+      const values = this.#hash ??= this.store.createHash();
       if (type === TYPE_HASH) values.open(shard, ref, nowMs);
       if (type !== TYPE_HASH || !values.find(view, fieldAt, fieldEnd)) found.addAbsent();
       else if (values.location.isOutside) {

@@ -1,4 +1,5 @@
 // Copies of the elements and values of a SORT. A value may be missing.
+import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { joinPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { PackedStrings } from "../../keyspace/packed_strings.ts";
 
@@ -12,7 +13,7 @@ export class ValueTexts extends PackedStrings {
 
   addAbsent(): void {
     if (this.count >= this.#absent.length) {
-      const absent = new Uint8Array((this.count + 1) * 2);
+      const absent = pooledBytes((this.count + 1) * 2);
       absent.set(this.#absent);
       this.#absent = absent;
     }

@@ -1,4 +1,5 @@
 // The stream type's implementation of generic key commands such as DUMP, RESTORE and COPY.
+import { copyOfRange } from "../../bytes/short_copy.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import { fromWallMs, toWallMs } from "../../clock.ts";
 import { RDB_VERSION, withFooter } from "../../rdb/payload.ts";
@@ -49,7 +50,7 @@ function* entriesOf(stream: Stream): Generator<StreamEntry, void> {
     reader.begin(stream.bytes, stream.start, stream.end);
     for (let i = 0; i < reader.strings; i++) {
       reader.next();
-      strings.push(reader.bytes.slice(reader.start, reader.end));
+      strings.push(copyOfRange(reader.bytes, reader.start, reader.end));
     }
     yield { id, strings };
   }

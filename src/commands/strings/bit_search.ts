@@ -1,8 +1,9 @@
 // Bit counting and bit search over string values.
 import { Buffer } from "node:buffer";
+import { KERNEL_BYTES_MIN, kernelsOf } from "../../bytes/bulk_kernels.ts";
 import type { StringValue } from "../../store/store.ts";
 
-const PIECE_BYTES = 65_536;
+const PIECE_BYTES = 1_048_576;
 /** Long runs of one byte value are compared natively, in chunks of this size. */
 const RUN_BYTES = 16_384;
 const ZEROS = new Uint8Array(RUN_BYTES);
@@ -98,62 +99,20 @@ function countEqualLongs(longs: BigInt64Array, same: bigint): number {
   return i;
 }
 
-/** Returns a view of the whole words in `bytes[from..to)`. `from` must be word-aligned. */
-function wordsOf(bytes: Uint8Array, from: number, to: number): Int32Array {
-  const count = (to - from) >> 2;
-  return count > 0 ? new Int32Array(bytes.buffer, bytes.byteOffset + from, count) : NO_WORDS;
-}
-
-/**
- * Counts set bits with Harley-Seal carry-save adders, which need one population count per 8 words.
- * This takes half the time of counting each word.
- */
-function popcountWords(words: Int32Array): number {
-  const end = words.length - 7;
-  let i = 0, eights = 0, one = 0, two = 0, four = 0;
-  for (; i < end; i += 8) {
-    let a = words[i], b = words[i + 1], u = one ^ a;
-    const twoA = (one & a) | (u & b);
-    one = u ^ b;
-    a = words[i + 2], b = words[i + 3], u = one ^ a;
-    const twoB = (one & a) | (u & b);
-    one = u ^ b;
-    u = two ^ twoA;
-    const fourA = (two & twoA) | (u & twoB);
-    two = u ^ twoB;
-    a = words[i + 4], b = words[i + 5], u = one ^ a;
-    const twoC = (one & a) | (u & b);
-    one = u ^ b;
-    a = words[i + 6], b = words[i + 7], u = one ^ a;
-    const twoD = (one & a) | (u & b);
-    one = u ^ b;
-    u = two ^ twoC;
-    const fourB = (two & twoC) | (u & twoD);
-    two = u ^ twoD;
-    u = four ^ fourA;
-    eights += popcount((four & fourA) | (u & fourB));
-    four = u ^ fourB;
-  }
-  let ones = eights * 8 + popcount(four) * 4 + popcount(two) * 2 + popcount(one);
-  while (i < words.length) ones += popcount(words[i++]);
-  return ones;
-}
-
-const NO_WORDS = new Int32Array(0);
-
 function popcount(word: number): number {
   const pairs = word - ((word >>> 1) & 0x55555555);
   const fours = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
   return Math.imul((fours + (fours >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }
 
-/** Counts the set bits in `bytes[from..to)`, a word at a time in the aligned part. */
+/** Counts the set bits in `bytes[from..to)`. */
 function popcountBytes(bytes: Uint8Array, from: number, to: number): number {
-  let ones = 0, at = from;
-  while (at < to && ((bytes.byteOffset + at) & 3) !== 0) ones += popcount(bytes[at++]);
-  const words = wordsOf(bytes, at, to);
-  ones += popcountWords(words);
-  at += words.length * 4;
+  const kernels = to - from < KERNEL_BYTES_MIN ? null : kernelsOf(bytes.buffer);
+  const count = kernels === null ? 0 : (to - from) & ~31;
+  let ones = kernels?.countOnes(bytes.byteOffset + from, count) ?? 0, at = from + count;
+  for (; at + 4 <= to; at += 4) {
+    ones += popcount(bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16 | bytes[at + 3] << 24);
+  }
   while (at < to) ones += popcount(bytes[at++]);
   return ones;
 }

@@ -7,7 +7,7 @@ import {
   NOT_AN_INTEGER,
   SYNTAX,
 } from "../../protocol/error_replies.ts";
-import { parseBigInteger } from "../../bytes/number_format.ts";
+import { parseBigInteger, parseInteger } from "../../bytes/number_format.ts";
 import { INLINE_VALUE_BYTES_MAX, LONG_VALUE_BYTES_MAX } from "../../store/store.ts";
 import {
   CHANGE,
@@ -35,7 +35,9 @@ interface Operation {
 const OVERFLOWS: readonly Overflow[] = ["WRAP", "SAT", "FAIL"];
 const NAMES = ["GET", "SET", "INCRBY"] as const;
 /** As in Redis, any offset within 512 MiB may be read, regardless of the value size limit. */
-const BIT_OFFSETS_MAX = 2n ** 32n;
+const BIT_OFFSETS_MAX = 2 ** 32;
+/** The characters `i`, `u` and `#`. */
+const SIGNED = 105, UNSIGNED = 117, FIELD_INDEX = 35;
 /** An unaligned 64-bit field spans 9 bytes. */
 const FIELD_BYTES_MAX = 9;
 
@@ -125,7 +127,7 @@ function readOperations(c: CommandContext, isReadOnly: boolean): Operation[] | n
       operand = parseBigInteger(c.bytes, c.argStart(i + 3), c.argEnd(i + 3));
       if (operand === null) return fail(NOT_AN_INTEGER);
     }
-    operations.push({ name, ...type, offset, operand, overflow });
+    operations.push({ name, isSigned: type.isSigned, bits: type.bits, offset, operand, overflow });
     i += name === "GET" ? 3 : 4;
   }
   return isReadOnly && hasChange ? fail(BITFIELD_READ_ONLY) : operations;
@@ -133,10 +135,10 @@ function readOperations(c: CommandContext, isReadOnly: boolean): Operation[] | n
 
 /** Parses a type from `i1` to `i64` or `u1` to `u63`. Returns null for anything else. */
 function readType(c: CommandContext, index: number): { isSigned: boolean; bits: number } | null {
-  const match = /^([iu])([1-9]\d?)$/.exec(c.argText(index));
-  if (match === null) return null;
-  const isSigned = match[1] === "i", bits = Number(match[2]);
-  return bits > (isSigned ? 64 : 63) ? null : { isSigned, bits };
+  const start = c.argStart(index), letter = c.bytes[start], isSigned = letter === SIGNED;
+  const bits = c.argLength(index) < 2 ? NaN : parseInteger(c.bytes, start + 1, c.argEnd(index));
+  const isValid = (isSigned || letter === UNSIGNED) && bits >= 1 && bits <= (isSigned ? 64 : 63);
+  return isValid ? { isSigned, bits } : null;
 }
 
 /**
@@ -144,15 +146,11 @@ function readType(c: CommandContext, index: number): { isSigned: boolean; bits: 
  * large.
  */
 function readOffset(c: CommandContext, index: number, bits: number): number {
-  const isFieldIndex = c.argLength(index) > 0 && c.argBytes(index)[0] === 35; // '#'
-  const parsed = parseBigInteger(
-    c.bytes,
-    c.argStart(index) + (isFieldIndex ? 1 : 0),
-    c.argEnd(index),
-  );
-  if (parsed === null || parsed < 0n) return -1;
-  const offset = isFieldIndex ? parsed * BigInt(bits) : parsed;
-  return offset >= BIT_OFFSETS_MAX ? -1 : Number(offset);
+  const start = c.argStart(index);
+  const isFieldIndex = c.argLength(index) > 0 && c.bytes[start] === FIELD_INDEX;
+  const parsed = parseInteger(c.bytes, isFieldIndex ? start + 1 : start, c.argEnd(index));
+  const offset = isFieldIndex ? parsed * bits : parsed;
+  return offset >= 0 && offset < BIT_OFFSETS_MAX ? offset : -1;
 }
 
 /** Reads `count` bytes as a big-endian integer. Bytes past the end of the value are zero. */
@@ -160,7 +158,7 @@ function readBytes(c: CommandContext, first: number, count: number): bigint {
   let value = 0n;
   const length = c.ref === 0 ? 0 : c.valueBytes;
   for (let at = first; at < first + count; at++) {
-    value = (value << 8n) | BigInt(at < length ? c.piece(at, 1)[0] ?? 0 : 0);
+    value = (value << 8n) | BigInt(at < length ? c.byteAt(at) ?? 0 : 0);
   }
   return value;
 }
@@ -176,7 +174,7 @@ function writeField(c: CommandContext, { offset, bits }: Operation, value: bigin
   const otherBits = readBytes(c, first, count) & ~(mask(bits) << BigInt(trailingBits));
   let rest = otherBits | ((value & mask(bits)) << BigInt(trailingBits));
   for (let at = first + count - 1; at >= first; at--, rest >>= 8n) {
-    c.piece(at, 1)[0] = Number(rest & 255n);
+    c.string.setByte(at, Number(rest & 255n));
   }
 }
 

@@ -4,6 +4,9 @@
 // copies and pinned blocks, and then stored under the locks. If a source has changed in between,
 // the result is recomputed under the locks.
 import { BITOP_NOT_KEYS, SYNTAX } from "../../protocol/error_replies.ts";
+import { KERNEL_BYTES_MIN, kernelsOf } from "../../bytes/bulk_kernels.ts";
+import { pooledBytes } from "../../bytes/pooled_arrays.ts";
+import { copyToShared } from "../../bytes/shared_copy.ts";
 import { FlatBytes, startsWith } from "../../bytes/piecewise_bytes.ts";
 import { type Block, blockIdOf, type PinnedBlock, type StringValue } from "../../store/store.ts";
 import { CHANGE_ALL, type Command, defineCommand, keyAt, keyRange } from "../define_command.ts";
@@ -14,8 +17,17 @@ import { REPEATED_BYTES_MAX } from "../../limits.ts";
 
 const OPERATIONS = ["AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"] as const;
 type Operation = typeof OPERATIONS[number];
-/** How a source byte is merged into the result byte. */
-type Step = "SET" | "NOT" | "AND" | "OR" | "XOR" | "AND_NOT" | "NOT_AND";
+/** How a source bit is merged into the result bit: the outcome is bit (2 × result + source). */
+const TRUTH_TABLES = {
+  SET: 0b1010,
+  NOT: 0b0101,
+  AND: 0b1000,
+  OR: 0b1110,
+  XOR: 0b0110,
+  AND_NOT: 0b0100,
+  NOT_AND: 0b0010,
+} as const;
+type Step = keyof typeof TRUTH_TABLES;
 /** The last step of the operations that combine the first source with the union of all others. */
 const LAST_STEPS: Readonly<Partial<Record<Operation, Step>>> = {
   DIFF: "NOT_AND",
@@ -67,7 +79,7 @@ function bitop(c: CommandContext): void {
   if (lengthBytes === 0) {
     if (c.ref !== 0) c.remove(DESTINATION);
   } else if (totalBytes <= LOCKED_BYTES_MAX) {
-    const result = new Uint8Array(lengthBytes);
+    const result = pooledBytes(lengthBytes);
     combine(c, operation, sources, 0, result);
     if (!c.string.putBytes(DESTINATION, result, c.defaultExpiry(DESTINATION))) return;
     c.notify("set", DESTINATION);
@@ -158,7 +170,8 @@ function combine(
   apply(operation === "NOT" ? "NOT" : "SET", sources[first].value);
   // For ONE: `repeated` has the bits set in more than one source, and `shared` the bits that the
   // current source has in common with earlier ones.
-  const repeated = new Uint8Array(operation === "ONE" ? into.length : 0), shared = repeated.slice();
+  const repeated = operation === "ONE" ? new Uint8Array(into.length) : into;
+  const shared = operation === "ONE" ? new Uint8Array(into.length) : into;
   for (let n = first + 1; n < sources.length; n++) {
     const { value } = sources[n];
     // Send a heartbeat, because combining a thousand sources of 64 MiB takes a minute.
@@ -174,55 +187,38 @@ function combine(
   if (lastStep !== undefined) apply(lastStep, sources[0].value);
 }
 
-/**
- * Merges `bytes` into `into` at index `at`. If both are aligned it works a word at a time, which is
- * four times as fast.
- */
-function merge(
-  operation: Step,
-  into: Uint8Array,
-  at: number,
-  bytes: Uint8Array,
-): void {
-  const start = into.byteOffset + at, count = bytes.length;
-  const words = ((start | bytes.byteOffset) & 3) === 0 ? count >> 2 : 0;
-  if (words > 0) {
-    const from = new Int32Array(bytes.buffer, bytes.byteOffset, words);
-    mergeEach(operation, new Int32Array(into.buffer, start, words), 0, from, 0);
+/** Merges `bytes` into `into` at index `at`. */
+function merge(step: Step, into: Uint8Array, at: number, bytes: Uint8Array): void {
+  const count = bytes.length, table = TRUTH_TABLES[step];
+  if (step === "SET") return copyToShared(bytes, into.subarray(at, at + count));
+  let done = 0;
+  if (count >= KERNEL_BYTES_MIN) {
+    const start = into.byteOffset + at;
+    const kernels = into.buffer === bytes.buffer ? kernelsOf(bytes.buffer) : null;
+    if (kernels !== null) kernels.merge(table, start, bytes.byteOffset, done = count & ~15);
+    else if (((start | bytes.byteOffset) & 3) === 0) {
+      const from = new Int32Array(bytes.buffer, bytes.byteOffset, count >> 2);
+      mergeEach(table, new Int32Array(into.buffer, start, from.length), 0, from, 0);
+      done = from.length * 4;
+    }
   }
-  mergeEach(operation, into, at, bytes, words * 4);
+  mergeEach(table, into, at, bytes, done);
 }
 
 /** Merges `from[i]` into `into[at + i]` for every i from `first` on. */
 function mergeEach(
-  operation: Step,
+  table: number,
   into: Uint8Array | Int32Array,
   at: number,
   from: Uint8Array | Int32Array,
   first: number,
 ): void {
-  const count = from.length;
-  switch (operation) {
-    case "SET":
-      for (let i = first; i < count; i++) into[at + i] = from[i];
-      break;
-    case "NOT":
-      for (let i = first; i < count; i++) into[at + i] = ~from[i];
-      break;
-    case "AND":
-      for (let i = first; i < count; i++) into[at + i] &= from[i];
-      break;
-    case "OR":
-      for (let i = first; i < count; i++) into[at + i] |= from[i];
-      break;
-    case "AND_NOT":
-      for (let i = first; i < count; i++) into[at + i] &= ~from[i];
-      break;
-    case "NOT_AND":
-      for (let i = first; i < count; i++) into[at + i] = ~into[at + i] & from[i];
-      break;
-    case "XOR":
-      for (let i = first; i < count; i++) into[at + i] ^= from[i];
+  const neither = -(table & 1), onlyFrom = -(table >> 1 & 1);
+  const onlyInto = -(table >> 2 & 1), both = -(table >> 3 & 1);
+  for (let i = first; i < from.length; i++) {
+    const old = into[at + i], bits = from[i];
+    into[at + i] = old & (bits & both | ~bits & onlyInto) |
+      ~old & (bits & onlyFrom | ~bits & neither);
   }
 }
 

@@ -2,6 +2,7 @@
 //
 // If the sum is out of bounds, neither the value nor the TTL changes, unless SATURATE clamps the
 // sum to the bound.
+import { latin1Bytes } from "../../bytes/latin1.ts";
 import { NOT_A_FLOAT, SYNTAX } from "../../protocol/error_replies.ts";
 import {
   addLongDoubles,
@@ -241,7 +242,7 @@ function addFloat(c: CommandContext, expiresAtMs: number): void {
   const nextMs = expiryFor(c, exists, expiresAtMs);
   if (isPast(c, nextMs)) dropExpired(c, exists);
   else {
-    if (!c.string.putBytes(1, encoder.encode(formatLongDouble(sum)), nextMs)) return;
+    if (!c.string.putBytes(1, latin1Bytes(formatLongDouble(sum)), nextMs)) return;
     c.notify("incrbyfloat", 1);
     notifyExpiry(c);
   }
@@ -313,8 +314,6 @@ function fail(c: CommandContext, text: string): false {
   c.reply.error(text);
   return false;
 }
-
-const encoder = new TextEncoder();
 
 export const BOUNDED_COUNTER_COMMANDS: readonly Command[] = [
   defineCommand({

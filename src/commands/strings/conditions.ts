@@ -57,10 +57,7 @@ export function isConditionMet(
   index: number,
 ): boolean {
   if (!isDigest) return c.valueEquals(index) === wantsEqual;
-  const digest = xxh3Hex({
-    lengthBytes: c.valueBytes,
-    piece: (at, bytesMax) => c.piece(at, bytesMax),
-  });
+  const digest = xxh3Hex(c.value);
   return (digest === c.argText(index).toLowerCase()) === wantsEqual;
 }
 

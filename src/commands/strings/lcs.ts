@@ -1,5 +1,6 @@
 // LCS: the longest common subsequence of two strings, by dynamic programming (Wagner and Fischer,
 // 1974).
+import { pooledWords } from "../../bytes/pooled_arrays.ts";
 import {
   LCS_LEN_AND_IDX,
   LCS_NO_STRINGS,
@@ -123,13 +124,17 @@ function readOptions(c: CommandContext): Options | null {
 }
 
 /** Builds the table of LCS lengths for all pairs of prefixes, with one row per prefix of `a`. */
-function buildTable(a: Uint8Array, b: Uint8Array): Uint32Array {
-  const width = b.length + 1, table = new Uint32Array((a.length + 1) * width);
-  for (let i = 1; i <= a.length; i++) {
-    const byte = a[i - 1], row = i * width;
-    for (let j = 1; j <= b.length; j++) {
-      const up = table[row - width + j], left = table[row + j - 1];
-      table[row + j] = byte === b[j - 1] ? table[row - width + j - 1] + 1 : up > left ? up : left;
+function buildTable(a: Uint8Array, b: Uint8Array): Int32Array {
+  const width = b.length + 1, table = pooledWords((a.length + 1) * width);
+  for (let i = 0; i < a.length; i++) {
+    const byte = a[i], above = i * width + 1 | 0, row = above + width | 0;
+    for (let j = 0, left = 0, diagonal = 0; j < width - 1; j++) {
+      const up = table[above + j | 0];
+      // The maximum of the three, without branches, which are unpredictable here.
+      const matched = diagonal + ((byte ^ b[j]) - 1 >>> 31) | 0;
+      const best = matched - (matched - up & matched - up >> 31) | 0;
+      table[row + j | 0] = left = left - (left - best & left - best >> 31) | 0;
+      diagonal = up;
     }
   }
   return table;
@@ -142,7 +147,7 @@ function buildTable(a: Uint8Array, b: Uint8Array): Uint32Array {
 function backtrack(
   a: Uint8Array,
   b: Uint8Array,
-  table: Uint32Array,
+  table: Int32Array,
   common: Uint8Array,
   matches: Match[],
 ): void {

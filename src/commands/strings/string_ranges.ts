@@ -1,4 +1,5 @@
 // GETRANGE, SUBSTR, SETRANGE and INCRBYFLOAT.
+import { latin1Bytes } from "../../bytes/latin1.ts";
 import {
   NOT_A_FLOAT,
   NOT_FINITE,
@@ -73,13 +74,11 @@ function incrbyfloat(c: CommandContext): void {
   if (increment === null) return c.reply.error(NOT_A_FLOAT);
   const sum = increment === INFINITE ? INFINITE : addLongDoubles(old, increment);
   if (sum === INFINITE) return c.reply.error(NOT_FINITE);
-  const digits = encoder.encode(formatLongDouble(sum));
+  const digits = latin1Bytes(formatLongDouble(sum));
   if (!c.string.putBytes(1, digits, expiresAtMs)) return;
   c.notify("incrbyfloat", 1);
   c.reply.bulk(digits, 0, digits.length);
 }
-
-const encoder = new TextEncoder();
 
 export const STRING_RANGE_COMMANDS: readonly Command[] = [
   defineCommand({

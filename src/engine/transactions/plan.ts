@@ -122,6 +122,8 @@ export class TransactionPlan {
     const databases = new DatabaseTracker(c);
     for (const queued of transaction.commands) {
       const command = queued.command;
+      // Writes may store values, and SELECT changes where.
+      if (!command.isWrite && command.kind !== UNLOCKED) continue;
       this.load(c, transaction, queued);
       const isElement = storesLargeArguments(c, command);
       if (isElement || (command.valueArgument !== 0 && !command.appends)) {

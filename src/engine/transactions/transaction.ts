@@ -6,12 +6,16 @@ import {
   QUEUED_BYTES_PER_COMMAND,
   WORD_PADDING_BYTES,
 } from "../../limits.ts";
+import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext, Finish } from "../../commands/context/context.ts";
 import type { Staged } from "../../keyspace/staging.ts";
 
 const BYTES_START = 256;
+const NO_BUFFER = new DataView(new ArrayBuffer(0)), NO_BYTES = new Uint8Array(0);
+/** The last buffer of BYTES_START that was released. Allocating one costs as much as a few GETs. */
+let spare: { bytes: Uint8Array<ArrayBuffer>; view: DataView<ArrayBuffer> } | null = null;
 
 /** A command that waits for EXEC. Its arguments are in the transaction's buffer. */
 export interface QueuedCommand {
@@ -65,10 +69,10 @@ export class Transaction {
   readonly commands: QueuedCommand[] = [];
   readonly watches: WatchedKey[] = [];
   /** The watches by key hash, so that WATCH finds duplicates quickly. */
-  readonly #watchesByHash = new Map<number, WatchedKey[]>();
+  #watchesByHash: Map<number, WatchedKey[]> | null = null;
   /** All arguments back to back, followed by padding. */
-  bytes = new Uint8Array(0);
-  view = new DataView(this.bytes.buffer);
+  bytes = NO_BYTES;
+  view = NO_BUFFER;
   #filled = 0;
   #overheadBytes = 0;
 
@@ -82,7 +86,7 @@ export class Transaction {
 
   /** Returns whether the key is already watched. `bytes` must be padded as for `addWatch()`. */
   isWatched(hash: number, databaseNumber: number, bytes: Uint8Array): boolean {
-    const candidates = this.#watchesByHash.get(hash);
+    const candidates = this.#watchesByHash?.get(hash);
     return candidates !== undefined &&
       candidates.some((each) =>
         each.databaseNumber === databaseNumber && isSame(each.bytes, bytes)
@@ -90,15 +94,16 @@ export class Transaction {
   }
 
   addWatch(watched: WatchedKey): void {
-    const { hash } = watched.key, candidates = this.#watchesByHash.get(hash);
+    const { hash } = watched.key, byHash = this.#watchesByHash ??= new Map();
+    const candidates = byHash.get(hash);
     this.watches.push(watched);
-    if (candidates === undefined) this.#watchesByHash.set(hash, [watched]);
+    if (candidates === undefined) byHash.set(hash, [watched]);
     else candidates.push(watched);
   }
 
   forgetWatches(): void {
     this.watches.length = 0;
-    this.#watchesByHash.clear();
+    this.#watchesByHash = null;
   }
 
   /** The memory of the queue, without values in the store's blocks. */
@@ -127,9 +132,10 @@ export class Transaction {
     this.#reserve(lengthOf(batch, first, end));
     const ranges: number[] = [];
     for (let at = first; at < end; at++) {
-      const start = this.#filled;
-      this.bytes.set(batch.bytes.subarray(batch.argStart[at], batch.argEnd[at]), start);
-      this.#filled += batch.argEnd[at] - batch.argStart[at];
+      const start = this.#filled, from = batch.argStart[at], to = batch.argEnd[at];
+      if (to - from <= SHORT_COPY_BYTES_MAX) copyShort(batch.view, from, to, this.view, start);
+      else this.bytes.set(batch.bytes.subarray(from, to), start);
+      this.#filled += to - from;
       ranges.push(start, this.#filled);
     }
     const isStaged = batch.stagedArg >= first && batch.stagedArg < end;
@@ -172,8 +178,9 @@ export class Transaction {
       for (const { block } of blocks) block.discard();
     }
     this.commands.length = 0;
-    this.bytes = new Uint8Array(0);
-    this.view = new DataView(this.bytes.buffer);
+    if (this.bytes.length === BYTES_START) spare = { bytes: this.bytes, view: this.view };
+    this.bytes = NO_BYTES;
+    this.view = NO_BUFFER;
     this.#filled = 0;
     this.#overheadBytes = 0;
     this.effectBytes = 0;
@@ -188,6 +195,11 @@ export class Transaction {
   #reserve(count: number): void {
     const needed = this.#filled + count + WORD_PADDING_BYTES;
     if (needed <= this.bytes.length) return;
+    if (needed <= BYTES_START && spare !== null) {
+      ({ bytes: this.bytes, view: this.view } = spare);
+      spare = null;
+      return;
+    }
     const grown = new Uint8Array(needed <= BYTES_START ? BYTES_START : needed * 2);
     grown.set(this.bytes.subarray(0, this.#filled));
     this.bytes = grown;

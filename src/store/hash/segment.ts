@@ -25,6 +25,7 @@
 // allocation overhead. Lock-free readers may see torn words, so counts, lengths and offsets are
 // clamped to the view. The file is long because it defines the whole format.
 
+import { moveWords } from "../../bytes/shared_copy.ts";
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { STUB_WORDS, writeStub } from "../memory/outside_name.ts";
 import { type FieldName, LONG, NAME_SHIFT } from "./field_name.ts";
@@ -419,7 +420,7 @@ export function removeField(
     i32[base + 1] &= ~COUNT_MASK;
     return;
   }
-  if (index < count) i32.copyWithin(slots + index, slots + index + 1, slots + count + 1);
+  if (index < count) moveWords(i32, slots + index, slots + index + 1, slots + count + 1);
   i32[base]--;
   const heap = i32[base] >>> HEAP_SHIFT;
   // The newest entry borders the free space, so it leaves no dead words.
@@ -437,7 +438,7 @@ export function extraHeaderWords(i32: Int32Array, base: number, hasExpiry: boole
 export function addExpiryWords(i32: Int32Array, base: number): void {
   if (hasExpiryWords(i32, base)) return;
   const slots = slotsAt(i32, base);
-  i32.copyWithin(slots + EXPIRY_WORDS, slots, slots + countOf(i32, base));
+  moveWords(i32, slots + EXPIRY_WORDS, slots, slots + countOf(i32, base));
   i32[base + 1] |= FLAG_EXPIRES;
   writeTime(i32, slots, 0);
 }

@@ -7,6 +7,7 @@
 // A name's position is always given as (word, bytes). Its length alone tells whether `word` is the
 // name or the stub. Reading is safe without a lock: the bytes may be torn, and the caller validates
 // the seqlock.
+import { Buffer } from "node:buffer";
 import { copyPiece, fillPieces } from "../../bytes/piecewise_bytes.ts";
 import { createWordMemory, type WordMemory } from "../../bytes/word_memory.ts";
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
@@ -128,13 +129,8 @@ export function compareOutside(
   const name = outsideName(shard, stub), shared = Math.min(name.lengthBytes, end - start);
   for (let offset = 0; offset < shared;) {
     const piece = name.piece(offset, shared - offset), count = piece.length, at = start + offset;
-    const stored = new DataView(piece.buffer, piece.byteOffset, count);
-    let i = 0;
-    while (i + 4 <= count && stored.getInt32(i, true) === view.getInt32(at + i, true)) i += 4;
-    for (; i < count; i++) {
-      const difference = piece[i] - view.getUint8(at + i);
-      if (difference !== 0) return difference;
-    }
+    const order = Buffer.compare(piece, new Uint8Array(view.buffer, view.byteOffset + at, count));
+    if (order !== 0) return order;
     offset += count;
   }
   return name.lengthBytes - (end - start);

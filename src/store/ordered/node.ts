@@ -4,6 +4,7 @@
 //   each child   first key (float64) | number of elements below it | reference to its part
 //
 // Lock-free readers may see torn words, so the number of children is clamped.
+import { moveWords } from "../../bytes/shared_copy.ts";
 import { PART_WORDS_MAX, partBase, partWords } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 
@@ -120,7 +121,7 @@ export function insertChild(
 ): void {
   const i32 = shard.i32, base = partBase(shard, node), count = i32[base]++;
   const word = base + HEADER_WORDS + index * CHILD_WORDS;
-  i32.copyWithin(word + CHILD_WORDS, word, base + HEADER_WORDS + count * CHILD_WORDS);
+  moveWords(i32, word + CHILD_WORDS, word, base + HEADER_WORDS + count * CHILD_WORDS);
   setKeyAt(shard, word, key);
   i32[word + COUNT] = elements;
   i32[word + REF] = part;
@@ -129,7 +130,7 @@ export function insertChild(
 export function removeChild(shard: Shard, node: number, index: number): void {
   const i32 = shard.i32, base = partBase(shard, node), count = i32[base]--;
   const word = base + HEADER_WORDS + index * CHILD_WORDS;
-  i32.copyWithin(word, word + CHILD_WORDS, base + HEADER_WORDS + count * CHILD_WORDS);
+  moveWords(i32, word, word + CHILD_WORDS, base + HEADER_WORDS + count * CHILD_WORDS);
 }
 
 /** Appends the children of `from`, starting at `index`, to `to`, which must have space. */
@@ -137,7 +138,7 @@ export function moveChildren(shard: Shard, from: number, index: number, to: numb
   const i32 = shard.i32, fromBase = partBase(shard, from), toBase = partBase(shard, to);
   const start = fromBase + HEADER_WORDS + index * CHILD_WORDS;
   const end = fromBase + HEADER_WORDS + i32[fromBase] * CHILD_WORDS;
-  i32.copyWithin(toBase + HEADER_WORDS + i32[toBase] * CHILD_WORDS, start, end);
+  moveWords(i32, toBase + HEADER_WORDS + i32[toBase] * CHILD_WORDS, start, end);
   i32[toBase] += i32[fromBase] - index;
   i32[fromBase] = index;
 }

@@ -9,6 +9,7 @@
 // High words are added once any member needs more than 32 bits. The layout matches the header,
 // slots and heap of a hash segment, so the same code copies both. Lock-free readers may see torn
 // words, so counts are clamped to the view.
+import { moveWords } from "../../bytes/shared_copy.ts";
 import { parseBigInteger, parseInteger, writeInteger } from "../../bytes/number_format.ts";
 import { COUNT_MASK, HEADER_WORDS, HEAP_SHIFT } from "../hash/segment.ts";
 
@@ -127,11 +128,11 @@ export function insertInteger(
   hasHigh: boolean,
 ): void {
   const count = i32[base] & COUNT_MASK, at = base + HEADER_WORDS + index;
-  i32.copyWithin(at + 1, at, base + HEADER_WORDS + count);
+  moveWords(i32, at + 1, at, base + HEADER_WORDS + count);
   i32[at] = low;
   if (hasHigh) {
     const highs = base + capacity - count;
-    i32.copyWithin(highs - 1, highs, highs + index);
+    moveWords(i32, highs - 1, highs, highs + index);
     i32[highs - 1 + index] = high;
   }
   i32[base] = (count + 1) | (hasHigh ? (count + 1) << HEAP_SHIFT : 0);
@@ -146,10 +147,10 @@ export function removeInteger(
   const count = i32[base] & COUNT_MASK,
     at = base + HEADER_WORDS + index,
     hasHigh = isWide(i32, base);
-  i32.copyWithin(at, at + 1, base + HEADER_WORDS + count);
+  moveWords(i32, at, at + 1, base + HEADER_WORDS + count);
   if (hasHigh) {
     const highs = base + capacity - count;
-    i32.copyWithin(highs + 1, highs, highs + index);
+    moveWords(i32, highs + 1, highs, highs + index);
   }
   i32[base] = (count - 1) | (hasHigh ? (count - 1) << HEAP_SHIFT : 0);
 }
@@ -163,6 +164,6 @@ export function copyIntegers(
   toCapacity: number,
 ): void {
   const header = i32[base], high = header >>> HEAP_SHIFT, end = base + capacity;
-  i32.copyWithin(to, base, base + HEADER_WORDS + (header & COUNT_MASK));
-  i32.copyWithin(to + toCapacity - high, end - high, end);
+  moveWords(i32, to, base, base + HEADER_WORDS + (header & COUNT_MASK));
+  moveWords(i32, to + toCapacity - high, end - high, end);
 }

@@ -1,4 +1,5 @@
 // A sorted-set member that is being looked up or inserted.
+import { SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { hashKey, hashKeyWords } from "../key_hash.ts";
 import { compareOutside } from "../memory/outside_name.ts";
@@ -43,6 +44,13 @@ export class Member {
     }
     const { words } = this, wholeWordsEnd = end - 3;
     let word = 0;
+    if (end - start > SHORT_COPY_BYTES_MAX) {
+      word = (end - start) >>> 2;
+      new Uint8Array(words.buffer).set(
+        new Uint8Array(view.buffer, view.byteOffset + start, word * 4),
+      );
+      start += word * 4;
+    }
     for (; start < wholeWordsEnd; start += 4) words[word++] = view.getInt32(start, true);
     if (start < end) {
       words[word] = view.getInt32(start, true) & ((1 << ((end - start) << 3)) - 1);

@@ -282,12 +282,13 @@ export class SortedSetReader implements TieBreaker {
   #visitScore(score: number, hashes: readonly number[], visit: () => void): void {
     const { i32 } = this.shard, from = this.countTo(score, false);
     if (from === this.count) return;
-    const wanted = new Set(hashes);
+    // Most scores are distinct.
+    const wanted = hashes.length === 1 ? null : new Set(hashes);
     this.seekRank(from);
     for (let left = hashes.length; left > 0 && this.score === score;) {
       const hash =
         storedNameHash(i32, this.location.word, this.location.bytes, this.k0, this.k1) >>> 0;
-      if (wanted.has(hash)) {
+      if (wanted === null ? hash === hashes[0] : wanted.has(hash)) {
         visit();
         left--;
       }

@@ -10,6 +10,7 @@
 //
 // A row thus has 12 bytes of overhead. Rows with a different prefix go in another leaf. Lock-free
 // readers may see torn words, so counts and offsets are clamped.
+import { moveWords } from "../../bytes/shared_copy.ts";
 import type { RowKey } from "./row_key.ts";
 
 const ROWS = 0;
@@ -147,7 +148,7 @@ export class RowSegment {
   insert(index: number, key: RowKey, bytes: number): void {
     assertRowBytes(bytes);
     const { i32 } = this, slot = this.#slot(index);
-    if (index < this.count) i32.copyWithin(slot + SLOT_WORDS, slot, this.#slot(this.count));
+    if (index < this.count) moveWords(i32, slot + SLOT_WORDS, slot, this.#slot(this.count));
     i32[slot] = key.msLow;
     i32[slot + 1] = key.seqLow;
     i32[slot + 2] = this.#allocateContent((bytes + 3) >>> 2) << OFFSET_SHIFT | bytes;
@@ -178,7 +179,7 @@ export class RowSegment {
   remove(from: number, end: number): void {
     const { i32, base } = this;
     for (let i = from; i < end; i++) i32[base + USED] -= (this.contentBytes(i) + 3) >>> 2;
-    i32.copyWithin(this.#slot(from), this.#slot(end), this.#slot(this.count));
+    moveWords(i32, this.#slot(from), this.#slot(end), this.#slot(this.count));
     i32[base + ROWS] = this.count -= end - from;
     if (this.count === 0) i32[base + LOW] = this.words;
   }

@@ -57,8 +57,13 @@ export class Stream {
 
   readonly #rows = new RowTree();
   readonly groups: StreamGroups = new StreamGroups(this.#rows, INDEXED);
-  readonly dedup: StreamDedup = new StreamDedup(this.#rows);
+  readonly dedup: StreamDedup;
   #header = 0;
+
+  /** `k0` and `k1` are the key of the store's hash function. */
+  constructor(k0: number, k1: number) {
+    this.dedup = new StreamDedup(this.#rows, k0, k1);
+  }
 
   // ---- opening ----------------------------------------------------------------------------------
 

@@ -8,8 +8,10 @@
 //   2^31 + digest   by a 63-bit digest of the producer, then by sequence: no content
 // The last two are indexes and are not logged. Producers whose digests collide only share their
 // limit of records.
-import { sha256Hex } from "../../bytes/digest.ts";
+import { copyOfRange } from "../../bytes/short_copy.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
+import { WORD_PADDING_BYTES } from "../../limits.ts";
+import { hashKey } from "../key_hash.ts";
 import type { Shard } from "../shard.ts";
 import type { DedupRecord, DedupState } from "./group_state.ts";
 import { readId, RowKey, writeId } from "./row_key.ts";
@@ -29,10 +31,15 @@ export const DEDUP_NAME_BYTES_MAX = (ROW_BYTES_MAX - RECORD_WORDS * 4) >> 1;
 
 const UNUSED: DedupState = { durationS: 0, recordsMax: 0, added: 0, duplicates: 0 };
 
+/** The input of a digest: the number of the word, the producer's length, producer and message. */
+let joined = new Uint8Array(0), joinedView = new DataView(joined.buffer);
+const NAMES_AT = 8, NO_BYTES = new Uint8Array(0);
+
 export class StreamDedup {
   #shard!: Shard;
 
-  constructor(readonly rows: RowTree) {}
+  /** `k0` and `k1` are the key of the store's hash function. */
+  constructor(readonly rows: RowTree, private readonly k0: number, private readonly k1: number) {}
 
   open(shard: Shard): void {
     this.#shard = shard;
@@ -65,7 +72,9 @@ export class StreamDedup {
 
   /** Returns the record of a message, however old it is, or null. */
   find(producer: Uint8Array, message: Uint8Array): DedupRecord | null {
-    return this.rows.find(messageKey(producer, message)) ? this.at(this.#readSequence()) : null;
+    return this.rows.find(this.#messageKey(producer, message))
+      ? this.at(this.#readSequence())
+      : null;
   }
 
   at(sequence: number): DedupRecord | null {
@@ -110,7 +119,7 @@ export class StreamDedup {
 
   /** Returns the producer's oldest record if it has more than `recordsMax`, and otherwise null. */
   excess(producer: Uint8Array, recordsMax: number): DedupRecord | null {
-    const { rows } = this, first = producerKey(producer, 0);
+    const { rows } = this, first = this.#producerKey(producer, 0);
     const count = rows.countTo(first.cloneRow().setLastOfMs()) - rows.countTo(first);
     return count > recordsMax && rows.seek(first) ? this.at(sequenceOf(rows.key)) : null;
   }
@@ -118,13 +127,14 @@ export class StreamDedup {
   /** Stores a record and its two index rows. Returns false and changes nothing if out of memory. */
   put({ sequence, producer, message, id }: DedupRecord): boolean {
     const { rows } = this, { i32, u8, view } = this.#shard;
-    const recordKey = keyOf(RECORDS, 0, sequence), byProducer = producerKey(producer, sequence);
+    const recordKey = keyOf(RECORDS, 0, sequence),
+      byProducer = this.#producerKey(producer, sequence);
     if (!rows.put(recordKey, RECORD_WORDS * 4 + producer.length + message.length)) return false;
     writeId(id, i32, rows.word);
     i32[rows.word + 4] = producer.length;
     u8.set(producer, (rows.word + RECORD_WORDS) * 4);
     u8.set(message, (rows.word + RECORD_WORDS) * 4 + producer.length);
-    if (rows.put(byProducer, 0) && rows.put(messageKey(producer, message), 8)) {
+    if (rows.put(byProducer, 0) && rows.put(this.#messageKey(producer, message), 8)) {
       view.setFloat64(rows.word * 4, sequence, true);
       return true;
     }
@@ -134,10 +144,10 @@ export class StreamDedup {
   }
 
   remove({ sequence, producer, message }: DedupRecord): void {
-    const { rows } = this, byMessage = messageKey(producer, message);
+    const { rows } = this, byMessage = this.#messageKey(producer, message);
     // A newer record of the same message may have taken over the index row.
     if (rows.find(byMessage) && this.#readSequence() === sequence) rows.removeOne(byMessage);
-    rows.removeOne(producerKey(producer, sequence));
+    rows.removeOne(this.#producerKey(producer, sequence));
     rows.removeOne(keyOf(RECORDS, 0, sequence));
   }
 
@@ -160,6 +170,27 @@ export class StreamDedup {
     return msHigh === RECORDS ? dedupRecordRow(this.#readRecord()) : null;
   }
 
+  #producerKey(producer: Uint8Array, sequence: number): RowKey {
+    const length = joinNames(producer, NO_BYTES);
+    return keyOf(BY_PRODUCER + (this.#digest(length, 0) >>> 1), this.#digest(length, 1), sequence);
+  }
+
+  #messageKey(producer: Uint8Array, message: Uint8Array): RowKey {
+    const length = joinNames(producer, message),
+      first = BY_MESSAGE + (this.#digest(length, 0) >>> 2);
+    return keyOf(0, 0, 0)
+      .set(first, this.#digest(length, 1), this.#digest(length, 2), this.#digest(length, 3));
+  }
+
+  /**
+   * Returns one word of the digest of `joined`. The hash function is keyed, so different leading
+   * bytes give independent words, and a client cannot search for a collision.
+   */
+  #digest(length: number, word: number): number {
+    joined[0] = word;
+    return hashKey(joinedView, 0, length, this.k0, this.k1, 0) >>> 0;
+  }
+
   #readSequence(): number {
     return this.#shard.view.getFloat64(this.rows.word * 4, true);
   }
@@ -170,8 +201,8 @@ export class StreamDedup {
     return {
       sequence: sequenceOf(key),
       id: readId(new StreamId(), i32, word),
-      producer: u8.slice(start, middle),
-      message: u8.slice(middle, word * 4 + bytes),
+      producer: copyOfRange(u8, start, middle),
+      message: copyOfRange(u8, middle, word * 4 + bytes),
     };
   }
 }
@@ -186,21 +217,15 @@ function sequenceOf({ seqHigh, seqLow }: RowKey): number {
   return seqHigh * WORD + seqLow;
 }
 
-function producerKey(producer: Uint8Array, sequence: number): RowKey {
-  const [first, second] = digestWords(producer);
-  return keyOf(BY_PRODUCER + (first >>> 1), second, sequence);
-}
-
-function messageKey(producer: Uint8Array, message: Uint8Array): RowKey {
-  const both = new Uint8Array(4 + producer.length + message.length);
-  new DataView(both.buffer).setUint32(0, producer.length);
-  both.set(producer, 4);
-  both.set(message, 4 + producer.length);
-  const [first, second, third, fourth] = digestWords(both);
-  return keyOf(0, 0, 0).set(BY_MESSAGE + (first >>> 2), second, third, fourth);
-}
-
-function digestWords(bytes: Uint8Array): number[] {
-  const hex = sha256Hex(bytes);
-  return [0, 8, 16, 24].map((at) => parseInt(hex.slice(at, at + 8), 16));
+/** Writes the names into `joined`, and returns its length. */
+function joinNames(producer: Uint8Array, message: Uint8Array): number {
+  const length = NAMES_AT + producer.length + message.length;
+  if (length + WORD_PADDING_BYTES > joined.length) {
+    joined = new Uint8Array(length + WORD_PADDING_BYTES);
+    joinedView = new DataView(joined.buffer);
+  }
+  joinedView.setUint32(NAMES_AT - 4, producer.length);
+  joined.set(producer, NAMES_AT);
+  joined.set(message, NAMES_AT + producer.length);
+  return length;
 }

@@ -15,6 +15,7 @@
 // `stream.ts` apply.
 //
 // The file is long because groups, consumers and pending entries must change together.
+import { copyOfRange } from "../../bytes/short_copy.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import type { Shard } from "../shard.ts";
 import {
@@ -150,7 +151,7 @@ export class StreamGroups {
 
   #readName(words: number): Uint8Array {
     const { word, bytes } = this.rows;
-    return this.#shard.u8.slice((word + words) * 4, word * 4 + bytes);
+    return copyOfRange(this.#shard.u8, (word + words) * 4, word * 4 + bytes);
   }
 
   /** Returns all groups, sorted by name. */

@@ -18,12 +18,13 @@ function runtimeBytes(s: MetricSource): number {
   return Math.max(0, s.rssBytes - known - buffers(s));
 }
 
+const decoder = new TextDecoder("latin1");
+
 /**
  * Counts the functions by searching the libraries' source, so that INFO does not load the Lua
  * interpreter.
  */
 function functionCount({ store: { functions } }: MetricSource): number {
-  const decoder = new TextDecoder("latin1");
   return sumOf(functions.names, (name) => {
     const text = decoder.decode(functions.find(name) ?? new Uint8Array());
     return text.match(/\bregister_function\b/g)?.length ?? 0;

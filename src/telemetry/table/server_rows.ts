@@ -6,7 +6,6 @@ import { group, type MetricGroup, ratio, section, sumOf, zeros } from "./metric_
 import { fixed } from "./metric_names.ts";
 
 const kibPerS = (bytes: number) => (bytes / 1024).toFixed(2);
-const messages = (s: MetricSource) => s.services.messages.numbers();
 
 function workers({ services: { metrics } }: MetricSource) {
   return Array.from({ length: metrics.workerCount }, (_, worker) => ({
@@ -63,7 +62,7 @@ export const SERVER_GROUPS: readonly MetricGroup[] = [
     { help: "The connection limit.", read: (s) => s.services.settings.clientsMax,
       info: "maxclients", prometheus: "mayfly_connections_limit", dashboard: "clientsMax" },
     { read: (s) => workers(s).map((worker) => worker.connections), stats: "connections_per_worker" },
-    { read: (s) => messages(s).trackers, info: "tracking_clients" },
+    { read: (s) => s.messages.trackers, info: "tracking_clients" },
     { read: (s) => s.totals.watchedKeys, info: "total_watched_keys" },
     ...zeros("cluster_connections"),
   ]),
@@ -86,12 +85,12 @@ export const SERVER_GROUPS: readonly MetricGroup[] = [
       info: { instantaneous_ops_per_sec: Math.round } },
     { read: (s) => s.lastSample?.bytesInPerS ?? 0, info: { instantaneous_input_kbps: kibPerS } },
     { read: (s) => s.lastSample?.bytesOutPerS ?? 0, info: { instantaneous_output_kbps: kibPerS } },
-    { read: (s) => messages(s).channels, info: "pubsub_channels", history: "channels" },
-    { read: (s) => messages(s).patterns, info: "pubsub_patterns" },
-    { read: (s) => messages(s).shardChannels, info: "pubsubshard_channels" },
-    { read: (s) => messages(s).trackedKeys, info: "tracking_total_keys" },
+    { read: (s) => s.messages.channels, info: "pubsub_channels", history: "channels" },
+    { read: (s) => s.messages.patterns, info: "pubsub_patterns" },
+    { read: (s) => s.messages.shardChannels, info: "pubsubshard_channels" },
+    { read: (s) => s.messages.trackedKeys, info: "tracking_total_keys" },
     { read: (s) => s.store.scripts.evictedCount, info: "evicted_scripts" },
-    { read: (s) => messages(s).trackedPrefixes, info: "tracking_total_prefixes" },
+    { read: (s) => s.messages.trackedPrefixes, info: "tracking_total_prefixes" },
     { help: "Connections in MONITOR mode.", read: (s) => s.services.metrics.monitors, info: "monitors", prometheus: "mayfly_monitors" },
     { help: "Contended lock acquisitions.", read: (s) => sumOf(s.store.shardStats(), (shard) => shard.lockWaits), info: "lock_waits" },
     ...zeros(`total_net_repl_input_bytes total_net_repl_output_bytes instantaneous_input_repl_kbps

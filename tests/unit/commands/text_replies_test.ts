@@ -5,7 +5,7 @@ import {
   answerClientKill,
   answerClientList,
 } from "../../../src/commands/connection/client_requests.ts";
-import { infoText, SECTION_TITLES, wantedTitles } from "../../../src/commands/server/info.ts";
+import { infoLine, SECTION_TITLES, wantedTitles } from "../../../src/commands/server/info.ts";
 import { humanBytes } from "../../../src/telemetry/table/metric_names.ts";
 import { latencyStats } from "../../../src/telemetry/stats.ts";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/telemetry/metrics.ts";
@@ -15,13 +15,9 @@ import {
   matchesFilter,
 } from "../../../src/commands/connection/client_filter.ts";
 
-Deno.test("infoText() separates sections by an empty line and ends lines in CRLF", () => {
-  assert.equal(infoText([]), "");
-  assert.equal(infoText([["Server", [["a", 1], ["b", "x y"]]]]), "# Server\r\na:1\r\nb:x y\r\n");
-  assert.equal(
-    infoText([["Server", [["a", 1]]], ["Keyspace", []]]),
-    "# Server\r\na:1\r\n\r\n# Keyspace\r\n",
-  );
+Deno.test("infoLine() ends in CRLF, and replaces line breaks in a value", () => {
+  assert.equal(infoLine("a", 1), "a:1\r\n");
+  for (const _ of [1, 2]) assert.equal(infoLine("b", "x\r\ny\u2028z"), "b:x  y z\r\n");
 });
 
 Deno.test("wantedTitles() takes sections in any case and keeps their order", () => {
