@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { connect, ErrorReply, plain, type RespClient } from "../support/clients/resp_client.ts";
+import { until } from "../support/polling.ts";
 import { startServer } from "../support/servers/server.ts";
 import { CASES, textLine } from "./command_cases.ts";
 
@@ -408,7 +409,11 @@ Deno.test("INFO has the fields that clients rely on, in each section", async () 
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
   await client.pipeline([["SET", "a", "1"], ["SET", "b", "1", "EX", "100"], ["GET", "a"]]);
-  const text = String(plain(await client.command("INFO")));
+  const text = await until(
+    "the other worker to close the connection that probed the start",
+    async () => String(plain(await client.command("INFO"))),
+    (info) => !info.includes("\r\nconnected_clients:2\r\n"),
+  );
   const fields = new Map(
     text.split("\r\n").filter((line) => line.includes(":")).map((line) => {
       const at = line.indexOf(":");
