@@ -14,6 +14,7 @@ import { openJetStream } from "./cluster/nats/jetstream_api.ts";
 import { JetStreamSnapshots } from "./cluster/nats/jetstream_snapshots.ts";
 import { MessageRelay } from "./cluster/nats/message_relay.ts";
 import { rootOf } from "./cluster/nats/subjects.ts";
+import { createTransferRunner } from "./cluster/nats/transfer_connection.ts";
 import { Node } from "./cluster/node.ts";
 import { answerRequest } from "./cluster/node_requests.ts";
 import { BlockedKeyNotifier } from "./cluster/replication/blocked_key_notifier.ts";
@@ -119,7 +120,8 @@ async function openNats(config: Config): Promise<Nats | null> {
     step = "cannot determine this node's address: set --cluster-announce";
     const addresses = await announcedAddresses(config, () => localHostTo(connection.getServer()));
     step = `--cluster: cannot use JetStream at ${hostsOf(config)}`;
-    const jetStream = await openJetStream(connection, config.clusterDomain, errors);
+    const transfer = createTransferRunner(connection, { config, errors, readFile, info });
+    const jetStream = await openJetStream(connection, config.clusterDomain, errors, transfer);
     const streams = new GroupStreams(jetStream, config, serverLog);
     const copies = () => streams.copies();
     const durability = new DurabilityCheck({ connection, copies, serverLog }, await streams.open());

@@ -177,7 +177,7 @@ async function start(message: StartMessage): Promise<void> {
   };
   void parts.bus.reader.run();
   void engine.disk?.followTail();
-  nodes?.serve(engine, log.createGate(), reportError);
+  nodes?.serve(engine, log.createGate(engine), reportError);
   opened.then(
     () => scope.postMessage({ type: "listening" }),
     ({ message: why }: Error) => refuse(`cannot listen for TLS: ${why.split("\n")[0]}`),
@@ -268,18 +268,19 @@ async function openLog(message: StartMessage, { settings, store, io }: Parts) {
   const cluster = clusterMemory === null ? null : new SharedClusterState(clusterMemory, ring);
   const lease = cluster === null ? null : new SharedLease(cluster);
   const none = { ring: null, onDisk: null, cluster, lease, inPlace: null, recorder: null };
-  if (ring === null) return { ...none, createGate: () => null, helpLoading: () => {} };
+  if (ring === null) return { ...none, createGate: (_: Engine) => null, helpLoading: () => {} };
   const parts = await import("./persistence/worker_log.ts");
   // In a cluster the ring feeds the replication log, and there is no WAL on disk.
   const onDisk = cluster === null ? ring : null;
   const own = parts.openWorkerLog(ring, onDisk !== null, store, config, workerIndex);
+  own.recorder.changedKeys = cluster?.uncommittedKeys ?? null;
   return {
     ring,
     onDisk,
     cluster,
     lease,
     ...own,
-    createGate: () =>
+    createGate: (engine: Engine) =>
       new ReplyGate(
         ring,
         () => own.recorder.published,
@@ -287,6 +288,7 @@ async function openLog(message: StartMessage, { settings, store, io }: Parts) {
         lease,
         defaultLevel(config),
         io.loop && (() => io.loop!.wait()),
+        engine.readDependencies,
       ),
     helpLoading: () => {
       if (onDisk !== null) parts.startLoadHelper(onDisk, store, config, settings);
@@ -424,7 +426,7 @@ function createServers(
     get hasPassword() {
       return !users.isOpen;
     },
-    gate: log.createGate(),
+    gate: log.createGate(engine),
     chore: sweeper,
     turns,
     loop: io.loop,
@@ -444,7 +446,7 @@ function createServers(
         ...handlerLog,
         services,
         counters: metrics.counters,
-        gate: log.createGate(),
+        gate: log.createGate(engine),
         isSentAtOnce: true,
         notReadyReason: () => notReadyReason(settings, log.onDisk, log.cluster),
       });
@@ -454,7 +456,7 @@ function createServers(
     log: (level, text) => logger[level](text),
     async load(handlerLog) {
       const { ProxyService } = await import("./server/proxy/proxy_service.ts");
-      return new ProxyService({ ...shared, ...handlerLog, metrics, gate: log.createGate() });
+      return new ProxyService({ ...shared, ...handlerLog, metrics, gate: log.createGate(engine) });
     },
   });
   return { tcp, http, proxy };

@@ -1,5 +1,6 @@
-// `deno task bench:cluster`: measures the cost of each consistency level, and of migrations under
-// load. NATS servers, nodes and clients share this machine, so compare figures only within a run.
+// `deno task bench:cluster`: measures the cost of each consistency level, of migrations under
+// load, and of bulk data. NATS servers, nodes and clients share this machine, so compare figures
+// only within a run.
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
 import { untilReply } from "../../tests/support/servers/node_group.ts";
@@ -12,6 +13,8 @@ import {
 import { killChildren } from "../peers/servers/children.ts";
 import { describeMachine } from "../peers/report/machine.ts";
 import { findPeers } from "../peers/servers/peers.ts";
+import { largeValues, snapshotOverSlowLink } from "./bulk_data.ts";
+import { compareChainedAppends } from "./chained_appends.ts";
 import { growUnderLoad, moveHashUnderLoad } from "./growth.ts";
 import {
   GROUP_VARIANTS,
@@ -24,8 +27,10 @@ import {
 import { startRedisPair } from "./redis_pair.ts";
 
 const isToy = Deno.env.get("MAYFLY_BENCH_TOY") !== undefined;
-const PARTS = ["levels", "growth", "hash"];
-const { seconds, runs, keys, only, portBase } = new Command("deno task bench:cluster")
+const PARTS = ["levels", "growth", "hash", "snapshot", "large", "chained"];
+const { seconds, runs, keys, only, portBase, checkout, scale } = new Command(
+  "deno task bench:cluster",
+)
   .option("--seconds <n>", "the duration of each measurement", Number, isToy ? 0.2 : 1)
   .option("--runs <n>", "the number of measurements for each row", Number, isToy ? 1 : 5)
   .option(
@@ -36,13 +41,30 @@ const { seconds, runs, keys, only, portBase } = new Command("deno task bench:clu
   )
   .option("--only <part>", PARTS.join(", "))
   .option(
+    "--scale <n>",
+    "for the last three parts: the fraction of the data",
+    Number,
+    isToy ? 0.02 : 1,
+  )
+  .option("--checkout <path>", "for snapshot and large: run the nodes of another checkout")
+  .option(
     "--port-base <port>",
     "the first node's port; the 222 above it are used too",
     Number,
     7601,
   )
   .parse(Deno.args, { from: "user" })
-  .opts<{ seconds: number; runs: number; keys: number; only?: string; portBase: number }>();
+  .opts<
+    {
+      seconds: number;
+      runs: number;
+      keys: number;
+      only?: string;
+      portBase: number;
+      checkout?: string;
+      scale: number;
+    }
+  >();
 const warmSeconds = isToy ? 0.2 : 3;
 const program = findNats(), scratchDir = Deno.makeTempDirSync({ prefix: "mayfly-bench-" });
 
@@ -64,6 +86,9 @@ async function withNodes(
     }
     for (const port of ports) await processes.nodeIsReady(port);
     await run(processes, ports);
+  } catch (error) {
+    console.error(processes.lastWords.join("\n"));
+    throw error;
   } finally {
     await processes.stop();
   }
@@ -116,6 +141,17 @@ try {
     await withNodes([1, 2, 3], (processes, ports) => growUnderLoad(processes, ports, keys));
   }
   if (includes("hash")) await withNodes([1, 2], (_, ports) => moveHashUnderLoad(ports, keys));
+  const root = checkout && `${checkout}/`, plan = { port: portBase, root, scale };
+  if (includes("snapshot")) {
+    await withNodes([], (processes) => snapshotOverSlowLink({ ...plan, processes }));
+  }
+  if (includes("large")) await withNodes([], (processes) => largeValues({ ...plan, processes }));
+  if (includes("chained")) {
+    await withNodes(
+      [],
+      ({ logPorts }) => compareChainedAppends(logPorts[0]!, Math.ceil(128 * scale), runs),
+    );
+  }
   await leave(0);
 } catch (error) {
   console.error((error as Error).message);

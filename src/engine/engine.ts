@@ -14,7 +14,7 @@ import { CommandFailures } from "./command_failures.ts";
 import { lastKeyOf } from "./command_keys.ts";
 import { MemoryReservation } from "./memory_reservation.ts";
 import * as paths from "./entry_path.ts";
-import type { Decision, Router } from "./router.ts";
+import type { Decision, ReadDependencies, Router } from "./router.ts";
 import type { Command } from "../commands/command.ts";
 import * as K from "../commands/command_definition.ts";
 import { CommandContext, type Runners } from "../commands/context/context.ts";
@@ -92,6 +92,8 @@ export class Engine implements Runners {
   #replyStart = 0;
   #repliesOwed = 0;
   #followedRules: CacheRules;
+  /** Whether the running batch has stopped between two commands, with all their replies written. */
+  #hasYielded = false;
 
   constructor(
     readonly store: Store,
@@ -221,6 +223,10 @@ export class Engine implements Runners {
     errors.length = 0;
   }
 
+  get readDependencies(): ReadDependencies | null {
+    return this.#router?.reads ?? null;
+  }
+
   get isReplica(): boolean {
     return this.#router !== null && this.#router.isReplica;
   }
@@ -272,6 +278,9 @@ export class Engine implements Runners {
       if (resp.out.isFull && result.outcome === DONE && next < count) result.outcome = FULL;
     }
     this.#end(session, batch, from, next, resp);
+    const isFinished = this.#hasYielded || result.outcome !== WAIT && result.remainingKeys === null;
+    this.#hasYielded = false;
+    this.#router?.reads?.noteBatch(session, batch, this.#numberOf, from, next, isFinished);
     result.next = next;
     return result;
   }
@@ -491,6 +500,7 @@ export class Engine implements Runners {
       if (accounts.isMonitored) accounts.noteMonitored(c, next - 1, command.number);
       const isOver = this.#result.outcome !== DONE || next === c.batch.commandCount;
       if (!isOver && this.#mustYield(reply)) {
+        this.#hasYielded = true;
         this.#startWait(Wait.forReply(WORK, this.services.yieldToClients()), command);
       }
     }

@@ -39,6 +39,8 @@ export interface Router {
    */
   enter(): void;
   leave(): void;
+  /** Null if the node has no ring. */
+  readonly reads: ReadDependencies | null;
   /** Whether `route()` may send the command to other nodes, instead of redirecting its client. */
   mayForward(command: Command): boolean;
   /** Decides where the loaded command runs. */
@@ -52,4 +54,24 @@ export interface Router {
    * happened.
    */
   redirectClients(blocked: BlockedClientList): boolean;
+}
+
+/** Finds the replies that need not wait for the replication log. */
+export interface ReadDependencies {
+  /** Call before a client's replies or messages are produced. */
+  begin(): void;
+  /**
+   * Notes that the commands `[from, next)` have run. `numberOf` has their command numbers, and
+   * `isFinished` is false if the last reply is incomplete.
+   */
+  noteBatch(
+    session: object,
+    batch: RequestBatch,
+    numberOf: Int16Array,
+    from: number,
+    next: number,
+    isFinished: boolean,
+  ): void;
+  /** Returns whether the session's replies since `begin()` show only committed data. */
+  isCommitted(session: object): boolean;
 }

@@ -61,9 +61,18 @@ const COMPACTION_GROWTH_MIN = 1 + 1 / 16;
 const CARRIER_GROWTH = 1.5;
 const CREDIT_UNITS_KEPT_MAX = unitsOf(RECORDER_CREDIT_BYTES);
 
+/** Is told which keys each record changes; see `process/uncommitted_keys.ts`. */
+export interface ChangedKeys {
+  add(hash: number): void;
+  addAll(): void;
+  publish(): void;
+}
+
 export class EffectRecorder implements EffectLog {
   /** The number of records published. */
   published = 0;
+  /** Set on the workers of a cluster node. */
+  changedKeys: ChangedKeys | null = null;
 
   readonly #store: Store;
   readonly #ring: Ring;
@@ -302,6 +311,7 @@ export class EffectRecorder implements EffectLog {
   }
 
   put(shardNumber: number, key: EffectKey): void {
+    this.changedKeys?.add(key.hash);
     const shard = this.#store.shards[shardNumber], writer = this.#writer;
     const ref = this.#find(shard, key), type = record.typeOf(shard, ref);
     const encoder = this.#encoders[type];
@@ -359,6 +369,7 @@ export class EffectRecorder implements EffectLog {
     valueStart: number,
     valueEnd: number,
   ): void {
+    this.changedKeys?.add(this.#store.hash(keyView, keyStart, keyEnd, database));
     const writer = this.#writer, ring = this.#ring;
     const keyBytes = keyEnd - keyStart, valueBytes = valueEnd - valueStart;
     // The direct path needs an empty buffer, because earlier effects must be published first.
@@ -387,6 +398,7 @@ export class EffectRecorder implements EffectLog {
           valueEnd,
         );
         ring.publish(start, lengthBytes);
+        this.changedKeys?.publish();
         return;
       }
     }
@@ -405,9 +417,11 @@ export class EffectRecorder implements EffectLog {
     // The record wraps around the end of the ring.
     ring.fill(start, writer.bytes, writer.view, writer.length, false);
     writer.length = 0;
+    this.changedKeys?.publish();
   }
 
   range(shardNumber: number, key: EffectKey, from: number, to: number): void {
+    this.changedKeys?.add(key.hash);
     const shard = this.#store.shards[shardNumber], writer = this.#writer, count = to - from;
     const ref = this.#find(shard, key), isBlock = record.isBlock(shard, ref);
     const isReferred = isBlock && count > INLINE_VALUE_BYTES_MAX;
@@ -418,20 +432,24 @@ export class EffectRecorder implements EffectLog {
   }
 
   remove(_shardNumber: number, key: EffectKey): void {
+    this.changedKeys?.add(key.hash);
     this.#writer.reserve(EFFECT_OVERHEAD_BYTES + key.end - key.start);
     this.#writer.remove(key);
   }
 
   expire(_shardNumber: number, key: EffectKey, expiresAtMs: number): void {
+    this.changedKeys?.add(key.hash);
     this.#writer.reserve(EFFECT_OVERHEAD_BYTES + key.end - key.start);
     this.#writer.expire(key, expiresAtMs);
   }
 
   deadlines(_shardNumber: number, key: EffectKey, deadlines: EffectDeadlines): void {
+    this.changedKeys?.add(key.hash);
     this.#writer.deadlines(key, deadlines);
   }
 
   elements(kind: number, key: EffectKey, count: number): void {
+    this.changedKeys?.add(key.hash);
     this.#writer.reserve(EFFECT_OVERHEAD_BYTES + key.end - key.start);
     this.#writer.elements(kind, key, count);
   }
@@ -481,6 +499,7 @@ export class EffectRecorder implements EffectLog {
   }
 
   listElements(shardNumber: number, key: EffectKey, from: number, count: number): void {
+    this.changedKeys?.add(key.hash);
     const shard = this.#store.shards[shardNumber], lists = this.#lists, writer = this.#writer;
     lists.open(shard, this.#find(shard, key));
     writer.reserve(EFFECT_OVERHEAD_BYTES + key.end - key.start);
@@ -509,21 +528,25 @@ export class EffectRecorder implements EffectLog {
   }
 
   flush(database: number): void {
+    this.changedKeys?.addAll();
     this.#writer.reserve(EFFECT_OVERHEAD_BYTES);
     this.#writer.flush(database);
   }
 
   databases(table: Uint8Array): void {
+    this.changedKeys?.addAll();
     this.#writer.reserve(EFFECT_OVERHEAD_BYTES + table.length);
     this.#writer.databases(table);
   }
 
   library(name: Uint8Array, code: Uint8Array): void {
+    this.changedKeys?.addAll();
     this.#writer.reserve(EFFECT_OVERHEAD_BYTES + name.length + code.length);
     this.#writer.library(name, code);
   }
 
   searchIndex(database: number, name: Uint8Array, definition: Uint8Array): void {
+    this.changedKeys?.addAll();
     this.#writer.reserve(EFFECT_OVERHEAD_BYTES + name.length + definition.length);
     this.#writer.searchIndex(database, name, definition);
   }
@@ -579,6 +602,7 @@ export class EffectRecorder implements EffectLog {
       throw new Error(`a WAL record of ${units} units with credit for ${this.#creditUnits}`);
     }
     this.#creditUnits -= this.#ring.append(bytes, view, length, isWithParts);
+    this.changedKeys?.publish();
   }
 
   #publishParts(): void {

@@ -6,6 +6,7 @@
 import type { SlotRange } from "../bytes/slots.ts";
 import { loadFloat, readSequenced, storeFloat, writeSequenced } from "../runtime/seqlock.ts";
 import { SLOT_ROUTES_BYTES, SlotRoutes } from "./slot_routes.ts";
+import { UNCOMMITTED_KEYS_BYTES, UncommittedKeys } from "./uncommitted_keys.ts";
 
 export const NODE_LOADING = 0;
 export const NODE_REPLICA = 1;
@@ -51,7 +52,9 @@ const TEXT_BYTES_MAX = 262_144;
 const TEXT_TRIES_MAX = 100;
 
 export function createClusterMemory(): SharedArrayBuffer {
-  return new SharedArrayBuffer(TEXT_AT + TEXT_BYTES_MAX + SLOT_ROUTES_BYTES);
+  return new SharedArrayBuffer(
+    TEXT_AT + TEXT_BYTES_MAX + SLOT_ROUTES_BYTES + UNCOMMITTED_KEYS_BYTES,
+  );
 }
 
 /** A node's address for each kind of port that it has. */
@@ -153,6 +156,8 @@ export class SharedClusterState {
   readonly #numbers: Float64Array;
   readonly #text: Uint8Array;
   readonly slots: SlotRoutes;
+  /** Null without `ring`. */
+  readonly uncommittedKeys: UncommittedKeys | null;
   #factsVersion = -1;
   #facts: GroupFacts | null = null;
 
@@ -162,6 +167,8 @@ export class SharedClusterState {
     this.#numbers = new Float64Array(memory, 0, TEXT_AT / 8);
     this.#text = new Uint8Array(memory, TEXT_AT, TEXT_BYTES_MAX);
     this.slots = new SlotRoutes(memory, TEXT_AT + TEXT_BYTES_MAX);
+    const keysAt = TEXT_AT + TEXT_BYTES_MAX + SLOT_ROUTES_BYTES;
+    this.uncommittedKeys = ring && new UncommittedKeys(memory, keysAt, ring);
   }
 
   get role(): number {
@@ -216,7 +223,9 @@ export class SharedClusterState {
    */
   noteCatalogChange(): void {
     Atomics.add(this.#words, CATALOG_VERSION, 1);
-    if (this.role === NODE_PRIMARY) this.ring?.mark();
+    if (this.role !== NODE_PRIMARY) return;
+    this.ring?.mark();
+    this.uncommittedKeys?.publishAll();
   }
 
   /** The number of replies that have started to wait since the last batch was sent. */

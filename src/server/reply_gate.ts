@@ -2,7 +2,8 @@
 //
 // Invariant under `always`: a reply is sent only when everything that was in the ring at the end of
 // its batch is synced. That covers the batch's own writes, and other clients' writes that the batch
-// may have read. One wait serves all connections.
+// may have read. One wait serves all connections. In a cluster, a batch that has only read keys
+// without uncommitted writes does not wait.
 import {
   CONSISTENCY_ALL,
   CONSISTENCY_ONE,
@@ -10,6 +11,7 @@ import {
   CONSISTENCY_STRONG,
   type Session,
 } from "../session.ts";
+import type { ReadDependencies } from "../engine/router.ts";
 import { FSYNC_ALWAYS } from "../wal/wal_state.ts";
 import type { Ring } from "../wal/ring.ts";
 import type { ReplyHold } from "./tcp/output_queue.ts";
@@ -61,6 +63,8 @@ interface Lease {
 }
 
 export class ReplyGate implements ReplyHold {
+  /** Without it, every reply waits for the whole ring. */
+  readonly #reads: ReadDependencies | null;
   readonly #ring: Ring;
   readonly #inPlace: LogInPlace | null;
   readonly #lease: Lease | null;
@@ -84,7 +88,9 @@ export class ReplyGate implements ReplyHold {
     lease: Lease | null = null,
     defaultLevel = CONSISTENCY_QUORUM,
     endOfRound: (() => Promise<void>) | null = null,
+    reads: ReadDependencies | null = null,
   ) {
+    this.#reads = reads;
     this.#endOfRound = endOfRound ?? (() => new Promise((resolve) => setImmediate(resolve)));
     this.#defaultLevel = defaultLevel;
     this.#lease = lease;
@@ -97,6 +103,7 @@ export class ReplyGate implements ReplyHold {
   begin(): void {
     this.#publishedAtBegin = this.#published();
     this.#failuresAtBegin = this.#ring.failures;
+    this.#reads?.begin();
     if (this.#lease !== null) this.#wasPaused = this.#lease.isPaused;
   }
 
@@ -104,10 +111,11 @@ export class ReplyGate implements ReplyHold {
    * Returns the WAL position that must be durable before the replies since `begin()` are sent. Null
    * if there is none, or LOST if their writes may have been lost.
    */
-  judge({ consistency }: Requester): number | null {
+  judge(requester: Requester): number | null {
     const ring = this.#ring, lease = this.#lease;
     if (lease !== null) {
-      const cursor = this.#judgeInGroup(lease, consistency?.take() ?? this.#defaultLevel);
+      const level = requester.consistency?.take() ?? this.#defaultLevel;
+      const cursor = this.#judgeInGroup(lease, level, requester);
       if (cursor !== null) lease.noteWaitingReply();
       return cursor;
     }
@@ -119,7 +127,7 @@ export class ReplyGate implements ReplyHold {
     return ring.isSynced(tail) ? null : tail;
   }
 
-  #judgeInGroup(lease: Lease, level: number): number | null {
+  #judgeInGroup(lease: Lease, level: number, requester: Requester): number | null {
     const ring = this.#ring;
     if (level === CONSISTENCY_ONE || this.#wasPaused && lease.isPaused) return null;
     // The node is no longer the primary, so the batch may have read an uncommitted change.
@@ -127,6 +135,9 @@ export class ReplyGate implements ReplyHold {
     if (ring.isFailed) return this.#published() === this.#publishedAtBegin ? null : LOST;
     // An append sent from now on proves that the node is still the primary.
     if (includesLevel(level, CONSISTENCY_STRONG) || !lease.isHeld) ring.mark();
+    else if (!includesLevel(level, CONSISTENCY_ALL) && this.#hasReadCommitted(requester)) {
+      return null;
+    }
     const tail = ring.tail;
     if (!includesLevel(level, CONSISTENCY_ALL)) return ring.isSynced(tail) ? null : tail;
     if (lease.isEverywhere(tail)) return null;
@@ -134,6 +145,12 @@ export class ReplyGate implements ReplyHold {
     // The request to the replicas needs a record to carry it.
     if (ring.isSynced(tail)) ring.mark();
     return tail + EVERYWHERE;
+  }
+
+  /** A read may write too, when a cache rule extends its key's TTL. */
+  #hasReadCommitted(requester: Requester): boolean {
+    return this.#published() === this.#publishedAtBegin &&
+      this.#reads?.isCommitted(requester) === true;
   }
 
   isReached(cursor: number): boolean {

@@ -1,7 +1,9 @@
 // Access to JetStream: stream management, and publishing with acknowledgement.
 import { JetStreamApiError, type JetStreamManager, jetstreamManager } from "@nats-io/jetstream";
 import { headers, type NatsConnection } from "@nats-io/transport-node";
+import { noteSent } from "./buffer_garbage.ts";
 import { type NatsErrorLog } from "./error_log.ts";
+import type { TransferRunner } from "./transfer_connection.ts";
 
 /** JetStream's error codes. */
 export const CODE = {
@@ -37,18 +39,21 @@ export interface JetStream {
   readonly manager: JetStreamManager;
   /** A manager with a short timeout, for read-only requests. */
   readonly queries: JetStreamManager;
+  /** Provides the connection for the chunks of snapshots. */
+  readonly transfer: TransferRunner;
 }
 
 export async function openJetStream(
   connection: NatsConnection,
   domain: string | null,
   errors: NatsErrorLog,
+  transfer: TransferRunner = (run) => run(connection),
 ): Promise<JetStream> {
   const prefix = domain === null ? "$JS.API" : `$JS.${domain}.API`;
   const open = (timeout: number) =>
     jetstreamManager(connection, { apiPrefix: prefix, timeout, checkAPI: false });
   const manager = await open(MANAGE_TIMEOUT_MS), queries = await open(QUERY_TIMEOUT_MS);
-  return { connection, errors, prefix, manager, queries };
+  return { connection, errors, prefix, manager, queries, transfer };
 }
 
 /** Stores a message and returns its sequence. Throws a JetStreamApiError if it is rejected. */
@@ -61,6 +66,7 @@ export async function publish(
 ): Promise<number> {
   const options = { headers: headers(), timeout };
   if (condition !== undefined) options.headers.set(condition[0], String(condition[1]));
+  noteSent(bytes.length);
   const reply = await connection.request(subject, bytes, options);
   const { error, seq } = reply.json<PublishReply>();
   if (error !== undefined) throw new JetStreamApiError(error);

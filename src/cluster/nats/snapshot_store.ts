@@ -5,7 +5,7 @@
 //   <subject>.note.<id>      the manifest of a snapshot that a renewal claim names
 //
 // A snapshot exists once its manifest is published. The chunks are read back before that, so that
-// the log can safely be trimmed.
+// the log can safely be trimmed. They travel on a connection of their own.
 import { crc32 } from "node:zlib";
 import { SNAPSHOT_CHUNKS_IN_FLIGHT } from "../../limits.ts";
 import type { DiskFile } from "../../wal/disk/disk_interface.ts";
@@ -104,7 +104,8 @@ export class SnapshotStore {
       this.#uploading.add(id);
       let isPublishing = false;
       try {
-        const manifest = { ...fields, id, ...await this.#uploadChunks(file, id) };
+        const chunks = await this.#transfer((jetStream) => this.#uploadChunks(jetStream, file, id));
+        const manifest = { ...fields, id, ...chunks };
         await this.download(manifest, null);
         isPublishing = true;
         if (fields.records === null) await this.#publish(this.#noteSubject(fields.id), manifest);
@@ -124,9 +125,13 @@ export class SnapshotStore {
     }
   }
 
-  async #uploadChunks(file: DiskFile, id: string) {
+  #transfer<Result>(run: (jetStream: JetStream) => Promise<Result>): Promise<Result> {
+    return this.#jetStream.transfer((connection) => run({ ...this.#jetStream, connection }));
+  }
+
+  async #uploadChunks(jetStream: JetStream, file: DiskFile, id: string) {
     const subject = this.#pieceSubject(id), size = file.sizeBytes();
-    const inFlight: Promise<number>[] = [];
+    const inFlight: Promise<number>[] = [], buffers: Uint8Array[] = [];
     let first = 0, pieces = 0, checksum = 0;
     const settle = async () => {
       const sequence = await inFlight.shift()!;
@@ -134,13 +139,17 @@ export class SnapshotStore {
     };
     try {
       for (let at = 0; at < size; at += this.#chunkBytes) {
-        const bytes = new Uint8Array(Math.min(this.#chunkBytes, size - at));
+        // A buffer is reused once its chunk has been acknowledged.
+        const buffer = buffers[pieces % SNAPSHOT_CHUNKS_IN_FLIGHT] ??= new Uint8Array(
+          this.#chunkBytes,
+        );
+        const bytes = buffer.subarray(0, size - at);
         if (file.read(bytes, at) !== bytes.length) {
           throw new Error("the snapshot file is truncated");
         }
         checksum = crc32(bytes, checksum);
         pieces++;
-        inFlight.push(publish(this.#jetStream, subject, bytes, PUBLISH_TIMEOUT_MS));
+        inFlight.push(publish(jetStream, subject, bytes, PUBLISH_TIMEOUT_MS));
         // Prevents an unhandled rejection while an earlier chunk is awaited.
         inFlight.at(-1)!.catch(() => {});
         if (inFlight.length >= SNAPSHOT_CHUNKS_IN_FLIGHT) await settle();
@@ -162,19 +171,21 @@ export class SnapshotStore {
       if (failures === DOWNLOAD_ATTEMPTS) throw new Error("the snapshot download was interrupted");
       if (failures > 0) await sleep(RETRY_MS);
       if (!await this.#isComplete(manifest)) throw damaged("incomplete");
-      const consumer = new StreamConsumer(this.#jetStream, { ...names, from, endsWhenIdle: true });
-      try {
-        for (; pieces < manifest.pieces; pieces++, failures = 0) {
-          const record = await consumer.next();
-          if (record === null) break;
-          checksum = crc32(record.bytes, checksum);
-          into?.write(record.bytes, at);
-          at += record.bytes.length;
-          from = record.sequence + 1;
+      await this.#transfer(async (jetStream) => {
+        const consumer = new StreamConsumer(jetStream, { ...names, from, endsWhenIdle: true });
+        try {
+          for (; pieces < manifest.pieces; pieces++, failures = 0) {
+            const record = await consumer.next();
+            if (record === null) break;
+            checksum = crc32(record.bytes, checksum);
+            into?.write(record.bytes, at);
+            at += record.bytes.length;
+            from = record.sequence + 1;
+          }
+        } finally {
+          consumer.stop();
         }
-      } finally {
-        consumer.stop();
-      }
+      });
     }
     if (at !== manifest.bytes || checksum !== manifest.checksum) throw damaged("corrupt");
   }

@@ -5,6 +5,7 @@
 import type { Msg, Subscription } from "@nats-io/transport-node";
 import { LOG_ANSWER_MS, LOG_BEAT_MS } from "../../limits.ts";
 import type { LogReader, LogRecord } from "../replication/replication_log.ts";
+import { noteReceived } from "./buffer_garbage.ts";
 import type { JetStream, StreamNames } from "./jetstream_api.ts";
 
 const encoder = new TextEncoder();
@@ -117,6 +118,7 @@ export class StreamConsumer implements LogReader {
     const sequence = Number(parts[at]), delivered = Number(parts[at + 1]);
     if (delivered !== this.#delivered + 1) return this.#fail("a message was lost in transit");
     this.#delivered = delivered;
+    noteReceived(message.data.length);
     this.#listener?.onRecord();
     const record = { sequence, bytes: message.data };
     if (this.#waiting === null) this.#records.push(record);

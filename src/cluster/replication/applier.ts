@@ -1,70 +1,106 @@
 // Applies a primary's batches to a replica's store, one WAL record at a time, while clients read.
-import { WORD_PADDING_BYTES } from "../../limits.ts";
+import { RECORD_BYTES_MAX, WORD_PADDING_BYTES } from "../../limits.ts";
 import type { EntryLoader } from "../../persistence/entry_loader.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { RECORD_HEADER_BYTES, recordBytes } from "../../wal/record.ts";
 import type { ReplicaStore } from "./replica_store.ts";
 import { type Batch, BATCH_PART, type Epoch, isSameEpoch } from "./batch.ts";
+import { allocateRecord, freeRecord } from "./record_memory.ts";
+
+const INVALID_RECORD = "a batch contains an invalid WAL record";
+
+/** WAL records with their headers, followed by the padding that the loader may read. */
+class RecordBytes {
+  length = 0;
+  readonly view: DataView;
+  readonly reader: EffectReader;
+
+  constructor(readonly bytes: Uint8Array<ArrayBuffer>) {
+    this.view = new DataView(bytes.buffer);
+    this.reader = new EffectReader(bytes);
+  }
+
+  /** Returns false if the piece does not fit. */
+  append(piece: Uint8Array): boolean {
+    if (this.length + piece.length + WORD_PADDING_BYTES > this.bytes.length) return false;
+    this.bytes.set(piece, this.length);
+    this.length += piece.length;
+    return true;
+  }
+}
 
 export class Applier {
   readonly #store: ReplicaStore;
   readonly #loader: EntryLoader;
-  /** The parts of an incomplete WAL record, and their epoch. */
-  #pieces: Uint8Array[] = [];
+  /** Reused for every batch of whole records. */
+  readonly #batch = new RecordBytes(new Uint8Array(RECORD_BYTES_MAX + WORD_PADDING_BYTES));
+  /** The record that is arriving in parts, and their epoch. */
+  #partial: RecordBytes | null = null;
   #epoch: Epoch | null = null;
-  #bytes = new Uint8Array(65_536);
-  #view = new DataView(this.#bytes.buffer);
-  #reader = new EffectReader(this.#bytes);
 
   constructor(store: ReplicaStore, loader: EntryLoader) {
     this.#store = store;
     this.#loader = loader;
   }
 
-  /** Called when the store is reloaded. */
+  /** Discards the record that is arriving in parts. */
   reset(): void {
-    this.#pieces = [];
+    if (this.#partial !== null) freeRecord(this.#partial.bytes);
+    this.#partial = null;
   }
 
   /** Returns why the effects cannot be applied, or null. */
   apply({ kind, bytes, start, end, groups, epoch }: Batch): string | null {
     // An incomplete record of the previous primary was never acknowledged.
-    if (this.#epoch === null || !isSameEpoch(this.#epoch, epoch)) this.#pieces = [];
+    if (this.#epoch === null || !isSameEpoch(this.#epoch, epoch)) this.reset();
     this.#epoch = epoch;
-    this.#pieces.push(bytes.subarray(start, end));
-    if (kind === BATCH_PART && groups === 0) return null;
-    const length = this.#fill(this.#pieces.splice(0)), view = this.#view;
+    const payload = bytes.subarray(start, end);
+    if (kind !== BATCH_PART) {
+      this.#batch.length = 0;
+      return this.#batch.append(payload) ? this.#applyAll(this.#batch) : INVALID_RECORD;
+    }
+    const partial = this.#partial ??= startRecord(payload);
+    if (partial === null || !partial.append(payload)) return INVALID_RECORD;
+    if (groups === 0) return null;
+    const problem = this.#applyAll(partial);
+    if (problem === null) this.reset();
+    return problem;
+  }
+
+  #applyAll(records: RecordBytes): string | null {
+    const { view, length } = records;
     for (let at = 0; at < length;) {
-      const groupLength = recordBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
-      const groupEnd = at + RECORD_HEADER_BYTES + groupLength;
-      if (groupLength < 0 || groupEnd > length) return "a batch contains an invalid WAL record";
-      const refused = this.#applyGroup(at + RECORD_HEADER_BYTES, groupEnd);
-      if (refused !== null) return refused;
-      at = (groupEnd + 7) & ~7;
+      const effectBytes = recordBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
+      const start = at + RECORD_HEADER_BYTES, end = start + effectBytes;
+      if (effectBytes < 0 || end > length) return INVALID_RECORD;
+      const problem = this.#applyRecord(records, start, end);
+      if (problem !== null) return problem;
+      at = paddedTo8(end);
     }
     return this.#loader.endFrame();
   }
 
-  #applyGroup(start: number, end: number): string | null {
+  /** A record with several effects is applied with all shards locked, so it appears atomically. */
+  #applyRecord({ bytes, view, reader }: RecordBytes, start: number, end: number): string | null {
     if (start === end) return null;
-    const loader = this.#loader, take = () => loader.take(this.#bytes, this.#view, start, end);
-    if (this.#reader.next(start, end) === end) return take();
+    const loader = this.#loader, take = () => loader.take(bytes, view, start, end);
+    if (reader.next(start, end) === end) return take();
     // Buffered puts belong to earlier records, so they are stored first.
     return loader.endFrame() ?? this.#store.changeAtomically(() => take() ?? loader.endFrame());
   }
+}
 
-  #fill(pieces: readonly Uint8Array[]): number {
-    const length = pieces.reduce((bytes, piece) => bytes + piece.length, 0);
-    if (this.#bytes.length < length + WORD_PADDING_BYTES) {
-      this.#bytes = new Uint8Array(length + WORD_PADDING_BYTES);
-      this.#view = new DataView(this.#bytes.buffer);
-      this.#reader = new EffectReader(this.#bytes);
-    }
-    let at = 0;
-    for (const piece of pieces) {
-      this.#bytes.set(piece, at);
-      at += piece.length;
-    }
-    return length;
-  }
+/** Allocates the buffer for the record that starts in this part. Null if it has no valid header. */
+function startRecord(part: Uint8Array): RecordBytes | null {
+  if (part.length < RECORD_HEADER_BYTES) return null;
+  const view = new DataView(part.buffer, part.byteOffset);
+  const effectBytes = recordBytes(view.getInt32(0, true), view.getInt32(4, true));
+  if (effectBytes < 0) return null;
+  return new RecordBytes(
+    allocateRecord(paddedTo8(RECORD_HEADER_BYTES + effectBytes) + WORD_PADDING_BYTES),
+  );
+}
+
+function paddedTo8(bytes: number): number {
+  return Math.ceil(bytes / 8) * 8;
 }

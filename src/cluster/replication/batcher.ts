@@ -1,9 +1,11 @@
 // Cuts the WAL records in a primary's ring into batches that fit the replication log.
+import { copyFromShared } from "../../bytes/shared_copy.ts";
 import { FRAME_RECORDS } from "../../wal/files/frame.ts";
 import type { PartSource } from "../../wal/writer/log_writer.ts";
 import { NIL, RECORD_HEADER_BYTES, recordFirstWord, recordSecondWord } from "../../wal/record.ts";
 import { type Ring, unitsOf } from "../../wal/ring.ts";
 import { BATCH_HEADER_BYTES, BATCH_PART } from "./batch.ts";
+import { allocateRecord, freeRecord } from "./record_memory.ts";
 
 /** A batch whose header is not written yet; `bytes` has space for it. */
 export interface PendingBatch {
@@ -31,6 +33,8 @@ export class Batcher {
   readonly #queue: PendingBatch[] = [];
   /** How much of the first item has been taken as parts. */
   #partOffset = 0;
+  /** Holds the latest part. Only one batch is in flight, so it can be reused. */
+  #partBuffer: Uint8Array<ArrayBuffer> | null = null;
 
   constructor(ring: Ring, parts: PartSource, recordBytesMax: number) {
     this.#ring = ring;
@@ -131,13 +135,15 @@ export class Batcher {
   #nextPart(): PendingBatch {
     const item = this.#queue[0]!, start = BATCH_HEADER_BYTES + this.#partOffset;
     const part = item.bytes.subarray(start, start + this.#payloadBytesMax);
-    const bytes = new Uint8Array(BATCH_HEADER_BYTES + part.length);
+    this.#partBuffer ??= new Uint8Array(BATCH_HEADER_BYTES + this.#payloadBytesMax);
+    const bytes = this.#partBuffer.subarray(0, BATCH_HEADER_BYTES + part.length);
     bytes.set(part, BATCH_HEADER_BYTES);
     this.#partOffset += part.length;
     if (this.#partOffset < payloadBytes(item)) {
       return { bytes, kind: BATCH_PART, groups: 0, cursor: null };
     }
     this.#queue.shift();
+    freeRecord(item.bytes);
     this.#partOffset = 0;
     return { bytes, kind: BATCH_PART, groups: 1, cursor: item.cursor };
   }
@@ -150,13 +156,13 @@ function payloadBytes({ bytes }: PendingBatch): number {
 /** Makes one WAL record of the pieces, with space for a batch header in front. */
 function wrap(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
-  const bytes = new Uint8Array(BATCH_HEADER_BYTES + unitsOf(length) * 8);
+  const bytes = allocateRecord(BATCH_HEADER_BYTES + unitsOf(length) * 8);
   const view = new DataView(bytes.buffer, BATCH_HEADER_BYTES);
   view.setInt32(0, recordFirstWord(length, false), true);
   view.setInt32(4, recordSecondWord(length), true);
   let at = BATCH_HEADER_BYTES + RECORD_HEADER_BYTES;
   for (const piece of pieces) {
-    bytes.set(piece, at);
+    copyFromShared(piece, bytes, at);
     at += piece.length;
   }
   return bytes.fill(NIL, at);

@@ -23,6 +23,7 @@ import { RequestBatch } from "../../protocol/request_batch.ts";
 import type { Session, Sessions } from "../../session.ts";
 import type { Forwarder } from "./forwarder.ts";
 import { reloadHint, StrandedClients } from "./stranded_clients.ts";
+import { CommittedReads } from "./committed_reads.ts";
 
 /** The slot of a command without keys. */
 const NO_SLOT = -1;
@@ -33,6 +34,7 @@ const NON_LOCAL_KEY = "ERR Script attempted to access a non local key in a clust
 
 export class SlotRouter implements Router {
   isActive = false;
+  readonly reads: CommittedReads | null;
 
   readonly #cluster: SharedClusterState;
   readonly #slots: SlotRoutes;
@@ -64,6 +66,8 @@ export class SlotRouter implements Router {
     this.#ports = ports;
     this.#cluster = cluster;
     this.#slots = cluster.slots;
+    const { uncommittedKeys, ring } = cluster;
+    this.reads = uncommittedKeys && new CommittedReads(uncommittedKeys, ring!);
     this.#worker = worker;
     this.#sessions = sessions;
     this.#forwarder = forwarder;

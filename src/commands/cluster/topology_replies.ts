@@ -12,15 +12,38 @@ import type { CommandContext } from "../context/context.ts";
 
 /** As in Redis, an ID has 40 hexadecimal digits. */
 const ID_DIGITS = 40;
+/**
+ * The reply of CLUSTER SLOTS by RESP version, for as long as the facts are current. It has hundreds
+ * of ranges, and every client asks for it when it connects or is redirected.
+ */
+const ENCODED_SLOTS = {
+  2: new WeakMap<GroupFacts, Uint8Array>(),
+  3: new WeakMap<GroupFacts, Uint8Array>(),
+};
 const CLUSTER_DOWN = "CLUSTERDOWN The cluster is down";
 
 /**
  * Replies with an error instead of a map that is empty or about to be completed. Clients then ask
  * another node, whereas some keep a map with holes for ever.
  */
-export function replySlots({ reply }: CommandContext, { groups, isSettling }: GroupFacts): void {
+export function replySlots({ reply }: CommandContext, facts: GroupFacts): void {
+  const { groups, isSettling } = facts;
   const isServed = groups.some((group) => group.slots.length > 0 && hasPrimary(group));
   if (isSettling === true || !isServed) return reply.error(CLUSTER_DOWN);
+  if (reply.createBuffered === undefined) return writeSlots(reply, groups);
+  const version = reply.isResp3 ? 3 : 2, cache = ENCODED_SLOTS[version];
+  let bytes = cache.get(facts);
+  if (bytes === undefined) {
+    const writer = reply.createBuffered();
+    writer.useVersion(version);
+    writeSlots(writer, groups);
+    cache.set(facts, bytes = writer.out.takeBytes());
+    writer.out.pool.release(writer.out.chunk);
+  }
+  reply.out.write(bytes, 0, bytes.length);
+}
+
+function writeSlots(reply: CommandContext["reply"], groups: readonly GroupOfSlots[]): void {
   const ranges = groups.filter(hasPrimary)
     .flatMap((group) => group.slots.map((range) => ({ range, members: servingNodes(group) })))
     .sort((a, b) => a.range[0] - b.range[0]);

@@ -10,20 +10,21 @@ import {
   SEARCH_LOADS,
   withClients,
 } from "../../support/servers/envelope_loads.ts";
-import { needsLinux } from "../../support/needs.ts";
+import { needs, needsAll, needsLinux } from "../../support/needs.ts";
 import {
   connect,
   encodeCommand,
   plain,
   type RespClient,
 } from "../../support/clients/resp_client.ts";
+import { NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { resetPeak, statusMib } from "../../support/servers/process_memory.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 import { untilInfo } from "../../support/servers/server_numbers.ts";
 
 const LINUX = needsLinux("/proc");
 const FORMULA =
-  "128 MiB + 1.5 × maxmemory + workers × (64 MiB + 8 × B) + connections × 16 KiB + Q + P + O";
+  "128 MiB + 1.5 × maxmemory + workers × (64 MiB + 8 × B) + connections × 16 KiB + Q + P + O + C";
 const MAXMEMORY_MIB = 64, CONNECTIONS_MAX = 400, QUERIES_MIB = 128;
 /** A worker keeps its pooled buffers and compiled code, and glibc up to 64 MiB of its arena. */
 const KEPT_MIB = 128;
@@ -99,6 +100,41 @@ Deno.test("the formula holds with a disk cache", LINUX, async (t) => {
   using client = await connect(server.port, { timeoutMs: 60_000 });
   await runLoads(t, server, client, DISK_LOADS);
 });
+
+Deno.test(
+  "a cluster node takes at most four large values more than a standalone server",
+  needsAll(LINUX, needs("nats-server")),
+  async () => {
+    const flags = ["--maxmemory", "256mb"],
+      valueMib = 32,
+      value = new Uint8Array(valueMib * 2 ** 20).fill(1);
+    const write = async (server: RunningServer) => {
+      using client = await connect(server.port, { timeoutMs: 120_000 });
+      for (let i = 0; i < 10; i++) {
+        assert.equal(
+          plain(await client.command("SET", `${i}`, value)),
+          "+OK",
+        );
+      }
+    };
+    using data = new DataDirectory();
+    await using standalone = await startServer({
+      workers: 1,
+      flags: [...data.flags("interval"), ...flags],
+    });
+    await using group = await NodeGroup.start();
+    const [nodes] = await Promise.all([group.addPair(...flags), write(standalone)]);
+    await write(nodes[0]);
+    await untilReply(nodes[1], /^1$/, "EXISTS", "9");
+    const [standaloneMib, ...peaksMib] = [standalone, ...nodes].map((each) =>
+      Math.ceil(statusMib(each, "VmHWM"))
+    );
+    console.log(
+      `standalone: ${standaloneMib} MiB; primary and replica: ${peaksMib.join(", ")} MiB`,
+    );
+    assert.ok(Math.max(...peaksMib) <= standaloneMib + 4 * valueMib);
+  },
+);
 
 Deno.test("a script that fills the overdraft takes its data and one copy", LINUX, async () => {
   using data = new DataDirectory();

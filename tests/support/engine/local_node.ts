@@ -135,7 +135,8 @@ export class LocalNode {
   ) {
     const ring = this.#ring;
     const clusterState = this.clusterState = new SharedClusterState(createClusterMemory(), ring);
-    const record = (store: Store) => new EffectRecorder(store, ring);
+    const record = (store: Store) =>
+      Object.assign(new EffectRecorder(store, ring), { changedKeys: clusterState.uncommittedKeys });
     this.path = new EnginePath(record, flags, null, clusterState, cluster.pubSub !== null);
     const store = this.store = new ReplicaStore(this.path.memory);
     const { settings } = this.path.engine.services,

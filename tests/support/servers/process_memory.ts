@@ -1,7 +1,7 @@
 // The resident memory of a server, from /proc.
 import type { RunningServer } from "./server.ts";
 
-export function statusMib({ pid }: RunningServer, field: "VmHWM" | "RssAnon"): number {
+export function statusMib({ pid }: Pick<RunningServer, "pid">, field: "VmHWM" | "RssAnon"): number {
   const status = Deno.readTextFileSync(`/proc/${pid}/status`);
   return Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status)![1]) / 1024;
 }

@@ -77,6 +77,16 @@ Deno.test("a WAL record that arrives in parts is applied with its last part, or 
   assert.deepEqual([get("c"), get("d")], [null, "4"]);
 });
 
+Deno.test("parts that do not match the length in their record's header are rejected", () => {
+  const bytes = groupOf(put("a", "1".repeat(100)));
+  for (const last of [bytes.slice(16, 40), new Uint8Array([...bytes.slice(16), ...bytes])]) {
+    const { applier, get } = createNode();
+    assert.equal(applier.apply(batchOf(bytes.slice(0, 16), BATCH_PART, 0)), null);
+    assert.match(applier.apply(batchOf(last, BATCH_PART, 1))!, /invalid WAL record/);
+    assert.equal(get("a"), null);
+  }
+});
+
 Deno.test("a replica applies keys that exceed a limit, with one warning for each", () => {
   const { applier, get, warnings } = createNode();
   const lowered = "l".repeat(2000), long = "k".repeat(40_000);
