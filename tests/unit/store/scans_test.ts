@@ -24,16 +24,16 @@ Deno.test("randomKey() finds each key of a small database, and searches only sha
     });
   });
   const found = new Set<string>();
-  for (let i = 0; i < 200; i++) found.add(new TextDecoder().decode(randomKey(shards, 1, 0)!));
+  for (let i = 0; i < 200; i++) found.add(new TextDecoder().decode(randomKey(shards, 1, 0, null)!));
   assert.deepEqual([...found].sort(), names);
-  assert.equal(randomKey(shards, 2, 0), null);
+  assert.equal(randomKey(shards, 2, 0, null), null);
 });
 
 Deno.test("randomKey() never returns an expired key", () => {
   const access = openStore({ shardCount: 4, maxmemoryBytes: 2 ** 24, maxValueBytes: 1000 });
   assert.ok(access.put("gone", new Uint8Array(8), { expiresAtMs: 100 }));
-  assert.equal(randomKey(access.store.shards, 0, 100), null);
-  assert.equal(randomKey(access.store.shards, 0, 99)?.length, 4);
+  assert.equal(randomKey(access.store.shards, 0, 100, null), null);
+  assert.equal(randomKey(access.store.shards, 0, 99, null)?.length, 4);
 });
 
 /**
