@@ -91,6 +91,17 @@ test("the guide's cut-over under load loses no acknowledged write, and repeats n
   console.log(`${acknowledged} transactions; the longest pause was ${Math.round(pauseMs)} ms`);
 });
 
+test("a follower that has skipped a key does not advise the switch", async () => {
+  await using source = await startReference({ config });
+  await using target = await startServer({ workers: 1, flags: ["--max-value-bytes", "1mb"] });
+  await run(source, "SET small 1; SETRANGE large 2000000 x");
+  await using follower = new ImportFollower(source.port, target.port);
+  await follower.untilPrinted(/^caught up, but incomplete: 1 skipped/);
+  const { code, stdout } = await follower.interrupt();
+  assert.equal(code, 1);
+  assert.doesNotMatch(stdout, /to switch/);
+});
+
 test("keys outlive their TTL while the target lags, and a new snapshot replaces stale data", async () => {
   await using source = await startReference({ config: `${config}\nrepl-backlog-size 16kb` });
   const port = freePort();

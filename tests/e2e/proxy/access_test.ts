@@ -1,11 +1,18 @@
 // Who may use the model proxy, where its requests go, and its own errors.
 import assert from "node:assert/strict";
 import { needs } from "../../support/needs.ts";
-import { CHAT, chat, proxySteps, startProxy } from "../../support/proxy/proxy_client.ts";
+import {
+  CHAT,
+  chat,
+  ProxyClient,
+  proxyFlags,
+  proxySteps,
+  startProxy,
+} from "../../support/proxy/proxy_client.ts";
 import { MockModel } from "../../support/proxy/mock_model.ts";
 import { makeCertificates } from "../../support/servers/certificates.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { freePort, runMayfly } from "../../support/servers/server.ts";
+import { freePort, runMayfly, startServer } from "../../support/servers/server.ts";
 
 Deno.test("the proxy checks and routes requests", async (t) => {
   await using other = await MockModel.start();
@@ -111,7 +118,7 @@ Deno.test("the proxy checks and routes requests", async (t) => {
   assert.doesNotMatch(server.output().stderr, /secret|WARNING/);
 });
 
-Deno.test("the proxy's port can use TLS", needs("openssl"), async () => {
+Deno.test("the proxy's port and its upstreams can use TLS", needs("openssl"), async () => {
   using folder = new DataDirectory();
   await makeCertificates(folder.path);
   const files = [
@@ -133,6 +140,13 @@ Deno.test("the proxy's port can use TLS", needs("openssl"), async () => {
     });
     assert.equal(response.headers.get("cache-status"), `mayfly; ${expected}`);
     assert.match(await response.text(), /\[DONE\]/);
+  }
+
+  // That port also serves as an HTTPS upstream, which works only if its certificate is trusted.
+  const flags = proxyFlags(`https://127.0.0.1:${setup.proxy.port}`);
+  for (const [env, status] of [[{ DENO_CERT: `${folder.path}/ca.pem` }, 200], [{}, 502]] as const) {
+    await using server = await startServer({ workers: 1, flags, env });
+    assert.equal((await (await ProxyClient.of(server)).post(CHAT, chat("b"))).status, status);
   }
 });
 
