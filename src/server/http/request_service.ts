@@ -202,7 +202,10 @@ export class RequestService implements HttpHandler {
     const { uploads, downloads, counters, engine, services: { settings, config } } = this.#tools;
     uploads.sweep(HTTP_STALL_MS_MAX / CONNECTION_SWEEP_MS);
     const unreadBytesMax = settings.allClientsOutputBytesMax / config.workerCount;
-    const isFull = counters[COUNTER.outputBytesNow] > unreadBytesMax;
+    const { disk, account } = engine.store;
+    // Unread values from the disk cache keep other clients' values from being read.
+    const isFull = counters[COUNTER.outputBytesNow] > unreadBytesMax ||
+      disk.isOn && !account.hasRoomForClients;
     downloads.sweep(isFull ? HTTP_STALL_MS_FULL : HTTP_STALL_MS_MAX);
     this.#sockets?.sweep(engine.clock.nowMs(), settings.idleTimeoutS * 1000);
   }
