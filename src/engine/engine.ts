@@ -49,6 +49,7 @@ import { RequestBatch, STYLE_TEXT } from "../protocol/request_batch.ts";
 import { REPLY_ON, REPLY_SKIP, type Session } from "../session.ts";
 import { NOT_NOTED, type Shard, type StagedBlock, type Store } from "../store/store.ts";
 import { TOPIC } from "../process/topics.ts";
+import { shortLived } from "../runtime/short_lived.ts";
 import * as results from "./run_result.ts";
 import { WaitingSessions } from "./waits/waiting_sessions.ts";
 import { ReadRules } from "./rules/read_rules.ts";
@@ -565,22 +566,22 @@ export class Engine implements Runners {
   #startWait(wait: Wait, command: Command): void {
     const c = this.#context, { session, reply } = c, result = this.#result;
     c.wait = null;
-    wait.onFailure = (error) => {
+    wait.onFailure = shortLived((error) => {
       // A retry would fail again.
       if (wait.isRetry) session.isClosing = true;
       return this.#failures.reportLate(error, command.name);
-    };
+    });
     result.outcome = WAIT;
     result.wait = wait;
     session.lastCommand = command.name;
-    result.writeReply = () => {
+    result.writeReply = shortLived(() => {
       if (wait.finish === null) return;
       const errorsBefore = reply.out.errors.length;
       reply.useVersion(session.protocolVersion);
       this.#failures.guard(wait.finish, reply, command.name, session);
       this.#accounts.countLateErrors(command.number, reply, errorsBefore);
       this.silent.drop();
-    };
+    });
     this.#waiting.add(session, wait, command);
   }
 

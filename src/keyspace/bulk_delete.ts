@@ -1,7 +1,6 @@
 // Bulk deletion of keys outside a command. Each step reserves WAL space, locks one shard briefly,
 // deletes and logs a batch of keys, and raises their events. It yields between steps.
 import type { Clock } from "../clock.ts";
-import { WORD_PADDING_BYTES } from "../limits.ts";
 import { entries, type KeyRange, record, type Shard, type Store } from "../store/store.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import { runPaced } from "../runtime/pacing.ts";
@@ -62,7 +61,7 @@ export class BulkDelete {
     const { store } = this.#options, keys: KeyRange[] = [];
     const visit = (shard: Shard, ref: number) => {
       const isInDatabase = database === null || record.databaseOf(shard, ref) === database;
-      if (isInDatabase && isSelected(shard, ref)) keys.push(copyKey(store, shard, ref));
+      if (isInDatabase && isSelected(shard, ref)) keys.push(store.copyKey(shard, ref));
     };
     for (const shard of store.scanInSteps(CHAINS_PER_STEP, visit, database)) {
       if (!(yield* this.deleteKeys(shard, keys.splice(0), isSelected))) return false;
@@ -75,7 +74,7 @@ export class BulkDelete {
     const { store, effects, clock, ignoresExpiry, mayContinue } = this.#options;
     yield null;
     if (keys.length === 0) return mayContinue();
-    const bytes = keys.reduce((sum, { end }) => sum + end + EFFECT_BYTES, 0);
+    const bytes = keys.reduce((sum, { start, end }) => sum + end - start + EFFECT_BYTES, 0);
     while (effects !== null && mayContinue() && !effects.admit(bytes, clock.nowMs())) {
       yield effects.waitForSpace();
     }
@@ -103,19 +102,6 @@ export class BulkDelete {
 export function settleChanges(store: Store, effects: EffectLog | null): void {
   effects?.settle();
   if (store.listeners.hasPendingEvents) store.listeners.unlocked();
-}
-
-/** Returns a copy of a record's key, which stays valid after the shard is unlocked. */
-export function copyKey(store: Store, shard: Shard, ref: number): KeyRange {
-  const key = keyOf(shard, ref), bytes = new Uint8Array(key.length + WORD_PADDING_BYTES);
-  bytes.set(key);
-  return {
-    hash: store.hashOfRecord(shard, ref),
-    database: record.databaseOf(shard, ref),
-    view: new DataView(bytes.buffer),
-    start: 0,
-    end: key.length,
-  };
 }
 
 /** Returns a view of a record's key, which is valid only while the shard is locked. */

@@ -2,10 +2,8 @@
 // between short steps. The scheduler runs steps for a time slice, and then lets the thread serve
 // others. Cancelled work runs its `finally` blocks.
 //
-// Two idioms are avoided in code that runs for each query, because they fill V8's old heap: a
-// `function*` inside another function gets a new prototype each time, and a function literal that
-// is assigned to a property is allocated in the old heap, where it keeps everything that it refers
-// to alive until the next full collection.
+// Code that runs for each query avoids a `function*` inside another function, because each one gets
+// a new prototype, which fills V8's old heap. See also `short_lived.ts`.
 
 /**
  * Long work, as a generator that yields null wherever it may be paused. It holds no lock at those

@@ -13,7 +13,7 @@
 //
 // Methods that take a lock themselves say so. No method waits for anything but a lock. The file is
 // long because other folders may import only this one; most methods delegate to another file.
-import { DATABASE_COUNT, WORD_PADDING_BYTES } from "../limits.ts";
+import { DATABASE_COUNT } from "../limits.ts";
 import {
   accessStamp,
   countAt,
@@ -68,6 +68,7 @@ import { createStoreMemory, openShards, type StoreMemory } from "./store_memory.
 import { StringTable, StringTableCursor } from "./tables/string_table.ts";
 import * as statistics from "./totals.ts";
 import type { ShardStats, StoreTotals } from "./totals.ts";
+import { copyKeyBytes } from "./key_copy.ts";
 import * as scans from "./scans.ts";
 import { blockIdOf, slotValue, type StringValue, stringValue } from "./string/string_value.ts";
 import { type LeasedKey, LeaseTable } from "./tables/lease_table.ts";
@@ -599,11 +600,8 @@ export class Store {
 
   /** Returns a copy of a record's key. Without the lock it may be torn. */
   copyKey(shard: Shard, ref: number): KeyRange {
-    const start = record.keyStartOf(shard, ref), end = record.keyBytesOf(shard, ref);
-    const bytes = new Uint8Array(end + WORD_PADDING_BYTES), view = new DataView(bytes.buffer);
-    const database = record.databaseOf(shard, ref);
-    bytes.set(shard.u8.subarray(start, start + end));
-    return { hash: this.hash(view, 0, end, database), database, view, start: 0, end };
+    const { view, start, end } = copyKeyBytes(shard, ref), database = record.databaseOf(shard, ref);
+    return { hash: this.hash(view, start, end, database), database, view, start, end };
   }
 
   /**

@@ -132,6 +132,7 @@ const PORTABILITY_FILES: readonly string[] = [
   "pacing.ts",
   "platform.ts",
   "seqlock.ts",
+  "short_lived.ts",
   "runtime_work.ts",
   "shared_text.ts",
 ]

@@ -61,6 +61,12 @@ export const KEYS: WaitKind = { isBlocked: true, needsRuntime: false, atInputEnd
 /** The longest delay that `setTimeout()` accepts. A longer timeout uses several timers in turn. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
+function rethrowInReply(error: unknown): Finish {
+  return () => {
+    throw error;
+  };
+}
+
 export class Wait {
   /** Resolves when the wait has ended. Never rejects. */
   readonly done: Promise<void>;
@@ -75,9 +81,7 @@ export class Wait {
    */
   claim: (() => boolean) | null = null;
   /** Turns a rejection of the task into the reply. */
-  onFailure = (error: unknown): Finish => () => {
-    throw error;
-  };
+  onFailure = rethrowInReply;
 
   #resolve!: () => void;
   readonly #listeners: (() => void)[] = [];

@@ -18,6 +18,7 @@ import { GeoResults } from "./geo_results.ts";
 import { readSearch, type SearchForm, type SearchRequest } from "./geo_request.ts";
 import type { SearchArea } from "./search_area.ts";
 import { runNow, type Work } from "../../runtime/pacing.ts";
+import { shortLived } from "../../runtime/short_lived.ts";
 
 /** With more candidates than this, filtering runs after the unlock and yields to other clients. */
 const UNSLICED_MEMBERS_MAX = 1024;
@@ -61,7 +62,7 @@ function search(c: CommandContext, request: SearchRequest): void {
   if (found === null) return reply.array(0);
   if (found.members.count > UNSLICED_MEMBERS_MAX && c.isLocked) {
     const { clientOutputBytesMax } = c.services.settings;
-    c.afterUnlock = () => runInTimeSlices(c, sortAndReply(found, clientOutputBytesMax));
+    c.afterUnlock = shortLived(() => runInTimeSlices(c, sortAndReply(found, clientOutputBytesMax)));
     return;
   }
   runNow(found.filterAndSort());

@@ -7,6 +7,7 @@ import {} from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { SizeLimit } from "../../json/json_output.ts";
 import { atomicReplyTooLarge } from "../../protocol/error_replies.ts";
+import { shortLived } from "../../runtime/short_lived.ts";
 
 export const NO_KEY = "ERR could not perform this operation on a key that doesn't exist";
 /** Documents up to this size share a buffer, because page faults cost more than scanning does. */
@@ -38,10 +39,7 @@ export function readDocument(c: CommandContext): Uint8Array | null {
 export function withDocument(c: CommandContext, use: (root: JsonNode) => void): void {
   const text = readDocument(c);
   if (text === null) return;
-  // Use a variable, because V8 allocates a function literal in the old generation if it is assigned
-  // directly to a property.
-  const run = () => void orError(c, () => use(JsonNode.root(text)));
-  c.afterUnlock = run;
+  c.afterUnlock = shortLived(() => void orError(c, () => use(JsonNode.root(text))));
 }
 
 /**

@@ -1,7 +1,6 @@
 // The commands that create, change and drop indexes, as one shard group runs them.
 import {
   type BulkDelete,
-  copyKey,
   type Deletion,
   keyOf,
   settleChanges,
@@ -270,7 +269,7 @@ function* deleteEach(store: Store, index: SearchIndex, deletion: BulkDelete): De
     const { key, hash } = found, shard = store.shardOf(hash);
     store.lockRead(shard);
     const ref = record.findHinted(shard, hash, database, viewOfKey(key), 0, key.length, 0);
-    const keysToDelete = ref === 0 ? [] : [copyKey(store, shard, ref)];
+    const keysToDelete = ref === 0 ? [] : [store.copyKey(shard, ref)];
     store.unlockRead(shard);
     if (!(yield* deletion.deleteKeys(shard, keysToDelete, isDocument))) return false;
   }

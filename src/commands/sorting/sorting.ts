@@ -19,6 +19,7 @@ import { createJobSaver, takeSavedJob } from "./kept_jobs.ts";
 import { lengthBytesOf, SortJob } from "./sort_job.ts";
 import { readSortRequest, type SortRequest } from "./sort_request.ts";
 import { runNow, type WaitingWork } from "../../runtime/pacing.ts";
+import { shortLived } from "../../runtime/short_lived.ts";
 
 /** The number of values that each option takes, so that the key spec can skip them. */
 const SORT_OPTIONS = { BY: 1, LIMIT: 2, GET: 1, STORE: 1 };
@@ -66,7 +67,9 @@ function sortReadOnly(c: CommandContext): void {
   const request = readSortRequest(c, false);
   if (request === null) return;
   if (!c.isLocked) c.needsLock = true;
-  else if (isSortable(c)) c.afterUnlock = () => runInTimeSlices(c, sortAndReply(c, request));
+  else if (isSortable(c)) {
+    c.afterUnlock = shortLived(() => runInTimeSlices(c, sortAndReply(c, request)));
+  }
 }
 
 /** The job that the running SORT stores, and how often its key has been read again. */

@@ -5,6 +5,7 @@ import { INLINE_VALUE_BYTES_MAX, type StringValue } from "../../store/store.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { runInTimeSlices } from "../context/turns.ts";
 import type { Work } from "../../runtime/pacing.ts";
+import { shortLived } from "../../runtime/short_lived.ts";
 
 /** An incremental computation over a string. */
 export interface StringScan {
@@ -27,10 +28,10 @@ export function scanString(c: CommandContext, begin: (value: StringValue) => Str
   if (pinned === null) {
     if (!c.isLocked || length <= INLINE_VALUE_BYTES_MAX) return scanNow(c, begin(c.value));
     const copy = new FlatBytes(c.valueCopy());
-    c.afterUnlock = () => scanNow(c, begin(copy));
+    c.afterUnlock = shortLived(() => scanNow(c, begin(copy)));
     return;
   }
-  c.afterUnlock = () => runInTimeSlices(c, scanPinned(begin(pinned), pinned));
+  c.afterUnlock = shortLived(() => runInTimeSlices(c, scanPinned(begin(pinned), pinned)));
 }
 
 function* scanPinned(search: StringScan, pinned: { release(): void }): Work<Finish> {

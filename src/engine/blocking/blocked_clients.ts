@@ -14,6 +14,7 @@ import {
   TYPE_STREAM,
   TYPE_STRING,
 } from "../../store/store.ts";
+import { shortLived } from "../../runtime/short_lived.ts";
 
 /**
  * A pseudo command number for a coalesced read. Other workers only wake such a read, and it runs
@@ -86,7 +87,7 @@ export class BlockedClients {
     const client = { session, wait, ticket, request, databaseNumber, database, keys, queueEntries };
     this.#byTicket.set(ticket, client);
     this.#bytes += bytes;
-    wait.claim = () => this.#store.waits.claim(client.queueEntries[0].entry, ticket);
+    wait.claim = shortLived(() => this.#store.waits.claim(client.queueEntries[0].entry, ticket));
     wait.onTimeout = request.onTimeout;
     wait.onEnd(() => {
       this.#dequeue(client);

@@ -1,6 +1,7 @@
 // Requests to a model server: finds their URL, and sends them with `fetch`.
 import type { ProxyRoute } from "../../config/proxy_settings.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
+import { shortLived } from "../../runtime/short_lived.ts";
 import type { BodySource, Bytes } from "./body_source.ts";
 import { ProxyError } from "./proxy_error.ts";
 import {
@@ -138,7 +139,7 @@ export class Upstream {
     }
     const reader = response.body?.getReader();
     // After the headers, `fetch` sometimes ignores its signal.
-    controller.signal.onabort = () => void reader?.cancel().catch(() => {});
+    controller.signal.onabort = shortLived(() => void reader?.cancel().catch(() => {}));
     const readPiece = async () => {
       const piece = await reader?.read();
       await this.#pacer.admit();

@@ -107,7 +107,7 @@ export class Connection extends ClientSession
     const { pool, gate, round, turns } = host;
     this.#host = host;
     this.#socket = socket;
-    this.#input = new ReadBuffer(host.largeBuffers);
+    this.#input = new ReadBuffer(host.readBuffers);
     this.#output = new OutputQueue(socket, this, { pool, gate, round, turns: round && turns });
     this.id = start.id;
   }
@@ -405,7 +405,7 @@ export class Connection extends ClientSession
    * transaction or the worker's read buffers are already large.
    */
   #outOfLineBytesMin(): number {
-    return this.transaction?.isOpen || this.#host.largeBuffers.bytes > READ_BUFFERS_LARGE_BYTES
+    return this.transaction?.isOpen || this.#host.readBuffers.largeBytes > READ_BUFFERS_LARGE_BYTES
       ? OUT_OF_LINE_BYTES_MIN
       : LONG_VALUE_BYTES_MAX + 1;
   }

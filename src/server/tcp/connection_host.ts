@@ -8,7 +8,7 @@ import type { OutputBudget } from "./output_budget.ts";
 import type { QueuePool } from "./output_queue.ts";
 import type { ClientSession } from "../client_session.ts";
 import type { Turns } from "../loop_turns.ts";
-import type { LargeBuffers } from "./read_buffer.ts";
+import type { ReadBufferPool } from "./read_buffer.ts";
 import type { ReplyGate } from "../reply_gate.ts";
 import type { SendRound } from "./send_round.ts";
 import type { UnreadLimits } from "./unread_limits.ts";
@@ -28,7 +28,7 @@ export interface ConnectionHost {
   readonly resp: ReplyWriter;
   readonly text: ReplyWriter;
   readonly pool: QueuePool;
-  readonly largeBuffers: LargeBuffers;
+  readonly readBuffers: ReadBufferPool;
   readonly prefetch: KeyPrefetch;
   readonly counters: Float64Array;
   /** Holds replies back until their writes are in the WAL. Null without a WAL. */

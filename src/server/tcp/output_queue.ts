@@ -26,6 +26,7 @@ import {
   type ValueSource,
 } from "../../protocol/reply_buffer.ts";
 import type { Turns } from "../loop_turns.ts";
+import { shortLived } from "../../runtime/short_lived.ts";
 import type { Sender, SendRound } from "./send_round.ts";
 
 type ByteSink = Pick<Socket, "write" | "send">;
@@ -106,17 +107,14 @@ export class OutputQueue implements Sender {
    */
   #heldTo: number | null = null;
   #isClosed = false;
-  readonly #onWritten: (count: number) => void;
-  readonly #onFailed: (error: unknown) => void;
-  readonly #onTurn: () => void;
+  readonly #onWritten = shortLived((count: number): void => this.#written(count));
+  readonly #onFailed = shortLived((error: unknown): void => this.#failed(error));
+  readonly #onTurn = shortLived((): void => this.#continueWriting());
 
   constructor(sink: ByteSink, listener: OutputListener, shared: OutputShared) {
     this.#sink = sink;
     this.#listener = listener;
     this.#shared = shared;
-    this.#onWritten = (count) => this.#written(count);
-    this.#onFailed = (error) => this.#failed(error);
-    this.#onTurn = () => this.#continueWriting();
   }
 
   get isIdle(): boolean {

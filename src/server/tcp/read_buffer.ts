@@ -15,9 +15,15 @@ import {
   WORD_PADDING_BYTES,
 } from "../../limits.ts";
 
-/** A worker's large read buffers: their total size, and spare ones for reuse. */
-export class LargeBuffers {
-  bytes = 0;
+/** Enough for the connections that close in one round of the event loop. */
+const INITIAL_BUFFERS_KEPT_MAX = 128;
+const NO_BYTES = new Uint8Array(WORD_PADDING_BYTES);
+
+/** A worker's spare read buffers, and the total size of the large ones in use. */
+export class ReadBufferPool {
+  largeBytes = 0;
+  /** Free buffers of the initial size. Allocating them is a tenth of a short connection's cost. */
+  readonly #initial: Uint8Array<ArrayBuffer>[] = [];
   /**
    * A free buffer that is kept for reuse, because page faults are half the cost of a 1 MB request.
    */
@@ -26,6 +32,14 @@ export class LargeBuffers {
   /** Free buffers of READ_BUFFER_BYTES_LONG_MAX that allow fast copies into the store. */
   readonly #fastCopy: Uint8Array<ArrayBuffer>[] = [];
   #fastCopyCount = 0;
+
+  takeInitial(): Uint8Array<ArrayBuffer> {
+    return this.#initial.pop() ?? new Uint8Array(READ_BUFFER_BYTES_START + WORD_PADDING_BYTES);
+  }
+
+  releaseInitial(bytes: Uint8Array<ArrayBuffer>): void {
+    if (this.#initial.length < INITIAL_BUFFERS_KEPT_MAX) this.#initial.push(bytes);
+  }
 
   /** Returns a fast-copy buffer, or an ordinary one if all are in use. */
   takeFastCopy(): Uint8Array<ArrayBuffer> {
@@ -74,10 +88,10 @@ export class ReadBuffer {
   #capacity = 0;
   #whole!: Uint8Array<ArrayBuffer>;
   #smallReads = 0;
-  readonly #large: LargeBuffers;
+  readonly #pool: ReadBufferPool;
 
-  constructor(large: LargeBuffers) {
-    this.#large = large;
+  constructor(pool: ReadBufferPool) {
+    this.#pool = pool;
     this.#allocate(READ_BUFFER_BYTES_START);
   }
 
@@ -130,7 +144,8 @@ export class ReadBuffer {
       // A client that keeps filling its buffer keeps the buffer, since allocation costs more than a
       // pipeline. The client may go idle at any time, so the total size of such buffers is limited.
       const isKept = capacity <= READ_BUFFER_BYTES_KEPT_MAX ||
-        (capacity <= READ_BUFFER_BYTES_LARGE_MAX && this.#large.bytes <= READ_BUFFERS_LARGE_BYTES);
+        (capacity <= READ_BUFFER_BYTES_LARGE_MAX &&
+          this.#pool.largeBytes <= READ_BUFFERS_LARGE_BYTES);
       if (!isKept) this.#allocate(READ_BUFFER_BYTES_KEPT_MAX);
       else if (this.#smallReads > READ_BUFFER_SMALL_READS && capacity > READ_BUFFER_BYTES_START) {
         this.#allocate(
@@ -154,9 +169,13 @@ export class ReadBuffer {
     const old = this.bytes, oldCapacity = this.#capacity;
     const bytes = capacity + WORD_PADDING_BYTES;
     this.bytes = capacity > READ_BUFFER_BYTES_LARGE_MAX
-      ? this.#large.take(bytes)
+      ? this.#pool.take(bytes)
       : capacity === READ_BUFFER_BYTES_LONG_MAX
-      ? this.#large.takeFastCopy()
+      ? this.#pool.takeFastCopy()
+      : capacity === READ_BUFFER_BYTES_START
+      ? this.#pool.takeInitial()
+      : capacity === 0
+      ? NO_BYTES
       : new Uint8Array(bytes);
     if (keptBytes > 0) this.bytes.set(old.subarray(0, keptBytes));
     this.view = new DataView(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length);
@@ -164,12 +183,13 @@ export class ReadBuffer {
     this.#capacity = capacity;
     this.filled = keptBytes;
     this.#smallReads = 0;
-    if (capacity > READ_BUFFER_BYTES_KEPT_MAX) this.#large.bytes += capacity;
-    if (oldCapacity > READ_BUFFER_BYTES_KEPT_MAX) this.#large.bytes -= oldCapacity;
+    if (capacity > READ_BUFFER_BYTES_KEPT_MAX) this.#pool.largeBytes += capacity;
+    if (oldCapacity > READ_BUFFER_BYTES_KEPT_MAX) this.#pool.largeBytes -= oldCapacity;
     // Free large buffers now, or hundreds of MB would wait for the collector. Smaller buffers are
     // left to the collector, because V8 checks every buffer access once any buffer has been
     // detached.
-    if (oldCapacity > READ_BUFFER_BYTES_LARGE_MAX) this.#large.give(old.buffer, oldCapacity);
-    else if (oldCapacity > 0 && isFastCopy(old)) this.#large.releaseFastCopy(old);
+    if (oldCapacity > READ_BUFFER_BYTES_LARGE_MAX) this.#pool.give(old.buffer, oldCapacity);
+    else if (oldCapacity === READ_BUFFER_BYTES_START) this.#pool.releaseInitial(old);
+    else if (oldCapacity > 0 && isFastCopy(old)) this.#pool.releaseFastCopy(old);
   }
 }

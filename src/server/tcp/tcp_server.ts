@@ -29,7 +29,7 @@ import { ReplyChunkPool } from "../chunk_pool.ts";
 import { LingeringClose } from "./lingering_close.ts";
 import type { Turns } from "../loop_turns.ts";
 import { keepAlive } from "../../runtime/keepalive.ts";
-import { LargeBuffers } from "./read_buffer.ts";
+import { ReadBufferPool } from "./read_buffer.ts";
 import type { ReplyGate } from "../reply_gate.ts";
 import type { ClientSession } from "../client_session.ts";
 import { Connection } from "./connection.ts";
@@ -133,7 +133,7 @@ export class TcpServer {
       resp: new RespWriter(out),
       text: new TextWriter(out, TEXT_DIALECTS[config.textDialect]),
       pool,
-      largeBuffers: new LargeBuffers(),
+      readBuffers: new ReadBufferPool(),
       prefetch: new KeyPrefetch(options.engine.store),
       counters: options.counters,
       gate: options.gate,
@@ -359,7 +359,7 @@ export class TcpServer {
     const { settings, counters } = this.#options;
     this.#host.unread.renew();
     this.#host.pool.trim();
-    this.#host.largeBuffers.trim();
+    this.#host.readBuffers.trim();
     const nowMs = this.#options.engine.clock.nowMs();
     const idleMs = settings.idleTimeoutS * 1000, writeMs = settings.writeTimeoutS * 1000;
     let inputMax = 0, outputMax = 0;

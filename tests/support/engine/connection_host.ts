@@ -9,7 +9,7 @@ import { Connection } from "../../../src/server/tcp/connection.ts";
 import type { Socket } from "../../../src/runtime/socket.ts";
 import type { ConnectionHost } from "../../../src/server/tcp/connection_host.ts";
 import { LingeringClose } from "../../../src/server/tcp/lingering_close.ts";
-import { LargeBuffers } from "../../../src/server/tcp/read_buffer.ts";
+import { ReadBufferPool } from "../../../src/server/tcp/read_buffer.ts";
 import { SendRound } from "../../../src/server/tcp/send_round.ts";
 import { OutputBudget } from "../../../src/server/tcp/output_budget.ts";
 import { UnreadLimits } from "../../../src/server/tcp/unread_limits.ts";
@@ -29,7 +29,7 @@ export function createConnectionHost(turns = new CountedTurns()): ConnectionHost
     resp: new RespWriter(out),
     text: new TextWriter(out),
     pool,
-    largeBuffers: new LargeBuffers(),
+    readBuffers: new ReadBufferPool(),
     prefetch: new KeyPrefetch(engine.store),
     counters: engine.metrics.counters,
     gate: null,

@@ -90,6 +90,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "shared_text.ts",
     "platform.ts",
     "seqlock.ts",
+    "short_lived.ts",
     "runtime_work.ts",
     "memory_advice.ts",
     "heap_release.ts",

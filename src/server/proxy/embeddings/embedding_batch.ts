@@ -21,6 +21,7 @@ import { type Header, sharedHeaders, withCacheStatus } from "../proxy_headers.ts
 import { UNATTENDED_BATCH_MS_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
 import { storingObstacle } from "../upstream.ts";
+import { shortLived } from "../../../runtime/short_lived.ts";
 import {
   type Envelope,
   inputsOf,
@@ -240,10 +241,10 @@ export class EmbeddingBatch {
   }
 
   /** Decodes a stored value that an attempt to claim its key has returned. */
-  readonly #decode = (value: Bytes): Embedding | null => {
+  readonly #decode = shortLived((value: Bytes): Embedding | null => {
     this.#request.charge.add(value.length);
     return decodeEmbedding(value, this.#request.directives.maxAgeS);
-  };
+  });
 
   /** Takes a vector that this batch does not have to compute. */
   #addCached(key: string, embedding: Embedding | null): void {

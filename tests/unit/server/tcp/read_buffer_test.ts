@@ -10,7 +10,7 @@ import {
   READ_BUFFER_SMALL_READS,
   READ_BUFFERS_LARGE_BYTES,
 } from "../../../../src/limits.ts";
-import { LargeBuffers, ReadBuffer } from "../../../../src/server/tcp/read_buffer.ts";
+import { ReadBuffer, ReadBufferPool } from "../../../../src/server/tcp/read_buffer.ts";
 
 /** As a read that fills all the space there is. */
 function fill(buffer: ReadBuffer): void {
@@ -20,7 +20,7 @@ function fill(buffer: ReadBuffer): void {
 }
 
 Deno.test("ReadBuffer grows while reads fill it, up to its full size", () => {
-  const buffer = new ReadBuffer(new LargeBuffers());
+  const buffer = new ReadBuffer(new ReadBufferPool());
   assert.equal(buffer.capacity, READ_BUFFER_BYTES_START);
   for (let i = 0; i < 20; i++) {
     fill(buffer);
@@ -32,7 +32,7 @@ Deno.test("ReadBuffer grows while reads fill it, up to its full size", () => {
 });
 
 Deno.test("ReadBuffer grows further if reads fill it with long requests", () => {
-  const buffer = new ReadBuffer(new LargeBuffers());
+  const buffer = new ReadBuffer(new ReadBufferPool());
   for (let i = 0; i < 20; i++) {
     fill(buffer);
     buffer.consume(buffer.filled - 100);
@@ -43,7 +43,7 @@ Deno.test("ReadBuffer grows further if reads fill it with long requests", () => 
 });
 
 Deno.test("ReadBuffer frees the memory of a very long request as soon as it is consumed", () => {
-  const large = new LargeBuffers(), buffer = new ReadBuffer(large);
+  const pool = new ReadBufferPool(), buffer = new ReadBuffer(pool);
   buffer.prepare(5_000_000, false);
   const first = buffer.bytes.buffer;
   buffer.space.set([1, 2, 3]);
@@ -57,28 +57,28 @@ Deno.test("ReadBuffer frees the memory of a very long request as soon as it is c
   buffer.prepare(0, true);
   assert.equal(second.byteLength, 0, "the last read filled it");
   assert.equal(buffer.capacity, READ_BUFFER_BYTES_KEPT_MAX);
-  assert.equal(large.bytes, 0);
+  assert.equal(pool.largeBytes, 0);
 });
 
-Deno.test("LargeBuffers keeps one spare buffer, and frees it after a while without long requests", () => {
-  const large = new LargeBuffers(), one = new ReadBuffer(large), other = new ReadBuffer(large);
+Deno.test("ReadBufferPool keeps one spare buffer, and frees it after a while without long requests", () => {
+  const pool = new ReadBufferPool(), one = new ReadBuffer(pool), other = new ReadBuffer(pool);
   for (const buffer of [one, other]) buffer.prepare(2_000_000, false);
   const kept = one.bytes.buffer, freed = other.bytes.buffer;
   for (const buffer of [one, other]) buffer.prepare(0, false);
   assert.deepEqual([kept.byteLength > 2_000_000, freed.byteLength], [true, 0]);
-  large.trim();
+  pool.trim();
   other.prepare(3_000_000, false);
   assert.equal(other.bytes.buffer, kept);
   assert.ok(other.capacity >= 3_000_000 && other.bytes.length >= other.capacity + 8);
   other.release();
-  large.trim();
+  pool.trim();
   assert.notEqual(kept.byteLength, 0, "it was used a moment ago");
-  large.trim();
+  pool.trim();
   assert.equal(kept.byteLength, 0);
 });
 
 Deno.test("ReadBuffer keeps its contents when it grows", () => {
-  const buffer = new ReadBuffer(new LargeBuffers());
+  const buffer = new ReadBuffer(new ReadBufferPool());
   buffer.space.set([1, 2, 3]);
   buffer.add(3);
   buffer.prepare(5_000_000, false);
@@ -89,7 +89,7 @@ Deno.test("ReadBuffer keeps its contents when it grows", () => {
 });
 
 Deno.test("ReadBuffer frees a large buffer once it is empty, and a medium one after small reads", () => {
-  const buffer = new ReadBuffer(new LargeBuffers());
+  const buffer = new ReadBuffer(new ReadBufferPool());
   buffer.prepare(5_000_000, false);
   buffer.prepare(0, false);
   assert.equal(buffer.capacity, READ_BUFFER_BYTES_KEPT_MAX);
@@ -102,7 +102,7 @@ Deno.test("ReadBuffer frees a large buffer once it is empty, and a medium one af
 });
 
 Deno.test("ReadBuffer keeps a full buffer from one pipeline to the next, until reads are small", () => {
-  const large = new LargeBuffers(), buffer = new ReadBuffer(large);
+  const pool = new ReadBufferPool(), buffer = new ReadBuffer(pool);
   buffer.prepare(READ_BUFFER_BYTES_FULL_MAX, false);
   const memory = buffer.bytes.buffer, { capacity } = buffer;
   assert.ok(capacity >= 2 * READ_BUFFER_BYTES_FULL_MAX, "the next long request fits beside it");
@@ -112,36 +112,46 @@ Deno.test("ReadBuffer keeps a full buffer from one pipeline to the next, until r
     buffer.prepare(0, false);
   }
   assert.equal(buffer.bytes.buffer, memory);
-  assert.equal(large.bytes, capacity);
+  assert.equal(pool.largeBytes, capacity);
   for (let i = 0; i < READ_BUFFER_SMALL_READS * 10; i++) {
     buffer.add(10);
     buffer.consume(10);
     buffer.prepare(0, false);
   }
   assert.equal(buffer.capacity, READ_BUFFER_BYTES_START);
-  assert.equal(large.bytes, 0);
+  assert.equal(pool.largeBytes, 0);
 });
 
 Deno.test("ReadBuffers above their total limit free their buffers as soon as they are empty", () => {
-  const large = new LargeBuffers();
+  const pool = new ReadBufferPool();
   const count = Math.ceil(READ_BUFFERS_LARGE_BYTES / READ_BUFFER_BYTES_LARGE_MAX) + 1;
-  const buffers = Array.from({ length: count }, () => new ReadBuffer(large));
+  const buffers = Array.from({ length: count }, () => new ReadBuffer(pool));
   for (const buffer of buffers) buffer.prepare(READ_BUFFER_BYTES_LARGE_MAX, false);
-  const before = large.bytes;
+  const before = pool.largeBytes;
   assert.ok(before > READ_BUFFERS_LARGE_BYTES);
   buffers[0].prepare(0, false);
   assert.equal(buffers[0].capacity, READ_BUFFER_BYTES_KEPT_MAX);
   buffers[1].prepare(0, false);
   assert.equal(buffers[1].capacity, READ_BUFFER_BYTES_LARGE_MAX);
   for (const buffer of buffers) buffer.release();
-  assert.equal(large.bytes, 0);
+  assert.equal(pool.largeBytes, 0);
 });
 
 Deno.test("consume() moves what is left to the front", () => {
-  const buffer = new ReadBuffer(new LargeBuffers());
+  const buffer = new ReadBuffer(new ReadBufferPool());
   buffer.space.set([1, 2, 3, 4, 5]);
   buffer.add(5);
   buffer.consume(3);
   assert.equal(buffer.filled, 2);
   assert.deepEqual([...buffer.bytes.subarray(0, 2)], [4, 5]);
+});
+
+Deno.test("ReadBufferPool gives a closed connection's buffer to one new connection", () => {
+  const pool = new ReadBufferPool(), closed = new ReadBuffer(pool), { bytes } = closed;
+  fill(closed);
+  closed.release();
+  closed.release();
+  const next = new ReadBuffer(pool), other = new ReadBuffer(pool);
+  assert.ok(next.bytes === bytes && other.bytes !== bytes && closed.bytes !== bytes);
+  assert.deepEqual([next.filled, next.space.length], [0, READ_BUFFER_BYTES_START]);
 });
