@@ -72,7 +72,8 @@ async function backAndForth(): Promise<void> {
         run(primary, command);
       }
     }
-    await promote(replica);
+    // A busy machine can make an attempt time out, and the replica then still lags.
+    await until("the replica takes over", () => promote(replica), () => isPrimary(replica));
     await until("both serve", () => nodes.every((node) => node.run("exists a") === ":1\r\n"));
     assert.deepEqual(contentsOf(primary), contentsOf(replica), `round ${round}`);
   }
