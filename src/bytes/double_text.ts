@@ -3,10 +3,10 @@ import { latin1 } from "./latin1.ts";
 
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?/i;
 const HEXADECIMAL = /^[+-]?0x(?=\.?[\da-f])([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?/i;
-const NAMED = /^[+-]?(?:inf(?:inity)?|(nan))/i;
+const INFINITY_OR_NAN = /^[+-]?(?:inf(?:inity)?|(nan))/i;
 const NAMED_INFINITE = /^[+-]?inf(?:inity)?$/i;
 const BLANKS = /^[ \t\n\v\f\r]+/;
-const NOT_ZERO = /[1-9]/;
+const NONZERO_DIGIT = /[1-9]/;
 /** The longest accepted text, which is enough for any float64 written out in full. */
 const TEXT_BYTES_MAX = 5_120;
 
@@ -16,7 +16,7 @@ const ZERO = 48, POINT = 46, PLUS = 43, MINUS = 45;
  * this length both are exact as float64.
  */
 const PLAIN_DIGITS_MAX = 15;
-const POWERS = Array.from({ length: PLAIN_DIGITS_MAX + 1 }, (_, digits) => 10 ** digits);
+const POWERS_OF_TEN = Array.from({ length: PLAIN_DIGITS_MAX + 1 }, (_, digits) => 10 ** digits);
 
 /**
  * The fast path for most scores: digits with an optional point and minus. Otherwise returns NaN.
@@ -34,7 +34,7 @@ function parsePlain(bytes: Uint8Array, start: number, end: number): number {
   if (point !== 0) {
     // A point alone is not a number.
     if (end - start < (isNegative ? 3 : 2)) return NaN;
-    value /= POWERS[end - point];
+    value /= POWERS_OF_TEN[end - point];
   }
   return isNegative ? -value : value;
 }
@@ -48,7 +48,7 @@ export function parseDouble(bytes: Uint8Array, start: number, end: number): numb
   if (end - start > TEXT_BYTES_MAX) return NaN;
   const text = latin1(bytes.subarray(start, end)), value = read(text);
   const isOutOfRange = Number.isFinite(value)
-    ? value === 0 && NOT_ZERO.test(text.split(/[eEpP]/)[0])
+    ? value === 0 && NONZERO_DIGIT.test(text.split(/[eEpP]/)[0])
     : !NAMED_INFINITE.test(text);
   return isOutOfRange ? NaN : value;
 }
@@ -105,7 +105,7 @@ function readPrefix(text: string): { value: number; length: number } | null {
   }
   const decimal = DECIMAL.exec(text)?.[0];
   if (decimal !== undefined) return { value: Number(decimal), length: decimal.length };
-  const named = NAMED.exec(text);
+  const named = INFINITY_OR_NAN.exec(text);
   return named &&
     { value: named[1] === undefined ? sign * Infinity : NaN, length: named[0].length };
 }

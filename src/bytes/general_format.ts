@@ -19,7 +19,8 @@ export function formatGeneral(value: number, digits: number): string {
   }
   if (value !== value) return "-nan";
   if (!Number.isFinite(value)) return value > 0 ? "inf" : "-inf";
-  const [mantissa, exponentText] = rounded(value, digits).split("e"), exponent = +exponentText;
+  const [mantissa, exponentText] = toExponentialHalfEven(value, digits).split("e"),
+    exponent = +exponentText;
   if (exponent < -4 || exponent >= digits) {
     const size = Math.abs(exponent);
     return `${trimmed(mantissa)}e${exponent < 0 ? "-" : "+"}${size < 10 ? "0" : ""}${size}`;
@@ -32,7 +33,7 @@ export function formatGeneral(value: number, digits: number): string {
 /**
  * Like `toExponential()`, but rounds ties to even as C does. JavaScript rounds them away from zero.
  */
-function rounded(value: number, digits: number): string {
+function toExponentialHalfEven(value: number, digits: number): string {
   const up = value.toExponential(digits - 1);
   // A tie is possible only if the value, printed with one more digit, ends in 5.
   if (!value.toExponential(digits).includes("5e")) return up;

@@ -7,8 +7,8 @@ export const JSON_DEPTH_MAX = 128;
 const QUOTE = 34, PLUS = 43, COMMA = 44, MINUS = 45, POINT = 46, ZERO = 48, NINE = 57, COLON = 58;
 const OPEN_ARRAY = 91, BACKSLASH = 92, CLOSE_ARRAY = 93, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
 const LETTER_U = 117;
-const WORDS = ["true", "false", "null"].map((word) => new TextEncoder().encode(word));
-const ESCAPED = new TextEncoder().encode('"\\/bfnrt');
+const LITERALS = ["true", "false", "null"].map((word) => new TextEncoder().encode(word));
+const ESCAPE_CHARACTERS = new TextEncoder().encode('"\\/bfnrt');
 
 /**
  * Returns the offset of the first invalid byte, the length if the text is truncated, or −1 if it is
@@ -34,7 +34,7 @@ export function jsonErrorOffset(bytes: Uint8Array): number {
       at++;
     } else if (byte === QUOTE) at = afterString(bytes, at + 1);
     else if (byte === MINUS || isDigit(byte)) at = afterNumber(bytes, at);
-    else at = afterWord(bytes, at);
+    else at = afterLiteral(bytes, at);
     if (at < 0) return ~at;
     // The value has ended. Close any containers that end with it.
     for (;;) {
@@ -83,7 +83,7 @@ function afterString(bytes: Uint8Array, at: number): number {
           if (!isHexadecimal(bytes[i])) return ~Math.min(i, end);
         }
         at += 6;
-      } else if (ESCAPED.includes(escaped)) at += 2;
+      } else if (ESCAPE_CHARACTERS.includes(escaped)) at += 2;
       else return ~Math.min(at + 1, end);
     } else if (byte < 128) at++;
     else {
@@ -127,8 +127,8 @@ function afterDigits(bytes: Uint8Array, at: number): number {
   return at;
 }
 
-function afterWord(bytes: Uint8Array, at: number): number {
-  const word = WORDS.find((each) => each[0] === bytes[at]);
+function afterLiteral(bytes: Uint8Array, at: number): number {
+  const word = LITERALS.find((each) => each[0] === bytes[at]);
   if (word === undefined) return ~at;
   for (let i = 1; i < word.length; i++) {
     if (bytes[at + i] !== word[i]) return ~Math.min(at + i, bytes.length);

@@ -5,7 +5,7 @@ export const SLOTS = 16_384;
 const CRC_POLYNOMIAL = 0x1021;
 const OPEN_BRACE = 0x7b, CLOSE_BRACE = 0x7d;
 
-const CRC = Uint16Array.from({ length: 256 }, (_, byte) => {
+const CRC_TABLE = Uint16Array.from({ length: 256 }, (_, byte) => {
   let crc = byte << 8;
   for (let bit = 0; bit < 8; bit++) {
     crc = (crc & 0x8000) !== 0 ? (crc << 1) ^ CRC_POLYNOMIAL : crc << 1;
@@ -25,7 +25,7 @@ export function slotOf(bytes: Uint8Array, start = 0, end = bytes.length): number
     while (bytes[to] !== CLOSE_BRACE) to++;
   }
   let crc = 0;
-  for (let i = from; i < to; i++) crc = (crc << 8 & 0xffff) ^ CRC[crc >> 8 ^ bytes[i]!]!;
+  for (let i = from; i < to; i++) crc = (crc << 8 & 0xffff) ^ CRC_TABLE[crc >> 8 ^ bytes[i]!]!;
   return crc % SLOTS;
 }
 

@@ -2,12 +2,12 @@
 // held in four 32-bit words.
 import { parseInteger } from "./number_format.ts";
 
-const WORD = 2 ** 32;
-const WORD_MAX = WORD - 1;
+const WORD_RANGE = 2 ** 32;
+const WORD_MAX = WORD_RANGE - 1;
 /** If the high word is below this, the 64-bit value is exact as a double. */
-const EXACT_HIGH_END = 2 ** 21;
+const EXACT_HIGH_WORD_LIMIT = 2 ** 21;
 /** A decimal integer of up to this many digits is exact as a double. */
-const EXACT_DIGITS = 15;
+const EXACT_DIGITS_MAX = 15;
 const UINT64_MAX = 2n ** 64n - 1n;
 const MINUS = 45;
 const PLUS = 43;
@@ -37,8 +37,8 @@ export class StreamId {
 
   /** Sets the first ID of millisecond `ms`, which must be below 2^53. */
   setMs(ms: number): this {
-    const high = Math.floor(ms / WORD);
-    return this.set(high, ms - high * WORD, 0, 0);
+    const high = Math.floor(ms / WORD_RANGE);
+    return this.set(high, ms - high * WORD_RANGE, 0, 0);
   }
 
   setMin(): this {
@@ -129,17 +129,17 @@ export function writeStreamId(id: StreamId, into: Uint8Array, at: number): numbe
 }
 
 function writeUint64(high: number, low: number, into: Uint8Array, at: number): number {
-  if (high >= EXACT_HIGH_END) {
+  if (high >= EXACT_HIGH_WORD_LIMIT) {
     for (const digit of uint64Text(high, low)) into[at++] = digit.charCodeAt(0);
     return at;
   }
-  const number = high * WORD + low;
+  const number = high * WORD_RANGE + low;
   if (number < 10) {
     into[at] = 48 + number;
     return at + 1;
   }
   // Split into two parts, because 32-bit division is faster.
-  let upper = Math.floor(number / PART), lower = number - upper * PART, digits = 1;
+  let upper = Math.floor(number / PART_RANGE), lower = number - upper * PART_RANGE, digits = 1;
   for (let end = 10; end <= number; end *= 10) digits++;
   const last = at + digits;
   let position = last - 1;
@@ -157,11 +157,11 @@ function writeUint64(high: number, low: number, into: Uint8Array, at: number): n
 }
 
 const PART_DIGITS = 8;
-const PART = 10 ** PART_DIGITS;
+const PART_RANGE = 10 ** PART_DIGITS;
 
 function uint64Text(high: number, low: number): string {
-  if (high < EXACT_HIGH_END) return String(high * WORD + low);
-  return String(BigInt(high) * BigInt(WORD) + BigInt(low));
+  if (high < EXACT_HIGH_WORD_LIMIT) return String(high * WORD_RANGE + low);
+  return String(BigInt(high) * BigInt(WORD_RANGE) + BigInt(low));
 }
 
 /** The result of `readStreamId()` for an ID without a sequence number. */
@@ -193,11 +193,11 @@ let high = 0, low = 0;
  * Parses a uint64 into `high` and `low`. As in Redis, leading blanks, `+` and zeros are allowed.
  */
 function readUint64(bytes: Uint8Array, start: number, end: number): boolean {
-  if (end - start <= EXACT_DIGITS) {
+  if (end - start <= EXACT_DIGITS_MAX) {
     const number = parseInteger(bytes, start, end);
     if (number >= 0) {
-      high = Math.floor(number / WORD);
-      low = number % WORD;
+      high = Math.floor(number / WORD_RANGE);
+      low = number % WORD_RANGE;
       return true;
     }
   }

@@ -14,11 +14,11 @@ const HEADER_BYTES = 4;
 const SAMPLE_BYTES = 512;
 const NOISE_DISTINCT_BYTES_MIN = 160;
 /**
- * For a value above TRIAL_FROM_BYTES, a prefix is compressed first as a trial, because a failed
- * attempt on the whole value would waste 0.3 ms. The whole value compresses better than the prefix,
- * by about the factor WHOLE_TO_TRIAL_RATIO.
+ * For a value above TRIAL_THRESHOLD_BYTES, a prefix is compressed first as a trial, because a
+ * failed attempt on the whole value would waste 0.3 ms. The whole value compresses better than the
+ * prefix, by about the factor WHOLE_TO_TRIAL_RATIO.
  */
-const TRIAL_FROM_BYTES = 32_768;
+const TRIAL_THRESHOLD_BYTES = 32_768;
 const TRIAL_BYTES = 4096;
 const WHOLE_TO_TRIAL_RATIO = 0.85;
 
@@ -38,7 +38,7 @@ export function compressValue(
   if (isNoise(plain)) return null;
   const storedMax = Math.min(bytesMax, Math.floor(plainBytes * (1 - COMPRESS_GAIN_MIN)));
   if (scratch.length < storedMax) scratch = new Uint8Array(storedMax);
-  if (plainBytes > TRIAL_FROM_BYTES) {
+  if (plainBytes > TRIAL_THRESHOLD_BYTES) {
     const part = zstdCompressInto(plain.subarray(0, TRIAL_BYTES), scratch);
     if (part < 0 || part / TRIAL_BYTES * WHOLE_TO_TRIAL_RATIO * plainBytes > storedMax) return null;
   }

@@ -31,7 +31,7 @@ export class BatchWriter {
   /** The ring position of the buffer's first byte. */
   #position = 0;
   /** The number of bytes in the buffer. */
-  #filled = 0;
+  #filledBytes = 0;
 
   /**
    * `onWritten` reports progress. It is called after each partial write of a value that is longer
@@ -45,30 +45,30 @@ export class BatchWriter {
 
   begin(): void {
     this.#position = this.state.head;
-    this.#filled = 0;
+    this.#filledBytes = 0;
   }
 
   /** Adds a value. If it fits the buffer, this does no I/O and may be called under a lock. */
   add(value: StringValue): DiskReference {
-    const { lengthBytes } = value, position = this.#position + this.#filled;
+    const { lengthBytes } = value, position = this.#position + this.#filledBytes;
     const item = { runId: this.#runId, position, lengthBytes }, header = itemHeader(item);
-    this.#buffer.set(header, this.#filled);
-    this.#filled += header.length;
+    this.#buffer.set(header, this.#filledBytes);
+    this.#filledBytes += header.length;
     let checksum = 0;
     for (let offset = 0; offset < lengthBytes;) {
-      if (this.#filled === BUFFER_BYTES) {
+      if (this.#filledBytes === BUFFER_BYTES) {
         this.#flush();
         this.onWritten();
       }
-      const from = this.#filled, end = Math.min(lengthBytes, offset + BUFFER_BYTES - from);
+      const from = this.#filledBytes, end = Math.min(lengthBytes, offset + BUFFER_BYTES - from);
       while (offset < end) {
-        const count = copyPiece(value, offset, end - offset, this.#buffer, this.#filled);
+        const count = copyPiece(value, offset, end - offset, this.#buffer, this.#filledBytes);
         offset += count;
-        this.#filled += count;
+        this.#filledBytes += count;
       }
-      checksum = crc32(this.#buffer.subarray(from, this.#filled), checksum);
+      checksum = crc32(this.#buffer.subarray(from, this.#filledBytes), checksum);
     }
-    this.#filled = position + itemBytes(lengthBytes) - this.#position;
+    this.#filledBytes = position + itemBytes(lengthBytes) - this.#position;
     return { ...item, checksum: checksum | 0 };
   }
 
@@ -88,8 +88,8 @@ export class BatchWriter {
   }
 
   #flush(): void {
-    const { file, state } = this, end = wholeSectors(this.#filled);
-    this.#buffer.fill(0, this.#filled, end);
+    const { file, state } = this, end = wholeSectors(this.#filledBytes);
+    this.#buffer.fill(0, this.#filledBytes, end);
     for (let at = 0; at < end;) {
       const { offset, count } = locate(this.#position + at, end - at, state.capacityBytes);
       file.write(this.#buffer.subarray(at, at + count), offset);
@@ -97,6 +97,6 @@ export class BatchWriter {
       at += count;
     }
     this.#position += end;
-    this.#filled = 0;
+    this.#filledBytes = 0;
   }
 }

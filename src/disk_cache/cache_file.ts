@@ -52,7 +52,7 @@ export function prepareCacheFile(
     fs.readSync(fd, found, 0, SECTOR_BYTES, 0);
     const isNew = fs.fstatSync(fd).size !== SECTOR_BYTES + capacityBytes ||
       found.some((byte, i) => byte !== header[i]);
-    if (isNew) create(fd, header, SECTOR_BYTES + capacityBytes, freeBytesNow);
+    if (isNew) initializeFile(fd, header, SECTOR_BYTES + capacityBytes, freeBytesNow);
     return { path, capacityBytes, isDirect: allowsDirectIo(path), isNew };
   } finally {
     fs.closeSync(fd);
@@ -63,7 +63,7 @@ export function prepareCacheFile(
  * Initializes the file. Preallocates its space if possible, so that the disk cache cannot fill the
  * WAL's disk later.
  */
-function create(
+function initializeFile(
   fd: number,
   header: Uint8Array,
   fileBytes: number,
@@ -107,16 +107,18 @@ export class OpenCacheFile implements RingFile {
    * The descriptors that are not in use. Each concurrent read needs its own, because the runtime
    * serves one call per descriptor at a time.
    */
-  readonly #idle: number[];
+  readonly #idleDescriptors: number[];
   /** The reader for Linux AIO, or null if all reads go through the runtime's thread pool. */
   readonly #nativeReads: FileReads | null = null;
 
   /** At most `count` reads may be in flight. With a `loop`, they use AIO if the system allows it. */
   constructor({ path, isDirect }: CacheFile, count: number, loop: EventLoop | null = null) {
     const flags = fs.constants.O_RDWR | (isDirect ? fs.constants.O_DIRECT : 0);
-    this.#idle = Array.from({ length: count }, () => fs.openSync(path, flags));
+    this.#idleDescriptors = Array.from({ length: count }, () => fs.openSync(path, flags));
     try {
-      if (isDirect && loop !== null) this.#nativeReads = new FileReads(loop, this.#idle[0], count);
+      if (isDirect && loop !== null) {
+        this.#nativeReads = new FileReads(loop, this.#idleDescriptors[0], count);
+      }
     } catch {
       // AIO is forbidden, or `fs.aio-max-nr` is reached.
     }
@@ -133,9 +135,10 @@ export class OpenCacheFile implements RingFile {
   }
 
   #readInPool(into: Uint8Array, offset: number): Promise<number> {
-    const fd = this.#idle.pop()!, { promise, resolve, reject } = Promise.withResolvers<number>();
+    const fd = this.#idleDescriptors.pop()!,
+      { promise, resolve, reject } = Promise.withResolvers<number>();
     fs.read(fd, into, 0, into.length, offset, (error, count) => {
-      this.#idle.push(fd);
+      this.#idleDescriptors.push(fd);
       if (error) reject(error);
       else resolve(count);
     });
@@ -144,13 +147,19 @@ export class OpenCacheFile implements RingFile {
 
   write(bytes: Uint8Array, offset: number): void {
     for (let at = 0; at < bytes.length;) {
-      const count = fs.writeSync(this.#idle[0], bytes, at, bytes.length - at, offset + at);
+      const count = fs.writeSync(
+        this.#idleDescriptors[0],
+        bytes,
+        at,
+        bytes.length - at,
+        offset + at,
+      );
       if (count === 0) throw new Error("nothing was written");
       at += count;
     }
   }
 
   sync(): void {
-    fs.fdatasyncSync(this.#idle[0]);
+    fs.fdatasyncSync(this.#idleDescriptors[0]);
   }
 }

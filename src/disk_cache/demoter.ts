@@ -24,7 +24,7 @@ import { itemBytes, type RingFile, wholeSectors } from "./ring_file.ts";
 import { ValueMover } from "./value_move.ts";
 
 export const IDLE_MS = 100;
-const SWEEP_LOOK_MS = 2;
+const EVICTION_POLL_MS = 2;
 const RETRY_MS = 1000;
 /** After a sample that finds nothing to write, pause for this multiple of the sample's duration. */
 const SAMPLE_PAUSE_FACTOR = 50, SAMPLE_PAUSE_MS_MIN = 5;
@@ -32,16 +32,16 @@ const SAMPLE_PAUSE_FACTOR = 50, SAMPLE_PAUSE_MS_MIN = 5;
  * That pause ends early once this fraction of the keys has been removed. Large values that can move
  * to disk may have replaced them.
  */
-const OUTDATED_PART = 1 / 8;
+const OUTDATED_FRACTION = 1 / 8;
 /**
  * How long after the last shortage the extra memory for a large write (`demandBytes`) is kept free.
  */
-const DEMAND_MS = 5000;
+const DEMAND_KEPT_MS = 5000;
 /**
- * If keys whose values are on disk take more than KEYS_PART_MAX of `maxmemory`, the oldest
- * KEYS_EVICTED_PART of the ring's contents is evicted, with its keys.
+ * If keys whose values are on disk take more than KEYS_FRACTION_MAX of `maxmemory`, the oldest
+ * EVICTED_FRACTION of the ring's contents is evicted, with its keys.
  */
-const KEYS_PART_MAX = 1 / 2, KEYS_EVICTED_PART = 1 / 16;
+const KEYS_FRACTION_MAX = 1 / 2, EVICTED_FRACTION = 1 / 16;
 /**
  * Added to the current tick, so that a key accessed during a sample does not look a whole clock
  * wraparound old.
@@ -51,10 +51,10 @@ const TICKS_AHEAD = 2048;
  * Below this many keys, each move also advances the access clock. Insertions alone would advance it
  * too slowly to order the keys.
  */
-const COARSE_CLOCK_KEYS = 8192;
+const COARSE_CLOCK_KEYS_MAX = 8192;
 const DAY_MS = 86_400_000;
 /** The largest burst that the write limit allows, as a fraction of the daily limit. */
-const BURST_PART = 1 / 24;
+const BURST_FRACTION = 1 / 24;
 
 export interface DemoterOptions {
   readonly store: Store;
@@ -74,8 +74,8 @@ export class Demoter {
   readonly #state: DiskState;
   readonly #sampler: CandidateSampler;
   readonly #mover: ValueMover;
-  #due: DiskCandidate[] = [];
-  #sampled = { entries: 0, evicted: 0 };
+  #dueCandidates: DiskCandidate[] = [];
+  #countsAtLastSample = { entries: 0, evicted: 0 };
   #busyAtMs = 0;
   #retryAtMs = 0;
   /**
@@ -91,9 +91,9 @@ export class Demoter {
     const { store, file, effects, nowMs } = this.#options = options;
     const state = this.#state = store.disk;
     this.#sampler = new CandidateSampler(store.shards, state);
-    const writer = new BatchWriter(file, state, () => this.#promise(nowMs()));
+    const writer = new BatchWriter(file, state, () => this.#letWritersWait(nowMs()));
     this.#mover = new ValueMover(store, writer, effects, nowMs);
-    this.#allowedBytes = options.bytesPerDayMax * BURST_PART;
+    this.#allowedBytes = options.bytesPerDayMax * BURST_FRACTION;
     this.#allowedAtMs = nowMs();
     state.head = wholeSectors(itemBytes(Math.max(...state.loadedEnds)));
     state.raiseTail(state.tailFor(state.head));
@@ -108,35 +108,36 @@ export class Demoter {
     const nowMs = this.#options.nowMs();
     const isFrozen = settings.state > ProcessState.READY || settings.pauseEndsAtMs > nowMs ||
       effects?.rejectionReason() != null;
-    if (isFrozen) return this.#giveUp(IDLE_MS);
+    if (isFrozen) return this.#letWritersEvict(IDLE_MS);
     if (state.hasRoom(store.account, 2, state.demandBytes)) {
-      if (nowMs - this.#busyAtMs > DEMAND_MS) state.demandBytes = 0;
-      if (state.status === "ok") this.#promise(nowMs + IDLE_MS);
+      if (nowMs - this.#busyAtMs > DEMAND_KEPT_MS) state.demandBytes = 0;
+      if (state.status === "ok") this.#letWritersWait(nowMs + IDLE_MS);
       return null;
     }
     this.#busyAtMs = nowMs;
-    this.#limitKeys();
+    this.#limitKeyMemory();
     if (this.#compact()) return 0;
 
-    const isBlocked = nowMs < this.#retryAtMs || !this.#isWithinLimit(nowMs);
-    if (this.#due.length === 0 || isBlocked) {
+    const isBlocked = nowMs < this.#retryAtMs || !this.#checkWriteLimit(nowMs);
+    if (this.#dueCandidates.length === 0 || isBlocked) {
       const startMs = performance.now();
       this.#sample(nowMs, isBlocked);
       const pauseMs = (performance.now() - startMs) * SAMPLE_PAUSE_FACTOR;
-      if (isBlocked) return this.#giveUp(Math.max(IDLE_MS, pauseMs));
-      if (this.#due.length === 0) {
+      if (isBlocked) return this.#letWritersEvict(Math.max(IDLE_MS, pauseMs));
+      if (this.#dueCandidates.length === 0) {
         state.demandBytes = 0;
-        return this.#giveUp(Math.max(SAMPLE_PAUSE_MS_MIN, pauseMs));
+        return this.#letWritersEvict(Math.max(SAMPLE_PAUSE_MS_MIN, pauseMs));
       }
     }
-    if (state.readyUntilMs === 0 && state.status === "ok") this.#promise(nowMs);
+    if (state.readyUntilMs === 0 && state.status === "ok") this.#letWritersWait(nowMs);
     return this.#moveBatch(nowMs);
   }
 
   /** Whether so many keys have been removed since the last sample that a pause should end early. */
   get isSampleOutdated(): boolean {
-    const { entries, evicted } = this.#keyCounts(), then = this.#sampled;
-    return Math.max(evicted - then.evicted, then.entries - entries) > then.entries * OUTDATED_PART;
+    const { entries, evicted } = this.#keyCounts(), then = this.#countsAtLastSample;
+    return Math.max(evicted - then.evicted, then.entries - entries) >
+      then.entries * OUTDATED_FRACTION;
   }
 
   #keyCounts(): { entries: number; evicted: number } {
@@ -145,12 +146,12 @@ export class Demoter {
   }
 
   /** Tells the workers to wait for the disk instead of evicting, until `waitMs` after `fromMs`. */
-  #promise(fromMs: number): void {
+  #letWritersWait(fromMs: number): void {
     const { waitMs } = this.#options;
     this.#state.readyUntilMs = waitMs === 0 ? 0 : fromMs + waitMs;
   }
 
-  #giveUp(restMs: number): number {
+  #letWritersEvict(restMs: number): number {
     this.#state.readyUntilMs = 0;
     return restMs;
   }
@@ -174,8 +175,8 @@ export class Demoter {
     store.useRules(settings.cacheRules);
     const tick = (store.accessClock.at(nowMs) + TICKS_AHEAD) & 0xffff;
     const { due, isCrowded } = this.#sampler.sample(accessStamp(kind, tick, false));
-    this.#due = due;
-    this.#sampled = this.#keyCounts();
+    this.#dueCandidates = due;
+    this.#countsAtLastSample = this.#keyCounts();
     this.#state.victims = !isCrowded
       ? ONLY_CANDIDATES
       : due.length === 0 && !isBlocked
@@ -184,13 +185,13 @@ export class Demoter {
   }
 
   #moveBatch(nowMs: number): number {
-    const { store, waitMs } = this.#options, state = this.#state, due = this.#due;
+    const { store, waitMs } = this.#options, state = this.#state, due = this.#dueCandidates;
     const wanted = Math.min(BATCH_BYTES_MAX, state.regionBytes, state.reserveBytes(store.account));
     let from = due.length, bytes = 0;
     do bytes += itemBytes(due[--from].lengthBytes); while (
       from > 0 && bytes < wanted && bytes + itemBytes(due[from - 1].lengthBytes) <= BUFFER_BYTES
     );
-    if (!this.#makeSpace(wholeSectors(bytes))) return SWEEP_LOOK_MS;
+    if (!this.#makeSpace(wholeSectors(bytes))) return EVICTION_POLL_MS;
 
     const { head } = state;
     let moved: number;
@@ -201,17 +202,19 @@ export class Demoter {
       state.count("writeErrors");
       this.#retryAtMs = this.#options.nowMs() + RETRY_MS;
       this.#setStatus("failed", `cannot be written (${(error as Error).message})`);
-      return this.#giveUp(0);
+      return this.#letWritersEvict(0);
     }
     this.#allowedBytes -= state.head - head;
     if (moved === 0) return 0;
     this.#setStatus("ok", "");
     const { entries } = store.diskTotals();
-    if (entries < COARSE_CLOCK_KEYS) store.accessClock.noteEvicted(moved, Math.max(256, entries));
+    if (entries < COARSE_CLOCK_KEYS_MAX) {
+      store.accessClock.noteEvicted(moved, Math.max(256, entries));
+    }
     // After a slow batch, count the wait from the batch's start. It has then already expired, so
     // the workers evict instead of waiting.
     const endMs = this.#options.nowMs();
-    this.#promise(endMs - nowMs > waitMs ? nowMs : endMs);
+    this.#letWritersWait(endMs - nowMs > waitMs ? nowMs : endMs);
     return 0;
   }
 
@@ -229,19 +232,22 @@ export class Demoter {
    * Asks the workers to evict the oldest keys with values on disk, if such keys take too much
    * memory.
    */
-  #limitKeys(): void {
+  #limitKeyMemory(): void {
     const { store } = this.#options, state = this.#state, { head, tail } = state;
     const isSwept = state.writableEnd >= tail + state.capacityBytes;
-    if (isSwept && store.diskTotals().keyBytes > store.account.limitBytes * KEYS_PART_MAX) {
-      state.raiseTail(Math.ceil(tail + (head - tail) * KEYS_EVICTED_PART));
+    if (isSwept && store.diskTotals().keyBytes > store.account.limitBytes * KEYS_FRACTION_MAX) {
+      state.raiseTail(Math.ceil(tail + (head - tail) * EVICTED_FRACTION));
     }
   }
 
-  #isWithinLimit(nowMs: number): boolean {
+  #checkWriteLimit(nowMs: number): boolean {
     const { bytesPerDayMax } = this.#options;
     if (bytesPerDayMax === 0) return true;
     const earnedBytes = bytesPerDayMax * (nowMs - this.#allowedAtMs) / DAY_MS;
-    this.#allowedBytes = Math.min(bytesPerDayMax * BURST_PART, this.#allowedBytes + earnedBytes);
+    this.#allowedBytes = Math.min(
+      bytesPerDayMax * BURST_FRACTION,
+      this.#allowedBytes + earnedBytes,
+    );
     this.#allowedAtMs = nowMs;
     if (this.#allowedBytes > 0) return true;
     this.#setStatus("write-limit", "has reached --disk-cache-write-limit");

@@ -14,7 +14,7 @@ import {
 } from "../store/store.ts";
 
 /** The number of buckets scanned per lock acquisition: up to about 300 keys. */
-const CHAINS_PER_HOLD = 32;
+const CHAINS_PER_LOCK = 32;
 
 /** A key, and the disk reference that it had when it was looked up. */
 export interface KeyOnDisk {
@@ -72,7 +72,7 @@ export function* sweepShard(
   };
   let cursor = 0;
   do {
-    cursor = store.scanShard(shard, cursor, CHAINS_PER_HOLD, visit);
+    cursor = store.scanShard(shard, cursor, CHAINS_PER_LOCK, visit);
     for (const found of due.splice(0)) {
       while (!evictOnDisk(store, evictor, found, cause) && evictor.isStarved) yield true;
     }

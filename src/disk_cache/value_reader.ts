@@ -24,7 +24,7 @@ const CHUNK_BYTES = 262_144;
  * If no read completes during this many timer checks, all pending reads fail. Counting checks
  * instead of elapsed time keeps a busy thread from mistaking its own delay for a stalled disk.
  */
-const STALLED_CHECKS = 8;
+const QUIET_CHECKS_MAX = 8;
 const CHECK_MS = 250;
 
 interface Job {
@@ -73,11 +73,11 @@ export class ValueReader {
       const startedAtMs = performance.now();
       const job = { reference, target, resolve, startedAtMs, next, end, running: 0 };
       this.#jobs.add(job);
-      if (this.#quietChecks >= STALLED_CHECKS && this.#buffers.length === 0) {
-        return this.#end(job, "earlier reads have not ended");
+      if (this.#quietChecks >= QUIET_CHECKS_MAX && this.#buffers.length === 0) {
+        return this.#finishJob(job, "earlier reads have not ended");
       }
       if (this.#jobs.size === 1) this.#quietChecks = 0;
-      this.#timer ??= setInterval(() => this.#check(), this.checkMs);
+      this.#timer ??= setInterval(() => this.#failIfStalled(), this.checkMs);
       this.#queue.push(job);
       this.#startChunks();
     });
@@ -124,14 +124,14 @@ export class ValueReader {
     this.#quietChecks = 0;
     if (this.#jobs.has(job)) {
       problem ??= copyChunk(job, position, chunk);
-      if (problem !== null) this.#end(job, problem);
-      else if (job.running === 0 && job.next === job.end) this.#end(job, checkValue(job));
+      if (problem !== null) this.#finishJob(job, problem);
+      else if (job.running === 0 && job.next === job.end) this.#finishJob(job, checkValue(job));
     }
     this.#buffers.push(buffer);
     this.#startChunks();
   }
 
-  #end(job: Job, problem: string | null): void {
+  #finishJob(job: Job, problem: string | null): void {
     const { state } = this, tookNs = Math.round((performance.now() - job.startedAtMs) * 1e6);
     this.#jobs.delete(job);
     Atomics.add(state.latency, bucketOf(tookNs), 1n);
@@ -140,12 +140,12 @@ export class ValueReader {
     job.resolve(problem);
   }
 
-  #check(): void {
+  #failIfStalled(): void {
     if (this.#jobs.size === 0) return this.close();
-    if (++this.#quietChecks < STALLED_CHECKS) return;
+    if (++this.#quietChecks < QUIET_CHECKS_MAX) return;
     this.#queue = [];
-    const problem = `no read has ended for ${STALLED_CHECKS * this.checkMs} ms`;
-    for (const job of this.#jobs) this.#end(job, problem);
+    const problem = `no read has ended for ${QUIET_CHECKS_MAX * this.checkMs} ms`;
+    for (const job of this.#jobs) this.#finishJob(job, problem);
   }
 
   /** Stops the timer, until the next read. */

@@ -17,7 +17,7 @@ interface DecompressedValue {
 
 /** Identifies a record by shard and reference. A value that has moved is requested again. */
 type RecordId = number;
-const SHARD_STEP = 2 ** 31;
+const RECORD_IDS_PER_SHARD = 2 ** 31;
 /**
  * The size of the reused buffer for decompressed values. It is enough for most commands, which then
  * allocate nothing.
@@ -45,7 +45,7 @@ export class DecompressedValues {
    * "damaged" if it is corrupt, and "too-much" if the command would exceed PLAIN_BYTES_PER_COMMAND.
    */
   of(shard: Shard, ref: number): Uint8Array | null | "damaged" | "too-much" {
-    const id = shard.number * SHARD_STEP + ref, found = this.#values.get(id);
+    const id = shard.number * RECORD_IDS_PER_SHARD + ref, found = this.#values.get(id);
     if (found !== undefined && compressed.storedEquals(shard, ref, found.stored)) {
       if (found.plain !== null) return found.plain;
       if (found.isCorrupt) return "damaged";

@@ -13,7 +13,7 @@ export const EXPIRES = 2;
 export const COMPUTED = -1;
 
 /** The effect for each kind of change. */
-const KINDS = [SET_FIELDS, REMOVE_FIELDS, EXPIRE_FIELDS];
+const EFFECT_OF_CHANGE = [SET_FIELDS, REMOVE_FIELDS, EXPIRE_FIELDS];
 
 export class HashChanges {
   /**
@@ -79,7 +79,7 @@ export class HashChanges {
 
   #logRun(keyIndex: number, hash: Hash, kind: number, from: number, to: number): void {
     const c = this.c, { batch: { view, argStart, argEnd }, first } = c, effects = c.effects!;
-    effects.elements(KINDS[kind], c.key(keyIndex), to - from);
+    effects.elements(EFFECT_OF_CHANGE[kind], c.key(keyIndex), to - from);
     for (let i = from; i < to; i++) {
       const at = first + (this.#changes[i * 2] >> 2), start = argStart[at], end = argEnd[at];
       const value = this.#changes[i * 2 + 1], expiresAtMs = this.#expiry[i];

@@ -2,7 +2,7 @@
 // returns without a reply. The engine provides what was missing and runs the handler again. The
 // request must come before the handler changes anything.
 
-const NONE = 0, MEMORY = 1, LOG_SPACE = 2, PREPARATION = 3, DISK = 4;
+const NO_REQUEST = 0, MEMORY = 1, LOG_SPACE = 2, PREPARATION = 3, DISK = 4;
 
 /**
  * The running command's retry request. Each worker reuses one object for every command. The request
@@ -14,11 +14,11 @@ export class Retry {
    * is the amount needed in addition to the arguments.
    */
   bytes = 0;
-  #reason = NONE;
+  #reason = NO_REQUEST;
   #preparation: (() => boolean) | null = null;
 
   get isRequested(): boolean {
-    return this.#reason !== NONE;
+    return this.#reason !== NO_REQUEST;
   }
 
   get needsMemory(): boolean {
@@ -60,7 +60,7 @@ export class Retry {
   }
 
   clear(): void {
-    this.#reason = NONE;
+    this.#reason = NO_REQUEST;
     this.#preparation = null;
   }
 

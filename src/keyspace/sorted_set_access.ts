@@ -26,7 +26,7 @@ const SCORE_TABLE_BYTES_PER_MEMBER = 12;
  */
 const MANY_MEMBERS = 1_000;
 /** How many members can be removed in the time it takes to add one, at most. */
-const REMOVED_PER_ADDED = 4;
+const REMOVALS_PER_INSERTION = 4;
 /** A local copy, which V8 treats as a constant. An imported binding is looked up on each use. */
 const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
 
@@ -245,7 +245,7 @@ export class SortedSetAccess {
    */
   cutRange(keyIndex: number, from: number, count: number, event: ChangeEvent): boolean {
     const { set, c } = this, left = set.count - count;
-    if (count >= MANY_MEMBERS && left > 0 && left * REMOVED_PER_ADDED < count) {
+    if (count >= MANY_MEMBERS && left > 0 && left * REMOVALS_PER_INSERTION < count) {
       const kept = new MemberRefs(c.store, left);
       if (from > 0) this.collect(0, from, kept);
       if (from < left) this.collect(from + count, left - from, kept);

@@ -11,7 +11,7 @@ const INITIAL_BYTES = 1024;
 const BYTES_KEPT_MAX = 1_048_576;
 /** The longest header of the array or of a string. */
 const HEADER_BYTES_MAX = 5;
-const ARRAY_0 = 0x90;
+const FIXARRAY = 0x90;
 const ARRAY_16 = 0xdc;
 const ARRAY_32 = 0xdd;
 const BIN_8 = 0xc4;
@@ -37,8 +37,12 @@ export class StreamEntryWriter {
       if (bytesMax > BYTES_KEPT_MAX) queueMicrotask(() => this.#allocate(INITIAL_BYTES));
     }
     this.end = 0;
-    if (strings < 16) this.bytes[this.end++] = ARRAY_0 | strings;
-    else this.#header(strings < 65_536 ? ARRAY_16 : ARRAY_32, strings, strings < 65_536 ? 2 : 4);
+    if (strings < 16) this.bytes[this.end++] = FIXARRAY | strings;
+    else {this.#writeHeader(
+        strings < 65_536 ? ARRAY_16 : ARRAY_32,
+        strings,
+        strings < 65_536 ? 2 : 4,
+      );}
   }
 
   #allocate(bytes: number): void {
@@ -51,7 +55,7 @@ export class StreamEntryWriter {
     if (length < 256) {
       bytes[this.end++] = BIN_8;
       bytes[this.end++] = length;
-    } else this.#header(length < 65_536 ? BIN_16 : BIN_32, length, length < 65_536 ? 2 : 4);
+    } else this.#writeHeader(length < 65_536 ? BIN_16 : BIN_32, length, length < 65_536 ? 2 : 4);
     if (length > BYTE_LOOP_MAX) bytes.set(from.subarray(start, end), this.end);
     else for (let at = this.end; start < end; at++, start++) bytes[at] = from[start];
     this.end += length;
@@ -67,7 +71,7 @@ export class StreamEntryWriter {
   }
 
   /** Writes a type byte, followed by a big-endian number of `size` bytes. */
-  #header(typeByte: number, number: number, size: number): void {
+  #writeHeader(typeByte: number, number: number, size: number): void {
     this.bytes[this.end++] = typeByte;
     for (let shift = size * 8 - 8; shift >= 0; shift -= 8) {
       this.bytes[this.end++] = number >>> shift;

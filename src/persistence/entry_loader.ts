@@ -54,7 +54,7 @@ import { createDecoders } from "./value_codecs.ts";
 const VALUE_BYTES_MAX = 512 * 1024 * 1024;
 
 const decoder = new TextDecoder();
-const IN_ORDER = Int32Array.from({ length: LOAD_GROUP }, (_, i) => i);
+const IDENTITY_INDEXES = Int32Array.from({ length: LOAD_GROUP }, (_, i) => i);
 
 export class EntryLoader implements RecordTarget {
   /** The number of effects applied. */
@@ -150,7 +150,7 @@ export class EntryLoader implements RecordTarget {
     if (count === 0) return null;
     this.#count = 0;
     this.#stamp = this.#newStamp();
-    if (count > 1) this.#prefetcher.prefetchRecords(hash, this.#slot, IN_ORDER, count);
+    if (count > 1) this.#prefetcher.prefetchRecords(hash, this.#slot, IDENTITY_INDEXES, count);
     const key = this.#key, value = this.#value;
     key.view = value.view = this.#view;
     value.bytes = this.#bytes;
@@ -185,7 +185,9 @@ export class EntryLoader implements RecordTarget {
       } else if (type !== VALUE_STRING && type !== VALUE_JSON) {
         return `value of unknown type ${type}`;
       }
-      if (keyBytes > KEY_BYTES_BOUND) return this.#flushBatch() ?? this.#putRenamed(reader);
+      if (keyBytes > KEY_BYTES_BOUND) {
+        return this.#flushBatch() ?? this.#putWithShortenedKey(reader);
+      }
       const i = this.#count++;
       this.#hash[i] = this.#store.hash(
         this.#view,
@@ -225,7 +227,7 @@ export class EntryLoader implements RecordTarget {
    * Stores a string under a shortened key. It cannot be batched, because a batch needs its keys in
    * the frame's buffer.
    */
-  #putRenamed(reader: EffectReader): string | null {
+  #putWithShortenedKey(reader: EffectReader): string | null {
     const { kind, type, expiresAtMs, valueStart: start, valueEnd: end } = reader;
     const value = { bytes: this.#bytes, view: this.#view, start, end };
     const softEndsAtMs = kind === PUT_SOFT ? reader.softEndsAtMs : 0;

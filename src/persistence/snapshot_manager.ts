@@ -71,7 +71,7 @@ export class SnapshotManager {
     disk.rename(written.temporaryName, written.name);
     disk.syncDirectory();
     onDurable(written, sequence);
-    this.#dropCovered(sequence, written.name);
+    this.#deleteObsoleteFiles(sequence, written.name);
     return null;
   }
 
@@ -97,7 +97,7 @@ export class SnapshotManager {
   }
 
   /** Deletes older snapshots, and the segments whose successor starts at or before `sequence`. */
-  #dropCovered(sequence: number, snapshot: string): void {
+  #deleteObsoleteFiles(sequence: number, snapshot: string): void {
     const { disk } = this.#options, names = disk.list();
     const segments = names.filter((name) => sequenceOfName(name, "wal") !== null).sort();
     for (let i = 0; i + 1 < segments.length; i++) {

@@ -97,7 +97,7 @@ class SnapshotWriter {
   readonly #name: string;
   readonly #segmentId = randomId();
   readonly #writer = new EffectWriter(0, mappedBytes(2 * SNAPSHOT_FRAME_BYTES));
-  #at = FILE_HEADER_BYTES;
+  #fileOffset = FILE_HEADER_BYTES;
   #records = 0;
   #entries = 0;
   /** Blocks that were pinned under the lock, to be written after it is released. */
@@ -142,9 +142,9 @@ class SnapshotWriter {
       for (const shard of store.shards) this.#scan(shard);
       this.#flush();
       const end = new Uint8Array(FRAME_HEADER_BYTES);
-      writeFrameHeader(end, this.#frame(0, this.#records, FRAME_SNAPSHOT_END), []);
-      this.#file.write(end, this.#at);
-      this.#at += end.length;
+      writeFrameHeader(end, this.#frameHeader(0, this.#records, FRAME_SNAPSHOT_END), []);
+      this.#file.write(end, this.#fileOffset);
+      this.#fileOffset += end.length;
       if (this.#options.isScratch !== true) this.#file.sync();
     } finally {
       writer.bytes.buffer.transfer(0);
@@ -155,7 +155,7 @@ class SnapshotWriter {
       temporaryName: `${this.#name}.tmp`,
       name: this.#name,
       entries: this.#entries,
-      bytes: this.#at,
+      bytes: this.#fileOffset,
     };
   }
 
@@ -345,9 +345,9 @@ class SnapshotWriter {
     writer.view.setInt32(FRAME_HEADER_BYTES + 4, recordSecondWord(bytes), true);
     while ((writer.length & 7) !== 0) writer.bytes[writer.length++] = NIL;
     const payload = writer.bytes.subarray(FRAME_HEADER_BYTES, writer.length);
-    writeFrameHeader(writer.bytes, this.#frame(1, 0, FRAME_RECORDS), [payload]);
-    this.#file.write(writer.bytes.subarray(0, writer.length), this.#at);
-    this.#at += writer.length;
+    writeFrameHeader(writer.bytes, this.#frameHeader(1, 0, FRAME_RECORDS), [payload]);
+    this.#file.write(writer.bytes.subarray(0, writer.length), this.#fileOffset);
+    this.#fileOffset += writer.length;
     this.#records++;
     this.#begin();
   }
@@ -393,10 +393,10 @@ class SnapshotWriter {
       view.setInt32(4, recordSecondWord(bytes), true);
       pieces.push(new Uint8Array(-bytes & 7).fill(NIL));
       const header = new Uint8Array(FRAME_HEADER_BYTES);
-      writeFrameHeader(header, this.#frame(1, 0, FRAME_RECORDS), pieces);
+      writeFrameHeader(header, this.#frameHeader(1, 0, FRAME_RECORDS), pieces);
       for (const piece of [header, ...pieces]) {
-        if (piece.length > 0) this.#file.write(piece, this.#at);
-        this.#at += piece.length;
+        if (piece.length > 0) this.#file.write(piece, this.#fileOffset);
+        this.#fileOffset += piece.length;
       }
       this.#records++;
       this.#blocks.pop();
@@ -404,7 +404,7 @@ class SnapshotWriter {
     }
   }
 
-  #frame(records: number, firstSequence: number, kind: number) {
+  #frameHeader(records: number, firstSequence: number, kind: number) {
     return { records, firstSequence, syncedSequence: 0, segmentId: this.#segmentId, kind };
   }
 }

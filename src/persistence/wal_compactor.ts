@@ -93,7 +93,7 @@ export class WalCompactor {
     });
     ring.setNumber("snapshotOk", 1);
     this.#removeIncomplete();
-    this.#measure();
+    this.#measureFiles();
     // Creating the space manager sets the WAL's limit immediately, from the sizes just measured.
     const usedBytes = () => store.uncompressedBytes();
     this.#space = new SpaceManager({ disk, ring, space: space, usedBytes, nowMs });
@@ -117,7 +117,7 @@ export class WalCompactor {
     if (ring.state !== LOG_WORKING) {
       if (ring.number("isReopened") === 0 || isPausing) return;
       if (this.#snapshot() === null) ring.request(REQUEST_RESUME);
-      else this.#pause();
+      else this.#pauseSnapshots();
       return;
     }
     this.#prefill();
@@ -126,7 +126,7 @@ export class WalCompactor {
     // Check the disk even during a pause, because commands may be waiting for space.
     const isDiskShort = this.#space.check();
     if (!isPausing && (isDiskShort || this.#isWalTooLarge() || this.#wasClockSetBack())) {
-      if (this.#snapshot() !== null) this.#pause();
+      if (this.#snapshot() !== null) this.#pauseSnapshots();
     }
   }
 
@@ -145,7 +145,7 @@ export class WalCompactor {
     }
     ring.setNumber("snapshotRunningSinceMs", clock.nowMs());
     this.#startedAtMs = nowMs();
-    this.#measure();
+    this.#measureFiles();
     this.#space.begin();
     try {
       const reason = this.#snapshots.snapshot(failures);
@@ -156,18 +156,18 @@ export class WalCompactor {
       const why = (error as Error).message;
       if (ring.number("snapshots") === count) return this.#reportFailure(why);
       // The snapshot is durable, so it counts as a success. Only the cleanup has failed.
-      this.#pause();
+      this.#pauseSnapshots();
       this.#options.log("error", `cannot remove obsolete files after a snapshot: ${why}`);
       return null;
     } finally {
       ring.setNumber("snapshotRunningSinceMs", 0);
-      this.#measure();
+      this.#measureFiles();
       this.#space.end(ring.number("snapshots") !== count);
     }
   }
 
   /** Suspends automatic snapshots for a while. */
-  #pause(): void {
+  #pauseSnapshots(): void {
     const nowMs = this.#options.nowMs(), tookMs = nowMs - this.#startedAtMs;
     this.#retryAfterMs = nowMs + Math.max(RETRY_PAUSE_MS, tookMs * RETRY_PAUSE_FACTOR);
   }
@@ -204,7 +204,7 @@ export class WalCompactor {
     }
   }
 
-  #measure(): void {
+  #measureFiles(): void {
     try {
       this.#options.ring.setNumber("sizeBytes", this.#snapshots.measureBytes());
     } catch {

@@ -476,7 +476,7 @@ function addExpiryField(shard: Shard, ref: number): number {
 function writeExpiry(shard: Shard, ref: number, expiresAtMs: number): void {
   const before = shard.f64[ref + 1];
   if ((before !== 0) !== (expiresAtMs !== 0)) {
-    countKey(shard, ref, 0, expiresAtMs !== 0 ? 1 : -1);
+    adjustKeyCounts(shard, ref, 0, expiresAtMs !== 0 ? 1 : -1);
   }
   shard.f64[ref + 1] = expiresAtMs;
   if (expiresAtMs !== 0) noteExpiry(shard, shard.buckets[shard.slot], expiresAtMs);
@@ -546,7 +546,7 @@ export function moveRecords(shard: Shard, k0: number, k1: number, movesMax: numb
 
 /** Deletes the key at index `slot`, whose record is `ref`. */
 export function removeAt(shard: Shard, slot: number, ref: number): void {
-  countKey(shard, ref, -1, expiresAtMsOf(shard, ref) !== 0 ? -1 : 0);
+  adjustKeyCounts(shard, ref, -1, expiresAtMsOf(shard, ref) !== 0 ? -1 : 0);
   removeEntry(shard, slot);
   freeRecord(shard, ref);
 }
@@ -555,7 +555,7 @@ export function removeAt(shard: Shard, slot: number, ref: number): void {
  * Adds `keys` to the key count of the record's database, and `expiring` to its count of keys with a
  * TTL.
  */
-function countKey(shard: Shard, ref: number, keys: number, expiring: number): void {
+function adjustKeyCounts(shard: Shard, ref: number, keys: number, expiring: number): void {
   const words = shard.words, database = databaseOf(shard, ref);
   words[L.DB_ENTRIES + database] += keys;
   if (expiring !== 0) words[L.DB_EXPIRING + database] += expiring;
@@ -573,7 +573,7 @@ function linkRecord(
 ): void {
   const words = shard.words, expiresAtMs = expiresAtMsOf(shard, created);
   if (old === 0) {
-    countKey(shard, created, 1, expiresAtMs !== 0 ? 1 : 0);
+    adjustKeyCounts(shard, created, 1, expiresAtMs !== 0 ? 1 : 0);
     setDatabaseBit(shard, key.hash >>> shard.addressShift, key.database);
     insertEntry(shard, key.hash, created, stamp);
     if (expiresAtMs !== 0) noteExpiry(shard, key.hash, expiresAtMs);
@@ -583,7 +583,7 @@ function linkRecord(
     return;
   }
   if ((expiresAtMsOf(shard, old) !== 0) !== (expiresAtMs !== 0)) {
-    countKey(shard, created, 0, expiresAtMs !== 0 ? 1 : -1);
+    adjustKeyCounts(shard, created, 0, expiresAtMs !== 0 ? 1 : -1);
   }
   shard.buckets[shard.slot + L.BUCKET_REFS] = created;
   noteAccess(shard, shard.slot, stamp);

@@ -190,7 +190,7 @@ export function randomKey(
 /** Picks one of the visited keys of a database uniformly, by reservoir sampling. */
 class KeyChoice {
   key: Uint8Array<ArrayBuffer> | null = null;
-  #seen = 0;
+  #seenCount = 0;
 
   constructor(readonly database: number, readonly nowMs: number, readonly slots: SlotMask) {}
 
@@ -198,7 +198,7 @@ class KeyChoice {
     if (record.databaseOf(shard, ref) !== this.database || !isInSlots(shard, ref, this.slots)) {
       return;
     }
-    if (record.isExpired(shard, ref, this.nowMs) || Math.random() * ++this.#seen >= 1) return;
+    if (record.isExpired(shard, ref, this.nowMs) || Math.random() * ++this.#seenCount >= 1) return;
     const start = record.keyStartOf(shard, ref);
     this.key = copyOfRange(shard.u8, start, start + record.keyBytesOf(shard, ref));
   };

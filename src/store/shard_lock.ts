@@ -46,11 +46,11 @@ export function unlockWrite(words: Int32Array): void {
 }
 
 /** The shards that this thread has read-locked. */
-const readLocked: Int32Array[] = [];
+const readLockedShards: Int32Array[] = [];
 
 /** Releases all of this thread's read locks, after an exception. */
 export function unlockAllReads(): void {
-  while (readLocked.length > 0) unlockRead(readLocked.at(-1)!);
+  while (readLockedShards.length > 0) unlockRead(readLockedShards.at(-1)!);
 }
 
 /** Takes the read lock, which excludes other lock holders but not lock-free readers. */
@@ -61,13 +61,13 @@ export function lockRead(words: Int32Array): void {
     (value & (WRITE_LOCKED | READ_LOCKED)) !== 0 ||
     Atomics.compareExchange(words, LOCK, value, value | READ_LOCKED) !== value
   ) acquire(words, READ_LOCKED);
-  readLocked.push(words);
+  readLockedShards.push(words);
 }
 
 export function unlockRead(words: Int32Array): void {
   if (heldShards.length > 0 && heldShards.includes(words)) return;
-  const last = readLocked.pop()!;
-  if (last !== words) readLocked[readLocked.indexOf(words)] = last;
+  const last = readLockedShards.pop()!;
+  if (last !== words) readLockedShards[readLockedShards.indexOf(words)] = last;
   Atomics.store(words, LOCK, words[LOCK] & ~READ_LOCKED);
   if (loadAcquire(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
 }

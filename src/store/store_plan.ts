@@ -54,19 +54,19 @@ const SHARDS_PER_FURTHER_WORKER = 8;
  * size classes from 1 to 8 KiB, so a small cache needs few shards. A cache of 64 MiB took 1.31
  * times the size of such values with 16 shards, and 1.10 times with 2.
  */
-const LIMIT_PER_SHARD = 2 ** 25;
+const SHARD_LIMIT_BYTES_MIN = 2 ** 25;
 /**
- * Like LIMIT_PER_SHARD, if there are several workers. It is lower, because workers contend for
- * locks if there are too few shards.
+ * Like SHARD_LIMIT_BYTES_MIN, if there are several workers. It is lower, because workers contend
+ * for locks if there are too few shards.
  */
-const LIMIT_PER_SHARD_SHARED = 2 ** 23;
+const CONTENDED_SHARD_LIMIT_BYTES_MIN = 2 ** 23;
 const BANK_BYTES_MAX = 2 ** 30;
 const BANK_BYTES_MIN = 2 ** 22;
 /**
  * The share of the memory limit that one bank serves. It is half a bank, so that the limit can be
  * doubled later.
  */
-const LIMIT_PER_BANK = 2 ** 29;
+const LIMIT_BYTES_PER_BANK = 2 ** 29;
 /**
  * The worst ratio of memory to file size when loading. The smallest keys take twice as much in
  * memory as on disk.
@@ -76,7 +76,7 @@ const LOADED_SIZE_FACTOR = 2;
  * The address space of all banks, as a multiple of the memory limit. Twice the limit is for keys,
  * so that the limit can be doubled later. The rest is for buffers of clients and the WAL.
  */
-const RESERVE_FACTOR = 3;
+const ADDRESS_SPACE_FACTOR = 3;
 /** The index of a shard covers twice the shard's share of the home banks. */
 const INDEX_SHARE_FACTOR = 2;
 /**
@@ -135,10 +135,14 @@ export function keyCapacity(sizing: StoreSizing): { plannedBytes: number; capaci
 function growablePlan(sizing: StoreSizing): StorePlan {
   const { maxmemoryBytes, loadBytes = 0 } = sizing, loadedBytes = loadBytes * LOADED_SIZE_FACTOR;
   const shardCount = sizing.shardCount ?? shardCountFor(sizing);
-  const banksWanted = Math.max(maxmemoryBytes / LIMIT_PER_BANK, loadedBytes / BANK_BYTES_MAX, 1);
+  const banksWanted = Math.max(
+    maxmemoryBytes / LIMIT_BYTES_PER_BANK,
+    loadedBytes / BANK_BYTES_MAX,
+    1,
+  );
   const homeCount = Math.min(shardCount, powerOfTwo(banksWanted));
   // Add space for the largest value while it is being received, and for its copy in the WAL.
-  const wanted = maxmemoryBytes * RESERVE_FACTOR + largestValueBytes(sizing) * 2;
+  const wanted = maxmemoryBytes * ADDRESS_SPACE_FACTOR + largestValueBytes(sizing) * 2;
   const bankBytes = bankBytesFor(Math.max(wanted, loadedBytes));
   const forLargeValues = Math.min(
     homeCount,
@@ -166,13 +170,13 @@ function shardCountFor({ maxmemoryBytes, loadBytes = 0, workerCount = 4 }: Store
   const forWorkers = Math.min(
     (workerCount - 1) * SHARDS_PER_FURTHER_WORKER,
     Math.max(BASE_SHARDS, workerCount * SHARDS_PER_WORKER),
-    maxmemoryBytes / LIMIT_PER_SHARD_SHARED,
+    maxmemoryBytes / CONTENDED_SHARD_LIMIT_BYTES_MIN,
   );
   const forData = Math.max(
-    maxmemoryBytes / LIMIT_PER_SHARD,
+    maxmemoryBytes / SHARD_LIMIT_BYTES_MIN,
     loadBytes * LOADED_SIZE_FACTOR / BANK_BYTES_MAX,
   );
-  const forBanks = Math.floor(maxmemoryBytes / LIMIT_PER_BANK) + 1;
+  const forBanks = Math.floor(maxmemoryBytes / LIMIT_BYTES_PER_BANK) + 1;
   return powerOfTwo(Math.max(forWorkers, Math.min(BASE_SHARDS, forData), forBanks));
 }
 

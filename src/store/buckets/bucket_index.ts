@@ -79,7 +79,7 @@ export function insertEntry(
   stamp: number,
 ): void {
   const slot = shard.slot !== 0 ? shard.slot : addOverflow(shard, shard.lastBucket);
-  place(shard, slot, hash, ref, stamp);
+  writeSlot(shard, slot, hash, ref, stamp);
   const words = shard.words;
   words[L.ENTRIES]++;
   if ((++words[L.ADDED] & words[L.ADDED_MASK]) === 0) noteAdded(shard, hash);
@@ -110,7 +110,7 @@ export function removeEntry(shard: Shard, slot: number): void {
   let end = last + L.BUCKET_SLOTS - 1;
   while (end > last && buckets[end + L.BUCKET_REFS] === 0) end--;
   if (end !== slot) {
-    place(shard, slot, buckets[end], buckets[end + L.BUCKET_REFS], shard.clocks[clockOf(end)]);
+    writeSlot(shard, slot, buckets[end], buckets[end + L.BUCKET_REFS], shard.clocks[clockOf(end)]);
   }
   buckets[end] = 0;
   buckets[end + L.BUCKET_REFS] = 0;
@@ -232,7 +232,7 @@ function reverseBits(value: number): number {
   return (value >>> 16) | (value << 16);
 }
 
-function place(shard: Shard, slot: number, hash: number, ref: number, clock: number): void {
+function writeSlot(shard: Shard, slot: number, hash: number, ref: number, clock: number): void {
   shard.buckets[slot] = hash;
   shard.buckets[slot + L.BUCKET_REFS] = ref;
   shard.clocks[clockOf(slot)] = clock;
@@ -304,7 +304,7 @@ function reinsertDrained(shard: Shard, count: number): void {
     let slot = base;
     while (slot < base + L.BUCKET_SLOTS && shard.buckets[slot + L.BUCKET_REFS] !== 0) slot++;
     if (slot === base + L.BUCKET_SLOTS) slot = addOverflow(shard, base);
-    place(shard, slot, movedHash[i], movedRef[i], movedClock[i]);
+    writeSlot(shard, slot, movedHash[i], movedRef[i], movedClock[i]);
   }
 }
 

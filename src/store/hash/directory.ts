@@ -38,7 +38,7 @@ export const REAP_EARLIEST = 7;
  */
 export const OUTSIDE = 9;
 export const ORDER_END = 10;
-const LEAVES = 11;
+const LEAVES_AT = 11;
 const LEAF_SHIFT = 6;
 const LEAF_REFS = 1 << LEAF_SHIFT;
 /**
@@ -57,7 +57,7 @@ export function headerOf(shard: Shard, ref: number): number {
 
 /** Returns the size of a directory with this many segments. */
 export function directoryBytes(segments: number): number {
-  return (LEAVES + Math.ceil(segments / LEAF_REFS)) * 4;
+  return (LEAVES_AT + Math.ceil(segments / LEAF_REFS)) * 4;
 }
 
 /** Initializes a record's directory with empty segments. Returns false if out of memory. */
@@ -87,7 +87,7 @@ export function segmentNumber(hash: number, segments: number): number {
  * word of the arena.
  */
 function segmentWord(shard: Shard, header: number, number: number): number {
-  const leaf = shard.i32[header + LEAVES + ((number >>> LEAF_SHIFT) & 4095)] & shard.unitMask;
+  const leaf = shard.i32[header + LEAVES_AT + ((number >>> LEAF_SHIFT) & 4095)] & shard.unitMask;
   return partBase(shard, leaf) + (number & (LEAF_REFS - 1));
 }
 
@@ -111,8 +111,8 @@ export function addLeaf(shard: Shard, header: number, ownerHash: number, number:
   if (ref === 0) return false;
   const base = partBase(shard, ref);
   shard.i32.fill(0, base, base + LEAF_REFS);
-  if (leaf > 0) setNextPart(shard, ref, shard.i32[header + LEAVES + leaf - 1]);
-  shard.i32[header + LEAVES + leaf] = ref;
+  if (leaf > 0) setNextPart(shard, ref, shard.i32[header + LEAVES_AT + leaf - 1]);
+  shard.i32[header + LEAVES_AT + leaf] = ref;
   shard.i32[header + UNITS] += slotUnits(shard, ref);
   return true;
 }
@@ -124,7 +124,7 @@ export function needsLeaf(number: number): boolean {
 
 /** Frees the leaf that started with segment `number`, after that segment was removed. */
 export function dropLeaf(shard: Shard, header: number, number: number): void {
-  const word = header + LEAVES + (number >>> LEAF_SHIFT), ref = shard.i32[word];
+  const word = header + LEAVES_AT + (number >>> LEAF_SHIFT), ref = shard.i32[word];
   shard.i32[header + UNITS] -= slotUnits(shard, ref);
   shard.i32[word] = 0;
   freeSlot(shard, ref);
@@ -204,7 +204,7 @@ export function dropSegments(shard: Shard, ref: number): void {
 
 /** Queues all leaves and their segments for lazy freeing. The record is freed next. */
 export function freeLeavesLazily(shard: Shard, ref: number): void {
-  const first = headerOf(shard, ref) + LEAVES, last = lastLeaf(shard, ref);
+  const first = headerOf(shard, ref) + LEAVES_AT, last = lastLeaf(shard, ref);
   // A set's parts have the same format as a hash's.
   freeChainLazily(shard, TYPE_HASH, shard.i32[first + last], shard.i32[first]);
 }
@@ -257,7 +257,8 @@ export function ownsPart(shard: Shard, ref: number, part: number, at: number): b
   const header = headerOf(shard, ref), number = partNumber(shard, at);
   const segments = shard.i32[header + SEGMENTS];
   if (number < 0) {
-    return (-1 - number) * LEAF_REFS < segments && shard.i32[header + LEAVES - 1 - number] === part;
+    return (-1 - number) * LEAF_REFS < segments &&
+      shard.i32[header + LEAVES_AT - 1 - number] === part;
   }
   if (number >= segments) return false;
   for (let each = firstPart(shard, header, number); each !== 0; each = nextPart(shard, each)) {
@@ -271,8 +272,8 @@ export function relinkPart(shard: Shard, ref: number, from: number, to: number):
   const header = headerOf(shard, ref), number = partNumber(shard, to);
   if (number >= 0) return replaceReference(shard, header, number, from, to);
   const leaf = -1 - number;
-  shard.i32[header + LEAVES + leaf] = to;
-  if (leaf < lastLeaf(shard, ref)) setNextPart(shard, shard.i32[header + LEAVES + leaf + 1], to);
+  shard.i32[header + LEAVES_AT + leaf] = to;
+  if (leaf < lastLeaf(shard, ref)) setNextPart(shard, shard.i32[header + LEAVES_AT + leaf + 1], to);
 }
 
 /** Replaces the reference to `old` in a segment's chain with `created`. */

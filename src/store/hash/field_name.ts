@@ -4,13 +4,13 @@ import type { Shard } from "../shard.ts";
 
 /** The bit positions of the name's tag and length in a slot. */
 const TAG_SHIFT = 12;
-const BYTES_SHIFT = 20;
+const NAME_LENGTH_SHIFT = 20;
 /** The name length in a slot that marks a long entry, whose real lengths are in its header. */
-const LONG_BYTES = 31;
-const LONG_BITS = LONG_BYTES << BYTES_SHIFT;
+const LONG_ENTRY_MARKER = 31;
+const LONG_BITS = LONG_ENTRY_MARKER << NAME_LENGTH_SHIFT;
 // Exported as copies, because an exported constant is loaded at each use, even in its own module.
-export const NAME_SHIFT = BYTES_SHIFT;
-export const LONG = LONG_BYTES;
+export const NAME_SHIFT = NAME_LENGTH_SHIFT;
+export const LONG = LONG_ENTRY_MARKER;
 
 /** A field name to look up. `view` must be readable for 3 bytes past `end`. */
 export class FieldName {
@@ -58,6 +58,8 @@ export class FieldName {
     }
     const tag = (mixed >>> 24) << TAG_SHIFT;
     this.longPattern = tag | LONG_BITS;
-    this.pattern = bytes < LONG_BYTES ? tag | (bytes << BYTES_SHIFT) : this.longPattern;
+    this.pattern = bytes < LONG_ENTRY_MARKER
+      ? tag | (bytes << NAME_LENGTH_SHIFT)
+      : this.longPattern;
   }
 }

@@ -16,7 +16,7 @@ import * as S from "./segment.ts";
  */
 export const ORDERED_FIELDS_MAX = 512;
 const ORDERED_WORDS_MAX = ORDERED_FIELDS_MAX * (S.entryWordsFor(64, 64, true) + 1);
-const LIST = D.directoryBytes(1) >>> 2;
+const ORDER_LIST_AT = D.directoryBytes(1) >>> 2;
 /** The maximum length of the order list. Any further space in a larger record stays unused. */
 const POSITIONS_MAX = 768;
 const TABLE_MASK = 2047;
@@ -36,7 +36,7 @@ export function fitsOrder(fields: number, words: number): boolean {
 
 /** Returns the size of a directory with space for the order of `fields` fields, and some more. */
 export function orderedDirectoryBytes(fields: number): number {
-  return (LIST + fields + (fields >>> 2) + 2) * 4;
+  return (ORDER_LIST_AT + fields + (fields >>> 2) + 2) * 4;
 }
 
 export function hasOrder(shard: Shard, header: number): boolean {
@@ -45,12 +45,13 @@ export function hasOrder(shard: Shard, header: number): boolean {
 
 /** Starts an empty order list, which marks the hash as ordered. */
 export function beginOrder(shard: Shard, header: number): void {
-  shard.i32[header + D.ORDER_END] = LIST;
+  shard.i32[header + D.ORDER_END] = ORDER_LIST_AT;
 }
 
 /** Returns whether the list is full, in a directory of `directoryBytes`. */
 export function isOrderFull(shard: Shard, header: number, directoryBytes: number): boolean {
-  return shard.i32[header + D.ORDER_END] >= Math.min(directoryBytes >>> 2, LIST + POSITIONS_MAX);
+  return shard.i32[header + D.ORDER_END] >=
+    Math.min(directoryBytes >>> 2, ORDER_LIST_AT + POSITIONS_MAX);
 }
 
 export function appendToOrder(shard: Shard, header: number, nameHash: number): void {
@@ -61,12 +62,12 @@ export function appendToOrder(shard: Shard, header: number, nameHash: number): v
 /** Copies the list into a directory that has space for it. */
 export function copyOrder(shard: Shard, from: number, target: Shard, to: number): void {
   const end = target.i32[to + D.ORDER_END] = shard.i32[from + D.ORDER_END];
-  target.i32.set(shard.i32.subarray(from + LIST, from + end), to + LIST);
+  target.i32.set(shard.i32.subarray(from + ORDER_LIST_AT, from + end), to + ORDER_LIST_AT);
 }
 
 /** Drops the positions of deleted fields. */
 export function compactOrder(shard: Shard, header: number, k0: number, k1: number): void {
-  if (shard.i32[header + D.ORDER_END] - LIST < shard.i32[header + D.FIELDS]) return;
+  if (shard.i32[header + D.ORDER_END] - ORDER_LIST_AT < shard.i32[header + D.FIELDS]) return;
   const count = listFields(shard, header, k0, k1, orderedFields);
   beginOrder(shard, header);
   for (let i = 0; i < count; i++) {
@@ -85,7 +86,9 @@ export function listFields(
   k1: number,
   into: Int32Array,
 ): number {
-  const { i32 } = shard, list = header + LIST, positions = i32[header + D.ORDER_END] - LIST;
+  const { i32 } = shard,
+    list = header + ORDER_LIST_AT,
+    positions = i32[header + D.ORDER_END] - ORDER_LIST_AT;
   table.fill(0);
   for (let at = 0; at < positions; at++) table[tableSlotOf(i32, list, i32[list + at])] = at + 1;
   orderedFields.fill(0, 0, positions * FIELD_NUMBERS);

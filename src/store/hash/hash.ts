@@ -45,7 +45,7 @@ const TO_SMALL_WORDS = 768;
 /**
  * The most segments that one change splits or merges. The largest inline values cause three splits.
  */
-const STEPS_PER_CHANGE = 4;
+const RESIZE_STEPS_MAX = 4;
 /** A segment shrinks when less than a quarter of it is used, unless it is small anyway. */
 const SHRINK_SHIFT = 2;
 const SHRINK_WORDS_MIN = 64;
@@ -206,7 +206,7 @@ export class Hash extends HashReader {
       }
     }
     if (expiresAtMs !== 0) this.#noteExpiry(expiresAtMs);
-    if (this.isInParts) this.#grow();
+    if (this.isInParts) this.#splitWhileCrowded();
     return exists ? 0 : 1;
   }
 
@@ -218,7 +218,7 @@ export class Hash extends HashReader {
       return this.set(view, start, end, NO_VALUE, view, 0, 0, 0);
     }
     if (!this.#createOrResizeEntry(false, 0, 0)) return -1;
-    if (this.isInParts) this.#grow();
+    if (this.isInParts) this.#splitWhileCrowded();
     return 1;
   }
 
@@ -309,7 +309,7 @@ export class Hash extends HashReader {
       else fillPieces(valueAt(shard, word), 0, value);
     }
     if (old !== 0 && !isInPlace) freeValue(shard, oldBytes, old);
-    this.#countOutside(
+    this.#addOutsideUnits(
       (isOutside ? valueUnits(lengthBytes) : 0) - (old !== 0 ? valueUnits(oldBytes) : 0),
     );
     return true;
@@ -320,7 +320,7 @@ export class Hash extends HashReader {
     return allocateValue(this.shard, this.#ownerHash, hash, lengthBytes);
   }
 
-  #countOutside(units: number): void {
+  #addOutsideUnits(units: number): void {
     if (this.isInParts) this.shard.i32[this.header + D.OUTSIDE] += units;
   }
 
@@ -401,7 +401,7 @@ export class Hash extends HashReader {
     i32[location.valueWord] = lengthBytes;
     i32[location.valueWord + 1] = value;
     if (expiresAtMs !== 0) this.#noteExpiry(expiresAtMs);
-    if (this.isInParts) this.#grow();
+    if (this.isInParts) this.#splitWhileCrowded();
     return 1;
   }
 
@@ -409,7 +409,7 @@ export class Hash extends HashReader {
   remove(view: DataView, start: number, end: number): boolean {
     if (!this.find(view, start, end)) return false;
     const { shard, location } = this, i32 = shard.i32;
-    if (location.isLong) this.#countOutside(-dropField(shard, location));
+    if (location.isLong) this.#addOutsideUnits(-dropField(shard, location));
     S.removeField(i32, this.base, this.capacity, this.index, location);
     if (this.isInParts) {
       i32[this.header + D.FIELDS]--;
@@ -510,7 +510,7 @@ export class Hash extends HashReader {
       return;
     }
     const header = this.header;
-    for (let steps = 0; steps < STEPS_PER_CHANGE && large.isSparse(shard, header); steps++) {
+    for (let steps = 0; steps < RESIZE_STEPS_MAX && large.isSparse(shard, header); steps++) {
       large.merge(shard, header, this.#ownerHash);
     }
     if (i32[header + D.FIELDS] < TO_SMALL_FIELDS && i32[header + D.WORDS] < TO_SMALL_WORDS) {
@@ -527,7 +527,7 @@ export class Hash extends HashReader {
       freeValue(shard, name.bytes, name.reference);
       return false;
     }
-    this.#countOutside(valueUnits(name.bytes));
+    this.#addOutsideUnits(valueUnits(name.bytes));
     return true;
   }
 
@@ -707,9 +707,9 @@ export class Hash extends HashReader {
   }
 
   /** Splits segments while they are too full on average. Stops if out of memory. */
-  #grow(): void {
+  #splitWhileCrowded(): void {
     const { shard } = this, i32 = shard.i32;
-    for (let steps = 0; steps < STEPS_PER_CHANGE && large.isCrowded(shard, this.header); steps++) {
+    for (let steps = 0; steps < RESIZE_STEPS_MAX && large.isCrowded(shard, this.header); steps++) {
       const isTooLong = !O.fitsOrder(0, i32[this.header + D.WORDS]);
       if (isTooLong && O.hasOrder(shard, this.header)) this.#dropOrder();
       const bytes = D.directoryBytes(i32[this.header + D.SEGMENTS] + 1);

@@ -18,7 +18,7 @@ import type { Shard } from "../shard.ts";
 import * as S from "./segment.ts";
 
 const location = new S.FieldLocation();
-const NONE: readonly number[] = [];
+const NO_WORDS: readonly number[] = [];
 
 /**
  * Returns the word index of each outside name and value in a segment. That word holds the length,
@@ -26,7 +26,7 @@ const NONE: readonly number[] = [];
  */
 function outsideWords(shard: Shard, base: number, capacity: number): readonly number[] {
   const { i32 } = shard;
-  if (!S.hasOutside(i32, base)) return NONE;
+  if (!S.hasOutside(i32, base)) return NO_WORDS;
   const words: number[] = [], count = Math.min(S.countOf(i32, base), capacity);
   for (let index = 0; index < count; index++) {
     S.readEntry(i32, base, capacity, index, location);

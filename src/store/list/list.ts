@@ -243,10 +243,10 @@ export class List extends ListLayout {
     P.refer(this.segment, at, lengthBytes, value);
     if (!isBlockLength(lengthBytes)) P.adoptValue(shard, this.tree.leaf, value);
     else if (this.#elementBlock !== null) linkBlock(this.#elementBlock);
-    this.#countOutside(valueUnits(lengthBytes));
+    this.#addOutsideUnits(valueUnits(lengthBytes));
   }
 
-  #countOutside(units: number): void {
+  #addOutsideUnits(units: number): void {
     if (units !== 0) this.shard.i32[P.headerOf(this.shard, this.ref) + P.OUTSIDE_UNITS] += units;
   }
 
@@ -264,7 +264,7 @@ export class List extends ListLayout {
       return false;
     }
     const index = this.index;
-    this.#countOutside(-P.freeOutside(shard, segment, index, index + 1));
+    this.#addOutsideUnits(-P.freeOutside(shard, segment, index, index + 1));
     const at = segment.replace(index, bytes, isOutside);
     if (isOutside) this.#linkOutside(at, lengthBytes, value);
     else {writeElement(
@@ -353,7 +353,7 @@ export class List extends ListLayout {
     const segment = this.segment, tree = this.tree;
     if (!segment.mayRemove(this.index, count) && !this.makeNumbered()) return false;
     const index = this.index;
-    this.#countOutside(-P.freeOutside(this.shard, segment, index, index + count));
+    this.#addOutsideUnits(-P.freeOutside(this.shard, segment, index, index + count));
     if (this.isLarge && count === segment.count) {
       tree.removeLeaf();
       return true;

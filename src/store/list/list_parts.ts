@@ -27,7 +27,7 @@ export const OUTSIDE_UNITS = T.TREE_WORDS;
 export const LARGE_WORDS = T.TREE_WORDS + 1;
 /** What a leaf stores for an outside element: its length and its reference. */
 export const OUTSIDE_BYTES = 8;
-const REFERENCE = 4;
+const REFERENCE_AT = 4;
 
 const segment = new ListSegment();
 const copyTarget = new ListSegment();
@@ -55,7 +55,7 @@ export function lengthAt(leafSegment: ListSegment, index: number): number {
 }
 
 export function referenceAt(leafSegment: ListSegment, index: number): number {
-  return leafSegment.view.getInt32(leafSegment.startOf(index) + REFERENCE, true);
+  return leafSegment.view.getInt32(leafSegment.startOf(index) + REFERENCE_AT, true);
 }
 
 /** Writes the length and reference of an outside element at byte offset `at` of a leaf. */
@@ -66,7 +66,7 @@ export function refer(
   value: number,
 ): void {
   leafSegment.view.setInt32(at, lengthBytes, true);
-  leafSegment.view.setInt32(at + REFERENCE, value, true);
+  leafSegment.view.setInt32(at + REFERENCE_AT, value, true);
 }
 
 /**
@@ -109,7 +109,7 @@ function referenceOffsetOf(shard: Shard, leaf: number, value: number): number {
   openLeaf(segment, shard, leaf);
   for (let index = 0; index < segment.count; index++) {
     if (!segment.isOutside(index) || referenceAt(segment, index) !== value) continue;
-    if (!isBlockLength(lengthAt(segment, index))) return segment.startOf(index) + REFERENCE;
+    if (!isBlockLength(lengthAt(segment, index))) return segment.startOf(index) + REFERENCE_AT;
   }
   return -1;
 }

@@ -27,9 +27,9 @@ export interface SegmentMemory {
 }
 
 export const HEADER_BYTES = 16;
-const FIRST = 2;
-const FLAGS = 4;
-const NUMBER = 8;
+const FIRST_SLOT_AT = 2;
+const FLAGS_AT = 4;
+const BASE_NUMBER_AT = 8;
 const BACKWARDS = 1;
 const NUMBERED = 2;
 const OUTSIDE = 4;
@@ -62,11 +62,11 @@ export class ListSegment {
     this.view = view;
     this.base = base;
     this.end = base + bytes;
-    const flags = this.#flags = view.getInt32(base + FLAGS, true);
+    const flags = this.#flags = view.getInt32(base + FLAGS_AT, true);
     const step = this.#entrySize = (flags & NUMBERED) === 0
       ? PLAIN_ENTRY_BYTES
       : NUMBERED_ENTRY_BYTES;
-    const first = view.getUint16(base + FIRST, true), count = view.getUint16(base, true);
+    const first = view.getUint16(base + FIRST_SLOT_AT, true), count = view.getUint16(base, true);
     const isValid = (first + count + 1) * step <= bytes - HEADER_BYTES;
     this.#first = isValid ? first : 0;
     this.count = isValid ? count : 0;
@@ -79,18 +79,18 @@ export class ListSegment {
     this.#flags = isFirst ? BACKWARDS : 0;
     this.#entrySize = PLAIN_ENTRY_BYTES;
     this.#storeCounts();
-    view.setInt32(base + FLAGS, this.#flags, true);
+    view.setInt32(base + FLAGS_AT, this.#flags, true);
     view.setUint16(this.#entry(0), 0, true);
   }
 
   #storeCounts(): void {
     this.view.setUint16(this.base, this.count, true);
-    this.view.setUint16(this.base + FIRST, this.#first, true);
+    this.view.setUint16(this.base + FIRST_SLOT_AT, this.#first, true);
   }
 
   #setFlags(flags: number): void {
     this.#flags = flags;
-    this.view.setInt32(this.base + FLAGS, flags, true);
+    this.view.setInt32(this.base + FLAGS_AT, flags, true);
   }
 
   // ---- reading ----------------------------------------------------------------------------------
@@ -143,7 +143,7 @@ export class ListSegment {
 
   #numberAt(slot: number): number {
     if (this.isNumbered) return this.view.getFloat64(this.#entry(slot) + 2, true);
-    const number = this.view.getFloat64(this.base + NUMBER, true);
+    const number = this.view.getFloat64(this.base + BASE_NUMBER_AT, true);
     return this.isBackwards ? number - slot : number + slot;
   }
 
@@ -232,7 +232,11 @@ export class ListSegment {
     if (isOutside && !this.hasOutside) this.#setFlags(this.#flags | OUTSIDE);
     if (count === 0) {
       const slot = this.#first;
-      view.setFloat64(this.base + NUMBER, this.isBackwards ? number + slot : number - slot, true);
+      view.setFloat64(
+        this.base + BASE_NUMBER_AT,
+        this.isBackwards ? number + slot : number - slot,
+        true,
+      );
     }
     let slot = this.isBackwards ? this.#first + count - index : this.#first + index, offset = 0;
     if (this.#isBeforeFirstSlot(index) && this.#first > 0 && this.#offsetOf(this.#first) >= bytes) {
@@ -257,7 +261,7 @@ export class ListSegment {
     u8.copyWithin(this.#entry(last + 1), this.#entry(last), this.#entry(slot) + step);
     this.#shiftOffsets(slot + 1, last + 1, bytes);
     // The elements moved by one slot, so adjust the base number to keep their numbers unchanged.
-    const at = this.base + NUMBER, change = this.isBackwards ? 1 : -1;
+    const at = this.base + BASE_NUMBER_AT, change = this.isBackwards ? 1 : -1;
     this.view.setFloat64(at, this.view.getFloat64(at, true) + change, true);
   }
 
@@ -361,7 +365,7 @@ export class ListSegment {
     }
     const number = count === 0 ? 0 : source.#numberAt(firstSlot);
     view.setFloat64(
-      to - HEADER_BYTES + NUMBER,
+      to - HEADER_BYTES + BASE_NUMBER_AT,
       this.isBackwards ? number + slots : number - slots,
       true,
     );
@@ -388,7 +392,7 @@ export class ListSegment {
     }
     const first = this.#first;
     const ofSlot0 = this.isBackwards ? number + first + count - 1 : number - first;
-    view.setFloat64(this.base + NUMBER, ofSlot0, true);
+    view.setFloat64(this.base + BASE_NUMBER_AT, ofSlot0, true);
   }
 }
 

@@ -21,12 +21,12 @@ const CLASS_OF_UNITS: Uint8Array = classTable(CLASS_UNITS);
  * than take a new page. A small shard cannot afford a half-empty page per size class: with 16
  * shards, a 64 MiB cache took 1.4 to 1.7 times the size of its values.
  */
-const FEW_PAGES = 512;
+const SMALL_SHARD_PAGES = 512;
 const NEARBY_SIZE_FACTOR = 1.25;
 /** Compaction starts when free slots exceed this fraction of the slab pages. */
 const FRAGMENTED_FRACTION = 1 / 8;
 /** Pages examined when choosing one to evacuate. Each costs a cache miss. */
-const SEARCH_PAGES = 64;
+const PAGES_SEARCHED_MAX = 64;
 const PAGES_RANKED_MAX = 1024;
 
 export function classOfUnits(units: number): number {
@@ -53,7 +53,7 @@ function takeSlot(shard: Shard, units: number, isForced: boolean): number {
   const words = shard.words, pages = shard.pages;
   let page = words[L.CLASS_HEADS + sizeClass] - 1;
   if (page < 0) {
-    if (words[L.SLAB_PAGES] < FEW_PAGES) {
+    if (words[L.SLAB_PAGES] < SMALL_SHARD_PAGES) {
       const nearby = allocateNearbySlot(shard, sizeClass);
       if (nearby !== 0) return nearby;
     }
@@ -211,13 +211,13 @@ export function evacuate(
 export function beginEvacuation(shard: Shard, fillMax = 0.8): boolean {
   const { words, pages } = shard, classCount = CLASS_UNITS.length;
   let best = -1, bestFill = fillMax, seen = 0, sizeClass = words[L.EVACUATE_SEARCH];
-  for (let i = 0; i < classCount && seen < SEARCH_PAGES; i++) {
+  for (let i = 0; i < classCount && seen < PAGES_SEARCHED_MAX; i++) {
     if (++sizeClass >= classCount) sizeClass = 0;
     const head = words[L.CLASS_HEADS + sizeClass], size = CLASS_UNITS[sizeClass];
     // Skip a class unless it has two pages with free slots: one to empty, and one to move into.
     if (head === 0 || pages[(head - 1) * L.PAGE_WORDS + L.PAGE_NEXT] === 0) continue;
     let last = 0;
-    for (let page = head; page !== 0 && seen < SEARCH_PAGES; seen++) {
+    for (let page = head; page !== 0 && seen < PAGES_SEARCHED_MAX; seen++) {
       const meta = (page - 1) * L.PAGE_WORDS;
       const fill = (pages[meta + L.PAGE_LIVE] * size) / L.PAGE_UNITS;
       if (fill < bestFill) best = page - 1, bestFill = fill;

@@ -26,13 +26,13 @@ export interface BankMemory {
 
 // Word offsets in a bank's part of `taken`. The bitmap starts in a separate cache line.
 /** The number of pages in use. */
-const USED = 0;
+const USED_PAGES_AT = 0;
 /** One above the highest page that was ever in use. */
-const HIGH_WATER = 1;
-/** The number of free pages below HIGH_WATER that were returned to the operating system. */
-const RELEASED = 2;
+const HIGH_WATER_AT = 1;
+/** The number of free pages below the high-water mark that were returned to the system. */
+const RELEASED_PAGES_AT = 2;
 const LINE_WORDS = 16;
-const BITS = LINE_WORDS;
+const BITMAP_AT = LINE_WORDS;
 /**
  * The fill level of a home bank above which blocks go to other banks. The rest is left for slots,
  * which cannot use another bank.
@@ -55,7 +55,7 @@ export function createBankMemory(
   // (ARENA_BASE_UNITS), so those at the end of that page would exceed the reference mask.
   const last = pageCount - 1, bits = new Int32Array(taken, L.ALIGN_BYTES);
   for (let bank = 0; bank < bankCount; bank++) {
-    bits[bank * words + BITS + (last >>> 5)] = 1 << (last & 31);
+    bits[bank * words + BITMAP_AT + (last >>> 5)] = 1 << (last & 31);
   }
   return {
     arenas: createSharedBytes(
@@ -73,7 +73,7 @@ export function createBankMemory(
 }
 
 function takenWords(pageCount: number): number {
-  return BITS + Math.ceil(pageCount / 32 / LINE_WORDS) * LINE_WORDS;
+  return BITMAP_AT + Math.ceil(pageCount / 32 / LINE_WORDS) * LINE_WORDS;
 }
 
 /** One thread's views of all banks. They are created once and shared by its shards. */
@@ -121,10 +121,10 @@ export class Banks {
   /** Allocates the lowest free page of a bank. Returns −1 if it is full. */
   take(bank: number): number {
     const taken = this.#taken, header = bank * this.#words;
-    const end = header + BITS + (1 << this.pageShift >>> 5);
+    const end = header + BITMAP_AT + (1 << this.pageShift >>> 5);
     // Plain loads find a candidate word: at most a few hundred, or 0.3 µs per 64 KiB page. The
     // atomic OR decides whether the page was really free.
-    for (let at = header + BITS; at < end; at++) {
+    for (let at = header + BITMAP_AT; at < end; at++) {
       for (let word = taken[at]; word !== -1;) {
         const bit = ~word & (word + 1), before = Atomics.or(taken, at, bit);
         if ((before & bit) === 0) return this.#countAllocation(bank, header, at, bit);
@@ -135,15 +135,15 @@ export class Banks {
   }
 
   #countAllocation(bank: number, header: number, at: number, bit: number): number {
-    const taken = this.#taken, page = ((at - header - BITS) << 5) + 31 - Math.clz32(bit);
-    Atomics.add(taken, header + USED, 1);
+    const taken = this.#taken, page = ((at - header - BITMAP_AT) << 5) + 31 - Math.clz32(bit);
+    Atomics.add(taken, header + USED_PAGES_AT, 1);
     const released = ((bank << this.pageShift) + page) * L.PAGE_WORDS + L.PAGE_RELEASED;
     if (this.pages[released] !== 0) {
       this.pages[released] = 0;
-      Atomics.sub(taken, header + RELEASED, 1);
+      Atomics.sub(taken, header + RELEASED_PAGES_AT, 1);
     }
-    for (let touched = taken[header + HIGH_WATER]; touched <= page;) {
-      const before = Atomics.compareExchange(taken, header + HIGH_WATER, touched, page + 1);
+    for (let touched = taken[header + HIGH_WATER_AT]; touched <= page;) {
+      const before = Atomics.compareExchange(taken, header + HIGH_WATER_AT, touched, page + 1);
       if (before === touched) break;
       touched = before;
     }
@@ -153,8 +153,8 @@ export class Banks {
   /** Frees a page. Its descriptor must already be cleared. */
   give(page: number): void {
     const header = (page >>> this.pageShift) * this.#words, pageInBank = page & this.pageMask;
-    Atomics.sub(this.#taken, header + USED, 1);
-    Atomics.and(this.#taken, header + BITS + (pageInBank >>> 5), ~(1 << (pageInBank & 31)));
+    Atomics.sub(this.#taken, header + USED_PAGES_AT, 1);
+    Atomics.and(this.#taken, header + BITMAP_AT + (pageInBank >>> 5), ~(1 << (pageInBank & 31)));
   }
 
   /**
@@ -167,7 +167,8 @@ export class Banks {
       pageInBank = page & this.pageMask,
       bit = 1 << (pageInBank & 31);
     if (pageInBank >= this.touchedOf(bank)) return false;
-    return (Atomics.or(this.#taken, bank * this.#words + BITS + (pageInBank >>> 5), bit) & bit) ===
+    return (Atomics.or(this.#taken, bank * this.#words + BITMAP_AT + (pageInBank >>> 5), bit) &
+      bit) ===
       0;
   }
 
@@ -175,9 +176,9 @@ export class Banks {
   freeReleased(page: number): void {
     const header = (page >>> this.pageShift) * this.#words, pageInBank = page & this.pageMask;
     const released = page * L.PAGE_WORDS + L.PAGE_RELEASED;
-    if (this.pages[released] === 0) Atomics.add(this.#taken, header + RELEASED, 1);
+    if (this.pages[released] === 0) Atomics.add(this.#taken, header + RELEASED_PAGES_AT, 1);
     this.pages[released] = 1;
-    Atomics.and(this.#taken, header + BITS + (pageInBank >>> 5), ~(1 << (pageInBank & 31)));
+    Atomics.and(this.#taken, header + BITMAP_AT + (pageInBank >>> 5), ~(1 << (pageInBank & 31)));
   }
 
   /** Returns the memory of consecutive pages of one bank. */
@@ -214,22 +215,22 @@ export class Banks {
 
   /** Returns the number of allocated pages. */
   usedOf(bank: number): number {
-    return this.#taken[bank * this.#words + USED];
+    return this.#taken[bank * this.#words + USED_PAGES_AT];
   }
 
   /** Returns the number of pages that have ever been allocated. */
   touchedOf(bank: number): number {
-    return this.#taken[bank * this.#words + HIGH_WATER];
+    return this.#taken[bank * this.#words + HIGH_WATER_AT];
   }
 
   /** Returns the number of resident pages, allocated or free. */
   residentOf(bank: number): number {
-    return this.touchedOf(bank) - this.#taken[bank * this.#words + RELEASED];
+    return this.touchedOf(bank) - this.#taken[bank * this.#words + RELEASED_PAGES_AT];
   }
 
   isTaken(page: number): boolean {
     const pageInBank = page & this.pageMask;
-    const at = (page >>> this.pageShift) * this.#words + BITS + (pageInBank >>> 5);
+    const at = (page >>> this.pageShift) * this.#words + BITMAP_AT + (pageInBank >>> 5);
     return (Atomics.load(this.#taken, at) & (1 << (pageInBank & 31))) !== 0;
   }
 }

@@ -26,8 +26,8 @@ import {
 } from "./outside_value.ts";
 
 export const STUB_WORDS = 3;
-const REFERENCE = 1;
-const HASH = 2;
+const REFERENCE_AT = 1;
+const HASH_AT = 2;
 
 // A local copy is compiled as a constant; an import is loaded at each use.
 const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
@@ -64,20 +64,20 @@ export function writeStub(
   hash: number,
 ): void {
   i32[stub] = nameBytes;
-  i32[stub + REFERENCE] = reference;
-  i32[stub + HASH] = hash;
+  i32[stub + REFERENCE_AT] = reference;
+  i32[stub + HASH_AT] = hash;
 }
 
 export function referenceOf(i32: Int32Array, stub: number): number {
-  return i32[stub + REFERENCE];
+  return i32[stub + REFERENCE_AT];
 }
 
 export function setReference(i32: Int32Array, stub: number, reference: number): void {
-  i32[stub + REFERENCE] = reference;
+  i32[stub + REFERENCE_AT] = reference;
 }
 
 export function stubHash(i32: Int32Array, stub: number): number {
-  return i32[stub + HASH];
+  return i32[stub + HASH_AT];
 }
 
 /** Frees the bytes of a stub that is about to be removed. Returns the 8-byte units they took. */

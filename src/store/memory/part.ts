@@ -12,9 +12,9 @@ import * as L from "../layout.ts";
 import { recordUnits, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 
-const OWNER = 0;
-const NUMBER = 1;
-const NEXT = 2;
+const OWNER_HASH_AT = 0;
+const NUMBER_AT = 1;
+const NEXT_AT = 2;
 const PART_HEADER_WORDS = 3;
 /** Bytes of a slot before the part's payload. */
 export const PART_HEADER_BYTES = L.RECORD_HEADER_BYTES + PART_HEADER_WORDS * 4;
@@ -45,9 +45,9 @@ export function allocatePart(
   const start = valueStartOf(shard, ref), slotEnd = (ref + slotUnits(shard, ref)) * 8;
   i32[ref * 2 + 1] = Math.min(slotEnd - start, L.INLINE_VALUE_BYTES_MAX);
   const at = start >>> 2;
-  i32[at + OWNER] = ownerHash;
-  i32[at + NUMBER] = number;
-  i32[at + NEXT] = 0;
+  i32[at + OWNER_HASH_AT] = ownerHash;
+  i32[at + NUMBER_AT] = number;
+  i32[at + NEXT_AT] = 0;
   return ref;
 }
 
@@ -78,21 +78,21 @@ export function partWords(shard: Shard, ref: number): number {
 
 /** Returns the next part, or 0. Safe without a lock. */
 export function nextPart(shard: Shard, ref: number): number {
-  return shard.i32[headerOf(ref) + NEXT] & shard.unitMask;
+  return shard.i32[headerOf(ref) + NEXT_AT] & shard.unitMask;
 }
 
 export function setNextPart(shard: Shard, ref: number, next: number): void {
-  shard.i32[headerOf(ref) + NEXT] = next;
+  shard.i32[headerOf(ref) + NEXT_AT] = next;
 }
 
 export function ownerHashOf(shard: Shard, ref: number): number {
-  return shard.i32[headerOf(ref) + OWNER];
+  return shard.i32[headerOf(ref) + OWNER_HASH_AT];
 }
 
 export function partNumber(shard: Shard, ref: number): number {
-  return shard.i32[headerOf(ref) + NUMBER];
+  return shard.i32[headerOf(ref) + NUMBER_AT];
 }
 
 export function setPartNumber(shard: Shard, ref: number, number: number): void {
-  shard.i32[headerOf(ref) + NUMBER] = number;
+  shard.i32[headerOf(ref) + NUMBER_AT] = number;
 }

@@ -29,13 +29,13 @@ import { countUse } from "./frequency_sketch.ts";
 import type { Shard } from "../shard.ts";
 
 /** Marks a stamp whose accesses are counted in the sketch. */
-const COUNTED = 1 << 31;
+const FLAG_COUNTED = 1 << 31;
 /** The stamp of an access that is not recorded. */
 export const NOT_NOTED = -1;
 const KIND_SHIFT = 16;
 const KIND_MASK = 3;
 const ENCODING_KIND_MASK = 0xff;
-const TICK_PAIRS = 0xfffe;
+const EVEN_TICK_MASK = 0xfffe;
 const CLOCK_MASK = 0xffff;
 /** A new key's initial counter, so that it is not evicted first. The same as in Redis. */
 const COUNT_START = 5;
@@ -90,10 +90,10 @@ export const UNPROTECTED = 1 << 16;
 
 /** Returns the stamp for accesses at `tick`. With `isCounted` they also update the sketch. */
 export function accessStamp(kind: number, tick: number, isCounted: boolean): number {
-  const bits = isCounted ? COUNTED | (kind << KIND_SHIFT) : kind << KIND_SHIFT;
+  const bits = isCounted ? FLAG_COUNTED | (kind << KIND_SHIFT) : kind << KIND_SHIFT;
   if (kind === BY_RECENCY) return bits | tick;
   if (kind === BY_FREQUENCY) return bits | periodBits(tick) | COUNT_START;
-  return bits | (tick & TICK_PAIRS);
+  return bits | (tick & EVEN_TICK_MASK);
 }
 
 function periodBits(tick: number): number {
@@ -136,7 +136,7 @@ function noteCounted(shard: Shard, slot: number, at: number, clock: number, stam
     // counts. Hot keys, whose counters are saturated anyway, then cost nothing extra.
     if (clock === updated) return;
     shard.clocks[at] = updated;
-  } else updateClock(shard, at, clock, stamp & ~COUNTED);
+  } else updateClock(shard, at, clock, stamp & ~FLAG_COUNTED);
   countUse(shard, shard.buckets[slot]);
 }
 
@@ -162,12 +162,13 @@ export function countAt(clock: number, stamp: number): number {
 }
 
 /**
- * Returns a clock's eviction score: the highest is evicted first. `stamp` must not be `COUNTED`.
+ * Returns a clock's eviction score: the highest is evicted first. `stamp` must not have
+ * FLAG_COUNTED.
  */
 export function staleness(clock: number, stamp: number): number {
   if (stamp <= CLOCK_MASK) return (stamp - clock) & CLOCK_MASK;
   if (kindOf(stamp) === BY_SEGMENT) {
-    return ((stamp - clock) & TICK_PAIRS) | ((clock & 1) === 0 ? UNPROTECTED : 0);
+    return ((stamp - clock) & EVEN_TICK_MASK) | ((clock & 1) === 0 ? UNPROTECTED : 0);
   }
   // Equal counters are ordered by the time of the last access.
   return ((COUNT_MAX - countAt(clock, stamp)) << 8) | periodsBetween(clock, stamp);
@@ -175,7 +176,7 @@ export function staleness(clock: number, stamp: number): number {
 
 /** Demotes the key at `slot` from the protected segment, as if it had just been added. */
 export function unprotect(shard: Shard, slot: number, stamp: number): void {
-  shard.clocks[clockOf(slot)] = stamp & TICK_PAIRS;
+  shard.clocks[clockOf(slot)] = stamp & EVEN_TICK_MASK;
 }
 
 /**
@@ -191,9 +192,9 @@ export function rejuvenated(clock: number, stamp: number): number {
     const count = Math.max(0, (clock & 0xff) - (PERIODS_SKIPPED >>> decayShift));
     return ((clock + (PERIODS_SKIPPED << 8)) & 0xff00) | count;
   }
-  const age = (stamp - clock) & TICK_PAIRS;
+  const age = (stamp - clock) & EVEN_TICK_MASK;
   if (age <= TICK_AGES[0] || age >= TICK_AGES[1]) return clock;
-  return ((stamp - TICK_AGES[0]) & TICK_PAIRS) | (clock & 1);
+  return ((stamp - TICK_AGES[0]) & EVEN_TICK_MASK) | (clock & 1);
 }
 
 function periodsBetween(clock: number, stamp: number): number {

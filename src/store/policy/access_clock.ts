@@ -4,12 +4,12 @@
 // ticks about 4,096 times per turnover, that is, while as many keys are added as exist. It also
 // ticks once a second, so that idle times are known. Each key stores 16 bits of it, and a table
 // maps each tick to the second in which it began.
-const TICK = 0;
-const SECOND = 1;
+const TICK_AT = 0;
+const SECOND_AT = 1;
 /** Keys added since the last tick. It has its own cache line, because every shard writes it. */
-const ADDED = 16;
-const TABLE = 32;
-const TICKS = 65_536;
+const ADDED_COUNT_AT = 16;
+const TABLE_AT = 32;
+const TICK_RANGE = 65_536;
 /** The clock ticks 2^TURNOVER_SHIFT times while as many keys are added as exist. */
 const TURNOVER_SHIFT = 12;
 /**
@@ -22,8 +22,8 @@ export const ADDED_PER_REPORT = 16;
 
 /** `tickStart` lets tests choose the first tick. */
 export function createAccessClockMemory(tickStart = 0): SharedArrayBuffer {
-  const memory = new SharedArrayBuffer((TABLE + TICKS) * 4);
-  new Int32Array(memory)[TICK] = tickStart;
+  const memory = new SharedArrayBuffer((TABLE_AT + TICK_RANGE) * 4);
+  new Int32Array(memory)[TICK_AT] = tickStart;
   return memory;
 }
 
@@ -37,22 +37,22 @@ export class AccessClock {
   /** Returns the current tick, 0 to 65,535. A plain load, called once per batch. */
   at(nowMs: number): number {
     const second = Math.floor(nowMs / 1000) | 0;
-    if (this.#words[SECOND] !== second) this.#advanceToSecond(second);
-    return this.#words[TICK] & (TICKS - 1);
+    if (this.#words[SECOND_AT] !== second) this.#advanceToSecond(second);
+    return this.#words[TICK_AT] & (TICK_RANGE - 1);
   }
 
   /** The current tick, without checking for a new second. */
   get tick(): number {
-    return this.#words[TICK] & (TICKS - 1);
+    return this.#words[TICK_AT] & (TICK_RANGE - 1);
   }
 
   /** Counts ADDED_PER_REPORT new keys of a shard. `entries` estimates the keys of all shards. */
   noteAdded(entries: number): void {
     const words = this.#words;
-    const added = Atomics.add(words, ADDED, ADDED_PER_REPORT) + ADDED_PER_REPORT;
+    const added = Atomics.add(words, ADDED_COUNT_AT, ADDED_PER_REPORT) + ADDED_PER_REPORT;
     if (added < entries >>> TURNOVER_SHIFT) return;
-    Atomics.store(words, ADDED, 0);
-    this.#tick();
+    Atomics.store(words, ADDED_COUNT_AT, 0);
+    this.#advanceTick();
   }
 
   /**
@@ -61,12 +61,12 @@ export class AccessClock {
    */
   noteEvicted(evicted: number, entries: number): void {
     const ticks = Math.min(TICKS_PER_PASS_MAX, (evicted << TURNOVER_SHIFT) / entries);
-    for (let i = 0; i < ticks; i++) this.#tick();
+    for (let i = 0; i < ticks; i++) this.#advanceTick();
   }
 
   /** Returns the seconds since `tick` began, at least 0. */
   idleS(tick: number, nowMs: number): number {
-    const began = this.#words[TABLE + (tick & (TICKS - 1))];
+    const began = this.#words[TABLE_AT + (tick & (TICK_RANGE - 1))];
     return Math.max(0, (Math.floor(nowMs / 1000) | 0) - began);
   }
 
@@ -74,29 +74,29 @@ export class AccessClock {
   tickBefore(idleS: number, nowMs: number): number {
     const now = this.tick;
     let ago = 0;
-    for (let step = TICKS / 4; step >= 1; step /= 2) {
+    for (let step = TICK_RANGE / 4; step >= 1; step /= 2) {
       if (this.idleS(now - ago - step, nowMs) <= idleS) ago += step;
     }
-    return (now - ago) & (TICKS - 1);
+    return (now - ago) & (TICK_RANGE - 1);
   }
 
   #advanceToSecond(second: number): void {
-    const words = this.#words, before = words[SECOND];
+    const words = this.#words, before = words[SECOND_AT];
     // Only one of the threads that see a new second advances the clock.
-    if (Atomics.compareExchange(words, SECOND, before, second) !== before) return;
+    if (Atomics.compareExchange(words, SECOND_AT, before, second) !== before) return;
     if (before === 0) {
       // Backfill one tick per second, because RESTORE may set a long idle time.
-      for (let ago = 0; ago < TICKS / 2; ago++) {
-        words[TABLE + ((words[TICK] - ago) & (TICKS - 1))] = second - ago;
+      for (let ago = 0; ago < TICK_RANGE / 2; ago++) {
+        words[TABLE_AT + ((words[TICK_AT] - ago) & (TICK_RANGE - 1))] = second - ago;
       }
     }
-    this.#tick();
+    this.#advanceTick();
   }
 
-  #tick(): void {
-    const words = this.#words, tick = (Atomics.load(words, TICK) + 1) & (TICKS - 1);
+  #advanceTick(): void {
+    const words = this.#words, tick = (Atomics.load(words, TICK_AT) + 1) & (TICK_RANGE - 1);
     // Store the time before publishing the tick, so that no reader sees the previous lap's time.
-    words[TABLE + tick] = words[SECOND];
-    Atomics.add(words, TICK, 1);
+    words[TABLE_AT + tick] = words[SECOND_AT];
+    Atomics.add(words, TICK_AT, 1);
   }
 }

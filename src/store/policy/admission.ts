@@ -30,7 +30,7 @@ import type { Choice } from "./victim_choice.ts";
  * The most keys that one `contest()` takes from the window. It needs more than one if a key has
  * been deleted or cannot be evicted.
  */
-const CANDIDATES_TRIED = 16;
+const CANDIDATES_TRIED_MAX = 16;
 
 /** Whether the admission filter is on for the shard. `contest()` may be called only then. */
 export function isAdmitting(shard: Shard): boolean {
@@ -70,7 +70,7 @@ export function contest(
   const onlyExpiring = isVolatile(policy);
   const { buckets } = shard, entries = shard.words[L.ENTRIES];
   if (isExpired(shard, buckets[victim + L.BUCKET_REFS], nowMs)) return victim;
-  for (let tries = 0; tries < CANDIDATES_TRIED && isWindowFull(shard, entries); tries++) {
+  for (let tries = 0; tries < CANDIDATES_TRIED_MAX && isWindowFull(shard, entries); tries++) {
     const hash = leaveWindow(shard);
     countUse(shard, hash);
     const slot = slotOfHash(shard, hash);

@@ -13,7 +13,7 @@ import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 import { CLOCK_ENCODING, WALK_BUCKET, WALK_TICK } from "./eviction_state.ts";
 
-const TICKS = 65_536;
+const TICK_RANGE = 65_536;
 /** The ticks in which the scan covers a whole shard once. */
 const ROUND_TICKS = 8192;
 /**
@@ -31,7 +31,7 @@ export function rejuvenateClocks(shard: Shard, state: Int32Array, tick: number):
   const count = shard.words[L.BUCKETS], stamp = accessStamp(kind, tick, false);
   const round = kind === BY_FREQUENCY ? ROUND_TICKS_BY_FREQUENCY : ROUND_TICKS;
   // More than one round is never needed.
-  const passed = Math.min(round, (tick - state[WALK_TICK]) & (TICKS - 1));
+  const passed = Math.min(round, (tick - state[WALK_TICK]) & (TICK_RANGE - 1));
   const due = Math.min(BUCKETS_MAX, Math.floor(passed * count / round));
   if (due === 0) return;
   let bucket = state[WALK_BUCKET];

@@ -27,14 +27,14 @@ import type { ExemptionTest } from "./sieve_hand.ts";
  */
 const SAMPLE_CANDIDATES_MAX = 2048, SAMPLE_CANDIDATES_MIN = 64, SAMPLE_KEYS = 65_536;
 const OTHERS_SAMPLED_MAX = 256;
-const DUE_PART = 1 / 4;
+const DUE_FRACTION = 1 / 4;
 /** Buckets sampled per lock acquisition: about 300 keys, or 20 µs. */
-const CHAINS_PER_HOLD = 64;
+const CHAINS_PER_LOCK = 64;
 /**
  * While candidates and free memory make up at least this fraction of `maxmemory`, only candidates
  * are evicted.
  */
-const CANDIDATES_PART_MIN = 1 / 4;
+const CANDIDATES_FRACTION_MIN = 1 / 4;
 
 export interface DiskCandidate {
   readonly shard: Shard;
@@ -134,16 +134,16 @@ export class CandidateSampler {
       const wanted = keys < SAMPLE_KEYS ? SAMPLE_CANDIDATES_MAX : SAMPLE_CANDIDATES_MIN;
       if (candidates.length >= wanted) break;
       shard = shards[this.#shardNumber];
-      left -= this.#visitChains(shard, Math.min(left, CHAINS_PER_HOLD), visit);
+      left -= this.#visitChains(shard, Math.min(left, CHAINS_PER_LOCK), visit);
     }
 
     const { limitBytes, usedBytes } = shards[0].account;
     const estimatedBytes = candidateBytes * sum(L.ENTRIES) / Math.max(1, keys);
     const isCrowded = others.length > 0 &&
-      estimatedBytes + Math.max(0, limitBytes - usedBytes) < limitBytes * CANDIDATES_PART_MIN;
+      estimatedBytes + Math.max(0, limitBytes - usedBytes) < limitBytes * CANDIDATES_FRACTION_MIN;
     const stalenessMin = isCrowded ? others.sort((a, b) => a - b)[others.length >>> 1] : 0;
     const due = candidates.sort((a, b) => a.staleness - b.staleness)
-      .slice(-Math.ceil(candidates.length * DUE_PART))
+      .slice(-Math.ceil(candidates.length * DUE_FRACTION))
       .filter((each) => each.staleness >= stalenessMin);
     return { due, isCrowded };
   }

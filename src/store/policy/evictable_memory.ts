@@ -17,7 +17,7 @@ import { candidateCount, needsRecount, visitBucket } from "./protected_keys.ts";
  * A cached sum stays valid for this many times the duration of its scan, which limits the scans to
  * 1 % of a thread's time.
  */
-const LIFETIME_PER_SCAN = 100;
+const CACHE_LIFETIME_FACTOR = 100;
 /**
  * A cached sum is dropped earlier if the number of evictable keys, or the used memory, grows by
  * this factor.
@@ -75,7 +75,8 @@ export class EvictableMemory {
     ) return false;
     const startMs = performance.now(), sum = this.#sum(missingBytes, policy, new Set(kept));
     if (sum === null) return true;
-    const nowMs = performance.now(), validUntilMs = nowMs + (nowMs - startMs) * LIFETIME_PER_SCAN;
+    const nowMs = performance.now(),
+      validUntilMs = nowMs + (nowMs - startMs) * CACHE_LIFETIME_FACTOR;
     const { usedBytes } = account;
     this.#shortfall = { basis, candidates, usedBytes, validUntilMs, kept: kept.join(), ...sum };
     this.fullScans++;

@@ -20,9 +20,9 @@ export const WALK_TICK = 15;
 export const POOL_HAND = 16;
 export const VICTIM_TICK = 17;
 const SHARD_WORDS = SIEVE_WORDS;
-const EVICTED = 0;
-const REJECTED = 5;
-const ADMITTED = 6;
+const EVICTED_COUNT_AT = 0;
+const REJECTED_COUNT_AT = 5;
+const ADMITTED_COUNT_AT = 6;
 
 export function createEvictionMemory(shardCount: number): SharedArrayBuffer {
   return new SharedArrayBuffer(shardCount * SHARD_WORDS * 4);
@@ -35,30 +35,30 @@ export class EvictionState {
   constructor(memory: SharedArrayBuffer, shardNumber: number) {
     const at = shardNumber * SHARD_WORDS * 4;
     this.words = new Int32Array(memory, at, SHARD_WORDS);
-    this.#counts = new Float64Array(memory, at, ADMITTED + 1);
+    this.#counts = new Float64Array(memory, at, ADMITTED_COUNT_AT + 1);
   }
 
   get evicted(): number {
-    return this.#counts[EVICTED];
+    return this.#counts[EVICTED_COUNT_AT];
   }
 
   noteEvicted(): void {
-    this.#counts[EVICTED]++;
+    this.#counts[EVICTED_COUNT_AT]++;
   }
 
   get rejected(): number {
-    return this.#counts[REJECTED];
+    return this.#counts[REJECTED_COUNT_AT];
   }
 
   noteRejected(): void {
-    this.#counts[REJECTED]++;
+    this.#counts[REJECTED_COUNT_AT]++;
   }
 
   get admitted(): number {
-    return this.#counts[ADMITTED];
+    return this.#counts[ADMITTED_COUNT_AT];
   }
 
   noteAdmitted(): void {
-    this.#counts[ADMITTED]++;
+    this.#counts[ADMITTED_COUNT_AT]++;
   }
 }

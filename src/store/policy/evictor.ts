@@ -85,8 +85,10 @@ const MOVES_PER_LOCK = 1024;
  * After a write has failed this often, the keys of the emptiest page are evicted, regardless of the
  * policy's order.
  */
-const TRIES_BEFORE_PAGE = 6;
-/** `emptiestPage()` compares this many of the emptiest pages, and as many of the oldest pages. */
+const TRIES_BEFORE_EMPTYING_PAGE = 6;
+/**
+ * `choosePageToEmpty()` compares this many of the emptiest pages, and as many of the oldest pages.
+ */
 const PAGES_RANKED = 16;
 /** The minimum number of rounds over all shards in `reclaim()`. Larger requests get more rounds. */
 const ROUNDS_MIN = 8;
@@ -100,7 +102,7 @@ const LOCK_TRIES_MAX = 1000;
 const LOW_WATER_SHIFT = 7;
 const HIGH_WATER_SHIFT = 6;
 /** Slices of the sketch aged per lock acquisition: about 50 µs. */
-const SLICES_PER_LOCK = 8;
+const SKETCH_SLICES_PER_LOCK = 8;
 /** Lock acquisitions per shard in one background step. */
 const LOCKS_PER_STEP = 8;
 /**
@@ -226,7 +228,7 @@ export class Evictor {
   }
 
   /** Whether the policy or a cache rule forbids evicting some keys. */
-  get #isRestricted(): boolean {
+  get #hasUnevictableKeys(): boolean {
     return this.#choice.isExempt !== null || isVolatile(this.#choice.policy);
   }
 
@@ -282,7 +284,7 @@ export class Evictor {
     const victims = tries === 0 ? this.#batchSize(shard, VICTIMS_PER_WRITE) : VICTIMS_PER_TRY;
     let removed = this.evict(shard, victims, FREED_PER_LOCK_UNITS);
     if (this.isStarved) return false;
-    if (tries >= TRIES_BEFORE_PAGE) removed += this.#emptyPage(shard);
+    if (tries >= TRIES_BEFORE_EMPTYING_PAGE) removed += this.#emptyPage(shard);
     else if (tries > 0) removed += this.#compact(shard, MOVES_PER_WRITE);
     return removed > 0;
   }
@@ -386,7 +388,7 @@ export class Evictor {
     const hasRoom = () => isReserved ? account.reserve(units) : account.hasRoom(units);
     // Keys that cannot be evicted may be on every page, so that no page ever becomes free. Limit
     // the evictions in that case, and let the write try the slots that were freed.
-    const victimsMax = this.#isRestricted ? pages * VICTIMS_PER_WRITE : Infinity;
+    const victimsMax = this.#hasUnevictableKeys ? pages * VICTIMS_PER_WRITE : Infinity;
     let isFreed = false;
     for (let round = 0; round < ROUNDS_MIN + pages; round++) {
       if (this.#evictAcrossShards(hasRoom, victimsMax, isInTransaction)) isFreed = true;
@@ -516,7 +518,7 @@ export class Evictor {
       }
       // A round without evictions does not prove that no victim is left, because sampling may have
       // seen only empty buckets. Give up only if there are no candidates, or some keys are exempt.
-      const isExhausted = candidates === 0 || this.#isRestricted;
+      const isExhausted = candidates === 0 || this.#hasUnevictableKeys;
       if (removed === before && !this.isStarved && isExhausted) break;
     }
     return removed > 0;
@@ -654,7 +656,11 @@ export class Evictor {
     if (!isChanged && !(this.#choice.isAdmitting && isAdmissionDue(shard))) return;
     this.#store.lockWrite(shard);
     if (isChanged) setAdmitting(shard, this.#choice.isAdmitting);
-    for (let i = 0; this.#choice.isAdmitting && i < SLICES_PER_LOCK && isAdmissionDue(shard); i++) {
+    for (
+      let i = 0;
+      this.#choice.isAdmitting && i < SKETCH_SLICES_PER_LOCK && isAdmissionDue(shard);
+      i++
+    ) {
       maintainSketch(shard);
     }
     this.#store.unlockWrite(shard);
@@ -749,7 +755,8 @@ export class Evictor {
     const isInProgress = hasLazyFreeWork(shard) || shard.words[L.EVACUATING] !== 0;
     // If some keys are not evictable, they can keep all pages nearly full however many other keys
     // are evicted. In that case, compact a page even if it is not sparse.
-    const isAnyPage = this.#isRestricted && shard.words[L.FREE_SLOT_UNITS] >= 2 * L.PAGE_UNITS;
+    const isAnyPage = this.#hasUnevictableKeys &&
+      shard.words[L.FREE_SLOT_UNITS] >= 2 * L.PAGE_UNITS;
     if (!isInProgress && !beginEvacuation(shard, isAnyPage ? 1 : undefined)) return 0;
     this.#store.moveRecords(shard, movesMax);
     return 1;
@@ -761,11 +768,11 @@ export class Evictor {
    */
   #emptyPage(shard: Shard): number {
     // If some keys are not evictable, the page may have such a key, and could not be emptied.
-    if (this.#isRestricted || this.isStarved) return 0;
+    if (this.#hasUnevictableKeys || this.isStarved) return 0;
     // Parts of deleted values may be on any page, and no key refers to them.
     if (hasLazyFreeWork(shard)) return lazyFreeStep(shard, PARTS_PER_LOCK) > 0 ? 1 : 0;
     const { pages, i32 } = shard;
-    const page = emptiestPage(shard);
+    const page = choosePageToEmpty(shard);
     if (page < 0) return 0;
     const meta = page * L.PAGE_WORDS, size = CLASS_UNITS[pages[meta + L.PAGE_KIND] - 1];
     const filled = pages[meta + L.PAGE_FILLED], start = startOfPage(shard, page);
@@ -795,7 +802,7 @@ export class Evictor {
     const before = state[CLOCK_ENCODING], kindBefore = kindOfEncoding(before);
     if (before === encoding) return;
     state[CLOCK_ENCODING] = encoding;
-    if (before === 0 || hasTicks(kind) && hasTicks(kindBefore)) return;
+    if (before === 0 || storesAccessTick(kind) && storesAccessTick(kindBefore)) return;
     const initialClock = accessStamp(kind, this.#store.accessClock.tick, false);
     // LFU counters survive a change of the decay time.
     const keptBits = kind === BY_FREQUENCY && kindBefore === BY_FREQUENCY ? 0xff : 0;
@@ -821,7 +828,7 @@ function usedUnits(words: Int32Array): number {
  * Whether this kind of access clock stores the tick of the last access. Its lowest bit may be a
  * flag instead.
  */
-function hasTicks(kind: number): boolean {
+function storesAccessTick(kind: number): boolean {
   return kind === BY_RECENCY || kind === BY_SEGMENT;
 }
 
@@ -831,11 +838,11 @@ function hasTicks(kind: number): boolean {
  * Evicting such a slot evicts its whole value, and a nearly empty page may hold part of the newest
  * large value.
  */
-function emptiestPage(shard: Shard): number {
+function choosePageToEmpty(shard: Shard): number {
   let best = -1, least = Infinity;
   for (const choose of [emptiestPages, oldestPages]) {
     for (const page of choose(shard, PAGES_RANKED)) {
-      const count = countLarge(shard, page);
+      const count = countLargeValueSlots(shard, page);
       if (count === 0) return page;
       if (count < least) best = page, least = count;
     }
@@ -843,7 +850,7 @@ function emptiestPage(shard: Shard): number {
   return best;
 }
 
-function countLarge(shard: Shard, page: number): number {
+function countLargeValueSlots(shard: Shard, page: number): number {
   const { pages } = shard, meta = page * L.PAGE_WORDS;
   const size = CLASS_UNITS[pages[meta + L.PAGE_KIND] - 1];
   const start = startOfPage(shard, page), end = start + pages[meta + L.PAGE_FILLED];

@@ -3,7 +3,9 @@
 // It is a count-min sketch with conservative update (Cormode and Muthukrishnan, 2005; Estan and
 // Varghese, 2002) and 4-bit counters, as in TinyLFU (Einziger, Friedman, Manes, ACM Transactions on
 // Storage 13, 2017). A key has one counter in each of four rows, and its estimate is their minimum.
-// All counters are halved after SAMPLE_PER_ENTRY accesses per key. Differences from the paper:
+// All counters are halved after USES_PER_KEY_PER_HALVING accesses per key.
+//
+// Differences from the paper:
 //   - A key's four rows share one cache line of 128 counters (as in the blocked Bloom filters of
 //     Putze, Sanders and Singler, 2007), so an access costs one cache miss instead of four.
 //   - There is no doorkeeper. A line serves ENTRIES_PER_BLOCK keys, including the rare ones.
@@ -16,10 +18,10 @@
 // 15. A torn hash counts for another key. This memory is never reused for anything else.
 
 // Word offsets. Words that every access reads are in a rarely written cache line.
-const BLOCK_MASK = 12;
+const BLOCK_MASK_AT = 12;
 /** The number of the next block to halve, plus 1. It is 0 if no halving is in progress. */
-const AGEING = 13;
-const USES = 28;
+const AGEING_CURSOR_AT = 13;
+const USE_COUNT_AT = 28;
 /** The head and tail counters of the admission window. See `admission_window.ts`. */
 export const WINDOW_HEAD = 29;
 export const WINDOW_TAIL = 30;
@@ -36,7 +38,7 @@ const ENTRIES_PER_BLOCK = 16;
  */
 const BLOCKS_MAX = 2 ** 18;
 /** Counters are halved after this many accesses per key. The paper calls this ratio W / C. */
-const SAMPLE_PER_ENTRY = 10;
+const USES_PER_KEY_PER_HALVING = 10;
 /** Blocks halved per lock acquisition: 32 KiB, a few µs. */
 const BLOCKS_HALVED_PER_LOCK = 512;
 /** Threads report accesses in batches of this size, to save Atomics operations. */
@@ -61,25 +63,25 @@ export function sketchEnd(arenaBytes: number): number {
 
 /** Empties the sketch and sizes it for `entries` keys. */
 export function clearSketch(sketch: Int32Array, entries: number, blocksMax: number): void {
-  const before = sketch[BLOCK_MASK] + 1;
+  const before = sketch[BLOCK_MASK_AT] + 1;
   let blocks = INITIAL_BLOCKS;
   while (blocks < blocksMax && blocks * ENTRIES_PER_BLOCK < entries) blocks *= 2;
   sketch.fill(0, BLOCKS_AT, BLOCKS_AT + Math.max(before, blocks) * BLOCK_WORDS);
-  sketch[BLOCK_MASK] = blocks - 1;
-  sketch[AGEING] = 0;
-  Atomics.store(sketch, USES, 0);
+  sketch[BLOCK_MASK_AT] = blocks - 1;
+  sketch[AGEING_CURSOR_AT] = 0;
+  Atomics.store(sketch, USE_COUNT_AT, 0);
 }
 
 /** Returns the sketch's resident size. */
 export function sketchBytes(sketch: Int32Array): number {
-  const blocks = sketch[BLOCK_MASK] + 1;
+  const blocks = sketch[BLOCK_MASK_AT] + 1;
   return blocks === 1 ? 0 : (BLOCKS_AT + blocks * BLOCK_WORDS) * 4;
 }
 
 /** Counts an access to the key with this hash. Takes no lock. */
 export function countUse(view: SketchView, hash: number): void {
   const { sketch } = view;
-  const block = BLOCKS_AT + ((hash >>> view.addressShift) & sketch[BLOCK_MASK]) * BLOCK_WORDS;
+  const block = BLOCKS_AT + ((hash >>> view.addressShift) & sketch[BLOCK_MASK_AT]) * BLOCK_WORDS;
   const rows = rowBits(hash);
   const at0 = block + ((rows >>> 3) & 3), shift0 = (rows & 7) << 2;
   const at1 = block + ROW_WORDS + ((rows >>> 8) & 3), shift1 = ((rows >>> 5) & 7) << 2;
@@ -96,7 +98,7 @@ export function countUse(view: SketchView, hash: number): void {
     if (count3 === least) sketch[at3] = word3 + (1 << shift3);
   }
   if (++view.unreportedUses >= USES_PER_REPORT) {
-    Atomics.add(sketch, USES, view.unreportedUses);
+    Atomics.add(sketch, USE_COUNT_AT, view.unreportedUses);
     view.unreportedUses = 0;
   }
 }
@@ -104,7 +106,7 @@ export function countUse(view: SketchView, hash: number): void {
 /** Returns a key's recent access count, 0 to 15. It rarely underestimates. */
 export function estimateUses(view: SketchView, hash: number): number {
   const { sketch } = view;
-  const number = (hash >>> view.addressShift) & sketch[BLOCK_MASK];
+  const number = (hash >>> view.addressShift) & sketch[BLOCK_MASK_AT];
   const block = BLOCKS_AT + number * BLOCK_WORDS, rows = rowBits(hash);
   const least = Math.min(
     (sketch[block + ((rows >>> 3) & 3)] >>> ((rows & 7) << 2)) & COUNT_MAX,
@@ -114,48 +116,50 @@ export function estimateUses(view: SketchView, hash: number): number {
     (sketch[block + ROW_WORDS * 3 + ((rows >>> 18) & 3)] >>> (((rows >>> 15) & 7) << 2)) &
       COUNT_MAX,
   );
-  const ageing = sketch[AGEING];
+  const ageing = sketch[AGEING_CURSOR_AT];
   return ageing !== 0 && number >= ageing - 1 ? least >>> 1 : least;
 }
 
 /** Whether `growOrAgeSketch()` has work. */
 export function isSketchDue(sketch: Int32Array, entries: number, blocksMax: number): boolean {
-  const blocks = sketch[BLOCK_MASK] + 1;
-  return sketch[AGEING] !== 0 || blocks < blocksMax && blocks * ENTRIES_PER_BLOCK < entries ||
-    Atomics.load(sketch, USES) >= sampleOf(entries);
+  const blocks = sketch[BLOCK_MASK_AT] + 1;
+  return sketch[AGEING_CURSOR_AT] !== 0 ||
+    blocks < blocksMax && blocks * ENTRIES_PER_BLOCK < entries ||
+    Atomics.load(sketch, USE_COUNT_AT) >= usesPerHalving(entries);
 }
 
 /**
  * Grows the sketch or halves a slice of its counters, if either is due. Requires the write lock.
  */
 export function growOrAgeSketch(sketch: Int32Array, entries: number, blocksMax: number): void {
-  const blocks = sketch[BLOCK_MASK] + 1;
-  if (sketch[AGEING] === 0) {
+  const blocks = sketch[BLOCK_MASK_AT] + 1;
+  if (sketch[AGEING_CURSOR_AT] === 0) {
     if (blocks < blocksMax && blocks * ENTRIES_PER_BLOCK < entries) {
       sketch.copyWithin(
         BLOCKS_AT + blocks * BLOCK_WORDS,
         BLOCKS_AT,
         BLOCKS_AT + blocks * BLOCK_WORDS,
       );
-      Atomics.store(sketch, BLOCK_MASK, blocks * 2 - 1);
+      Atomics.store(sketch, BLOCK_MASK_AT, blocks * 2 - 1);
       return;
     }
-    const sample = sampleOf(entries);
-    if (Atomics.load(sketch, USES) < sample) return;
-    Atomics.store(sketch, USES, sample >>> 1);
-    sketch[AGEING] = 1;
+    const sample = usesPerHalving(entries);
+    if (Atomics.load(sketch, USE_COUNT_AT) < sample) return;
+    Atomics.store(sketch, USE_COUNT_AT, sample >>> 1);
+    sketch[AGEING_CURSOR_AT] = 1;
   }
-  const first = sketch[AGEING] - 1, end = Math.min(blocks, first + BLOCKS_HALVED_PER_LOCK);
+  const first = sketch[AGEING_CURSOR_AT] - 1,
+    end = Math.min(blocks, first + BLOCKS_HALVED_PER_LOCK);
   const last = BLOCKS_AT + end * BLOCK_WORDS;
   for (let at = BLOCKS_AT + first * BLOCK_WORDS; at < last; at++) {
     sketch[at] = (sketch[at] >>> 1) & 0x77777777;
   }
-  sketch[AGEING] = end === blocks ? 0 : end + 1;
+  sketch[AGEING_CURSOR_AT] = end === blocks ? 0 : end + 1;
 }
 
 /** Returns the number of accesses after which counters are halved. */
-function sampleOf(entries: number): number {
-  return SAMPLE_PER_ENTRY * Math.max(entries, ENTRIES_PER_BLOCK);
+function usesPerHalving(entries: number): number {
+  return USES_PER_KEY_PER_HALVING * Math.max(entries, ENTRIES_PER_BLOCK);
 }
 
 /**

@@ -14,10 +14,10 @@ import { type EvictionState, VICTIM_TICK } from "./eviction_state.ts";
 export const LARGE_VALUE_BYTES = 4096;
 /**
  * Ages are compared only while a shard has at most this many keys. With more keys, the shards' ages
- * differ by less than TOLERANCE anyway.
+ * differ by less than AGE_TOLERANCE anyway.
  */
 const KEYS_PER_SHARD_MAX = 8192;
-const TOLERANCE = 1 / 32;
+const AGE_TOLERANCE = 1 / 32;
 
 export function hasFewLargeValues({ words }: Shard): boolean {
   const keys = words[L.ENTRIES];
@@ -35,7 +35,7 @@ export class ShardAges {
 
   /** Whether another shard has clearly older keys than this one. */
   isYoung(shard: Shard, tick: number): boolean {
-    return this.#ageOf(shard, tick) < this.#ageOf(this.oldest(tick), tick) * (1 - TOLERANCE);
+    return this.#ageOf(shard, tick) < this.#ageOf(this.oldest(tick), tick) * (1 - AGE_TOLERANCE);
   }
 
   #ageOf({ number, words }: Shard, tick: number): number {

@@ -41,7 +41,7 @@ const TICKS_AHEAD_MAX = 4096;
  * A step in rank that outweighs any difference in age. It ranks protected keys below unprotected
  * ones, and keys in a later lap of SIEVE's hand below those in the current one.
  */
-const TIER = 2 ** 17;
+const RANK_TIER_STEP = 2 ** 17;
 /** Under admission, at most this share of the keys is protected. */
 const PROTECTED_SHARE_MAX = 0.8;
 
@@ -54,7 +54,7 @@ export interface Candidate {
    */
   readonly slot: number;
   /** The key's 16-bit access clock when it was listed. */
-  readonly cell: number;
+  readonly clock: number;
   /** The age of the key's access clock, in ticks. */
   readonly age: number;
   /** The highest rank is evicted first. */
@@ -118,9 +118,9 @@ export class VictimPool {
           if (ref === 0) break;
           const expiresAtMs = onlyExpiring ? expiresAtMsOf(shard, ref) : Infinity;
           if (expiresAtMs === 0 || this.#choice.isExempt?.(shard, ref)) continue;
-          const cell = clocks[clockOf(slot)], age = this.#ageOf(cell);
-          const rank = this.#rankOf(cell, age, expiresAtMs);
-          this.#candidates.push({ shard, hash: buckets[slot], slot, cell, age, rank });
+          const clock = clocks[clockOf(slot)], age = this.#ageOf(clock);
+          const rank = this.#rankOf(clock, age, expiresAtMs);
+          this.#candidates.push({ shard, hash: buckets[slot], slot, clock, age, rank });
         }
       }
     }
@@ -142,29 +142,29 @@ export class VictimPool {
     return victim;
   }
 
-  #ageOf(cell: number): number {
+  #ageOf(clock: number): number {
     const hasFlag = this.#kind === BY_VISITS || this.#kind === BY_SEGMENT;
-    const tick = hasFlag ? cell & ~1 : cell;
+    const tick = hasFlag ? clock & ~1 : clock;
     return ((this.#choice.tick - tick + TICKS_AHEAD_MAX) & TICK_MASK) - TICKS_AHEAD_MAX;
   }
 
-  #rankOf(cell: number, age: number, expiresAtMs: number): number {
+  #rankOf(clock: number, age: number, expiresAtMs: number): number {
     const { policy, nowMs, stamp } = this.#choice;
     if (expiresAtMs <= nowMs) return Infinity;
     if (policy === VOLATILE_TTL) return -expiresAtMs;
     if (policy === ALLKEYS_RANDOM || policy === VOLATILE_RANDOM) return nextRandom();
     switch (this.#kind) {
       case BY_FREQUENCY: {
-        const periodsAhead = ((cell >>> 8) - (stamp >>> 8)) & 0xff;
+        const periodsAhead = ((clock >>> 8) - (stamp >>> 8)) & 0xff;
         const isAhead = periodsAhead <= TICKS_AHEAD_MAX >>> 8;
-        return staleness(isAhead ? (stamp & 0xff00) | (cell & 0xff) : cell, stamp);
+        return staleness(isAhead ? (stamp & 0xff00) | (clock & 0xff) : clock, stamp);
       }
       case BY_VISITS:
         // The hand reaches a key behind it one lap later, and spares a visited key for one more
         // lap.
-        return age - TIER * ((age > this.#handAge ? 1 : 0) + (cell & 1));
+        return age - RANK_TIER_STEP * ((age > this.#handAge ? 1 : 0) + (clock & 1));
       case BY_SEGMENT:
-        return age - TIER * (cell & 1);
+        return age - RANK_TIER_STEP * (clock & 1);
       default:
         return age;
     }
@@ -173,11 +173,13 @@ export class VictimPool {
   /** Moves SIEVE's hand to the victim, and clears the visited bit of the keys on its way. */
   #moveHand(victim: Candidate): void {
     let isNewest = true;
-    for (const { shard, slot, cell, age, rank } of this.#candidates) {
+    for (const { shard, slot, clock, age, rank } of this.#candidates) {
       if (age < victim.age) isNewest = false;
-      if ((cell & 1) !== 0 && rank + TIER > victim.rank) shard.clocks[clockOf(slot)] &= ~1;
+      if ((clock & 1) !== 0 && rank + RANK_TIER_STEP > victim.rank) {
+        shard.clocks[clockOf(slot)] &= ~1;
+      }
     }
-    this.#state[POOL_HAND] = isNewest ? 0 : (victim.cell & ~1) + 1;
+    this.#state[POOL_HAND] = isNewest ? 0 : (victim.clock & ~1) + 1;
   }
 
   /** Demotes the least recently used protected key if too many are protected. */

@@ -23,7 +23,7 @@ export const INTEGER_SET_MAX = 512;
 const INTEGER_TEXT_WORDS = 7;
 /** The estimated words that an integer member takes once the set is converted to a hash. */
 const WORDS_PER_INTEGER = 5;
-const SMALL_WORDS = 2048;
+const CONVERTED_WORDS_MAX = 2048;
 /**
  * An integer array moves to a smaller record when it uses less than a quarter of its current
  * record.
@@ -408,7 +408,7 @@ export class MemberSet {
   /** Converts the integer array to a hash. Returns false and changes nothing if out of memory. */
   #convertToHash(): boolean {
     const { shard, ref, slot } = this, hash = this.#hash, count = countOf(shard.i32, this.#base);
-    const words = Math.min(count * WORDS_PER_INTEGER, SMALL_WORDS);
+    const words = Math.min(count * WORDS_PER_INTEGER, CONVERTED_WORDS_MAX);
     const created = entries.reallocateRecord(shard, ref, 0, words * 4);
     if (created === 0) return false;
     clearSegment(shard.i32, valueStartOf(shard, created) >>> 2);

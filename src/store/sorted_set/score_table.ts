@@ -2,7 +2,7 @@
 //
 // It is a tree ordered by hash, with leaves of this layout:
 //
-//   word 0       number of entries (16 bits) | FLOATS if scores are float64 and not int32
+//   word 0       number of entries (16 bits) | FLAG_FLOAT_SCORES if scores are float64, not int32
 //   each entry   hash, then score: 2 or 3 words
 //
 // Hashes can collide, so the caller confirms a score by finding the member in the member tree.
@@ -21,12 +21,12 @@ const BULK_LOAD_ENTRIES = 112;
 const MERGED_ENTRIES_MAX = 80;
 const ENTRIES_MAX = Math.floor((PART_WORDS_MAX - 1) / 3);
 const COUNT_MASK = 0xffff;
-const FLOATS = 1 << 16;
+const FLAG_FLOAT_SCORES = 1 << 16;
 /** A leaf is allocated with space for an eighth more entries. */
 const SLACK_SHIFT = 3;
 
 const float = new Float64Array(1);
-const halves = new Int32Array(float.buffer);
+const floatWords = new Int32Array(float.buffer);
 
 export class ScoreTable {
   /** The current entry's score. */
@@ -96,14 +96,14 @@ export class ScoreTable {
 
   /** Returns the size of an entry in the current leaf, in words. */
   #entryWords(): number {
-    return (this.#shard.i32[this.#base] & FLOATS) === 0 ? 2 : 3;
+    return (this.#shard.i32[this.#base] & FLAG_FLOAT_SCORES) === 0 ? 2 : 3;
   }
 
   #scoreAt(word: number): number {
     const { i32 } = this.#shard;
-    if ((i32[this.#base] & FLOATS) === 0) return i32[word + 1];
-    halves[0] = i32[word + 1];
-    halves[1] = i32[word + 2];
+    if ((i32[this.#base] & FLAG_FLOAT_SCORES) === 0) return i32[word + 1];
+    floatWords[0] = i32[word + 1];
+    floatWords[1] = i32[word + 2];
     return float[0];
   }
 
@@ -128,7 +128,7 @@ export class ScoreTable {
     if (!exists && !tree.seek(key, AFTER)) {
       const created = tree.allocateLeaf(4, 4);
       if (created === 0) return false;
-      shard.i32[partBase(shard, created)] = isFloat ? FLOATS : 0;
+      shard.i32[partBase(shard, created)] = isFloat ? FLAG_FLOAT_SCORES : 0;
       if (!tree.addLeaf(created, key, 0)) return false;
     }
     this.#base = partBase(shard, tree.leaf);
@@ -162,7 +162,7 @@ export class ScoreTable {
       const words = 1 + (end - from) * (isFloat ? 3 : 2), leaf = tree.allocateLeaf(words, words);
       if (leaf === 0) return false;
       const base = this.#base = partBase(shard, leaf), step = isFloat ? 3 : 2;
-      i32[base] = (end - from) | (isFloat ? FLOATS : 0);
+      i32[base] = (end - from) | (isFloat ? FLAG_FLOAT_SCORES : 0);
       for (let i = from, word = base + 1; i < end; i++, word += step) {
         i32[word] = hashes[order[i]];
         this.#write(word, storedScoreOf(members, order[i]));
@@ -177,11 +177,11 @@ export class ScoreTable {
 
   #write(word: number, score: number): void {
     const { i32 } = this.#shard;
-    if ((i32[this.#base] & FLOATS) === 0) i32[word + 1] = score;
+    if ((i32[this.#base] & FLAG_FLOAT_SCORES) === 0) i32[word + 1] = score;
     else {
       float[0] = score;
-      i32[word + 1] = halves[0];
-      i32[word + 2] = halves[1];
+      i32[word + 1] = floatWords[0];
+      i32[word + 2] = floatWords[1];
     }
   }
 
@@ -203,7 +203,7 @@ export class ScoreTable {
   /** Fills the leaf `created` with the entries `[from, end)` of the current leaf. */
   #copy(from: number, end: number, created: number, isFloat: boolean): void {
     const to = partBase(this.#shard, created), isWide = isFloat || this.#entryWords() === 3;
-    this.#shard.i32[to] = (end - from) | (isWide ? FLOATS : 0);
+    this.#shard.i32[to] = (end - from) | (isWide ? FLAG_FLOAT_SCORES : 0);
     this.#copyEntries(from, end, to + 1, isWide);
   }
 
@@ -218,8 +218,8 @@ export class ScoreTable {
     for (let word = first; word < last; word += 2) {
       float[0] = i32[word + 1];
       i32[to++] = i32[word];
-      i32[to++] = halves[0];
-      i32[to++] = halves[1];
+      i32[to++] = floatWords[0];
+      i32[to++] = floatWords[1];
     }
     return to;
   }
@@ -277,12 +277,12 @@ export class ScoreTable {
     const left = partBase(shard, tree.leaf), right = partBase(shard, tree.neighbour);
     const leftCount = i32[left] & COUNT_MASK, rightCount = i32[right] & COUNT_MASK;
     if (leftCount + rightCount > MERGED_ENTRIES_MAX) return;
-    const isFloat = ((i32[left] | i32[right]) & FLOATS) !== 0, step = isFloat ? 3 : 2;
+    const isFloat = ((i32[left] | i32[right]) & FLAG_FLOAT_SCORES) !== 0, step = isFloat ? 3 : 2;
     const words = 1 + (leftCount + rightCount) * step;
     const created = tree.allocateLeaf(words + (words >>> SLACK_SHIFT), words);
     if (created === 0) return;
     const to = partBase(shard, created);
-    i32[to] = (leftCount + rightCount) | (isFloat ? FLOATS : 0);
+    i32[to] = (leftCount + rightCount) | (isFloat ? FLAG_FLOAT_SCORES : 0);
     this.#base = left;
     const rightStart = this.#copyEntries(0, leftCount, to + 1, isFloat);
     this.#base = right;

@@ -36,7 +36,7 @@ const LENGTH_SHIFT = 11;
 const LENGTH_MASK = 31;
 const LONG = 31;
 /** The longest member, in words, that shares a segment with others. A longer one gets its own. */
-const SHARED_WORDS_MAX = 1024;
+const SHARED_MEMBER_WORDS_MAX = 1024;
 /** A local copy is compiled as a constant; an import is loaded at each use. */
 const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
 /** The largest segment, and thus the size of the scratch space. */
@@ -48,7 +48,7 @@ export const FLOAT_WIDTH = 2;
 
 /** Converts between a float64 and its two words. */
 const float = new Float64Array(1);
-const halves = new Int32Array(float.buffer);
+const floatWords = new Int32Array(float.buffer);
 
 /** Distinct members, sorted by score and then by their bytes. */
 export interface OrderedMembers {
@@ -110,7 +110,7 @@ export function heapWordsFor(memberBytes: number): number {
 
 /** Returns whether a member of this length needs a segment of its own. */
 export function needsOwnSegment(memberBytes: number): boolean {
-  return memberBytes > SHARED_WORDS_MAX * 4;
+  return memberBytes > SHARED_MEMBER_WORDS_MAX * 4;
 }
 
 /** Returns the size of a segment with only this member. */
@@ -171,8 +171,8 @@ export function scoreAt(i32: Int32Array, base: number, index: number): number {
   const width = widthOf(i32, base), word = base + HEADER_WORDS + index * (width + 1);
   if (width === INT16_WIDTH) return i32[word] >> 16;
   if (width === INT32_WIDTH) return i32[word + 1];
-  halves[0] = i32[word + 1];
-  halves[1] = i32[word + 2];
+  floatWords[0] = i32[word + 1];
+  floatWords[1] = i32[word + 2];
   return float[0];
 }
 
@@ -327,8 +327,8 @@ function writeScore(i32: Int32Array, word: number, width: number, slot: number, 
   if (width === INT32_WIDTH) i32[word + 1] = score;
   else {
     float[0] = score;
-    i32[word + 1] = halves[0];
-    i32[word + 2] = halves[1];
+    i32[word + 1] = floatWords[0];
+    i32[word + 2] = floatWords[1];
   }
 }
 

@@ -4,7 +4,8 @@
 // never logged. Their keys are:
 //
 //   space   2^32 − 1 − the group's number
-//   ms      the delivery time plus one, and OWNED unless the entry was released; 0 marks the index
+//   ms      the delivery time plus one, and FLAG_OWNED unless the entry was released;
+//           0 in the row that marks the index as present
 //   seq     the entry's ID, as 48 bits of milliseconds and 16 of sequence
 //
 // If an ID does not fit or memory runs out, the index is dropped, and CLAIM scans instead.
@@ -13,15 +14,15 @@ import { NO_CONSUMER, type Pending } from "./group_state.ts";
 import { RowKey } from "./row_key.ts";
 import type { RowTree } from "./row_tree.ts";
 
-const WORD = 2 ** 32;
+const WORD_RANGE = 2 ** 32;
 /** A flag in the high word of the delivery time, set unless the entry was released. */
-const OWNED = 2 ** 24;
-const FIRST = new StreamId();
-const LAST = new StreamId().setMax();
+const FLAG_OWNED = 2 ** 24;
+const FIRST_ID = new StreamId();
+const LAST_ID = new StreamId().setMax();
 const from = new RowKey();
 const to = new RowKey();
 
-const spaceOf = (group: number) => WORD - 1 - group;
+const spaceOf = (group: number) => WORD_RANGE - 1 - group;
 
 function fitsIndex({ id }: Pending): boolean {
   return id.msHigh < 2 ** 16 && id.seqHigh === 0 && id.seqLow < 2 ** 16;
@@ -29,9 +30,9 @@ function fitsIndex({ id }: Pending): boolean {
 
 function keyOf(group: number, { id, consumer, deliveredAtMs }: Pending): RowKey {
   const ms = Math.max(0, Math.floor(deliveredAtMs)) + 1;
-  return from.at(spaceOf(group), FIRST).set(
-    Math.floor(ms / WORD) + (consumer === NO_CONSUMER ? 0 : OWNED),
-    ms % WORD,
+  return from.at(spaceOf(group), FIRST_ID).set(
+    Math.floor(ms / WORD_RANGE) + (consumer === NO_CONSUMER ? 0 : FLAG_OWNED),
+    ms % WORD_RANGE,
     (id.msHigh << 16 | id.msLow >>> 16) >>> 0,
     (id.msLow << 16 | id.seqLow) >>> 0,
   );
@@ -41,11 +42,11 @@ export class IdleIndex {
   constructor(readonly rows: RowTree) {}
 
   exists(group: number): boolean {
-    return this.rows.find(from.at(spaceOf(group), FIRST));
+    return this.rows.find(from.at(spaceOf(group), FIRST_ID));
   }
 
   create(group: number, all: readonly Pending[]): void {
-    if (!all.every(fitsIndex) || !this.rows.put(from.at(spaceOf(group), FIRST), 0)) return;
+    if (!all.every(fitsIndex) || !this.rows.put(from.at(spaceOf(group), FIRST_ID), 0)) return;
     if (!all.every((pending) => this.rows.put(keyOf(group, pending), 0))) this.drop(group);
   }
 
@@ -61,7 +62,7 @@ export class IdleIndex {
   }
 
   drop(group: number): void {
-    this.rows.removeMany(from.at(spaceOf(group), FIRST), to.at(spaceOf(group), LAST));
+    this.rows.removeMany(from.at(spaceOf(group), FIRST_ID), to.at(spaceOf(group), LAST_ID));
   }
 
   /**
@@ -69,9 +70,11 @@ export class IdleIndex {
    * may move the cursor in between.
    */
   *ids(group: number, untilMs: number): Generator<StreamId> {
-    const { rows } = this, { key } = rows, next = new RowKey().at(spaceOf(group), FIRST);
+    const { rows } = this, { key } = rows, next = new RowKey().at(spaceOf(group), FIRST_ID);
     while (next.increment() && rows.seek(next) && key.space === next.space) {
-      if (key.msHigh >= OWNED && (key.msHigh - OWNED) * WORD + key.msLow - 1 > untilMs) return;
+      if (
+        key.msHigh >= FLAG_OWNED && (key.msHigh - FLAG_OWNED) * WORD_RANGE + key.msLow - 1 > untilMs
+      ) return;
       const { seqHigh, seqLow } = next.copy(key);
       yield new StreamId().set(
         seqHigh >>> 16,

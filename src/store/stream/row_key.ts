@@ -1,7 +1,7 @@
 // The key of a row in a stream's tree, and the stored form of stream IDs.
 import { StreamId } from "../../bytes/stream_id.ts";
 
-const WORD = 2 ** 32;
+const WORD_RANGE = 2 ** 32;
 
 /** Rows are ordered by space, then ID, then piece. */
 export class RowKey extends StreamId {
@@ -36,7 +36,7 @@ export class RowKey extends StreamId {
    * rows often have the same value.
    */
   get order(): number {
-    return (this.space * WORD + this.msHigh) * WORD + this.msLow;
+    return (this.space * WORD_RANGE + this.msHigh) * WORD_RANGE + this.msLow;
   }
 }
 

@@ -14,7 +14,7 @@ import { RowSegment, segmentWords } from "./row_segment.ts";
 /** The largest leaf. Eight of them fill a page. */
 const LEAF_WORDS_MAX = (L.PAGE_BYTES / 8 - PART_HEADER_BYTES) >>> 2;
 /** The initial size of a leaf that continues a full one, since more rows are likely to follow. */
-const LEAF_WORDS_NEXT = LEAF_WORDS_MAX >>> 2;
+const NEXT_LEAF_WORDS = LEAF_WORDS_MAX >>> 2;
 /** A leaf shrinks, or merges with a neighbour, when less than a quarter of it is used. */
 const SHRINK_FACTOR = 4;
 const SHRINK_WORDS_MIN = 64;
@@ -165,7 +165,7 @@ export class RowTree implements TieBreaker {
   put(key: RowKey, bytes: number): boolean {
     const words = (bytes + 3) >>> 2, segment = this.#segment;
     for (let steps = 0; steps < STEPS_MAX; steps++) {
-      const isLast = this.#isAfterLast(key);
+      const isLast = this.#seekPastLast(key);
       if (!isLast && !this.#seekLeaf(key)) return this.#addLeaf(key, bytes, 0, true);
       const { count } = segment, index = isLast ? count : segment.countRowsTo(key, false);
       if (index < count && segment.compare(index, key) === 0) {
@@ -186,9 +186,9 @@ export class RowTree implements TieBreaker {
       if (index === 0) return this.#addLeaf(key, bytes, 0, false);
       if (index === count) {
         if (!hasPrefix && this.#insertInNext(key, bytes)) return true;
-        return this.#addLeaf(key, bytes, hasPrefix ? LEAF_WORDS_NEXT : 0, true);
+        return this.#addLeaf(key, bytes, hasPrefix ? NEXT_LEAF_WORDS : 0, true);
       }
-      const isLong = words > LEAF_WORDS_NEXT;
+      const isLong = words > NEXT_LEAF_WORDS;
       if (!this.#split(hasPrefix && !isLong ? count >>> 1 : index)) return false;
     }
     return false;
@@ -197,7 +197,7 @@ export class RowTree implements TieBreaker {
   /**
    * Moves to the last leaf, and returns whether `key` sorts after all rows, as most new entries do.
    */
-  #isAfterLast(key: RowKey): boolean {
+  #seekPastLast(key: RowKey): boolean {
     if (!this.#tree.seekEnd(true)) return false;
     this.#enterLeaf();
     return this.#segment.compare(this.#segment.count - 1, key) < 0;

@@ -55,29 +55,40 @@ export interface DiskOptions {
   readonly driveBytes: number;
 }
 
-const REGIONS = 16;
+const REGION_COUNT = 16;
 /** The longest value, as a fraction of the ring. A longer one would displace too many others. */
-const VALUE_PART_MAX = 1 / 4;
+const VALUE_FRACTION_MAX = 1 / 4;
 /**
  * The size of the reserve, which is the free memory below which writes wait for the disk. It is a
  * fraction of `maxmemory` within bounds, and is enough for a group of short writes.
  */
-const RESERVE_PART = 1 / 32, RESERVE_BYTES_MIN = 2 ** 20, RESERVE_PART_MAX = 1 / 8;
+const RESERVE_FRACTION = 1 / 32, RESERVE_BYTES_MIN = 2 ** 20, RESERVE_FRACTION_MAX = 1 / 8;
 const LOG_INTERVAL_MS = 60_000;
 const LATENCY_BUCKETS = 1024;
-const RECENT_READS = 65_536;
+const RECENT_READ_SLOTS = 65_536;
 
-// Indexes into `#numbers`. Each number has one writer, except DEMAND. A lost update of DEMAND is
-// harmless, because the update is repeated.
-const CAPACITY = 0, VALUE_MIN = 1, DRIVE = 2, HEAD = 3, TAIL = 4, READY_UNTIL = 5, DEMAND = 6;
-const WRITTEN_EVER = 7, READ_LOGGED_AT = 8, SLOW_LOGGED_AT = 9, NUMBERS = 16;
+// Indexes into `#numbers`. Each number has one writer, except the demand, whose lost updates are
+// harmless because they are repeated.
+const CAPACITY_AT = 0,
+  VALUE_BYTES_MIN_AT = 1,
+  DRIVE_BYTES_AT = 2,
+  HEAD_AT = 3,
+  TAIL_AT = 4,
+  READY_UNTIL_AT = 5,
+  DEMAND_AT = 6;
+const WRITTEN_EVER_AT = 7, READ_LOG_TIME_AT = 8, SLOW_LOG_TIME_AT = 9, NUMBER_COUNT = 16;
 // Indexes into `#signals`.
-const STATUS = 0, VICTIMS = 1, IS_ASLEEP = 2, PROGRESS = 3, TAIL_MOVES = 4, SIGNALS = 16;
+const STATUS_AT = 0,
+  VICTIMS_AT = 1,
+  IS_ASLEEP_AT = 2,
+  PROGRESS_AT = 3,
+  TAIL_MOVES_AT = 4,
+  SIGNAL_COUNT = 16;
 
 export function createDiskMemory(shardCount: number, options?: DiskOptions): SharedArrayBuffer {
-  const sharedBytes = (NUMBERS + shardCount * 2 + COUNTERS.length + LATENCY_BUCKETS) * 8;
+  const sharedBytes = (NUMBER_COUNT + shardCount * 2 + COUNTERS.length + LATENCY_BUCKETS) * 8;
   const memory = new SharedArrayBuffer(
-    sharedBytes + SIGNALS * 4 + (options === undefined ? 0 : RECENT_READS * 8),
+    sharedBytes + SIGNAL_COUNT * 4 + (options === undefined ? 0 : RECENT_READ_SLOTS * 8),
   );
   if (options === undefined) return memory;
   new Float64Array(memory).set([options.capacityBytes, options.valueBytesMin, options.driveBytes]);
@@ -118,46 +129,46 @@ export class DiskState {
   constructor(memory: SharedArrayBuffer, shardCount: number) {
     let end = 0;
     const next = (bytes: number) => (end += bytes) - bytes;
-    this.#numbers = new Float64Array(memory, next(NUMBERS * 8), NUMBERS);
+    this.#numbers = new Float64Array(memory, next(NUMBER_COUNT * 8), NUMBER_COUNT);
     this.swept = new Float64Array(memory, next(shardCount * 8), shardCount);
     this.loadedEnds = new Float64Array(memory, next(shardCount * 8), shardCount);
     this.#counters = new BigInt64Array(memory, next(COUNTERS.length * 8), COUNTERS.length);
     this.latency = new BigInt64Array(memory, next(LATENCY_BUCKETS * 8), LATENCY_BUCKETS);
-    this.#signals = new Int32Array(memory, next(SIGNALS * 4), SIGNALS);
+    this.#signals = new Int32Array(memory, next(SIGNAL_COUNT * 4), SIGNAL_COUNT);
     this.#recentReads = new Int32Array(memory, end);
-    this.capacityBytes = this.#numbers[CAPACITY];
+    this.capacityBytes = this.#numbers[CAPACITY_AT];
     this.isOn = this.capacityBytes > 0;
-    this.regionBytes = this.capacityBytes / REGIONS;
-    this.valueBytesMin = this.#numbers[VALUE_MIN];
-    this.valueBytesMax = this.capacityBytes * VALUE_PART_MAX;
-    this.driveBytes = this.#numbers[DRIVE] || this.capacityBytes;
+    this.regionBytes = this.capacityBytes / REGION_COUNT;
+    this.valueBytesMin = this.#numbers[VALUE_BYTES_MIN_AT];
+    this.valueBytesMax = this.capacityBytes * VALUE_FRACTION_MAX;
+    this.driveBytes = this.#numbers[DRIVE_BYTES_AT] || this.capacityBytes;
   }
 
   get status(): DiskStatus {
-    return DISK_STATUSES[Atomics.load(this.#signals, STATUS)];
+    return DISK_STATUSES[Atomics.load(this.#signals, STATUS_AT)];
   }
   set status(status: DiskStatus) {
-    Atomics.store(this.#signals, STATUS, DISK_STATUSES.indexOf(status));
+    Atomics.store(this.#signals, STATUS_AT, DISK_STATUSES.indexOf(status));
   }
 
   get victims(): number {
-    return this.#signals[VICTIMS];
+    return this.#signals[VICTIMS_AT];
   }
   set victims(victims: number) {
-    this.#signals[VICTIMS] = victims;
+    this.#signals[VICTIMS_AT] = victims;
   }
 
   // ---- the ring ---------------------------------------------------------------------------------
 
   get head(): number {
-    return this.#numbers[HEAD];
+    return this.#numbers[HEAD_AT];
   }
   set head(position: number) {
-    this.#numbers[HEAD] = position;
+    this.#numbers[HEAD_AT] = position;
   }
 
   get tail(): number {
-    return this.#numbers[TAIL];
+    return this.#numbers[TAIL_AT];
   }
 
   get writableEnd(): number {
@@ -169,20 +180,20 @@ export class DiskState {
    * ahead of `head`.
    */
   tailFor(head: number): number {
-    return Math.max(0, Math.ceil(head / this.regionBytes) + 1 - REGIONS) * this.regionBytes;
+    return Math.max(0, Math.ceil(head / this.regionBytes) + 1 - REGION_COUNT) * this.regionBytes;
   }
 
   /** Asks the workers to evict the keys whose values are below `position`. */
   raiseTail(position: number): void {
     if (position <= this.tail) return;
-    this.#numbers[TAIL] = position;
-    this.#signal(TAIL_MOVES);
+    this.#numbers[TAIL_AT] = position;
+    this.#signal(TAIL_MOVES_AT);
   }
 
   /** Resolves at once if the tail is above `position`, and otherwise when the tail next moves. */
   async tailAbove(position: number): Promise<void> {
-    const moves = Atomics.load(this.#signals, TAIL_MOVES);
-    if (this.tail <= position) await Atomics.waitAsync(this.#signals, TAIL_MOVES, moves).value;
+    const moves = Atomics.load(this.#signals, TAIL_MOVES_AT);
+    if (this.tail <= position) await Atomics.waitAsync(this.#signals, TAIL_MOVES_AT, moves).value;
   }
 
   /** Whether the value at `position` is being evicted, or is in the region that is emptied next. */
@@ -198,11 +209,11 @@ export class DiskState {
    * reason.
    */
   get readyUntilMs(): number {
-    return this.#numbers[READY_UNTIL];
+    return this.#numbers[READY_UNTIL_AT];
   }
   set readyUntilMs(atMs: number) {
-    this.#numbers[READY_UNTIL] = atMs;
-    this.#signal(PROGRESS);
+    this.#numbers[READY_UNTIL_AT] = atMs;
+    this.#signal(PROGRESS_AT);
   }
 
   /**
@@ -210,15 +221,15 @@ export class DiskState {
    * to the reserves.
    */
   get demandBytes(): number {
-    return this.#numbers[DEMAND];
+    return this.#numbers[DEMAND_AT];
   }
   set demandBytes(bytes: number) {
-    this.#numbers[DEMAND] = bytes;
+    this.#numbers[DEMAND_AT] = bytes;
   }
 
   reserveBytes({ limitBytes }: Account): number {
-    const bytes = Math.max(limitBytes * RESERVE_PART, RESERVE_BYTES_MIN);
-    return Math.min(bytes, limitBytes * RESERVE_PART_MAX);
+    const bytes = Math.max(limitBytes * RESERVE_FRACTION, RESERVE_BYTES_MIN);
+    return Math.min(bytes, limitBytes * RESERVE_FRACTION_MAX);
   }
 
   /**
@@ -232,21 +243,22 @@ export class DiskState {
 
   /** Blocks the disk thread until `wake()` or the timeout. */
   sleep(timeoutMs: number): void {
-    Atomics.store(this.#signals, IS_ASLEEP, 1);
-    Atomics.wait(this.#signals, IS_ASLEEP, 1, timeoutMs);
-    Atomics.store(this.#signals, IS_ASLEEP, 0);
+    Atomics.store(this.#signals, IS_ASLEEP_AT, 1);
+    Atomics.wait(this.#signals, IS_ASLEEP_AT, 1, timeoutMs);
+    Atomics.store(this.#signals, IS_ASLEEP_AT, 0);
   }
 
   wake(): void {
-    if (this.#signals[IS_ASLEEP] === 0) return;
-    Atomics.store(this.#signals, IS_ASLEEP, 0);
-    Atomics.notify(this.#signals, IS_ASLEEP);
+    if (this.#signals[IS_ASLEEP_AT] === 0) return;
+    Atomics.store(this.#signals, IS_ASLEEP_AT, 0);
+    Atomics.notify(this.#signals, IS_ASLEEP_AT);
   }
 
   /** Resolves after the disk thread's next step, or the timeout. */
   async progressed(timeoutMs: number): Promise<void> {
     const signals = this.#signals;
-    await Atomics.waitAsync(signals, PROGRESS, Atomics.load(signals, PROGRESS), timeoutMs).value;
+    await Atomics.waitAsync(signals, PROGRESS_AT, Atomics.load(signals, PROGRESS_AT), timeoutMs)
+      .value;
   }
 
   #signal(word: number): void {
@@ -276,7 +288,7 @@ export class DiskState {
    * all threads, or more often if they race.
    */
   takeLogTurn(problem: "read" | "slow", nowMs: number): boolean {
-    const at = problem === "read" ? READ_LOGGED_AT : SLOW_LOGGED_AT;
+    const at = problem === "read" ? READ_LOG_TIME_AT : SLOW_LOG_TIME_AT;
     if (nowMs - this.#numbers[at] < LOG_INTERVAL_MS) return false;
     this.#numbers[at] = nowMs;
     return true;
@@ -284,7 +296,7 @@ export class DiskState {
 
   count(name: DiskCounter, amount = 1): void {
     Atomics.add(this.#counters, COUNTERS.indexOf(name), BigInt(amount));
-    if (name === "writtenBytes") this.#numbers[WRITTEN_EVER] += amount;
+    if (name === "writtenBytes") this.#numbers[WRITTEN_EVER_AT] += amount;
   }
 
   counter(name: DiskCounter): number {
@@ -293,7 +305,7 @@ export class DiskState {
 
   /** The bytes written since startup. `resetCounters()` does not reset this count. */
   get writtenBytesEver(): number {
-    return this.#numbers[WRITTEN_EVER];
+    return this.#numbers[WRITTEN_EVER_AT];
   }
 
   resetCounters(): void {

@@ -20,43 +20,45 @@ import type { WaitTable } from "./wait_table.ts";
  * 8,000 leases.
  */
 export const LEASE_TABLE_BYTES = 2 ** 24;
-const TOKENS = 0;
+const TOKEN_COUNTER_AT = 0;
 const HEADER_WORDS = 16;
 
 // Word offsets in a partition.
-const END = 0;
-const FREE = 1;
-const COUNT = 2;
+const END_AT = 0;
+const FREE_LIST_AT = 1;
+const COUNT_AT = 2;
 /** Where the search for an implicit lease to drop continues. */
-const HAND = 3;
-const LISTS = 32;
+const HAND_AT = 3;
+const LISTS_AT = 32;
 const LIST_COUNT = 256;
-const PARTITION_HEADER_WORDS = LISTS + LIST_COUNT;
+const PARTITION_HEADER_WORDS = LISTS_AT + LIST_COUNT;
 
 // Word offsets in a lease. Times are float64.
-const NEXT = 0;
-const HASH = 1;
-const DATABASE = 2;
+const NEXT_AT = 0;
+const HASH_AT = 1;
+const DATABASE_AT = 2;
 /** The first token issued since the key last changed. */
-const FIRST_TOKEN = 3;
+const FIRST_TOKEN_AT = 3;
 /** The latest token issued for the key. */
-const TOKEN = 4;
-const KEY_BYTES = 5;
-const TAKEN_AT = 6;
-const ENDS_AT = 8;
-/** The holder: EXPLICIT, AFTER_MISS or, for a stale key, the client that was sent a miss. */
-const HOLDER = 10;
-const KEY = 11;
+const TOKEN_AT = 4;
+const KEY_BYTES_AT = 5;
+const START_TIME_AT = 6;
+const END_TIME_AT = 8;
+/**
+ * The holder: EXPLICIT_HOLDER, MISS_HOLDER or, for a stale key, the client that was sent a miss.
+ */
+const HOLDER_AT = 10;
+const KEY_AT = 11;
 const LEASE_WORDS = 32;
-const KEY_BYTES_STORED = (LEASE_WORDS - KEY) * 4;
+const KEY_BYTES_STORED = (LEASE_WORDS - KEY_AT) * 4;
 
 /**
- * The HOLDER of a lease that GETLEASE took. All other leases are implicit, which means that a plain
- * read took them under a cache rule.
+ * The holder of a lease that GETLEASE took. All other leases are implicit, which means that a
+ * plain read took them under a cache rule.
  */
-const EXPLICIT = 0;
-/** The HOLDER of an implicit lease on a missing key. */
-const AFTER_MISS = -1;
+const EXPLICIT_HOLDER = 0;
+/** The holder of an implicit lease on a missing key. */
+const MISS_HOLDER = -1;
 /** The number of leases that are examined to find one to drop. */
 const DROP_TRIES_MAX = 256;
 
@@ -109,18 +111,18 @@ export class LeaseTable implements ChangeListener {
 
   /** Returns a unique positive token. */
   takeToken(): number {
-    const token = (Atomics.add(this.#words, TOKENS, 1) + 1) >>> 0;
+    const token = (Atomics.add(this.#words, TOKEN_COUNTER_AT, 1) + 1) >>> 0;
     return token === 0 ? this.takeToken() : token;
   }
 
   tokenOf(lease: number): number {
-    return this.#words[lease + TOKEN];
+    return this.#words[lease + TOKEN_AT];
   }
 
   /** Whether the lease still has this token and has not expired. Needs no lock. */
   isRunning(lease: number, token: number, nowMs: number): boolean {
-    return Atomics.load(this.#words, lease + TOKEN) === token &&
-      this.#time(lease, ENDS_AT) > nowMs;
+    return Atomics.load(this.#words, lease + TOKEN_AT) === token &&
+      this.#time(lease, END_TIME_AT) > nowMs;
   }
 
   /**
@@ -131,15 +133,15 @@ export class LeaseTable implements ChangeListener {
     const words = this.#words, nowMs = this.nowMs();
     for (const shard of this.#shards) {
       const partition = this.#partitionOf(shard),
-        end = this.countIn(shard) === 0 ? 0 : words[partition + END];
+        end = this.countIn(shard) === 0 ? 0 : words[partition + END_AT];
       for (
         let lease = partition + PARTITION_HEADER_WORDS;
         lease < partition + end;
         lease += LEASE_WORDS
       ) {
-        if (words[lease + TOKEN] === 0 || this.#time(lease, ENDS_AT) <= nowMs) continue;
-        const start = (lease + KEY) * 4;
-        visit(this.#bytes, start, start + Math.min(words[lease + KEY_BYTES], KEY_BYTES_STORED));
+        if (words[lease + TOKEN_AT] === 0 || this.#time(lease, END_TIME_AT) <= nowMs) continue;
+        const start = (lease + KEY_AT) * 4;
+        visit(this.#bytes, start, start + Math.min(words[lease + KEY_BYTES_AT], KEY_BYTES_STORED));
       }
     }
   }
@@ -149,13 +151,13 @@ export class LeaseTable implements ChangeListener {
   /** Returns when the key's running lease expires, or 0 if it has none. */
   endsAtMs(shard: Shard, key: LeasedKey): number {
     const lease = this.findRunning(shard, key);
-    return lease === 0 ? 0 : this.#time(lease, ENDS_AT);
+    return lease === 0 ? 0 : this.#time(lease, END_TIME_AT);
   }
 
   /** The key's lease, or 0 if it has none or the lease has expired. */
   findRunning(shard: Shard, key: LeasedKey): number {
     const lease = this.#find(shard, key);
-    return lease !== 0 && this.#time(lease, ENDS_AT) > this.nowMs() ? lease : 0;
+    return lease !== 0 && this.#time(lease, END_TIME_AT) > this.nowMs() ? lease : 0;
   }
 
   /**
@@ -172,14 +174,14 @@ export class LeaseTable implements ChangeListener {
     key: LeasedKey,
     token: number,
     durationMs: number,
-    holder = AFTER_MISS,
+    holder = MISS_HOLDER,
   ): number {
     const filled = this.countIn(shard) * LEASE_WORDS / this.#partitionWords;
     const isFull = filled >= 1 / 2 && !this.#dropImplicit(shard) &&
-      (holder !== AFTER_MISS || filled >= 3 / 4);
+      (holder !== MISS_HOLDER || filled >= 3 / 4);
     if (isFull || !this.take(shard, key, token, durationMs)) return 0;
     const lease = this.#find(shard, key);
-    this.#words[lease + HOLDER] = holder;
+    this.#words[lease + HOLDER_AT] = holder;
     return lease;
   }
 
@@ -191,15 +193,17 @@ export class LeaseTable implements ChangeListener {
   #dropImplicit(shard: Shard): boolean {
     const words = this.#words, partition = this.#partitionOf(shard), nowMs = this.nowMs();
     for (let tries = 0; tries < DROP_TRIES_MAX; tries++) {
-      const next = words[partition + HAND] + LEASE_WORDS;
-      const at = next < PARTITION_HEADER_WORDS || next >= words[partition + END]
+      const next = words[partition + HAND_AT] + LEASE_WORDS;
+      const at = next < PARTITION_HEADER_WORDS || next >= words[partition + END_AT]
         ? PARTITION_HEADER_WORDS
         : next;
-      const lease = partition + at, holder = words[lease + HOLDER], hash = words[lease + HASH];
-      words[partition + HAND] = at;
-      if (words[lease + TOKEN] === 0 || holder === EXPLICIT) continue;
-      const isUnused = holder === AFTER_MISS && !this.#waits.mayAwait(shard, hash);
-      if (!isUnused && this.#time(lease, ENDS_AT) > nowMs) continue;
+      const lease = partition + at,
+        holder = words[lease + HOLDER_AT],
+        hash = words[lease + HASH_AT];
+      words[partition + HAND_AT] = at;
+      if (words[lease + TOKEN_AT] === 0 || holder === EXPLICIT_HOLDER) continue;
+      const isUnused = holder === MISS_HOLDER && !this.#waits.mayAwait(shard, hash);
+      if (!isUnused && this.#time(lease, END_TIME_AT) > nowMs) continue;
       this.#removeWhere(shard, this.#listOf(shard, hash), (each) => each === lease);
       return true;
     }
@@ -209,7 +213,7 @@ export class LeaseTable implements ChangeListener {
   /** Whether the client `holder` has a running lease to refresh this stale key. */
   isRefreshedBy(shard: Shard, key: LeasedKey, holder: number): boolean {
     const lease = this.findRunning(shard, key);
-    return lease !== 0 && this.#words[lease + HOLDER] === holder;
+    return lease !== 0 && this.#words[lease + HOLDER_AT] === holder;
   }
 
   /**
@@ -220,11 +224,11 @@ export class LeaseTable implements ChangeListener {
     const words = this.#words, nowMs = this.nowMs(), found = this.#find(shard, key);
     const lease = found === 0 ? this.#add(shard, key) : found;
     if (lease === 0) return false;
-    if (found === 0) words[lease + FIRST_TOKEN] = token;
-    words[lease + TOKEN] = token;
-    words[lease + HOLDER] = EXPLICIT;
-    this.#setTime(lease, TAKEN_AT, nowMs);
-    this.#setTime(lease, ENDS_AT, nowMs + durationMs);
+    if (found === 0) words[lease + FIRST_TOKEN_AT] = token;
+    words[lease + TOKEN_AT] = token;
+    words[lease + HOLDER_AT] = EXPLICIT_HOLDER;
+    this.#setTime(lease, START_TIME_AT, nowMs);
+    this.#setTime(lease, END_TIME_AT, nowMs + durationMs);
     return true;
   }
 
@@ -233,15 +237,15 @@ export class LeaseTable implements ChangeListener {
     const lease = this.#find(shard, key), words = this.#words;
     if (lease === 0) return false;
     // Tokens wrap, so compare their distances from the latest.
-    const tokenAge = (words[lease + TOKEN] - token) >>> 0;
-    return tokenAge <= (words[lease + TOKEN] - words[lease + FIRST_TOKEN]) >>> 0;
+    const tokenAge = (words[lease + TOKEN_AT] - token) >>> 0;
+    return tokenAge <= (words[lease + TOKEN_AT] - words[lease + FIRST_TOKEN_AT]) >>> 0;
   }
 
   /** Returns how long this token has held the lease, or −1 if it is not the holder. */
   heldMs(shard: Shard, key: LeasedKey, token: number): number {
     const lease = this.#find(shard, key);
-    if (lease === 0 || this.#words[lease + TOKEN] !== (token | 0)) return -1;
-    return this.nowMs() - this.#time(lease, TAKEN_AT);
+    if (lease === 0 || this.#words[lease + TOKEN_AT] !== (token | 0)) return -1;
+    return this.nowMs() - this.#time(lease, START_TIME_AT);
   }
 
   /**
@@ -250,9 +254,9 @@ export class LeaseTable implements ChangeListener {
    */
   renew(shard: Shard, key: LeasedKey, token: number, durationMs: number): boolean {
     const lease = this.#find(shard, key);
-    if (lease === 0 || this.#words[lease + TOKEN] !== (token | 0)) return false;
+    if (lease === 0 || this.#words[lease + TOKEN_AT] !== (token | 0)) return false;
     if (durationMs === 0) this.end(shard, key);
-    else this.#setTime(lease, ENDS_AT, this.nowMs() + durationMs);
+    else this.#setTime(lease, END_TIME_AT, this.nowMs() + durationMs);
     return true;
   }
 
@@ -266,10 +270,10 @@ export class LeaseTable implements ChangeListener {
   endPrefix(shard: Shard, database: number, prefix: Uint8Array): void {
     const words = this.#words, bytes = this.#bytes;
     this.#removeEach(shard, (lease) => {
-      if (words[lease + DATABASE] !== database || words[lease + KEY_BYTES] < prefix.length) {
+      if (words[lease + DATABASE_AT] !== database || words[lease + KEY_BYTES_AT] < prefix.length) {
         return false;
       }
-      const start = (lease + KEY) * 4, count = Math.min(prefix.length, KEY_BYTES_STORED);
+      const start = (lease + KEY_AT) * 4, count = Math.min(prefix.length, KEY_BYTES_STORED);
       for (let i = 0; i < count; i++) if (bytes[start + i] !== prefix[i]) return false;
       return true;
     });
@@ -278,7 +282,7 @@ export class LeaseTable implements ChangeListener {
   /** Ends the leases of the selected keys, and of all keys too long to be stored in full. */
   endSelected(shard: Shard, isSelected: (key: Uint8Array) => boolean): void {
     this.#removeEach(shard, (lease) => {
-      const start = (lease + KEY) * 4, count = this.#words[lease + KEY_BYTES];
+      const start = (lease + KEY_AT) * 4, count = this.#words[lease + KEY_BYTES_AT];
       return count > KEY_BYTES_STORED || isSelected(this.#bytes.subarray(start, start + count));
     });
   }
@@ -286,13 +290,13 @@ export class LeaseTable implements ChangeListener {
   /** Removes leases that expired long ago. Returns the number left in the shard. */
   clean(shard: Shard): number {
     const untilMs = this.nowMs() - LEASE_KEPT_MS;
-    this.#removeEach(shard, (lease) => this.#time(lease, ENDS_AT) <= untilMs);
+    this.#removeEach(shard, (lease) => this.#time(lease, END_TIME_AT) <= untilMs);
     return this.countIn(shard);
   }
 
   /** Returns the number of leases in the shard. May also be called without the lock. */
   countIn(shard: Shard): number {
-    return this.#words[this.#partitionOf(shard) + COUNT];
+    return this.#words[this.#partitionOf(shard) + COUNT_AT];
   }
 
   // ---- changes that this thread makes -----------------------------------------------------------
@@ -306,8 +310,8 @@ export class LeaseTable implements ChangeListener {
     const shard = this.#shards[hash & (this.#shards.length - 1)];
     const key = { hash, database, bytes }, lease = this.#find(shard, key);
     if (lease === 0) return;
-    if (this.#words[lease + HOLDER] !== EXPLICIT && event !== "del") {
-      this.onFilled?.(bytes, this.nowMs() - this.#time(lease, TAKEN_AT));
+    if (this.#words[lease + HOLDER_AT] !== EXPLICIT_HOLDER && event !== "del") {
+      this.onFilled?.(bytes, this.nowMs() - this.#time(lease, START_TIME_AT));
     }
     this.end(shard, key);
   }
@@ -317,7 +321,7 @@ export class LeaseTable implements ChangeListener {
       if (this.countIn(shard) === 0) continue;
       this.#removeEach(
         shard,
-        (lease) => database < 0 || this.#words[lease + DATABASE] === database,
+        (lease) => database < 0 || this.#words[lease + DATABASE_AT] === database,
       );
     }
   }
@@ -329,14 +333,14 @@ export class LeaseTable implements ChangeListener {
   #find(shard: Shard, key: LeasedKey): number {
     const words = this.#words;
     let lease = words[this.#listOf(shard, key.hash)];
-    while (lease !== 0 && !this.#matchesKey(lease, key)) lease = words[lease + NEXT];
+    while (lease !== 0 && !this.#matchesKey(lease, key)) lease = words[lease + NEXT_AT];
     return lease;
   }
 
   #matchesKey(lease: number, { hash, database, bytes }: LeasedKey): boolean {
-    const words = this.#words, start = (lease + KEY) * 4;
-    if (words[lease + HASH] !== hash || words[lease + DATABASE] !== database) return false;
-    if (words[lease + KEY_BYTES] !== bytes.length) return false;
+    const words = this.#words, start = (lease + KEY_AT) * 4;
+    if (words[lease + HASH_AT] !== hash || words[lease + DATABASE_AT] !== database) return false;
+    if (words[lease + KEY_BYTES_AT] !== bytes.length) return false;
     const count = Math.min(bytes.length, KEY_BYTES_STORED);
     for (let i = 0; i < count; i++) if (this.#bytes[start + i] !== bytes[i]) return false;
     return true;
@@ -348,38 +352,38 @@ export class LeaseTable implements ChangeListener {
       list = this.#listOf(shard, hash);
     const lease = this.#allocate(shard);
     if (lease === 0) return 0;
-    words[lease + HASH] = hash;
-    words[lease + DATABASE] = database;
-    words[lease + KEY_BYTES] = bytes.length;
-    this.#bytes.set(bytes.subarray(0, KEY_BYTES_STORED), (lease + KEY) * 4);
-    words[lease + NEXT] = words[list];
+    words[lease + HASH_AT] = hash;
+    words[lease + DATABASE_AT] = database;
+    words[lease + KEY_BYTES_AT] = bytes.length;
+    this.#bytes.set(bytes.subarray(0, KEY_BYTES_STORED), (lease + KEY_AT) * 4);
+    words[lease + NEXT_AT] = words[list];
     words[list] = lease;
-    words[partition + COUNT]++;
+    words[partition + COUNT_AT]++;
     countInterest(shard, hash, 1);
     return lease;
   }
 
   #allocate(shard: Shard): number {
     const words = this.#words, partition = this.#partitionOf(shard);
-    const end = words[partition + END] || PARTITION_HEADER_WORDS;
-    if (words[partition + FREE] === 0 && end + LEASE_WORDS > this.#partitionWords) {
+    const end = words[partition + END_AT] || PARTITION_HEADER_WORDS;
+    if (words[partition + FREE_LIST_AT] === 0 && end + LEASE_WORDS > this.#partitionWords) {
       // When the partition is full, drop all expired leases, however recent.
       const nowMs = this.nowMs();
-      this.#removeEach(shard, (lease) => this.#time(lease, ENDS_AT) <= nowMs);
-      if (words[partition + FREE] === 0) return 0;
+      this.#removeEach(shard, (lease) => this.#time(lease, END_TIME_AT) <= nowMs);
+      if (words[partition + FREE_LIST_AT] === 0) return 0;
     }
-    const free = words[partition + FREE];
+    const free = words[partition + FREE_LIST_AT];
     if (free !== 0) {
-      words[partition + FREE] = words[free + NEXT];
+      words[partition + FREE_LIST_AT] = words[free + NEXT_AT];
       return free;
     }
-    words[partition + END] = end + LEASE_WORDS;
+    words[partition + END_AT] = end + LEASE_WORDS;
     return partition + end;
   }
 
   #removeEach(shard: Shard, shouldRemove: (lease: number) => boolean): void {
     if (this.countIn(shard) === 0) return;
-    const first = this.#partitionOf(shard) + LISTS;
+    const first = this.#partitionOf(shard) + LISTS_AT;
     for (let list = first; list < first + LIST_COUNT; list++) {
       this.#removeWhere(shard, list, shouldRemove);
     }
@@ -393,20 +397,20 @@ export class LeaseTable implements ChangeListener {
     const words = this.#words, partition = this.#partitionOf(shard);
     for (let before = list, lease = words[list]; lease !== 0; lease = words[before]) {
       if (!shouldRemove(lease)) {
-        before = lease + NEXT;
+        before = lease + NEXT_AT;
         continue;
       }
-      words[before] = words[lease + NEXT];
-      words[lease + TOKEN] = 0;
-      words[lease + NEXT] = words[partition + FREE];
-      words[partition + FREE] = lease;
-      words[partition + COUNT]--;
-      countInterest(shard, words[lease + HASH], -1);
+      words[before] = words[lease + NEXT_AT];
+      words[lease + TOKEN_AT] = 0;
+      words[lease + NEXT_AT] = words[partition + FREE_LIST_AT];
+      words[partition + FREE_LIST_AT] = lease;
+      words[partition + COUNT_AT]--;
+      countInterest(shard, words[lease + HASH_AT], -1);
     }
   }
 
   #listOf(shard: Shard, hash: number): number {
-    return this.#partitionOf(shard) + LISTS + ((hash >>> shard.addressShift) & (LIST_COUNT - 1));
+    return this.#partitionOf(shard) + LISTS_AT + ((hash >>> shard.addressShift) & (LIST_COUNT - 1));
   }
 
   #partitionOf({ number }: Shard): number {

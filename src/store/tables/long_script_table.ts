@@ -4,14 +4,14 @@ import { WORKERS_MAX } from "../../config/flags.ts";
 
 // Page layout: int32 kind, has-written flag, kill flag and length of the call; float64 start time
 // in Unix ms; the call as JSON, with each argument in Latin-1.
-const STATE = 0;
-const WRITTEN = 1;
-const KILL_REQUESTED = 2;
-const CALL_LENGTH = 3;
-const SINCE_BYTES = 16;
-const CALL_BYTES = 24;
+const STATE_AT = 0;
+const HAS_WRITTEN_AT = 1;
+const KILL_REQUESTED_AT = 2;
+const CALL_LENGTH_AT = 3;
+const START_TIME_BYTE_OFFSET = 16;
+const CALL_BYTE_OFFSET = 24;
 const PAGE_BYTES = 4096;
-export const SCRIPT_CALL_BYTES_MAX = PAGE_BYTES - CALL_BYTES;
+export const SCRIPT_CALL_BYTES_MAX = PAGE_BYTES - CALL_BYTE_OFFSET;
 
 const NOT_RUNNING = 0;
 export const RUNNING_SCRIPT = 1;
@@ -48,37 +48,39 @@ export class LongScriptTable {
     while (text.length > room) {
       text = encoder.encode(JSON.stringify(call.slice(0, count = count >> 1)));
     }
-    this.#bytes.set(text, at + CALL_BYTES);
-    this.#numbers[(at + SINCE_BYTES) / 8] = sinceMs;
-    this.#words[at / 4 + CALL_LENGTH] = text.length;
-    Atomics.store(this.#words, at / 4 + STATE, kind);
+    this.#bytes.set(text, at + CALL_BYTE_OFFSET);
+    this.#numbers[(at + START_TIME_BYTE_OFFSET) / 8] = sinceMs;
+    this.#words[at / 4 + CALL_LENGTH_AT] = text.length;
+    Atomics.store(this.#words, at / 4 + STATE_AT, kind);
   }
 
   /** Updates the has-written flag. Returns whether another worker has asked to kill the script. */
   note(worker: number, hasWritten: boolean): boolean {
     const at = worker * PAGE_BYTES / 4;
-    Atomics.store(this.#words, at + WRITTEN, hasWritten ? 1 : 0);
-    return Atomics.load(this.#words, at + KILL_REQUESTED) !== 0;
+    Atomics.store(this.#words, at + HAS_WRITTEN_AT, hasWritten ? 1 : 0);
+    return Atomics.load(this.#words, at + KILL_REQUESTED_AT) !== 0;
   }
 
   /** Removes the worker's script from the table. */
   clear(worker: number): void {
     const at = worker * PAGE_BYTES / 4;
-    for (const word of [STATE, WRITTEN, KILL_REQUESTED]) Atomics.store(this.#words, at + word, 0);
+    for (const word of [STATE_AT, HAS_WRITTEN_AT, KILL_REQUESTED_AT]) {
+      Atomics.store(this.#words, at + word, 0);
+    }
   }
 
   list(): LongScript[] {
     const words = this.#words, found: LongScript[] = [];
     for (let worker = 0; worker < WORKERS_MAX; worker++) {
-      const start = worker * PAGE_BYTES, at = start / 4, kind = Atomics.load(words, at + STATE);
+      const start = worker * PAGE_BYTES, at = start / 4, kind = Atomics.load(words, at + STATE_AT);
       if (kind === NOT_RUNNING) continue;
-      const from = start + CALL_BYTES,
-        text = this.#bytes.slice(from, from + words[at + CALL_LENGTH]);
+      const from = start + CALL_BYTE_OFFSET,
+        text = this.#bytes.slice(from, from + words[at + CALL_LENGTH_AT]);
       found.push({
         worker,
         kind,
-        hasWritten: Atomics.load(words, at + WRITTEN) !== 0,
-        sinceMs: this.#numbers[(start + SINCE_BYTES) / 8],
+        hasWritten: Atomics.load(words, at + HAS_WRITTEN_AT) !== 0,
+        sinceMs: this.#numbers[(start + START_TIME_BYTE_OFFSET) / 8],
         call: parseCall(text),
       });
     }
@@ -87,7 +89,7 @@ export class LongScriptTable {
 
   /** Asks the worker to kill its script. */
   end({ worker }: LongScript): void {
-    Atomics.store(this.#words, worker * PAGE_BYTES / 4 + KILL_REQUESTED, 1);
+    Atomics.store(this.#words, worker * PAGE_BYTES / 4 + KILL_REQUESTED_AT, 1);
   }
 }
 

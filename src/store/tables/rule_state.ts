@@ -1,9 +1,9 @@
 // Store-wide flags, shared by all threads, for the per-key state that cache rules leave in records.
 import { loadAcquire } from "../../runtime/seqlock.ts";
 
-const HAS_MARKED_KEYS = 0;
-const HAS_TRANSIENT_KEYS = 1;
-const MIGRATIONS = 2;
+const HAS_MARKED_KEYS_AT = 0;
+const HAS_TRANSIENT_KEYS_AT = 1;
+const MIGRATION_COUNT_AT = 2;
 
 export function createRuleStateMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(64);
@@ -21,12 +21,12 @@ export class RuleState {
    * writes keep checking for them. A plain load is enough under the shard's lock.
    */
   get hasMarkedKeys(): boolean {
-    return this.#words[HAS_MARKED_KEYS] !== 0;
+    return this.#words[HAS_MARKED_KEYS_AT] !== 0;
   }
 
   /** Sets `hasMarkedKeys`. Call it before making a key transient or giving it a maximum age. */
   noteMarkedKey(): void {
-    if (!this.hasMarkedKeys) Atomics.store(this.#words, HAS_MARKED_KEYS, 1);
+    if (!this.hasMarkedKeys) Atomics.store(this.#words, HAS_MARKED_KEYS_AT, 1);
   }
 
   /**
@@ -34,12 +34,14 @@ export class RuleState {
    * WAL lacks.
    */
   get hasTransientKeys(): boolean {
-    return loadAcquire(this.#words, HAS_TRANSIENT_KEYS) !== 0;
+    return loadAcquire(this.#words, HAS_TRANSIENT_KEYS_AT) !== 0;
   }
 
   set hasTransientKeys(hasAny: boolean) {
     if (hasAny) this.noteMarkedKey();
-    if (hasAny !== this.hasTransientKeys) Atomics.store(this.#words, HAS_TRANSIENT_KEYS, +hasAny);
+    if (hasAny !== this.hasTransientKeys) {
+      Atomics.store(this.#words, HAS_TRANSIENT_KEYS_AT, +hasAny);
+    }
   }
 
   /**
@@ -47,10 +49,10 @@ export class RuleState {
    * the destination receives them from the log.
    */
   get isMigrating(): boolean {
-    return loadAcquire(this.#words, MIGRATIONS) !== 0;
+    return loadAcquire(this.#words, MIGRATION_COUNT_AT) !== 0;
   }
 
   countMigration(change: 1 | -1): void {
-    Atomics.add(this.#words, MIGRATIONS, change);
+    Atomics.add(this.#words, MIGRATION_COUNT_AT, change);
   }
 }

@@ -8,15 +8,15 @@
 // stopped. A removal appends a tombstone. The table is compacted when half of it is dead or space
 // runs out, and every thread then rereads it. The lock is held for one copy or one compaction.
 
-const LOCK = 0;
-const END = 1;
-const GENERATION = 2;
-const CHANGES = 3;
-const EVICTABLE = 4;
-const COMPACTIONS = 5;
+const LOCK_AT = 0;
+const END_AT = 1;
+const GENERATION_AT = 2;
+const CHANGES_AT = 3;
+const EVICTABLE_COUNT_AT = 4;
+const COMPACTIONS_AT = 5;
 /** Bytes of removed texts and of tombstones. */
-const DEAD = 6;
-const EVICTED = 7;
+const DEAD_BYTES_AT = 6;
+const EVICTED_COUNT_AT = 7;
 /** The text length that marks a tombstone. */
 const TOMBSTONE = -1;
 const HEADER_BYTES = 64;
@@ -32,7 +32,7 @@ export const EVICTABLE_TEXTS_MAX = 8_192;
 
 export function createStringTableMemory(sizeBytes: number = STRING_TABLE_BYTES): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(sizeBytes);
-  new Int32Array(memory)[END] = HEADER_BYTES;
+  new Int32Array(memory)[END_AT] = HEADER_BYTES;
   return memory;
 }
 
@@ -58,26 +58,26 @@ export class StringTable {
 
   /** A counter that changes whenever a text is removed or replaced. Reading it takes no lock. */
   get generation(): number {
-    return this.#words[GENERATION];
+    return this.#words[GENERATION_AT];
   }
 
   /** A counter that changes on every modification. Reading it takes no lock. */
   get changes(): number {
-    return this.#words[CHANGES];
+    return this.#words[CHANGES_AT];
   }
 
   get names(): string[] {
-    return this.#locked(() => [...this.#offsets.keys()]);
+    return this.#withLock(() => [...this.#offsets.keys()]);
   }
 
   /** The names of the texts that are never evicted. */
   get pinnedNames(): string[] {
     const isPinned = (name: string) => this.#words[this.#offsets.get(name)! / 4 + 3] === 0;
-    return this.#locked(() => [...this.#offsets.keys()].filter(isPinned));
+    return this.#withLock(() => [...this.#offsets.keys()].filter(isPinned));
   }
 
   get usedBytes(): number {
-    return Atomics.load(this.#words, END) - HEADER_BYTES - this.#words[DEAD];
+    return Atomics.load(this.#words, END_AT) - HEADER_BYTES - this.#words[DEAD_BYTES_AT];
   }
 
   /** Whether `lengthBytes` more of texts and names fit without evicting any. */
@@ -90,27 +90,31 @@ export class StringTable {
    * If `isComplete` is true, the result has all names instead, and anything may have changed.
    */
   changedNames(cursor: StringTableCursor): { names: Set<string>; isComplete: boolean } {
-    return this.#locked(() => {
+    return this.#withLock(() => {
       const words = this.#words, names = new Set<string>();
-      const isComplete = cursor.compactions !== words[COMPACTIONS];
-      for (let at = isComplete ? HEADER_BYTES : cursor.end; at < words[END]; at += words[at / 4]) {
+      const isComplete = cursor.compactions !== words[COMPACTIONS_AT];
+      for (
+        let at = isComplete ? HEADER_BYTES : cursor.end;
+        at < words[END_AT];
+        at += words[at / 4]
+      ) {
         const name = this.#nameAt(at);
         names.delete(name);
         names.add(name);
       }
-      cursor.compactions = words[COMPACTIONS];
-      cursor.end = words[END];
+      cursor.compactions = words[COMPACTIONS_AT];
+      cursor.end = words[END_AT];
       return { names, isComplete };
     });
   }
 
   has(name: string): boolean {
-    return this.#locked(() => this.#offsets.has(name));
+    return this.#withLock(() => this.#offsets.has(name));
   }
 
   /** Returns a copy of the text, or null if it does not exist. */
   find(name: string): Uint8Array<ArrayBuffer> | null {
-    return this.#locked(() => {
+    return this.#withLock(() => {
       const at = this.#offsets.get(name);
       if (at === undefined) return null;
       const start = at + TEXT_HEADER_BYTES + this.#words[at / 4 + 1];
@@ -125,13 +129,13 @@ export class StringTable {
   put(name: string, text: Uint8Array, isEvictable = false): boolean {
     const encoded = encoder.encode(name);
     const length = (TEXT_HEADER_BYTES + encoded.length + text.length + 3) & ~3;
-    return this.#locked(() => {
+    return this.#withLock(() => {
       this.#remove(name);
-      if (this.#knownEnd + length > this.#bytes.length && this.#words[DEAD] > 0) {
+      if (this.#knownEnd + length > this.#bytes.length && this.#words[DEAD_BYTES_AT] > 0) {
         this.#keepOnly(() => true);
       }
-      if (isEvictable && this.#words[EVICTABLE] >= EVICTABLE_TEXTS_MAX) this.#evictHalf();
-      while (this.#knownEnd + length > this.#bytes.length && this.#words[EVICTABLE] > 0) {
+      if (isEvictable && this.#words[EVICTABLE_COUNT_AT] >= EVICTABLE_TEXTS_MAX) this.#evictHalf();
+      while (this.#knownEnd + length > this.#bytes.length && this.#words[EVICTABLE_COUNT_AT] > 0) {
         this.#evictHalf();
       }
       const at = this.#knownEnd;
@@ -140,28 +144,28 @@ export class StringTable {
         [length, encoded.length, text.length, isEvictable ? this.#useStamp : 0],
         at / 4,
       );
-      if (isEvictable) this.#words[EVICTABLE]++;
+      if (isEvictable) this.#words[EVICTABLE_COUNT_AT]++;
       this.#bytes.set(encoded, at + TEXT_HEADER_BYTES);
       this.#bytes.set(text, at + TEXT_HEADER_BYTES + encoded.length);
-      Atomics.store(this.#words, END, at + length);
-      Atomics.add(this.#words, CHANGES, 1);
+      Atomics.store(this.#words, END_AT, at + length);
+      Atomics.add(this.#words, CHANGES_AT, 1);
       return true;
     });
   }
 
   /** Pins a text, so that it is never evicted. */
   keep(name: string): void {
-    this.#locked(() => {
+    this.#withLock(() => {
       const at = this.#offsets.get(name);
       if (at === undefined || this.#words[at / 4 + 3] === 0) return;
       this.#words[at / 4 + 3] = 0;
-      this.#words[EVICTABLE]--;
+      this.#words[EVICTABLE_COUNT_AT]--;
     });
   }
 
   /** Marks a text as recently used. Returns false if it does not exist. */
   touch(name: string): boolean {
-    return this.#locked(() => {
+    return this.#withLock(() => {
       const at = this.#offsets.get(name);
       if (at === undefined) return false;
       if (this.#words[at / 4 + 3] !== 0) this.#words[at / 4 + 3] = this.#useStamp;
@@ -171,14 +175,14 @@ export class StringTable {
 
   /** Removes a text. Returns false if it does not exist. */
   remove(name: string): boolean {
-    return this.#locked(() => this.#remove(name));
+    return this.#withLock(() => this.#remove(name));
   }
 
   #remove(name: string): boolean {
     const words = this.#words, at = this.#offsets.get(name), end = this.#knownEnd;
     if (at === undefined) return false;
     const nameBytes = words[at / 4 + 1], length = (TEXT_HEADER_BYTES + nameBytes + 3) & ~3;
-    const deadBytes = words[DEAD] + words[at / 4] + length;
+    const deadBytes = words[DEAD_BYTES_AT] + words[at / 4] + length;
     if (deadBytes * 2 > end - HEADER_BYTES || end + length > this.#bytes.length) {
       this.#keepOnly((each) => each !== name);
       return true;
@@ -189,17 +193,17 @@ export class StringTable {
       at + TEXT_HEADER_BYTES,
       at + TEXT_HEADER_BYTES + nameBytes,
     );
-    if (words[at / 4 + 3] !== 0) words[EVICTABLE]--;
-    words[DEAD] = deadBytes;
-    Atomics.store(words, END, end + length);
-    Atomics.add(words, GENERATION, 1);
-    Atomics.add(words, CHANGES, 1);
+    if (words[at / 4 + 3] !== 0) words[EVICTABLE_COUNT_AT]--;
+    words[DEAD_BYTES_AT] = deadBytes;
+    Atomics.store(words, END_AT, end + length);
+    Atomics.add(words, GENERATION_AT, 1);
+    Atomics.add(words, CHANGES_AT, 1);
     this.#updateIndex();
     return true;
   }
 
   clear(): void {
-    this.#locked(() => this.#keepOnly(() => false));
+    this.#withLock(() => this.#keepOnly(() => false));
   }
 
   /**
@@ -207,7 +211,7 @@ export class StringTable {
    * pinned text.
    */
   get #useStamp(): number {
-    return this.#words[CHANGES] << 1 | 1;
+    return this.#words[CHANGES_AT] << 1 | 1;
   }
 
   /** Evicts the older half of the evictable texts, rounded up. Requires the lock. */
@@ -220,46 +224,46 @@ export class StringTable {
     evictable.sort((a, b) => a.age - b.age);
     const evicted = new Set(evictable.slice(evictable.length >>> 1).map(({ name }) => name));
     this.#keepOnly((name) => !evicted.has(name));
-    this.#words[EVICTED] += evicted.size;
+    this.#words[EVICTED_COUNT_AT] += evicted.size;
   }
 
   get evictedCount(): number {
-    return this.#words[EVICTED] >>> 0;
+    return this.#words[EVICTED_COUNT_AT] >>> 0;
   }
 
   /** Compacts the table, keeping the texts for which `shouldKeep` is true. Requires the lock. */
   #keepOnly(shouldKeep: (name: string) => boolean): void {
     const words = this.#words;
     let to = HEADER_BYTES;
-    words[EVICTABLE] = 0;
+    words[EVICTABLE_COUNT_AT] = 0;
     for (const [name, at] of this.#offsets) {
       if (!shouldKeep(name)) continue;
-      if (words[at / 4 + 3] !== 0) words[EVICTABLE]++;
+      if (words[at / 4 + 3] !== 0) words[EVICTABLE_COUNT_AT]++;
       const length = words[at / 4];
       this.#bytes.copyWithin(to, at, at + length);
       to += length;
     }
-    words[DEAD] = 0;
-    words[COMPACTIONS]++;
-    Atomics.store(words, END, to);
-    Atomics.add(words, GENERATION, 1);
-    Atomics.add(words, CHANGES, 1);
+    words[DEAD_BYTES_AT] = 0;
+    words[COMPACTIONS_AT]++;
+    Atomics.store(words, END_AT, to);
+    Atomics.add(words, GENERATION_AT, 1);
+    Atomics.add(words, CHANGES_AT, 1);
     this.#updateIndex();
   }
 
   /** Indexes the texts that were appended since the last call. Requires the lock. */
   #updateIndex(): void {
     const words = this.#words;
-    if (words[COMPACTIONS] !== this.#knownCompactions) {
-      this.#knownCompactions = words[COMPACTIONS];
+    if (words[COMPACTIONS_AT] !== this.#knownCompactions) {
+      this.#knownCompactions = words[COMPACTIONS_AT];
       this.#knownEnd = HEADER_BYTES;
       this.#offsets.clear();
     }
-    for (let at = this.#knownEnd; at < words[END]; at += words[at / 4]) {
+    for (let at = this.#knownEnd; at < words[END_AT]; at += words[at / 4]) {
       if (words[at / 4 + 2] === TOMBSTONE) this.#offsets.delete(this.#nameAt(at));
       else this.#offsets.set(this.#nameAt(at), at);
     }
-    this.#knownEnd = words[END];
+    this.#knownEnd = words[END_AT];
   }
 
   #nameAt(at: number): string {
@@ -267,17 +271,17 @@ export class StringTable {
     return decoder.decode(this.#bytes.slice(start, start + this.#words[at / 4 + 1]));
   }
 
-  #locked<Result>(use: () => Result): Result {
+  #withLock<Result>(use: () => Result): Result {
     const words = this.#words;
-    while (Atomics.compareExchange(words, LOCK, 0, 1) !== 0) {
-      Atomics.wait(words, LOCK, 1, WAIT_MS);
+    while (Atomics.compareExchange(words, LOCK_AT, 0, 1) !== 0) {
+      Atomics.wait(words, LOCK_AT, 1, WAIT_MS);
     }
     try {
       this.#updateIndex();
       return use();
     } finally {
-      Atomics.store(words, LOCK, 0);
-      Atomics.notify(words, LOCK, 1);
+      Atomics.store(words, LOCK_AT, 0);
+      Atomics.notify(words, LOCK_AT, 1);
     }
   }
 }

@@ -6,8 +6,8 @@ import { countInterest } from "../interests.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 
-const REFS = 1;
-const CHANGES = 2;
+const WATCHERS_AT = 1;
+const CHANGES_AT = 2;
 const BUCKET_WORDS = L.WATCH_BUCKET_ENTRIES * L.WATCH_ENTRY_WORDS;
 /**
  * The slot of a watch whose bucket is full. Any change in the shard then counts as a change of the
@@ -31,22 +31,22 @@ export function addWatch(shard: Shard, hash: number): WatchMark {
   const base = bucketOf(shard, hash);
   let slot = WHOLE_SHARD;
   for (let at = base; at < base + BUCKET_WORDS; at += L.WATCH_ENTRY_WORDS) {
-    if (watches[at + REFS] > 0 && watches[at] === hash) {
+    if (watches[at + WATCHERS_AT] > 0 && watches[at] === hash) {
       slot = at;
       break;
     }
-    if (slot === WHOLE_SHARD && watches[at + REFS] === 0) slot = at;
+    if (slot === WHOLE_SHARD && watches[at + WATCHERS_AT] === 0) slot = at;
   }
-  if (slot === WHOLE_SHARD || watches[slot + REFS] === 0) words[L.WATCHED_KEYS]++;
+  if (slot === WHOLE_SHARD || watches[slot + WATCHERS_AT] === 0) words[L.WATCHED_KEYS]++;
   if (slot === WHOLE_SHARD) return { hash, slot, changes: words[L.LOCK] & LOCK_COUNT_MASK };
   watches[slot] = hash;
-  watches[slot + REFS]++;
-  return { hash, slot, changes: watches[slot + CHANGES] };
+  watches[slot + WATCHERS_AT]++;
+  return { hash, slot, changes: watches[slot + CHANGES_AT] };
 }
 
 export function removeWatch(shard: Shard, mark: WatchMark): void {
   countInterest(shard, mark.hash, -1);
-  if (mark.slot === WHOLE_SHARD || --shard.watches[mark.slot + REFS] === 0) {
+  if (mark.slot === WHOLE_SHARD || --shard.watches[mark.slot + WATCHERS_AT] === 0) {
     shard.words[L.WATCHED_KEYS]--;
   }
 }
@@ -55,15 +55,15 @@ export function removeWatch(shard: Shard, mark: WatchMark): void {
 export function hasChanged(shard: Shard, mark: WatchMark): boolean {
   return mark.slot === WHOLE_SHARD
     ? (shard.words[L.LOCK] & LOCK_COUNT_MASK) !== mark.changes
-    : shard.watches[mark.slot + CHANGES] !== mark.changes;
+    : shard.watches[mark.slot + CHANGES_AT] !== mark.changes;
 }
 
 /** Counts a change of a key with this hash. Called only if the shard has watches. */
 export function noteChange(shard: Shard, hash: number): void {
   const watches = shard.watches, base = bucketOf(shard, hash);
   for (let at = base; at < base + BUCKET_WORDS; at += L.WATCH_ENTRY_WORDS) {
-    if (watches[at + REFS] > 0 && watches[at] === hash) {
-      watches[at + CHANGES] = (watches[at + CHANGES] + 1) | 0;
+    if (watches[at + WATCHERS_AT] > 0 && watches[at] === hash) {
+      watches[at + CHANGES_AT] = (watches[at + CHANGES_AT] + 1) | 0;
       return;
     }
   }
