@@ -19,11 +19,11 @@ export function createClockMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(32);
 }
 
-const LATEST = 0;
-const STEPPED_BACK = 1;
+const LATEST_MS = 0;
+const STEPPED_BACK_MS = 1;
 const LOCK_WORD = 4;
 /** The offset added to the system clock: all its steps back, plus all advances by `raise()`. */
-const OFFSET = 3;
+const OFFSET_MS = 3;
 /**
  * A step back of up to this much is ignored, because another thread may just have read the clock
  * slightly later.
@@ -40,12 +40,12 @@ let shared: Float64Array = new Float64Array(2);
 
 /** Converts an expiry clock time to system time. 0 means no expiry and is preserved. */
 export function toWallMs(ms: number): number {
-  return ms === 0 ? 0 : Math.max(1, ms - shared[STEPPED_BACK]);
+  return ms === 0 ? 0 : Math.max(1, ms - shared[STEPPED_BACK_MS]);
 }
 
 /** Converts a system time to expiry clock time. */
 export function fromWallMs(wallMs: number): number {
-  return wallMs + shared[STEPPED_BACK];
+  return wallMs + shared[STEPPED_BACK_MS];
 }
 
 export class Clock {
@@ -61,7 +61,7 @@ export class Clock {
 
   /** The total by which the system clock has stepped back since startup. */
   get steppedBackMs(): number {
-    return this.#state[STEPPED_BACK];
+    return this.#state[STEPPED_BACK_MS];
   }
 
   /**
@@ -70,15 +70,15 @@ export class Clock {
    * because it is an aligned float64.
    */
   nowMs(): number {
-    const state = this.#state, latest = state[LATEST];
+    const state = this.#state, latest = state[LATEST_MS];
     // Read the offset before the system clock. If another thread raises the offset in between, the
     // result is too early, which is safe, and never too late.
-    const offsetMs = loadFloat(state, OFFSET), ms = this.readWallMs() + offsetMs;
+    const offsetMs = loadFloat(state, OFFSET_MS), ms = this.readWallMs() + offsetMs;
     const passedMs = ms - latest;
     // Do not store an unchanged time, which would invalidate the cache line on every other core.
     if (passedMs <= 0 && passedMs >= -THREAD_SKEW_MS) return latest;
     if (passedMs < 0 || passedMs > LONG_JUMP_MS) return this.#recheck(ms);
-    state[LATEST] = ms;
+    state[LATEST_MS] = ms;
     return ms;
   }
 
@@ -90,9 +90,9 @@ export class Clock {
     const state = this.#state, words = this.#words;
     // A spin lock, held for only a few instructions.
     while (Atomics.compareExchange(words, LOCK_WORD, 0, 1) !== 0);
-    const missingMs = Math.max(0, ms - this.readWallMs() - state[OFFSET]);
-    state[OFFSET] += missingMs;
-    if (missingMs > 0) state[LATEST] = Math.max(state[LATEST], ms);
+    const missingMs = Math.max(0, ms - this.readWallMs() - state[OFFSET_MS]);
+    state[OFFSET_MS] += missingMs;
+    if (missingMs > 0) state[LATEST_MS] = Math.max(state[LATEST_MS], ms);
     Atomics.store(words, LOCK_WORD, 0);
     return missingMs;
   }
@@ -102,13 +102,13 @@ export class Clock {
     const state = this.#state, words = this.#words;
     // The thread that holds the lock is about to correct the time.
     if (Atomics.compareExchange(words, LOCK_WORD, 0, 1) !== 0) {
-      return Math.max(state[LATEST], seenMs);
+      return Math.max(state[LATEST_MS], seenMs);
     }
-    const latest = state[LATEST], ms = this.readWallMs() + state[OFFSET];
-    if (ms >= latest) state[LATEST] = ms;
+    const latest = state[LATEST_MS], ms = this.readWallMs() + state[OFFSET_MS];
+    if (ms >= latest) state[LATEST_MS] = ms;
     else if (latest - ms > THREAD_SKEW_MS) {
-      state[STEPPED_BACK] += latest - ms;
-      state[OFFSET] += latest - ms;
+      state[STEPPED_BACK_MS] += latest - ms;
+      state[OFFSET_MS] += latest - ms;
     }
     Atomics.store(words, LOCK_WORD, 0);
     return Math.max(ms, latest);

@@ -18,7 +18,7 @@ interface SpelledLine {
 }
 
 /** Short flags that other clients and servers have. `-h` always means help. */
-const LETTERS: Readonly<Record<string, string>> = { p: "port" };
+const SHORT_FLAGS: Readonly<Record<string, string>> = { p: "port" };
 
 /**
  * Matches a flag's dashes, name and value. The value follows `=` or a space, because container
@@ -47,7 +47,7 @@ export function spellFlags(
       continue;
     }
     const [, dashes, typed, inlineValue] = match, key = spellingKey(typed);
-    const letter = dashes.length === 1 ? LETTERS[typed] : undefined;
+    const letter = dashes.length === 1 ? SHORT_FLAGS[typed] : undefined;
     const form = byKey.get(letter ?? key);
     const negated = form === undefined && key.startsWith("no")
       ? byKey.get(key.slice(2))

@@ -35,7 +35,7 @@ export function parseMemorySize(text: string): number | null {
   return Number.isSafeInteger(bytes) ? bytes : null;
 }
 
-const STEPS = ["KiB", "MiB", "GiB", "TiB", "PiB"] as const;
+const UNIT_NAMES = ["KiB", "MiB", "GiB", "TiB", "PiB"] as const;
 
 /** Formats a size in binary units with at most one decimal: `512 bytes`, `64 MiB`, `11.7 GiB`. */
 export function formatMemorySize(bytes: number): string {
@@ -43,9 +43,9 @@ export function formatMemorySize(bytes: number): string {
   let value = bytes / 1024;
   let step = 0;
   // 1023.95 would be written as 1024.0 of the smaller unit.
-  while (value >= 1023.95 && step < STEPS.length - 1) {
+  while (value >= 1023.95 && step < UNIT_NAMES.length - 1) {
     value /= 1024;
     step++;
   }
-  return `${Number(value.toFixed(1))} ${STEPS[step]}`;
+  return `${Number(value.toFixed(1))} ${UNIT_NAMES[step]}`;
 }

@@ -164,7 +164,7 @@ const NO_DEFRAG = "memory is always defragmented automatically";
 const BY_SYSTEM = "it is determined by the system and cannot be changed";
 
 /** Settings that accept only the empty value, grouped by the error for other values. */
-const EMPTY: readonly (readonly [refusal: string, names: string])[] = [
+const EMPTY_ONLY: readonly (readonly [refusal: string, names: string])[] = [
   [NO_REPLICATION, "masterauth masteruser replica-announce-ip slave-announce-ip"],
   [NO_CLUSTER, "cluster-announce-ip cluster-announce-hostname cluster-announce-human-nodename"],
   [
@@ -176,7 +176,7 @@ const EMPTY: readonly (readonly [refusal: string, names: string])[] = [
   ["locales are not supported: SORT compares bytes", "locale-collate"],
 ];
 
-const ONLY: readonly (readonly [name: string, value: string, refusal: string])[] = [
+const SINGLE_VALUES: readonly (readonly [name: string, value: string, refusal: string])[] = [
   ["min-replicas-to-write", "0", NO_REPLICATION],
   ["min-slaves-to-write", "0", NO_REPLICATION],
   ["cluster-slot-stats-enabled", "no", "per-slot statistics are not supported"],
@@ -213,7 +213,7 @@ const ONLY: readonly (readonly [name: string, value: string, refusal: string])[]
 ];
 
 /** Settings that are immutable in Redis too. */
-const FIXED: Readonly<Record<string, string>> = {
+const IMMUTABLE: Readonly<Record<string, string>> = {
   "always-show-logo": "no",
   "aof_rewrite_cpulist": "",
   "aof-rewrite-cpulist": "",
@@ -257,8 +257,10 @@ export function redisParameters(values: RememberedValues): readonly Parameter[] 
         aliases,
       }));
     }),
-    ...EMPTY.flatMap(([refusal, names]) => names.split(" ").map((name) => only(name, "", refusal))),
-    ...ONLY.map(([name, value, refusal]) => only(name, value, refusal)),
-    ...Object.entries(FIXED).map(([name, value]) => fixed(name, value)),
+    ...EMPTY_ONLY.flatMap(([refusal, names]) =>
+      names.split(" ").map((name) => only(name, "", refusal))
+    ),
+    ...SINGLE_VALUES.map(([name, value, refusal]) => only(name, value, refusal)),
+    ...Object.entries(IMMUTABLE).map(([name, value]) => fixed(name, value)),
   ];
 }

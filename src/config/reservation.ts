@@ -32,14 +32,14 @@ export interface ReservationRequest {
  * CONFIG SET can raise maxmemory to this multiple of its value at startup, unless the reservation
  * is compact.
  */
-const GROWTH_MAX = 2;
+const GROWTH_FACTOR_MAX = 2;
 /** A default maxmemory that does not fit shrinks in steps of this factor. */
 const SHRINK_FACTOR = 7 / 8;
 /**
  * If reserved pages count against a commit limit, a default maxmemory may reserve at most this
  * fraction of the machine's memory.
  */
-const COMMITTED_PART = 1 / 2;
+const COMMITTED_FRACTION_MAX = 1 / 2;
 
 /**
  * Returns the largest reservation that the system grants, with a notice for the server log if it is
@@ -50,7 +50,7 @@ export function chooseReservation(
 ): { readonly ok: Reservation; readonly notice: string | null } | { readonly error: string } {
   const { maxmemoryBytes, committedFromBytes, bytesOf, isGranted } = request;
   const all = candidates(request);
-  const share = (committedFromBytes ?? Infinity) * COMMITTED_PART;
+  const share = (committedFromBytes ?? Infinity) * COMMITTED_FRACTION_MAX;
   // An explicit maxmemory is never lowered. A default maxmemory must fit in `share`. The extra
   // reservation for loading the data files is not counted, because it should not lower maxmemory.
   const isAcceptable = (each: Reservation) =>
@@ -72,7 +72,7 @@ export function chooseReservation(
 
 /** Returns the highest maxmemory that CONFIG SET can apply. */
 export function maxmemoryCeiling({ maxmemoryBytes, isCompact }: Reservation): number {
-  return isCompact ? maxmemoryBytes : maxmemoryBytes * GROWTH_MAX;
+  return isCompact ? maxmemoryBytes : maxmemoryBytes * GROWTH_FACTOR_MAX;
 }
 
 export function reservationError({ maxmemoryBytes }: Reservation, bytes: number): string {

@@ -3,7 +3,7 @@
 import { FLAG_NAMES, type FlagName } from "./flags.ts";
 import { spellingKey } from "./flag_spelling.ts";
 
-const BY_KEY: ReadonlyMap<string, FlagName> = new Map(
+const FLAG_BY_SPELLING_KEY: ReadonlyMap<string, FlagName> = new Map(
   FLAG_NAMES.map((name) => [spellingKey(name), name]),
 );
 
@@ -21,7 +21,8 @@ const REDIS_NAMES: ReadonlyMap<string, FlagName> = new Map([
 /** Returns the flag for any spelling, such as `maxclients` or `MAYFLY_MAX_CLIENTS`, or null. */
 export function flagNamed(text: string): FlagName | null {
   const key = spellingKey(text);
-  return BY_KEY.get(key) ?? BY_KEY.get(key.replace(/^mayfly/, "")) ?? null;
+  return FLAG_BY_SPELLING_KEY.get(key) ?? FLAG_BY_SPELLING_KEY.get(key.replace(/^mayfly/, "")) ??
+    null;
 }
 
 /** Returns the flag for a Redis setting that has another name here, or null. */

@@ -20,12 +20,12 @@ export function normalizeWord(text: string): string {
 }
 
 /** Invisible characters, line breaks and U+FFFD. Joiners are allowed, as some scripts need them. */
-const HIDDEN =
+const INVISIBLE_CHARACTER =
   /(?!\t)[\p{Cc}\u00ad\u200b\u200e\u200f\u2028-\u202e\u2060-\u2064\u2066-\u2069\ufeff\ufffd]/u;
 
 /** Returns the code of the first invisible character in `text`, such as `U+200B`, or null. */
 export function invisibleCharacter(text: string): string | null {
-  const found = HIDDEN.exec(text);
+  const found = INVISIBLE_CHARACTER.exec(text);
   return found === null ? null : codeOf(found[0]);
 }
 
@@ -49,7 +49,7 @@ function codeOf(character: string): string {
 export function quoted(text: string): string {
   const shown = text.length > 100 ? `${text.slice(0, 100)}...` : text;
   return JSON.stringify(shown).replace(
-    new RegExp(HIDDEN, "gu"),
+    new RegExp(INVISIBLE_CHARACTER, "gu"),
     (each) => `\\u${codeOf(each).slice(2).toLowerCase()}`,
   );
 }

@@ -16,7 +16,7 @@ const THREAD_BYTES = (platform.commitsReservations ? 128 : 640) * 2 ** 20;
  */
 const PIECES_PER_MEMORY = 2;
 /** A limit above this multiple of the machine's memory is as good as none. */
-const PROBED_TIMES_MAX = 8;
+const PROBED_MEMORY_FACTOR_MAX = 8;
 
 /**
  * Returns whether `bytes` can be reserved, in addition to the memory of `threadCount` threads that
@@ -24,7 +24,7 @@ const PROBED_TIMES_MAX = 8;
  */
 export function canReserve(bytes: number, threadCount: number, memoryBytes: number): boolean {
   const pieceBytes = Math.ceil(memoryBytes / PIECES_PER_MEMORY), pieces: ArrayBuffer[] = [];
-  let left = Math.min(bytes, memoryBytes * PROBED_TIMES_MAX) + threadCount * THREAD_BYTES;
+  let left = Math.min(bytes, memoryBytes * PROBED_MEMORY_FACTOR_MAX) + threadCount * THREAD_BYTES;
   try {
     for (; left > 0; left -= pieceBytes) pieces.push(new ArrayBuffer(Math.min(left, pieceBytes)));
     return true;

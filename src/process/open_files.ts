@@ -26,17 +26,17 @@ const LOOP_FILES_PER_WORKER = 5;
  * If the open file limit is too low, HTTP connections and lingering sockets get at most these
  * fractions of the available descriptors.
  */
-const HTTP_PART = 1 / 8;
-const LINGERING_PART = 1 / 16;
+const HTTP_FRACTION_MAX = 1 / 8;
+const LINGERING_FRACTION_MAX = 1 / 16;
 
 /** Startup probes for at least this many files and clients. */
-const START_FILES = 1024;
-const START_CLIENTS = 512;
+const STARTUP_PROBE_FILES_MIN = 1024;
+const STARTUP_PROBE_CLIENTS_MIN = 512;
 /**
  * Descriptors are probed for this many more clients at a time. The next probe runs when half of
  * that margin is left.
  */
-const CLIENTS_AHEAD = 512;
+const PROBE_STEP_CLIENTS = 512;
 
 const NO_MORE_FILES = ["EMFILE", "ENFILE"];
 
@@ -65,7 +65,10 @@ export function findClientCapacity(
   const reserved = serverFiles(config), httpMax = hasHttp ? HTTP_FILES_RESERVED : 0;
   const otherFiles = reserved + httpMax + workerCount * LINGERING_SOCKETS_MAX;
   const wanted = otherFiles + clientsMax;
-  const tried = Math.min(wanted, Math.max(START_FILES, otherFiles + START_CLIENTS));
+  const tried = Math.min(
+    wanted,
+    Math.max(STARTUP_PROBE_FILES_MIN, otherFiles + STARTUP_PROBE_CLIENTS_MIN),
+  );
   const found = countFiles(tried), left = Math.max(0, found - reserved);
   if (found >= tried) {
     const clientsTried = Math.min(clientsMax, tried - otherFiles);
@@ -77,10 +80,10 @@ export function findClientCapacity(
       filesMax: null,
     };
   }
-  const http = Math.min(httpMax, Math.floor(left * HTTP_PART));
+  const http = Math.min(httpMax, Math.floor(left * HTTP_FRACTION_MAX));
   const lingeringMax = Math.min(
     LINGERING_SOCKETS_MAX,
-    Math.floor(left * LINGERING_PART / workerCount),
+    Math.floor(left * LINGERING_FRACTION_MAX / workerCount),
   );
   const loweredMax = Math.max(1, Math.min(clientsMax, left - http - lingeringMax * workerCount));
   return {
@@ -135,9 +138,9 @@ export class ClientFiles {
   probe(): number | null {
     const { clientsMax, connectedClients: connected } = this.#settings;
     if (clientsMax <= this.#clientsTried) return null;
-    if (connected + CLIENTS_AHEAD / 2 < this.#clientsTried) return null;
+    if (connected + PROBE_STEP_CLIENTS / 2 < this.#clientsTried) return null;
     const reserved = reservedFiles(this.#capacity);
-    const more = Math.min(CLIENTS_AHEAD, clientsMax - connected);
+    const more = Math.min(PROBE_STEP_CLIENTS, clientsMax - connected);
     const found = this.#countFiles(more + reserved);
     if (found >= more + reserved) {
       this.#clientsTried = connected + more;

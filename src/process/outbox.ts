@@ -21,7 +21,7 @@ export class Outbox {
    */
   #longMessage: PromiseWithResolvers<void> | null = null;
   /** The number of inboxes that still await the long message's last part. */
-  #longLeft = 0;
+  #longTargetsLeft = 0;
 
   /** `inboxes` is indexed by worker, and `sender` is this worker's index. */
   constructor(inboxes: readonly Inbox[], sender: number) {
@@ -59,12 +59,12 @@ export class Outbox {
     if (targets.length === 0) return true;
     while (this.#longMessage !== null) await this.#longMessage.promise;
     this.#longMessage = Promise.withResolvers();
-    this.#longLeft = targets.length;
-    const end = this.#lastStart(bytes.length), step = this.#frameBytesMax;
+    this.#longTargetsLeft = targets.length;
+    const end = this.#lastFrameOffset(bytes.length), step = this.#frameBytesMax;
     for (let at = 0; at < end; at += step) {
       // No timeout after the first part, because the readers are already buffering the message.
       if (!await this.#wait(targets, step, at === 0 ? untilMs : Infinity)) {
-        this.#endLong(targets.length);
+        this.#endLongMessage(targets.length);
         return false;
       }
       for (const target of targets) {
@@ -76,20 +76,20 @@ export class Outbox {
 
   /** Puts the message, or the end of a long one, into the reserved space. Never waits. */
   post(target: number, topic: number, bytes: Uint8Array): void {
-    const start = this.#lastStart(bytes.length);
+    const start = this.#lastFrameOffset(bytes.length);
     const form = start === 0 ? WHOLE : LAST_PART;
     this.#inboxes[target].append(this.#sender, topic, form, bytes, start, bytes.length);
-    if (start !== 0) this.#endLong(1);
+    if (start !== 0) this.#endLongMessage(1);
   }
 
   /** Cancels the message for one target, and releases its reserved space. */
   withdraw(target: number, lengthBytes: number): void {
-    const inbox = this.#inboxes[target], start = this.#lastStart(lengthBytes);
+    const inbox = this.#inboxes[target], start = this.#lastFrameOffset(lengthBytes);
     if (start === 0) return inbox.release(lengthBytes);
     // Keep one unit of the reservation for the WITHDRAWN frame.
     inbox.release(lengthBytes - start - 8);
     inbox.append(this.#sender, 0, WITHDRAWN, NOTHING, 0, 0);
-    this.#endLong(1);
+    this.#endLongMessage(1);
   }
 
   /** Sends a message of any length. Returns false if no space was free within `timeoutMs`. */
@@ -105,7 +105,7 @@ export class Outbox {
   }
 
   /** Returns the offset of a message's last frame, which is 0 for a short message. */
-  #lastStart(lengthBytes: number): number {
+  #lastFrameOffset(lengthBytes: number): number {
     if (lengthBytes <= this.#frameBytesMax) return 0;
     return lengthBytes - (lengthBytes % this.#frameBytesMax || this.#frameBytesMax);
   }
@@ -132,9 +132,9 @@ export class Outbox {
     return null;
   }
 
-  #endLong(count: number): void {
-    this.#longLeft -= count;
-    if (this.#longLeft > 0) return;
+  #endLongMessage(count: number): void {
+    this.#longTargetsLeft -= count;
+    if (this.#longTargetsLeft > 0) return;
     this.#longMessage!.resolve();
     this.#longMessage = null;
   }

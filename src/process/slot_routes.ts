@@ -16,7 +16,7 @@ const WORKERS_MAX = 256;
 const IS_SHARED = 0;
 const VERSION = 1;
 const OWN_GROUP = 2;
-const STRAY_KEYS = 3;
+const STRAY_KEY_COUNT = 3;
 const IS_STRAY_DROP_REQUESTED = 4;
 const WORKER_COUNT = 5;
 /**
@@ -110,7 +110,7 @@ export class SlotRoutes {
 
   /** The number of stray keys, as of the cluster thread's last scan. */
   get strayKeyCount(): number {
-    return Atomics.load(this.#words, STRAY_KEYS);
+    return Atomics.load(this.#words, STRAY_KEY_COUNT);
   }
 
   hasStrayKeys(slot: number): boolean {
@@ -123,7 +123,7 @@ export class SlotRoutes {
    */
   setStrayKeys(count: number, slots: Uint8Array): void {
     this.#hasStrayKeys.set(slots);
-    Atomics.store(this.#words, STRAY_KEYS, count);
+    Atomics.store(this.#words, STRAY_KEY_COUNT, count);
   }
 
   /** Asks the cluster thread to delete the stray keys. */

@@ -10,7 +10,7 @@ const UNSIGNED = 0, NEGATIVE = 1, BYTES = 2, TEXT = 3, ARRAY = 4, MAP = 5, TAG =
  * If the low five bits of a header are below this, they are its argument. Otherwise they give the
  * size of the argument that follows.
  */
-const SIZED = 24;
+const SIZED_ARGUMENT_MIN = 24;
 const LITERALS: Readonly<Record<number, string>> = { 20: "false", 21: "true", 22: "null" };
 /** The text is encoded in pieces of this many characters, so that no long string is ever built. */
 const PIECE_LENGTH = 16_384;
@@ -83,7 +83,7 @@ class Conversion {
 
   #value(depth: number): void {
     const header = this.#view.getUint8(this.#at), kind = header >> 5, start = this.#at + 1;
-    const argument = this.#argument(kind), count = Number(argument);
+    const argument = this.#readArgument(kind), count = Number(argument);
     if (kind === UNSIGNED) return this.#write(String(argument));
     if (kind === NEGATIVE) return this.#write(String(-1n - BigInt(argument)));
     if (kind === TEXT) return this.#string(count);
@@ -95,7 +95,7 @@ class Conversion {
     for (let i = 0; i < count; i++) {
       if (i > 0) this.#write(",");
       if (kind === MAP) {
-        this.#string(Number(this.#argument(TEXT)));
+        this.#string(Number(this.#readArgument(TEXT)));
         this.#write(":");
       }
       this.#value(depth + 1);
@@ -104,19 +104,19 @@ class Conversion {
   }
 
   /** Reads a header of the given kind, and returns its value, length or tag. */
-  #argument(kind: number): number | bigint {
+  #readArgument(kind: number): number | bigint {
     const view = this.#view, header = view.getUint8(this.#at++), low = header & 31;
-    if (header >> 5 !== kind || low > SIZED + 3) reject();
-    if (low < SIZED) return low;
-    const size = 1 << low - SIZED, at = this.#take(size);
+    if (header >> 5 !== kind || low > SIZED_ARGUMENT_MIN + 3) reject();
+    if (low < SIZED_ARGUMENT_MIN) return low;
+    const size = 1 << low - SIZED_ARGUMENT_MIN, at = this.#take(size);
     if (size === 8) return view.getBigUint64(at);
     return size === 4 ? view.getUint32(at) : size === 2 ? view.getUint16(at) : view.getUint8(at);
   }
 
   #simple(low: number, at: number): string {
-    if (low === SIZED + 1) return floatText(this.#view.getFloat16(at));
-    if (low === SIZED + 2) return floatText(this.#view.getFloat32(at));
-    if (low === SIZED + 3) return floatText(this.#view.getFloat64(at));
+    if (low === SIZED_ARGUMENT_MIN + 1) return floatText(this.#view.getFloat16(at));
+    if (low === SIZED_ARGUMENT_MIN + 2) return floatText(this.#view.getFloat32(at));
+    if (low === SIZED_ARGUMENT_MIN + 3) return floatText(this.#view.getFloat64(at));
     return LITERALS[low] ?? reject();
   }
 
@@ -133,7 +133,7 @@ class Conversion {
   }
 
   #typedArray([size, text]: Element): void {
-    const bytes = Number(this.#argument(BYTES)), start = this.#take(bytes);
+    const bytes = Number(this.#readArgument(BYTES)), start = this.#take(bytes);
     if (bytes % size !== 0) reject();
     this.#write("[");
     for (let at = start; at < start + bytes; at += size) {

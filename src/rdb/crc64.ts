@@ -24,7 +24,7 @@ for (let i = 256; i < low.length; i++) {
 }
 
 /** For fewer bytes, creating a DataView costs more than it saves. */
-const VIEWED_BYTES_MIN = 64;
+const DATA_VIEW_BYTES_MIN = 64;
 
 /** A running checksum, in two 32-bit halves. */
 export class Crc64 {
@@ -33,7 +33,7 @@ export class Crc64 {
 
   add(bytes: Uint8Array, start: number, end: number): void {
     let l = this.low, h = this.high, i = start;
-    if (end - start >= VIEWED_BYTES_MIN) {
+    if (end - start >= DATA_VIEW_BYTES_MIN) {
       const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
       for (; i + SLICE_BYTES <= end; i += SLICE_BYTES) {
         l ^= view.getInt32(i, true);

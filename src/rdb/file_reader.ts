@@ -30,7 +30,7 @@ const SLOT_IMPORT = KEY_METADATA;
 const HEADER_BYTES = 9;
 const CHECKSUM_BYTES = 8;
 /** The first version with a checksum. */
-const VERSION_CHECKED = 5;
+const VERSION_WITH_CHECKSUM = 5;
 const BUFFER_BYTES = 4_194_304;
 /** The size of the buffer for short decompressed strings, whose lengths fit in 14 bits. */
 const UNPACKED_BYTES = 16_384;
@@ -87,7 +87,7 @@ const decoder = new TextDecoder();
  * SHAPES in parsed form: `bytes` to skip first, the parts to repeat for `each` element, and the
  * parts that occur `once`.
  */
-const PARTS = Object.fromEntries(
+const PARSED_SHAPES = Object.fromEntries(
   Object.entries(SHAPES).map(([type, shape]) => {
     const [head, bytes, each] = /^(\d?)(?:\((\w+)\))?/.exec(shape)!;
     return [type, { bytes: Number(bytes), each, once: shape.slice(head.length) }];
@@ -135,9 +135,9 @@ export class RdbFileReader {
   /** The first offset that a refill must keep. The bytes before it are no longer needed. */
   #keepFrom = 0;
   #valueStart = 0;
-  /** The checksum of everything before `#summed`. */
+  /** The checksum of everything before `#checksumEnd`. */
   readonly #sum = new Crc64();
-  #summed = 0;
+  #checksumEnd = 0;
 
   /**
    * `read` fills its argument as far as it can, and returns null at the end of the file.
@@ -163,13 +163,13 @@ export class RdbFileReader {
     this.expiresAtMs = 0;
     for (;;) {
       this.#keepFrom = this.#at;
-      const type = this.#byte();
+      const type = this.#readByte();
       switch (type) {
         case EOF:
           this.#checkEnd();
           return false;
         case SELECT_DATABASE:
-          this.database = this.#length();
+          this.database = this.#readLength();
           break;
         case EXPIRES_AT_S:
           this.#ensureBuffered(4);
@@ -197,7 +197,7 @@ export class RdbFileReader {
           else this.#skipKeyMetadata();
           break;
         case AUXILIARY: {
-          const name = decoder.decode(this.#string()), value = this.#string();
+          const name = decoder.decode(this.#readString()), value = this.#readString();
           if (name.startsWith("repl-")) this.properties.set(name, decoder.decode(value));
           break;
         }
@@ -205,14 +205,14 @@ export class RdbFileReader {
           this.#skip(1);
           break;
         case IDLE:
-          this.#length();
+          this.#readLength();
           break;
         case MODULE_AUXILIARY:
           this.#skipParts("m");
           this.moduleData.push(this.bytes.slice(this.#keepFrom + 1, this.#at));
           break;
         case FUNCTION:
-          this.libraries.push(this.#string());
+          this.libraries.push(this.#readString());
           break;
         default:
           this.#readEntry(type);
@@ -286,23 +286,23 @@ export class RdbFileReader {
   // ---- parts ------------------------------------------------------------------------------------
 
   #skipValue(type: number): void {
-    const { bytes, each, once } = PARTS[type];
+    const { bytes, each, once } = PARSED_SHAPES[type];
     this.#skip(bytes);
     if (each === undefined) return this.#skipParts(once);
-    for (let count = this.#length(); count > 0; count--) this.#skipParts(each);
+    for (let count = this.#readLength(); count > 0; count--) this.#skipParts(each);
   }
 
   #skipParts(parts: string): void {
     for (let i = 0; i < parts.length; i++) {
       const part = parts[i];
       if (part === "s") this.#skipString();
-      else if (part === "l") this.#length();
+      else if (part === "l") this.#readLength();
       else if (part === "m") {
-        this.#length();
+        this.#readLength();
         this.#skipModule();
       } else if (part === "d") {
         // A double as text. The lengths 253 to 255 stand for NaN and the infinities.
-        const length = this.#byte();
+        const length = this.#readByte();
         if (length < 253) this.#skip(length);
       } else this.#skip(Number(part));
     }
@@ -311,9 +311,9 @@ export class RdbFileReader {
   /** Skips the parts of a module value, up to its end marker. */
   #skipModule(): void {
     for (;;) {
-      const part = this.#length();
+      const part = this.#readLength();
       if (part === 0) return;
-      if (part <= 2) this.#length();
+      if (part <= 2) this.#readLength();
       else if (part === 3) this.#skip(4);
       else if (part === 4) this.#skip(8);
       else this.#skipString();
@@ -321,7 +321,7 @@ export class RdbFileReader {
   }
 
   #skipKeyMetadata(): void {
-    for (let classes = this.#length(); classes > 0; classes--) {
+    for (let classes = this.#readLength(); classes > 0; classes--) {
       this.#skip(4);
       this.#skipModule();
     }
@@ -330,32 +330,32 @@ export class RdbFileReader {
   /** Skips the migration's name and its slot ranges. */
   #skipSlotImport(): void {
     this.#skipString();
-    for (let ranges = this.#length(); ranges > 0; ranges--) this.#skipParts("ll");
+    for (let ranges = this.#readLength(); ranges > 0; ranges--) this.#skipParts("ll");
   }
 
   /** Skips the optional insertion index, and each element's index, tag, and number or string. */
   #skipArray(): void {
-    let count = this.#length();
-    if (this.#length() !== 0) this.#length();
+    let count = this.#readLength();
+    if (this.#readLength() !== 0) this.#readLength();
     for (; count > 0; count--) {
-      this.#length();
-      const tag = this.#length();
+      this.#readLength();
+      const tag = this.#readLength();
       this.#skipParts(tag === ARRAY_INTEGER || tag === ARRAY_FLOAT ? "8" : "s");
     }
   }
 
   #skipStream(type: number): void {
-    for (let parts = this.#length(); parts > 0; parts--) this.#skipParts("ss");
+    for (let parts = this.#readLength(); parts > 0; parts--) this.#skipParts("ss");
     // The length and last ID. Newer types add the first ID, the highest deleted ID, and the number
     // of entries ever added.
     this.#skipParts(type >= STREAM_2 ? "llllllll" : "lll");
-    for (let groups = this.#length(); groups > 0; groups--) {
+    for (let groups = this.#readLength(); groups > 0; groups--) {
       this.#skipParts(type >= STREAM_2 ? "slll" : "sll");
-      for (let pending = this.#length(); pending > 0; pending--) {
+      for (let pending = this.#readLength(); pending > 0; pending--) {
         this.#skip(24);
-        this.#length();
+        this.#readLength();
       }
-      for (let consumers = this.#length(); consumers > 0; consumers--) {
+      for (let consumers = this.#readLength(); consumers > 0; consumers--) {
         this.#skipString();
         this.#skip(type >= STREAM_3 ? 16 : 8);
         this.#skipIds();
@@ -364,18 +364,18 @@ export class RdbFileReader {
     }
     if (type < STREAM_4) return;
     this.#skipParts("ll");
-    for (let producers = this.#length(); producers > 0; producers--) {
+    for (let producers = this.#readLength(); producers > 0; producers--) {
       this.#skipString();
-      for (let ids = this.#length(); ids > 0; ids--) this.#skipParts("sll");
+      for (let ids = this.#readLength(); ids > 0; ids--) this.#skipParts("sll");
     }
     this.#skipParts("ll");
   }
 
   #skipIds(): void {
-    this.#skip(16 * this.#length());
+    this.#skip(16 * this.#readLength());
   }
 
-  #string(): Uint8Array {
+  #readString(): Uint8Array {
     // Relative to the mark, because a refill moves the buffer's contents.
     const from = this.#at - this.#keepFrom;
     this.#skipString();
@@ -392,25 +392,25 @@ export class RdbFileReader {
   }
 
   #skipString(): void {
-    const first = this.#byte();
+    const first = this.#readByte();
     if (first < 0x40) return this.#skip(first);
     if (first < 0xc0) {
       this.#at--;
-      return this.#skip(this.#length());
+      return this.#skip(this.#readLength());
     }
     if (first === 0xc3) {
-      const packedBytes = this.#length();
-      this.#length();
+      const packedBytes = this.#readLength();
+      this.#readLength();
       return this.#skip(packedBytes);
     }
     if (first > 0xc3) throw new Error("a string is corrupt");
     this.#skip(1 << (first & 3));
   }
 
-  #length(): number {
-    const first = this.#byte(), kind = first >> 6;
+  #readLength(): number {
+    const first = this.#readByte(), kind = first >> 6;
     if (kind === 0) return first;
-    if (kind === 1) return (first & 0x3f) << 8 | this.#byte();
+    if (kind === 1) return (first & 0x3f) << 8 | this.#readByte();
     const bytes = first === 0x80 ? 4 : first === 0x81 ? 8 : 0;
     if (bytes === 0) throw new Error("a length is corrupt");
     this.#ensureBuffered(bytes);
@@ -419,7 +419,7 @@ export class RdbFileReader {
     return bytes === 4 ? this.#view.getUint32(at) : Number(this.#view.getBigUint64(at));
   }
 
-  #byte(): number {
+  #readByte(): number {
     if (this.#at === this.#end) this.#ensureBuffered(1);
     return this.bytes[this.#at++];
   }
@@ -433,7 +433,7 @@ export class RdbFileReader {
   #checkEnd(): void {
     this.#keepFrom = this.#at;
     this.#addToSum();
-    if (this.version >= VERSION_CHECKED) {
+    if (this.version >= VERSION_WITH_CHECKSUM) {
       this.#ensureBuffered(CHECKSUM_BYTES);
       const { bytes } = this, end = this.#at + CHECKSUM_BYTES;
       // With `rdbchecksum no`, the checksum is zero.
@@ -453,8 +453,8 @@ export class RdbFileReader {
   }
 
   #addToSum(): void {
-    if (this.#verifiesChecksum) this.#sum.add(this.bytes, this.#summed, this.#keepFrom);
-    this.#summed = this.#keepFrom;
+    if (this.#verifiesChecksum) this.#sum.add(this.bytes, this.#checksumEnd, this.#keepFrom);
+    this.#checksumEnd = this.#keepFrom;
   }
 
   /**
@@ -472,7 +472,7 @@ export class RdbFileReader {
     this.bytes = target;
     this.#view = new DataView(target.buffer);
     this.#at -= this.#keepFrom;
-    this.#keepFrom = this.#summed = 0;
+    this.#keepFrom = this.#checksumEnd = 0;
     this.#end = kept;
     while (this.#at + count > this.#end) {
       const read = this.#read(target.subarray(this.#end));

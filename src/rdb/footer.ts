@@ -9,7 +9,7 @@ const checksum = new Crc64();
 export function writeFooter(bytes: Uint8Array, start: number, end: number, version: number): void {
   bytes[end] = version;
   bytes[end + 1] = version >>> 8;
-  sum(bytes, start, end);
+  computeChecksum(bytes, start, end);
   checksum.write(bytes, end + 2);
 }
 
@@ -45,11 +45,11 @@ export function versionAt(bytes: Uint8Array, end: number): number {
 
 /** Verifies the checksum in the footer that starts at `end`. */
 export function isFooterValid(bytes: Uint8Array, end: number): boolean {
-  sum(bytes, 0, end);
+  computeChecksum(bytes, 0, end);
   return checksum.isAt(bytes, end + 2);
 }
 
-function sum(bytes: Uint8Array, start: number, end: number): void {
+function computeChecksum(bytes: Uint8Array, start: number, end: number): void {
   checksum.low = checksum.high = 0;
   checksum.add(bytes, start, end + 2);
 }

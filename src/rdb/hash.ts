@@ -48,7 +48,7 @@ export interface FieldCursor {
 
 /** Whether a payload's type byte announces a hash. */
 export function isHashType(type: number): boolean {
-  return TABLES.has(type) || LISTS.has(type);
+  return UNPACKED_TYPES.has(type) || PACKED_TYPES.has(type);
 }
 
 /**
@@ -71,14 +71,14 @@ export interface HashFields {
  * malformed or empty.
  */
 export function readHash(reader: RdbReader, type: number): HashFields | null {
-  const fields = TABLES.has(type) ? readTable(reader, type) : readList(reader, type);
+  const fields = UNPACKED_TYPES.has(type) ? readUnpacked(reader, type) : readPacked(reader, type);
   if (fields === null || fields.length === 0) return null;
   return fields;
 }
 
 /** Whether the value is a result of `readHash()`. */
 export function isHashFields(value: unknown): value is HashFields {
-  return value instanceof TableFields || value instanceof ListFields;
+  return value instanceof UnpackedFields || value instanceof PackedFields;
 }
 
 /**
@@ -127,17 +127,17 @@ export function writeFields(writer: RdbWriter, fields: FieldCursor, earliestMs: 
   }
 }
 
-function readTable(reader: RdbReader, type: number): HashFields | null {
+function readUnpacked(reader: RdbReader, type: number): HashFields | null {
   const earliestMs = type === TYPE_HASH_TIMES ? reader.time() : 0, length = reader.length();
   // Each string takes at least one byte.
   if (earliestMs === null || length === null || length * 2 > reader.end - reader.at) return null;
-  const fields = new TableFields(reader, type, earliestMs, length);
+  const fields = new UnpackedFields(reader, type, earliestMs, length);
   while (fields.next());
   return fields.isComplete ? fields : null;
 }
 
 /** Fields that are encoded as separate strings. */
-class TableFields implements HashFields {
+class UnpackedFields implements HashFields {
   readonly name = new ByteRange();
   readonly value = new ByteRange();
   expiresAtMs = 0;
@@ -182,11 +182,11 @@ class TableFields implements HashFields {
   }
 }
 
-function readList(reader: RdbReader, type: number): HashFields | null {
+function readPacked(reader: RdbReader, type: number): HashFields | null {
   const hasTimes = type === TYPE_HASH_LISTPACK_TIMES;
   if (hasTimes && reader.time() === null) return null;
   const packed = reader.string(), step = hasTimes ? 3 : 2;
-  const elements = packed === null ? null : LISTS.get(type)!(packed);
+  const elements = packed === null ? null : PACKED_TYPES.get(type)!(packed);
   if (elements === null || elements.length % step !== 0) return null;
   const times: number[] = [];
   for (let i = 2; hasTimes && i < elements.length; i += step) {
@@ -194,11 +194,11 @@ function readList(reader: RdbReader, type: number): HashFields | null {
     if (time !== time || time < 0) return null;
     times.push(time === 0 ? 0 : fromWallMs(time));
   }
-  return new ListFields(elements, times, step);
+  return new PackedFields(elements, times, step);
 }
 
 /** Fields that were unpacked from a ziplist or listpack. */
-class ListFields implements HashFields {
+class PackedFields implements HashFields {
   readonly length: number;
   readonly name = new ByteRange();
   readonly value = new ByteRange();
@@ -227,9 +227,9 @@ class ListFields implements HashFields {
 }
 
 /** The types that encode each name and value as a separate string. */
-const TABLES: ReadonlySet<number> = new Set([TYPE_HASH, TYPE_HASH_EXPIRY, TYPE_HASH_TIMES]);
+const UNPACKED_TYPES: ReadonlySet<number> = new Set([TYPE_HASH, TYPE_HASH_EXPIRY, TYPE_HASH_TIMES]);
 /** The types that pack all fields into one string, each with its decoder. */
-const LISTS: ReadonlyMap<number, (bytes: Uint8Array) => Uint8Array[] | null> = new Map([
+const PACKED_TYPES: ReadonlyMap<number, (bytes: Uint8Array) => Uint8Array[] | null> = new Map([
   [TYPE_HASH_ZIPLIST, ziplistElements],
   [TYPE_HASH_LISTPACK, listpackElements],
   [TYPE_HASH_LISTPACK_TIMES, listpackElements],

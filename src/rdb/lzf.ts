@@ -1,7 +1,7 @@
 // LZF decompression (Lehmann). The data consists of literal runs, and back references of 3 to 264
 // bytes at a distance of up to 8 KiB. The input may be corrupt.
 
-const RUN_END = 32;
+const BACK_REFERENCE_MIN = 32;
 
 /**
  * Returns the decompressed size of `packed[start..end)`. It does not validate the data; `unpack()`
@@ -11,7 +11,7 @@ export function unpackedBytes(packed: Uint8Array, start: number, end: number): n
   let bytes = 0;
   for (let i = start; i < end;) {
     const control = packed[i++];
-    if (control < RUN_END) {
+    if (control < BACK_REFERENCE_MIN) {
       bytes += control + 1;
       i += control + 1;
     } else {
@@ -38,7 +38,7 @@ export function unpack(
   for (let i = start; i < end;) {
     const control = packed[i++];
     // Copy bytewise, because a run has at most 32 bytes and most references are short.
-    if (control < RUN_END) {
+    if (control < BACK_REFERENCE_MIN) {
       const runEnd = i + control + 1;
       if (runEnd > end || at + control >= bytes) return false;
       while (i < runEnd) into[at++] = packed[i++];

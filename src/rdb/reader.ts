@@ -22,7 +22,7 @@ const TEXT_NAN = 253;
  * Limits the groups, consumers and pending entries of a payload: one is allowed for every this many
  * bytes of the payload's size limit, and at least OBJECTS_MIN.
  */
-const OBJECT_BYTES = 64;
+const LIMIT_BYTES_PER_OBJECT = 64;
 const OBJECTS_MIN = 65_536;
 
 /**
@@ -56,7 +56,7 @@ export class RdbReader {
     private unpackedBytesMax: number,
   ) {
     this.#all = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
-    this.#objectsMax = Math.max(OBJECTS_MIN, Math.floor(unpackedBytesMax / OBJECT_BYTES));
+    this.#objectsMax = Math.max(OBJECTS_MIN, Math.floor(unpackedBytesMax / LIMIT_BYTES_PER_OBJECT));
   }
 
   /**
@@ -94,15 +94,15 @@ export class RdbReader {
     if (first === ENCODED_LZF) {
       this.at++;
       const packedBytes = this.length(), bytes = packedBytes === null ? null : this.length();
-      const packed = bytes === null ? null : this.#bytes(packedBytes!);
-      return packed === null ? null : this.#unpacked(packed, bytes!);
+      const packed = bytes === null ? null : this.#readBytes(packedBytes!);
+      return packed === null ? null : this.#decompress(packed, bytes!);
     }
     if (first >= ENCODED_INT8) {
-      const number = this.#integer(first);
+      const number = this.#readInteger(first);
       return number === null ? null : integerText(number);
     }
     const length = this.length();
-    return length === null ? null : this.#bytes(length);
+    return length === null ? null : this.#readBytes(length);
   }
 
   /**
@@ -117,7 +117,7 @@ export class RdbReader {
       return unpacked !== null;
     }
     if (first >= ENCODED_INT8) {
-      const number = this.#integer(first);
+      const number = this.#readInteger(first);
       if (number !== null) into.integer(number);
       return number !== null;
     }
@@ -135,7 +135,7 @@ export class RdbReader {
     return !this.isTooLong;
   }
 
-  #unpacked(packed: Uint8Array, bytes: number): Uint8Array | null {
+  #decompress(packed: Uint8Array, bytes: number): Uint8Array | null {
     // Check before allocating, because the declared length may be false.
     if (unpackedBytes(packed, 0, packed.length) !== bytes) return null;
     if (!this.expand(bytes)) return null;
@@ -144,7 +144,7 @@ export class RdbReader {
   }
 
   /** Reads an integer-encoded string, whose first byte gives its size. */
-  #integer(first: number): number | null {
+  #readInteger(first: number): number | null {
     const { view } = this, at = this.at + 1, bytes = 1 << (first & 3);
     if (first > ENCODED_INT32 || at + bytes > this.end) return null;
     this.at = at + bytes;
@@ -198,11 +198,11 @@ export class RdbReader {
     if (length >= TEXT_NAN) {
       return length === TEXT_NAN ? null : length === 254 ? Infinity : -Infinity;
     }
-    const text = this.#bytes(length);
+    const text = this.#readBytes(length);
     return text === null ? null : parseDouble(text, 0, length);
   }
 
-  #bytes(count: number): Uint8Array | null {
+  #readBytes(count: number): Uint8Array | null {
     if (count > this.end - this.at) return null;
     const start = this.view.byteOffset + this.at;
     this.at += count;

@@ -16,7 +16,7 @@ const VERSION_VAMANA = 25;
 
 const HAS_STOPWORDS = 0x8, HAS_SYNONYMS = 0x100, IS_TEMPORARY = 0x200, IS_WIDE = 0x80;
 /** Index options that are set if their bit in the index's flags is 0. */
-const OMISSIONS = { NOOFFSETS: 0x1, NOFIELDS: 0x2, NOFREQS: 0x10, NOHL: 0x40 };
+const INVERTED_OPTIONS = { NOOFFSETS: 0x1, NOFIELDS: 0x2, NOFREQS: 0x10, NOHL: 0x40 };
 const FIELD_TYPES = { TEXT: 1, NUMERIC: 2, GEO: 4, TAG: 8, VECTOR: 0x10, GEOSHAPE: 0x20 };
 const FIELD_OPTIONS = {
   NOSTEM: 0x2,
@@ -72,7 +72,7 @@ function readIndex(reader: ModuleReader): string[][] {
   if (flags & IS_TEMPORARY) options.push("TEMPORARY", String(Math.ceil(timeoutMs / 1000)));
   if (flags & IS_WIDE) options.push("MAXTEXTFIELDS");
   return [
-    ["FT.CREATE", name, ...options, ...namesOf(OMISSIONS, ~flags), "SCHEMA", ...schema],
+    ["FT.CREATE", name, ...options, ...namesOf(INVERTED_OPTIONS, ~flags), "SCHEMA", ...schema],
     ...reader.texts().map((alias) => ["FT.ALIASUPDATE", alias, name]),
     ...synonyms,
   ];

@@ -8,7 +8,7 @@ import { checkPackedCount } from "./reader.ts";
 const HEADER_BYTES = 10;
 const END = 0xff;
 /** In place of the previous element's length, this byte means that four bytes of length follow. */
-const LONG_LENGTH = 0xfe;
+const LONG_LENGTH_MARKER = 0xfe;
 const LONG_TEXT = 0x80;
 /** The size of an integer, by its encoding byte. */
 const INTEGER_BYTES = new Map([[0xc0, 2], [0xd0, 4], [0xe0, 8], [0xf0, 3], [0xfe, 1]]);
@@ -29,7 +29,7 @@ export function ziplistElements(bytes: Uint8Array): Uint8Array[] | null {
   let at = HEADER_BYTES;
   while (at < end) {
     checkPackedCount(elements.length + 1);
-    at += bytes[at] === LONG_LENGTH ? 5 : 1;
+    at += bytes[at] === LONG_LENGTH_MARKER ? 5 : 1;
     if (at >= end) return null;
     const first = bytes[at++];
     if (first < 0xc0) {

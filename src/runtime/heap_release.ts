@@ -19,7 +19,7 @@ const MIB = 2 ** 20;
 /** The heap growth that triggers a collection: a little in a quiet thread, more in a busy one. */
 const QUIET_GROWTH_BYTES = 6 * MIB, BUSY_GROWTH_BYTES = 96 * MIB;
 /** A quiet thread also collects after this many clients have left. */
-const CLIENTS_LEFT_MIN = 200;
+const DEPARTED_CLIENTS_MIN = 200;
 /**
  * A thread is quiet if it runs fewer than QUIET_COMMANDS_MAX commands in QUIET_MS. That period is
  * long enough for the buffer pools to have released their unused buffers.
@@ -83,7 +83,7 @@ export class HeapRelease {
   }
 
   #releaseWhileQuiet(clients: number, nowMs: number): void {
-    const hasGarbage = this.#clientsPeak - clients >= CLIENTS_LEFT_MIN ||
+    const hasGarbage = this.#clientsPeak - clients >= DEPARTED_CLIENTS_MIN ||
       this.#hasWorked && this.#hasGrown(QUIET_GROWTH_BYTES);
     const isRepeatDue = nowMs - this.#collectedAtMs >= this.#repeatAfterMs &&
       this.#heap.usedBytes() > this.#floorBytes + QUIET_GROWTH_BYTES;

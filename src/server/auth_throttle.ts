@@ -2,7 +2,7 @@
 import { PASSWORD_WAIT_MS_MAX, PASSWORD_WAIT_MS_MIN, PASSWORDS_PER_SECOND } from "../limits.ts";
 import { COUNTER } from "../telemetry/metrics.ts";
 
-const STEP_MS = 1000 / PASSWORDS_PER_SECOND;
+const FAILURE_INTERVAL_MS = 1000 / PASSWORDS_PER_SECOND;
 
 /**
  * One per worker. Failures are answered at a fixed rate across all clients, so opening more
@@ -20,7 +20,7 @@ export class AuthThrottle {
   note(): number {
     this.counters[COUNTER.passwordFailures]++;
     const nowMs = this.readMs();
-    this.#nextAtMs = Math.max(this.#nextAtMs + STEP_MS, nowMs + PASSWORD_WAIT_MS_MIN);
+    this.#nextAtMs = Math.max(this.#nextAtMs + FAILURE_INTERVAL_MS, nowMs + PASSWORD_WAIT_MS_MIN);
     // Cap the stored time and not just the delay, so that delays return to normal soon after a
     // burst.
     this.#nextAtMs = Math.min(this.#nextAtMs, nowMs + PASSWORD_WAIT_MS_MAX);

@@ -14,39 +14,42 @@ import { type Chunk, createChunk } from "../protocol/reply_buffer.ts";
 import type { QueuePool } from "./tcp/output_queue.ts";
 
 export class ReplyChunkPool implements QueuePool {
-  readonly #short: Chunk[] = [];
-  readonly #large: Chunk[] = [];
+  readonly #replyChunks: Chunk[] = [];
+  readonly #largeChunks: Chunk[] = [];
   /** The number of large chunks that have been unused since the last `trim()`. */
-  #largeSpare = 0;
+  #unusedLargeCount = 0;
   /**
    * Small chunks for short queued replies, one per client. Under `--fsync always` every reply is
    * queued.
    */
-  readonly #small: Chunk[] = [];
+  readonly #queueChunks: Chunk[] = [];
   /**
    * How many more chunks to allocate in WebAssembly memory, where copies are fastest. These chunks
    * are never freed.
    */
-  #fastShortLeft: number;
-  #fastLargeLeft: number;
+  #fastReplyChunksLeft: number;
+  #fastLargeChunksLeft: number;
 
   /**
    * `isForValues` is true if replies are mostly copied from the store, so that chunks in
    * WebAssembly memory pay off.
    */
   constructor(isForValues = false) {
-    this.#fastShortLeft = isForValues ? REPLY_CHUNKS_KEPT_MAX : 0;
-    this.#fastLargeLeft = isForValues ? LARGE_CHUNKS_FAST_COPY : 0;
+    this.#fastReplyChunksLeft = isForValues ? REPLY_CHUNKS_KEPT_MAX : 0;
+    this.#fastLargeChunksLeft = isForValues ? LARGE_CHUNKS_FAST_COPY : 0;
   }
 
   take(sizeBytesMin: number): Chunk {
     if (sizeBytesMin > LARGE_CHUNK_BYTES) return createChunk(sizeBytesMin);
     if (sizeBytesMin > REPLY_CHUNK_BYTES) {
-      const chunk = this.#large.pop();
-      if (this.#large.length < this.#largeSpare) this.#largeSpare = this.#large.length;
-      return chunk ?? createChunk(LARGE_CHUNK_BYTES, this.#fastLargeLeft-- > 0);
+      const chunk = this.#largeChunks.pop();
+      if (this.#largeChunks.length < this.#unusedLargeCount) {
+        this.#unusedLargeCount = this.#largeChunks.length;
+      }
+      return chunk ?? createChunk(LARGE_CHUNK_BYTES, this.#fastLargeChunksLeft-- > 0);
     }
-    return this.#short.pop() ?? createChunk(REPLY_CHUNK_BYTES, this.#fastShortLeft-- > 0);
+    return this.#replyChunks.pop() ??
+      createChunk(REPLY_CHUNK_BYTES, this.#fastReplyChunksLeft-- > 0);
   }
 
   /**
@@ -54,12 +57,12 @@ export class ReplyChunkPool implements QueuePool {
    * pool does not keep.
    */
   get isExhausted(): boolean {
-    return this.#short.length === 0 && this.#fastShortLeft <= 0;
+    return this.#replyChunks.length === 0 && this.#fastReplyChunksLeft <= 0;
   }
 
   /** A chunk of QUEUED_CHUNK_BYTES_MIN. */
   takeSmall(): Chunk {
-    return this.#small.pop() ?? createChunk(QUEUED_CHUNK_BYTES_MIN);
+    return this.#queueChunks.pop() ?? createChunk(QUEUED_CHUNK_BYTES_MIN);
   }
 
   /**
@@ -68,24 +71,24 @@ export class ReplyChunkPool implements QueuePool {
    */
   release(chunk: Chunk): void {
     if (chunk.bytes.length === QUEUED_CHUNK_BYTES_MIN + WORD_PADDING_BYTES) {
-      if (this.#small.length < QUEUED_CHUNKS_KEPT_MAX) this.#small.push(chunk);
+      if (this.#queueChunks.length < QUEUED_CHUNKS_KEPT_MAX) this.#queueChunks.push(chunk);
       return;
     }
     if (chunk.bytes.length === LARGE_CHUNK_BYTES + WORD_PADDING_BYTES) {
-      if (this.#large.length < LARGE_CHUNKS_KEPT_MAX) this.#large.push(chunk);
+      if (this.#largeChunks.length < LARGE_CHUNKS_KEPT_MAX) this.#largeChunks.push(chunk);
       else this.#free(chunk);
       return;
     }
     if (chunk.bytes.length !== REPLY_CHUNK_BYTES + WORD_PADDING_BYTES) return;
-    if (this.#short.length < REPLY_CHUNKS_KEPT_MAX || isFastCopy(chunk.bytes)) {
-      this.#short.push(chunk);
+    if (this.#replyChunks.length < REPLY_CHUNKS_KEPT_MAX || isFastCopy(chunk.bytes)) {
+      this.#replyChunks.push(chunk);
     }
   }
 
   /** Frees the large chunks that were unused since the last call. Called periodically. */
   trim(): void {
-    for (const chunk of this.#large.splice(0, this.#largeSpare)) this.#free(chunk);
-    this.#largeSpare = this.#large.length;
+    for (const chunk of this.#largeChunks.splice(0, this.#unusedLargeCount)) this.#free(chunk);
+    this.#unusedLargeCount = this.#largeChunks.length;
   }
 
   /**
@@ -93,7 +96,7 @@ export class ReplyChunkPool implements QueuePool {
    * than its reply did. A fast-copy chunk cannot be freed, and returns to the pool.
    */
   #free(chunk: Chunk): void {
-    if (isFastCopy(chunk.bytes)) this.#large.push(chunk);
+    if (isFastCopy(chunk.bytes)) this.#largeChunks.push(chunk);
     else chunk.bytes.buffer.transfer(0);
   }
 }

@@ -158,7 +158,7 @@ export class CommandRunner {
       this.#limitReplies(session, writer);
       const waiting = outcome === WAIT
         ? this.#continueAfter(wait, writeReply, session, [commandOf(text)], next, writer)
-        : this.#synced(session);
+        : this.#untilSynced(session);
       return discardOnFailure(waiting, writer);
     } catch (error) {
       fail(error);
@@ -241,7 +241,7 @@ export class CommandRunner {
         return this.#continueAfter(wait, writeReply, session, commands, from, writer);
       }
     }
-    return this.#synced(session);
+    return this.#untilSynced(session);
   }
 
   #limitReplies(session: Session, { out }: ReplyWriter): void {
@@ -249,7 +249,7 @@ export class CommandRunner {
   }
 
   /** Resolves when the changes that the replies depend on are on disk. Null if they already are. */
-  #synced(session: Session): Promise<void> | null {
+  #untilSynced(session: Session): Promise<void> | null {
     const { gate } = this.#options, cursor = gate === null ? null : gate.judge(session);
     if (cursor === null) return null;
     if (Number.isNaN(cursor)) return Promise.reject(new OutcomeUnknown());
@@ -277,7 +277,7 @@ export class CommandRunner {
     if (wait.kind.needsRuntime) void awaitInRuntime(wait.done);
     try {
       // Wait for the WAL to sync the earlier commands' changes first.
-      const before = this.#synced(session);
+      const before = this.#untilSynced(session);
       if (before !== null) await before;
       await wait.done;
     } catch (error) {

@@ -13,7 +13,7 @@ import { runPaced, type Work } from "../runtime/pacing.ts";
  * The number of short horizons. They are sampled separately, because they have so few keys that all
  * can be found.
  */
-const NEAR_HORIZONS = 2;
+const NEAR_HORIZON_COUNT = 2;
 
 /** Counts all keys that expire within the last horizon, in time slices. */
 export async function countForecast(store: Store, nowMs: number): Promise<ForecastCounts> {
@@ -54,7 +54,7 @@ export function* forecastInSteps(
   startPart: number,
 ): Generator<void, ForecastCounts> {
   const counts = new ForecastCounts();
-  const kinds = [[0, NEAR_HORIZONS], [NEAR_HORIZONS, HORIZONS_S.length]] as const;
+  const kinds = [[0, NEAR_HORIZON_COUNT], [NEAR_HORIZON_COUNT, HORIZONS_S.length]] as const;
   for (const shard of store.shards) {
     if (store.earliestExpiryMs(shard) === 0) continue;
     const buckets = store.bucketCount(shard);

@@ -2,10 +2,10 @@
 //
 // There are 32 buckets per power of two, so a bucket's middle is within 1/64 of its values. Values
 // are nanoseconds, and the last bucket holds everything from 68 s up.
-const STEPS = 32;
+const BUCKETS_PER_DOUBLING = 32;
 const STEP_BITS = 5;
 const EXPONENT_MAX = 36;
-export const BUCKETS = (EXPONENT_MAX - STEP_BITS + 1) * STEPS;
+export const BUCKETS = (EXPONENT_MAX - STEP_BITS + 1) * BUCKETS_PER_DOUBLING;
 /** Edges in ms of the histogram that STATS shows: below 1, 5, 10, 50, 100, and the rest. */
 export const STATS_EDGES_MS = [1, 5, 10, 50, 100] as const;
 
@@ -15,21 +15,22 @@ export const DURATION_EDGES_S: readonly number[] = EDGE_EXPONENTS.map((power) =>
 
 /** Returns the bucket of a time. Below 32 ns, each value has its own bucket. */
 export function bucketOf(ns: number): number {
-  if (ns < STEPS) return ns < 0 ? 0 : ns | 0;
+  if (ns < BUCKETS_PER_DOUBLING) return ns < 0 ? 0 : ns | 0;
   // Times from 2^31 ns on are handled in units of 32 ns, so that the arithmetic stays in 31-bit
   // integers.
   const isLong = ns >= 2 ** 31;
-  const value = isLong ? Math.min(ns / STEPS, 2 ** 31 - 1) | 0 : ns | 0;
+  const value = isLong ? Math.min(ns / BUCKETS_PER_DOUBLING, 2 ** 31 - 1) | 0 : ns | 0;
   const shift = 31 - Math.clz32(value) - STEP_BITS;
-  const bucket = shift * STEPS + (value >>> shift) + (isLong ? STEP_BITS * STEPS : 0);
+  const bucket = shift * BUCKETS_PER_DOUBLING + (value >>> shift) +
+    (isLong ? STEP_BITS * BUCKETS_PER_DOUBLING : 0);
   return Math.min(bucket, BUCKETS - 1);
 }
 
 /** The middle of a bucket, in ns. */
 export function bucketMiddleNs(bucket: number): number {
-  if (bucket < STEPS) return bucket;
-  const shift = Math.floor(bucket / STEPS) - 1;
-  return (STEPS + (bucket % STEPS) + 0.5) * 2 ** shift;
+  if (bucket < BUCKETS_PER_DOUBLING) return bucket;
+  const shift = Math.floor(bucket / BUCKETS_PER_DOUBLING) - 1;
+  return (BUCKETS_PER_DOUBLING + (bucket % BUCKETS_PER_DOUBLING) + 0.5) * 2 ** shift;
 }
 
 /** A copy of a latency histogram, from which percentiles are computed. */
@@ -48,7 +49,9 @@ export class Latency {
   cumulativeCounts(): number[] {
     let count = 0, bucket = 0;
     return EDGE_EXPONENTS.map((exponent) => {
-      for (const end = bucketAbove(exponent); bucket < end; bucket++) count += this.counts[bucket];
+      for (const end = firstBucketFromPowerOfTwo(exponent); bucket < end; bucket++) {
+        count += this.counts[bucket];
+      }
       return count;
     });
   }
@@ -78,6 +81,6 @@ export class Latency {
 /**
  * Returns the first bucket at or above 2 to the power of `exponent` ns. The exponent is at least 5.
  */
-export function bucketAbove(exponent: number): number {
-  return Math.min(BUCKETS, (exponent - STEP_BITS + 1) * STEPS);
+export function firstBucketFromPowerOfTwo(exponent: number): number {
+  return Math.min(BUCKETS, (exponent - STEP_BITS + 1) * BUCKETS_PER_DOUBLING);
 }

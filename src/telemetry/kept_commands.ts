@@ -7,7 +7,7 @@ import { type Secrets, slowArguments } from "./slow_arguments.ts";
  * If the commands' mean length exceeds this, their arguments are truncated immediately instead of
  * being copied whole.
  */
-const BYTES_KEPT_MAX = 1024;
+const MEAN_COMMAND_BYTES_MAX = 1024;
 
 /**
  * Copies the commands whose ascending batch indexes are in `commands`. Returns a function that
@@ -25,7 +25,7 @@ export function keepCommands(
   const isStaged = batch.stagedArg >= argFrom && batch.stagedArg < argTo;
   // Copy the arguments one by one unless they form one short range. Those of a script's call, for
   // example, are scattered in the interpreter's memory.
-  if (commands.length === 1 || isStaged || end - start > BYTES_KEPT_MAX * commands.length) {
+  if (commands.length === 1 || isStaged || end - start > MEAN_COMMAND_BYTES_MAX * commands.length) {
     const cut = Array.from(commands, (command, i) => slowArguments(batch, command, secretsOf(i)));
     return (index) => cut[index];
   }

@@ -10,8 +10,8 @@ import type { LabelledRows } from "./table/counters.ts";
 /** The label for values that are too long, or that arrive when the table is full. */
 const OTHER = "OTHER";
 const SEQUENCE = 0;
-const USED = 1;
-const LENGTHS = 2;
+const USED_SLOTS = 1;
+const LENGTHS_AT = 2;
 const READ_TRIES_MAX = 64;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -19,7 +19,7 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 /** Allocates one worker's table. */
 export function createLabelledMemory(rows: LabelledRows): SharedArrayBuffer {
   const slotBytes = Object.keys(rows.counters).length * 8 + 4 + rows.valueBytesMax;
-  return new SharedArrayBuffer(LENGTHS * 4 + (rows.valuesMax + 1) * slotBytes);
+  return new SharedArrayBuffer(LENGTHS_AT * 4 + (rows.valuesMax + 1) * slotBytes);
 }
 
 /** One worker's table. Only that worker may call `add()` and `reset()`. */
@@ -36,7 +36,7 @@ export class LabelledCounters<Name extends string = string> {
     this.#rows = rows;
     this.#names = Object.keys(rows.counters) as Name[];
     this.#cells = new Float64Array(memory, 0, slots * this.#names.length);
-    this.#words = new Int32Array(memory, this.#cells.byteLength, LENGTHS + slots);
+    this.#words = new Int32Array(memory, this.#cells.byteLength, LENGTHS_AT + slots);
     this.#texts = new Uint8Array(memory, this.#cells.byteLength + this.#words.byteLength);
   }
 
@@ -48,7 +48,7 @@ export class LabelledCounters<Name extends string = string> {
   reset(): void {
     this.#slots.clear();
     writeSequenced(this.#words, SEQUENCE, () => {
-      this.#words[USED] = 0;
+      this.#words[USED_SLOTS] = 0;
       this.#cells.fill(0);
     });
   }
@@ -57,9 +57,9 @@ export class LabelledCounters<Name extends string = string> {
   addTo(sums: Map<string, Record<Name, number>>): void {
     const names = this.#names, { valueBytesMax } = this.#rows;
     const copy = () =>
-      Array.from({ length: this.#words[USED] }, (_, slot) => {
+      Array.from({ length: this.#words[USED_SLOTS] }, (_, slot) => {
         const start = slot * valueBytesMax, at = slot * names.length;
-        const text = this.#texts.slice(start, start + this.#words[LENGTHS + slot]);
+        const text = this.#texts.slice(start, start + this.#words[LENGTHS_AT + slot]);
         return [decoder.decode(text), this.#cells.slice(at, at + names.length)] as const;
       });
     const slots = readSequenced(this.#words, SEQUENCE, READ_TRIES_MAX, copy)?.value ?? [];
@@ -86,8 +86,8 @@ export class LabelledCounters<Name extends string = string> {
     this.#slots.set(value.isWellFormed() ? decoder.decode(bytes) : value, slot);
     writeSequenced(this.#words, SEQUENCE, () => {
       this.#texts.set(bytes, slot * this.#rows.valueBytesMax);
-      this.#words[LENGTHS + slot] = bytes.length;
-      this.#words[USED] = slot + 1;
+      this.#words[LENGTHS_AT + slot] = bytes.length;
+      this.#words[USED_SLOTS] = slot + 1;
     });
     return slot;
   }

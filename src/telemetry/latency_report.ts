@@ -4,8 +4,8 @@ import type { EventHistory, LatencySpike } from "./latency_events.ts";
 const COLUMNS = 80;
 const ROWS = 4;
 /** The characters for a column's top, from low to high within a row, and for its body. */
-const LEVELS = "_o#";
-const FILL = "|";
+const TOP_CHARACTERS = "_o#";
+const BODY_CHARACTER = "|";
 /** Empty rows between the graph and the ages below it. */
 const LABEL_MARGIN_ROWS = 1;
 
@@ -38,14 +38,14 @@ function graphLines(
   high: number,
   nowS: number,
 ): string[] {
-  const steps = LEVELS.length * ROWS, span = high - low || 1;
+  const steps = TOP_CHARACTERS.length * ROWS, span = high - low || 1;
   const tops = moments.map(({ ms }) => Math.min(steps - 1, Math.floor((ms - low) * steps / span)));
   const lines: string[] = [];
   for (let row = ROWS - 1; row >= 0; row--) {
     lines.push(
       tops.map((top) => {
-        const level = top - row * LEVELS.length;
-        return level < 0 ? " " : LEVELS[level] ?? FILL;
+        const level = top - row * TOP_CHARACTERS.length;
+        return level < 0 ? " " : TOP_CHARACTERS[level] ?? BODY_CHARACTER;
       }).join(""),
     );
   }

@@ -49,9 +49,9 @@ type StoreCounters = Record<typeof STORE_COUNTERS[number], number>;
 
 /** The cells for a worker's counters, rounded up to whole cache lines. */
 const COUNTER_CELLS = Math.ceil(COUNTERS.length / 8) * 8;
-const CELLS = COUNTER_CELLS + BUCKETS + 8;
-const SUM_NS = COUNTER_CELLS + BUCKETS;
-const TIMED = SUM_NS + 1;
+const CELLS_PER_WORKER = COUNTER_CELLS + BUCKETS + 8;
+const SUM_NS_AT = COUNTER_CELLS + BUCKETS;
+const TIMED_COUNT_AT = SUM_NS_AT + 1;
 
 /** The indexes of the process-wide words. Each worker's number of MONITOR clients follows them. */
 const MONITORS = 0;
@@ -83,7 +83,7 @@ export interface MetricsMemory {
 /** Allocates the memory. Pages become resident when they are first written. */
 export function createMetricsMemory(workerCount: number): MetricsMemory {
   return {
-    counters: new SharedArrayBuffer(workerCount * CELLS * 8),
+    counters: new SharedArrayBuffer(workerCount * CELLS_PER_WORKER * 8),
     commands: createCommandMemory(workerCount),
     namespaces: createNamespaceMemory(workerCount),
     census: createCensusMemory(),
@@ -128,7 +128,11 @@ export class WorkerMetrics {
   readonly #process: Int32Array;
 
   constructor(memory: MetricsMemory, readonly workerIndex: number) {
-    const cells = new Float64Array(memory.counters, workerIndex * CELLS * 8, CELLS);
+    const cells = new Float64Array(
+      memory.counters,
+      workerIndex * CELLS_PER_WORKER * 8,
+      CELLS_PER_WORKER,
+    );
     this.counters = cells;
     this.#histogram = cells.subarray(COUNTER_CELLS);
     this.commands = new WorkerCommandMetrics(memory.commands, workerIndex);
@@ -166,8 +170,8 @@ export class WorkerMetrics {
   observe(totalNs: number, count: number, weight: number): void {
     const histogram = this.#histogram;
     histogram[bucketOf(totalNs / count)] += count * weight;
-    histogram[SUM_NS - COUNTER_CELLS] += totalNs * weight;
-    histogram[TIMED - COUNTER_CELLS] += count * weight;
+    histogram[SUM_NS_AT - COUNTER_CELLS] += totalNs * weight;
+    histogram[TIMED_COUNT_AT - COUNTER_CELLS] += count * weight;
   }
 
   /**
@@ -200,7 +204,7 @@ export class Metrics {
   constructor(readonly memory: MetricsMemory) {
     this.#cells = new Float64Array(memory.counters);
     this.#atReset = new Float64Array(memory.atReset);
-    this.workerCount = this.#cells.length / CELLS;
+    this.workerCount = this.#cells.length / CELLS_PER_WORKER;
     this.commands = new CommandMetrics(memory.commands, this.workerCount);
     this.namespaces = new NamespaceMetrics(memory.namespaces, this.workerCount);
     this.#process = new Int32Array(memory.process);
@@ -212,7 +216,7 @@ export class Metrics {
   }
 
   counterOf(name: Counter, workerIndex: number): number {
-    return this.#cells[workerIndex * CELLS + COUNTER[name]];
+    return this.#cells[workerIndex * CELLS_PER_WORKER + COUNTER[name]];
   }
 
   /** The number of connections in MONITOR mode. */
@@ -264,12 +268,12 @@ export class Metrics {
     for (let bucket = 0; bucket < BUCKETS; bucket++) {
       counts[bucket] = this.#sum(COUNTER_CELLS + bucket);
     }
-    return new Latency(counts, this.#sum(SUM_NS), this.#sum(TIMED));
+    return new Latency(counts, this.#sum(SUM_NS_AT), this.#sum(TIMED_COUNT_AT));
   }
 
   #sum(cell: number): number {
     let total = 0;
-    for (let at = cell; at < this.#cells.length; at += CELLS) total += this.#cells[at];
+    for (let at = cell; at < this.#cells.length; at += CELLS_PER_WORKER) total += this.#cells[at];
     return total;
   }
 }

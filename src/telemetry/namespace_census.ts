@@ -10,9 +10,9 @@ export interface NamespaceSize {
 }
 
 /** The decay of earlier samples' weight. About the last 20 samples count. */
-const WEIGHT_KEPT = 0.95;
+const DECAY_FACTOR = 0.95;
 /** A namespace whose weight falls below this is forgotten. */
-const ENTRIES_MIN = 0.05;
+const WEIGHT_MIN = 0.05;
 
 export class NamespaceEstimate {
   #seen = new Map<string, { entries: number; bytes: number }>();
@@ -21,11 +21,11 @@ export class NamespaceEstimate {
   /** Decays the earlier samples, or discards them if the next sample covers all keys. */
   begin(isWhole: boolean): void {
     if (isWhole) this.#seen.clear();
-    this.#sampled = isWhole ? 0 : this.#sampled * WEIGHT_KEPT;
+    this.#sampled = isWhole ? 0 : this.#sampled * DECAY_FACTOR;
     for (const [name, each] of this.#seen) {
-      each.entries *= WEIGHT_KEPT;
-      each.bytes *= WEIGHT_KEPT;
-      if (each.entries < ENTRIES_MIN) this.#seen.delete(name);
+      each.entries *= DECAY_FACTOR;
+      each.bytes *= DECAY_FACTOR;
+      if (each.entries < WEIGHT_MIN) this.#seen.delete(name);
     }
   }
 

@@ -9,14 +9,14 @@ import { readSequenced, writeSequenced } from "../runtime/seqlock.ts";
 
 const VERSION = 0;
 const NAME_BYTES = 1;
-const WORDS = 2;
+const WORDS_PER_SLOT = 2;
 const HITS = 0;
 const MISSES = 1;
 /**
  * The cell with the slot's total lookups, including those of its earlier names. A new name takes
  * the slot with the lowest total.
  */
-const SEEN = 2;
+const TOTAL_LOOKUPS = 2;
 /** The number of values computed under a lease, and their total time. */
 const COMPUTED = 3;
 const COMPUTE_MS = 4;
@@ -24,13 +24,13 @@ const COMPUTE_MS = 4;
 const STALE_HITS = 5;
 const COALESCED = 6;
 const WAITERS = 7;
-const CELLS = 8;
+const CELLS_PER_SLOT = 8;
 const READ_TRIES_MAX = 8;
 const PROBES_MAX = 4;
 
-const WORDS_BYTES = NAMESPACE_SLOTS * WORDS * 4;
+const WORDS_BYTES = NAMESPACE_SLOTS * WORDS_PER_SLOT * 4;
 const NAMES_BYTES = NAMESPACE_SLOTS * NAMESPACE_BYTES_MAX;
-const TABLE_BYTES = WORDS_BYTES + NAMES_BYTES + NAMESPACE_SLOTS * CELLS * 8;
+const TABLE_BYTES = WORDS_BYTES + NAMES_BYTES + NAMESPACE_SLOTS * CELLS_PER_SLOT * 8;
 
 export function createNamespaceMemory(workerCount: number): SharedArrayBuffer {
   return new SharedArrayBuffer(workerCount * TABLE_BYTES);
@@ -50,12 +50,12 @@ class Table {
 
   constructor(memory: SharedArrayBuffer, workerIndex: number) {
     const base = workerIndex * TABLE_BYTES;
-    this.words = new Int32Array(memory, base, NAMESPACE_SLOTS * WORDS);
+    this.words = new Int32Array(memory, base, NAMESPACE_SLOTS * WORDS_PER_SLOT);
     this.names = new Uint8Array(memory, base + WORDS_BYTES, NAMES_BYTES);
     this.cells = new Float64Array(
       memory,
       base + WORDS_BYTES + NAMES_BYTES,
-      NAMESPACE_SLOTS * CELLS,
+      NAMESPACE_SLOTS * CELLS_PER_SLOT,
     );
   }
 }
@@ -75,16 +75,16 @@ export class WorkerNamespaceMetrics {
   note(bytes: Uint8Array, start: number, end: number, hits: number, misses: number): void {
     const count = namespaceBytes(bytes, start, end);
     const slot = this.#slot(bytes, start, count, hits + misses);
-    const cells = this.#table.cells, at = slot * CELLS;
+    const cells = this.#table.cells, at = slot * CELLS_PER_SLOT;
     cells[at + HITS] += hits;
     cells[at + MISSES] += misses;
-    cells[at + SEEN] += hits + misses;
+    cells[at + TOTAL_LOOKUPS] += hits + misses;
   }
 
   /** Records the time that a client took to compute a key's value. */
   noteComputed(bytes: Uint8Array, start: number, end: number, ms: number): void {
     const count = namespaceBytes(bytes, start, end), { cells } = this.#table;
-    const at = this.#slot(bytes, start, count, 1) * CELLS;
+    const at = this.#slot(bytes, start, count, 1) * CELLS_PER_SLOT;
     cells[at + COMPUTED]++;
     cells[at + COMPUTE_MS] += ms;
   }
@@ -102,11 +102,11 @@ export class WorkerNamespaceMetrics {
   }
 
   #add(key: Uint8Array, cell: number, change: number): void {
-    const at = this.#slot(key, 0, namespaceBytes(key, 0, key.length), 1) * CELLS;
+    const at = this.#slot(key, 0, namespaceBytes(key, 0, key.length), 1) * CELLS_PER_SLOT;
     const { cells } = this.#table;
     // Clamp at 0, because the namespace may have lost its slot since a waiter was counted.
     cells[at + cell] = Math.max(0, cells[at + cell] + change);
-    cells[at + SEEN]++;
+    cells[at + TOTAL_LOOKUPS]++;
   }
 
   reset(): void {
@@ -115,7 +115,7 @@ export class WorkerNamespaceMetrics {
 
   /** Clears the counters. */
   #clear(slot: number): void {
-    const { cells } = this.#table, at = slot * CELLS;
+    const { cells } = this.#table, at = slot * CELLS_PER_SLOT;
     for (const cell of [HITS, MISSES, COMPUTED, COMPUTE_MS, STALE_HITS, COALESCED]) {
       cells[at + cell] = 0;
     }
@@ -136,7 +136,7 @@ export class WorkerNamespaceMetrics {
 
   #isNamed(slot: number, bytes: Uint8Array, start: number, count: number): boolean {
     const { words, names } = this.#table;
-    if (words[slot * WORDS + NAME_BYTES] !== count) return false;
+    if (words[slot * WORDS_PER_SLOT + NAME_BYTES] !== count) return false;
     const at = slot * NAMESPACE_BYTES_MAX;
     for (let i = 0; i < count; i++) if (names[at + i] !== bytes[start + i]) return false;
     return true;
@@ -149,17 +149,20 @@ export class WorkerNamespaceMetrics {
     if (this.#used < NAMESPACE_SLOTS) slot = this.#used++;
     else {
       for (let each = 1; each < NAMESPACE_SLOTS; each++) {
-        if (cells[each * CELLS + SEEN] < cells[slot * CELLS + SEEN]) slot = each;
+        if (
+          cells[each * CELLS_PER_SLOT + TOTAL_LOOKUPS] <
+            cells[slot * CELLS_PER_SLOT + TOTAL_LOOKUPS]
+        ) slot = each;
       }
       this.#slotOf.delete(this.#keyOf[slot]);
     }
     this.#slotOf.set(key, slot);
     this.#keyOf[slot] = key;
-    writeSequenced(words, slot * WORDS + VERSION, () => {
-      words[slot * WORDS + NAME_BYTES] = count;
+    writeSequenced(words, slot * WORDS_PER_SLOT + VERSION, () => {
+      words[slot * WORDS_PER_SLOT + NAME_BYTES] = count;
       names.set(bytes.subarray(start, start + count), slot * NAMESPACE_BYTES_MAX);
       this.#clear(slot);
-      cells[slot * CELLS + WAITERS] = 0;
+      cells[slot * CELLS_PER_SLOT + WAITERS] = 0;
     });
     return slot;
   }
@@ -197,9 +200,9 @@ export class NamespaceMetrics {
       for (let slot = 0; slot < NAMESPACE_SLOTS; slot++) {
         const name = nameAt(table, slot);
         if (name === null) continue;
-        const cells = table.cells.subarray(slot * CELLS, (slot + 1) * CELLS);
-        if (cells.every((value, cell) => value === 0 || cell === SEEN)) continue;
-        const sums = byName.get(name) ?? new Float64Array(CELLS);
+        const cells = table.cells.subarray(slot * CELLS_PER_SLOT, (slot + 1) * CELLS_PER_SLOT);
+        if (cells.every((value, cell) => value === 0 || cell === TOTAL_LOOKUPS)) continue;
+        const sums = byName.get(name) ?? new Float64Array(CELLS_PER_SLOT);
         byName.set(name, sums.map((sum, cell) => sum + cells[cell]));
       }
     }
@@ -225,7 +228,7 @@ const decoder = new TextDecoder();
 function nameAt({ words, names }: Table, slot: number): string | null {
   const at = slot * NAMESPACE_BYTES_MAX;
   const copy = () =>
-    names.slice(at, at + Math.min(NAMESPACE_BYTES_MAX, words[slot * WORDS + NAME_BYTES]));
-  const read = readSequenced(words, slot * WORDS + VERSION, READ_TRIES_MAX, copy);
+    names.slice(at, at + Math.min(NAMESPACE_BYTES_MAX, words[slot * WORDS_PER_SLOT + NAME_BYTES]));
+  const read = readSequenced(words, slot * WORDS_PER_SLOT + VERSION, READ_TRIES_MAX, copy);
   return read === null || read.sequence === 0 ? null : decoder.decode(read.value);
 }

@@ -2,7 +2,7 @@
 // of keys. One worker does this for all, in short time slices.
 import { toWallMs } from "../clock.ts";
 import { SharedForecast } from "./expiry_forecast.ts";
-import { bucketAbove, Latency } from "./histogram.ts";
+import { firstBucketFromPowerOfTwo, Latency } from "./histogram.ts";
 import {
   FAMILIES,
   HEAT_BUCKETS,
@@ -70,7 +70,7 @@ export function startSampling(
 
 /** Converts totals to rates since the previous sample. */
 export class Sampler {
-  readonly #before = new Map<string, number>();
+  readonly #previousTotals = new Map<string, number>();
   readonly #inference = new InferenceRates();
   #histogram: Float64Array | null = null;
   #syncTimes: Float64Array = NO_TIMES;
@@ -86,8 +86,8 @@ export class Sampler {
     this.#atMs = nowMs;
     metrics.peakBytes(source.totals.usedBytes);
     const rate = (name: string, total: number) => {
-      const change = total - (this.#before.get(name) ?? 0);
-      this.#before.set(name, total);
+      const change = total - (this.#previousTotals.get(name) ?? 0);
+      this.#previousTotals.set(name, total);
       // A total falls after CONFIG RESETSTAT.
       return (change < 0 ? total : change) / seconds;
     };
@@ -105,10 +105,10 @@ export class Sampler {
     return {
       ...Object.fromEntries(fields),
       ...this.#inference.take(source, seconds, rate),
-      ...this.#times(metrics.latency(), seconds),
+      ...this.#takeLatencies(metrics.latency(), seconds),
       atMs: toWallMs(nowMs),
       syncUsMean: syncs === 0 ? 0 : syncMs / syncs * 1000,
-      syncUsMax: this.#longestSyncUs(),
+      syncUsMax: this.#takeLongestSyncUs(),
       families: families.map((total, i) => rate(`family ${FAMILIES[i]}`, total)),
     };
   }
@@ -117,7 +117,7 @@ export class Sampler {
    * Returns the longest fsync since the last call, rounded up to the edge of its histogram bucket.
    * That overestimates it by a factor of at most two.
    */
-  #longestSyncUs(): number {
+  #takeLongestSyncUs(): number {
     const before = this.#syncTimes, times = this.services.ring?.syncTimes() ?? NO_TIMES;
     const longest = times.findLastIndex((count, i) => count > (before[i] ?? 0));
     this.#syncTimes = times;
@@ -125,7 +125,10 @@ export class Sampler {
   }
 
   /** Percentiles and distribution of the commands since the last call. */
-  #times(now: Latency, seconds: number): Pick<Sample, "p50Us" | "p95Us" | "p99Us" | "heat"> {
+  #takeLatencies(
+    now: Latency,
+    seconds: number,
+  ): Pick<Sample, "p50Us" | "p95Us" | "p99Us" | "heat"> {
     const before = this.#histogram, change = now.counts.slice();
     this.#histogram = now.counts;
     let timed = 0;
@@ -136,7 +139,9 @@ export class Sampler {
     const recent = new Latency(change, 0, timed);
     const heat: number[] = [];
     for (let i = 0, from = 0; i < HEAT_BUCKETS; i++) {
-      const end = i === HEAT_BUCKETS - 1 ? change.length : bucketAbove(HEAT_EXPONENT_FIRST + i);
+      const end = i === HEAT_BUCKETS - 1
+        ? change.length
+        : firstBucketFromPowerOfTwo(HEAT_EXPONENT_FIRST + i);
       let count = 0;
       for (; from < end; from++) count += change[from];
       heat.push(count / seconds);

@@ -8,11 +8,11 @@
 
 export const RECORD_HEADER_BYTES = 8;
 /** The constant low 16 bits of a header's first word. Its high 16 bits hold part of the length. */
-const RECORD_WORD = 0x47d6;
+const RECORD_TAG = 0x47d6;
 /**
- * Like RECORD_WORD, for a record that refers to blocks in the store. It occurs only in the ring.
+ * Like RECORD_TAG, for a record that refers to blocks in the store. It occurs only in the ring.
  */
-const PARTS_WORD = 0x52d6;
+const PARTS_RECORD_TAG = 0x52d6;
 const NILS = 0xc0c0;
 export const NIL = 0xc0;
 /** The maximum size of an effect, not counting its key and value. */
@@ -29,7 +29,7 @@ export const MINUS_ONE = 0xff;
 export const HIGH_WORD = 2 ** 32;
 
 export function recordFirstWord(lengthBytes: number, hasParts: boolean): number {
-  return (hasParts ? PARTS_WORD : RECORD_WORD) | (lengthBytes << 16);
+  return (hasParts ? PARTS_RECORD_TAG : RECORD_TAG) | (lengthBytes << 16);
 }
 
 export function recordSecondWord(lengthBytes: number): number {
@@ -41,10 +41,10 @@ export function recordSecondWord(lengthBytes: number): number {
  */
 export function recordBytes(first: number, second: number): number {
   const kind = first & 0xffff;
-  if (kind !== RECORD_WORD && kind !== PARTS_WORD || second >>> 16 !== NILS) return -1;
+  if (kind !== RECORD_TAG && kind !== PARTS_RECORD_TAG || second >>> 16 !== NILS) return -1;
   return (first >>> 16) + (second & 0xffff) * 65_536;
 }
 
 export function hasParts(first: number): boolean {
-  return (first & 0xffff) === PARTS_WORD;
+  return (first & 0xffff) === PARTS_RECORD_TAG;
 }

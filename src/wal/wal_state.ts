@@ -20,17 +20,17 @@ const SEGMENT_OPEN = 54;
 const SEGMENT_ID = 56;
 const FSYNC = 64;
 const INTERVAL_MS = 65;
-const REQUESTS = 66;
-const DONE = 72;
+const REQUEST_COUNTS_AT = 66;
+const DONE_COUNTS_AT = 72;
 /** The index of the first of the words that coordinate the parallel loading of a snapshot. */
-const PARALLEL_LOAD = 80;
+const PARALLEL_LOAD_AT = 80;
 // The float64 index of the LOG_NUMBER values, which start at word 96.
-const NUMBERS = 96 / 2;
+const NUMBERS_AT = 96 / 2;
 /**
  * The float64 index of the histogram of sync times. Its buckets end at 2^10 ns, 2^11 ns and so on,
  * and the last is unbounded.
  */
-const SYNC_TIMES = 1024 / 8;
+const SYNC_TIMES_AT = 1024 / 8;
 export const SYNC_TIME_EXPONENT_MIN = 10;
 const SYNC_TIMES_COUNT = 23;
 
@@ -131,8 +131,8 @@ export class WalState {
   constructor(readonly memory: SharedArrayBuffer) {
     this.words = new Int32Array(memory, 0, CONTROL_BYTES / 4);
     this.parallelLoadWords = this.words.subarray(
-      PARALLEL_LOAD,
-      PARALLEL_LOAD + PARALLEL_LOAD_WORDS,
+      PARALLEL_LOAD_AT,
+      PARALLEL_LOAD_AT + PARALLEL_LOAD_WORDS,
     );
     this.#numbers = new Float64Array(memory, 0, CONTROL_BYTES / 8);
   }
@@ -169,11 +169,11 @@ export class WalState {
   }
 
   number(name: LogNumber): number {
-    return loadFloat(this.#numbers, NUMBERS + LOG_NUMBER[name]);
+    return loadFloat(this.#numbers, NUMBERS_AT + LOG_NUMBER[name]);
   }
 
   setNumber(name: LogNumber, value: number): void {
-    storeFloat(this.#numbers, NUMBERS + LOG_NUMBER[name], value);
+    storeFloat(this.#numbers, NUMBERS_AT + LOG_NUMBER[name], value);
   }
 
   addNumber(name: LogNumber, value: number): void {
@@ -184,7 +184,7 @@ export class WalState {
   noteSyncTime(ms: number): void {
     const exponent = Math.ceil(Math.log2(Math.max(1, ms * 1e6)));
     const bucket = Math.min(SYNC_TIMES_COUNT - 1, Math.max(0, exponent - SYNC_TIME_EXPONENT_MIN));
-    this.#numbers[SYNC_TIMES + bucket]++;
+    this.#numbers[SYNC_TIMES_AT + bucket]++;
   }
 
   /**
@@ -192,7 +192,7 @@ export class WalState {
    * ns.
    */
   syncTimes(): Float64Array {
-    return this.#numbers.slice(SYNC_TIMES, SYNC_TIMES + SYNC_TIMES_COUNT);
+    return this.#numbers.slice(SYNC_TIMES_AT, SYNC_TIMES_AT + SYNC_TIMES_COUNT);
   }
 
   // ---- the writer role --------------------------------------------------------------------------
@@ -254,36 +254,36 @@ export class WalState {
 
   /** Posts a request. Returns a ticket for `isDone()` or `waitDone()`. */
   request(kind: number): number {
-    const number = Atomics.add(this.words, REQUESTS + kind, 1) + 1;
+    const number = Atomics.add(this.words, REQUEST_COUNTS_AT + kind, 1) + 1;
     this.forceWake();
     return number;
   }
 
   isDone(kind: number, number: number): boolean {
-    return ((Atomics.load(this.words, DONE + kind) - number) | 0) >= 0;
+    return ((Atomics.load(this.words, DONE_COUNTS_AT + kind) - number) | 0) >= 0;
   }
 
   /** Blocks until the request is done. Returns false on timeout. */
   waitDone(kind: number, number: number, timeoutMs: number): boolean {
     const endMs = performance.now() + timeoutMs;
     for (;;) {
-      const done = Atomics.load(this.words, DONE + kind);
+      const done = Atomics.load(this.words, DONE_COUNTS_AT + kind);
       if (((done - number) | 0) >= 0) return true;
       const leftMs = endMs - performance.now();
       if (leftMs <= 0) return false;
-      Atomics.wait(this.words, DONE + kind, done, Math.min(leftMs, 50));
+      Atomics.wait(this.words, DONE_COUNTS_AT + kind, done, Math.min(leftMs, 50));
     }
   }
 
   /** Returns the ticket of the latest request of this kind if it is pending, otherwise −1. */
   pendingRequest(kind: number): number {
-    const number = Atomics.load(this.words, REQUESTS + kind);
-    return number === Atomics.load(this.words, DONE + kind) ? -1 : number;
+    const number = Atomics.load(this.words, REQUEST_COUNTS_AT + kind);
+    return number === Atomics.load(this.words, DONE_COUNTS_AT + kind) ? -1 : number;
   }
 
   complete(kind: number, number: number): void {
-    Atomics.store(this.words, DONE + kind, number);
-    Atomics.notify(this.words, DONE + kind);
+    Atomics.store(this.words, DONE_COUNTS_AT + kind, number);
+    Atomics.notify(this.words, DONE_COUNTS_AT + kind);
   }
 
   get hasRequests(): boolean {

@@ -30,7 +30,7 @@ export class ReplyReader {
   #at = 0;
   #filled = 0;
   /** The next part needs at least this many bytes from `#at`. */
-  #needed = 0;
+  #neededBytes = 0;
 
   /** `name` identifies the server in messages. */
   constructor(readonly name: string) {}
@@ -84,7 +84,7 @@ export class ReplyReader {
 
   /** Reads until the next part may be complete. Returns false if the connection has ended. */
   async more(source: ByteSource): Promise<boolean> {
-    const needed = this.#needed, old = this.bytes;
+    const needed = this.#neededBytes, old = this.bytes;
     if (needed > old.length) this.bytes = new Uint8Array(needed + BUFFER_BYTES);
     this.bytes.set(old.subarray(this.#at, this.#filled));
     this.#filled -= this.#at;
@@ -98,7 +98,7 @@ export class ReplyReader {
   }
 
   #needMore(needed: number): false {
-    this.#needed = needed;
+    this.#neededBytes = needed;
     return false;
   }
 

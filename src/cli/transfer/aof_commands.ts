@@ -23,7 +23,7 @@ export const EXPIRY_SHIFT_MS = 4e12;
 const EXPIRY_MS_MAX = 8e15;
 
 /** The RDB types of hashes whose fields have TTLs. */
-const TIMED_HASH_TYPES = [22, 24, 25];
+const FIELD_TTL_HASH_TYPES = [22, 24, 25];
 /** Commands whose second argument is an absolute expiry time, with that time's unit in ms. */
 const EXPIRY_ARGUMENTS: Readonly<Record<string, number>> = {
   PEXPIREAT: 1,
@@ -108,7 +108,7 @@ export class AofCommands {
   }
 
   *#restore(key: Uint8Array, payload: Uint8Array, expiresAtMs: string): Generator<Words> {
-    const hasTtl = expiresAtMs !== "0", hasFieldTtls = TIMED_HASH_TYPES.includes(payload[0]);
+    const hasTtl = expiresAtMs !== "0", hasFieldTtls = FIELD_TTL_HASH_TYPES.includes(payload[0]);
     // Rebuild a hash with field TTLs from commands, because RESTORE would drop the fields that have
     // expired by now.
     const commands = hasFieldTtls || isOversized(payload)

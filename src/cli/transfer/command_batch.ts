@@ -8,7 +8,7 @@ const STAR = 42;
 /** Up to this length, a byte loop is faster than calling `set()`. */
 const LOOP_BYTES_MAX = 48;
 /** The most bytes that a bulk string needs around its contents: the length and two CRLFs. */
-const FRAME_BYTES = INTEGER_BYTES_MAX + 5;
+const BULK_OVERHEAD_BYTES = INTEGER_BYTES_MAX + 5;
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 
 /** Encodes a constant word as a bulk string, for reuse in many commands. */
@@ -24,7 +24,7 @@ export class CommandBatch {
   /** The number of entries. */
   count = 0;
   length = 0;
-  #bytes = new Uint8Array(BATCH_BYTES + FRAME_BYTES);
+  #bytes = new Uint8Array(BATCH_BYTES + BULK_OVERHEAD_BYTES);
   /** Per entry: the offset of its first command, and the start and end of its key. */
   readonly #starts: number[] = [];
   readonly #keyStarts: number[] = [];
@@ -83,7 +83,7 @@ export class CommandBatch {
 
   /** Starts another command in the current entry. */
   command(name: Uint8Array, words: number): void {
-    this.#reserve(FRAME_BYTES);
+    this.#reserve(BULK_OVERHEAD_BYTES);
     this.#writeHeader(STAR, words);
     this.word(name);
   }
@@ -107,7 +107,7 @@ export class CommandBatch {
   }
 
   bulk(from: Uint8Array, start: number, end: number): void {
-    this.#reserve(end - start + FRAME_BYTES);
+    this.#reserve(end - start + BULK_OVERHEAD_BYTES);
     this.#writeHeader(DOLLAR, end - start);
     this.#copy(from, start, end);
     this.#endLine();
@@ -115,7 +115,7 @@ export class CommandBatch {
 
   /** Appends a bulk string of `length` bytes, which `write` fills in place. */
   written(length: number, write: (into: Uint8Array, at: number) => void): void {
-    this.#reserve(length + FRAME_BYTES);
+    this.#reserve(length + BULK_OVERHEAD_BYTES);
     this.#writeHeader(DOLLAR, length);
     write(this.#bytes, this.length);
     this.length += length;
@@ -124,7 +124,7 @@ export class CommandBatch {
 
   /** Appends an integer as a bulk string. */
   integer(value: number): void {
-    this.#reserve(INTEGER_BYTES_MAX + FRAME_BYTES);
+    this.#reserve(INTEGER_BYTES_MAX + BULK_OVERHEAD_BYTES);
     // Write the digits first, after space for a header with a two-digit length, which is right for
     // timestamps. If the header turns out shorter, the digits are moved.
     const bytes = this.#bytes, at = this.length, digitsAt = at + 5;

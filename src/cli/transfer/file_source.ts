@@ -70,17 +70,17 @@ interface OpenedFile {
 
 export class FileSource implements ImportSource {
   readonly #reader: RdbFileReader;
-  readonly #choice: FileImportOptions;
+  readonly #options: FileImportOptions;
   readonly #file: OpenedFile;
   /** Set if the reader's current key belongs to another database, and so to the next batch. */
-  #hasNext = false;
+  #hasUnusedKey = false;
   #isAtEnd = false;
   expired = 0;
 
   constructor(read: Read, choice: FileImportOptions, file: OpenedFile) {
     this.#reader = new RdbFileReader(read, !file.isChecked);
     this.#reader.isPreamble = file.isPreamble ?? false;
-    this.#choice = choice;
+    this.#options = choice;
     this.#file = file;
   }
 
@@ -113,7 +113,7 @@ export class FileSource implements ImportSource {
 
   /** Fills a batch with keys of one database and returns its number, or null at the end. */
   #fill(batch: CommandBatch): number | null {
-    const choice = this.#choice, nowMs = choice.nowMs ?? Date.now();
+    const choice = this.#options, nowMs = choice.nowMs ?? Date.now();
     batch.clear();
     let database = -1;
     while (!batch.isFull && this.#nextKey()) {
@@ -125,7 +125,7 @@ export class FileSource implements ImportSource {
         continue;
       }
       if (database >= 0 && database !== reader.database) {
-        this.#hasNext = true;
+        this.#hasUnusedKey = true;
         break;
       }
       database = reader.database;
@@ -136,8 +136,8 @@ export class FileSource implements ImportSource {
 
   /** Advances to the next key. Returns false at the end, and on every later call. */
   #nextKey(): boolean {
-    if (this.#hasNext) {
-      this.#hasNext = false;
+    if (this.#hasUnusedKey) {
+      this.#hasUnusedKey = false;
       return true;
     }
     try {
@@ -150,7 +150,7 @@ export class FileSource implements ImportSource {
   }
 
   #add(batch: CommandBatch): void {
-    const reader = this.#reader, { replaces } = this.#choice;
+    const reader = this.#reader, { replaces } = this.#options;
     if (reader.type !== STRING) {
       const { type, value, version } = reader, valueBytes = value.length;
       return addRestore(batch, reader, 1 + valueBytes + FOOTER_BYTES, (into, at) => {

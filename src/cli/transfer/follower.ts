@@ -18,7 +18,7 @@ const REFUSALS_MAX = 3;
 const NEEDS_PSYNC =
   "--follow needs PSYNC, which managed services forbid: stop the writers, and run mayfly import without --follow";
 /** After a stop signal, the longest wait for the next bytes that the primary has written. */
-const LAST_BYTES_MS = 3000;
+const LAST_BYTES_WAIT_MS = 3000;
 /** The target has caught up if it has applied all writes that the primary had this long ago. */
 const CAUGHT_UP_MS = 1000;
 
@@ -34,11 +34,11 @@ export class Follower implements Disposable {
   #isLinked = false;
   #snapshot: FileSource | null = null;
   /** The primary's most recently polled position. */
-  #latest: Position | null = null;
+  #latestPosition: Position | null = null;
   /** The oldest polled position that the target has not reached yet. */
-  #awaited: Position | null = null;
+  #awaitedPosition: Position | null = null;
   /** The newest polled position that the target has reached. */
-  #reached: Position | null = null;
+  #reachedPosition: Position | null = null;
   #isStopping = false;
   #isReceiving = true;
   #isClosed = false;
@@ -61,7 +61,7 @@ export class Follower implements Disposable {
 
   /** Replicates until `stop()`. Throws if it cannot continue. */
   async run(): Promise<void> {
-    this.#latest = await this.primary.position();
+    this.#latestPosition = await this.primary.position();
     await Promise.all([this.#receive(), this.#poll(), this.#apply()]);
   }
 
@@ -76,7 +76,7 @@ export class Follower implements Disposable {
    * reached.
    */
   get lagMs(): number {
-    return performance.now() - (this.#reached?.askedAtMs ?? -Infinity);
+    return performance.now() - (this.#reachedPosition?.askedAtMs ?? -Infinity);
   }
 
   get isCaughtUp(): boolean {
@@ -84,7 +84,7 @@ export class Follower implements Disposable {
   }
 
   get lagBytes(): number {
-    return Math.max(0, (this.#latest?.offset ?? 0) - (this.appliedOffset ?? 0));
+    return Math.max(0, (this.#latestPosition?.offset ?? 0) - (this.appliedOffset ?? 0));
   }
 
   /** Describes what the follower is doing other than applying changes, or returns null. */
@@ -111,7 +111,8 @@ export class Follower implements Disposable {
     for (let reported = "", refusals = 0; this.#isReceiving;) {
       try {
         using link = this.#link = new ReplicationLink(this.primary.endpoint);
-        const old = this.#history, history = await link.synchronize(old, this.#latest!.sourceMs);
+        const old = this.#history,
+          history = await link.synchronize(old, this.#latestPosition!.sourceMs);
         if (history !== old) this.#replaceHistory(history);
         // The primary agreed to resume, but we have discarded that history meanwhile. Start again.
         else if (history !== this.#history) continue;
@@ -154,7 +155,7 @@ export class Follower implements Disposable {
         return null;
       });
       if (this.primary.endpoint.name !== endpoint.name) this.#link?.[Symbol.dispose]();
-      this.#latest = position ?? this.#latest;
+      this.#latestPosition = position ?? this.#latestPosition;
       this.#noteProgress();
       this.#link?.acknowledge(this.appliedOffset ?? 0);
       if (isLast) return await this.#receiveUpTo(position);
@@ -170,7 +171,7 @@ export class Follower implements Disposable {
       if (id === last.id) this.finalOffset = last.offset;
       if (id === last.id && receivedOffset >= last.offset) break;
       if (receivedOffset !== seenOffset) seenOffset = receivedOffset, seenAtMs = performance.now();
-      if (performance.now() - seenAtMs > LAST_BYTES_MS) break;
+      if (performance.now() - seenAtMs > LAST_BYTES_WAIT_MS) break;
       await sleep(1);
     }
     this.#stopReceiving();
@@ -187,21 +188,21 @@ export class Follower implements Disposable {
     this.#history = history;
     this.appliedOffset =
       this.finalOffset =
-      this.#awaited =
-      this.#reached =
+      this.#awaitedPosition =
+      this.#reachedPosition =
         null;
     this.#wake();
   }
 
   #noteProgress(): void {
     const isOwn = (position: Position | null) => position?.id === this.#history?.id;
-    for (const position of [this.#awaited, this.#latest]) {
+    for (const position of [this.#awaitedPosition, this.#latestPosition]) {
       if (position === null || !isOwn(position)) continue;
-      if (position.offset <= (this.appliedOffset ?? -1)) this.#reached = position;
+      if (position.offset <= (this.appliedOffset ?? -1)) this.#reachedPosition = position;
     }
-    const awaited = this.#awaited;
+    const awaited = this.#awaitedPosition;
     if (awaited === null || !isOwn(awaited) || awaited.offset <= (this.appliedOffset ?? -1)) {
-      this.#awaited = this.#latest;
+      this.#awaitedPosition = this.#latestPosition;
     }
   }
 
@@ -288,7 +289,7 @@ export class Follower implements Disposable {
     while (history === this.#history) {
       const isLast = !this.#isReceiving;
       let isDrained = false, isAckRequested = false;
-      target.add(replayAt(Math.max(history.sourceMs, this.#reached?.sourceMs ?? 0)));
+      target.add(replayAt(Math.max(history.sourceMs, this.#reachedPosition?.sourceMs ?? 0)));
       while (!target.isFull && !isDrained) {
         const commands = log.next();
         isDrained = commands === null;

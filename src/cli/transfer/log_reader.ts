@@ -34,7 +34,7 @@ export class LogReader {
   #start: number;
   /** The incomplete command: its words so far, and their final number, or −1 before its header. */
   #words: Uint8Array[] = [];
-  #count = -1;
+  #wordCount = -1;
   #transaction: Uint8Array[][] | null = null;
 
   /**
@@ -56,7 +56,7 @@ export class LogReader {
    * incomplete, and can be called again when there is more to read. Throws a CorruptLog.
    */
   next(): Uint8Array[][] | null {
-    for (let words = this.#command(); words !== null; words = this.#command()) {
+    for (let words = this.#readCommand(); words !== null; words = this.#readCommand()) {
       const name = words.length === 1 ? textOf(words[0]) : "", queued = this.#transaction;
       if (name === "MULTI") this.#transaction = [];
       else if (queued !== null && name !== "EXEC") queued.push(words);
@@ -69,19 +69,19 @@ export class LogReader {
     return null;
   }
 
-  #command(): Uint8Array[] | null {
-    if (this.#count < 0) {
+  #readCommand(): Uint8Array[] | null {
+    if (this.#wordCount < 0) {
       if (!this.#skipAnnotations()) return null;
-      const lineBytes = this.#line();
+      const lineBytes = this.#findLineLength();
       if (lineBytes === 0) return null;
-      this.#count = this.#header(STAR, lineBytes) || this.#fail();
+      this.#wordCount = this.#readHeader(STAR, lineBytes) || this.#fail();
       this.#at += lineBytes;
     }
     const words = this.#words;
-    while (words.length < this.#count) {
-      const lineBytes = this.#line();
+    while (words.length < this.#wordCount) {
+      const lineBytes = this.#findLineLength();
       if (lineBytes === 0) return null;
-      const length = this.#header(DOLLAR, lineBytes);
+      const length = this.#readHeader(DOLLAR, lineBytes);
       if (!this.#tryBuffer(lineBytes + length + 2)) return null;
       const start = this.#at + lineBytes;
       if (this.#bytes[start + length + 1] !== LF) this.#fail();
@@ -89,7 +89,7 @@ export class LogReader {
       this.#at = start + length + 2;
     }
     this.#words = [];
-    this.#count = -1;
+    this.#wordCount = -1;
     return words;
   }
 
@@ -99,7 +99,7 @@ export class LogReader {
       if (this.#bytes[this.#at] !== HASH) {
         return this.#bytes[this.#at] === STAR || this.#fail();
       }
-      const lineBytes = this.#line();
+      const lineBytes = this.#findLineLength();
       if (lineBytes === 0) break;
       this.#at += lineBytes;
       if (this.#transaction === null) this.offset = this.#start + this.#at;
@@ -108,7 +108,7 @@ export class LogReader {
   }
 
   /** Returns the length of the next line with its end, or 0 if it is incomplete. */
-  #line(): number {
+  #findLineLength(): number {
     for (let length = 1; this.#tryBuffer(length); length++) {
       if (this.#bytes[this.#at + length - 1] === LF) return length;
       if (length === READ_BYTES) this.#fail();
@@ -117,7 +117,7 @@ export class LogReader {
   }
 
   /** Returns the number after the type byte of the next line. */
-  #header(type: number, lineBytes: number): number {
+  #readHeader(type: number, lineBytes: number): number {
     const bytes = this.#bytes, end = this.#at + lineBytes - 2;
     if (bytes[this.#at] !== type || bytes[end] !== CR || lineBytes < 4) this.#fail();
     let number = 0;

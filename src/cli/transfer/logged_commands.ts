@@ -23,7 +23,7 @@ const dropIndex = (words: Words): Replay => ({
 });
 
 /** Sets the third word to FIELDS. Valkey accepts any word there, and logs it unchanged. */
-function withKeyword(words: Words): Replay {
+function withFieldsKeyword(words: Words): Replay {
   return { words: words.length > 2 ? words.with(2, "FIELDS") : words };
 }
 
@@ -57,8 +57,8 @@ const FORMS = new Map<string, (words: Words) => Replay | null>([
   ["PFDEBUG", drop],
   ["RESTORE-ASKING", renamed("RESTORE")],
   ["FUNCTION", library],
-  ["HGETDEL", withKeyword],
-  ["HPERSIST", withKeyword],
+  ["HGETDEL", withFieldsKeyword],
+  ["HPERSIST", withFieldsKeyword],
   // RediSearch prefixes the commands that it runs on a single shard.
   ...Object.entries(SEARCH_FORMS).flatMap(([name, form]) =>
     [[name, form], [`_${name}`, form]] as const

@@ -19,7 +19,7 @@ export class Replayer extends Connection {
   #batch = new CommandBatch();
   #spare = new CommandBatch();
   /** For entries of the batch, by index, the errors that do not count as failures. */
-  #ignored = new Map<number, RegExp>();
+  #ignoredErrors = new Map<number, RegExp>();
   #hasDatabase = true;
 
   /** `failed` collects the commands that the target rejects. */
@@ -37,7 +37,7 @@ export class Replayer extends Connection {
     if (replay === null) return;
     if (name === "SELECT") this.#hasDatabase = Number(textOf(words[1])) <= DATABASE_MAX;
     if (this.#hasDatabase || NEEDS_NO_DATABASE.test(name)) {
-      if (replay.ignored !== undefined) this.#ignored.set(this.#batch.count, replay.ignored);
+      if (replay.ignored !== undefined) this.#ignoredErrors.set(this.#batch.count, replay.ignored);
       addCommand(this.#batch, replay.words);
     } else if (name !== "SELECT") {
       const key = words[1] ?? name;
@@ -50,15 +50,15 @@ export class Replayer extends Connection {
    * Throws if the target accepts no writes at all.
    */
   async flush(): Promise<void> {
-    const batch = this.#batch, ignored = this.#ignored, { replies } = this;
-    [this.#batch, this.#spare, this.#ignored] = [this.#spare, batch, new Map()];
+    const batch = this.#batch, ignored = this.#ignoredErrors, { replies } = this;
+    [this.#batch, this.#spare, this.#ignoredErrors] = [this.#spare, batch, new Map()];
     const sent = this.#send(batch);
     for (let entry = 0; entry < batch.count; entry++) {
       for (let parts = 1; parts > 0; parts--) {
         if (!replies.next()) await this.readPart();
         if (replies.kind === LIST) parts += Math.max(0, replies.number);
         if (replies.kind !== ERROR) continue;
-        const reason = this.#checked(replies.text());
+        const reason = this.#checkError(replies.text());
         if (!ignored.get(entry)?.test(reason)) this.failed.add(reason, batch.keyTextOf(entry));
       }
     }
@@ -110,7 +110,7 @@ export class Replayer extends Connection {
     const { replies } = this;
     if (!replies.next()) await this.readPart();
     if (replies.kind === ERROR) {
-      throw new Error(`${this.name} replied: ${this.#checked(replies.text())}`);
+      throw new Error(`${this.name} replied: ${this.#checkError(replies.text())}`);
     }
     if (replies.isNull) return null;
     if (replies.kind === INTEGER) return replies.number;
@@ -121,7 +121,7 @@ export class Replayer extends Connection {
   }
 
   /** Returns the error's text. Throws if it applies to every write. */
-  #checked(reason: string): string {
+  #checkError(reason: string): string {
     if (reason.startsWith("LOADING")) throw new ConnectionError(this, `${this.name}: ${reason}`);
     checkTargetError(this.name, reason);
     return reason;

@@ -88,17 +88,17 @@ export class ServerSource {
   /** Called for each key that the source refuses to dump. */
   onRefused: (key: string, reason: string) => void = () => {};
   readonly #link: RetryingEndpoint;
-  readonly #choice: SourceFilter;
+  readonly #filter: SourceFilter;
   readonly #seen = new SeenKeys();
   readonly #readers: SourceReader[] = [];
   #database: number;
   /** The SCAN cursor in the current database, or null once that scan is complete. */
   #cursor: string | null = "0";
-  #finding: Promise<unknown> = Promise.resolve();
+  #lastFind: Promise<unknown> = Promise.resolve();
 
   constructor(link: RetryingEndpoint, choice: SourceFilter) {
     this.#link = link;
-    this.#choice = choice;
+    this.#filter = choice;
     this.#database = choice.database ?? 0;
   }
 
@@ -132,8 +132,8 @@ export class ServerSource {
    * Concurrent calls are serialized.
    */
   find(link: RetryingConnection, keys: CommandBatch): Promise<number | null> {
-    const found = this.#finding.then(() => this.#find(link, keys));
-    this.#finding = found.catch(() => {});
+    const found = this.#lastFind.then(() => this.#find(link, keys));
+    this.#lastFind = found.catch(() => {});
     return found;
   }
 
@@ -141,7 +141,7 @@ export class ServerSource {
     keys.clear();
     while (keys.count === 0) {
       if (this.#cursor === null) {
-        if (this.#choice.database !== null || this.#database === DATABASE_MAX) return null;
+        if (this.#filter.database !== null || this.#database === DATABASE_MAX) return null;
         this.#database++;
         this.#cursor = "0";
         this.#seen.clear();
@@ -150,7 +150,7 @@ export class ServerSource {
         await link.withRetries(() => this.#scan(link, keys));
       } catch (error) {
         const isLast = error instanceof ErrorReply && NO_DATABASE.test(error.reason);
-        if (!isLast || this.#choice.database !== null) throw error;
+        if (!isLast || this.#filter.database !== null) throw error;
         this.#cursor = null;
         this.#database = DATABASE_MAX;
       }
@@ -160,7 +160,7 @@ export class ServerSource {
 
   /** Runs one SCAN. It is safe to retry: keys added before a failure are not added again. */
   async #scan(link: RetryingConnection, keys: CommandBatch): Promise<void> {
-    const { match } = this.#choice, { replies } = link;
+    const { match } = this.#filter, { replies } = link;
     await link.select(this.#database);
     const filter = match === null ? [] : ["MATCH", match];
     await link.request(["SCAN", this.#cursor!, ...filter, "COUNT", SCAN_COUNT]);
@@ -170,7 +170,7 @@ export class ServerSource {
     for (let left = replies.number; left > 0; left--) {
       if (!replies.next()) await link.readPart();
       const { bytes, start, end } = replies;
-      if (this.#choice.filter?.(bytes.subarray(start, end)) === false) continue;
+      if (this.#filter.filter?.(bytes.subarray(start, end)) === false) continue;
       if (!this.#seen.add(bytes, start, end)) continue;
       keys.entry(PTTL, 2);
       keys.key(bytes, start, end);

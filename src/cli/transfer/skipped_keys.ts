@@ -1,7 +1,7 @@
 // The keys that a tool skipped, grouped by reason, for its final summary.
 
 /** How many keys are listed per reason. The rest are only counted. */
-const NAMED_MAX = 10;
+const LISTED_KEYS_MAX = 10;
 const NAME_LENGTH_MAX = 200;
 /** The most distinct reasons. Some reasons name the key, so there could be one for each key. */
 const REASONS_MAX = 100;
@@ -19,7 +19,7 @@ export class SkippedKeys {
     const known = this.#reasons.get(reason) ?? { count: 0, keys: [] };
     this.count++;
     known.count++;
-    if (known.keys.length < NAMED_MAX && !known.keys.includes(JSON.stringify(key))) {
+    if (known.keys.length < LISTED_KEYS_MAX && !known.keys.includes(JSON.stringify(key))) {
       known.keys.push(JSON.stringify(key));
     }
     this.#reasons.set(reason, known);
@@ -28,7 +28,7 @@ export class SkippedKeys {
   /** Returns one line per reason. */
   lines(): string[] {
     return Array.from(this.#reasons, ([reason, { count, keys }]) => {
-      const more = count > NAMED_MAX && keys.length === NAMED_MAX ? ", ..." : "";
+      const more = count > LISTED_KEYS_MAX && keys.length === LISTED_KEYS_MAX ? ", ..." : "";
       return `  ${count} skipped: ${reason}: ${keys.join(", ")}${more}`;
     });
   }

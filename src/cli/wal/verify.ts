@@ -26,7 +26,7 @@ import {
 } from "./directory.ts";
 
 /** The file that tests whether the directory is writable. Startup removes leftover `.tmp` files. */
-const PROBE_NAME = "verify.tmp";
+const PROBE_FILE_NAME = "verify.tmp";
 
 /**
  * Prints a line per file and a summary. Fails on a torn write, or if a server with `config` would
@@ -118,8 +118,8 @@ function checkWritable(
 ): void {
   try {
     if (segments.length > 0) disk.open(segments.at(-1)!).close();
-    disk.create(PROBE_NAME).close();
-    disk.remove(PROBE_NAME);
+    disk.create(PROBE_FILE_NAME).close();
+    disk.remove(PROBE_FILE_NAME);
   } catch (error) {
     if (isProgramError(error)) throw error;
     const why = (error as Error).message;

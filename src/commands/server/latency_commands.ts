@@ -1,7 +1,7 @@
 // LATENCY and its subcommands: command latency histograms and latency spikes.
 import { toWallMs } from "../../clock.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
-import { bucketAbove, type Latency } from "../../telemetry/histogram.ts";
+import { firstBucketFromPowerOfTwo, type Latency } from "../../telemetry/histogram.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
@@ -113,7 +113,9 @@ function cumulativeBuckets(latency: Latency): [us: number, count: number][] {
   const steps: [number, number][] = [];
   let count = 0, bucket = 0, reported = 0;
   for (let exponent = EXPONENT_FIRST; exponent <= EXPONENT_LAST; exponent++) {
-    const end = exponent === EXPONENT_LAST ? latency.counts.length : bucketAbove(exponent);
+    const end = exponent === EXPONENT_LAST
+      ? latency.counts.length
+      : firstBucketFromPowerOfTwo(exponent);
     for (; bucket < end; bucket++) count += latency.counts[bucket];
     if (count === reported) continue;
     // Redis reports the upper edge of its own bucket, whose width is 1/128 of the value.

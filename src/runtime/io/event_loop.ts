@@ -131,7 +131,7 @@ export class EventLoop implements SocketLoop {
   wait(): Promise<void> {
     if (this.#turn === null) {
       this.#turn = Promise.withResolvers();
-      if (this.#state === RUNTIME && !this.#isScheduled) this.#release();
+      if (this.#state === RUNTIME && !this.#isScheduled) this.#yieldToRuntime();
     }
     return this.#turn.promise;
   }
@@ -145,7 +145,7 @@ export class EventLoop implements SocketLoop {
   /**
    * Submits, finishes operations and runs their continuations. Returns the number of operations.
    */
-  #round(mayWait: boolean): number {
+  #runRound(mayWait: boolean): number {
     const turn = this.#dueTurn, { core } = this.#link;
     const count = this.#poll(mayWait && turn === null);
     core.runNextTicks();
@@ -178,13 +178,13 @@ export class EventLoop implements SocketLoop {
 
   readonly #serve = (): void => {
     this.poller.disableSignal();
-    let count = this.#round(false);
-    for (let i = 1; i < ROUNDS_PER_SIGNAL && this.#hasWork; i++) count += this.#round(false);
+    let count = this.#runRound(false);
+    for (let i = 1; i < ROUNDS_PER_SIGNAL && this.#hasWork; i++) count += this.#runRound(false);
     this.#isScheduled = false;
     if (this.#state !== RUNTIME) return;
     const nowMs = performance.now();
     if (count > 0) this.#lastCompletionAtMs = nowMs;
-    if (!this.#isRuntimeQuiet(nowMs) || count === 0) return this.#release();
+    if (!this.#isRuntimeQuiet(nowMs) || count === 0) return this.#yieldToRuntime();
     this.#state = ENTERING;
     this.#link.setTimer(0);
   };
@@ -198,7 +198,7 @@ export class EventLoop implements SocketLoop {
   }
 
   /** Hands control back to the runtime's loop, which then does the waiting. */
-  #release(): void {
+  #yieldToRuntime(): void {
     this.#state = RUNTIME;
     // Enable the signal only in the runtime's next iteration, when it has found the eventfd empty.
     // It can then see a new signal only by polling all of its sockets, so frequent signals cannot
@@ -220,7 +220,7 @@ export class EventLoop implements SocketLoop {
     const link = this.#link, startedAtMs = performance.now();
     // Do not block while a round is scheduled, because its immediate would end the wait at once.
     if (this.#isScheduled) return void setImmediate(this.#drain);
-    if (!this.#isRuntimeQuiet(startedAtMs)) return this.#release();
+    if (!this.#isRuntimeQuiet(startedAtMs)) return this.#yieldToRuntime();
     const isAsleep = redirectWakeUps(link.eventFd);
     const count = isAsleep ? this.#block(startedAtMs) : 0;
     redirectWakeUps(0);
@@ -231,7 +231,7 @@ export class EventLoop implements SocketLoop {
       link.setTimer(0);
     } else {
       link.clearTimer();
-      this.#release();
+      this.#yieldToRuntime();
     }
   };
 
@@ -250,12 +250,12 @@ export class EventLoop implements SocketLoop {
     let count = 0;
     do {
       this.#makeTurnDue();
-      count += this.#round(true);
+      count += this.#runRound(true);
     } while (
       !poller.isWatchedReady && !runtimeWork.isNoted && runtimeWork.awaitedCount === 0 &&
       timers.earliestMs === endMs && core.getActiveImmediateCount() === immediateCount
     );
-    if (this.#hasWork) count += this.#round(false);
+    if (this.#hasWork) count += this.#runRound(false);
     this.#isScheduled = false;
     return count;
   }

@@ -13,7 +13,7 @@ const PAGE_MS = 1024;
  * The number of milliseconds, from its deadline on, in which a timer may fire. It is more than one
  * because the runtime rounds deadlines up.
  */
-const ATTEMPTS = 3;
+const FIRING_WINDOW_MS = 3;
 
 type Callback = (...args: unknown[]) => void;
 type SetTimer = (callback: Callback, delayMs?: number, ...args: unknown[]) => unknown;
@@ -31,8 +31,8 @@ export class TimerDeadlines {
    */
   install(scope: Pick<typeof globalThis, "setTimeout" | "setInterval">): void {
     const timers = scope as unknown as Record<keyof typeof scope, SetTimer>;
-    timers.setTimeout = this.#recording(timers.setTimeout, false);
-    timers.setInterval = this.#recording(timers.setInterval, true);
+    timers.setTimeout = this.#wrapTimerFunction(timers.setTimeout, false);
+    timers.setInterval = this.#wrapTimerFunction(timers.setInterval, true);
   }
 
   /** The first time from `nowMs` to `limitMs` at which a timer can fire, or else `limitMs`. */
@@ -46,12 +46,12 @@ export class TimerDeadlines {
     return limitMs;
   }
 
-  #recording(setTimer: SetTimer, repeats: boolean): SetTimer {
+  #wrapTimerFunction(setTimer: SetTimer, repeats: boolean): SetTimer {
     return (callback, delayMs = 1, ...args) => {
       if (delayMs > DELAY_MS_MAX) return setTimer(callback, delayMs, ...args);
       let dueAtMs = this.#add(delayMs);
       return setTimer(() => {
-        this.#count(dueAtMs, -1);
+        this.#adjustCounts(dueAtMs, -1);
         if (repeats) dueAtMs = this.#add(delayMs);
         callback(...args);
       }, delayMs);
@@ -61,13 +61,13 @@ export class TimerDeadlines {
   #add(delayMs: number): number {
     const nowMs = performance.now(), dueAtMs = Math.ceil(nowMs + (delayMs >= 1 ? delayMs : 1));
     while ((this.#firstPage + 1) * PAGE_MS < nowMs) this.#pages.delete(this.#firstPage++);
-    this.#count(dueAtMs, 1);
+    this.#adjustCounts(dueAtMs, 1);
     if (dueAtMs < this.earliestMs) this.earliestMs = dueAtMs;
     return dueAtMs;
   }
 
-  #count(dueAtMs: number, change: number): void {
-    for (let atMs = dueAtMs; atMs < dueAtMs + ATTEMPTS; atMs++) {
+  #adjustCounts(dueAtMs: number, change: number): void {
+    for (let atMs = dueAtMs; atMs < dueAtMs + FIRING_WINDOW_MS; atMs++) {
       const page = Math.floor(atMs / PAGE_MS);
       if (page < this.#firstPage) continue;
       let counts = this.#pages.get(page);

@@ -24,7 +24,7 @@ const POLLIN = 1;
 /** The user data of an operation is its descriptor times two, plus 1 for a write. */
 const WRITE = 1;
 /** The user data of the polls for the watched descriptor, and for `BlockedWrites`. */
-const WATCH = -1, UNBLOCK = -2;
+const WATCH_USER_DATA = -1, BLOCKED_WRITES_USER_DATA = -2;
 /** Before Linux 6.10 each queue has to fit one page. */
 const ONE_PAGE_ENTRIES = 64;
 /** Room for the headers of vectored operations, which the kernel copies when they are submitted. */
@@ -103,7 +103,7 @@ export class UringPoller implements Poller {
   watch(fd: number): void {
     if (this.#isWatching) return;
     this.#isWatching = true;
-    this.#startPoll(fd, WATCH);
+    this.#startPoll(fd, WATCH_USER_DATA);
   }
 
   #startPoll(fd: number, userData: number): void {
@@ -123,7 +123,7 @@ export class UringPoller implements Poller {
     }
     if (this.#blocked.count > 0 && !this.#isPollingBlocked) {
       this.#isPollingBlocked = true;
-      this.#startPoll(this.#blocked.fd, UNBLOCK);
+      this.#startPoll(this.#blocked.fd, BLOCKED_WRITES_USER_DATA);
     }
     return count;
   }
@@ -142,7 +142,7 @@ export class UringPoller implements Poller {
   }
 
   #finishPoll(userData: number): void {
-    if (userData === WATCH) {
+    if (userData === WATCH_USER_DATA) {
       this.#isWatching = false;
       this.isWatchedReady = true;
       return;

@@ -63,7 +63,7 @@ export function tagListHas(header: string, tag: string, allowsWeak: boolean): bo
 /** Each piece of this size contributes one checksum to a long value's tag. */
 const PIECE_BYTES = 65_536;
 /** The number of bytes that are hashed before other clients get a turn. */
-const TURN_BYTES = 1_048_576;
+const BYTES_PER_TURN = 1_048_576;
 
 /**
  * The incremental ETag of a value above TAGGED_AT_ONCE_BYTES_MAX. It mixes the CRC-32 of each 64
@@ -115,13 +115,13 @@ export async function longTagOf(source: ValueSource): Promise<string> {
   // One buffer is reused, because separate copies would accumulate until the next garbage
   // collection.
   const tag = new LongTag(), copy = new Uint8Array(Math.min(source.lengthBytes, PIECE_BYTES));
-  for (let at = 0, turnAt = TURN_BYTES; at < source.lengthBytes;) {
+  for (let at = 0, turnAt = BYTES_PER_TURN; at < source.lengthBytes;) {
     const piece = source.piece(at, PIECE_BYTES);
     copyFromShared(piece, copy, 0);
     tag.add(copy.subarray(0, piece.length));
     at += piece.length;
     if (at < turnAt) continue;
-    turnAt += TURN_BYTES;
+    turnAt += BYTES_PER_TURN;
     // Use an immediate, because a timer of 0 ms takes at least 1 ms.
     await new Promise((resolve) => setImmediate(resolve));
   }

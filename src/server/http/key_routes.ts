@@ -36,8 +36,8 @@ export const KEY_ROUTE = "/v1/keys/{key}";
 const KEY_OFFSET = KEY_ROUTE.indexOf("{");
 const NO_SUCH_KEY = "the key does not exist";
 /** The result of `matchingCondition()` for a value longer than TAGGED_AT_ONCE_BYTES_MAX. */
-const LONG = "long";
-const STATE = new TextDecoder();
+const TOO_LONG_TO_COMPARE = "long";
+const decoder = new TextDecoder();
 /** PTTL's reply for a key without a TTL. */
 const NO_TTL = -1;
 
@@ -129,7 +129,7 @@ async function getLease(
   c.tools.runner.forget(c.session);
   if (head instanceof ErrorValue) return commandProblem(head.text);
   const response = await leasedValue(c, value, Number(leftMs));
-  return leasedResponse(response, STATE.decode(state as Uint8Array), Number(token));
+  return leasedResponse(response, decoder.decode(state as Uint8Array), Number(token));
 }
 
 function leasedValue(c: RequestContext, value: ReplyValue, leftMs: number): Answer {
@@ -209,8 +209,8 @@ async function store(
   const isWanted: Condition = (tag) => tagListHas(ifMatch!, tag, false);
   const condition = ifMatch === null ? [] : await matchingCondition(c, key, isWanted);
   if (condition instanceof Response) return condition;
-  if (condition === LONG) {
-    const refused = await changeLong(c, key, isWanted, ["SET", key, body, ...args]);
+  if (condition === TOO_LONG_TO_COMPARE) {
+    const refused = await changeLongValue(c, key, isWanted, ["SET", key, body, ...args]);
     return refused ?? new Response(null, { status: 204, headers });
   }
   const [exists, stored] = await run(c, [
@@ -225,21 +225,23 @@ async function store(
 
 /**
  * Reads the value and checks its ETag. Returns the SET option that makes a change conditional on
- * that value, LONG if the value is too long for that, or the refusal.
+ * that value, TOO_LONG_TO_COMPARE if the value is too long for that, or the refusal.
  */
 async function matchingCondition(
   c: RequestContext,
   key: Key,
   isWanted: Condition,
-): Promise<Argument[] | typeof LONG | Response> {
+): Promise<Argument[] | typeof TOO_LONG_TO_COMPARE | Response> {
   const [value] = await run(c, [["GET", key]]);
   if (value instanceof ErrorValue) return commandProblem(value.text);
   if (value instanceof SourceValue && value.source.lengthBytes > TAGGED_AT_ONCE_BYTES_MAX) {
     value.source.release();
-    return LONG;
+    return TOO_LONG_TO_COMPARE;
   }
   const bytes = value instanceof SourceValue ? sourceBytes(value.source) : value;
-  if (bytes instanceof Uint8Array && bytes.length > TAGGED_AT_ONCE_BYTES_MAX) return LONG;
+  if (bytes instanceof Uint8Array && bytes.length > TAGGED_AT_ONCE_BYTES_MAX) {
+    return TOO_LONG_TO_COMPARE;
+  }
   if (!(bytes instanceof Uint8Array) || !isWanted(entityTag(bytes))) {
     return problem("condition-failed", CONDITION_FAILED);
   }
@@ -250,7 +252,7 @@ async function matchingCondition(
  * Changes a key whose value is too long to compare under the lock. The key is watched while its
  * ETag is computed. Returns null, or the refusal.
  */
-async function changeLong(
+async function changeLongValue(
   c: RequestContext,
   key: Key,
   isWanted: Condition,
@@ -301,8 +303,8 @@ export async function deleteKey(c: RequestContext): Promise<Response> {
 async function deleteIf(c: RequestContext, key: Key, isWanted: Condition): Promise<Response> {
   const condition = await matchingCondition(c, key, isWanted);
   if (condition instanceof Response) return condition;
-  if (condition === LONG) {
-    const refused = await changeLong(c, key, isWanted, ["DEL", key]);
+  if (condition === TOO_LONG_TO_COMPARE) {
+    const refused = await changeLongValue(c, key, isWanted, ["DEL", key]);
     return refused ?? new Response(null, { status: 204 });
   }
   // A conditional SET with an expiry time in the past deletes the key.

@@ -31,7 +31,7 @@ const PROBLEMS = {
 export type ProblemName = keyof typeof PROBLEMS;
 
 /** The error codes that have a more specific status than 400. */
-const BY_CODE: Readonly<Record<string, ProblemName>> = {
+const PROBLEM_BY_ERROR_CODE: Readonly<Record<string, ProblemName>> = {
   TOOLARGE: "reply-too-large",
   WRONGTYPE: "wrong-type",
   BUSYKEY: "condition-failed",
@@ -85,7 +85,7 @@ export function commandProblem(text: string): Response {
   if (code === "MOVED") return problem("elsewhere", text, { [OWNER_HEADER]: text.split(" ")[2] });
   // The client can retry, and is then redirected to the new primary.
   if (text === UNBLOCKED_BY_ROLE) return problem("unavailable", text);
-  return problem(BY_CODE[code] ?? "command-error", text);
+  return problem(PROBLEM_BY_ERROR_CODE[code] ?? "command-error", text);
 }
 
 /**

@@ -11,7 +11,7 @@ export interface PutOptions {
 }
 
 /** The accepted query parameters. `db` is among them, although the route itself reads it. */
-const NAMES: ReadonlySet<string> = new Set([
+const PARAMETER_NAMES: ReadonlySet<string> = new Set([
   "db",
   "ttl",
   "pttl",
@@ -38,7 +38,7 @@ export function readPutOptions(query: string, request: Request): PutOptions | st
   const parameters = new URLSearchParams(query);
   const args: string[] = [];
   for (const name of parameters.keys()) {
-    if (!NAMES.has(name)) return `unknown parameter ${name.slice(0, 40)}`;
+    if (!PARAMETER_NAMES.has(name)) return `unknown parameter ${name.slice(0, 40)}`;
     if (parameters.getAll(name).length > 1) return `${name} is given twice`;
   }
   const times = ["ttl", "pttl", "keepttl"].filter((name) => hasOption(parameters, name));

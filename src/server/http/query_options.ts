@@ -23,11 +23,11 @@ export const WRITE_OPTIONS: readonly string[] = [
 export const COMMAND_OPTIONS: readonly string[] = [...WRITE_OPTIONS, "wait"];
 
 const FLAGS: ReadonlySet<string> = new Set(["nx", "xx", "keepttl"]);
-const OFF = /^(?:false|0|no|off)$/i;
+const FALSE_VALUE = /^(?:false|0|no|off)$/i;
 
 /** Whether the query has this option. A flag with a value such as `false` counts as absent. */
 export function hasOption(query: URLSearchParams, name: string): boolean {
-  return query.getAll(name).some((value) => !FLAGS.has(name) || !OFF.test(value));
+  return query.getAll(name).some((value) => !FLAGS.has(name) || !FALSE_VALUE.test(value));
 }
 
 /**

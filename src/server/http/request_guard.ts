@@ -55,7 +55,7 @@ export class RequestGuard {
   /**
    * The start of the last URL whose host was accepted. Nearly all requests have the same prefix.
    */
-  #acceptedStart = NO_URL;
+  #acceptedUrlPrefix = NO_URL;
 
   constructor(config: GuardConfig, services: GuardServices) {
     this.#config = config;
@@ -73,14 +73,14 @@ export class RequestGuard {
     path: string,
     client: RemoteClient,
   ): Response | null {
-    this.#followSettings();
+    this.#refreshSettings();
     if (this.#isLocalOnly && this.#config.listensBeyondLoopback && !isLocalClient(client)) {
       return problem("protected-mode", "set a password, or start with --protected-mode no");
     }
-    if (!url.startsWith(this.#acceptedStart)) {
+    if (!url.startsWith(this.#acceptedUrlPrefix)) {
       const refusal = this.#hostRefusal(hostOf(url));
       if (refusal !== null) return refusal;
-      if (pathStart > 0) this.#acceptedStart = url.slice(0, pathStart + 1);
+      if (pathStart > 0) this.#acceptedUrlPrefix = url.slice(0, pathStart + 1);
     }
     // Reading a header costs as much as a key lookup, so headers are read only when needed.
     const { method } = request;
@@ -143,7 +143,7 @@ export class RequestGuard {
   }
 
   /** Updates the cached checks after CONFIG SET protected-mode or a change of users. */
-  #followSettings(): void {
+  #refreshSettings(): void {
     const { settings: { isProtected }, users } = this.#services;
     if (isProtected === this.#isProtected && users.version === this.#usersVersion) return;
     this.#isProtected = isProtected;
@@ -151,7 +151,7 @@ export class RequestGuard {
     this.#isUnrestricted = users.isOpen && users.all.length === 1 &&
       users.permissionsOf(DEFAULT_USER) === null;
     this.#isLocalOnly = isProtected && users.isOpen;
-    this.#acceptedStart = NO_URL;
+    this.#acceptedUrlPrefix = NO_URL;
   }
 
   #hostRefusal(host: string): Response | null {

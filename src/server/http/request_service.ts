@@ -74,7 +74,7 @@ export class RequestService implements HttpHandler {
   readonly #defaultLevel: number | null;
   #sockets: SocketClients | null = null;
   /** Requests that wait for their response. */
-  #pending = 0;
+  #pendingCount = 0;
 
   constructor(options: RequestServiceOptions) {
     const { services, engine, counters, turns, gate, fail } = options,
@@ -138,7 +138,7 @@ export class RequestService implements HttpHandler {
     }
     const refusal = guard.refusal(request, url, pathStart, path, client);
     if (refusal !== null) return refusal;
-    const userName = guard.userOf(request), isFull = this.#pending >= HTTP_REQUESTS_MAX;
+    const userName = guard.userOf(request), isFull = this.#pendingCount >= HTTP_REQUESTS_MAX;
     if (userName === null && !isOpenRoute(path)) {
       const detail =
         "send the default user's password as a Bearer token, or use Basic authentication";
@@ -162,9 +162,9 @@ export class RequestService implements HttpHandler {
 
   #finish(request: Request, context: RequestContext | null, answer: Answer): Answer {
     if (answer instanceof Promise) {
-      this.#pending++;
+      this.#pendingCount++;
       const end = (response: Response) => {
-        this.#pending--;
+        this.#pendingCount--;
         return this.#finish(request, context, response);
       };
       return answer.then(end, (error) => end(this.#failure(error, context)));

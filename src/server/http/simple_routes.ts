@@ -27,7 +27,7 @@ const HEAD = '{"status":"OK","key":"';
  * The JSON between key and value. It exactly fills the gap that `SingleReader` leaves between them
  * in its buffer.
  */
-const MIDDLE = '","value":"';
+const JSON_MIDDLE = '","value":"';
 const END = '"}';
 const NOT_FOUND = '{"status":"ERROR","message":"Key not found."}';
 const GET_PREFIX = "/get?key=";
@@ -83,7 +83,7 @@ function getSingle(c: RequestContext, keyAt: number): Response | null {
   // Write the JSON around the key and the value in their buffer, which is faster than joining five
   // strings.
   putAscii(bytes, SINGLE_KEY_AT - HEAD.length, HEAD);
-  putAscii(bytes, start - MIDDLE.length, MIDDLE);
+  putAscii(bytes, start - JSON_MIDDLE.length, JSON_MIDDLE);
   putAscii(bytes, end, END);
   return json(c, asciiText(bytes, SINGLE_KEY_AT - HEAD.length, end + END.length));
 }

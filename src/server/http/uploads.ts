@@ -45,13 +45,13 @@ export class Uploads {
    * Pending uploads, in a circular linked list, which is cheaper than a Set that changes
    * constantly.
    */
-  readonly #ring: Upload;
+  readonly #listHead: Upload;
 
   constructor(options: UploadsOptions) {
     this.#options = options;
     const ring = { idleSweeps: 0, end: () => {} } as unknown as Upload;
     ring.next = ring.previous = ring;
-    this.#ring = ring;
+    this.#listHead = ring;
   }
 
   /**
@@ -139,7 +139,7 @@ export class Uploads {
 
   /** Call at regular intervals. Ends uploads that received nothing for `sweepsMax` calls. */
   sweep(sweepsMax: number): void {
-    for (let upload = this.#ring.next; upload !== this.#ring;) {
+    for (let upload = this.#listHead.next; upload !== this.#listHead;) {
       const next = upload.next;
       if (++upload.idleSweeps > sweepsMax) upload.end("body-timeout");
       upload = next;
@@ -148,7 +148,7 @@ export class Uploads {
 
   #withStallTimeout<Value>(pending: Promise<Value>): Promise<Value | BodyFailure> {
     return new Promise((resolve) => {
-      const ring = this.#ring;
+      const ring = this.#listHead;
       const upload: Upload = {
         idleSweeps: 0,
         previous: ring,

@@ -42,7 +42,7 @@ export class Charge {
   readonly #blocks: Bytes[] = [];
   readonly #owned: Bytes[] = [];
   /** The number of bytes that are in use in the last block. */
-  #blockBytes = BLOCK_BYTES;
+  #lastBlockUsedBytes = BLOCK_BYTES;
   #bytes = 0;
 
   constructor(counters: Float64Array, pool: Bytes[]) {
@@ -62,18 +62,21 @@ export class Charge {
       this.#owned.push(new Uint8Array(lengthBytes));
       return this.#owned.at(-1)!;
     }
-    if (this.#blockBytes + lengthBytes > BLOCK_BYTES) {
+    if (this.#lastBlockUsedBytes + lengthBytes > BLOCK_BYTES) {
       this.add(BLOCK_BYTES);
       this.#blocks.push(this.#pool.pop() ?? new Uint8Array(BLOCK_BYTES));
-      this.#blockBytes = 0;
+      this.#lastBlockUsedBytes = 0;
     }
-    return this.#blocks.at(-1)!.subarray(this.#blockBytes, this.#blockBytes += lengthBytes);
+    return this.#blocks.at(-1)!.subarray(
+      this.#lastBlockUsedBytes,
+      this.#lastBlockUsedBytes += lengthBytes,
+    );
   }
 
   /** Releases all of the holder's memory. Idempotent. */
   release(): void {
     this.add(-this.#bytes);
-    this.#blockBytes = BLOCK_BYTES;
+    this.#lastBlockUsedBytes = BLOCK_BYTES;
     while (this.#blocks.length > 0) {
       (this.#pool.length < POOLED_BLOCKS_MAX ? this.#pool : this.#owned).push(this.#blocks.pop()!);
     }

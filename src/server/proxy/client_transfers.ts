@@ -18,8 +18,8 @@ interface Transfer {
   end(): void;
 }
 
-const SWEEPS_MAX = HTTP_STALL_MS_MAX / CONNECTION_SWEEP_MS;
-const WITHOUT_BODY: readonly number[] = [204, 205, 304];
+const IDLE_SWEEPS_MAX = HTTP_STALL_MS_MAX / CONNECTION_SWEEP_MS;
+const STATUSES_WITHOUT_BODY: readonly number[] = [204, 205, 304];
 
 export class ClientTransfers {
   readonly #counters: Float64Array;
@@ -56,7 +56,7 @@ export class ClientTransfers {
 
   /** Builds the response. Releases `charge` when the response no longer needs its memory. */
   respond({ status, headers, body }: ProxyAnswer, charge: Charge): Response {
-    if (WITHOUT_BODY.includes(status)) {
+    if (STATUSES_WITHOUT_BODY.includes(status)) {
       if ("read" in body) body.close();
       charge.release();
       return new Response(null, { status, headers });
@@ -131,7 +131,7 @@ export class ClientTransfers {
   /** Call every CONNECTION_SWEEP_MS. */
   sweep(): void {
     for (const transfer of this.#open) {
-      if (transfer.idleSweeps >= 0 && ++transfer.idleSweeps > SWEEPS_MAX) transfer.end();
+      if (transfer.idleSweeps >= 0 && ++transfer.idleSweeps > IDLE_SWEEPS_MAX) transfer.end();
     }
   }
 

@@ -20,7 +20,7 @@ export type ErrorKind = keyof typeof KINDS;
  * Errors that a repeated request would get again. Without `x-should-retry: false`, the SDKs retry
  * any 5xx.
  */
-const FINAL: readonly ErrorKind[] = ["unsupported", "notCached", "loop"];
+const NOT_RETRYABLE: readonly ErrorKind[] = ["unsupported", "notCached", "loop"];
 
 /** An error of the proxy itself. `ProxyService` catches it and sends it as the response. */
 export class ProxyError extends Error {
@@ -34,7 +34,7 @@ export class ProxyError extends Error {
 
   get headers(): [string, string][] {
     const headers: [string, string][] = [["content-type", "application/json"]];
-    if (FINAL.includes(this.kind)) headers.push(["x-should-retry", "false"]);
+    if (NOT_RETRYABLE.includes(this.kind)) headers.push(["x-should-retry", "false"]);
     return headers;
   }
 

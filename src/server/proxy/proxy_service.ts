@@ -55,7 +55,7 @@ export interface ProxyServiceOptions extends HandlerLog {
  * Requests that bypass the cache for these reasons have no side effects on the upstream, so they
  * may be sent twice.
  */
-const FREE_OF_EFFECTS: readonly BypassReason[] = ["sampled", "store", "answer"];
+const REPEATABLE_REASONS: readonly BypassReason[] = ["sampled", "store", "answer"];
 const DRAIN_POLL_MS = 10;
 const SAMPLED_NOTICE = "the proxy passes requests through that do not set temperature to 0; to " +
   "cache them, start with --proxy-cache-sampled, or send Cache-Control: max-age=SECONDS";
@@ -69,7 +69,7 @@ export class ProxyService implements HttpHandler {
   readonly #answers: AnswerCache;
   readonly #findEndpoint: (path: string) => Endpoint | null;
   /** Requests that wait for their response's headers. */
-  #pending = 0;
+  #pendingCount = 0;
 
   constructor(options: ProxyServiceOptions) {
     const { engine, metrics, gate, turns, fail, logError } = options;
@@ -96,7 +96,7 @@ export class ProxyService implements HttpHandler {
   async handle(request: Request, client: RemoteClient): Promise<Response> {
     const charge = this.#parts.budget.open();
     let response: Response;
-    this.#pending++;
+    this.#pendingCount++;
     try {
       response = await this.#respond(request, client, charge);
     } catch (error) {
@@ -105,7 +105,7 @@ export class ProxyService implements HttpHandler {
       if (!isExpected && !request.signal.aborted) this.#options.logError(error);
       response = (isExpected ? error : new ProxyError("internal", "see the log")).toResponse();
     } finally {
-      this.#pending--;
+      this.#pendingCount--;
     }
     return this.#guard.withOrigin(request, response);
   }
@@ -119,7 +119,8 @@ export class ProxyService implements HttpHandler {
   async stop(): Promise<void> {
     const { upstream, client } = this.#parts, endsAtMs = performance.now() + DRAIN_MS_MAX;
     const isBusy = () =>
-      this.#pending + this.#transfers.openCount + this.#router.servedCount + upstream.runningCount;
+      this.#pendingCount + this.#transfers.openCount + this.#router.servedCount +
+      upstream.runningCount;
     while (isBusy() && performance.now() < endsAtMs) {
       await new Promise((resolve) => setTimeout(resolve, DRAIN_POLL_MS));
     }
@@ -164,7 +165,7 @@ export class ProxyService implements HttpHandler {
     }
     if (answer === "sampled") this.#explainSampled();
     statistics.bypassed(model, answer);
-    const isUnrepeatable = body !== null && !FREE_OF_EFFECTS.includes(answer);
+    const isUnrepeatable = body !== null && !REPEATABLE_REASONS.includes(answer);
     const passed = await upstream.send({ ...target, isUnrepeatable }, body, request.signal);
     const status = answer === "request" ? "fwd=request" : `fwd=bypass; detail=${answer}`;
     return this.#transfers.respond(
@@ -181,7 +182,7 @@ export class ProxyService implements HttpHandler {
     if (headerOf(request, "upgrade")?.toLowerCase().includes("websocket")) {
       throw new ProxyError("unsupported", "WebSocket is not proxied: connect to the model server");
     }
-    if (this.#pending + this.#transfers.openCount > HTTP_REQUESTS_MAX) {
+    if (this.#pendingCount + this.#transfers.openCount > HTTP_REQUESTS_MAX) {
       throw new ProxyError("overloaded", `${HTTP_REQUESTS_MAX} requests are already open`);
     }
   }

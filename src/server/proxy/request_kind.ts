@@ -15,12 +15,12 @@ export interface Endpoint {
 /** A request's top-level fields. */
 export type Fields = ReadonlyMap<string, Span>;
 
-const BUILT_IN = /\/(embeddings|completions|responses|messages|rerank)$/;
+const BUILT_IN_ENDPOINTS = /\/(embeddings|completions|responses|messages|rerank)$/;
 /**
  * Fields that make the server keep state or take actions, so that a second request is not a mere
  * repetition.
  */
-const STATEFUL: readonly string[] = [
+const STATEFUL_FIELDS: readonly string[] = [
   "background",
   "container",
   "conversation",
@@ -31,8 +31,17 @@ const STATEFUL: readonly string[] = [
 ];
 /** The tools that the client runs. Anthropic's have no type. */
 const CLIENT_TOOLS: readonly unknown[] = ["function", "custom"];
-const INSPECTED: ReadonlySet<string> = new Set(
-  [...STATEFUL, "input", "late_chunking", "messages", "model", "temperature", "tools", "type"],
+const INSPECTED_FIELDS: ReadonlySet<string> = new Set(
+  [
+    ...STATEFUL_FIELDS,
+    "input",
+    "late_chunking",
+    "messages",
+    "model",
+    "temperature",
+    "tools",
+    "type",
+  ],
 );
 
 /** Returns a function that finds a path's endpoint, or null. `*` in a pattern is one segment. */
@@ -41,7 +50,7 @@ export function endpointFinder(patterns: readonly string[]): (path: string) => E
     new RegExp(`${pattern.split("*").map((part) => RegExp.escape(part)).join("([^/]+)")}$`)
   );
   return (path) => {
-    const api = BUILT_IN.exec(path)?.[1] as Api | undefined;
+    const api = BUILT_IN_ENDPOINTS.exec(path)?.[1] as Api | undefined;
     if (api !== undefined) return { api, model: "" };
     for (const expression of expressions) {
       const match = expression.exec(path);
@@ -59,7 +68,7 @@ export function fieldsOf(body: Uint8Array, span: Span = wholeSpan(body)): Fields
   const members = membersOf(body, span, FIELDS_MAX), fields = new Map<string, Span>();
   for (const member of members ?? []) {
     const { name } = member, folded = name.toLowerCase();
-    if (fields.has(name) || folded !== name && INSPECTED.has(folded)) return null;
+    if (fields.has(name) || folded !== name && INSPECTED_FIELDS.has(folded)) return null;
     fields.set(name, member);
   }
   return members === null ? null : fields;
@@ -84,7 +93,7 @@ export function bypassReason(
   if (api === "embeddings") return isSet(body, fields.get("late_chunking")) ? "body" : null;
   // OpenAI's threads API has a path with the same ending, and a POST there appends a message.
   if (api === "messages" && !fields.has("messages")) return "path";
-  if (STATEFUL.some((name) => isSet(body, fields.get(name)))) return "stateful";
+  if (STATEFUL_FIELDS.some((name) => isSet(body, fields.get(name)))) return "stateful";
   if (hasServerTool(body, fields.get("tools"))) return "stateful";
   return cachesSampled || shortValue(body, fields.get("temperature")) === 0 ? null : "sampled";
 }

@@ -46,7 +46,7 @@ export class ClientBalancer {
    * Returns true if the client was passed to another worker. Otherwise counts it for this worker.
    */
   passOn(client: AcceptedClient): boolean {
-    const target = this.#target(), { outbox } = this.#bus;
+    const target = this.#chooseTarget(), { outbox } = this.#bus;
     if (target !== this.#workerIndex) {
       const bytes = new TextEncoder().encode(JSON.stringify(client));
       if (outbox.reserve([target], bytes.length)) {
@@ -64,7 +64,7 @@ export class ClientBalancer {
     this.#settings.addWorkerClients(this.#workerIndex, change);
   }
 
-  #target(): number {
+  #chooseTarget(): number {
     let target = this.#workerIndex, fewest = this.#settings.workerClients(target) / SHARE_TOLERANCE;
     for (const other of this.#bus.outbox.others) {
       const count = this.#settings.workerClients(other);

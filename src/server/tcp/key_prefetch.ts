@@ -24,8 +24,8 @@ export class KeyPrefetch {
   readonly #slots = new Int32Array(REQUESTS_MAX);
   readonly #order = Int32Array.from(this.#hashes.keys());
   #count = 0;
-  /** The number in the header line that `#afterHeader()` parsed last. */
-  #number = 0;
+  /** The number in the header line that `#parseHeader()` parsed last. */
+  #headerNumber = 0;
 
   constructor(store: Store) {
     this.#store = store;
@@ -46,10 +46,10 @@ export class KeyPrefetch {
     if (count === 0) return;
     let keys = 0;
     for (let i = 0; i < count; i++) {
-      const input = inputs[i]!, start = this.#firstArgument(input.bytes, this.#lengths[i]);
+      const input = inputs[i]!, start = this.#findFirstArgument(input.bytes, this.#lengths[i]);
       inputs[i] = null;
       if (start < 0) continue;
-      const end = start + this.#number;
+      const end = start + this.#headerNumber;
       this.#hashes[keys++] = this.#store.hash(input.view, start, end, this.#databases[i]);
     }
     this.#count = 0;
@@ -57,25 +57,27 @@ export class KeyPrefetch {
   }
 
   /**
-   * Returns the offset of the argument after the command name, and puts its length in `#number`.
-   * Returns −1 if that argument is missing or long.
+   * Returns the offset of the argument after the command name, and puts its length in
+   * `#headerNumber`. Returns −1 if that argument is missing or long.
    */
-  #firstArgument(bytes: Uint8Array, filled: number): number {
-    let at = this.#afterHeader(bytes, 0, filled, ASTERISK);
-    if (at < 0 || this.#number < 2) return -1;
-    at = this.#afterHeader(bytes, at, filled, DOLLAR);
+  #findFirstArgument(bytes: Uint8Array, filled: number): number {
+    let at = this.#parseHeader(bytes, 0, filled, ASTERISK);
+    if (at < 0 || this.#headerNumber < 2) return -1;
+    at = this.#parseHeader(bytes, at, filled, DOLLAR);
     if (at < 0) return -1;
-    at = this.#afterHeader(bytes, at + this.#number + 2, filled, DOLLAR);
-    return at < 0 || this.#number > KEY_BYTES_MAX || at + this.#number > filled ? -1 : at;
+    at = this.#parseHeader(bytes, at + this.#headerNumber + 2, filled, DOLLAR);
+    return at < 0 || this.#headerNumber > KEY_BYTES_MAX || at + this.#headerNumber > filled
+      ? -1
+      : at;
   }
 
   /** The position after a line of `marker` and a short number, or −1. */
-  #afterHeader(bytes: Uint8Array, start: number, filled: number, marker: number): number {
+  #parseHeader(bytes: Uint8Array, start: number, filled: number, marker: number): number {
     if (start + HEADER_BYTES_MAX >= filled || bytes[start] !== marker) return -1;
     let number = 0;
     for (let at = start + 1; at <= start + HEADER_BYTES_MAX; at++) {
       if (bytes[at] === CR) {
-        this.#number = number;
+        this.#headerNumber = number;
         return at + 2;
       }
       number = number * 10 + ((bytes[at] - ZERO) & 0xf);

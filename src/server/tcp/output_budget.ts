@@ -24,7 +24,7 @@ export interface BudgetClient {
   dropAsSlow(why: string): void;
 }
 
-const CHECK_MS = 10;
+const CHECK_INTERVAL_MS = 10;
 /** Above the limit, a client is disconnected if it has read nothing for this long. */
 const STALL_MS_MAX = 250;
 /** If commands have waited this long, the clients with the largest backlogs are disconnected. */
@@ -41,7 +41,7 @@ export class OutputBudget {
   readonly #limits: UnreadLimits;
   readonly #counters: Float64Array;
   /** Long messages that are queued by reference, each with the number of queues that hold it. */
-  readonly #shared = new Map<Uint8Array, number>();
+  readonly #referenceCounts = new Map<Uint8Array, number>();
   #sharedBytes = 0;
   /** For each client, its total of sent bytes, and since when that total has not changed. */
   readonly #progress = new WeakMap<BudgetClient, { sentBytes: number; sinceMs: number }>();
@@ -67,19 +67,19 @@ export class OutputBudget {
 
   /** Wraps a message that is sent to many clients, so that its memory is counted once. */
   share(message: Uint8Array): ValueSource {
-    this.#countShared(message, 1);
+    this.#changeReferenceCount(message, 1);
     return {
       lengthBytes: message.length,
       piece: (offset, bytesMax) => message.subarray(offset, offset + bytesMax),
-      release: () => this.#countShared(message, -1),
+      release: () => this.#changeReferenceCount(message, -1),
     };
   }
 
-  #countShared(message: Uint8Array, change: number): void {
-    const before = this.#shared.get(message) ?? 0;
+  #changeReferenceCount(message: Uint8Array, change: number): void {
+    const before = this.#referenceCounts.get(message) ?? 0;
     if (before === 0 || before + change === 0) this.#sharedBytes += change * message.length;
-    if (before + change === 0) this.#shared.delete(message);
-    else this.#shared.set(message, before + change);
+    if (before + change === 0) this.#referenceCounts.delete(message);
+    else this.#referenceCounts.set(message, before + change);
   }
 
   /**
@@ -112,7 +112,7 @@ export class OutputBudget {
   }
 
   #continue(): void {
-    if (this.#exceeds(1)) return void setTimeout(() => this.#check(), CHECK_MS);
+    if (this.#exceeds(1)) return void setTimeout(() => this.#check(), CHECK_INTERVAL_MS);
     this.#shortage!.end.resolve();
     this.#shortage = null;
   }

@@ -25,7 +25,7 @@ export class ReadAhead {
   readonly #mayRead: () => boolean;
   readonly #pieces: Piece[] = [];
   #isReading = false;
-  #isGathering = false;
+  #isStarted = false;
   /** Set once the source has ended. `error` is null for a normal end of input. */
   #ended: { readonly error: unknown } | null = null;
   /** Wakes a pending `read()`. */
@@ -59,7 +59,7 @@ export class ReadAhead {
 
   /** Reads until `stop()`, the end of input or the limit. The first buffer has `firstBytes`. */
   start(firstBytes = READ_AHEAD_PIECE_BYTES): void {
-    this.#isGathering = true;
+    this.#isStarted = true;
     this.#readMore(firstBytes);
   }
 
@@ -70,7 +70,7 @@ export class ReadAhead {
 
   /** Stops reading ahead. A read that is already in flight still completes into this buffer. */
   stop(): void {
-    this.#isGathering = false;
+    this.#isStarted = false;
   }
 
   /** Reads buffered bytes first, then from the source. */
@@ -98,7 +98,7 @@ export class ReadAhead {
   }
 
   #readMore(pieceBytes = READ_AHEAD_PIECE_BYTES): void {
-    if (this.#isReading || !this.#isGathering || this.#ended !== null || !this.#mayRead()) return;
+    if (this.#isReading || !this.#isStarted || this.#ended !== null || !this.#mayRead()) return;
     let piece = this.#pieces.at(-1);
     if (piece === undefined || piece.end === piece.bytes.length) {
       piece = { bytes: new Uint8Array(pieceBytes), start: 0, end: 0 };

@@ -16,7 +16,7 @@ import { SEND_ROUND_BYTES_MAX, SENDS_PER_TURN_MAX } from "../../limits.ts";
 /**
  * Finished senders are removed once there are this many, because each removal moves all the others.
  */
-const FINISHED_KEPT_MAX = 1024;
+const FINISHED_SENDERS_MAX = 1024;
 
 export interface Sender {
   /** Called once for each `add()`. Must not throw. */
@@ -27,7 +27,7 @@ export class SendRound {
   readonly #senders: Sender[] = [];
   /** The index of the next sender to call. */
   #next = 0;
-  #bytes = 0;
+  #pendingBytes = 0;
   /**
    * Whether some sends are deferred to the next loop iteration. Connections should then await
    * `ended()` before they produce more output.
@@ -52,11 +52,11 @@ export class SendRound {
 
   /** Schedules `sender` for the end of the round. Ends the round now if many bytes are pending. */
   add(sender: Sender, bytes: number): void {
-    this.#bytes += bytes;
+    this.#pendingBytes += bytes;
     if (this.#senders.push(sender) === 1) queueMicrotask(this.#end);
     // End the round early. Producing this many bytes took time, during which the first clients have
     // been waiting.
-    if (this.#bytes >= SEND_ROUND_BYTES_MAX) this.#send();
+    if (this.#pendingBytes >= SEND_ROUND_BYTES_MAX) this.#send();
   }
 
   /**
@@ -65,14 +65,14 @@ export class SendRound {
    */
   #send(): void {
     const senders = this.#senders, end = Math.min(senders.length, this.#next + SENDS_PER_TURN_MAX);
-    this.#bytes = 0;
+    this.#pendingBytes = 0;
     while (this.#next < end) senders[this.#next++].send();
     if (end < senders.length && !this.isDeferred) {
       this.isDeferred = true;
       setImmediate(this.#sendDeferred);
     }
     // Remove finished senders even if others remain, because under constant load some always do.
-    if (end === senders.length || end >= FINISHED_KEPT_MAX) {
+    if (end === senders.length || end >= FINISHED_SENDERS_MAX) {
       senders.splice(0, end);
       this.#next = 0;
     }

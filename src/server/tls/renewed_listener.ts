@@ -3,7 +3,7 @@
 import { TLS_LISTENERS_OVERLAP_MS } from "../../limits.ts";
 
 /** The runtime accepts an already pending connection within this many microtasks. */
-const MICROTASKS = 16;
+const ACCEPT_MICROTASKS_MAX = 16;
 
 /** A source of client connections. */
 export interface Acceptor {
@@ -98,6 +98,6 @@ async function isBacklogEmpty(accepted: Promise<unknown>): Promise<boolean> {
   let isDone = false;
   const end = () => void (isDone = true);
   accepted.then(end, end);
-  for (let i = 0; i < MICROTASKS && !isDone; i++) await null;
+  for (let i = 0; i < ACCEPT_MICROTASKS_MAX && !isDone; i++) await null;
   return !isDone;
 }

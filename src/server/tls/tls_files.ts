@@ -36,7 +36,7 @@ function isVersion1(pem: string): boolean {
 
 export class TlsFiles {
   readonly #files: readonly (readonly [flag: string, path: string | null])[];
-  #state = "";
+  #lastFingerprint = "";
 
   /** Returns null if no TLS port is configured. */
   static of(config: TlsConfig): TlsFiles | null {
@@ -55,7 +55,7 @@ export class TlsFiles {
   /** Reads all the files. An error is one line that names the file. */
   read(): TlsPem | { readonly error: string } {
     const texts: (string | null)[] = [];
-    this.#state = this.#fingerprint();
+    this.#lastFingerprint = this.#fingerprint();
     for (const [flag, path] of this.#files) {
       if (path === null) {
         texts.push(null);
@@ -83,7 +83,7 @@ export class TlsFiles {
 
   /** Whether any file has changed since `read()`. */
   get isChanged(): boolean {
-    return this.#fingerprint() !== this.#state;
+    return this.#fingerprint() !== this.#lastFingerprint;
   }
 
   /**

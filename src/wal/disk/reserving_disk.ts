@@ -15,7 +15,7 @@ export type Reserve = typeof LOG_RESERVE | typeof SNAPSHOT_RESERVE;
 /** The least space that is released from a reserve for a write of data. */
 const RELEASE_BYTES_MIN = 1024 * 1024;
 /** The least space that is released for a file header. */
-const HEADER_BYTES = 65_536;
+const HEADER_RELEASE_BYTES_MIN = 65_536;
 
 export class ReservingDisk implements Disk {
   readonly path: string;
@@ -124,7 +124,7 @@ export class ReservingDisk implements Disk {
   }
 
   #releaseFor(name: string, bytes: number): boolean {
-    const piece = bytes === 0 ? HEADER_BYTES : Math.max(bytes, RELEASE_BYTES_MIN);
+    const piece = bytes === 0 ? HEADER_RELEASE_BYTES_MIN : Math.max(bytes, RELEASE_BYTES_MIN);
     if (isSnapshotFile(name)) return this.#shrink(SNAPSHOT_RESERVE, piece);
     return this.#shrink(LOG_RESERVE, piece) || bytes === 0 && this.#shrink(SNAPSHOT_RESERVE, piece);
   }

@@ -55,13 +55,13 @@ export class SpaceManager {
   /** The last snapshot's size per byte of used memory. */
   #snapshotRatio = INITIAL_SNAPSHOT_RATIO;
   /** The used memory when the latest snapshot began. */
-  #usedBytes = 0;
+  #usedBytesAtBegin = 0;
   /** The number of snapshots that have failed since the last successful one. */
   #failures = 0;
   /** The size of the WAL's reserve after it last grew. */
   #reservedForLogBytes = 0;
   /** The WAL's total written bytes when both reserves were last found complete, or −1. */
-  #writtenBytes = -1;
+  #writtenBytesAtCheck = -1;
   /** The total size of our files when the disk was last found full, and when that was. */
   #fullBytes = Infinity;
   #fullAtMs = 0;
@@ -78,7 +78,7 @@ export class SpaceManager {
   check(): boolean {
     const { ring } = this.#options, writtenBytes = ring.number("bytes");
     const missingBytes = ring.takeMissingSpace();
-    if (writtenBytes === this.#writtenBytes && missingBytes === 0) return false;
+    if (writtenBytes === this.#writtenBytesAtCheck && missingBytes === 0) return false;
     // A waiting command is stuck only if the ring is empty, because until then writing the ring's
     // records may unblock it. With an empty ring, `waitingBytes` is the credit that other threads
     // hold.
@@ -91,7 +91,7 @@ export class SpaceManager {
     // Growing the WAL's reserve takes free space, so do it only while commands have enough.
     if (missing.log > 0 && ring.hasSpace) this.#reserve(missing.log);
     else if (missing.snapshot > 0) this.#reserve(missing.snapshot, SNAPSHOT_RESERVE);
-    else if (missing.log === 0) this.#writtenBytes = writtenBytes;
+    else if (missing.log === 0) this.#writtenBytesAtCheck = writtenBytes;
     return false;
   }
 
@@ -106,10 +106,10 @@ export class SpaceManager {
    */
   begin(): void {
     const { disk, ring, usedBytes } = this.#options, writtenBytes = ring.number("bytes");
-    this.#usedBytes = usedBytes();
+    this.#usedBytesAtBegin = usedBytes();
     const use = this.#measure();
     disk.isReserveSpentFirst = isReserveNeeded(use);
-    this.#limit(writtenBytes, boundDuringSnapshot(use));
+    this.#setLimit(writtenBytes, boundDuringSnapshot(use));
   }
 
   /** Called when a snapshot has finished or failed. The next `check()` refills the reserves. */
@@ -118,22 +118,22 @@ export class SpaceManager {
     // Memory use may have changed during the snapshot. Divide by the smaller of its two values, so
     // that the ratio is rather too high than too low.
     if (isSuccess) {
-      this.#snapshotRatio = bytes / Math.max(1, Math.min(this.#usedBytes, usedBytes()));
+      this.#snapshotRatio = bytes / Math.max(1, Math.min(this.#usedBytesAtBegin, usedBytes()));
     }
     this.#failures = isSuccess ? 0 : this.#failures + 1;
     this.#reservedForLogBytes = 0;
-    this.#writtenBytes = -1;
+    this.#writtenBytesAtCheck = -1;
     const writtenBytes = ring.number("bytes");
     this.#limitBetweenSnapshots(writtenBytes, this.#measure());
   }
 
   #limitBetweenSnapshots(writtenBytes: number, use: DiskUse, wantedBytes = 0): void {
     const snapshotsKeepFailing = this.#failures >= FAILURES_MAX;
-    this.#limit(writtenBytes, snapshotsKeepFailing ? Infinity : logBound(use, wantedBytes));
+    this.#setLimit(writtenBytes, snapshotsKeepFailing ? Infinity : logBound(use, wantedBytes));
   }
 
   /** Allows the WAL to write `bytes` beyond `writtenBytes`. */
-  #limit(writtenBytes: number, bytes: number): void {
+  #setLimit(writtenBytes: number, bytes: number): void {
     this.#options.ring.setSpace(writtenBytes + bytes);
   }
 

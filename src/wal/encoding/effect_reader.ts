@@ -65,7 +65,7 @@ export class EffectReader extends MessageCursor {
     const number = this.kind = this.byte(), kind = EFFECT_KINDS[number];
     if (kind === undefined) return this.#fail(`effect of unknown kind ${number}`);
     this.elements = kind.elements;
-    if ((typeByte & 15) === kind.items && this.#parts(kind.parts)) return this.at;
+    if ((typeByte & 15) === kind.items && this.#readParts(kind.parts)) return this.at;
     return this.#fail(`effect of kind ${number} is malformed`);
   }
 
@@ -74,30 +74,32 @@ export class EffectReader extends MessageCursor {
     return -1;
   }
 
-  #parts(parts: number): boolean {
-    if ((parts & (DATABASE | DATABASE_OR_ALL)) !== 0 && !this.#database(parts)) return false;
-    if ((parts & KEY) !== 0 && !this.#key()) return false;
+  #readParts(parts: number): boolean {
+    if ((parts & (DATABASE | DATABASE_OR_ALL)) !== 0 && !this.#readDatabase(parts)) return false;
+    if ((parts & KEY) !== 0 && !this.#readKey()) return false;
     if ((parts & TYPE) !== 0) {
       this.type = this.byte();
       this.elements = VALUE_LAYOUTS[this.type]?.elements ?? null;
     }
     if ((parts & EXPIRY) !== 0 && !this.time()) return false;
-    if ((parts & AGE_END) !== 0) return this.#deadlines();
-    if ((parts & SOFT_END) !== 0 && !this.#softEnd()) return false;
-    if ((parts & OFFSET) !== 0 && !this.#offset()) return false;
-    if ((parts & (VALUE | TABLE)) === 0) return this.elements === null || this.#list(this.elements);
-    if (!this.#value()) return false;
+    if ((parts & AGE_END) !== 0) return this.#readDeadlines();
+    if ((parts & SOFT_END) !== 0 && !this.#readSoftTtl()) return false;
+    if ((parts & OFFSET) !== 0 && !this.#readOffset()) return false;
+    if ((parts & (VALUE | TABLE)) === 0) {
+      return this.elements === null || this.#readList(this.elements);
+    }
+    if (!this.#readValue()) return false;
     if ((parts & TABLE) !== 0) return this.valueEnd - this.valueStart === DATABASE_COUNT;
-    return this.elements === null || this.#completeElements(this.elements);
+    return this.elements === null || this.#checkElements(this.elements);
   }
 
-  #database(parts: number): boolean {
+  #readDatabase(parts: number): boolean {
     const database = this.byte(), isAll = database === MINUS_ONE && (parts & DATABASE) === 0;
     this.database = isAll ? -1 : database;
     return this.database < DATABASE_COUNT;
   }
 
-  #key(): boolean {
+  #readKey(): boolean {
     const count = this.bin();
     if (count < 0) return false;
     this.keyEnd = this.at;
@@ -106,7 +108,7 @@ export class EffectReader extends MessageCursor {
   }
 
   /** Reads a soft TTL. It is valid only for a string or JSON value, and must not be 0. */
-  #softEnd(): boolean {
+  #readSoftTtl(): boolean {
     const { expiresAtMs } = this;
     if (this.elements !== null || !this.time()) return false;
     this.softEndsAtMs = this.expiresAtMs;
@@ -114,7 +116,7 @@ export class EffectReader extends MessageCursor {
     return this.softEndsAtMs !== 0;
   }
 
-  #deadlines(): boolean {
+  #readDeadlines(): boolean {
     const { expiresAtMs } = this;
     if (!this.time()) return false;
     this.softEndsAtMs = this.expiresAtMs;
@@ -124,7 +126,7 @@ export class EffectReader extends MessageCursor {
     return true;
   }
 
-  #value(): boolean {
+  #readValue(): boolean {
     const count = this.bin();
     if (count < 0) return false;
     this.valueEnd = this.at;
@@ -132,7 +134,7 @@ export class EffectReader extends MessageCursor {
     return true;
   }
 
-  #offset(): boolean {
+  #readOffset(): boolean {
     if (this.byte() !== UINT_32 || this.at + 4 > this.end) return false;
     this.offset = this.view.getUint32(this.at);
     this.at += 4;
@@ -140,7 +142,7 @@ export class EffectReader extends MessageCursor {
   }
 
   /** Checks that the value consists of one or more complete elements. */
-  #completeElements(layout: ElementLayout): boolean {
+  #checkElements(layout: ElementLayout): boolean {
     const reader = this.#reader;
     reader.begin(layout, this.valueStart, this.valueEnd);
     this.elementCount = 0;
@@ -149,8 +151,8 @@ export class EffectReader extends MessageCursor {
   }
 
   /** Reads a non-empty array of elements. */
-  #list(layout: ElementLayout): boolean {
-    const items = this.#arrayLength(), count = items / layout.items, reader = this.#reader;
+  #readList(layout: ElementLayout): boolean {
+    const items = this.#readArrayLength(), count = items / layout.items, reader = this.#reader;
     if (items <= 0 || !Number.isInteger(count)) return false;
     reader.begin(layout, this.at, this.end);
     for (let i = 0; i < count; i++) if (!reader.next()) return false;
@@ -160,7 +162,7 @@ export class EffectReader extends MessageCursor {
     return true;
   }
 
-  #arrayLength(): number {
+  #readArrayLength(): number {
     const typeByte = this.byte();
     let count = -1;
     if ((typeByte & 0xf0) === ARRAY_0) count = typeByte & 15;

@@ -83,7 +83,14 @@ export class EffectWriter {
     softEndsAtMs = 0,
   ): void {
     const isSoft = softEndsAtMs !== 0, array = isSoft ? ARRAY_7 : ARRAY_6;
-    this.#wordKeyHeader(array, isSoft ? PUT_SOFT : PUT, database, from, keyWord, keyBytes);
+    this.#writeKeyHeaderFromWords(
+      array,
+      isSoft ? PUT_SOFT : PUT,
+      database,
+      from,
+      keyWord,
+      keyBytes,
+    );
     this.bytes[this.length++] = type;
     this.time(expiresAtMs);
     if (isSoft) this.time(softEndsAtMs);
@@ -101,7 +108,7 @@ export class EffectWriter {
     valueStart: number,
     valueEnd: number,
   ): void {
-    this.#header(ARRAY_6, PUT, database);
+    this.#writeHeader(ARRAY_6, PUT, database);
     this.bin(keyView, keyStart, keyEnd);
     this.bytes[this.length++] = VALUE_STRING;
     this.time(expiresAtMs);
@@ -120,10 +127,10 @@ export class EffectWriter {
     type: number,
     expiresAtMs: number,
   ): number {
-    this.#wordKeyHeader(ARRAY_6, PUT, database, from, keyWord, keyBytes);
+    this.#writeKeyHeaderFromWords(ARRAY_6, PUT, database, from, keyWord, keyBytes);
     this.bytes[this.length++] = type;
     this.time(expiresAtMs);
-    return this.#openLength(BIN_32);
+    return this.#writeOpenLength(BIN_32);
   }
 
   /**
@@ -146,9 +153,9 @@ export class EffectWriter {
     keyBytes: number,
     expiresAtMs: number,
   ): number {
-    this.#wordKeyHeader(ARRAY_5, kind, database, from, keyWord, keyBytes);
+    this.#writeKeyHeaderFromWords(ARRAY_5, kind, database, from, keyWord, keyBytes);
     this.time(expiresAtMs);
-    return this.#openLength(ARRAY_32);
+    return this.#writeOpenLength(ARRAY_32);
   }
 
   endList(kind: number, lengthAt: number, count: number): void {
@@ -187,7 +194,7 @@ export class EffectWriter {
 
   /** Writes a range effect except for its `count` bytes, which the caller appends. */
   range(key: KeyBytes, offset: number, count: number): void {
-    this.#keyHeader(ARRAY_5, RANGE, key);
+    this.#writeKeyHeader(ARRAY_5, RANGE, key);
     this.bytes[this.length] = UINT_32;
     this.view.setUint32(this.length + 1, offset);
     this.length += 5;
@@ -195,18 +202,18 @@ export class EffectWriter {
   }
 
   remove(key: KeyBytes): void {
-    this.#keyHeader(ARRAY_3, REMOVE, key);
+    this.#writeKeyHeader(ARRAY_3, REMOVE, key);
   }
 
   expire(key: KeyBytes, expiresAtMs: number): void {
-    this.#keyHeader(ARRAY_4, EXPIRE, key);
+    this.#writeKeyHeader(ARRAY_4, EXPIRE, key);
     this.time(expiresAtMs);
   }
 
   /** Writes a deadlines effect. Reserves its own space. */
   deadlines(key: KeyBytes, { expiresAtMs, softEndsAtMs, ageEndsAtMs }: EffectDeadlines): void {
     this.reserve(2 * EFFECT_OVERHEAD_BYTES + key.end - key.start);
-    this.#keyHeader(ARRAY_6, DEADLINES, key);
+    this.#writeKeyHeader(ARRAY_6, DEADLINES, key);
     this.time(expiresAtMs);
     this.time(softEndsAtMs);
     this.time(ageEndsAtMs);
@@ -214,13 +221,13 @@ export class EffectWriter {
 
   /** Starts an effect on `count` elements, which the caller appends. */
   elements(kind: number, key: KeyBytes, count: number): void {
-    this.#keyHeader(ARRAY_4, kind, key);
+    this.#writeKeyHeader(ARRAY_4, kind, key);
     this.arrayHeader(count * EFFECT_KINDS[kind]!.elements!.items);
   }
 
   /** Writes a flush effect. A database of −1 means all. */
   flush(database: number): void {
-    this.#header(ARRAY_2, FLUSH, database < 0 ? MINUS_ONE : database);
+    this.#writeHeader(ARRAY_2, FLUSH, database < 0 ? MINUS_ONE : database);
   }
 
   databases(table: Uint8Array): void {
@@ -243,7 +250,7 @@ export class EffectWriter {
 
   /** Writes a search index effect. An empty definition drops the index. */
   searchIndex(database: number, name: Uint8Array, definition: Uint8Array): void {
-    this.#header(ARRAY_4, SEARCH_INDEX, database);
+    this.#writeHeader(ARRAY_4, SEARCH_INDEX, database);
     this.binHeader(name.length);
     this.raw(name);
     this.binHeader(definition.length);
@@ -290,7 +297,7 @@ export class EffectWriter {
   /**
    * Writes a header whose 4-byte length is filled in later, and returns the offset of that length.
    */
-  #openLength(typeByte: number): number {
+  #writeOpenLength(typeByte: number): number {
     const lengthAt = this.length + 1;
     this.bytes[lengthAt - 1] = typeByte;
     this.length = lengthAt + 4;
@@ -311,19 +318,19 @@ export class EffectWriter {
     }
   }
 
-  #header(array: number, kind: number, database: number): void {
+  #writeHeader(array: number, kind: number, database: number): void {
     this.bytes[this.length++] = array;
     this.bytes[this.length++] = kind;
     this.bytes[this.length++] = database;
   }
 
-  #keyHeader(array: number, kind: number, { database, view, start, end }: KeyBytes): void {
-    this.#header(array, kind, database);
+  #writeKeyHeader(array: number, kind: number, { database, view, start, end }: KeyBytes): void {
+    this.#writeHeader(array, kind, database);
     this.bin(view, start, end);
   }
 
   /** Writes an effect's array header, kind, database and key, from word-aligned memory. */
-  #wordKeyHeader(
+  #writeKeyHeaderFromWords(
     array: number,
     kind: number,
     database: number,
@@ -331,7 +338,7 @@ export class EffectWriter {
     keyWord: number,
     keyBytes: number,
   ): void {
-    this.#header(array, kind, database);
+    this.#writeHeader(array, kind, database);
     this.binWords(from, keyWord, keyBytes);
   }
 
@@ -367,17 +374,17 @@ export class EffectWriter {
     this.reserve(FIELD_OVERHEAD_BYTES + name.length + end);
     this.binHeader(name.length);
     for (let i = 0; i < name.length; i++) this.bytes[this.length++] = name.charCodeAt(i);
-    this.#content(bytes, end);
+    this.#writeContent(bytes, end);
   }
 
   /** Like `streamRow()`, with the name in `name[0..nameEnd)`. */
   namedRow(name: Uint8Array, nameEnd: number, bytes: Uint8Array, end: number): void {
     this.reserve(FIELD_OVERHEAD_BYTES + nameEnd + end);
-    this.#content(name, nameEnd);
-    this.#content(bytes, end);
+    this.#writeContent(name, nameEnd);
+    this.#writeContent(bytes, end);
   }
 
-  #content(from: Uint8Array, end: number): void {
+  #writeContent(from: Uint8Array, end: number): void {
     this.binHeader(end);
     const { bytes, length } = this;
     if (end > BYTE_LOOP_MAX) bytes.set(from.subarray(0, end), length);

@@ -5,8 +5,8 @@
 // thread that hits an error only sets a flag. The coordinator then loads the snapshot alone, hits
 // the same error, and reports it in detail.
 const STATE = 0;
-const NEXT = 1;
-const JOINED = 2;
+const NEXT_TURN = 1;
+const JOINED_COUNT = 2;
 const HAS_ERROR = 3;
 const RECORDS = 4;
 const EFFECTS = 5;
@@ -46,9 +46,9 @@ export class ParallelLoad {
     Atomics.store(this.words, STATE, CLOSED);
     Atomics.notify(this.words, STATE);
     for (;;) {
-      const joined = Atomics.load(this.words, JOINED);
+      const joined = Atomics.load(this.words, JOINED_COUNT);
       if (joined === 0) return;
-      Atomics.wait(this.words, JOINED, joined, WAIT_MS);
+      Atomics.wait(this.words, JOINED_COUNT, joined, WAIT_MS);
     }
   }
 
@@ -58,7 +58,7 @@ export class ParallelLoad {
       const { value } = Atomics.waitAsync(this.words, STATE, NOT_OPEN);
       await value;
     }
-    Atomics.add(this.words, JOINED, 1);
+    Atomics.add(this.words, JOINED_COUNT, 1);
     if (Atomics.load(this.words, STATE) === OPEN) return true;
     this.leave();
     return false;
@@ -66,8 +66,8 @@ export class ParallelLoad {
 
   /** Leaves the load. Every helper that has joined must call it. */
   leave(): void {
-    Atomics.sub(this.words, JOINED, 1);
-    Atomics.notify(this.words, JOINED);
+    Atomics.sub(this.words, JOINED_COUNT, 1);
+    Atomics.notify(this.words, JOINED_COUNT);
   }
 
   /** Adds to the totals that the helpers have loaded. */
@@ -78,7 +78,7 @@ export class ParallelLoad {
 
   /** Claims the next turn and returns its number, starting at 0. */
   claimTurn(): number {
-    return Atomics.add(this.words, NEXT, 1);
+    return Atomics.add(this.words, NEXT_TURN, 1);
   }
 
   flagError(): void {

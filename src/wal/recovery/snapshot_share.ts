@@ -11,9 +11,9 @@ import type { ParallelLoad } from "./parallel_load.ts";
 import { SNAPSHOT_FRAME_BYTES } from "../../limits.ts";
 
 /** The frames per turn: few, so that all threads finish at about the same time. */
-const TURN_FRAMES = 4;
+const FRAMES_PER_TURN = 4;
 /** The read buffer's size: one turn, plus a margin because a frame may exceed its target size. */
-const WINDOW_BYTES = TURN_FRAMES * SNAPSHOT_FRAME_BYTES * 1.25;
+const WINDOW_BYTES = FRAMES_PER_TURN * SNAPSHOT_FRAME_BYTES * 1.25;
 
 export class SnapshotShare {
   /** The number of records that this thread has loaded. */
@@ -43,8 +43,8 @@ export class SnapshotShare {
     const frames = this.#frames;
     if (this.#parallel.hasError) return false;
     if (this.#index === this.#turnEnd) {
-      const begin = this.#parallel.claimTurn() * TURN_FRAMES;
-      this.#turnEnd = begin + TURN_FRAMES;
+      const begin = this.#parallel.claimTurn() * FRAMES_PER_TURN;
+      this.#turnEnd = begin + FRAMES_PER_TURN;
       while (this.#index < begin) if (!this.#skip()) return false;
     }
     if (!frames.next()) return this.#fail();

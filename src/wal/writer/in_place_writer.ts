@@ -16,7 +16,7 @@ import { segmentName } from "../files/segment.ts";
 export class InPlaceWriter extends FrameAppender {
   readonly #disk: Disk;
   /** The serial number of the segment that `file` refers to, or 0 for none. */
-  #segment = 0;
+  #segmentSerial = 0;
 
   constructor(disk: Disk, ring: Ring, role: number, segmentBytesMax?: number) {
     super(ring, role, segmentBytesMax);
@@ -62,7 +62,7 @@ export class InPlaceWriter extends FrameAppender {
 
   /** Closes a segment that is no longer current, so that deleting it frees its disk space. */
   closeOldSegment(): void {
-    if (this.#segment !== this.ring.segmentSerial) this.#closeSegment();
+    if (this.#segmentSerial !== this.ring.segmentSerial) this.#closeSegment();
   }
 
   /**
@@ -86,7 +86,7 @@ export class InPlaceWriter extends FrameAppender {
    */
   #openSegment(): boolean {
     const ring = this.ring, segment = ring.segmentSerial;
-    if (segment !== this.#segment) {
+    if (segment !== this.#segmentSerial) {
       this.#closeSegment();
       if (segment === 0) return false;
       try {
@@ -97,7 +97,7 @@ export class InPlaceWriter extends FrameAppender {
         throw error;
       }
       this.segmentId = ring.segmentId;
-      this.#segment = segment;
+      this.#segmentSerial = segment;
     }
     this.resume();
     return this.file !== null;
@@ -106,7 +106,7 @@ export class InPlaceWriter extends FrameAppender {
   #closeSegment(): void {
     const file = this.file;
     this.file = null;
-    this.#segment = 0;
+    this.#segmentSerial = 0;
     try {
       file?.close();
     } catch {

@@ -45,7 +45,7 @@ export class LogWriter extends FrameAppender {
   readonly #disk: Disk;
   readonly #parts: PartSource;
   readonly #serverId: Uint8Array;
-  #segmentFirst = 0;
+  #segmentFirstSequence = 0;
   #isPrefilled = false;
   #hasSpare = false;
 
@@ -132,7 +132,7 @@ export class LogWriter extends FrameAppender {
     }
     this.file = file;
     this.at = FILE_HEADER_BYTES;
-    this.#segmentFirst = this.nextSequence;
+    this.#segmentFirstSequence = this.nextSequence;
     this.#isPrefilled = isPrefilled;
     this.ring.setNumber("segmentFirst", this.nextSequence);
     this.ring.setNumber("segmentBytes", this.at);
@@ -142,7 +142,7 @@ export class LogWriter extends FrameAppender {
 
   /** Closes the segment and starts the next, unless it is empty. Throws on a disk error. */
   rotate(): void {
-    if (this.nextSequence === this.#segmentFirst) return;
+    if (this.nextSequence === this.#segmentFirstSequence) return;
     this.#endSegment();
     this.open();
   }
@@ -154,7 +154,7 @@ export class LogWriter extends FrameAppender {
   adoptSpare(): void {
     // A segment with the AFTER_FAILURE flag must not be replaced until its snapshot is durable.
     if (this.ring.state !== LOG_WORKING) return;
-    if (this.nextSequence !== this.#segmentFirst) return this.rotate();
+    if (this.nextSequence !== this.#segmentFirstSequence) return this.rotate();
     this.ring.endSegment();
     this.file!.close();
     this.file = null;

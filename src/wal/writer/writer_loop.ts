@@ -28,7 +28,7 @@ import { LOG_WORKING, type Ring } from "../ring.ts";
  * The interval at which the ring is emptied while the disk is failing, so that no command waits for
  * ring space.
  */
-const DISCARD_MS = 20;
+const DISCARD_INTERVAL_MS = 20;
 const SLEEP_MS_MAX = 1000;
 
 interface WriterLoopOptions {
@@ -215,7 +215,7 @@ export class WriterLoop {
     } finally {
       ring.releaseRole();
     }
-    waiting.rest(DISCARD_MS);
+    waiting.rest(DISCARD_INTERVAL_MS);
   }
 
   #end(stop: number): void {

@@ -83,11 +83,12 @@ const FILES: Readonly<Record<string, readonly [type: string, text: string]>> = {
 };
 
 /** Forbids external resources, inline code and framing. */
-const POLICY = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
+const CONTENT_SECURITY_POLICY =
+  "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
   "connect-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'";
 
 const HEADERS: [string, string][] = [
-  ["content-security-policy", POLICY],
+  ["content-security-policy", CONTENT_SECURITY_POLICY],
   ["x-content-type-options", "nosniff"],
   ["x-frame-options", "DENY"],
   ["referrer-policy", "no-referrer"],

@@ -24,7 +24,7 @@ interface Subscriber {
 interface Part extends SentState {
   readonly text: string;
   /** Whether the samples reach up to the present, so that no further message is needed. */
-  readonly isAll: boolean;
+  readonly isUpToDate: boolean;
 }
 
 interface SentState {
@@ -38,7 +38,7 @@ export class DashboardSubscribers {
   readonly #feed: DashboardFeed;
   readonly #notReadyReason: () => string | null;
   readonly #lastSent = new Map<Subscriber, SentState>();
-  #slow = "";
+  #slowLogJson = "";
   #isRefreshing = false;
   #ticks = 0;
 
@@ -55,7 +55,7 @@ export class DashboardSubscribers {
   add(client: Subscriber, afterMs: number): void {
     this.#lastSent.set(client, { afterMs, parameters: "", slow: "" });
     client.send(`{"dashboard":{"facts":${this.#feed.facts()}}}`);
-    if (this.#slow === "") void this.#refreshSlowLog();
+    if (this.#slowLogJson === "") void this.#refreshSlowLog();
     this.#sendUpdate(client, new Map());
   }
 
@@ -89,8 +89,8 @@ export class DashboardSubscribers {
       parts = {
         afterMs: samples.at(-1)?.atMs ?? lastSent.afterMs,
         parameters: this.#feed.parameters(),
-        slow: this.#slow,
-        isAll: samples.length < DASHBOARD_SAMPLES_PER_MESSAGE,
+        slow: this.#slowLogJson,
+        isUpToDate: samples.length < DASHBOARD_SAMPLES_PER_MESSAGE,
         text,
       };
       written.set(lastSent.afterMs, parts);
@@ -106,7 +106,7 @@ export class DashboardSubscribers {
     lastSent.slow = slow;
     client.send(`{"dashboard":{${news.join(",")}}}`);
     // The history is sent in pieces, between which other clients are served.
-    if (!parts.isAll) {
+    if (!parts.isUpToDate) {
       setTimeout(() => this.#lastSent.has(client) && this.#sendUpdate(client, new Map()), 0);
     }
   }
@@ -115,7 +115,7 @@ export class DashboardSubscribers {
     if (this.#isRefreshing) return;
     this.#isRefreshing = true;
     try {
-      this.#slow = await this.#feed.slowCommands();
+      this.#slowLogJson = await this.#feed.slowCommands();
     } catch {
       // A worker was too busy to answer. The next tick tries again.
     } finally {

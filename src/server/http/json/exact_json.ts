@@ -11,8 +11,8 @@ export class WrittenNumber {
 type Reviver = (this: unknown, key: string, value: unknown, context: { source: string }) => unknown;
 
 /** Matches more digits than a double always holds, or an exponent that may underflow. */
-const SUSPICIOUS = /\d[\d.]{15}|\de-/i;
-const WHOLE = /^-?\d+$/;
+const MAY_LOSE_PRECISION = /\d[\d.]{15}|\de-/i;
+const INTEGER = /^-?\d+$/;
 const DIGITS_EXACT_MAX = 15;
 
 /**
@@ -45,12 +45,12 @@ function mayHaveRounded(value: unknown, text: string): boolean {
   const words = isList ? value : Array.isArray(command) ? command : [];
   return isInexact(id) ||
     words.some((word) => Array.isArray(word) ? word.some(isInexact) : isInexact(word)) ||
-    hasNumber && SUSPICIOUS.test(text);
+    hasNumber && MAY_LOSE_PRECISION.test(text);
 }
 
 /** Returns a number's original text. An exact integer such as `1e3` is returned as plain digits. */
 function writtenText(source: string, value: number): string {
-  if (WHOLE.test(source) || !Number.isSafeInteger(value) || Object.is(value, -0)) return source;
+  if (INTEGER.test(source) || !Number.isSafeInteger(value) || Object.is(value, -0)) return source;
   const digits = source.replace(/e.*$/i, "").replace(/[-.]/g, "").replace(/^0+|0+$/g, "");
   const isExact = digits.length <= DIGITS_EXACT_MAX && (value !== 0 || digits === "");
   return isExact ? String(value) : source;

@@ -12,7 +12,7 @@ import { type Downloads, type Pieces, sourceBytes } from "../downloads.ts";
 /** The number of bytes of a value that are quoted before other clients get a turn. */
 const BYTES_PER_TURN = 1_048_576;
 /** Pieces of a multiple of this size need no base64 padding. */
-const BASE64_BYTES = 3;
+const BASE64_GROUP_BYTES = 3;
 const decoder = new TextDecoder();
 
 /** Returns the length of the output, or NaN if a value has yet to be quoted. */
@@ -115,7 +115,7 @@ async function* jsonPieces(segments: readonly Segment[], out: ReplyBuffer): Piec
 async function* quotedPieces(source: ValueSource): Pieces {
   if (!await isUtf8(source)) {
     yield encodeText('{"base64":"');
-    const pieceBytes = LARGE_PIECE_BYTES - LARGE_PIECE_BYTES % BASE64_BYTES;
+    const pieceBytes = LARGE_PIECE_BYTES - LARGE_PIECE_BYTES % BASE64_GROUP_BYTES;
     for (let at = 0; at < source.lengthBytes; at += pieceBytes) {
       const count = Math.min(pieceBytes, source.lengthBytes - at);
       yield encodeText(joinPieces(source, at, count).toBase64());

@@ -20,8 +20,8 @@ const VALUE = Uint8Array.from('"value":', (char) => char.charCodeAt(0));
 /**
  * The bytes that end the plain part of a string: quotation mark, backslash and control characters.
  */
-const ENDS = new Uint8Array(256).fill(1, 0, SPACE);
-ENDS[QUOTE] = ENDS[BACKSLASH] = 1;
+const ENDS_PLAIN_TEXT = new Uint8Array(256).fill(1, 0, SPACE);
+ENDS_PLAIN_TEXT[QUOTE] = ENDS_PLAIN_TEXT[BACKSLASH] = 1;
 const encoder = new TextEncoder();
 
 /**
@@ -100,7 +100,7 @@ function putText(bytes: Uint8Array, text: string): number {
 
 /** Returns the offset of the next quotation mark, backslash or control character. */
 function plainEnd(bytes: Uint8Array, at: number): number {
-  while (ENDS[bytes[at]] === 0) at++;
+  while (ENDS_PLAIN_TEXT[bytes[at]] === 0) at++;
   return at;
 }
 

@@ -57,16 +57,16 @@ export class SocketClient {
   /** Messages that arrived while a command waits. */
   readonly #pending: string[] = [];
   /** The memory of the messages in `#pending`, charged to the worker's budget. */
-  readonly #queued = { heldBytes: 0 };
+  readonly #queuedMemory = { heldBytes: 0 };
   /** The memory of the message whose command is waiting, charged to the same budget. */
-  readonly #running = { heldBytes: 0 };
+  readonly #runningMemory = { heldBytes: 0 };
   #isWaiting = false;
   /** Whether the client was disconnected for not reading. */
   #isDropped = false;
   /** The number of replies that wait for the WAL or for a command. */
-  #unsent = 0;
+  #unsentCount = 0;
   #unsentBytes = 0;
-  #last: Promise<void> = Promise.resolve();
+  #lastSend: Promise<void> = Promise.resolve();
   readonly #createdAtMs = performance.now();
   /** The time since which the client has been unauthenticated, or 0. */
   #unauthenticatedSinceMs = this.#createdAtMs;
@@ -155,14 +155,14 @@ export class SocketClient {
   #closed(): void {
     this.session.isClosing = true;
     this.#dropPending();
-    this.#tools.bodies.release(this.#running);
+    this.#tools.bodies.release(this.#runningMemory);
     this.#output.closed();
     this.#listener.onClosed();
   }
 
   #dropPending(): void {
     this.#pending.length = 0;
-    this.#tools.bodies.release(this.#queued);
+    this.#tools.bodies.release(this.#queuedMemory);
   }
 
   #received(data: unknown): void {
@@ -177,8 +177,8 @@ export class SocketClient {
     if (!this.#isWaiting) return this.#answer(data);
     if (
       this.#pending.length >= HTTP_SOCKET_PENDING_MAX ||
-      this.#queued.heldBytes + queuedBytes(data) > HTTP_JSON_BYTES_MAX ||
-      !this.#tools.bodies.hold(this.#queued, queuedBytes(data))
+      this.#queuedMemory.heldBytes + queuedBytes(data) > HTTP_JSON_BYTES_MAX ||
+      !this.#tools.bodies.hold(this.#queuedMemory, queuedBytes(data))
     ) {
       return this.close(CLOSE_TRY_LATER, "too many messages are queued");
     }
@@ -188,11 +188,11 @@ export class SocketClient {
   #answer(text: string): void {
     const { bodies } = this.#tools, bytes = parsedBytes(text);
     if (typeof bytes === "string") return this.#fail(`ERR the message is too large: ${bytes}`);
-    if (!bodies.hold(this.#running, text.length + bytes)) {
+    if (!bodies.hold(this.#runningMemory, text.length + bytes)) {
       return this.close(CLOSE_TRY_LATER, "too much memory is held by pending requests");
     }
     this.#handle(text);
-    if (!this.#isWaiting) bodies.release(this.#running);
+    if (!this.#isWaiting) bodies.release(this.#runningMemory);
   }
 
   #handle(text: string): void {
@@ -282,8 +282,8 @@ export class SocketClient {
     const waiting = runner.start(this.session, [command], writer);
     if (!runner.isParked) {
       // While a reply waits only for the WAL, the next message may run, as over TCP.
-      const text = this.#textOf(writer);
-      if (waiting === null && this.#unsent === 0) this.#sendText(text);
+      const text = this.#takeText(writer);
+      if (waiting === null && this.#unsentCount === 0) this.#sendText(text);
       else this.#sendAfter(waiting, () => text, text.length);
       return;
     }
@@ -294,18 +294,18 @@ export class SocketClient {
     });
     this.#sendAfter(replied, () => {
       this.#isWaiting = false;
-      this.#tools.bodies.release(this.#running);
-      return this.#textOf(writer);
+      this.#tools.bodies.release(this.#runningMemory);
+      return this.#takeText(writer);
     }, 0);
   }
 
   #sendInOrder(text: string): void {
-    if (this.#unsent === 0) this.send(text);
+    if (this.#unsentCount === 0) this.send(text);
     else this.#sendAfter(null, () => text, text.length);
   }
 
   /** Takes the reply, which is empty after CLIENT REPLY OFF, and returns the writer to its pool. */
-  #textOf(writer: JsonWriter): string {
+  #takeText(writer: JsonWriter): string {
     const text = writer.count > 0 && writer.isComplete ? takeJsonText(writer) : "";
     this.#tools.writers.releaseJson(writer);
     return text;
@@ -315,7 +315,7 @@ export class SocketClient {
     // Feeds are not counted, so that watching the metrics does not change them.
     this.#tools.counters[COUNTER.bytesOut] += text.length;
     if (text !== "") this.send(text);
-    if (this.session.isClosing && this.#unsent === 0) this.close(CLOSE_NORMAL, "");
+    if (this.session.isClosing && this.#unsentCount === 0) this.close(CLOSE_NORMAL, "");
   }
 
   /**
@@ -323,20 +323,20 @@ export class SocketClient {
    * messages.
    */
   #sendAfter(waiting: Promise<void> | null, text: () => string, bytes: number): void {
-    this.#unsent++;
+    this.#unsentCount++;
     this.#unsentBytes += bytes;
     // A rejection is handled after the earlier replies, and must not be reported as unhandled
     // before then.
     waiting?.catch(() => {});
-    this.#last = this.#last.then(() => waiting).then(() => {
-      this.#unsent--;
+    this.#lastSend = this.#lastSend.then(() => waiting).then(() => {
+      this.#unsentCount--;
       this.#unsentBytes -= bytes;
       this.#sendText(text());
       this.#resume();
       // The WAL has failed, so no reply may be sent, or the process is ending.
     }).catch(() => this.close(CLOSE_INTERNAL, "the WAL failed: changes may not be durable"));
     const { clientOutputBytesMax } = this.#tools.services.settings;
-    if (this.#unsent > HTTP_SOCKET_PENDING_MAX || this.#unsentBytes > clientOutputBytesMax) {
+    if (this.#unsentCount > HTTP_SOCKET_PENDING_MAX || this.#unsentBytes > clientOutputBytesMax) {
       this.close(CLOSE_TRY_LATER, "too many replies are waiting for the WAL");
     }
   }
@@ -345,7 +345,7 @@ export class SocketClient {
   #resume(): void {
     while (!this.#isWaiting && this.#pending.length > 0) {
       const text = this.#pending.shift()!;
-      this.#tools.bodies.release(this.#queued, queuedBytes(text));
+      this.#tools.bodies.release(this.#queuedMemory, queuedBytes(text));
       this.#answer(text);
     }
   }

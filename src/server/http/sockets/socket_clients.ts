@@ -98,7 +98,7 @@ export class SocketClients {
    * If the worker's unread replies exceed their limit, drops the clients that have more than an
    * equal share.
    */
-  #dropOverShare(): void {
+  #dropClientsOverShare(): void {
     const { counters, services: { settings, config } } = this.#tools;
     const bytesMax = settings.allClientsOutputBytesMax / config.workerCount;
     let bytes = counters[COUNTER.outputBytesNow];
@@ -110,7 +110,7 @@ export class SocketClients {
 
   /** Closes lost connections, and clients without subscriptions that exceed `--idle-timeout`. */
   sweep(nowMs: number, idleTimeoutMs: number): void {
-    this.#dropOverShare();
+    this.#dropClientsOverShare();
     for (const client of this.#clients) {
       client.sweep();
       if (idleTimeoutMs === 0 || client.session.isClosing) continue;

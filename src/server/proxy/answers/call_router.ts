@@ -36,9 +36,9 @@ export class CallRouter {
   readonly #workerCount: number;
   readonly #calls: RunningCalls;
   /** This worker's clients that await a reply, by ID. */
-  readonly #awaited = new Map<number, (reply: Message) => void>();
+  readonly #replyCallbacks = new Map<number, (reply: Message) => void>();
   /** The readers that this worker holds for other workers' clients, by sender and ID. */
-  readonly #served = new Map<number, BodySource>();
+  readonly #remoteReaders = new Map<number, BodySource>();
   #lastId = 0;
 
   constructor(parts: ProxyParts, bus: Bus, workerIndex: number) {
@@ -53,14 +53,14 @@ export class CallRouter {
       const text = decoder.decode(bytes.subarray(start + HEADER_BYTES, jsonEnd));
       const json = text === "" ? undefined : JSON.parse(text);
       const message = { kind: bytes[start], json, bytes: bytes.slice(jsonEnd, end) };
-      if (message.kind >= JOINED) this.#awaited.get(id)?.(message);
+      if (message.kind >= JOINED) this.#replyCallbacks.get(id)?.(message);
       else this.#serve(sender, id, message).catch(parts.logError);
     });
   }
 
   /** The number of other workers' clients that follow a call on this worker. */
   get servedCount(): number {
-    return this.#served.size;
+    return this.#remoteReaders.size;
   }
 
   follow(request: CallRequest, body: Bytes): Following {
@@ -70,7 +70,7 @@ export class CallRouter {
     let sent: Promise<unknown> = Promise.resolve(), isClosed = false;
     const ask = (message: Message) =>
       new Promise<Message>((resolve) => {
-        this.#awaited.set(id, resolve);
+        this.#replyCallbacks.set(id, resolve);
         sent = this.#send(worker, id, message);
       });
     const read = async () => {
@@ -81,7 +81,7 @@ export class CallRouter {
     const close = () => {
       if (isClosed) return;
       isClosed = true;
-      this.#awaited.delete(id);
+      this.#replyCallbacks.delete(id);
       // CLOSE must not overtake a long FOLLOW.
       void sent.then(() => this.#send(worker, id, { kind: CLOSE }));
     };
@@ -90,11 +90,11 @@ export class CallRouter {
   }
 
   async #serve(sender: number, id: number, { kind, json, bytes }: Message): Promise<void> {
-    const client = id * this.#workerCount + sender, reader = this.#served.get(client);
+    const client = id * this.#workerCount + sender, reader = this.#remoteReaders.get(client);
     let reply: Message;
     if (kind === FOLLOW) {
       const { joined, body } = this.#calls.follow(json as CallRequest, bytes!);
-      this.#served.set(client, body);
+      this.#remoteReaders.set(client, body);
       reply = { kind: JOINED, json: await joined };
     } else if (kind === READ) {
       reply = await reader!.read().then(
@@ -102,10 +102,10 @@ export class CallRouter {
         () => ({ kind: CUT }),
       );
     } else {
-      this.#served.delete(client);
+      this.#remoteReaders.delete(client);
       return reader?.close();
     }
-    if (this.#served.has(client)) await this.#send(sender, id, reply);
+    if (this.#remoteReaders.has(client)) await this.#send(sender, id, reply);
   }
 
   async #send(worker: number, id: number, message: Message): Promise<void> {

@@ -67,7 +67,7 @@ export class ModelCall {
   #state: "claiming" | "calling" | "retired" = "claiming";
   #hasHead = false;
   #readersEver = 0;
-  #unattended: ReturnType<typeof setTimeout> | undefined;
+  #unattendedTimer: ReturnType<typeof setTimeout> | undefined;
 
   /** `onRetired` is called when the call stops taking readers. Add the first reader at once. */
   constructor(parts: ProxyParts, request: CallRequest, body: Bytes, onRetired: () => void) {
@@ -115,7 +115,7 @@ export class ModelCall {
     } finally {
       charge.release();
       this.#buffer.onReadersChanged = () => {};
-      clearTimeout(this.#unattended);
+      clearTimeout(this.#unattendedTimer);
     }
   }
 
@@ -243,10 +243,10 @@ export class ModelCall {
   }
 
   #watchReaders(): void {
-    clearTimeout(this.#unattended);
+    clearTimeout(this.#unattendedTimer);
     if (this.#buffer.readerCount > 0) return;
     // A call that has retired accepts no new clients, so abort it without a delay.
-    this.#unattended = setTimeout(() => {
+    this.#unattendedTimer = setTimeout(() => {
       this.#retire().catch(this.#parts.logError);
       this.#abort.abort();
     }, this.isRetired ? 0 : UNATTENDED_MS_MAX);
