@@ -339,8 +339,8 @@ function openScratchDirectory(path: string): DirectoryDisk {
 }
 
 /**
- * Returns a function that has the snapshot thread write a file, and resolves to the file's name.
- * Files are written one at a time.
+ * Returns a function that asks the snapshot thread to write a file, and resolves to the file's
+ * name. Files are written one at a time.
  */
 function createSnapshotWriter(
   start: LogThreadStart,

@@ -1,11 +1,11 @@
-// What several conditional appends in flight would gain for the parts of a large value. It uses the
-// replication log directly, so the gain is an upper bound for a node.
+// Measures how much faster the parts of a large value are logged with several conditional appends
+// in flight. It uses the replication log directly, so the gain is an upper bound for a node.
 import { randomBytes } from "node:crypto";
 import { RECORD_BYTES_MAX } from "../../src/limits.ts";
 import { ShapedLink } from "../../tests/support/faults/shaped_link.ts";
 import { openStreams } from "../../tests/support/servers/nats_servers.ts";
 
-/** A replica reloads after more than four batches that follow a lost one. */
+/** The numbers of appends in flight. Above four, a lost batch would make replicas reload. */
 const IN_FLIGHT = [1, 4];
 const DELAY_MS = 1;
 

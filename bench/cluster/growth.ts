@@ -61,7 +61,10 @@ function printHeader(): void {
   console.log("|---|---|---|---|---|---|---|");
 }
 
-/** Loads at ONE: a single connection would otherwise spend most of its time waiting for commits. */
+/**
+ * Loads data at consistency level ONE, because a single connection would otherwise spend most of
+ * its time waiting for commits.
+ */
 async function load(port: number, count: number, wordsOf: (index: number) => string[]) {
   const opening = ["CLIENT", "CONSISTENCY", "ONE"];
   await sendRequests(port, count + 1, (i) => i === 0 ? opening : wordsOf(i - 1));

@@ -58,7 +58,10 @@ export function printHeader(): void {
   console.log("|---|---|---|---|---|---|---|---|---|");
 }
 
-/** The server and the load generator use several times the CPU until their code is optimized. */
+/**
+ * Warms up the server and the load generator, which use several times the CPU until their code is
+ * optimized.
+ */
 export async function warmUp(
   { port }: Measured,
   seconds: number,

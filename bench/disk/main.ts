@@ -170,8 +170,8 @@ async function measureMayfly(server: Server, load: ReadLoad): Promise<void> {
 }
 
 /**
- * Compares restarts from two directories whose snapshots have the same keys. The first keeps little
- * besides the keys in memory.
+ * Compares restart times with the same keys: once with large values, most of which are in the disk
+ * cache, and once with small values in memory.
  */
 async function compareRestarts(): Promise<void> {
   const keys = IS_TOY ? 10_000 : 200_000,

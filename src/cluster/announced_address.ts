@@ -13,12 +13,12 @@ type AddressConfig = Pick<
 export interface AnnouncedAddresses {
   /** The main RESP address, which also identifies the node. */
   readonly address: string;
-  /** Null without HTTP. */
+  /** The HTTP address, or null without HTTP. */
   readonly http: string | null;
   readonly ports: PortAddresses;
 }
 
-/** `findLocalHost` supplies a host to replace a wildcard. */
+/** Returns the addresses to announce. `findLocalHost` supplies a host to replace a wildcard. */
 export async function announcedAddresses(
   config: AddressConfig,
   findLocalHost: () => Promise<string>,
@@ -32,7 +32,8 @@ export async function announcedAddresses(
   const [host, main] = await resolve(clusterAnnounce ?? `${bound}:${port ?? tlsPort ?? 0}`);
   // As in Redis, MOVED has an IPv6 address without brackets.
   const address = `${host}:${main}`, urlHost = host.includes(":") ? `[${host}]` : host;
-  // A port that is not the node's own is mapped to it, and may lead to either kind.
+  // If the announced port is not one of the node's own, it is a port mapping. That may lead to the
+  // plain or the TLS port, so it is announced for both.
   const addressOf = (own: number) => main === port || main === tlsPort ? `${host}:${own}` : address;
   const tls = clusterAnnounceTls && (await resolve(clusterAnnounceTls)).join(":");
   const ports = {

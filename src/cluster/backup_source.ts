@@ -37,7 +37,8 @@ export class BackupSource {
     this.#end();
     const { copy, stopWatching } = slots.startCopy(null);
     const isCommitted = copy.scanned.then(async () => {
-      // Once this commits, the copy has the effect of every change that the scan has seen.
+      // Once this flush commits, the copy has collected the effects of every change that the scan
+      // has seen.
       await sender.flush();
       stopWatching();
       const manifest: BackupManifest = { group, slots: slots.entries, catalog: catalog.contents };

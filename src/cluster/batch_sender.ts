@@ -17,7 +17,8 @@ export interface ControlRecord {
 
 interface QueuedRecord extends ControlRecord {
   /**
-   * The record waits until the ring and the batcher's queue are committed up to these positions.
+   * The ring's tail and the batcher's `queuedTotal` when the record was queued. The record is sent
+   * once everything before both positions is committed.
    */
   readonly tail: number;
   readonly queuedTotal: number;
@@ -53,15 +54,14 @@ export class BatchSender {
   /** The next value of `#oldestMs`, valid once the ring has been sent up to `tail`. */
   #nextOldest: { readonly ms: number; readonly tail: number } | null = null;
   #sentAtMs = -Infinity;
-  /**
-   * The number of replies that waited for the batch in flight, and when the last batch committed.
-   */
+  /** The number of replies that wait for the batch in flight. */
   #repliesInFlight = 0;
+  /** When the last batch committed. */
   #committedAtMs = -Infinity;
   /** How many waiting replies the next batch should cover, and until when it waits for them. */
   #repliesExpected = 0;
   #gatherUntilMs = -Infinity;
-  /** The ring position that waiting replies need, or null once everything before it is sent. */
+  /** The ring position up to which replies wait for a commit, or null once it has been sent. */
   #awaitedTail: number | null = null;
   #wake: () => void = () => {};
   #isStopped = false;
@@ -111,7 +111,8 @@ export class BatchSender {
     const { ring, batcher, clusterState } = this.#options;
     const isDue = () => this.#queued.length > 0 || this.#batch !== null || batcher.hasFullBatch;
     if (ring.isEmpty || isDue() || this.#awaitedTail !== null) return;
-    // No reply waits, so only the loss window of consistency level ONE limits the delay.
+    // While no reply waits, the delay only widens the window in which consistency level ONE can
+    // lose writes.
     await clusterState.awaitWaitingReplies(1, this.#sentAtMs + BATCH_DELAY_MS - performance.now());
     if (isDue()) return;
     // The clients that were just answered are about to write again.
@@ -126,7 +127,7 @@ export class BatchSender {
     this.#wake();
   }
 
-  /** Call after each commit and on each tick. */
+  /** Wakes the send loop. Call after each commit and on each tick. */
   resume(): void {
     this.#wake();
   }
@@ -202,7 +203,7 @@ export class BatchSender {
     member.send(bytes, this.#sentAtMs);
   }
 
-  /** An uncommitted batch or record is sent again before anything else. */
+  /** Selects the next control record or batch, unless an uncommitted one must be sent again. */
   #chooseNext(): void {
     if (this.#batch !== null || this.#record !== null) return;
     const { ring, batcher, clusterState, takeUrgent } = this.#options;

@@ -21,7 +21,7 @@ export interface CatalogOptions {
   readonly store: Store;
   readonly users: UserText;
   readonly recordBytesMax: number;
-  /** Makes the workers apply changed users to their connections. */
+  /** Notifies the workers that users have changed, so that they update their connections. */
   onUsersChanged(): void;
 }
 
@@ -64,7 +64,7 @@ export class Catalog {
     return this.encode({ users, scripts });
   }
 
-  /** Returns no record for an empty update. */
+  /** Splits an update into control records. An empty update needs none. */
   encode(update: CatalogUpdate): ControlRecord[] {
     if (update.users.length === 0 && update.scripts.length === 0) return [];
     const text = new TextEncoder().encode(JSON.stringify(update)).toBase64();
@@ -119,7 +119,7 @@ export class Catalog {
   }
 }
 
-/** By user name. */
+/** Returns the lines of an ACL file by user name. */
 function linesOf(text: string): Map<string, string> {
   const lines = text.split("\n").filter((line) => line !== "");
   return new Map(lines.map((line) => [line.split(" ", 2)[1]!, line]));

@@ -40,7 +40,7 @@ export class ClientAccess {
     clusterState.notifyProgress();
   }
 
-  /** Commands get -LOADING until `serve()`. */
+  /** Stops serving. Commands get -LOADING until `serve()` is called. */
   pause(): void {
     const { settings, clusterState } = this.#options;
     if (settings.state !== ProcessState.READY) return;
@@ -61,7 +61,9 @@ export class ClientAccess {
     if (settings.state === ProcessState.STARTING) settings.state = ProcessState.READY;
   }
 
-  /** Sets a primary's state, one of `LOG_*`. `problem` is the error text for rejected commands. */
+  /**
+   * Sets a primary's log state, one of `LOG_*`. `problem` is the error text for rejected commands.
+   */
   setLogState(state: number, problem: string): void {
     const { ring, clusterState } = this.#options;
     if (state === clusterState.logState) return;
@@ -76,7 +78,10 @@ export class ClientAccess {
     clusterState.notifyProgress();
   }
 
-  /** While the log is nearly full: rejects deletions too if it has no space left for them. */
+  /**
+   * Sets whether deletions are rejected too, for lack of space. Call it only while the log is
+   * nearly full.
+   */
   setExhausted(isExhausted: boolean, problem: string): void {
     const { ring } = this.#options;
     if (isExhausted === ring.rejectsWrites) return;

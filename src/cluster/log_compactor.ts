@@ -1,10 +1,10 @@
 // Bounds the replication log: the primary saves a snapshot and trims the records that it covers.
 //
-// Writers wait before the log reaches a known limit, or several times the size of the data, since a
-// server does not tell its clients how much it can store. They wait only while a snapshot can help.
-// If a snapshot does not fit or keeps failing, writes that add data are rejected. Deletions are
-// rejected once they have used their share of the log too. The rest is reserved for leases and
-// FLUSHALL.
+// Writers wait before the log reaches a known storage limit. A NATS server does not always report
+// its limit, so they also wait before the log reaches several times the size of the data. They wait
+// only while a snapshot can help. If a snapshot does not fit or keeps failing, writes that add data
+// are rejected, which is called a shortage. Deletions are rejected once they have used their share
+// of the log too. The rest is reserved for leases and FLUSHALL.
 import {
   CLUSTER_COMPACT_BYTES_MIN,
   CLUSTER_COMPACT_RECORDS_MIN,
@@ -32,7 +32,7 @@ const DELETABLE_SHARE = 0.9;
 const USAGE_POLL_MS = 5000;
 /** The minimum interval between snapshots, except those triggered by the log's growth. */
 const REPEAT_MS = 1000;
-/** A loading node may delay a snapshot until the log is this many times the usual size. */
+/** While a node is loading, the log may grow this many times larger before a snapshot is due. */
 const LOADING_FACTOR = 2;
 /** Writers wait for a snapshot while the log is this many times larger than the data. */
 const OUTGROWN_FACTOR = 4;
@@ -55,7 +55,7 @@ export interface CompactorOptions
   readonly heartbeats: Heartbeats;
   readonly slots: SlotManager;
   readonly catalog: Catalog;
-  /** Must stop the writes that add data before it returns. */
+  /** Called when a shortage begins. It must stop the writes that add data before it returns. */
   onShortage(): void;
 }
 
@@ -67,7 +67,7 @@ export class LogCompactor {
   /** The usage at the last poll, plus the batches committed since. */
   #usage: StorageUsage = { logBytes: 0, logRecords: 0, logBytesMax: Infinity, freeBytes: Infinity };
   #snapshotBytes = 0;
-  /** The position of the last snapshot of this term; -1 before the first. */
+  /** The log sequence of the last snapshot since this node became primary, or -1. */
   #snapshotSequence = -1;
   #failures = 0;
   /** Why a snapshot last failed, and the store's size at that time. */
@@ -92,7 +92,7 @@ export class LogCompactor {
     this.#options = options;
   }
 
-  /** During a shortage: whether the log has no space for deletions either. */
+  /** Whether the log has no space even for deletions. Only meaningful during a shortage. */
   get isExhausted(): boolean {
     return performance.now() < this.#exhaustedUntilMs;
   }
@@ -205,7 +205,10 @@ export class LogCompactor {
       logRecords >= factor * Math.max(CLUSTER_COMPACT_RECORDS_MIN, recordsMin);
   }
 
-  /** How much the log may still grow. Writes leave space for the next snapshot. */
+  /**
+   * Returns the bytes by which the log may grow within `share` of its limit. For WRITABLE_SHARE,
+   * that leaves space for the next snapshot.
+   */
   #freeLogBytes(share: number): number {
     const { logBytes, logBytesMax, freeBytes } = this.#usage;
     const logFreeBytes = logBytesMax * share - logBytes;
@@ -272,7 +275,10 @@ export class LogCompactor {
     }
   }
 
-  /** A replica that has not read up to the trim point would have to reload. */
+  /**
+   * Waits a limited time for the replicas to reach `sequence`. A replica that is behind the trim
+   * point would have to reload.
+   */
   async #waitForReplicas(sequence: number): Promise<void> {
     const { heartbeats } = this.#options, endMs = performance.now() + TRIM_DELAY_MS_MAX;
     const isBehind = () =>
@@ -284,7 +290,8 @@ export class LogCompactor {
   }
 
   /**
-   * Trims only if the log still has this record, because a recreated log reuses sequence numbers.
+   * Trims the log before `position`, but only if the log still has that record, because a recreated
+   * log reuses sequence numbers.
    */
   async #trim(position: CommittedRecord): Promise<void> {
     const { log } = this.#options, logInfo = await log.inspect(position.sequence);

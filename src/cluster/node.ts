@@ -60,9 +60,11 @@ export class Node implements StateActions {
   #startedAtMs = Infinity;
   #hasEnded = false;
   #loadCount = 0;
-  /** The log position of the last snapshot load, until the node has caught up from there. */
+  /**
+   * The log sequence of the last loaded snapshot, or null once the node has caught up from there.
+   */
   #loadedAt: number | null = null;
-  /** The `catalogVersion` that has been logged; null if there may be other changes. */
+  /** The last `catalogVersion` whose changes were logged. Null forces the next comparison. */
   #catalogVersion: number | null = null;
   #announcedRole = "";
   #announcedCondition: Condition | null = null;
@@ -288,7 +290,7 @@ export class Node implements StateActions {
 
   stepDown(): boolean {
     const { clusterState, store, onPrimary } = this.#options;
-    // Paused first, because a read that starts now might see uncommitted changes.
+    // Pause clients first, because a read that starts now might see uncommitted changes.
     this.#clients.pause();
     this.#publish();
     this.#clients.rejectWrites();
@@ -418,8 +420,8 @@ export class Node implements StateActions {
   }
 
   /**
-   * A command that started before the node stepped down may have changed the store after the
-   * step-down.
+   * Forces a reload if a replica's ring has records. They come from a command that started before
+   * the node stepped down, and changed the store afterwards.
    */
   #checkClean(): void {
     if (this.#isClean && !this.#options.ring.isEmpty) {
@@ -454,7 +456,10 @@ export class Node implements StateActions {
     this.slots.tick();
   }
 
-  /** An empty replica must not serve while another node is about to rebuild the log. */
+  /**
+   * Returns false if this replica is empty and another node may have data. It must not serve while
+   * that node is about to rebuild the log.
+   */
   #mayHaveAllData(): boolean {
     if (this.member.last.sequence > 0) return true;
     // The other nodes' heartbeats need time to arrive.

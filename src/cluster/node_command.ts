@@ -79,7 +79,7 @@ export function replyOf(message: Uint8Array): Uint8Array {
 }
 
 /**
- * Sets the return address. The cluster thread sets the node ID, and the worker sets the other
+ * Sets the node ID of the return address, on the cluster thread. The worker has set the other
  * fields.
  */
 export function setNode(bytes: Uint8Array, node: string): void {

@@ -39,7 +39,7 @@ export class NodeHealth {
   readonly #options: HealthOptions;
   #obstacleSinceMs = Infinity;
   #spaceFreedAtMs = -Infinity;
-  /** The limits that the last warning about `maxmemory` named. */
+  /** The two `maxmemory` values in the last warning, so that it is not repeated. */
   #warnedLimits = "";
 
   constructor(options: HealthOptions) {
@@ -72,13 +72,14 @@ export class NodeHealth {
       );
   }
 
-  /** Call several times a second. */
+  /** Updates `problem` and restricts clients accordingly. Call several times a second. */
   check(nowMs: number): void {
     const { member, heartbeats, clients, compactor, batcher, log, serverLog } = this.#options;
     const obstacle = member.obstacle(nowMs), { shortage } = compactor;
     const isPrimary = member.role === "primary", isFull = member.isLogFull(nowMs);
     const silentMs = nowMs - this.committedAtMs;
-    // A replica gets no records while the group has no primary, so any answer counts.
+    // A replica gets no records while the group has no primary, so any answer from the log counts
+    // as contact.
     const isSilent = isPrimary
       ? silentMs >= DOWN_MS
       : member.role === "replica" && nowMs - member.contactAtMs >= DOWN_MS;

@@ -48,7 +48,7 @@ export interface NodeOptions {
   readonly evictFor: (bytes: number) => void;
 
   readonly users: UserText;
-  /** Makes the workers apply changed users to their connections. */
+  /** Notifies the workers that users have changed, so that they update their connections. */
   readonly onUsersChanged: () => void;
   /** Called before the node first serves clients, with the users that the log defines. */
   readonly onUsersLoaded: (names: readonly string[]) => void;
@@ -59,7 +59,7 @@ export interface NodeOptions {
     /** Why the log last answered FULL. */
     readonly fullReason: string;
   };
-  /** Throws on failure. */
+  /** Returns the group's storage usage in JetStream. Throws on failure. */
   readonly usage: () => Promise<StorageUsage>;
   readonly recordBytesMax: number;
   readonly snapshots: GroupSnapshots;

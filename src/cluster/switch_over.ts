@@ -1,8 +1,8 @@
 // A planned change of primary, for CLUSTER FAILOVER and SENTINEL FAILOVER.
 //
-// The primary waits until the replica is close, holds its clients' commands, commits everything,
-// and gives up its lease. Its heartbeat then offers the replica to claim after the last record.
-// That claim is an ordinary record, so the other nodes need no part in this.
+// The primary waits until the replica has nearly caught up, pauses its clients' commands, commits
+// everything, and gives up its lease. Its heartbeat then invites the replica to append a claim
+// after the last record. That claim is an ordinary record, so the other nodes need no part in this.
 //
 // If no claim is reported in time, the primary appends a record of its own. Only one of the two can
 // commit, and commands stay held until the primary knows which. So even writes at consistency level
@@ -53,7 +53,7 @@ export class SwitchOver {
   readonly #options: SwitchOverOptions;
   /** The switch-over that this primary is running. It resolves to an error reply, or null. */
   #running: { readonly to: string; readonly result: Promise<string | null> } | null = null;
-  /** The requests of this node's own clients whose replies have not reached their worker yet. */
+  /** The number of `request()` calls whose replies have not reached their worker yet. */
   #unanswered = 0;
   #forcedCount = 0;
 
@@ -76,14 +76,17 @@ export class SwitchOver {
     if (!isWorking) return isForced ? await this.#force() : PRIMARY_IS_DOWN;
     const request = { primary: primary.node, to: node };
     const asked = askToSwitch(group, request, FINISH_MS_MAX);
-    // The primary may have failed too recently for its silence to show.
+    // The primary may have failed so recently that it still looks alive.
     if (isForced) return await this.#force(asked);
     const response = await asked;
     if (this.#isPrimary) return null;
     return response === null ? NO_ANSWER : response.error ?? failed("another node has taken over");
   }
 
-  /** Claims as soon as the primary's lease has ended, unless `asked` makes it hand over before. */
+  /**
+   * Claims the primary role as soon as the primary's lease has ended, or earlier if the primary
+   * grants the request `asked`.
+   */
   async #force(asked?: Promise<SwitchResponse | null>): Promise<string | null> {
     const { member } = this.#options, { epoch } = member.last;
     let error: string | null = null;
@@ -113,7 +116,10 @@ export class SwitchOver {
     return response === null ? NO_ANSWER : response.error;
   }
 
-  /** The reply to `request()` is on its way, so stepping down may close the client's connection. */
+  /**
+   * Records that the reply to `request()` has reached its worker, so stepping down may now close
+   * the client's connection.
+   */
   answered(): void {
     this.#unanswered = Math.max(0, this.#unanswered - 1);
   }
@@ -130,7 +136,7 @@ export class SwitchOver {
 
   // ---- on the primary ---------------------------------------------------------------------------
 
-  /** Returns null if the request is for another node. */
+  /** Handles a request to hand over. Returns null if the request is for another node. */
   async answer({ primary, to }: SwitchRequest): Promise<SwitchResponse | null> {
     const { node, heartbeats, clusterState } = this.#options;
     if (primary !== node) return null;
@@ -171,7 +177,8 @@ export class SwitchOver {
     const endMs = nowMs() + HOLD_MS_MAX, { epoch } = member.last;
     const isOver = () => !this.#isPrimary || !isSameEpoch(member.last.epoch, epoch);
     settings.isHeld = true;
-    // The next primary's clock starts at this one's, so no key may be removed by a later time.
+    // The next primary's clock continues from the time announced below, so stop removing expired
+    // keys, which could use a later time.
     clusterState.expiryBoundMs = 0;
     this.#announce({ to });
     try {

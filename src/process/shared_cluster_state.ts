@@ -29,11 +29,11 @@ const CLOCK_ANSWERED = 4;
 const PAUSED = 5;
 const LOG_STATE = 6;
 const REDIRECTS_WRITES = 7;
-// Float64 offsets.
+// Indexes in the Float64Array.
 const LEASE_ENDS_AT = 4;
 const EXPIRY_BOUND = 5;
 const CLOCK = 6;
-// Int32 offsets. Ring positions wrap as int32.
+// Indexes in the Int32Array. Ring positions wrap as int32.
 const EVERYWHERE = 16;
 const IS_EVERYWHERE_WANTED = 17;
 const PROGRESS = 18;
@@ -70,12 +70,12 @@ export interface MemberFacts {
   readonly address: string;
   /** The member's HTTP address, if it has one. */
   readonly http?: string;
-  /** Absent if the node's version does not announce them. */
+  /** The member's address for each kind of port. Absent if its version does not announce them. */
   readonly ports?: PortAddresses;
   /** The node is holding its commands, to hand over to a replica. */
   readonly isSwitching?: boolean;
   readonly role: "loading" | "replica" | "primary";
-  /** A node that sends heartbeats but cannot serve is suspect too. */
+  /** "suspect" also covers a node that sends heartbeats but cannot serve. */
   readonly health: "alive" | "suspect" | "dead";
   /** The sequence in the replication log up to which the member has applied everything. */
   readonly sequence: number;
@@ -156,7 +156,7 @@ export class SharedClusterState {
   readonly #numbers: Float64Array;
   readonly #text: Uint8Array;
   readonly slots: SlotRoutes;
-  /** Null without `ring`. */
+  /** The keys with uncommitted writes, or null if the constructor got no `ring`. */
   readonly uncommittedKeys: UncommittedKeys | null;
   #factsVersion = -1;
   #facts: GroupFacts | null = null;
@@ -343,7 +343,10 @@ export class SharedClusterState {
     return true;
   }
 
-  /** The number of calls of `awaitWorkers()`. Each worker must pass each of them. */
+  /**
+   * The number of calls of `awaitWorkers()`. Each worker acknowledges every call with
+   * `passBarriers()`.
+   */
   get barriers(): number {
     return Atomics.load(this.#words, BARRIERS);
   }

@@ -6,11 +6,12 @@ import { checkoutEntry } from "../build/server_entry.ts";
 import { assertNoHandlerException } from "./handler_exceptions.ts";
 
 const HTTP_OFFSET = 100;
-/** Offsets from the first port of NATS's client, route and monitoring ports. */
+/** The offsets of NATS's client, route and monitoring ports from the first node's port. */
 const NATS_OFFSET = 200;
 const ROUTE_OFFSET = 210;
 const MONITOR_OFFSET = 220;
 const UNUSED_OFFSET = 219;
+/** The number of NATS servers. */
 export const LOGS = 3;
 /** How many ports a cluster uses, starting at the first node's. */
 export const PORTS = MONITOR_OFFSET + LOGS;
@@ -57,7 +58,7 @@ function isNewEnough(nats: string): boolean {
   return first < 0 || version[first]! > VERSION_MIN[first]!;
 }
 
-/** Runs in its own process group, so that Ctrl-C reaches only the parent. */
+/** A child process. It has its own process group, so that Ctrl-C reaches only the parent. */
 export class ClusterProcess {
   readonly exit: Promise<number | null>;
   hasEnded = false;
@@ -118,7 +119,8 @@ export class ClusterProcesses {
   readonly #nats: string;
   readonly #base: number;
   /**
-   * The sync setting, which older NATS servers lack. Such servers work as long as none is killed.
+   * The `sync_interval` setting, or "" for older NATS servers that lack it. These work as long as
+   * none is killed.
    */
   readonly #sync: string;
   #stopped: Promise<void> | null = null;
@@ -155,8 +157,8 @@ export class ClusterProcesses {
   }
 
   /**
-   * With `routes`, the server reaches its peers through these ports only, and does not advertise
-   * its own.
+   * Starts NATS server `i`. With `routes`, it reaches its peers through these ports only, and does
+   * not advertise its own.
    */
   startLog(i: number, routes?: readonly number[]): ClusterProcess {
     const { directory, routePorts } = this, path = `${directory}/nats-${i}.conf`;

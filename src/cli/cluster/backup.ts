@@ -43,7 +43,10 @@ export async function backUp(seed: Endpoint, path: string, output: ToolOutput): 
   output.print(lines.join(""));
 }
 
-/** Throws if slots are migrating: their keys could be missing from both groups' copies. */
+/**
+ * Returns the slots of each group as JSON, for comparison. Throws if slots are migrating, because
+ * their keys could be missing from both groups' copies.
+ */
 async function slotStatesOf(topology: Topology): Promise<string> {
   const states = await Promise.all(topology.owners.map((group) => topology.slotStatesOf(group)));
   if (states.flat().some(({ group }) => group !== 0)) {
@@ -54,7 +57,7 @@ async function slotStatesOf(topology: Topology): Promise<string> {
   return JSON.stringify(states.map((each) => each.filter(({ state }) => state === "owned")));
 }
 
-/** Returns the size of the copy. */
+/** Saves one shard group's data in `path`, and returns its size in bytes. */
 async function saveGroup(
   primary: Endpoint,
   path: string,

@@ -9,7 +9,10 @@ import { clusterStatus } from "./status.ts";
 import { countStrayKeys } from "./stray_keys.ts";
 import { pause, Topology } from "./topology.ts";
 
-/** A migration step takes less time than this, unless it moves gigabytes. */
+/**
+ * A migration counts as stalled after this long without progress. A step takes less time, unless it
+ * moves gigabytes.
+ */
 const STALLED_MS = 20_000;
 const BAR_WIDTH = 24;
 

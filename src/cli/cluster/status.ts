@@ -4,7 +4,7 @@ import { counted } from "../../config/counted.ts";
 import { Connection, type Endpoint, withTimeout } from "../client/connection.ts";
 import { type GroupLine, type NodeLine, Topology } from "./topology.ts";
 
-/** The status must be available even if a node hangs. */
+/** The timeout for a node's INFO, so that the status is shown even if a node hangs. */
 const INFO_MS_MAX = 2000;
 /** Several releases report this version. Their `redis_version` tells them apart. */
 const AMBIGUOUS_VERSION = "0.1.0";
@@ -27,7 +27,7 @@ async function groupLines(
     `group ${group}: ${count} slots, ${(100 * count / SLOTS).toFixed(1)} %`,
     ...nodes.map((node, i) => nodeLine(node, infos[i]!)),
   ];
-  // Nodes may know different NATS servers, so any one's risk counts.
+  // Nodes may know different NATS servers, so show a risk that any node reports.
   const verdicts = infos.flatMap((info) => /^cluster_durability:([ -~]+)/m.exec(info)?.[1] ?? []);
   const verdict = verdicts.find((text) => text.startsWith("at risk")) ?? verdicts.at(0);
   if (verdict !== undefined) lines.push(`  durability ${verdict}`);
@@ -44,7 +44,7 @@ function nodeLine({ host, port, isPrimary, health }: NodeLine, info: string): st
   return `  ${host}:${port}  ${role}  version ${versionOf(info)}`;
 }
 
-/** Asks the node itself, because heartbeats carry no version. Returns "" on failure. */
+/** Returns a node's INFO, or "" on failure. It is needed because heartbeats carry no version. */
 async function infoOf(node: Endpoint): Promise<string> {
   using connection = new Connection(node);
   return await withTimeout(connection, INFO_MS_MAX, async () => {

@@ -1,4 +1,5 @@
-// The tools' side of stray keys: keys that a cluster node holds in slots of other shard groups.
+// Counts, selects and drops stray keys for the command-line tools. These are keys that a cluster
+// node holds in slots of other shard groups.
 import { parseRanges, slotOf, slotsOf } from "../../bytes/slots.ts";
 import { counted } from "../../config/counted.ts";
 import { askOnce, type Endpoint } from "../client/connection.ts";

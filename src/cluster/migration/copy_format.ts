@@ -7,9 +7,9 @@ import { DATABASE, EFFECT_KINDS, KEY, SEARCH_INDEX } from "../../wal/effect_kind
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { RECORD_HEADER_BYTES, recordBytes } from "../../wal/record.ts";
 
-/** JSON: `Definitions` in a migration, and `BackupManifest` in a backup. */
+/** A message of JSON: `Definitions` in a migration, and `BackupManifest` in a backup. */
 export const COPY_HEADER = 1;
-/** Effects, to be applied in order. */
+/** A message of effects, which must be applied in order. */
 export const COPY_EFFECTS = 2;
 
 const HEADER_BYTES = 5;
@@ -44,7 +44,7 @@ class ByteQueue {
 }
 
 export class CopyEncoder extends ByteQueue {
-  /** The payload must not change afterwards. */
+  /** Queues a message without copying the payload, which must not change afterwards. */
   add(type: number, payload: Uint8Array): void {
     const header = new Uint8Array(HEADER_BYTES);
     new DataView(header.buffer).setUint32(0, payload.length, true);

@@ -1,4 +1,4 @@
-// Decides which of its sources' libraries, indexes, scripts and users an importing group adopts.
+// Decides which libraries, indexes, scripts and users a group adopts when it imports slots.
 //
 // Clients change definitions only on groups that have slots. A group without slots may thus hold
 // outdated ones, and replaces them with its sources'. A group with slots only adds what it lacks.
@@ -16,10 +16,10 @@ export interface AdoptionOptions {
 
 interface Definition {
   readonly kind: "library" | "index" | "script";
-  /** The store's database of an index; 0 for the other kinds. */
+  /** For an index, its internal database number. 0 for the other kinds. */
   readonly database: number;
   readonly name: string;
-  /** In Base64. */
+  /** The code or the index definition, in Base64. */
   readonly text: string;
 }
 
@@ -39,8 +39,9 @@ export class DefinitionAdoption {
   }
 
   /**
-   * Takes the current definitions of the group `from`. Installs its scripts and users, and returns
-   * the effects for its libraries and indexes. `databases` maps its databases to the store's.
+   * Adopts the current definitions of the source group `from`. Installs its scripts and users, and
+   * returns the effects for its libraries and indexes. `databases` maps the source's internal
+   * database numbers to this store's.
    */
   adopt(from: number, source: Definitions, databases: readonly number[]): Uint8Array {
     const { group, store, catalog, installCatalog } = this.#options, mirrors = this.#ownsNoSlots();
@@ -67,7 +68,7 @@ export class DefinitionAdoption {
     return effectsOf(changes.filter(({ kind }) => kind !== "script"));
   }
 
-  /** The import from this group is over. What it has added stays. */
+  /** Ends the import from the group `from`. The definitions that it has added stay. */
   end(from: number): void {
     for (const id of this.#offered.get(from) ?? []) this.#added.delete(id);
     this.#offered.delete(from);
@@ -91,7 +92,7 @@ function byId(
   return new Map(all.map((each) => [`${each.kind} ${each.database} ${each.name}`, each]));
 }
 
-/** An empty text deletes a library or an index. */
+/** Encodes changes of libraries and indexes as effects. An empty text is a deletion. */
 function effectsOf(changes: readonly Definition[]): Uint8Array {
   const writer = new EffectWriter(0);
   for (const { kind, database, name, text } of changes) {

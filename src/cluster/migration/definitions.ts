@@ -1,7 +1,7 @@
 // The definitions that migrate with keys: databases, functions, search indexes, scripts and users.
 import type { Store } from "../../store/store.ts";
 
-/** Null deletes an entry. */
+/** Changes of ACL users and loaded scripts. A null line or text is a deletion. */
 export interface CatalogUpdate {
   /** Each user's name and line of an ACL file. */
   readonly users: readonly (readonly [name: string, line: string | null])[];
@@ -9,7 +9,7 @@ export interface CatalogUpdate {
   readonly scripts: readonly (readonly [sha1: string, text: string | null])[];
 }
 
-/** Code and index definitions are in Base64. */
+/** What a group has besides its keys. Library code and index definitions are in Base64. */
 export interface Definitions {
   /** The internal database that each database number refers to. */
   readonly databases: readonly number[];

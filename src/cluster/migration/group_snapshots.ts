@@ -3,7 +3,11 @@ import type { CommittedRecord } from "../replication/batch.ts";
 import type { CatalogUpdate } from "./definitions.ts";
 import type { SlotTableEntry } from "./slot_table.ts";
 
-/** Where in the replication log a snapshot belongs; see `GroupMember.loaded()`. */
+/**
+ * A snapshot's position in the replication log. Replay starts after the last of `records`, and the
+ * store is consistent from the sequence `coveredBy` on. `records` is null if the log starts or
+ * restarts from the snapshot.
+ */
 export interface SnapshotPosition {
   /** The slot table at the last of `records`; absent for the initial table. */
   readonly slots?: readonly SlotTableEntry[];
@@ -46,13 +50,15 @@ export interface StorageUsage {
 }
 
 export interface CleanUpRules {
-  /** Whether to keep snapshots that a renewal claim may still refer to. */
+  /** Whether to keep the snapshots from which a lost log may still be restarted (renewed). */
   readonly keepsRenewals: boolean;
-  /** Called after the candidates were listed. They are deleted only if it returns true. */
+  /**
+   * Called after the unused snapshots have been listed. They are deleted only if it returns true.
+   */
   confirm(): Promise<boolean>;
 }
 
-/** All methods throw on failure. */
+/** A shard group's snapshot storage. All methods throw on failure. */
 export interface GroupSnapshots {
   /** The position and size of the latest snapshot; null if there is none. */
   latest(): Promise<SnapshotPosition & { readonly bytes: number } | null>;

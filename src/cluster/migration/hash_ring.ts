@@ -21,7 +21,10 @@ export function ringOwners(groups: readonly number[]): Uint16Array {
   });
 }
 
-/** One random point per sector, which balances better than fully random points. */
+/**
+ * Returns the position of a group's `i`th point, which is pseudo-random within the `i`th sector of
+ * the ring. That balances better than fully random points.
+ */
 function pointAt(group: number, i: number): number {
   return (i + hash(group, i) / 2 ** 32) * SLOTS / POINTS_PER_GROUP;
 }

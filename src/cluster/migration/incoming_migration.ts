@@ -44,16 +44,19 @@ interface Import extends MigrationAttempt {
 
 type Response = MigrationResponse | null;
 
-/** The key of the queue for the records that decide ownership. No group has this number. */
+/**
+ * The key in `#queues` under which `take` requests and retirement are serialized. No group has this
+ * number.
+ */
 const DECISIONS = 0;
 
 export class IncomingMigration {
   readonly #options: IncomingOptions;
-  /** By source group. */
+  /** The running imports, by source group. */
   readonly #imports = new Map<number, Import>();
   /** For each slot, the source group whose keys it may hold; 0 for none. */
   readonly #sources = new Uint16Array(SLOTS);
-  /** The requests and cleanups of each source run one at a time. */
+  /** The last queued task of each source group. Its requests and cleanups run one at a time. */
   readonly #queues = new Map<number, Promise<unknown>>();
   /** Resolves once the keys of an earlier primary's unfinished imports are deleted. */
   readonly ready: Promise<unknown>;
@@ -63,7 +66,10 @@ export class IncomingMigration {
     this.ready = this.#cleanUp();
   }
 
-  /** Null means that the source should ask again, possibly another node. */
+  /**
+   * Handles a source's request. Resolves to null if the source should ask again, possibly another
+   * node.
+   */
   answer(request: MigrationRequest): Promise<Response> {
     return this.#enqueue(request.from, async () => {
       if (request.type === "begin") return await this.#begin(request);
@@ -74,7 +80,10 @@ export class IncomingMigration {
     });
   }
 
-  /** A retired group takes no slots. Resolves to false if the node is no longer primary. */
+  /**
+   * Sets whether the group is retired, and so accepts no slots. Resolves to false if the node is no
+   * longer primary.
+   */
   async setRetired(isRetired: boolean): Promise<boolean> {
     const isLogged = await this.#enqueue(
       DECISIONS,

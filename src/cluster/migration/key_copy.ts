@@ -18,12 +18,12 @@ const KEEPALIVE_MS = 1000;
 /** A temporary snapshot file. */
 export interface Scan {
   readonly file: DiskFile;
-  /** Closes and deletes it. */
+  /** Closes and deletes the file. */
   remove(): void;
 }
 
 export interface KeyCopyOptions {
-  /** Null copies the whole store, with its libraries and indexes. */
+  /** The slots to copy, or null for the whole store with its libraries and indexes. */
   readonly slots: readonly SlotRange[] | null;
   readonly pieceBytesMax: number;
   scan(slots: readonly SlotRange[] | null): Promise<Scan>;
@@ -32,7 +32,7 @@ export interface KeyCopyOptions {
 export class KeyCopy {
   /** Resolves when the store has been scanned, or that has failed. */
   readonly scanned: Promise<void>;
-  /** Whether the whole scan has been returned. */
+  /** Whether `next()` has read the scan's file to its end. */
   isScanSent = false;
 
   readonly #pieceBytesMax: number;
@@ -54,7 +54,7 @@ export class KeyCopy {
       .catch(({ message }: Error) => void (this.#error ??= message));
   }
 
-  /** The bytes that remain after the scan. */
+  /** The bytes that are buffered for `next()`, excluding the unread part of the scan's file. */
   get backlogBytes(): number {
     return this.#backlogBytes + this.#encoder.length;
   }

@@ -9,7 +9,7 @@ import { decodeJson, encodeJson } from "../bigint_json.ts";
 export const REQUEST_OVERHEAD_BYTES = 256;
 const NEWLINE = 0x0a;
 
-/** Each attempt to move slots has a new `id`. */
+/** Identifies one attempt to move slots. Each attempt has a new `id`. */
 export interface AttemptId {
   readonly id: string;
   /** The source group. */

@@ -23,8 +23,9 @@ import type { MigrationRequest, MigrationResponse } from "./migration_messages.t
 /** A copy in progress: the keys, and then their changes. */
 export interface SlotCopy {
   /**
-   * Returns the next piece, null at the end, or undefined if the copy is invalid. Until commands
-   * are held, a few changes may remain at the end.
+   * Returns the next piece, null at the end, or undefined if the copy is invalid. `isHeld` says
+   * that commands for the slots are paused. Without it, a few changes may still be unsent at the
+   * end.
    */
   next(isHeld: boolean): Promise<Uint8Array | null | undefined>;
   end(): void;
@@ -169,7 +170,10 @@ export class OutgoingMigration {
     }
   }
 
-  /** Pieces are idempotent, so one without a response is sent again. */
+  /**
+   * Sends a piece and returns whether it was accepted. Pieces are idempotent, so a timeout is
+   * retried.
+   */
   async #put(peer: number, request: MigrationRequest, attempts: number): Promise<boolean> {
     const { ask, isPrimary } = this.#options;
     for (; attempts > 0 && isPrimary(); attempts--) {

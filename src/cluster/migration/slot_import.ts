@@ -1,8 +1,8 @@
 // Applies a copy of another shard group's keys to the store and to the replication log.
 //
-// Each slice is applied with all shards locked and the ring drained. So the log has the changes in
-// the same order as the store, and every eviction of an imported key is known before the key
-// changes again.
+// The effects are applied in slices, each with all shards locked and the WAL ring drained. So the
+// log has the changes in the same order as the store, and every eviction of an imported key is
+// known before the key changes again.
 import { latin1 } from "../../bytes/latin1.ts";
 import { slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
 import { isVolatile, NO_EVICTION } from "../../config/eviction_policies.ts";
@@ -23,7 +23,7 @@ import type { Definitions } from "./definitions.ts";
 const SLICE_BYTES = 65_536;
 /** The limit on imported effects that wait to be logged. */
 const QUEUED_BYTES_MAX = 1_048_576;
-/** Clients may use up the memory that was freed for the import. */
+/** The attempts to store a slice, because clients may use up the memory that was freed for it. */
 const MEMORY_TRIES = 100;
 const MEMORY_RETRY_MS = 5;
 /** The offset of the database in an effect, after the array header and the kind. */
@@ -40,7 +40,7 @@ export interface ImportOptions {
   hasSpace(): boolean;
   /** Starts sending what the batcher has queued. */
   send(): void;
-  /** See `DefinitionAdoption.adopt()`. */
+  /** Adopts the source's definitions, and returns the effects for its libraries and indexes. */
   adopt(definitions: Definitions, databases: readonly number[]): Uint8Array;
   /** Asks a worker to evict this many bytes, if the policy allows. Asynchronous. */
   evictFor(bytes: number): void;
@@ -63,7 +63,7 @@ export class SlotImport {
     this.#mask = slotMask(options.slots);
   }
 
-  /** Observes this group's own WAL records. */
+  /** Checks this group's own WAL records for flushes, and for evictions of imported keys. */
   watch(bytes: Uint8Array, start: number, end: number): void {
     visitRecords(bytes, start, end, (reader) => {
       const { kind, database, keyStart, keyEnd } = reader;
@@ -134,7 +134,10 @@ export class SlotImport {
     return loader.take(padded, new DataView(bytes.buffer), 0, bytes.length) ?? loader.endFrame();
   }
 
-  /** A copy of the effects for this store's databases, without the parts of evicted values. */
+  /**
+   * Returns a copy of the effects with this store's database numbers. It omits partial changes to
+   * keys that were evicted here.
+   */
   #select(slice: Uint8Array): Uint8Array {
     const bytes = withSlack([slice]), evicted = this.#evicted, kept: Uint8Array[] = [];
     const { evictionPolicy: policy } = this.#options.settings;
@@ -172,7 +175,7 @@ function slicesOf(payload: Uint8Array): Uint8Array[] {
   return slices;
 }
 
-/** Joins the pieces at the start of a buffer that has WORD_PADDING_BYTES more. */
+/** Concatenates the pieces into a buffer with WORD_PADDING_BYTES of padding after them. */
 function withSlack(pieces: readonly Uint8Array[]): Uint8Array {
   const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
   const bytes = new Uint8Array(length + WORD_PADDING_BYTES);
@@ -184,7 +187,7 @@ function withSlack(pieces: readonly Uint8Array[]): Uint8Array {
   return bytes.subarray(0, length);
 }
 
-/** Effects that delete the keys of these effects. */
+/** Returns effects that delete every key that the effects in `bytes` change. */
 function removalsOf(bytes: Uint8Array): Uint8Array {
   const writer = new EffectWriter(0), view = new DataView(bytes.buffer);
   visitEffects(new EffectReader(bytes), 0, bytes.length, ({ kind, database, keyStart, keyEnd }) => {

@@ -24,9 +24,9 @@ import { SlotOwners } from "./slot_owners.ts";
 import { noteRecord, type SlotRecord, SlotTable, type SlotTableEntry } from "./slot_table.ts";
 import { StrayKeys } from "./stray_keys.ts";
 
-/** Commands are paused for the handover once no more than this remains to be copied. */
+/** Commands are paused for the handover once at most this many bytes remain to be copied. */
 const HELD_BYTES_MAX = 65_536;
-/** They are also paused if the copy has not caught up with the writes after this long. */
+/** Commands are also paused if the copy has not caught up with the writes after this long. */
 const CATCH_UP_MS_MAX = 5000;
 export const NOT_PRIMARY = "this node is not the primary of its shard group";
 
@@ -84,7 +84,7 @@ export class SlotManager {
     return Math.min(...this.#expiryHolds.values());
   }
 
-  /** Takes the slot table of a snapshot, or the initial one for null. */
+  /** Loads the slot table of a snapshot, or the initial table if `entries` is null. */
   load(entries: readonly SlotTableEntry[] | null): void {
     this.#options.slotRoutes.endTenures();
     this.#owners.load(entries);
@@ -98,7 +98,10 @@ export class SlotManager {
     if (record.forfeited !== undefined) this.#strayKeys.scanSoon();
   }
 
-  /** A lease from before its slot moved away has missed the other group's changes of its key. */
+  /**
+   * Ends the leases on keys of newly taken slots. Such a lease dates from before its slot moved
+   * away, so it has missed the other group's changes to its key.
+   */
   #endLeases(slots: readonly SlotRange[]): void {
     const { store } = this.#options, mask = slotMask(slots);
     for (const shard of store.shards) {
@@ -210,7 +213,9 @@ export class SlotManager {
     return await this.#outgoing?.cancel(peer) ? null : NOT_PRIMARY;
   }
 
-  /** A retired group takes no slots. Returns an error message, or null. */
+  /**
+   * Sets whether the group is retired, and so accepts no slots. Returns an error message, or null.
+   */
   async setRetired(isRetired: boolean): Promise<string | null> {
     if (this.#incoming !== null && this.#owners.table.isRetired === isRetired) return null;
     return await this.#incoming?.setRetired(isRetired) ? null : NOT_PRIMARY;
@@ -240,7 +245,10 @@ export class SlotManager {
     return { copy, stopWatching };
   }
 
-  /** A switch-over waits until nothing is left to commit, so migrations must not write either. */
+  /**
+   * Waits while a switch-over is running. It needs everything committed, so migrations must not
+   * write meanwhile.
+   */
   async #afterSwitchOver(): Promise<void> {
     while (this.#options.settings.isHeld) await sleep(1);
   }
@@ -305,7 +313,11 @@ export class SlotManager {
     };
   }
 
-  /** The changes need not be committed yet: the `give` record commits only after them. */
+  /**
+   * Pauses commands for these slots, and waits until the copy has the changes of all running
+   * commands. Returns false on a timeout or a demotion. The changes need not be committed yet,
+   * because the `give` record commits only after them.
+   */
   async #hold(slots: readonly SlotRange[], isPrimary: () => boolean): Promise<boolean> {
     const { slotRoutes, ring, batcher, send } = this.#options;
     const endMs = performance.now() + SLOT_HOLD_MS_MAX;

@@ -20,7 +20,7 @@ export class SlotOwners {
   readonly #movedTo = new Uint16Array(SLOTS);
   /** Slots whose commands are paused for the end of a migration. */
   readonly #isHeld = new Uint8Array(SLOTS);
-  /** Given slots that the destination has confirmed. */
+  /** 1 for each slot in the state SLOT_GIVEN that the destination has confirmed taking. */
   readonly #isTaken = new Uint8Array(SLOTS);
   readonly #owners = new Uint16Array(SLOTS);
   #slotsByGroup: ReadonlyMap<number, readonly SlotRange[]> | null = null;
@@ -50,7 +50,7 @@ export class SlotOwners {
     return this.#slotsByGroup = new Map(sorted.map((group) => [group, slotsOfGroup(group)]));
   }
 
-  /** Takes the table of a snapshot, or the initial one for null. */
+  /** Loads the table of a snapshot, or the initial table if `entries` is null. */
   load(entries: readonly SlotTableEntry[] | null): void {
     this.#table = entries === null ? new SlotTable(this.#group === 1) : SlotTable.from(entries);
     this.#publish();
@@ -67,8 +67,8 @@ export class SlotOwners {
   }
 
   /**
-   * Returns the slots that this group must give up, because they have moved and its log has lost
-   * the record of the move.
+   * Records another group's table. Returns the slots that this group must give up, because they
+   * have moved and its log has lost the record of the move.
    */
   setOtherTable(group: number, entries: readonly SlotTableEntry[]): readonly SlotRange[] {
     const announced = JSON.stringify(entries);

@@ -23,6 +23,7 @@ export type SlotStep = "offer" | "withdraw" | "give" | "keep" | "leave" | "take"
 export interface SlotMove {
   readonly slots: readonly SlotRange[];
   readonly peer: number;
+  /** The move number, which increases with each attempted handover of a slot. */
   readonly move: number;
 }
 
@@ -59,7 +60,7 @@ const STEPS: Readonly<Record<SlotStep, readonly [from: number, to: number]>> = {
   take: [SLOT_ABSENT, SLOT_OWNED],
   refuse: [SLOT_ABSENT, SLOT_ABSENT],
 };
-/** Steps that need a higher move number than any of their slots has had. */
+/** Steps whose move number must be higher than the last move number of each of their slots. */
 const STARTS_MOVE: ReadonlySet<SlotStep> = new Set(["give", "take", "refuse"]);
 
 export class SlotTable {
@@ -150,8 +151,8 @@ export class SlotTable {
   }
 
   /**
-   * Finds up to `slotsMax` slots in `state` with the same move number and the same destination,
-   * which is the lowest from `peerMin` on.
+   * Finds up to `slotsMax` slots in `state` that share a move number and a destination. It chooses
+   * the lowest destination group that is at least `peerMin`.
    */
   find(state: number, slotsMax = SLOTS, peerMin = 0): SlotMove | null {
     const states = this.#states, peers = this.#peers;

@@ -13,7 +13,10 @@ import { runPaced } from "../../runtime/pacing.ts";
 
 /** How long a scan runs before it yields to the event loop. */
 const SLICE_MS = 2;
-/** Stray keys can expire or be flushed, so they are recounted, using at most 5 % of a core. */
+/**
+ * Stray keys can expire or be flushed, so they are recounted. The interval is at least this long,
+ * and at least RECOUNT_FACTOR times the scan's duration, which is 5 % of a core.
+ */
 const RECOUNT_MS_MIN = 2000;
 const RECOUNT_FACTOR = 20;
 /** The most slot ranges that a warning lists. */
@@ -41,7 +44,7 @@ export class StrayKeys {
     this.#slotTable = slotTable;
   }
 
-  /** The store is being reloaded, with this table. Aborts a running scan. */
+  /** Switches to the slot table of a store that is being reloaded. Aborts a running scan. */
   reset(slotTable: SlotTable): void {
     this.#slotTable = slotTable;
     this.scanSoon();

@@ -59,7 +59,7 @@ export class ClusterBus implements PubSub {
     });
   }
 
-  /** Only a primary subscribes to the keys that other groups send. */
+  /** Subscribes to other groups' migration requests while this node is primary. */
   setPrimary(isPrimary: boolean): void {
     this.#imports?.unsubscribe();
     this.#imports = !isPrimary ? null : this.#onMessage(

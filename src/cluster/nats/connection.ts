@@ -56,7 +56,10 @@ export async function connectNats(options: ConnectionOptions): Promise<NatsConne
   return connection;
 }
 
-/** A timeout may only mean that a machine is busy, as when all of them start at once. */
+/**
+ * Retries after a timeout, which may only mean that a machine is busy, as when all servers start at
+ * once.
+ */
 async function connectWithRetries(options: NodeConnectionOptions): Promise<NatsConnection> {
   for (let attempt = 1;; attempt++) {
     try {
@@ -82,7 +85,10 @@ async function logStatus(
   }
 }
 
-/** Reads the file for each attempt, so that credentials can be rotated without a restart. */
+/**
+ * Returns an authenticator that reads the credentials file for each connection attempt, so that
+ * they can be rotated without a restart.
+ */
 function authenticatorOf({ config, errors, readFile }: ConnectionOptions): Authenticator {
   const path = config.clusterCredentials!;
   let credentials = readFile(path);
@@ -98,7 +104,10 @@ function authenticatorOf({ config, errors, readFile }: ConnectionOptions): Authe
   };
 }
 
-/** The client library reads these files for each attempt. */
+/**
+ * Returns the TLS options, or null without TLS. The client library reads the files again for each
+ * connection attempt.
+ */
 function tlsOf(config: Config): TlsOptions | null {
   const { clusterTlsCaFile: caFile, clusterTlsCertFile: certFile } = config;
   if (caFile === null && certFile === null && !config.cluster![0]!.startsWith("tls:")) return null;

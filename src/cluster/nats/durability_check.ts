@@ -14,7 +14,9 @@ const USABLE_VERSION = "2.10.23";
 /** Every server answers this for any account, and names its version in the reply. */
 const PING_SERVERS = "$SYS.REQ.ACCOUNT.PING.CONNZ";
 const PING_MS = 1000;
-/** Servers are upgraded, and streams get their copies, while a node runs. */
+/**
+ * The interval between checks. Servers may be upgraded, and streams gain copies, while a node runs.
+ */
 const CHECK_MS = 30_000;
 
 export interface DurabilityOptions {

@@ -14,7 +14,7 @@ export class NatsErrorLog {
     this.#nowMs = nowMs;
   }
 
-  /** `action` completes "cannot ...". */
+  /** Logs "cannot <action>: <error>", or only counts it if it was logged recently. */
   report(action: string, error: unknown): void {
     const text = `NATS: cannot ${action}: ${messageOf(error)}`, seen = this.#seen.get(text);
     if (seen !== undefined && this.#nowMs() - seen.loggedAtMs < REPEAT_MS) {

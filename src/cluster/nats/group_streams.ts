@@ -128,7 +128,7 @@ export class GroupStreams {
     };
   }
 
-  /** Called when a stream is not found. */
+  /** Recreates the missing streams. Called when JetStream does not find one. */
   #restore(): Promise<void> {
     return this.#restoring ??= Promise.all([
       this.#logStream.ensure(),

@@ -21,9 +21,12 @@ export const CODE = {
   wrongLastSequenceConstant: 10164,
 } as const;
 
-/** Creating a stream waits for three disks. */
+/** The timeout for stream management. Creating a stream waits for the disks of three servers. */
 const MANAGE_TIMEOUT_MS = 5000;
-/** A stream's leader answers from memory. Without a leader, it is better to retry soon. */
+/**
+ * The timeout for queries. A stream's leader answers from memory, and without a leader it is better
+ * to retry soon.
+ */
 const QUERY_TIMEOUT_MS = 1500;
 
 export interface StreamNames {

@@ -23,7 +23,7 @@ import { StreamConsumer } from "./stream_consumer.ts";
 const EXPECTED_SEQUENCE = "Nats-Expected-Last-Sequence";
 
 export class JetStreamLog implements ReplicationLog {
-  /** JetStream's reason for the last FULL. */
+  /** JetStream's error message for the last append that returned FULL. */
   fullReason = "";
   readonly #jetStream: JetStream;
   readonly #names: StreamNames;
@@ -64,8 +64,8 @@ export class JetStreamLog implements ReplicationLog {
         this.#watchdog.recordSuccess();
         return FULL;
       }
-      // A rejection is a failure too: a partitioned leader rejects appends after one it cannot
-      // replicate.
+      // A rejection counts as a failure too, because a partitioned leader rejects all appends that
+      // follow one that it cannot replicate.
       this.#watchdog.recordFailure(sentAtMs, performance.now());
       const isRefused = hasCode(error, CODE.wrongLastSequence, CODE.wrongLastSequenceConstant);
       return isRefused ? REFUSED : UNKNOWN;

@@ -46,12 +46,15 @@ export class ManagedStream {
     return info;
   }
 
-  /** Throws on failure. */
+  /** Returns the stream's configured number of replicas. Throws on failure. */
   async copies(): Promise<number> {
     return (await this.#jetStream.queries.streams.info(this.#names.stream)).config.num_replicas;
   }
 
-  /** Applies a higher limit. A lower one could make JetStream delete records. */
+  /**
+   * Raises the stream's size limit to the configured one, or sets it if an unlimited stream is at
+   * most half that size. A lower limit could make JetStream delete records.
+   */
   async raiseLimit({ config: { max_bytes: current }, state }: StreamInfo): Promise<void> {
     const wanted = this.#bytesMax;
     if (wanted === null || (current < 0 ? state.bytes * 2 > wanted : current >= wanted)) return;

@@ -50,7 +50,7 @@ export class MessageRelay {
     const { node, isPrimary, inboxes: { cluster } } = this.#options;
     if (topic === NODE_TOPIC.answer) return this.#deliver(workerOf(bytes), topic, bytes);
     if (topic === NODE_TOPIC.command) {
-      // The whole group receives it, and only the primary runs it.
+      // The whole group receives the command, and only the primary runs it.
       if (isPrimary()) this.#deliver(this.#nextWorker++ % cluster, topic, bytes);
     } else if (from !== node) this.#deliver(0, topic, bytes);
   }

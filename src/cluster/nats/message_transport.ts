@@ -5,7 +5,10 @@
 
 const HEADER_BYTES = 12;
 
-/** Subjects are separated by dots, and `*` matches one token. */
+/**
+ * A publish/subscribe service. The tokens of a subject are separated by dots, and `*` matches one
+ * token.
+ */
 export interface PubSub {
   publish(subject: string, bytes: Uint8Array): void;
   subscribe(subject: string, onMessage: (subject: string, bytes: Uint8Array) => void): void;
@@ -29,7 +32,7 @@ interface PartialMessage {
 
 export class MessageTransport {
   readonly #options: TransportOptions;
-  /** By subject, which includes the sender. */
+  /** Incomplete messages by subject, which includes the sender. */
   readonly #partial = new Map<string, PartialMessage>();
 
   constructor(options: TransportOptions) {
@@ -43,7 +46,7 @@ export class MessageTransport {
     }
   }
 
-  /** `to` is a node ID or a shared address. */
+  /** Sends a message to `to`, which is a node ID or a shared address. */
   send(to: string, topic: number, bytes: Uint8Array): void {
     const { pubSub, root, node, chunkBytesMax } = this.#options,
       subject = `${root}.${to}.post.${node}`;

@@ -77,7 +77,7 @@ export class SnapshotStore {
     return (await this.#readManifest(id)).manifest;
   }
 
-  /** Changes whenever the latest manifest is published. */
+  /** Returns a number that changes whenever the latest manifest is published. */
   async version(): Promise<number> {
     return (await this.#readManifest(LATEST)).version;
   }
@@ -94,8 +94,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Uploads a file. A snapshot with `records` becomes the latest only if `version()` is still
-   * `version`, so that a deposed primary cannot replace its successor's.
+   * Uploads a snapshot file. A snapshot with `records` becomes the latest only if `version()` still
+   * returns `version`, so that a deposed primary cannot replace its successor's snapshot.
    */
   async upload(file: DiskFile, fields: ManifestFields, version: number): Promise<SnapshotManifest> {
     for (let attempt = 1;; attempt++) {
@@ -161,7 +161,9 @@ export class SnapshotStore {
     return { first, pieces, bytes: size, checksum };
   }
 
-  /** Downloads a snapshot, or only verifies it. An interrupted download resumes. */
+  /**
+   * Downloads a snapshot, or only verifies it if `into` is null. An interrupted download resumes.
+   */
   async download(manifest: SnapshotManifest, into: DiskFile | null): Promise<void> {
     const names = { stream: this.#stream, subject: this.#pieceSubject(manifest.id) };
     const damaged = (what: string) =>

@@ -8,7 +8,7 @@ export type TransferRunner = <Result>(
   transfer: (connection: NatsConnection) => Promise<Result>,
 ) => Promise<Result>;
 
-/** Transfers share `main` if NATS accepts no further connection. */
+/** Returns a runner that opens a connection for each transfer, or uses `main` if that fails. */
 export function createTransferRunner(
   main: NatsConnection,
   options: ConnectionOptions,
@@ -26,7 +26,10 @@ export function createTransferRunner(
   };
 }
 
-/** Prefers the server of `main`, which is known not to be partitioned from its peers. */
+/**
+ * Opens another connection, preferably to the server of `main`, which is known not to be
+ * partitioned from its peers.
+ */
 function connectNear(main: NatsConnection, options: ConnectionOptions): Promise<NatsConnection> {
   const { config } = options, url = new URL(config.cluster![0]!);
   url.host = main.getServer() || url.host;

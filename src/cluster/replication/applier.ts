@@ -49,7 +49,7 @@ export class Applier {
     this.#partial = null;
   }
 
-  /** Returns why the effects cannot be applied, or null. */
+  /** Applies a batch. Returns an error message, or null. */
   apply({ kind, bytes, start, end, groups, epoch }: Batch): string | null {
     // An incomplete record of the previous primary was never acknowledged.
     if (this.#epoch === null || !isSameEpoch(this.#epoch, epoch)) this.reset();

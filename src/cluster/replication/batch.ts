@@ -31,7 +31,10 @@ export const BATCH_PART = 3;
 export const BATCH_CLAIM = 4;
 /** The primary has stopped serving. */
 export const BATCH_RESIGN = 5;
-/** A claim after the log lost its tail. The state restarts from the snapshot that it names. */
+/**
+ * A renewal, which is a claim after the log has lost records. All nodes restart from the snapshot
+ * that it names.
+ */
 export const BATCH_RENEWED = 6;
 
 /** A change of slot ownership; see `migration/slot_table.ts`. */
@@ -69,6 +72,7 @@ export interface BatchHeader {
   readonly group: number;
   readonly epoch: Epoch;
   readonly number: number;
+  /** The number of WAL records that the batch completes. */
   readonly groups: number;
   /** The earliest time that a worker of the primary may still use for expiry. */
   readonly oldestMs: number;
@@ -170,7 +174,7 @@ export function decodeBatch(bytes: Uint8Array): Batch | null {
 }
 
 /**
- * Whether the batch is to be applied. That includes lease renewals, because they carry clock times.
+ * Whether replicas apply the batch. They apply lease renewals too, because these carry clock times.
  */
 export function hasEffects({ kind }: BatchHeader): boolean {
   return kind === FRAME_RECORDS || kind === BATCH_PART || kind === BATCH_SLOTS ||

@@ -11,6 +11,7 @@ import { allocateRecord, freeRecord } from "./record_memory.ts";
 export interface PendingBatch {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly kind: number;
+  /** The number of WAL records that the batch completes. */
   readonly groups: number;
   /**
    * Committing this batch commits the ring up to this cursor. Null if the batch completes no ring
@@ -31,7 +32,7 @@ export class Batcher {
   readonly #payloadBytesMax: number;
   /** Records taken from the ring or inserted directly. An oversized item is a single record. */
   readonly #queue: PendingBatch[] = [];
-  /** How much of the first item has been taken as parts. */
+  /** The bytes of the queue's first record that have already been taken as parts. */
   #partOffset = 0;
   /** Holds the latest part. Only one batch is in flight, so it can be reused. */
   #partBuffer: Uint8Array<ArrayBuffer> | null = null;

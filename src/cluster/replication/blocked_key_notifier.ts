@@ -10,7 +10,10 @@ export interface BlockedKeyTarget {
 export class BlockedKeyNotifier implements ChangeListener {
   readonly #store: Store;
   readonly #target: BlockedKeyTarget;
-  /** The notifications of this turn of the event loop. A woken client sees all of its changes. */
+  /**
+   * The pending notifications, one per key. They are sent in a microtask, so a woken client sees
+   * all changes made until then.
+   */
   readonly #due = new Map<string, () => void>();
 
   constructor(store: Store, target: BlockedKeyTarget) {

@@ -34,7 +34,7 @@ export function claimAtMs(view: ElectionView, members: Membership, nowMs: number
   const peers = members.alive(nowMs).filter(({ role, isAhead }) =>
     role !== "loading" && (!hasRival || isAhead === true)
   );
-  // The log has lost records and the peer holds more of them than this node, so the peer renews the
+  // A peer that holds more of the log's lost records than this node must be the one to rebuild the
   // log.
   const holdsMore = (peer: Peer) =>
     (peer.isAhead === true || peer.last.sequence > logEnd) && compareProgress(peer.last, last) > 0;

@@ -41,7 +41,7 @@ export interface MemberOptions {
   readonly members: Membership;
   readonly log: LogActions;
   readonly state: StateActions;
-  /** 64 random bits. */
+  /** Returns 64 random bits. */
   readonly randomId: () => bigint;
 }
 
@@ -78,7 +78,10 @@ export class GroupMember {
   isPreferred = false;
   readonly #options: MemberOptions;
   #history = new LogHistory();
-  /** Set if the log has lost records that the store holds; `#history` then follows the log. */
+  /**
+   * The records that the store holds and the log has lost, or null. While it is set, `#history`
+   * describes the log instead of the store.
+   */
   #ahead: LostRecords | null = null;
   #isLoading = true;
   /** The store is a fuzzy snapshot until this sequence is applied. */
@@ -96,18 +99,18 @@ export class GroupMember {
   /** The primary has given up its lease and appends nothing, so that a replica can claim. */
   #isYielding = false;
   #offer: Offer | null = null;
-  /** The state that is being saved for a renewal. */
+  /** The value of `#ahead` while its snapshot is being saved to rebuild the log, or null. */
   #saving: LostRecords | null = null;
   /** An operator has chosen this node's data, whatever the log and the other nodes hold. */
   #isForced = false;
   /** The node has reached the end of an intact log since it loaded. */
   #hasFollowed = false;
-  /** The primary of `last`; "" if unknown. */
+  /** The ID of the primary that wrote `last`, or "" if unknown. */
   #primary = "";
   /** The sequence of a missing record: as seen once, and as confirmed by a second read. */
   #suspectedGap = 0;
   #gap = 0;
-  /** The first record since the last commit that could not be decoded; 0 for none. */
+  /** The sequence of the first undecodable record since the last commit, or 0. */
   #unreadable = 0;
   /** The log's last records are missing from this sequence on. */
   #missingFrom = Infinity;
@@ -274,7 +277,10 @@ export class GroupMember {
     this.#leaseFromMs = -Infinity;
   }
 
-  /** Appends again. Either the next record or the replica's claim commits, but never both. */
+  /**
+   * Resumes appending after `yieldLease()`. Either the next record or the replica's claim commits,
+   * but never both.
+   */
   withdrawOffer(): void {
     this.#isYielding = false;
   }
@@ -291,9 +297,9 @@ export class GroupMember {
   }
 
   /**
-   * The store holds a snapshot. Replay starts after the last of `records`, which is null for a
-   * renewal's snapshot, and the store is consistent at `coveredBy`. If the log is empty, the store
-   * may hold `seedSnapshot`.
+   * Reports that the store has been loaded. Replay starts after the last of `records`, which is
+   * null for a renewal's snapshot. The store is consistent from the sequence `coveredBy` on.
+   * `seedSnapshot` is the ID of the data that this node offers to an empty log, if any.
    */
   loaded(
     records: readonly CommittedRecord[] | null,
@@ -311,7 +317,7 @@ export class GroupMember {
     this.#check();
   }
 
-  /** A replica's store was changed outside the log and must be reloaded. */
+  /** Reloads a replica whose store was changed outside the log. */
   invalidate(): void {
     if (!this.#isPrimary && !this.#isLoading) this.#load();
   }
@@ -356,7 +362,7 @@ export class GroupMember {
 
   // ---- results from the log ---------------------------------------------------------------------
 
-  /** `logInfo` is null after a timeout. */
+  /** Receives the result of `check()`. `logInfo` is null after a timeout. */
   checked(logInfo: LogInfo | null, nowMs: number): void {
     if (this.#activity !== CHECKING) return;
     this.#activity = IDLE;
@@ -390,8 +396,8 @@ export class GroupMember {
   read(sequence: number, bytes: Uint8Array, nowMs: number): void {
     if (this.#activity !== READING || this.#mustCheck || sequence <= this.#readTo) return;
     const batch = decodeBatch(bytes), isOurs = batch?.group === this.#options.group;
-    // Records up to the checked end belong to the same history. Later ones may belong to another
-    // history of the same length, so a claim is accepted only after a check.
+    // Records up to the checked end belong to this node's history. After that, the log may have
+    // been replaced by another history, so a claim is accepted only after a new check.
     const isVerified = sequence <= this.#logEnd, isGap = sequence !== this.#readTo + 1;
     if (!isVerified && (isGap || isOurs && batch.claim !== null)) return this.#check();
     const mayCross = isOurs && this.#ahead !== null &&
@@ -502,7 +508,7 @@ export class GroupMember {
     this.#retryAtMs = nowMs + RELOAD_MS;
   }
 
-  /** The log starts after this node's position. */
+  /** Handles a log that starts after this node's position. */
   #onTrimmed({ first, record, firstRecord = record }: LogInfo): void {
     const batch = firstRecord === null ? null : decodeBatch(firstRecord), held = this.last;
     if (batch === null || held.sequence === 0) return this.#load();
@@ -537,7 +543,7 @@ export class GroupMember {
     return ahead;
   }
 
-  /** The log contains the store's whole history after all. */
+  /** Resumes applying the log, which has turned out to contain the store's whole history. */
   #rejoin(): void {
     this.#history = this.#ahead!.history;
     this.#ahead = null;

@@ -22,7 +22,7 @@ import {
   type Peer,
 } from "./membership.ts";
 
-/** How long slots without any live node are expected to return. */
+/** How long slots without any live node are still expected to get a primary. */
 const SETTLING_MS_MAX = 20_000;
 
 export interface HeartbeatOptions {
@@ -53,12 +53,14 @@ export class Heartbeats {
   condition: Condition | null = null;
   /** Set while this primary hands over to a replica. */
   handover: Handover | null = null;
-  /** The periodic heartbeats since NATS last returned one of this node's own. */
+  /**
+   * The number of periodic heartbeats sent since this node last received one of its own from NATS.
+   */
   unechoedBeats = 0;
 
   readonly #options: HeartbeatOptions;
   readonly #status: () => MemberStatus;
-  /** By group number. */
+  /** The nodes of the other shard groups, by group number. */
   readonly #otherGroups = new Map<number, Membership>();
   readonly #progress = new ReplicaProgress();
   /**
@@ -91,7 +93,7 @@ export class Heartbeats {
       .sort((a, b) => b.last.epoch.number - a.last.epoch.number).at(0);
   }
 
-  /** Returns whether the topology has changed. */
+  /** Records a heartbeat. Returns whether the topology has changed. */
   onHeartbeat(heartbeat: Heartbeat, group: number, nowMs: number): boolean {
     if (group !== this.#options.group) {
       const members = this.#otherGroups.get(group) ?? new Membership();
@@ -127,7 +129,7 @@ export class Heartbeats {
     clusterState.setReplicaCursors([]);
   }
 
-  /** The last committed record covers the ring up to `cursor`. */
+  /** Records that the last committed record covers the ring up to `cursor`. */
   accept(cursor: number): void {
     this.#progress.accept({ sequence: this.#status().last.sequence, cursor });
   }
@@ -204,7 +206,8 @@ export class Heartbeats {
     const slotsOf = (test: (member: MemberFacts) => boolean) =>
       slotCount(groups.filter(({ members }) => members.some(test)).flatMap(({ slots }) => slots));
     const served = slotsOf(isLeading);
-    // Silence counts only while this node hears of some primary, and no node is about to be one.
+    // The timeout runs only while this node knows of some primary, and no group without one has a
+    // live node.
     const isElecting = slotsOf(({ health }) => health === "alive") > served;
     if (served === 0 || served >= SLOTS || isElecting) this.#expectedAtMs = nowMs;
     return served < SLOTS && nowMs - this.#expectedAtMs < SETTLING_MS_MAX;

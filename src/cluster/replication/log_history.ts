@@ -20,7 +20,7 @@ export const COMMITTED = 0;
 /** A duplicate, a late record or a losing claim. All readers skip it. */
 export const SKIPPED = 1;
 /**
- * Follows a claim or batch that this reader has not committed. The log may hold a different
+ * A batch that follows a record which this reader has not committed. The log may hold a different
  * history.
  */
 export const FOREIGN = 2;
@@ -78,7 +78,10 @@ export class LogHistory {
     );
   }
 
-  /** This history rewound to well before `sequence`, but not before the log's `first` record. */
+  /**
+   * Returns this history rewound to REWIND_RECORDS retained records before `sequence`, but not to
+   * before the log's `first` record.
+   */
   upTo(sequence: number, first: number): LogHistory {
     const records = this.#records.filter((record) => record.sequence <= sequence);
     const held = records.filter((record) => record.sequence >= first).length;
@@ -102,7 +105,7 @@ export function compareProgress(a: CommittedRecord, b: CommittedRecord): number 
   return a.epoch.number - b.epoch.number || a.number - b.number;
 }
 
-/** Whether replay can start at the log's first record, which `LogInfo` must hold. */
+/** Whether replay can start at the log's first record. The argument must come from `inspect(0)`. */
 export function beginsHistory({ first, record }: LogInfo): boolean {
   if (first <= 1) return true;
   const claim = record === null ? null : decodeBatch(record)?.claim;

@@ -3,12 +3,14 @@ import type { Batch, CommittedRecord } from "./batch.ts";
 
 /** Requests to the log. Each result returns through the named method of GroupMember. */
 export interface LogActions {
-  /** Fetches the log's range and the record at `sequence` (0 for the first): `checked()`. */
+  /**
+   * Fetches the log's range and the record at `sequence` (0 for the first), and calls `checked()`.
+   */
   check(sequence: number): void;
-  /** Restarts reading at `from`: `read()` for each record, then `interrupted()`. */
+  /** Restarts reading at `from`. Calls `read()` for each record, and finally `interrupted()`. */
   follow(from: number): void;
   stopReading(): void;
-  /** At most one append is in flight: `answered()`. */
+  /** Appends a record and calls `answered()`. At most one append is in flight. */
   append(expected: number, bytes: Uint8Array): void;
 }
 
@@ -29,15 +31,17 @@ export interface StateActions {
   /** Another node is primary, and the store holds nothing uncommitted. */
   follow(): void;
   /**
-   * Reloads the store: `loaded()`. After a renewal the state starts from the renewal's snapshot, or
-   * from a later snapshot.
+   * Reloads the store and calls `loaded()`. After a renewal the state starts from the renewal's
+   * snapshot, or from a later snapshot.
    */
   load(renewal: Renewal | null): void;
-  /** Saves a snapshot that every node can load: `saved()`. */
+  /** Saves a snapshot that every node can load, and calls `saved()`. */
   save(): void;
 }
 
-/** The state at `record` is stored in `snapshot`. */
+/**
+ * A restart of the log after it has lost records. The state at `record` is stored in `snapshot`.
+ */
 export interface Renewal {
   readonly snapshot: string;
   readonly record: CommittedRecord;

@@ -14,8 +14,8 @@ export interface Handover {
   /** The replica that is to take over. */
   readonly to: string;
   /**
-   * Set once the primary has given up its lease: the replica may claim after the heartbeat's `last`.
-   * It is the latest time that the primary has used for expiry.
+   * The latest time that the primary has used for expiry. It is set once the primary has given up
+   * its lease, and lets the replica claim after the heartbeat's `last`.
    */
   readonly clockMs?: number;
 }
@@ -49,7 +49,7 @@ export interface Heartbeat {
 }
 
 export interface Peer extends Heartbeat {
-  /** By this node's monotonic clock. */
+  /** When the first and the last heartbeat arrived, by this node's monotonic clock. */
   readonly firstSeenAtMs: number;
   readonly lastSeenAtMs: number;
 }
@@ -57,7 +57,10 @@ export interface Peer extends Heartbeat {
 export class Membership {
   readonly #peers = new Map<string, Peer>();
 
-  /** Returns whether the sender is new, or clients must be told something else about it. */
+  /**
+   * Records a heartbeat. Returns whether the sender is new, or its role, health or handover has
+   * changed.
+   */
   onHeartbeat(heartbeat: Heartbeat, nowMs: number): boolean {
     const known = this.#peers.get(heartbeat.node), firstSeenAtMs = known?.firstSeenAtMs ?? nowMs;
     this.#peers.set(heartbeat.node, { ...heartbeat, firstSeenAtMs, lastSeenAtMs: nowMs });

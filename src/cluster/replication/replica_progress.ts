@@ -1,6 +1,9 @@
 // Converts the log sequences that replicas report into cursors in the primary's ring.
 
-/** Beyond this many, every second position is dropped, so a lagging replica is credited late. */
+/**
+ * At this many positions, every second one is dropped, which can only underestimate a replica's
+ * progress.
+ */
 const POSITIONS_MAX = 1024;
 
 interface Position {

@@ -55,7 +55,7 @@ export class TrackingInvalidator implements ChangeListener {
       this.#invalidatesAll = false;
       this.#keys = [];
       this.#waitingBytes = 0;
-      // After a lost message the cached values would stay stale forever.
+      // A lost message would leave cached values stale forever, so invalidate all keys.
       if (!await this.#options.send(message)) this.#invalidatesAll = true;
     }
     this.#isSending = false;

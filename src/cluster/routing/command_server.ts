@@ -15,7 +15,10 @@ import { HttpSession } from "../../server/http/http_session.ts";
 const UNKNOWN = "ERR the replication log failed during the command, so its outcome is unknown";
 const TOO_LARGE = "ERR the reply is longer than --client-output-bytes-max";
 
-/** Unrestricted, because the forwarding node has checked the permissions. */
+/**
+ * The session of a forwarded command. It is unrestricted, because the forwarding node has checked
+ * the permissions.
+ */
 class NodeSession extends HttpSession {
   override readonly speaksJson = false;
   readonly isNode = true;
@@ -24,9 +27,7 @@ class NodeSession extends HttpSession {
   holders?: LeaseHolders;
   #signal: AbortSignal | null = null;
 
-  /**
-   * A paused or starved command is cancelled when the other node has stopped waiting for its reply.
-   */
+  /** Cancels a waiting command once the other node has stopped waiting for its reply. */
   override abortSignal({ kind }: Wait): AbortSignal | null {
     if (kind.atInputEnd === "unwatched") return null;
     return this.#signal ??= AbortSignal.timeout(FORWARD_ANSWER_MS);

@@ -16,7 +16,7 @@ const READS_ONLY_ITS_KEYS = COMMANDS.all.map((command) => {
   return group === "connection" || name === "cluster|slots";
 });
 
-/** The session's last batch has left a reply to be written later, outside any batch. */
+/** Marks a session whose last batch has left a reply to be written later, outside any batch. */
 const UNFINISHED = NaN;
 
 export class CommittedReads implements ReadDependencies {

@@ -171,7 +171,10 @@ export class Forwarder implements ShardGroups {
     }
   }
 
-  /** Repeats the command if slots have moved meanwhile, since neither group may have covered them. */
+  /**
+   * Runs a command on all groups and sums the replies. Repeats it if slots have moved meanwhile,
+   * since both the source and the destination may have missed their keys.
+   */
   async askAll(session: Session, args: readonly Uint8Array[]): Promise<Uint8Array> {
     const merged = new MergedReply("sum", 0), { slots } = this.#cluster;
     for (let round = 0; round < ROUNDS_MAX; round++) {

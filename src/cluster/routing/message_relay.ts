@@ -27,7 +27,10 @@ export class MessageRelay {
     inboxes.reader.listen(NODE_TOPIC.groupMessages, take);
   }
 
-  /** The messages of one event loop turn are sent together. */
+  /**
+   * Queues a message, which is sent with the others of this event loop turn. Returns a promise to
+   * wait for if the backlog is too long, or else null.
+   */
   publish(kind: number, channel: Uint8Array, data: Uint8Array): Promise<unknown> | null {
     (kind === SHARD_CHANNEL ? this.#forGroup : this.#forAll).add(kind, channel, data);
     if (!this.#isDue) {

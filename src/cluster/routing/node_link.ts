@@ -37,7 +37,7 @@ export class NodeLink {
   readonly #messages: Messages;
   readonly #slots: SharedClusterState["slots"];
   readonly #channels: MovedChannels;
-  /** Null except on one worker, which notifies the clients of all workers. */
+  /** Invalidates the client-side caches of all workers' clients. Null except on worker 0. */
   readonly #invalidator: MovedSlotInvalidator | null;
   readonly #sentinel: SentinelEvents;
   readonly #cluster: SharedClusterState;

@@ -28,7 +28,9 @@ export class SentinelEvents {
   readonly #cluster: Pick<SharedClusterState, "facts">;
   readonly #ports: Ports;
   readonly #messages: Pick<Messages, "deliverTo">;
-  /** By kind of port and group, because each kind of client gets its own addresses. */
+  /**
+   * The primaries by port kind and group, because plain and TLS clients get different addresses.
+   */
   readonly #primaries = new Map<string, Primary>();
   #seen: GroupFacts | null = null;
 
@@ -79,7 +81,7 @@ function eventsOf(name: string, before: Primary, now: Primary): [channel: string
   }
   return [
     ["+switch-master", `${name} ${from} ${to}`],
-    // node-redis looks for the primary after this event, but not after the first.
+    // node-redis looks for the primary after `+slave`, but not after `+switch-master`.
     ["+slave", `slave ${before.address} ${from} @ ${name} ${to}`],
   ];
 }

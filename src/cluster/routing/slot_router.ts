@@ -198,8 +198,8 @@ export class SlotRouter implements Router {
   }
 
   /**
-   * Computed at EXEC, because the cluster may have had one shard group while the commands were
-   * queued.
+   * Returns the common slot of a transaction's commands. It is computed at EXEC, because slots are
+   * not checked while the cluster has one shard group, as it may have had during queueing.
    */
   #slotOfTransaction({ session }: CommandContext): number {
     const transaction = session.transaction;

@@ -56,7 +56,10 @@ export function inCluster(run: NodeHandler): (c: CommandContext) => void {
   };
 }
 
-/** Like `inCluster()`, for a deferred reply, which a transaction or script cannot wait for. */
+/**
+ * Like `inCluster()`, but also rejects the command in a transaction or script, which cannot wait
+ * for a deferred reply.
+ */
 export function outsideTransaction(run: NodeHandler): (c: CommandContext) => void {
   return inCluster((c, facts) => c.isInTransaction ? c.reply.error(NOT_IN_MULTI) : run(c, facts));
 }

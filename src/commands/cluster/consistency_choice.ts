@@ -16,7 +16,7 @@ const LEVELS: Readonly<Record<Config["consistency"], number>> = {
 };
 export const LEVEL_NAMES = "ONE, QUORUM, ALL or STRONG";
 
-/** Case-insensitive. Returns null for an unknown name. */
+/** Returns the level with this name, ignoring case, or null. */
 export function levelNamed(name: string): number | null {
   const lower = name.toLowerCase();
   return Object.hasOwn(LEVELS, lower) ? LEVELS[lower as Config["consistency"]] : null;
@@ -48,7 +48,7 @@ export class ConsistencyChoice implements SessionConsistency {
     this.#held = this.#heldBefore = held;
   }
 
-  /** Called by CLIENT CONSISTENCY. */
+  /** Sets the level of the connection, or only of its next command, for CLIENT CONSISTENCY. */
   choose(level: number, isForNext: boolean): void {
     this.#held = this.#heldBefore;
     this.#next = isForNext ? level : null;

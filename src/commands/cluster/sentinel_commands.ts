@@ -17,7 +17,10 @@ const NO_SUCH_MASTER = "ERR No such master with that name";
 
 type Fields = Readonly<Record<string, string | number>>;
 
-/** Returns `<name>-<group>`, preceded by the cluster's name if the group has all slots. */
+/**
+ * Returns a group's master names: the cluster's name if no other group has slots, and
+ * `<name>-<group>`.
+ */
 export function masterNamesOf({ name, groups }: GroupFacts, group: GroupOfSlots): string[] {
   const isOnly = group.slots.length > 0 &&
     groups.every((each) => each === group || !each.slots.length);
@@ -29,8 +32,8 @@ function findGroup(c: CommandContext, facts: GroupFacts): GroupOfSlots | undefin
 }
 
 /**
- * Returns the primary, or the failed primary until it is replaced. A node that is cut off does not
- * know of a replacement, and clients ask another node only if it names none.
+ * Returns the primary, or the failed primary until it is replaced. A node that is cut off would not
+ * learn of a replacement, so it names no failed primary, which makes clients ask another node.
  */
 function masterOf(
   { members: [own] }: GroupFacts,
@@ -117,7 +120,9 @@ function masters({ reply }: CommandContext, facts: GroupFacts): void {
   writeList(reply, list);
 }
 
-/** A handler for the group that argument 2 names. */
+/**
+ * Wraps a handler so that it receives the group that argument 2 names, or replies with an error.
+ */
 function named(
   run: (c: CommandContext, facts: GroupFacts, group: GroupOfSlots) => void,
 ): NodeHandler {

@@ -23,8 +23,8 @@ const ENCODED_SLOTS = {
 const CLUSTER_DOWN = "CLUSTERDOWN The cluster is down";
 
 /**
- * Replies with an error instead of a map that is empty or about to be completed. Clients then ask
- * another node, whereas some keep a map with holes for ever.
+ * CLUSTER SLOTS. Replies with an error while the slot map is empty, or has holes that will soon be
+ * filled. Clients then ask another node, whereas some would keep an incomplete map forever.
  */
 export function replySlots({ reply }: CommandContext, facts: GroupFacts): void {
   const { groups, isSettling } = facts;

@@ -84,7 +84,7 @@ Deno.test("twelve clients find the primary after a partition, a switch-over and 
   }
 });
 
-Deno.test("a node's directions and warnings", {
+Deno.test("a node's redirections and warnings", {
   ...needs("nats-server", "openssl"),
   ...NO_SANITIZERS,
 }, async (test) => {

@@ -8,7 +8,7 @@ import {
   SharedLease,
 } from "../../../src/process/shared_cluster_state.ts";
 
-Deno.test("SharedLease ends no later than that of the thread that holds it", () => {
+Deno.test("SharedLease ends no later than the cluster thread's lease", () => {
   const clusterState = new SharedClusterState(createClusterMemory());
   let nowMs = 1000;
   // The worker's clock is 700 ms ahead.
