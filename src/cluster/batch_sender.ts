@@ -72,7 +72,7 @@ export class BatchSender {
 
   /** Whether everything is committed, and nothing is in flight. */
   get isDrained(): boolean {
-    return this.#options.member.canSend && !this.#hasChanges;
+    return this.#options.member.canSend && !this.#hasUncommittedChanges;
   }
 
   /** Whether only some parts of a WAL record are committed. */
@@ -80,7 +80,7 @@ export class BatchSender {
     return this.#options.batcher.isMidRecord || this.#batch?.kind === BATCH_PART;
   }
 
-  get #hasChanges(): boolean {
+  get #hasUncommittedChanges(): boolean {
     const { ring, batcher } = this.#options;
     return this.#batch !== null || !ring.isEmpty || batcher.queuedBytes > 0;
   }
@@ -94,20 +94,22 @@ export class BatchSender {
         await new Promise<void>((resolve) => this.#wake = resolve);
         continue;
       }
-      if (!this.#hasChanges && this.#queued.length === 0) {
+      if (!this.#hasUncommittedChanges && this.#queued.length === 0) {
         await ring.sleepAsync(NODE_TICK_MS, () => !ring.isEmpty || clusterState.isEverywhereWanted);
       }
       // With changes pending, the replicas are polled after the next commit instead.
-      if (!this.#hasChanges) pollReplicas();
-      await this.#gather();
+      if (!this.#hasUncommittedChanges) pollReplicas();
+      await this.#awaitMoreWrites();
       this.send();
       // A worker is still writing the ring's first record.
-      if (member.canSend && this.#hasChanges) await new Promise((resolve) => setTimeout(resolve));
+      if (member.canSend && this.#hasUncommittedChanges) {
+        await new Promise((resolve) => setTimeout(resolve));
+      }
     }
   }
 
   /** Delays a small batch, since each one costs three syncs however small it is. */
-  async #gather(): Promise<void> {
+  async #awaitMoreWrites(): Promise<void> {
     const { ring, batcher, clusterState } = this.#options;
     const isDue = () => this.#queued.length > 0 || this.#batch !== null || batcher.hasFullBatch;
     if (ring.isEmpty || isDue() || this.#awaitedTail !== null) return;
@@ -166,7 +168,7 @@ export class BatchSender {
     if (record !== null && "resolve" in record) record.resolve(false);
     this.#urgent.length = this.#oldestMs = 0;
     this.#nextOldest = this.#awaitedTail = null;
-    return record !== null && record.text !== "" || this.#hasChanges;
+    return record !== null && record.text !== "" || this.#hasUncommittedChanges;
   }
 
   dropInFlight(): void {

@@ -31,7 +31,7 @@ const WRITABLE_SHARE = 0.75;
 const DELETABLE_SHARE = 0.9;
 const USAGE_POLL_MS = 5000;
 /** The minimum interval between snapshots, except those triggered by the log's growth. */
-const REPEAT_MS = 1000;
+const SNAPSHOT_INTERVAL_MS_MIN = 1000;
 /** While a node is loading, the log may grow this many times larger before a snapshot is due. */
 const LOADING_FACTOR = 2;
 /** Writers wait for a snapshot while the log is this many times larger than the data. */
@@ -74,14 +74,14 @@ export class LogCompactor {
   #failure = "";
   #failedAtBytes = 0;
   /** The last queued task. Tasks run one at a time. */
-  #last: Promise<unknown> = Promise.resolve();
-  #tasks = 0;
+  #lastTask: Promise<unknown> = Promise.resolve();
+  #pendingTasks = 0;
   #pollAtMs = 0;
   #retryAtMs = 0;
   #finishedAtMs = -Infinity;
   /** Whether a writer was waiting for space when the last snapshot started. */
   #wasSpaceMissing = false;
-  /** Whether a writer has run out of space since `#isDue()` last checked. */
+  /** Whether a writer has run out of space since `#checkSnapshotDue()` last checked. */
   #isSpaceMissing = false;
   /** When writers first and last ran out of space in the current wait. */
   #waitingSinceMs = Infinity;
@@ -103,12 +103,12 @@ export class LogCompactor {
     this.shortage = null;
     this.#snapshotSequence = -1;
     this.#failures = this.#retryAtMs = 0;
-    this.#background("clean up JetStream", async () => {
+    this.#runInBackground("clean up JetStream", async () => {
       const latest = await snapshots.latest(), position = latest?.records?.at(-1);
       this.#snapshotBytes = latest?.bytes ?? 0;
       await snapshots.cleanUp({ keepsRenewals: true, confirm: () => sender.flush() });
       if (position !== undefined) await this.#trim(position);
-      await this.#poll();
+      await this.#pollUsage();
     });
   }
 
@@ -130,18 +130,18 @@ export class LogCompactor {
   tick(): void {
     const nowMs = performance.now();
     this.#limitWaiting(nowMs);
-    if (this.#tasks > 0) return;
+    if (this.#pendingTasks > 0) return;
     const hasShrunk = this.#options.store.account.usedBytes < this.#failedAtBytes * SHRUNK_SHARE;
-    if ((nowMs >= this.#retryAtMs || hasShrunk) && this.#isDue(nowMs)) {
-      this.#background("save a snapshot of the shard group", () => this.#compact());
+    if ((nowMs >= this.#retryAtMs || hasShrunk) && this.#checkSnapshotDue(nowMs)) {
+      this.#runInBackground("save a snapshot of the shard group", () => this.#compact());
     } else if (nowMs >= this.#pollAtMs) {
-      this.#background("read the storage usage", () => this.#poll());
+      this.#runInBackground("read the storage usage", () => this.#pollUsage());
     }
   }
 
   /** Saves a snapshot and trims the log. Returns an error message, or null. */
   compact(): Promise<string | null> {
-    return this.#run(() => this.#compact());
+    return this.#enqueue(() => this.#compact());
   }
 
   /**
@@ -176,13 +176,13 @@ export class LogCompactor {
     }
   }
 
-  #isDue(nowMs: number): boolean {
+  #checkSnapshotDue(nowMs: number): boolean {
     const { ring, heartbeats } = this.#options, { logBytes, logRecords } = this.#usage;
     const peers = heartbeats.peers(nowMs);
     if (logBytes > Math.max(this.#freeLogBytes(WRITABLE_SHARE), ring.capacityBytes >> 3)) {
       return true;
     }
-    if (nowMs - this.#finishedAtMs >= REPEAT_MS) {
+    if (nowMs - this.#finishedAtMs >= SNAPSHOT_INTERVAL_MS_MIN) {
       const isRequested = peers.some(({ needsSnapshotAfter = -Infinity }) =>
         needsSnapshotAfter >= this.#snapshotSequence
       );
@@ -219,7 +219,7 @@ export class LogCompactor {
     return Math.min(logFreeBytes, (freeBytes - nextSnapshotBytes) / 2 * share);
   }
 
-  async #poll(): Promise<void> {
+  async #pollUsage(): Promise<void> {
     this.#pollAtMs = performance.now() + USAGE_POLL_MS;
     this.#usage = await this.#options.usage();
     this.#limitWriters();
@@ -264,11 +264,11 @@ export class LogCompactor {
       this.#failure = (error as Error).message;
       this.#failedAtBytes = this.#options.store.account.usedBytes;
       this.#retryAtMs = performance.now() +
-        Math.min(SNAPSHOT_RETRY_MS, REPEAT_MS * 2 ** this.#failures++);
+        Math.min(SNAPSHOT_RETRY_MS, SNAPSHOT_INTERVAL_MS_MIN * 2 ** this.#failures++);
       throw error;
     } finally {
       this.#finishedAtMs = performance.now();
-      await this.#poll();
+      await this.#pollUsage();
       // Forget waits from before the snapshot. A writer that still waits will report again.
       this.#options.ring.takeMissingSpace();
       this.#isSpaceMissing = false;
@@ -313,15 +313,18 @@ export class LogCompactor {
     this.#limitWriters();
   }
 
-  #background(action: string, task: () => Promise<void>): void {
-    void this.#run(task).then((error) => {
+  #runInBackground(action: string, task: () => Promise<void>): void {
+    void this.#enqueue(task).then((error) => {
       if (error !== null) this.#options.serverLog("warning", `cannot ${action}: ${error}`);
     });
   }
 
-  #run(task: () => Promise<void>): Promise<string | null> {
-    this.#tasks++;
-    return this.#last = this.#last.then(task).then(() => null, ({ message }: Error) => message)
-      .finally(() => this.#tasks--);
+  #enqueue(task: () => Promise<void>): Promise<string | null> {
+    this.#pendingTasks++;
+    return this.#lastTask = this.#lastTask.then(task).then(
+      () => null,
+      ({ message }: Error) => message,
+    )
+      .finally(() => this.#pendingTasks--);
   }
 }

@@ -63,7 +63,7 @@ export class Node implements StateActions {
   /**
    * The log sequence of the last loaded snapshot, or null once the node has caught up from there.
    */
-  #loadedAt: number | null = null;
+  #loadedSequence: number | null = null;
   /** The last `catalogVersion` whose changes were logged. Null forces the next comparison. */
   #catalogVersion: number | null = null;
   #announcedRole = "";
@@ -217,7 +217,7 @@ export class Node implements StateActions {
   // ---- StateActions -----------------------------------------------------------------------------
 
   apply(_sequence: number, batch: Batch): void {
-    this.#checkClean();
+    this.#reloadIfDirty();
     if (!this.#isClean) return;
     const { clusterState, onBroken } = this.#options;
     if (batch.kind === BATCH_SLOTS) this.#applySlots(decodeText(batch));
@@ -298,7 +298,7 @@ export class Node implements StateActions {
     clusterState.expiryBoundMs = 0;
     onPrimary(false);
     this.slots.stepDown();
-    if (this.#heartbeats.handover?.clockMs !== undefined) this.#dropMarks();
+    if (this.#heartbeats.handover?.clockMs !== undefined) this.#dropEmptyRecords();
     // Transient keys are never logged. If they stayed, they could reappear after another primary
     // has overwritten them.
     const hasUncommitted = this.#sender.stepDown() || store.ruleState.hasTransientKeys;
@@ -344,7 +344,7 @@ export class Node implements StateActions {
     clusterState.role = states.NODE_LOADING;
     clusterState.expiryBoundMs = 0;
     if (this.#loadCount++ > 0) {
-      if (this.#loadedAt === null) {
+      if (this.#loadedSequence === null) {
         serverLog("warning", "this node cannot follow the log: reloading");
       }
       await sleep(RELOAD_MS);
@@ -368,12 +368,12 @@ export class Node implements StateActions {
 
   #loaded({ records, coveredBy, slots, seed }: InitialState): void {
     const position = records?.at(-1)?.sequence ?? null;
-    const isRepeated = position !== null && position === this.#loadedAt;
+    const isRepeated = position !== null && position === this.#loadedSequence;
     if (isRepeated) this.#heartbeats.needsSnapshotAfter = position;
     this.#health.loadError = isRepeated
       ? "the replication log does not continue the snapshot"
       : null;
-    this.#loadedAt = position;
+    this.#loadedSequence = position;
     this.#applyDatabaseTable();
     this.slots.load(slots ?? seed?.slots ?? null);
     if (seed?.catalog !== undefined) this.#catalog.apply(seed.catalog);
@@ -410,7 +410,7 @@ export class Node implements StateActions {
    * Empties the ring if it holds only the empty records that replies append to wait for a commit.
    * They would cause a needless reload after a switch-over.
    */
-  #dropMarks(): void {
+  #dropEmptyRecords(): void {
     const { ring } = this.#options, { tail } = ring;
     for (let cursor = ring.head; cursor !== tail; cursor = (cursor + 1) | 0) {
       if (ring.recordAt(cursor) !== 0) return;
@@ -423,7 +423,7 @@ export class Node implements StateActions {
    * Forces a reload if a replica's ring has records. They come from a command that started before
    * the node stepped down, and changed the store afterwards.
    */
-  #checkClean(): void {
+  #reloadIfDirty(): void {
     if (this.#isClean && !this.#options.ring.isEmpty) {
       this.#isClean = false;
       this.member.invalidate();
@@ -436,7 +436,7 @@ export class Node implements StateActions {
     if (this.#hasEnded) return;
     const { clusterState, store } = this.#options, { member } = this;
     clusterState.showClock(nowMs());
-    this.#checkClean();
+    this.#reloadIfDirty();
     // CONFIG SET maxmemory takes effect when the node becomes primary.
     if (this.#isClean) store.account.limitBytes = REPLICA_LIMIT_BYTES;
     member.tick(nowMs());
@@ -450,7 +450,7 @@ export class Node implements StateActions {
     if (member.role === "loading") return this.#clients.pause();
     if (member.role === "primary") this.#compactor.tick();
     else if (!this.#isClean || !member.isCaughtUp || !this.#mayHaveAllData()) return;
-    this.#loadedAt = this.#health.loadError = this.#heartbeats.needsSnapshotAfter = null;
+    this.#loadedSequence = this.#health.loadError = this.#heartbeats.needsSnapshotAfter = null;
     if (!this.#clients.isReady) this.#options.onUsersLoaded(this.#catalog.overriddenUsers);
     this.#clients.serve(() => this.#beat());
     this.slots.tick();

@@ -49,7 +49,7 @@ export async function reshard(
       throw new Error(`group ${removed} still has slots: run the command again`);
     }
   }
-  output.print(`${totalOf(moves)} slots have moved\n${await clusterStatus(seed)}`);
+  output.print(`${totalSlotsOf(moves)} slots have moved\n${await clusterStatus(seed)}`);
 }
 
 export async function cancelMigrations(seed: Endpoint, output: ToolOutput): Promise<void> {
@@ -81,7 +81,7 @@ async function watch(
   moves: readonly PlannedMove[],
   output: ToolOutput,
 ): Promise<Topology> {
-  const total = totalOf(moves), sources = [...new Set(moves.map(({ from }) => from))];
+  const total = totalSlotsOf(moves), sources = [...new Set(moves.map(({ from }) => from))];
   let before = 0, movedAtMs = performance.now(), idleSinceMs = Infinity;
   try {
     for (;; await pause()) {
@@ -108,7 +108,7 @@ async function watch(
   }
 }
 
-function totalOf(moves: readonly PlannedMove[]): number {
+function totalSlotsOf(moves: readonly PlannedMove[]): number {
   return moves.reduce((count, { slots }) => count + slotCount(slots), 0);
 }
 

@@ -41,10 +41,12 @@ export class Topology {
     for (;; await pause()) {
       const topology = await Topology.read(seed);
       const unknown = topology.groups.reduce((count, { slots }) => count - slotCount(slots), SLOTS);
-      const headless = [...topology.owners, ...needed].find((group) => !topology.hasPrimary(group));
-      if (unknown === 0 && headless === undefined) return topology;
+      const groupWithoutPrimary = [...topology.owners, ...needed].find((group) =>
+        !topology.hasPrimary(group)
+      );
+      if (unknown === 0 && groupWithoutPrimary === undefined) return topology;
       if (performance.now() < endMs) continue;
-      if (headless !== undefined) throw noPrimary(headless);
+      if (groupWithoutPrimary !== undefined) throw noPrimary(groupWithoutPrimary);
       throw new Error(
         `the owner of ${counted(unknown, "slot")} is unknown: is every group running?`,
       );

@@ -48,7 +48,7 @@ type Response = MigrationResponse | null;
  * The key in `#queues` under which `take` requests and retirement are serialized. No group has this
  * number.
  */
-const DECISIONS = 0;
+const OWNERSHIP_QUEUE = 0;
 
 export class IncomingMigration {
   readonly #options: IncomingOptions;
@@ -74,7 +74,9 @@ export class IncomingMigration {
     return this.#enqueue(request.from, async () => {
       if (request.type === "begin") return await this.#begin(request);
       if (request.type === "put") return await this.#put(request);
-      if (request.type === "take") return await this.#enqueue(DECISIONS, () => this.#take(request));
+      if (request.type === "take") {
+        return await this.#enqueue(OWNERSHIP_QUEUE, () => this.#take(request));
+      }
       if (this.#imports.get(request.from)?.id === request.id) await this.#discard(request.from);
       return "ok";
     });
@@ -86,7 +88,7 @@ export class IncomingMigration {
    */
   async setRetired(isRetired: boolean): Promise<boolean> {
     const isLogged = await this.#enqueue(
-      DECISIONS,
+      OWNERSHIP_QUEUE,
       () => this.#options.log(noteRecord({ isRetired })),
     );
     if (isRetired) { for (const from of this.#imports.keys()) this.#abandon(from); }

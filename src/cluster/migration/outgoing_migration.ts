@@ -86,7 +86,7 @@ export class OutgoingMigration {
     while (isPrimary()) {
       const given = slotTable.find(SLOT_GIVEN);
       if (given !== null) {
-        if (!await this.#settle(given, "", 0)) await pause(SLOT_RETRY_MS);
+        if (!await this.#finishHandover(given, "", 0)) await pause(SLOT_RETRY_MS);
         continue;
       }
       const offered = this.#nextStep(this.#lastPeer + 1) ?? this.#nextStep(0);
@@ -162,7 +162,7 @@ export class OutgoingMigration {
       // The record changes nothing if the slots were withdrawn before it committed.
       isGiven = await log({ step: "give", slots, peer, move }) && this.#areAll(SLOT_GIVEN, offered);
       copying.end();
-      return isGiven && await this.#settle({ slots, peer, move }, attempt.id, pieces);
+      return isGiven && await this.#finishHandover({ slots, peer, move }, attempt.id, pieces);
     } finally {
       copying.end();
       if (isHeld) release(null);
@@ -184,7 +184,7 @@ export class OutgoingMigration {
   }
 
   /** Asks the destination to take the slots. They are not served until it answers. */
-  async #settle(given: SlotMove, id: string, pieces: number): Promise<boolean> {
+  async #finishHandover(given: SlotMove, id: string, pieces: number): Promise<boolean> {
     const { group, isPrimary, log, ask, release, remove, pause, clockMs } = this.#options;
     const { slots, peer, move } = given;
     while (isPrimary()) {

@@ -84,15 +84,18 @@ export class SlotImport {
     while (piece.length === 0 && isPrimary() && batcher.takenTotal < queuedTotal) await sleep(1);
     for (const { type, payload } of this.#decoder.add(piece)) {
       if (this.error !== null) return;
-      if (type === COPY_HEADER) await this.#define(JSON.parse(new TextDecoder().decode(payload)));
-      else for (const slice of slicesOf(payload)) await this.#import(() => this.#select(slice));
+      if (type === COPY_HEADER) {
+        await this.#adoptDefinitions(JSON.parse(new TextDecoder().decode(payload)));
+      } else {for (const slice of slicesOf(payload)) {
+          await this.#import(() => this.#translateEffects(slice));
+        }}
     }
   }
 
-  async #define(definitions: Definitions): Promise<void> {
+  async #adoptDefinitions(definitions: Definitions): Promise<void> {
     const { settings, adopt } = this.#options, own = settings.databaseTable();
     definitions.databases.forEach((internal, number) => this.#databases[internal] = own[number]!);
-    await this.#import(() => withSlack([adopt(definitions, this.#databases)]));
+    await this.#import(() => joinWithPadding([adopt(definitions, this.#databases)]));
   }
 
   /** Applies and logs the effects that `select` returns under the lock. */
@@ -101,7 +104,7 @@ export class SlotImport {
     while (isPrimary() && (batcher.queuedBytes > QUEUED_BYTES_MAX || !hasSpace())) await sleep(1);
     for (let tries = 0; this.error === null; tries++) {
       if (!isPrimary()) this.error = "this node is no longer primary";
-      const missingBytes = store.changeAtomically(() => this.#attempt(select, tries));
+      const missingBytes = store.changeAtomically(() => this.#tryApply(select, tries));
       send();
       if (missingBytes === 0) return;
       evictFor(missingBytes);
@@ -110,7 +113,7 @@ export class SlotImport {
   }
 
   /** Returns the bytes to evict before retrying, or 0 if no retry is needed. */
-  #attempt(select: () => Uint8Array, tries: number): number {
+  #tryApply(select: () => Uint8Array, tries: number): number {
     const { batcher } = this.#options;
     if (this.error !== null) return 0;
     batcher.drain();
@@ -138,8 +141,8 @@ export class SlotImport {
    * Returns a copy of the effects with this store's database numbers. It omits partial changes to
    * keys that were evicted here.
    */
-  #select(slice: Uint8Array): Uint8Array {
-    const bytes = withSlack([slice]), evicted = this.#evicted, kept: Uint8Array[] = [];
+  #translateEffects(slice: Uint8Array): Uint8Array {
+    const bytes = joinWithPadding([slice]), evicted = this.#evicted, kept: Uint8Array[] = [];
     const { evictionPolicy: policy } = this.#options.settings;
     let from = 0;
     visitEffects(new EffectReader(bytes), 0, bytes.length, (reader, start, end) => {
@@ -155,7 +158,7 @@ export class SlotImport {
       kept.push(bytes.subarray(from, start));
       from = end;
     });
-    return from === 0 ? bytes : withSlack([...kept, bytes.subarray(from)]);
+    return from === 0 ? bytes : joinWithPadding([...kept, bytes.subarray(from)]);
   }
 }
 
@@ -176,7 +179,7 @@ function slicesOf(payload: Uint8Array): Uint8Array[] {
 }
 
 /** Concatenates the pieces into a buffer with WORD_PADDING_BYTES of padding after them. */
-function withSlack(pieces: readonly Uint8Array[]): Uint8Array {
+function joinWithPadding(pieces: readonly Uint8Array[]): Uint8Array {
   const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
   const bytes = new Uint8Array(length + WORD_PADDING_BYTES);
   let at = 0;

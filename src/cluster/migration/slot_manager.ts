@@ -152,7 +152,7 @@ export class SlotManager {
     const incoming = this.#incoming = new IncomingMigration({
       ...shared,
       areEmpty: (slots) => this.#strayKeys.areAbsentFrom(slots),
-      open: (request) => this.#import(request, isPrimary),
+      open: (request) => this.#startImport(request, isPrimary),
       nowMs: () => performance.now(),
     });
     const outgoing = this.#outgoing = new OutgoingMigration({
@@ -162,7 +162,7 @@ export class SlotManager {
       oldestMs: () => toWallMs(slotRoutes.oldestClockMs),
       clockMs: () => toWallMs(clock.nowMs()),
       bytesPerSlot: () => store.account.usedBytes / owners.table.heldCount,
-      copy: (slots) => this.#copy(slots),
+      copy: (slots) => this.#startSlotCopy(slots),
       hold: (slots) => this.#hold(slots, isPrimary),
       release: (taken) => {
         if (isPrimary()) owners.release(taken);
@@ -266,7 +266,7 @@ export class SlotManager {
   /** Returns the number of keys deleted. */
   async #deleteSlots(
     mayContinue: () => boolean,
-    isGone: (slot: number) => boolean,
+    shouldDelete: (slot: number) => boolean,
   ): Promise<number> {
     // A shorter pause would delay the commits of clients' writes.
     const yieldToEventLoop = () => sleep(0).then(() => this.#afterSwitchOver());
@@ -276,11 +276,11 @@ export class SlotManager {
       yieldToEventLoop,
       mayContinue,
     });
-    await deletion.deleteAll((shard, ref) => isGone(slotOfRecord(shard, ref)));
+    await deletion.deleteAll((shard, ref) => shouldDelete(slotOfRecord(shard, ref)));
     return deletion.count;
   }
 
-  #copy(slots: readonly SlotRange[]): SlotCopy {
+  #startSlotCopy(slots: readonly SlotRange[]): SlotCopy {
     const { store, settings, catalog, catalogVersion, serverLog } = this.#options;
     const { copy, stopWatching } = this.startCopy(slots);
     let definedVersion = "", catchUpEndsAtMs = Infinity, isDrained = false;
@@ -335,7 +335,7 @@ export class SlotManager {
     return false;
   }
 
-  #import(request: MigrationRequest & { type: "begin" }, isPrimary: () => boolean): Importer {
+  #startImport(request: MigrationRequest & { type: "begin" }, isPrimary: () => boolean): Importer {
     const { ring, batcher, send, serverLog } = this.#options, { slots, from, oldestMs } = request;
     // Drain first, so that an earlier attempt's deletions are not mistaken for evictions.
     batcher.drain();

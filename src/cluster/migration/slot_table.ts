@@ -93,14 +93,14 @@ export class SlotTable {
   get entries(): SlotTableEntry[] {
     const kinds = new Map<number, number>();
     for (let slot = 0; slot < SLOTS; slot++) {
-      const kind = this.#kind(slot);
+      const kind = this.#packedState(slot);
       if (kind !== 0 && !kinds.has(kind)) kinds.set(kind, slot);
     }
     const entries: SlotTableEntry[] = [...kinds].map(([kind, first]) => ({
       state: this.#states[first]!,
       move: this.#moves[first]!,
       peer: this.#peers[first]!,
-      slots: rangesOf((slot) => this.#kind(slot) === kind),
+      slots: rangesOf((slot) => this.#packedState(slot) === kind),
     }));
     const { importing, isRetired } = this;
     if (importing.length === 0 && !isRetired) return entries;
@@ -161,9 +161,9 @@ export class SlotTable {
       if (peers[slot]! >= peerMin && (first < 0 || peers[slot]! < peers[first]!)) first = slot;
     }
     if (first < 0) return null;
-    const kind = this.#kind(first);
+    const kind = this.#packedState(first);
     let count = 0;
-    const slots = rangesOf((slot) => this.#kind(slot) === kind && count++ < slotsMax);
+    const slots = rangesOf((slot) => this.#packedState(slot) === kind && count++ < slotsMax);
     return { slots, peer: this.#peers[first]!, move: this.#moves[first]! };
   }
 
@@ -189,9 +189,9 @@ export class SlotTable {
     for (const slot of slotsOf(slots)) {
       if (this.#states[slot] !== from || isNew && this.#moves[slot]! >= move) return false;
     }
-    const isBetween = to === SLOT_OFFERED || to === SLOT_GIVEN;
+    const isMigrating = to === SLOT_OFFERED || to === SLOT_GIVEN;
     for (const slot of slotsOf(slots)) {
-      this.#set(slot, to, isNew ? move : this.#moves[slot]!, isBetween ? peer : 0);
+      this.#set(slot, to, isNew ? move : this.#moves[slot]!, isMigrating ? peer : 0);
     }
     return true;
   }
@@ -214,7 +214,7 @@ export class SlotTable {
   }
 
   /** Encodes the move number, state and peer of a slot as one number. */
-  #kind(slot: number): number {
+  #packedState(slot: number): number {
     return (this.#moves[slot]! * 4 + this.#states[slot]!) * 2 ** 16 + this.#peers[slot]!;
   }
 }

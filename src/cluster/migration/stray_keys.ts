@@ -37,7 +37,7 @@ export class StrayKeys {
   #slots = new Uint8Array(SLOTS);
   #scanAtMs = 0;
   #lastScan: Promise<unknown> = Promise.resolve();
-  #hasReportedBlock = false;
+  #hasReportedBlockedImport = false;
 
   constructor(options: StrayKeyOptions, slotTable: SlotTable) {
     this.#options = options;
@@ -65,8 +65,8 @@ export class StrayKeys {
     // The source retries often, so skip the scan if stray keys are known. `tick()` recounts them.
     if (!isBlocked() && !await this.#scan()) return false;
     if (!isBlocked()) return true;
-    if (!this.#hasReportedBlock) {
-      this.#hasReportedBlock = true;
+    if (!this.#hasReportedBlockedImport) {
+      this.#hasReportedBlockedImport = true;
       const text = `cannot import slots ${listed(slots)} until their stray keys are dropped`;
       this.#options.serverLog("warning", text);
     }
@@ -118,7 +118,7 @@ export class StrayKeys {
           "them with `mayfly export --stray-keys`, then run `mayfly cluster drop-stray-keys`",
       );
     } else if (count === 0 && before > 0) {
-      this.#hasReportedBlock = false;
+      this.#hasReportedBlockedImport = false;
       serverLog("info", "no stray keys remain");
     }
   }

@@ -90,9 +90,10 @@ export class DurabilityCheck {
 }
 
 export function assessDurability(versions: readonly string[], copies: number): Durability {
-  const natsVersion = versions.reduce((a, b) => rankOf(a) <= rankOf(b) ? a : b), risks = [];
-  if (rankOf(natsVersion) < rankOf(SAFE_VERSION)) {
-    const crash = rankOf(natsVersion) < rankOf(USABLE_VERSION)
+  const natsVersion = versions.reduce((a, b) => versionNumber(a) <= versionNumber(b) ? a : b),
+    risks = [];
+  if (versionNumber(natsVersion) < versionNumber(SAFE_VERSION)) {
+    const crash = versionNumber(natsVersion) < versionNumber(USABLE_VERSION)
       ? " and can lose data in a crash"
       : "";
     risks.push(`NATS ${natsVersion} is older than 2.12${crash}`);
@@ -107,7 +108,7 @@ export function assessDurability(versions: readonly string[], copies: number): D
   return { natsVersion, copies, risks };
 }
 
-function rankOf(version: string): number {
+function versionNumber(version: string): number {
   const [major = 0, minor = 0, patch = 0] = version.split(/[.-]/).map((part) => Number(part) || 0);
   return major * 1e6 + minor * 1e3 + patch;
 }

@@ -20,7 +20,7 @@ export interface RelayOptions {
 export class MessageRelay {
   readonly #options: RelayOptions;
   /** The last delivery to each worker, which keeps deliveries in order. */
-  readonly #last: Promise<unknown>[] = [];
+  readonly #lastDeliveries: Promise<unknown>[] = [];
   #waitingBytes = 0;
   #nextWorker = 0;
 
@@ -59,7 +59,7 @@ export class MessageRelay {
     if (this.#waitingBytes > NODE_MESSAGES_WAITING_BYTES_MAX) return;
     this.#waitingBytes += bytes.length;
     const { inboxes } = this.#options;
-    this.#last[worker] = (this.#last[worker] ?? Promise.resolve())
+    this.#lastDeliveries[worker] = (this.#lastDeliveries[worker] ?? Promise.resolve())
       .then(() => inboxes.send(worker, topic, bytes, NODE_DELIVERY_MS))
       .then(() => this.#waitingBytes -= bytes.length);
   }

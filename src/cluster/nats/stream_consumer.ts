@@ -109,7 +109,7 @@ export class StreamConsumer implements LogReader {
       if (stalled !== "") this.#jetStream.connection.publish(stalled);
       else if (reply) message.respond();
       else if (status.code !== 100) this.#fail(status.description);
-      else this.#compare(Number(status.get("Nats-Last-Consumer")));
+      else this.#onIdleHeartbeat(Number(status.get("Nats-Last-Consumer")));
       return;
     }
     // The reply subject is $JS.ACK.stream.consumer.deliveries.sequence.delivered.time.pending. Its
@@ -130,7 +130,7 @@ export class StreamConsumer implements LogReader {
   }
 
   /** Ends the consumer if the server has delivered messages that did not arrive. */
-  #compare(delivered: number): void {
+  #onIdleHeartbeat(delivered: number): void {
     if (delivered > this.#delivered) this.#fail("a message was lost in transit");
     else if (this.#options.endsWhenIdle === true) this.#end();
   }

@@ -39,7 +39,7 @@ export function claimAtMs(view: ElectionView, members: Membership, nowMs: number
   const holdsMore = (peer: Peer) =>
     (peer.isAhead === true || peer.last.sequence > logEnd) && compareProgress(peer.last, last) > 0;
   if (peers.some(holdsMore)) return Infinity;
-  const rank = peers.filter((peer) => peer.role === "replica" && isBefore(peer, view)).length;
+  const rank = peers.filter((peer) => peer.role === "replica" && claimsFirst(peer, view)).length;
   if (hasRival) return endReachedAtMs + CLAIM_MS + rank * CLAIM_RANK_MS;
   if (view.isPreferred && !hasResigned) return Math.max(recordAtMs, endReachedAtMs) + CLAIM_MS;
   const hasLivePrimary = members.primary(last.epoch, nowMs) !== null;
@@ -48,7 +48,7 @@ export function claimAtMs(view: ElectionView, members: Membership, nowMs: number
 }
 
 /** Whether the peer claims before this node. Ties go to the lower node ID. */
-function isBefore(peer: Peer, { node, last }: ElectionView): boolean {
+function claimsFirst(peer: Peer, { node, last }: ElectionView): boolean {
   const ahead = compareProgress(peer.last, last);
   return peer.isPreferred === true || ahead > 0 || ahead === 0 && peer.node < node;
 }

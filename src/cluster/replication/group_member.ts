@@ -126,7 +126,7 @@ export class GroupMember {
   #own: OwnRecord | null = null;
   /** The latest claim. It may still be appended after its request has timed out. */
   #claim: OwnClaim | null = null;
-  #epochsSeen = 0;
+  #highestEpochSeen = 0;
   #oldestMs = 0;
   #clockMs = 0;
   /** The highest sequence ever received, and the number of skipped records up to it. */
@@ -140,7 +140,7 @@ export class GroupMember {
   #leaseFromMs = -Infinity;
   #retryAtMs = -Infinity;
   #recordAtMs = -Infinity;
-  #countedAtMs = -Infinity;
+  #commitReadAtMs = -Infinity;
   #checkedAtMs = -Infinity;
   #answeredAtMs = -Infinity;
   /** When `last` was committed, and when the log last answered FULL. */
@@ -222,7 +222,7 @@ export class GroupMember {
 
   /** When the log last answered a request or delivered a record. */
   get contactAtMs(): number {
-    return Math.max(this.#answeredAtMs, this.#countedAtMs, this.#committedAtMs, this.#fullAtMs);
+    return Math.max(this.#answeredAtMs, this.#commitReadAtMs, this.#committedAtMs, this.#fullAtMs);
   }
 
   /** Whether this node's claim has committed, and it is about to be primary. */
@@ -312,7 +312,7 @@ export class GroupMember {
     if (records !== null) this.#history = new LogHistory(records);
     this.#coveredBy = coveredBy;
     this.#hasUncommitted = seedSnapshot !== "";
-    this.#countedAtMs = nowMs;
+    this.#commitReadAtMs = nowMs;
     this.#endReachedAtMs = Infinity;
     this.#check();
   }
@@ -354,7 +354,7 @@ export class GroupMember {
     if (nowMs < this.#retryAtMs) return;
     if (this.#mustCheck) return this.#check();
     if (this.#activity === READING) {
-      const silentSinceMs = Math.max(this.#countedAtMs, this.#checkedAtMs);
+      const silentSinceMs = Math.max(this.#commitReadAtMs, this.#checkedAtMs);
       if (!this.#isPrimary && this.#isTimeToClaim(nowMs)) return this.#campaign(nowMs);
       if (nowMs - silentSinceMs >= SILENT_MS) this.#check();
     } else if (this.#own !== null) this.#appendOwn();
@@ -417,7 +417,7 @@ export class GroupMember {
       batch!.epoch.number > this.#history.last.epoch.number;
     if (isOvertaken && (this.#isPrimary || this.#isElected)) return this.#load();
     this.#readTo = sequence;
-    if (isOurs) this.#epochsSeen = Math.max(this.#epochsSeen, batch.epoch.number);
+    if (isOurs) this.#highestEpochSeen = Math.max(this.#highestEpochSeen, batch.epoch.number);
     if (sequence > this.#seenTo) {
       this.#seenTo = sequence;
       this.#recordAtMs = nowMs;
@@ -596,7 +596,7 @@ export class GroupMember {
 
   #onCommitted(sequence: number, batch: Batch, nowMs: number): void {
     const { claim, kind } = batch, isMine = this.#isMine(batch.epoch);
-    this.#countedAtMs = nowMs;
+    this.#commitReadAtMs = nowMs;
     this.#foreignBatches = this.#unreadable = 0;
     if (sequence >= this.#gap) this.#gap = 0;
     this.#oldestMs = Math.max(this.#oldestMs, batch.oldestMs);
@@ -708,7 +708,7 @@ export class GroupMember {
       const known = this.#ahead === null
         ? []
         : members.current.map(({ last }) => last.epoch.number);
-      const number = Math.max(this.#epochsSeen, this.last.epoch.number, ...known) + 1;
+      const number = Math.max(this.#highestEpochSeen, this.last.epoch.number, ...known) + 1;
       const epoch = { number, id: randomId() };
       const times = { oldestMs: this.#oldestMs, clockMs: this.#clockMs };
       const bytes = encodeClaim({ group, epoch, ...times }, { after, node, snapshot });

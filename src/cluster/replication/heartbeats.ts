@@ -68,8 +68,8 @@ export class Heartbeats {
    */
   #pollUntil: number | null = null;
   /** The sequences at which this replica must report to the primary: the next and the last. */
-  #reportAt = Infinity;
-  #lastReportAt = 0;
+  #nextReportSequence = Infinity;
+  #lastReportSequence = 0;
   /** When the slot map was last complete, or about to be. */
   #expectedAtMs = -Infinity;
 
@@ -106,8 +106,8 @@ export class Heartbeats {
       return false;
     }
     if (heartbeat.isAsking === true && this.#status().role !== "primary") {
-      this.#lastReportAt = heartbeat.last.sequence;
-      this.#reportAt = Math.min(this.#reportAt, this.#lastReportAt);
+      this.#lastReportSequence = heartbeat.last.sequence;
+      this.#nextReportSequence = Math.min(this.#nextReportSequence, this.#lastReportSequence);
       this.report();
     }
     this.#updateReplicaProgress(nowMs);
@@ -152,14 +152,16 @@ export class Heartbeats {
 
   /** Whether the primary awaits a report for a record that this replica has not reached. */
   get isPolled(): boolean {
-    return this.#reportAt !== Infinity;
+    return this.#nextReportSequence !== Infinity;
   }
 
   /** Sends the awaited report once this replica has reached the record. */
   report(): void {
     const { sequence } = this.#status().last;
-    if (sequence < this.#reportAt) return;
-    this.#reportAt = sequence < this.#lastReportAt ? this.#lastReportAt : Infinity;
+    if (sequence < this.#nextReportSequence) return;
+    this.#nextReportSequence = sequence < this.#lastReportSequence
+      ? this.#lastReportSequence
+      : Infinity;
     this.#send(false);
   }
 

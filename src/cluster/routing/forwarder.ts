@@ -104,7 +104,7 @@ export class Forwarder implements ShardGroups {
     isRead: boolean,
   ): Promise<Uint8Array> {
     for (const options = this.#optionsFor({ session }, isRead);; await pause()) {
-      const reply = await this.#try(group, args, options);
+      const reply = await this.#askOnce(group, args, options);
       if (reply !== null) return reply;
     }
   }
@@ -136,7 +136,7 @@ export class Forwarder implements ShardGroups {
     const { slots } = this.#cluster;
     for (;; await pause()) {
       const group = slot === null ? slots.ownGroup : slots.ownerOf(slot);
-      const reply = await this.#try(group, args, options);
+      const reply = await this.#askOnce(group, args, options);
       if (reply !== null) return reply;
     }
   }
@@ -159,7 +159,7 @@ export class Forwarder implements ShardGroups {
       const replies = await Promise.all(
         [...byGroup].map(async ([group, keys]) => {
           const args = keys.flatMap((key) => rest.slice(key * step, (key + 1) * step));
-          const reply = await this.#try(group, [name!, ...args], options);
+          const reply = await this.#askOnce(group, [name!, ...args], options);
           if (reply === null) { for (const key of keys) left.push(key); }
           else if (reply[0] !== MINUS) merged.add(reply, keys);
           return reply;
@@ -194,7 +194,7 @@ export class Forwarder implements ShardGroups {
    * Makes one attempt. Returns the group's reply, an error after the deadline, or null if the
    * caller should retry.
    */
-  async #try(
+  async #askOnce(
     group: number,
     args: readonly Uint8Array[],
     { level, database, holders, isRead, endsAtMs }: ForwardOptions,

@@ -10,9 +10,9 @@ export class MessageRelay {
   /** Pending messages for all nodes, and for the nodes of this shard group. */
   readonly #forAll = new MessageWriter();
   readonly #forGroup = new MessageWriter();
-  #isDue = false;
+  #isSendScheduled = false;
   #waitingBytes = 0;
-  #last: Promise<unknown> = Promise.resolve();
+  #lastSend: Promise<unknown> = Promise.resolve();
 
   constructor(inboxes: NodeInboxes, messages: Messages) {
     this.#inboxes = inboxes;
@@ -33,22 +33,22 @@ export class MessageRelay {
    */
   publish(kind: number, channel: Uint8Array, data: Uint8Array): Promise<unknown> | null {
     (kind === SHARD_CHANNEL ? this.#forGroup : this.#forAll).add(kind, channel, data);
-    if (!this.#isDue) {
-      this.#isDue = true;
+    if (!this.#isSendScheduled) {
+      this.#isSendScheduled = true;
       queueMicrotask(() => {
-        this.#isDue = false;
+        this.#isSendScheduled = false;
         this.#send(NODE_TOPIC.messages, this.#forAll);
         this.#send(NODE_TOPIC.groupMessages, this.#forGroup);
       });
     }
-    return this.#waitingBytes > MESSAGES_WAITING_BYTES_MAX ? this.#last : null;
+    return this.#waitingBytes > MESSAGES_WAITING_BYTES_MAX ? this.#lastSend : null;
   }
 
   #send(topic: number, writer: MessageWriter): void {
     if (writer.length === 0) return;
     const bytes = writer.take(), inboxes = this.#inboxes;
     this.#waitingBytes += bytes.length;
-    this.#last = this.#last
+    this.#lastSend = this.#lastSend
       .then(() => inboxes.send(inboxes.cluster, topic, bytes, NODE_DELIVERY_MS))
       .then(() => this.#waitingBytes -= bytes.length);
   }

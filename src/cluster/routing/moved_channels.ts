@@ -29,12 +29,12 @@ export class MovedChannels {
       if (!session.subscriptions?.shardChannelCount) continue;
       for (const channel of this.#messages.namesOf(session, SHARD_CHANNEL)) {
         const owner = slots.ownerOf(slotOf(channel));
-        if (owner !== slots.ownGroup && owner !== HELD) this.#end(session, channel);
+        if (owner !== slots.ownGroup && owner !== HELD) this.#unsubscribe(session, channel);
       }
     }
   }
 
-  #end(session: Session, channel: Uint8Array): void {
+  #unsubscribe(session: Session, channel: Uint8Array): void {
     this.#messages.unsubscribe(session, SHARD_CHANNEL, channel);
     // A JSON client has no such message, so it must reconnect.
     if (session.speaksJson) return session.kill();

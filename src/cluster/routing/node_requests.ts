@@ -13,7 +13,7 @@ export class NodeRequests {
   readonly #inboxes: NodeInboxes;
   readonly #worker: number;
   readonly #waiting = new Map<number, (reply: Uint8Array | null) => void>();
-  #last = 0;
+  #lastRequestNumber = 0;
 
   constructor(inboxes: NodeInboxes, worker: number) {
     this.#inboxes = inboxes;
@@ -26,7 +26,8 @@ export class NodeRequests {
 
   /** Returns the reply in RESP3, or null on a timeout. The command may then have run or not. */
   ask(command: NodeCommand, timeoutMs: number): Promise<Uint8Array | null> {
-    const ask = this.#last = (this.#last + 1) | 0, bytes = encodeCommand(command);
+    const ask = this.#lastRequestNumber = (this.#lastRequestNumber + 1) | 0,
+      bytes = encodeCommand(command);
     setRequestNumber(bytes, this.#worker, ask);
     return new Promise((resolve) => {
       const end = (reply: Uint8Array | null) => {

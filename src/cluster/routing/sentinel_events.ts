@@ -49,10 +49,10 @@ export class SentinelEvents {
     const { facts } = this.#cluster;
     if (facts === null || facts === this.#seen) return;
     this.#seen = facts;
-    for (const kind of PORT_KINDS) this.#compare(viewOf(facts, kind), kind);
+    for (const kind of PORT_KINDS) this.#publishChanges(viewOf(facts, kind), kind);
   }
 
-  #compare(facts: GroupFacts, kind: PortKind): void {
+  #publishChanges(facts: GroupFacts, kind: PortKind): void {
     for (const group of facts.groups) {
       const key = `${kind} ${group.number}`, before = this.#primaries.get(key);
       const leading = group.members.find(isLeading), address = leading?.address ?? before?.address;

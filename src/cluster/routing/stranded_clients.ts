@@ -5,7 +5,7 @@
 import type { Session } from "../../session.ts";
 
 /** A connection is closed if its commands are rejected again after this long. */
-const PATIENCE_MS = 1000;
+const CLOSE_AFTER_MS = 1000;
 
 export class StrandedClients {
   readonly #firstRejectedAtMs = new WeakMap<Session, number>();
@@ -14,7 +14,7 @@ export class StrandedClients {
   reject(session: Session, nowMs: number): void {
     const firstMs = this.#firstRejectedAtMs.get(session);
     if (firstMs === undefined) this.#firstRejectedAtMs.set(session, nowMs);
-    else if (nowMs - firstMs >= PATIENCE_MS) session.isClosing = true;
+    else if (nowMs - firstMs >= CLOSE_AFTER_MS) session.isClosing = true;
   }
 }
 

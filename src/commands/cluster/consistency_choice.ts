@@ -37,23 +37,23 @@ export class ConsistencyChoice implements SessionConsistency {
   /** The level of the next command only. */
   #next: number | null = null;
   /** The level of the unsent replies, or null if there are none. */
-  #held: number | null;
-  /** The value of `#held` before the running command. */
-  #heldBefore: number | null;
-  #taken: number;
+  #unsentLevel: number | null;
+  /** The value of `#unsentLevel` before the running command. */
+  #unsentLevelBefore: number | null;
+  #lastTakenLevel: number;
 
   /** `held` is the level of commands that have run but whose replies are unsent. */
   constructor(level: number, held: number | null = null) {
-    this.running = this.#level = this.#taken = level;
-    this.#held = this.#heldBefore = held;
+    this.running = this.#level = this.#lastTakenLevel = level;
+    this.#unsentLevel = this.#unsentLevelBefore = held;
   }
 
   /** Sets the level of the connection, or only of its next command, for CLIENT CONSISTENCY. */
   choose(level: number, isForNext: boolean): void {
-    this.#held = this.#heldBefore;
+    this.#unsentLevel = this.#unsentLevelBefore;
     this.#next = isForNext ? level : null;
     if (!isForNext) this.#level = level;
-    if (this.#held === null) this.#taken = this.#level;
+    if (this.#unsentLevel === null) this.#lastTakenLevel = this.#level;
   }
 
   get upcoming(): number {
@@ -64,16 +64,16 @@ export class ConsistencyChoice implements SessionConsistency {
     const isLast = this.#next === null, level = this.upcoming;
     this.#next = null;
     this.running = level;
-    this.#heldBefore = this.#held;
-    this.#held = (this.#held ?? 0) | level;
+    this.#unsentLevelBefore = this.#unsentLevel;
+    this.#unsentLevel = (this.#unsentLevel ?? 0) | level;
     return isLast;
   }
 
   take(): number {
     // Keep the previous level if no command has run since: a blocking command runs long before its
     // reply is sent.
-    this.#taken = this.#held ?? this.#taken;
-    this.#held = null;
-    return this.#taken;
+    this.#lastTakenLevel = this.#unsentLevel ?? this.#lastTakenLevel;
+    this.#unsentLevel = null;
+    return this.#lastTakenLevel;
   }
 }

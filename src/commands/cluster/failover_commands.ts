@@ -9,7 +9,7 @@ export function clusterFailover(c: CommandContext): void {
   if (c.argCount > 3) return c.reply.error(wrongSubcommand("CLUSTER", c.argText(1)));
   const isForced = c.argCount === 3;
   if (isForced && !c.argIs(2, "FORCE") && !c.argIs(2, "TAKEOVER")) return c.reply.error(SYNTAX);
-  c.park(askClusterThread(c.services, { type: "promote", isForced }).then(finishOf));
+  c.park(askClusterThread(c.services, { type: "promote", isForced }).then(toReply));
 }
 
 /** SENTINEL FAILOVER name [COORDINATED]. Every switch-over is coordinated. */
@@ -18,11 +18,11 @@ export function sentinelFailover(c: CommandContext, group: number): void {
     return c.reply.error(SYNTAX);
   }
   const { services } = c, asked = askClusterThread(services, { type: "switch-over", group });
-  c.park(asked.then(finishOf));
+  c.park(asked.then(toReply));
   void asked.then(() => askClusterThread(services, { type: "switch-over-answered" }));
 }
 
-function finishOf({ error, value }: ClusterResponse): Finish {
+function toReply({ error, value }: ClusterResponse): Finish {
   const text = error === null ? value : `ERR ${error}`;
   return (reply) => typeof text === "string" ? reply.error(text) : reply.ok();
 }
