@@ -30,7 +30,10 @@ export interface BulkDeleteOptions {
  */
 export type RecordFilter = (shard: Shard, ref: number) => boolean;
 
-/** Work for `BulkDelete.run()`. It yields a promise to wait for WAL space, and returns false if it stopped early. */
+/**
+ * A deletion for `BulkDelete.run()`. It yields null between steps, or a promise when it must wait
+ * for WAL space. It returns false if it stopped early.
+ */
 export type Deletion = Generator<Promise<unknown> | null, boolean>;
 
 export class BulkDelete {

@@ -14,8 +14,9 @@ import type { RestoredElements } from "../rdb/list.ts";
 
 /** The maximum WAL overhead of an element, in addition to its size in memory. */
 const LOG_BYTES_PER_ELEMENT = 16;
-/** The WAL size of one deleted range, and the number of ranges that every command has space for. */
+/** The WAL size of one deleted range of elements. */
 const LOG_BYTES_PER_RANGE = 18;
+/** The number of deleted ranges that fit in the WAL space that every command reserves. */
 const RANGES_RESERVED = 500;
 
 /** A copy of an element, padded so that reads may go up to 3 bytes past its end. */

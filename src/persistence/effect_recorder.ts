@@ -51,7 +51,10 @@ import { awaitInRuntime } from "../runtime/runtime_work.ts";
  * it has grown by half.
  */
 const COMPACTION_BYTES_MIN = 4 * 2 ** 20, COMPACTION_GROWTH = 1.5;
-/** Near its limit the record is compacted sooner, but only after it has grown by this factor. */
+/**
+ * A record that has reached its size limit is compacted sooner: as soon as it has grown by this
+ * factor.
+ */
 const COMPACTION_GROWTH_MIN = 1 + 1 / 16;
 /**
  * The memory for a growing record is extended to this multiple of the size needed. If it grew in
@@ -95,11 +98,9 @@ export class EffectRecorder implements EffectLog {
   readonly #carrier: GroupCarrier;
   /** Whether a transaction or script is adding to the unpublished record. */
   #isAtomic = false;
-  /**
-   * The bytes that the transaction's remaining commands will add to the record, and the bytes that
-   * the running command has requested.
-   */
+  /** The bytes that the transaction's remaining commands will add to the record. */
   #keptBytes = 0;
+  /** The bytes that the running command has requested for its effects. */
   #requestedBytes = 0;
   readonly #ringRecordBytesMax: number;
   readonly #isWrittenInPlace: () => boolean;
@@ -119,8 +120,8 @@ export class EffectRecorder implements EffectLog {
   }
 
   /**
-   * Reserves space for a record of at most `boundBytes`. If that fails, wait for `waitForSpace()`
-   * without holding a lock.
+   * Reserves space for a record of at most `boundBytes`. If it returns false, the caller must
+   * release its locks and await `waitForSpace()`.
    */
   admit(boundBytes: number, nowMs: number, referredBytes = 0): boolean {
     // Values that a write evicts or replaces may stay in memory until the WAL has written them, so
@@ -301,8 +302,8 @@ export class EffectRecorder implements EffectLog {
   }
 
   /**
-   * Whether a record of this size exceeds the limit, or is too long for the ring and no memory was
-   * found for it.
+   * Whether a record of this size must be rejected. That is so if it exceeds WAL_RECORD_BYTES_MAX,
+   * or if it fits neither in the ring nor in the store memory reserved for it.
    */
   isTooLong(boundBytes: number): boolean {
     if (this.#reservedBytes > WAL_RECORD_BYTES_MAX) return true;
@@ -372,7 +373,8 @@ export class EffectRecorder implements EffectLog {
     this.changedKeys?.add(this.#store.hash(keyView, keyStart, keyEnd, database));
     const writer = this.#writer, ring = this.#ring;
     const keyBytes = keyEnd - keyStart, valueBytes = valueEnd - valueStart;
-    // The direct path needs an empty buffer, because earlier effects must be published first.
+    // A short put can be written straight into the ring, bypassing this worker's buffer. The buffer
+    // must be empty then, because earlier effects must be published first.
     const isShort = writer.length === 0 && keyBytes < SHORT_BYTES_END &&
       valueBytes < SHORT_BYTES_END;
     const lengthBytes = stringEffectBytes(keyBytes, expiresAtMs, valueBytes);

@@ -35,8 +35,8 @@ const TYPES = [TYPE_OLD, TYPE_STREAM, TYPE_ACTIVE, TYPE_PRODUCERS, TYPE_RELEASED
 const VERSION_PRODUCERS = 13;
 const VERSION_RELEASED = 14;
 /**
- * The `consumer` of a pending entry that XNACK has released. Its `deliveredAtMs` only orders such
- * entries.
+ * The value of `consumer` for a pending entry that XNACK has released. For such an entry,
+ * `deliveredAtMs` is not a time, and only gives the order among the released entries.
  */
 export const RELEASED = -2;
 /** The store's highest delivery count, which stands for Redis's 2^63 − 1. */

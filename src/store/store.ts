@@ -191,12 +191,13 @@ const MOVES_PER_CHANGE = 8;
 const SWEEP_ENTRIES = 4096;
 const MOVES_PER_RECLAIM = 4096;
 /**
- * Records moved per lock acquisition in the background, where the lock delays clients. Examining
- * SLOTS_SEEN_PER_MOVE slots costs as much as one move.
+ * The most records that background compaction moves per lock acquisition. It is small, because the
+ * lock delays clients.
  */
 const BACKGROUND_MOVES = 64;
 /** Like BACKGROUND_MOVES, for records of several KiB. */
 const LONG_MOVES = 8;
+/** Examining this many slots takes as long as moving one record. */
 const SLOTS_SEEN_PER_MOVE = 8;
 /** Parts that background lazy freeing frees per lock acquisition. */
 const BACKGROUND_FREES = 256;
@@ -548,7 +549,10 @@ export class Store {
     return shard.words[INTERESTS] !== 0;
   }
 
-  /** Returns whether anything may be interested in keys with this hash, in an observed shard. */
+  /**
+   * Returns whether a listener, watch, blocked client or lease may concern keys with this hash.
+   * Call it only if `isObserved()` is true.
+   */
   hasInterestIn(shard: Shard, hash: number): boolean {
     return hasInterestIn(shard, hash);
   }
@@ -703,9 +707,9 @@ export class Store {
   }
 
   /**
-   * Frees the shard's deleted values now instead of lazily, and compacts its pages while memory is
-   * overdrawn. The caller may hold the shard through `hold()`, but must not have a non-reentrant
-   * lock on it.
+   * Frees the shard's deleted values now instead of lazily, and compacts its pages while
+   * `maxmemory` is exceeded. Takes the shard's lock, so the caller must either not have that lock,
+   * or have it reentrantly, as through `hold()`.
    */
   freeDeleted(shard: Shard): void {
     for (let isMore = true; isMore;) {
@@ -959,8 +963,8 @@ export class Store {
   }
 
   /**
-   * Returns the total number of keys and, for the keys on disk, their number, the size of their
-   * values and the memory that the keys take.
+   * Returns the number of all keys (`entries`), the number and size of the values on disk
+   * (`values`, `valueBytes`), and the memory that the keys of those values take (`keyBytes`).
    */
   diskTotals(): { entries: number; values: number; valueBytes: number; keyBytes: number } {
     const sum = (word: number) => this.shards.reduce((total, { words }) => total + words[word], 0);

@@ -24,7 +24,9 @@ export function waitForKeys(
   c.runners.waits.begin(c, { ...request, onTimeout: (reply) => reply.nilArray() });
 }
 
-/** The timeout argument of the command that runs for a ready key. */
+/**
+ * The timeout argument `0`, for the command that is run for a blocked client once its key is ready.
+ */
 export const NO_TIMEOUT: Uint8Array = new TextEncoder().encode("0");
 
 const ONE: Uint8Array = new TextEncoder().encode("1");

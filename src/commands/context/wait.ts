@@ -80,7 +80,7 @@ export class Wait {
    * already produced the result, which `end()` will then deliver.
    */
   claim: (() => boolean) | null = null;
-  /** Turns a rejection of the task into the reply. */
+  /** Returns the reply for a task that has failed. By default, writing it throws the error. */
   onFailure = rethrowInReply;
 
   #resolve!: () => void;

@@ -7,7 +7,10 @@ export const LATITUDE_MAX = 85.05112878;
 /** The precision of a stored position, in bits per coordinate. */
 export const STEPS_MAX = 26;
 const SCORE_BITS = 52;
-/** The geohash alphabet, 5 bits per character. 52 bits fill ten, so the eleventh is always `0`. */
+/**
+ * The geohash alphabet, with 5 bits per character. A score's 52 bits fill only ten characters, so
+ * the eleventh is always `0`.
+ */
 const ALPHABET = "0123456789bcdefghjkmnpqrstuvwxyz";
 const CHARACTER_BITS = 5;
 const POLE = 90;

@@ -23,9 +23,9 @@ export interface KeyFilter {
 
 export class KeyScan {
   readonly found: NameList;
-  /** Keys examined, including those of other databases. */
+  /** The number of keys examined, including those of other databases. */
   examined = 0;
-  /** Hash chains examined, including empty ones. */
+  /** The number of hash chains examined, including empty ones. */
   chains = 0;
   isOver = false;
 

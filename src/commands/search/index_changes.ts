@@ -67,8 +67,8 @@ export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
       if (old?.name === name) fail("Index already exists");
       if (old !== null && !mayChange(old.definition)) fail(`ERR Alias already exists: ${name}`);
     };
-    // Check now as well, because in a cluster only the coordinating node knows the user, and that
-    // node only parses the command.
+    // Check permissions during parsing too. In a cluster, only the coordinating node knows the
+    // user, and that node only parses the command.
     if (find(name)?.name !== name) check();
     const definitions = () => (check(), new Map([[name, definition]]));
     return { definitions, skipsScan };

@@ -72,8 +72,9 @@ function sortReadOnly(c: CommandContext): void {
   }
 }
 
-/** The job that the running SORT stores, and how often its key has been read again. */
+/** The job whose result the running SORT will store. */
 let currentJob: SortJob | null = null;
+/** How often the running SORT has read its key again, because the key had changed. */
 let restarts = 0;
 
 /** SORT key [BY pattern] ... [STORE destination]. Does everything except storing the result. */

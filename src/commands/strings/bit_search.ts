@@ -85,8 +85,8 @@ function runEnd(bytes: Uint8Array, from: number, to: number, same: number): numb
 }
 
 /**
- * Counts the leading 8-byte words that equal `same`, rounded down to a multiple of 8. V8 allocates
- * no BigInt here, so this takes a third of the time of a loop over 4-byte words.
+ * Counts the leading 8-byte words that equal `same`, and rounds the count down to a multiple of 8.
+ * V8 allocates no BigInt here, so this takes a third of the time of a loop over 4-byte words.
  */
 function countEqualLongs(longs: BigInt64Array, same: bigint): number {
   const end = longs.length - 7;

@@ -225,7 +225,8 @@ function addFloat(c: CommandContext, expiresAtMs: number): void {
   const old = exists ? parseLongDoubleBytes(c.valueCopy()) : LONG_DOUBLE_ZERO;
   if (old === null) return c.reply.error(NOT_A_FLOAT);
   if (old === INFINITE) return c.reply.error(VALUE_INFINITE);
-  // The bounds do not cross, so both are the same infinity, and every sum is out of bounds.
+  // A lower bound of +inf or an upper bound of −inf. Crossed bounds were rejected earlier, so both
+  // bounds are that infinity, and every sum is out of bounds.
   if (infinitySign(c, lower) > 0 || infinitySign(c, upper) < 0) {
     if (options.saturates) return c.reply.error(APPLIED_INFINITE);
     return replyFloats(c, old, LONG_DOUBLE_ZERO);

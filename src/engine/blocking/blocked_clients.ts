@@ -159,8 +159,9 @@ export class BlockedClients {
   }
 
   /**
-   * Delivers the reply to the client whose ticket a worker has claimed. `finish` is told whether a
-   * map must become an array of pairs, as in RESP2. Returns the session if it got a reply.
+   * Delivers a reply to the blocked client with this ticket, which some worker has served. The
+   * argument of `finish` says whether a map must become an array of pairs, as in RESP2. Returns the
+   * session if it got a reply.
    */
   served(
     ticket: number,

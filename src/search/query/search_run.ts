@@ -29,13 +29,16 @@ import type { IndexSnapshot } from "./index_snapshot.ts";
 import { wordDistance } from "./matchers.ts";
 import { ALL, type VectorQuery } from "./query.ts";
 
-/** The extra matches that are kept, to replace any that are deleted before they are loaded. */
+/** The number of extra matches that are kept, to replace any that are deleted before loading. */
 const SPARE_MATCHES = 4;
 /**
  * The size of a batch of loaded hits. A document that has changed is re-sorted within its batch.
  */
 const BATCH_BYTES_MAX = 524_288;
-/** With more neighbours than this, content is read only for the neighbours that are returned. */
+/**
+ * A KNN query for at most this many neighbours reads each candidate's content at once. A larger one
+ * reads only that of the neighbours it returns.
+ */
 const EAGER_NEAREST_MAX = 32;
 /** The bytes charged for a match, or for an entry of a set. */
 const MATCH_BYTES = 96;
@@ -136,7 +139,8 @@ export class SearchRun implements Hits {
     for (let at = 0; at < matches.length && loaded < count; at++) {
       const hit = this.#load(matches[at].id, loaded >= offset);
       if (hit === null) this.total--;
-      // Hits before the offset have no content, so they must not be re-sorted to a later rank.
+      // Emit the hits before the offset at once. They have no content, so sorting a batch again
+      // must not move them into the part that is returned.
       else if (loaded++ < offset) yield* this.#emit([hit]);
       else if (batch.push(hit), (batchBytes += hitBytes(hit)) > BATCH_BYTES_MAX) {
         yield* this.#emit(this.#hasLoadedNewer ? batch.sort(compare) : batch);

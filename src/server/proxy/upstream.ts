@@ -25,8 +25,8 @@ export interface UpstreamRequest {
 export interface UpstreamAnswer {
   readonly status: number;
   /**
-   * The headers describe the body as it is read, which is decoded unless Content-Encoding is still
-   * present.
+   * The headers, adjusted to match `body`. The body is already decompressed, unless
+   * Content-Encoding is still present.
    */
   readonly headers: Header[];
   readonly body: BodySource;
@@ -38,8 +38,8 @@ export interface UpstreamAnswer {
 }
 
 /**
- * Matches dot segments, fragments and spaces. `fetch` would resolve or drop them, and so leave the
- * upstream's path.
+ * Matches dot segments, fragments and spaces. `fetch` would resolve or drop them, so a request
+ * could escape from the upstream's base path.
  */
 const UNSAFE_PATH = /(?:[/\\]|%2f|%5c)(?:\.|%2e){1,2}(?:[/\\;]|%2f|%5c|$)|[#\0- ]/i;
 /** The encodings that `fetch` decodes, though it keeps their headers. */
@@ -73,8 +73,8 @@ export class Upstream {
   readonly via: string;
   readonly #client = Deno.createHttpClient({ poolIdleTimeout: UPSTREAM_IDLE_MS_MAX });
   /**
-   * A client without connection reuse, because `fetch` silently repeats a request if a reused
-   * connection closes without an answer.
+   * An HTTP client that never reuses connections, for requests with side effects. `fetch` silently
+   * repeats a request if a reused connection closes without an answer.
    */
   readonly #unpooledClient = Deno.createHttpClient({ poolMaxIdlePerHost: 0 });
   readonly #running = new Set<AbortController>();
@@ -88,7 +88,7 @@ export class Upstream {
     this.#silenceMsMax = silenceMsMax;
   }
 
-  /** The requests whose answers have not been closed. */
+  /** The number of requests whose answers have not been closed. */
   get runningCount(): number {
     return this.#running.size;
   }

@@ -1,15 +1,15 @@
-// A client connection: reads requests, has the engine run them, and sends the replies.
+// A client connection, which reads requests, passes them to the engine, and sends the replies.
 //
 // `serve()` reads into the connection's buffer, and `#process()` parses and runs all complete
-// requests as batches. The batch and the reply buffer belong to the worker, so both must be
-// finished with before anything is awaited: replies move to the connection's `OutputQueue`, which
-// sends them once the WAL allows it. A command that must wait parks the connection, and parsing
-// resumes afterwards. Large values are received directly into the store. Callers hold no shard
-// lock, and call `sweep()` about once a second.
+// requests as batches. The batch and the reply buffer belong to the worker, so the connection must
+// be done with both before it awaits anything. Replies move to the connection's `OutputQueue`,
+// which sends them once the WAL allows it. A command that must wait parks the connection, and
+// parsing resumes afterwards. Large values are received directly into the store. Callers hold no
+// shard lock, and call `sweep()` about once a second.
 //
-// A client with many unread replies has its next commands delayed, which bounds its memory. Reading
-// never waits for writing, or a client that sends everything before it reads would deadlock. Engine
-// errors are not caught here, because a broken invariant must end the process.
+// If a client has many unread replies, its next commands are delayed, which bounds its memory.
+// Reading never waits for writing, or a client that sends everything before it reads would
+// deadlock. Engine errors are not caught here, because a broken invariant must end the process.
 //
 // The file is long because reading, running and writing share the client's state and wait for each
 // other.
@@ -43,10 +43,14 @@ import { ReadAhead } from "./read_ahead.ts";
 import { ReadBuffer } from "./read_buffer.ts";
 import { READ_MAY_WAIT, type SessionTraffic } from "../../session.ts";
 
-/** Reply chunks collected before a flush. One read can request hundreds of MiB. */
+/**
+ * The most reply chunks that are collected before a flush. Without a limit, the requests of one
+ * read could produce hundreds of MiB of replies.
+ */
 const CHUNKS_GATHERED_MAX = 16;
-/** Microtasks to wait for writes that the socket accepts immediately. */
+/** The number of microtasks within which a write completes if the socket accepts it immediately. */
 const SETTLED_AFTER = 16;
+/** The size up to which an incomplete request counts as short. */
 const PARKED_INPUT_BYTES_MAX = 65_536;
 
 export class Connection extends ClientSession
@@ -83,8 +87,9 @@ export class Connection extends ClientSession
   #parked: Promise<void> | null = null;
   #staged: StagedBlock | null = null;
   #stagedAt = -1;
-  /** For a value being received into `#staged`: the bytes so far, and its offset in the request. */
+  /** The number of bytes of a large value that have been received into `#staged`. */
   #receivedBytes = 0;
+  /** The offset of that large value in its request. */
   #openAt = 0;
   #isClosed = false;
   /** The client has shut down its sending side. */
@@ -94,10 +99,9 @@ export class Connection extends ClientSession
   #reads = 0;
   #countedInput = 0;
   #countedOutput = 0;
-  /**
-   * Whether part of a request has arrived since the last sweep, and when a sweep last saw activity.
-   */
+  /** Whether part of a request has arrived since the last sweep. */
   #isReceiving = false;
+  /** When a sweep last found the connection receiving or writing. */
   #busyAtMs = 0;
   /** When the unread replies exceeded the soft limit, or 0 if they are below it. */
   #overSoftSinceMs = 0;
@@ -126,7 +130,8 @@ export class Connection extends ClientSession
         continue;
       }
       if (round?.isDeferred) {
-        // Otherwise a publisher would keep outrunning its thousands of subscribers.
+        // Wait for the deferred sends, or a publisher would keep outrunning its thousands of
+        // subscribers.
         await round.ended();
         continue;
       }
@@ -240,7 +245,7 @@ export class Connection extends ClientSession
         // Keep the staged value until its own command has run.
         if (isStagedUsed && batch.commandArg[next] > batch.stagedArg) this.#dropStaged();
         if (outcome !== DONE) {
-          // If the first command was held back, none ran, and it is parsed again later.
+          // If `next` is 0, no command has run, and the same input is parsed again later.
           if (next > 0) from = batch.commandEnd[next - 1];
           batch.restoreLines(from);
           if (outcome === WAIT) waitFor = this.#startWait(result.wait, result.writeReply);
@@ -306,8 +311,8 @@ export class Connection extends ClientSession
     if (wait === null || ahead === null || wait.kind.atInputEnd === "unwatched") return;
     if (ahead.hasFailed) this.#close();
     else if (ahead.hasEnded) this.#host.engine.endInput(this);
-    // New input restarts a coalesced read, which then stops waiting if one of the new requests is a
-    // write.
+    // If new input has arrived, restart a coalesced read. It then stops waiting if one of the new
+    // requests is a write, which may be the write that it waits for.
     else if (wait.kind.atInputEnd === "retry" && ahead.filled > 0) wait.cancel();
   }
 
@@ -400,9 +405,9 @@ export class Connection extends ClientSession
   }
 
   /**
-   * Returns the length from which a value is received directly into the store. A value stored in
-   * parts would be copied out of its block again, so it is buffered here, unless it is queued in a
-   * transaction or the worker's read buffers are already large.
+   * Returns the minimum length of a value that is received directly into the store. Medium values
+   * are normally buffered, because they would be copied again into their final form anyway. They
+   * are not buffered in a transaction, or while the worker's read buffers are already large.
    */
   #outOfLineBytesMin(): number {
     return this.transaction?.isOpen || this.#host.readBuffers.largeBytes > READ_BUFFERS_LARGE_BYTES
@@ -453,7 +458,10 @@ export class Connection extends ClientSession
     this.#drop(why);
   }
 
-  /** Resolves once the client has read enough or disconnected. Meanwhile reads a bounded input. */
+  /**
+   * Resolves once the client has read enough replies or has disconnected. Meanwhile, a limited
+   * amount of its input is read ahead.
+   */
   #untilRead(): Promise<void> {
     this.#flush();
     this.#countBuffers();
@@ -601,7 +609,7 @@ export class Connection extends ClientSession
     const output = this.#output, { counters } = this.#host;
     this.#countBuffers();
     if (this.#isClosed || this.#dropOverSoft(nowMs)) return;
-    // Reading ahead may be within its limits again.
+    // Resume reading ahead, in case it has stopped at a memory limit that is no longer reached.
     this.#ahead?.resume();
     if (output.isWriting || this.#isReceiving) this.#busyAtMs = nowMs;
     this.#isReceiving = false;
@@ -635,8 +643,8 @@ export class Connection extends ClientSession
     const bytesMax = isNormal ? settings.clientOutputSoftBytes : settings.subscriberOutputSoftBytes;
     const secondsMax = isNormal ? settings.clientOutputSoftS : settings.subscriberOutputSoftS;
     const { unsentBytes: bytes, stalledSinceMs } = this.#output;
-    // A client that has stopped reading counts as over the limit even if it is below the limit,
-    // because its replies stopped growing only because its commands were delayed.
+    // A client that has stopped reading always counts as over the limit. Its replies stay below the
+    // limit only because its commands are being delayed.
     const isOver = bytes >= bytesMax || (this.#onRead !== null && stalledSinceMs > 0);
     if (bytesMax === 0 || !isOver) {
       this.#overSoftSinceMs = 0;
@@ -649,7 +657,8 @@ export class Connection extends ClientSession
   }
 
   /**
-   * Drops a stalled client that holds more than an equal share, once the total limit is exceeded.
+   * Disconnects a stalled client if the worker's output limit is exceeded and the client holds more
+   * than an equal share of that limit.
    */
   #dropOverShare(): void {
     const { counters } = this.#host, bytesMax = this.#host.unread.allBytesMax;
@@ -769,7 +778,7 @@ export class Connection extends ClientSession
   /** Stops reading, and closes once the remaining replies are sent. */
   #finish(): void {
     this.isClosing = true;
-    // No read may be in flight here, because another client may get the buffer.
+    // Callers must have no read in flight, because the released buffer may go to another client.
     this.#input.release();
     if (this.#output.isIdle) this.#end();
     if (this.#staged !== null) this.#dropStaged();
@@ -808,8 +817,8 @@ export class Connection extends ClientSession
 }
 
 /**
- * Returns whether the unparsed input is only the start of a short request, which will be parsed as
- * soon as its rest arrives. Other input may hold the write that a coalesced read is about to wait
+ * Returns whether the unparsed input is only the start of one short request. A coalesced read may
+ * wait only in that case, because other unparsed input could contain the write that it would wait
  * for.
  */
 function isShortPartialRequest(batch: RequestBatch, filled: number): boolean {

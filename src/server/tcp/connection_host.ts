@@ -49,7 +49,7 @@ export interface ConnectionHost {
   readonly unread: UnreadLimits;
   readonly budget: OutputBudget;
   valueBytesMax(): number;
-  /** The size of the largest value that is held in a connection's read buffer. */
+  /** Returns the size limit for a value in a connection's read buffer. */
   gatheredValueBytesMax(): number;
   onClosed(client: ClientSession): void;
   log(text: string, client: ClientSession): void;

@@ -54,16 +54,19 @@ interface Queued {
   endBytes: number;
 }
 
-/** Sent items kept before the array is compacted. Plain `shift()` took a minute for 200,000. */
+/**
+ * The number of sent items after which the array is compacted. Calling `shift()` for each item took
+ * a minute for 200,000 items.
+ */
 const SENT_KEPT_MAX = 1024;
 
 interface OutputShared {
   readonly pool: QueuePool;
-  /** Null if replies are never held back. */
+  /** Holds replies back until the WAL is synced. Null if replies are never held back. */
   readonly gate: ReplyHold | null;
-  /** Null if the event loop shares time between clients by itself. */
+  /** Lets a long write yield to other clients. Null if the event loop does that by itself. */
   readonly turns: Turns | null;
-  /** Null to send immediately. */
+  /** The send round that batches writes, or null to send immediately. */
   readonly round: SendRound | null;
 }
 
@@ -80,7 +83,7 @@ export class OutputQueue implements Sender {
   bytes = 0;
   /** The length of the queued values that are sent without a copy. */
   valueBytes = 0;
-  /** The size at which `onRoom()` is called, or −1 for never. */
+  /** The queue size in bytes at which `onRoom()` is called, or −1 for never. */
   roomBytes = -1;
   /** Bytes sent since the connection last reset this count. */
   sentBytes = 0;
@@ -98,12 +101,12 @@ export class OutputQueue implements Sender {
   #message: Uint8Array | null = null;
   #at = 0;
   #end = 0;
-  /** Items before `#queueHead` have been sent. */
+  /** The queued items. Those before the index `#queueHead` have been sent. */
   #queue: Queued[] | null = null;
   #queueHead = 0;
   /**
-   * The WAL position that the last held reply waits for. It is kept separately, because after a
-   * change of the fsync policy later replies might not wait.
+   * The WAL position that the last held reply waits for. It cannot be taken from the last queued
+   * item, which may not be held at all if the fsync policy has changed.
    */
   #heldTo: number | null = null;
   #isClosed = false;
@@ -128,7 +131,8 @@ export class OutputQueue implements Sender {
 
   /** Sends held replies that have become durable. Returns whether any are still held. */
   resume(): boolean {
-    // Check before sending, or a position reached between the two checks would be missed.
+    // Compute the result before sending. Otherwise the WAL could reach the position in between, and
+    // a reply that is still queued would be reported as sent.
     const waits = !this.#isClosed && this.#queue !== null && this.#heldTo !== null &&
       !this.#shared.gate!.isReached(this.#heldTo);
     if (!this.isWriting && !this.#isClosed && this.#queue !== null) this.#next();
@@ -168,16 +172,16 @@ export class OutputQueue implements Sender {
       const endBytes = out.position, chunk = out.takeChunk();
       this.#push({ heldTo, chunk, source: null, endBytes });
     } else if (out.segments.length === 0) {
-      // Double the size of the last queued chunk. The write in flight does not count, because a
-      // short reply may follow a large one.
+      // A new chunk is twice as large as the last queued one. The chunk that is being written is
+      // ignored, because one large reply says nothing about the next.
       const waitingBytes = this.#queue?.at(-1)?.chunk?.bytes.length ?? 0;
       const sizeBytesMin = Math.min(REPLY_CHUNK_BYTES - 1, waitingBytes * 2);
       this.#enqueueCopy(out.bytes, out.position, Math.max(1, sizeBytesMin), heldTo);
     } else {
       for (const { chunk, source, endBytes } of out.takeSegments()) {
         if (chunk !== null && endBytes <= QUEUED_CHUNK_BYTES_MIN) {
-          // Copy at the exact size: nothing is appended before a value, and each header would
-          // otherwise take a whole chunk.
+          // Copy into a chunk of the exact size. This is the header before a large value, so
+          // nothing will be appended, and it should not occupy a whole pooled chunk.
           if (endBytes > 0) this.#enqueueCopy(chunk.bytes, endBytes, 0, heldTo);
           this.#shared.pool.release(chunk);
         } else {
@@ -209,8 +213,8 @@ export class OutputQueue implements Sender {
   }
 
   /**
-   * Takes the only chunk of `out`. With thousands of replies in flight, short ones are copied
-   * instead.
+   * Takes the only chunk of `out`. If the pool has run out of chunks, as with thousands of replies
+   * in flight, returns a small copy of a short reply instead.
    */
   #takeChunk(out: ReplyBuffer): Chunk {
     const count = out.position;
@@ -232,8 +236,8 @@ export class OutputQueue implements Sender {
       const { round } = this.#shared;
       if (round === null) return this.#write();
       this.isWriting = true;
-      // Count 0 bytes: a shared message costs no time per client, so it should not end the round
-      // early.
+      // Report 0 bytes. A shared message takes no time to produce for each client, so it should not
+      // end the round early.
       return round.add(this, 0);
     }
     this.#enqueueCopy(bytes, bytes.length, 1, heldTo);

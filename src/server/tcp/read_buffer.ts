@@ -127,22 +127,23 @@ export class ReadBuffer {
   prepare(neededBytes: number, wasFull: boolean): void {
     const capacity = this.#capacity;
     const isShort = neededBytes < LONG_REQUEST_BYTES_MIN;
-    // With long requests the buffer may grow further, even if each read delivers them whole.
+    // For long requests, the buffer may grow to a larger size, so that one read can hold several.
     const fullMax = isShort && capacity <= READ_BUFFER_BYTES_FULL_MAX
       ? READ_BUFFER_BYTES_FULL_MAX
       : READ_BUFFER_BYTES_LONG_MAX;
     if (neededBytes > capacity) {
-      // At least double, because only the next argument's end is known and each growth copies
-      // everything. A long request gets space for a second request, since an exactly filled buffer
-      // would never grow. The largest size is that of the fast-copy buffers.
+      // At least double the buffer, because the request's total length is unknown and each growth
+      // copies everything. For a long request, leave space for a second one, or each read would
+      // return only one. If two requests are large enough, use the size of the fast-copy buffers.
       const isLongest = neededBytes * 2 > READ_BUFFER_BYTES_FULL_MAX;
       const roomBytes = isShort ? neededBytes : isLongest ? fullMax : neededBytes * 2;
       this.#resize(Math.max(neededBytes, roomBytes, capacity * 2));
     } else if (wasFull && capacity < fullMax) {
       this.#resize(Math.min(capacity * 2 + WORD_PADDING_BYTES, fullMax));
     } else if (this.filled === 0 && (!wasFull || capacity > READ_BUFFER_BYTES_LARGE_MAX)) {
-      // A client that keeps filling its buffer keeps the buffer, since allocation costs more than a
-      // pipeline. The client may go idle at any time, so the total size of such buffers is limited.
+      // Keep a large buffer for a client that fills it regularly, because allocating one costs more
+      // than running a pipeline. Such a client may go idle at any time, so the total size of these
+      // buffers is limited.
       const isKept = capacity <= READ_BUFFER_BYTES_KEPT_MAX ||
         (capacity <= READ_BUFFER_BYTES_LARGE_MAX &&
           this.#pool.largeBytes <= READ_BUFFERS_LARGE_BYTES);
@@ -185,9 +186,9 @@ export class ReadBuffer {
     this.#smallReads = 0;
     if (capacity > READ_BUFFER_BYTES_KEPT_MAX) this.#pool.largeBytes += capacity;
     if (oldCapacity > READ_BUFFER_BYTES_KEPT_MAX) this.#pool.largeBytes -= oldCapacity;
-    // Free large buffers now, or hundreds of MB would wait for the collector. Smaller buffers are
-    // left to the collector, because V8 checks every buffer access once any buffer has been
-    // detached.
+    // Free large buffers now, or hundreds of MB would wait for the garbage collector. Do not free
+    // smaller ones explicitly: once any buffer has been detached, V8 adds a check to every buffer
+    // access.
     if (oldCapacity > READ_BUFFER_BYTES_LARGE_MAX) this.#pool.give(old.buffer, oldCapacity);
     else if (oldCapacity === READ_BUFFER_BYTES_START) this.#pool.releaseInitial(old);
     else if (oldCapacity > 0 && isFastCopy(old)) this.#pool.releaseFastCopy(old);

@@ -112,8 +112,9 @@ export class TcpServer {
   readonly #listeners: { close(): void }[] = [];
   #unixPath: string | null = null;
   readonly #connections = new Set<Connection>();
-  /** For the sockets that the runtime serves, and for those of the native event loop. */
+  /** The shared state for connections that the runtime serves. */
   readonly #host: ConnectionHost;
+  /** The shared state for connections that the native event loop serves. */
   readonly #nativeHost: ConnectionHost;
   #logLines = 0;
   #isStopping = false;
@@ -256,7 +257,8 @@ export class TcpServer {
       if (!this.#options.balancer.passOn(client)) this.#adopt(client);
       return;
     }
-    // Send the error now, so that rejections cannot exhaust descriptors. A new socket has space.
+    // Send the error now, so that rejected clients cannot exhaust descriptors. The send cannot
+    // block, because a new socket's buffer is empty.
     const bytes = new TextEncoder().encode(rejection);
     loop.libc.send(fd, bytes, bytes.length, MSG_NOSIGNAL);
     try {

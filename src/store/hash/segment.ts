@@ -61,12 +61,13 @@ const HIGH = 2 ** 32;
 
 /** A decoded field entry, as filled in by `readEntry()`. */
 export class FieldLocation {
-  /** Word indexes in the arena. If `isOutsideName(nameBytes)`, `nameWord` is the name's stub. */
+  /** The word index of the name in the arena, or of its stub if `isOutsideName(nameBytes)`. */
   nameWord = 0;
   nameBytes = 0;
+  /** The word index of the value in the arena. */
   valueWord = 0;
   valueBytes = 0;
-  /** In Unix ms, or 0 for none. */
+  /** The field's expiry time in Unix ms, or 0 for none. */
   expiresAtMs = 0;
   /** The entry's first word, and its size in words. */
   entryWord = 0;

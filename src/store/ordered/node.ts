@@ -17,7 +17,7 @@ const HEADER_WORDS = 1;
 const CHILD_WORDS = 4;
 const COUNT = 2;
 const REF = 3;
-/** A node is allocated with space for an eighth more children. */
+/** A node is allocated with spare space for `children >>> SLACK_SHIFT` more children: an eighth. */
 const SLACK_SHIFT = 3;
 
 /** Returns the size of a node with this many children and space for a few more. */
@@ -54,7 +54,7 @@ export function setKeyAt(shard: Shard, word: number, key: number): void {
   shard.view.setFloat64(word * 4, key, true);
 }
 
-/** Returns the number of elements below the child at `word`. */
+/** Returns the number of elements in a child's subtree. `word` is a result of `childWord()`. */
 export function elementsAt(shard: Shard, word: number): number {
   return shard.i32[word + COUNT];
 }
@@ -63,7 +63,7 @@ export function addElementsAt(shard: Shard, word: number, count: number): void {
   shard.i32[word + COUNT] += count;
 }
 
-/** Returns the part of the child at `word`. */
+/** Returns the reference to a child's node or leaf. `word` is a result of `childWord()`. */
 export function partAt(shard: Shard, word: number): number {
   return shard.i32[word + REF] & shard.unitMask;
 }
@@ -98,7 +98,10 @@ export function elementsOf(shard: Shard, node: number, index: number, end: numbe
   return sum;
 }
 
-/** Returns the number of elements below four consecutive children, a cache line's worth. */
+/**
+ * Returns the number of elements in the subtrees of four consecutive children, starting at `word`.
+ * Four children fill a cache line.
+ */
 export function elementsOfFour({ i32 }: Shard, word: number): number {
   const first = (i32[word + COUNT] + i32[word + CHILD_WORDS + COUNT]) | 0;
   const second = (i32[word + 2 * CHILD_WORDS + COUNT] + i32[word + 3 * CHILD_WORDS + COUNT]) | 0;

@@ -36,8 +36,9 @@ const CONSUMERS = 2;
 const PENDING = 2;
 const BY_NUMBER = 0;
 const WORD_MAX = 2 ** 32 - 1;
-/** The words that precede the name in a group's row and in a consumer's row. */
+/** The number of words before the name in a group's row. */
 const GROUP_WORDS = 6;
+/** The number of words before the name in a consumer's row. */
 const CONSUMER_WORDS = 4;
 const PENDING_BYTES = 16;
 /** Up to this many pending entries, scanning them costs less than keeping an index. */
@@ -65,12 +66,18 @@ export interface PendingRange {
 export class StreamGroups {
   #shard!: Shard;
   #header = 0;
-  /** A second cursor, which reads the group's pending row while `rows` is at the consumer's. */
+  /**
+   * A second cursor. It reads a pending entry's details from the group's row, while `rows` iterates
+   * over the consumer's pending rows.
+   */
   readonly #groupRows = new RowTree();
 
   readonly #idle: IdleIndex;
 
-  /** `indexedWord` is the word of a stream's header that is set once any group has an `IdleIndex`. */
+  /**
+   * `indexedWord` is the offset in a stream's header of a flag that is set once any of its groups
+   * has an `IdleIndex`.
+   */
   constructor(readonly rows: RowTree, readonly indexedWord: number) {
     this.#idle = new IdleIndex(rows);
   }
@@ -400,7 +407,10 @@ function setNamedKey(
   return key;
 }
 
-/** Returns the key of the row that maps a consumer's number to its name hash. Overwrites `from`. */
+/**
+ * Returns the key of the row that maps a consumer's number to its name hash. The result is the
+ * shared object `from`, which is overwritten.
+ */
 function numberRow(number: number): RowKey {
   return setNamedKey(from, CONSUMERS, BY_NUMBER, number, 0);
 }

@@ -36,7 +36,7 @@ type Embedding = Entry<EmbeddingDescription>;
 /** What ends a batch early: the upstream's own answer, or a reason to pass the request through. */
 type Exit = ProxyAnswer | BypassReason;
 
-/** The keys that are hashed, read, claimed or stored before other clients get a turn. */
+/** The number of keys that are hashed, read, claimed or stored before other clients get a turn. */
 const KEYS_PER_STEP = 128;
 /** The estimated memory of an input's key, its entries in the maps, and its parts of the answer. */
 const INPUT_OVERHEAD_BYTES = 1024;
@@ -48,8 +48,9 @@ export class EmbeddingBatch {
   /** The value of the request's `input`. */
   readonly #input: Span;
   readonly #claims: Claims;
-  /** The key of each input, and the first input of each key. */
+  /** The cache key of each input, in the request's order. */
   readonly #keys: string[] = [];
+  /** The first input with each key. Equal inputs have the same key. */
   readonly #inputs = new Map<string, Span>();
   readonly #found = new Map<string, Embedding>();
   /** The envelope of the upstream's last answer. */
@@ -264,8 +265,8 @@ export class EmbeddingBatch {
 }
 
 /**
- * Whether an answer with this status may name an input by its position, which differs in the
- * client's request.
+ * Whether an answer with this status may refer to inputs by position. Such an answer is wrong for
+ * the client if only some of its inputs were sent.
  */
 function mayDependOnInputs(status: number): boolean {
   return status === 200 || status === 400 || status === 413 || status === 422;
