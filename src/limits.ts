@@ -49,7 +49,7 @@ export const RECLAIM_TRIES_MAX = 16;
  * is EVICTION_TURN_MS.
  */
 export const EVICTION_POLL_MS = 50;
-/** The longer interval that applies while no command runs and memory use is constant. */
+/** The interval between checks for eviction while no command runs and memory use is constant. */
 export const EVICTION_QUIET_MS = 1000;
 export const EVICTION_TURN_MS = 2;
 /** The time slice of background eviction while there is more to evict. */
@@ -191,8 +191,11 @@ export const LOG_LINES_PER_SWEEP_MAX = 10;
 export const CONNECTION_SWEEP_MS = 1000;
 /** The time that a client has to read its last replies after the server closes the connection. */
 export const LINGER_MS_MAX = 5_000;
-/** Lingering sockets per worker, and the buffer for the input that they discard. */
+/**
+ * The most sockets per worker that linger after a close, so that their last replies can be read.
+ */
 export const LINGERING_SOCKETS_MAX = 256;
+/** The size of the buffer into which lingering sockets read the input that they discard. */
 export const LINGER_READ_BYTES = 16_384;
 /** The pause after `accept()` has failed for lack of descriptors. */
 export const ACCEPT_PAUSE_MS = 100;
@@ -236,7 +239,7 @@ export const FORECAST_ENTRIES_PER_HOLD = 128;
 export const FORECAST_TURN_MS = 1;
 /** The expiry forecast divides each shard's buckets into this many ranges. */
 export const FORECAST_PARTS = 8;
-/** The number of keys that it samples from each range, once a second. */
+/** The number of keys that the expiry forecast samples from each range, once a second. */
 export const FORECAST_ENTRIES_PER_PART = 32;
 
 // ---- errors and waits ---------------------------------------------------------------------------
@@ -315,7 +318,7 @@ export const HTTP_WHOLE_BYTES_MAX = 1_048_576;
 export const HTTP_REQUESTS_MAX = 10_000;
 /** The reused buffer for a request's arguments. Longer requests allocate their own. */
 export const HTTP_SCRATCH_BYTES_KEPT = 65_536;
-/** Reply writers that a worker keeps: more than one is in use only while commands wait. */
+/** The most HTTP reply writers that a worker keeps. Several are needed only while commands wait. */
 export const HTTP_WRITERS_KEPT_MAX = 16;
 /** Messages of one WebSocket client that may queue up behind a waiting command. */
 export const HTTP_SOCKET_PENDING_MAX = 10_000;
@@ -343,11 +346,11 @@ export const HTTP_SOCKET_HANDED_BYTES_MAX = 1_048_576;
 export const HTTP_SOCKET_POLL_MS = 5;
 /** The interval at which WebSocket subscribers get statistics. */
 export const HTTP_SOCKET_STATS_MS = 1000;
-/** A subscriber with this many unread bytes skips an update. */
+/** A WebSocket subscriber with this many unread bytes misses an update of the statistics. */
 export const HTTP_SOCKET_STATS_BEHIND_BYTES = 65_536;
 /** The number of slow commands that a dashboard shows. */
 export const DASHBOARD_SLOW_COMMANDS = 25;
-/** The seconds between two refreshes of that list. Each refresh queries all workers. */
+/** The seconds between refreshes of the dashboard's slow commands. Each queries all workers. */
 export const DASHBOARD_SLOW_LOG_TICKS = 5;
 /** History samples per message. Encoding them delays the worker's clients by 3 ms. */
 export const DASHBOARD_SAMPLES_PER_MESSAGE = 100;
@@ -385,13 +388,16 @@ export const WAL_RECORD_BYTES_MAX = 3 * 2 ** 30;
  */
 export const RING_BYTES_MIN = 8_388_608;
 export const RING_BYTES_PER_WORKER = 1_048_576;
-/** A worker's inbox. Messages above an eighth of it are sent in parts. */
+/** The size of a worker's inbox. Messages above an eighth of this size are sent in parts. */
 export const INBOX_BYTES = 1_048_576;
-/** Published messages that a worker queues for other workers. Above this, publishers wait. */
+/**
+ * The most bytes of published messages that a worker queues for other workers before publishers
+ * wait.
+ */
 export const MESSAGES_WAITING_BYTES_MAX = 16_777_216;
 /** The largest buffer that a worker keeps for the messages that it queues for other workers. */
 export const SENDING_BYTES_KEPT_MAX = 262_144;
-/** The tracking table for client-side caching. A key takes about 40 bytes plus its name. */
+/** The size limit of the table of tracked keys. A key takes about 40 bytes plus its name. */
 export const TRACKED_BYTES_MAX = 268_435_456;
 /** The most clients that track one key. A further client gets an invalidation immediately. */
 export const TRACKED_CLIENTS_MAX = 3_000;
@@ -464,7 +470,10 @@ export const HEAL_TRY_MS = 500;
 export const SNAPSHOT_CHAINS_PER_HOLD = 32;
 /** The most fields of a large hash that a snapshot copies per lock acquisition. */
 export const SNAPSHOT_FIELDS_PER_HOLD = 64;
-/** The approximate limit on their size. A single field may be larger. */
+/**
+ * The approximate limit on the bytes that a snapshot copies from a large hash per lock acquisition.
+ * A single field may be larger.
+ */
 export const SNAPSHOT_BYTES_PER_HOLD = 262_144;
 /**
  * Keys that expired this recently are still included in a snapshot. A running batch judges expiry
@@ -515,9 +524,9 @@ export const NAMESPACE_BYTES_MAX = 64;
  * is exact if the store has no more keys than this.
  */
 export const CENSUS_ENTRIES_PER_SAMPLE = 512;
-/** Keys per step, so that no shard is locked for more than about 50 µs. */
+/** The keys that are sampled per step, so that no shard is locked for more than about 50 µs. */
 export const CENSUS_ENTRIES_PER_STEP = 32;
-/** Namespaces of the estimate that are remembered from one second to the next. */
+/** The most namespaces whose size estimates are carried over from one second to the next. */
 export const CENSUS_NAMESPACES_MAX = 512;
 /**
  * Shared memory for the estimates: NAMESPACES_REPORTED_MAX names, mostly short, with their numbers.
@@ -540,7 +549,10 @@ export const KEYS_TIMED_ALONE = 9;
 export const BATCH_TURN_MS = 10;
 /** How long one client, or background work, may run before a worker's other clients get a turn. */
 export const TURN_MS_MAX = 0.5;
-/** The longest that the native event loop delays runtime work that was not announced to it. */
+/**
+ * The longest that the native event loop blocks, which bounds the delay of runtime work that it
+ * does not know about.
+ */
 export const SLICE_MS_MAX = 100;
 /**
  * Operations per submission to io_uring, and events per `epoll_wait()`. More take further system
@@ -553,14 +565,14 @@ export const EPOLL_EVENTS_MAX = 256;
  * REPLY_CHUNKS_KEPT_MAX, so that the pool has a reply buffer for each.
  */
 export const READS_PER_SUBMISSION_MAX = 56;
-/** Buffers and bytes of one vectored read or write. A value of 1 MiB fits with its header. */
+/** The most buffers and bytes of one vectored read or write. A 1 MiB value fits with its header. */
 export const VECTOR_BUFFERS_MAX = 64;
 export const VECTOR_BYTES_MAX = 1_114_112;
 /** A send round ends early once its replies reach this size. */
 export const SEND_ROUND_BYTES_MAX = 65_536;
 /**
- * Writes per iteration of the event loop. The runtime defers operations beyond 128, including
- * reads.
+ * The most socket writes per iteration of the event loop. The runtime defers any operations beyond
+ * 128 per iteration, and reads count too.
  */
 export const SENDS_PER_TURN_MAX = 100;
 /**
@@ -750,8 +762,8 @@ export const SLOT_RETRY_MS = 250;
 /** The timeout of a request to another group's primary, after which it is repeated. */
 export const SLOT_ANSWER_MS = 5000;
 /**
- * The most attempts per request. It is generous, because a large piece of a copy takes long to
- * apply, and no client waits for it.
+ * The most attempts at one request of a slot migration. The limit is high, because a large batch of
+ * copied keys takes long to apply, and no client waits for it.
  */
 export const SLOT_TRIES_MAX = 60;
 /** The longest that commands wait for a slot's handover. The migration then restarts. */
@@ -794,14 +806,18 @@ export const CLUSTER_COMPACT_BYTES_MIN = 16_777_216;
  * long to replay.
  */
 export const CLUSTER_COMPACT_RECORDS_MIN = 50_000;
-/** How long a trim waits for replicas that have not read the records yet. */
+/**
+ * The longest that trimming the replication log waits for replicas that have not read its records.
+ */
 export const TRIM_DELAY_MS_MAX = 5000;
 /**
  * How often a worker announces its current time to the cluster thread. Replicas do not expire keys
  * beyond the announced time.
  */
 export const CLOCK_ANNOUNCE_MS = 100;
-/** A replica delays its claim by this much for each replica that is ahead of it. */
+/**
+ * A replica delays its claim to the primary role by this much for each replica that is ahead of it.
+ */
 export const CLAIM_RANK_MS = 1000;
 /**
  * A live primary that cannot append is replaced after this long. JetStream's own elections take up
@@ -836,7 +852,10 @@ export const RECORD_BYTES_MAX = 524_288;
  * delivery is at most once.
  */
 export const NODE_DELIVERY_MS = 1000;
-/** Messages from other nodes that are queued for the workers. Further ones are dropped. */
+/**
+ * The most bytes of messages from other nodes that are queued for the workers. Further messages are
+ * dropped.
+ */
 export const NODE_MESSAGES_WAITING_BYTES_MAX = 67_108_864;
 /** How long a forwarded command may wait for a primary or for a slot's handover. */
 export const FORWARD_MS_MAX = 10_000;

@@ -303,8 +303,8 @@ async function linkNodes(
   cluster: SharedClusterState | null,
 ): Promise<NodeLink | null> {
   if (cluster === null) return null;
-  // This empty deletion rewrites the users, as any change does, in the canonical form that the
-  // cluster thread compares.
+  // Deleting no users still rewrites the user table in its canonical form, which the cluster thread
+  // needs for its comparisons.
   users.delete([]);
   cluster.areUsersCanonical = true;
   const parts = await import("./cluster/routing/node_link.ts");
@@ -433,7 +433,8 @@ function createServers(
     balancer: new ClientBalancer(settings, bus, workerIndex),
     lingeringMax: clientCapacity.lingeringMax,
     log: (level, text, client) => logger[level](text, client === "" ? {} : { client }),
-    // Only HTTP connections can exhaust the descriptors, since other clients are limited.
+    // Close idle HTTP connections. Only they can exhaust the descriptors, because the number of
+    // other clients is limited.
     onShort: () => [http, proxy].forEach((server) => server?.closeIdleConnections()),
   });
   const shared = { engine, turns, fail: reportError };

@@ -8,7 +8,7 @@ import { type Dataset, DATASETS } from "./datasets.ts";
 export interface Case {
   readonly dataset: Dataset;
   readonly script: string;
-  /** The names of its commands, as in the command table. */
+  /** The names of the commands that this case measures, as in the command table. */
   readonly commands: readonly string[];
 }
 
@@ -45,7 +45,10 @@ function caseOf(dataset: Dataset, script: string): Case {
   return { dataset, script, commands };
 }
 
-/** Returns null for a command that may change data or the server, which needs a script. */
+/**
+ * Generates a case from a command's definition. Returns null if the command needs a handwritten
+ * script, because it may block or change the data or the server.
+ */
 function generatedCase(command: Command): Case | null {
   if (command.mayWrite || command.has("admin") || command.has("blocking")) return null;
   const call = sampleCall(command), type = call.find((word) => typeof word !== "string")?.key;
@@ -75,7 +78,7 @@ export const CASES: readonly Case[] = [
   ...written,
 ];
 
-/** Returns the names of the commands that have neither a case nor a reason. */
+/** Returns the names of the commands that have no case, and no listed reason for that. */
 export function forgottenCommands(): string[] {
   const measured = new Set(CASES.flatMap(({ commands }) => commands));
   return CALLABLE.filter((command) => !measured.has(command.name) && !isListed(command))

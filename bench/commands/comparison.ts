@@ -5,7 +5,9 @@ import type { Case } from "./cases.ts";
 import { ErrorReplyError, type Pipeline, repeated, ScriptClient } from "./script_client.ts";
 
 const DEPTH_MAX = 500;
-/** Pipelines of expensive or large calls are shorter. */
+/**
+ * The limits on one pipeline's CPU time and size, so expensive or large calls get fewer repeats.
+ */
 const PIPELINE_US_MAX = 2000, PIPELINE_BYTES_MAX = 1 << 20;
 const WARM_MS = 80, WARM_STEPS = 4, ROUND_MS = 6, ROUNDS = 5;
 /**
@@ -13,20 +15,20 @@ const WARM_MS = 80, WARM_STEPS = 4, ROUND_MS = 6, ROUNDS = 5;
  * measured again. The last measurement counts, not the best.
  */
 const RETRY_RATIO_MIN = 1.2, RETRY_WARM_MS = [200, 400];
-/** How a peer rejects a command or option that it does not have. */
+/** Matches the errors with which a peer rejects a command or option that it does not have. */
 const UNSUPPORTED = /unknown (?:sub)?command|syntax error/i;
 
 export interface Comparison {
   /** CPU time per script by server name. A peer that lacks the command is absent. */
   readonly cpuUs: ReadonlyMap<string, number>;
-  /** The median over the rounds of mayfly's time relative to the better peer's, or NaN. */
+  /** The median over the rounds of mayfly's time divided by the faster peer's time, or NaN. */
   readonly ratio: number;
 }
 
-/** One server's side of a case. Durations are its CPU time, so a busy machine only delays them. */
+/** One server in a comparison. Durations are its CPU time, which other load does not add to. */
 class Contender {
   pipeline: Pipeline;
-  /** The latest CPU time per script. */
+  /** The CPU time of one run of the script, from the latest measurement. */
   callUs = Infinity;
 
   constructor(readonly client: ScriptClient, readonly call: Pipeline) {
@@ -45,13 +47,16 @@ class Contender {
     return this.callUs * depth * count / 1000;
   }
 
-  /** The pauses between its steps let V8's compiler threads finish. */
+  /** Warms the server up for `ms`, in steps, between which V8's compiler threads can finish. */
   async warm(ms: number): Promise<void> {
     for (let leftMs = ms; leftMs > 0;) leftMs -= await this.run(ms / WARM_STEPS);
   }
 }
 
-/** `servers` starts with mayfly. `timeScale` multiplies all durations; 0 only checks the replies. */
+/**
+ * Measures a case on `servers`, of which the first is mayfly. `timeScale` multiplies all durations.
+ * If it is 0, only the replies are checked.
+ */
 export async function compare(
   servers: readonly RunningServer[],
   { dataset, script }: Case,
@@ -65,7 +70,7 @@ export async function compare(
     try {
       await client.run(`FLUSHALL; ${dataset.setup}`);
       const contender = new Contender(client, await client.encode(script));
-      // The second call finds the data as the script leaves it.
+      // Run the script twice, to check that it also works on the data that it leaves behind.
       await client.send(repeated(contender.call, 2));
       contenders.push(contender);
     } catch (error) {
@@ -85,11 +90,14 @@ export async function compare(
   return comparison;
 }
 
-/** Chooses one depth for all, on a peer if there is one, because mayfly's code is still cold. */
+/**
+ * Chooses one pipeline depth for all servers. It measures a peer if there is one, because mayfly's
+ * code is not yet compiled for this case.
+ */
 async function chooseDepth(contenders: readonly Contender[]): Promise<void> {
   const last = contenders.at(-1)!;
   const depthMax = Math.min(DEPTH_MAX, PIPELINE_BYTES_MAX / last.call.bytes.length);
-  // The first estimate includes the cost of a round trip.
+  // Estimate twice, because the first estimate, without pipelining, includes a whole round trip.
   for (let step = 0; step < 2; step++) {
     await last.run(0);
     const depth = Math.ceil(Math.min(depthMax, PIPELINE_US_MAX / last.callUs));

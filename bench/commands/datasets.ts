@@ -5,22 +5,22 @@ import type { KeyType } from "../../tests/support/data/sample_calls.ts";
 
 export interface Dataset {
   readonly name: string;
-  /** What N counts. */
+  /** The unit of the size N, such as the elements of a collection. */
   readonly unit: string;
   readonly sizes: readonly number[];
-  /** Runs on an empty server before each script. */
+  /** The script that creates the data. It runs on an empty server before each measured script. */
   readonly setup: string;
-  /** The key on which generated calls for this type run. */
+  /** For each type, the key to use in calls that are generated from a command's definition. */
   readonly keys?: Partial<Record<KeyType, string>>;
   /**
-   * Each script leaves the data at its size, so a command that adds or removes data is measured
-   * together with one that undoes it. `{dump}` is the server's DUMP of the key `d`.
+   * The scripts to measure. None may change the data's size, so a command that adds or removes data
+   * is measured together with one that undoes it. `{dump}` is the server's DUMP of the key `d`.
    */
   readonly scripts: readonly string[];
 }
 
 const ELEMENTS = [10, 10_000];
-/** In the year 2100. */
+/** An expiry time in the year 2100, in seconds and in milliseconds. */
 const AT_S = "4102444800", AT_MS = `${AT_S}000`;
 const GROUP = "XGROUP CREATE x g 0 MKSTREAM";
 const LIBRARY = `'#!lua name=lib

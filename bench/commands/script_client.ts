@@ -1,4 +1,5 @@
-// A connection to a server on which the command benchmark runs scripts, and their CPU time there.
+// A client that runs the command benchmark's scripts on a server, and measures the server's CPU
+// time.
 import { Buffer } from "node:buffer";
 import { readReplies } from "../../src/cli/client/closed_loop.ts";
 import { ReplyScanner } from "../../src/cli/client/reply_scanner.ts";
@@ -34,7 +35,7 @@ async function discardInput({ socket, readBuffer }: LoadConnection): Promise<voi
   while (await socket.read(readBuffer).catch(() => 0) > 0);
 }
 
-/** Every method throws an `ErrorReplyError` if a reply is an error. */
+/** A client that runs scripts. Every method throws an `ErrorReplyError` if a reply is an error. */
 export class ScriptClient implements Disposable {
   readonly #others: LoadConnection[] = [];
 
@@ -79,7 +80,7 @@ export class ScriptClient implements Disposable {
     for (const { socket } of [this.main, ...this.#others]) socket.close();
   }
 
-  /** Returns the reply to `DUMP d`, which is encoded as an argument is. */
+  /** Returns the raw reply to `DUMP d`. It is a bulk string, so it can be sent as an argument. */
   async #dump(): Promise<string> {
     const { socket, scanner, readBuffer } = this.main;
     await writeAll(socket, Buffer.from(expand("DUMP d", 0)[0].text));

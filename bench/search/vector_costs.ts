@@ -1,5 +1,5 @@
-// The cost and recall of KNN 10 on an HNSW field. The true neighbours come from the server's exact
-// scan.
+// Measures the CPU time and recall of queries for the 10 nearest neighbours on an HNSW field. The
+// true neighbours come from the server's exact scan.
 import { DataDirectory } from "../../tests/support/servers/data_directory.ts";
 import { startRedis } from "../../tests/support/servers/redis_server.ts";
 import type { Argument } from "../../tests/support/clients/resp_client.ts";

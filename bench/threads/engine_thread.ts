@@ -8,7 +8,7 @@ const DEPTH = 100, PIPELINES_PER_CLOCK_READ = 10;
 export interface EngineOrder {
   readonly shared: SharedMemories;
   readonly workload: Workload;
-  /** 0 only prepares the requests. */
+  /** How long to run the pipelines. With 0, the thread only prepares them. */
   readonly ms: number;
 }
 

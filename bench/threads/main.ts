@@ -29,7 +29,10 @@ const { only, workers, rounds, ms } = new Command("bench:threads")
   .parse(Deno.args, { from: "user" })
   .opts<{ only: typeof MODES[number][]; workers: number; rounds: number; ms: number }>();
 
-/** Prints one row. The runs return commands per second: one worker, several, then the peers. */
+/**
+ * Prints one row of the table. `runs` measure the commands per second of mayfly with one worker, of
+ * mayfly with several, and then of each peer.
+ */
 async function compare(mode: string, workload: Workload, runs: (() => Promise<number>)[]) {
   const rates = runs.map((): number[] => []);
   for (let round = 0; round < WARM_ROUNDS; round++) for (const run of runs.slice(0, 2)) await run();
@@ -55,7 +58,7 @@ async function overSockets([mayfly, ...peers]: Peer[], hasWal: boolean): Promise
     if (hasWal && workload.command === "GET") continue;
     const pipelines = randomPipelines(workload, SOCKET_DEPTH);
     const runs = loads.map((load, i) => async () => {
-      // Another server's snapshot or AOF rewrite must not take a core.
+      // Suspend the other servers, so that their snapshots or AOF rewrites do not take a core.
       const others = servers.filter((_, other) => other !== i);
       for (const { pid } of others) Deno.kill(pid, "SIGSTOP");
       try {

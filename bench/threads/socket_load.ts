@@ -9,7 +9,7 @@ import { fillingPipelines, replyBytesOf, type Workload } from "./workload.ts";
 
 export const SOCKET_DEPTH = isToy ? 100 : 4000;
 const CONNECTIONS = 4, READ_BYTES = 1 << 19;
-/** An error reply has another length, so the expected bytes might never arrive. */
+/** The time limit for replies. If a reply is an error, the expected bytes may never arrive. */
 const STALL_MS_MAX = 30_000;
 
 export class SocketLoad {
@@ -21,7 +21,7 @@ export class SocketLoad {
   /** Connects and creates the keys. */
   static async open({ port }: RunningServer): Promise<SocketLoad> {
     const sockets: Socket[] = [];
-    // One at a time, so that the server can spread them evenly over its workers.
+    // Connect one at a time, so that the server can spread the connections evenly over its workers.
     while (sockets.length < CONNECTIONS) {
       const socket = await openSocket(port);
       await writeAll(socket, new TextEncoder().encode("*1\r\n$4\r\nPING\r\n"));

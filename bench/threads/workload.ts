@@ -8,7 +8,7 @@ const VALUE = "v".repeat(64), KEY_DIGITS = 12;
 
 export interface Workload {
   readonly command: "SET" | "GET";
-  /** Keys are drawn uniformly from this many. */
+  /** The number of keys from which each request picks one at random. */
   readonly keyCount: number;
 }
 
@@ -16,7 +16,7 @@ export function replyBytesOf({ command }: Workload): number {
   return (command === "SET" ? "+OK\r\n" : `$${VALUE.length}\r\n${VALUE}\r\n`).length;
 }
 
-/** Returns `count` requests of equal length, for the keys that `keyOf` numbers. */
+/** Returns `count` requests of equal length. `keyOf` returns the key number for each request. */
 function encodeRequests(
   command: Workload["command"],
   count: number,

@@ -3,14 +3,14 @@
 import { BULK_KERNELS_CODE } from "./bulk_kernels_code.ts";
 import { instantiate, wasmMemoryOf } from "./shared_copy.ts";
 
-/** Addresses are offsets in the buffer. Every count must be above 0. */
+/** The kernels' functions. Addresses are offsets in the buffer. Every count must be above 0. */
 export interface BulkKernels {
   countOnes(address: number, count: number): number;
   merge(table: number, to: number, from: number, count: number): void;
   hashBlocks(state: number, count: number): void;
 }
 
-/** Below this length, a call saves nothing. */
+/** Below this length, calling a kernel is no faster than a plain loop. */
 export const KERNEL_BYTES_MIN = 256;
 
 const instances = new WeakMap<WebAssembly.Memory, BulkKernels>();

@@ -18,7 +18,10 @@ export function latin1(bytes: Uint8Array): string {
   return text;
 }
 
-/** Returns `bytes[start..end)` as text if it is short ASCII, for which a decoder is slow, or null. */
+/**
+ * Decodes `bytes[start..end)` if it is short ASCII text, and otherwise returns null. For such text,
+ * this is faster than a `TextDecoder`.
+ */
 export function shortAscii(bytes: Uint8Array, start: number, end: number): string | null {
   if (end - start > SHORT_BYTES_MAX) return null;
   for (let at = start; at < end; at++) if (bytes[at] > 127) return null;
@@ -28,7 +31,7 @@ export function shortAscii(bytes: Uint8Array, start: number, end: number): strin
   return text;
 }
 
-/** Encodes an intermediate result that has no character above 255. Faster than `TextEncoder`. */
+/** Encodes a short-lived text that has no character above 255. Faster than `TextEncoder`. */
 export function latin1Bytes(text: string): Uint8Array {
   const bytes = pooledBytes(text.length);
   for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);

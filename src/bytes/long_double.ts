@@ -14,7 +14,7 @@ const DECIMAL_EXPONENT_MAX = 10_000;
 const TEXT_LENGTH_MAX = 5_120;
 const FRACTION_DIGITS = 17;
 const POWERS_OF_TEN = Array.from({ length: 24 }, (_, exponent) => 10n ** BigInt(exponent));
-/** A float64 can hold every smaller integer's exponent. */
+/** Integers from 2^HUGE_BITS on may overflow a float64, so `bitLength()` shifts them first. */
 const HUGE_BITS = 1000, HUGE = 1n << BigInt(HUGE_BITS);
 const FLOAT = new DataView(new ArrayBuffer(8)), FLOAT_BIAS = 1023;
 const ZERO_DIGIT = 48;
@@ -132,7 +132,7 @@ function divideRounded(numerator: bigint, denominator: bigint): bigint {
   return isNegative ? -quotient : quotient;
 }
 
-/** `value` must be positive. */
+/** Returns the number of significant bits of `value`, which must be positive. */
 function bitLength(value: bigint): number {
   if (value >= HUGE) return HUGE_BITS + bitLength(value >> BigInt(HUGE_BITS));
   FLOAT.setFloat64(0, Number(value));

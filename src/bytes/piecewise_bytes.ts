@@ -134,7 +134,7 @@ export function comparePieces(a: PiecewiseBytes, b: PiecewiseBytes, count: numbe
   return 0;
 }
 
-/** Whether `b` starts with `a`. */
+/** Whether the first `a.length` bytes of `b` equal `a`. */
 function areEqual(a: Uint8Array, b: Uint8Array): boolean {
   const count = a.length;
   if (count > BYTE_LOOP_MAX) {

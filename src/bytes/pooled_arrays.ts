@@ -11,7 +11,7 @@ const POOLED_BYTES_MAX = 8192;
 
 let pool = new ArrayBuffer(0), usedBytes = POOL_BYTES;
 
-/** Returns the offset of `bytes` unused bytes in `pool`, a multiple of 8. */
+/** Reserves `bytes` in `pool`, and returns their offset, which is a multiple of 8. */
 function take(bytes: number): number {
   if (usedBytes + bytes >= POOL_BYTES) {
     pool = new ArrayBuffer(POOL_BYTES);

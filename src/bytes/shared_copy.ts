@@ -7,9 +7,7 @@
 import { SHARED_COPY_CODE } from "./shared_copy_code.ts";
 
 const WASM_PAGE_BYTES = 65_536;
-/**
- * The size of the thread-local memory that holds those buffers. Pages are committed on first use.
- */
+/** The size of the thread-local WebAssembly memory. Its pages are committed on first use. */
 const LOCAL_BYTES = 200 * WASM_PAGE_BYTES;
 /** The largest memory that the runtime supports: 16 GiB. */
 const SHARED_PAGES_MAX = 262_144;
@@ -100,7 +98,10 @@ export function openSharedMemory(memory: SharedMemory): SharedArrayBuffer {
   return buffer;
 }
 
-/** Instantiates a module, given in Base64, that imports a shared memory and the thread's own. */
+/**
+ * Instantiates a WebAssembly module from Base64. The module imports the shared `memory` and this
+ * thread's local memory.
+ */
 export function instantiate(base64: string, memory: WebAssembly.Memory): WebAssembly.Exports {
   const code = Uint8Array.from(atob(base64), (each) => each.charCodeAt(0));
   const imports = { shared: { memory }, own: { memory: own ??= createLocalMemory() } };

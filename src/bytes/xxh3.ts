@@ -36,7 +36,7 @@ const LAST_STRIPE_SECRET_AT = 121;
 /** The 1 KiB blocks hashed per step, which takes about a quarter of a millisecond. */
 const BLOCKS_PER_STEP = 128, KERNEL_BLOCKS_PER_STEP = 1024;
 
-/** The layout of `hashBlocks()`: sums, secret, blocks. */
+/** Offsets in the scratch memory of `hashBlocks()`, which holds the sums, secret and blocks. */
 const KERNEL_SECRET_AT = 64, KERNEL_BLOCKS_AT = 256;
 const SECRET_BYTES = new Uint8Array(SECRET.buffer);
 const FIRST_SUMS = BigUint64Array.of(

@@ -10,7 +10,7 @@ import { indexReservationBytes } from "../search/memory/index_memory.ts";
 import { type StoreOptions, storeReservationBytes } from "../store/store_memory.ts";
 import { logBytesOf } from "../wal/disk/disk.ts";
 
-/** The WAL and snapshot threads, or the two of a cluster node. */
+/** The number of background threads: the WAL or cluster thread, and the snapshot thread. */
 const BACKGROUND_THREADS = 2;
 
 /** Chooses a reservation. The returned config may have a lower default maxmemory. */

@@ -134,7 +134,7 @@ export class Command implements AclCommand {
     return this.#flags.includes(flag);
   }
 
-  /** Whether `argCount` arguments, the name included, are a valid number. */
+  /** Whether the command accepts `argCount` arguments, counting its name. */
   hasArity(argCount: number): boolean {
     return this.arity > 0 ? argCount === this.arity : argCount >= -this.arity;
   }

@@ -26,7 +26,9 @@ export interface LogSettings {
 }
 
 const FSYNC_NAMES = ["always", "interval", "never"];
-/** Redis's names in the order of FSYNC_NAMES, which are accepted too. */
+/**
+ * The values of `appendfsync`, in the order of FSYNC_NAMES. mayfly's own names are accepted too.
+ */
 const FSYNC = liveChoice(["always", "everysec", "no"], { interval: "everysec", never: "no" });
 const FSYNC_NEVER = 2;
 
@@ -215,9 +217,9 @@ function logParameters(config: Config, log: LogSettings | null): Parameter[] {
 }
 
 /**
- * Returns whether a config file line is skipped as a parameter. `appendonly` and `save` only decide
- * `--persistence`. `normal 0 0 0` is in Redis's stock config file, so it is not a deliberate choice
- * of unlimited output.
+ * Returns whether a config file line must not be applied as a parameter. `appendonly` and `save`
+ * only decide `--persistence`. The output buffer limit `normal 0 0 0` is in Redis's stock config
+ * file, so it is not a deliberate choice of unlimited output.
  */
 export function isIgnoredLine(name: string, value: string): boolean {
   return name === "appendonly" || name === "save" ||
@@ -237,7 +239,10 @@ export function withRedisParameters(
   return all.list;
 }
 
-/** Building the list takes longer than all the rest of INFO or CONFIG GET. */
+/**
+ * The cached results of `withRedisParameters()`. Building a list takes longer than all the rest of
+ * INFO or CONFIG GET.
+ */
 const combined = new WeakMap<readonly Parameter[], { settings: Settings; list: Parameter[] }>();
 
 /**

@@ -183,7 +183,10 @@ export class Settings {
     return usesAdmission(this.evictionPolicy, this.admission);
   }
 
-  /** The limit for the unread replies of all clients together: a quarter of maxmemory. */
+  /**
+   * The limit for the unread replies of all clients together. It is a quarter of maxmemory, but at
+   * least ALL_OUTPUT_BYTES_MIN.
+   */
   get allClientsOutputBytesMax(): number {
     return Math.max(ALL_OUTPUT_BYTES_MIN, Math.floor(this.maxmemoryBytes / 4));
   }
@@ -208,7 +211,10 @@ export class Settings {
     return this.searchQueryBytes || Math.min(2 ** 31, Math.max(2 ** 27, this.maxmemoryBytes / 2));
   }
 
-  /** Returns a worker's memory limit for each of watched keys, subscriptions and blocking keys. */
+  /**
+   * Returns a worker's memory limit for client state. It applies separately to watched keys, to
+   * subscriptions, and to the keys that clients are blocked on.
+   */
   clientStateBytesMax(workerCount: number): number {
     return Math.max(CLIENT_STATE_BYTES_MIN, Math.floor(this.maxmemoryBytes / workerCount / 4));
   }
@@ -271,7 +277,7 @@ export class Settings {
     if (change !== 0 || atMs !== 0) session.replayAtMs = atMs;
   }
 
-  /** Pauses all commands during a cluster's switch-over, independently of CLIENT PAUSE. */
+  /** Whether all commands are paused for a cluster's switch-over, independently of CLIENT PAUSE. */
   get isHeld(): boolean {
     return loadAcquire(this.#int32, IS_HELD) !== 0;
   }
@@ -280,8 +286,8 @@ export class Settings {
   }
 
   /**
-   * When CLIENT PAUSE ends for writes, in Unix ms. A pause of all commands never ends later. Read
-   * once per batch.
+   * When CLIENT PAUSE ends for writes, in Unix ms. It is never before `pauseOfAllEndsAtMs`, and is
+   * read once per batch.
    */
   get pauseEndsAtMs(): number {
     return this.isHeld ? Infinity : loadFloat(this.#float64, PAUSE_ENDS_AT);
@@ -317,11 +323,14 @@ export class Settings {
   takePauseTicket(): number {
     return Atomics.add(this.#int32, PAUSE_TICKET, 1);
   }
-  /** The oldest unreleased ticket. Paused commands take tickets, and resume in their order. */
+  /**
+   * The ticket whose command resumes next after CLIENT PAUSE. Each paused command takes a numbered
+   * ticket, so that the commands resume in the order in which they were paused.
+   */
   get pauseTurn(): number {
     return Atomics.load(this.#int32, PAUSE_TURN);
   }
-  /** Advances the turn to `ticket`. Returns whether a paused command holds that ticket. */
+  /** Makes `ticket` the next to resume. Returns whether a paused command has taken that ticket. */
   passPauseTurn(ticket: number): boolean {
     Atomics.store(this.#int32, PAUSE_TURN, ticket);
     return Atomics.load(this.#int32, PAUSE_TICKET) !== ticket;

@@ -52,7 +52,7 @@ const SCRIPT_NOT_LOADED = "TRYAGAIN the code for this command is still loading";
 /** The number of arguments that the error for an unknown command quotes. */
 const QUOTED_ARGUMENTS_MAX = 32;
 
-/** One per worker. "The command" is the one that is loaded in the context. */
+/** A worker's admission checks. "The command" below is the one that is loaded in the context. */
 export class Admission {
   /** The WAL space needed by the blocked client's command that was checked last. */
   unblockingLogBytes = 0;
@@ -118,8 +118,9 @@ export class Admission {
   }
 
   /**
-   * Checks the command, which is null if its name is unknown. An admitted write has its WAL space
-   * reserved. The keys must be hashed. Commands in EXEC or a script are never deferred.
+   * Decides whether the command may run. `command` is null if its name is unknown. An admitted
+   * write has its WAL space reserved. The keys must be hashed. Commands in EXEC or a script are
+   * never deferred.
    */
   admit(command: Command | null, path: EntryPath): Decision {
     const c = this.#context;
@@ -193,7 +194,7 @@ export class Admission {
       return decision ?? (effects === null ? null : this.#reserveLogSpace(effects, command, path));
     }
     if (path === UNBLOCKING) return waitForLogSpace(effects!);
-    // A script that only reads still runs.
+    // Reject only writes. A script may still run, because it might only read.
     return command.isWrite ? errors.walFailed(failure) : null;
   }
 
@@ -255,7 +256,10 @@ export class Admission {
     return router.owns(batch, first + command.firstKey) ? command : null;
   }
 
-  /** True in the common case of one key within the limit and no other limited argument. */
+  /**
+   * Whether the command has one key, which is within the length limit, and no other argument with a
+   * length limit. This is the common case.
+   */
   #isShortKey(command: Command, first: number): boolean {
     if (!command.hasOneKey || command.names.length > 0) return false;
     const { argStart, argEnd } = this.#context.batch, at = first + command.firstKey;

@@ -89,8 +89,9 @@ export class Engine implements Runners {
   readonly waits: Unblocker;
   /** Holds one group of the remaining keys of an MGET. Allocated lazily. */
   #remainingKeysBatch: RequestBatch | null = null;
-  /** For `#recover()`: the start of the running command's reply, and its missing array elements. */
+  /** The offset at which the running command's reply starts, for `#recover()`. */
   #replyStart = 0;
+  /** The number of array elements that this reply still lacks, for `#recover()`. */
   #repliesOwed = 0;
   #followedRules: CacheRules;
   /** Whether the running batch has stopped between two commands, with all their replies written. */
@@ -485,7 +486,7 @@ export class Engine implements Runners {
     if (wait !== null) {
       if (!wait.isRetry) this.#startWait(wait, TABLE[this.#numberOf[next - 1]]);
       else {
-        // A group has stopped at the command that waits.
+        // If a group of commands has run, `next` is already the command that waits.
         if (kind !== CHANGE && kind !== READ) next = index;
         session.replyMode = replyMode;
         this.#startWait(wait, TABLE[this.#numberOf[next]]);
@@ -567,7 +568,7 @@ export class Engine implements Runners {
     const c = this.#context, { session, reply } = c, result = this.#result;
     c.wait = null;
     wait.onFailure = shortLived((error) => {
-      // A retry would fail again.
+      // Close the connection if the command would run again, because it would fail again.
       if (wait.isRetry) session.isClosing = true;
       return this.#failures.reportLate(error, command.name);
     });
@@ -644,7 +645,7 @@ export class Engine implements Runners {
     return this.services.settings.pauseEndsAtMs > this.clock.nowMs();
   }
 
-  /** Ends the waits that a failover or a slot migration has made pointless. */
+  /** Ends the waits of clients that must be redirected after a failover or a slot migration. */
   followCluster(): void {
     const hasChanged = this.#router?.redirectClients(this.waits.clients);
     this.#admission.pause.release();

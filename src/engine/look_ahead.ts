@@ -9,7 +9,7 @@ import { COMMANDS } from "../commands/table.ts";
 import { findArguments } from "../protocol/key_spec.ts";
 
 const TABLE = COMMANDS.all, LOOKUP = COMMANDS.lookup, SELECT = COMMANDS.get("select").number;
-/** By command number: the position of its only key, NO_KEYS, SEVERAL_KEYS or CONTAINER. */
+/** Special values in KEY_AT, which otherwise has the position of each command's only key. */
 const NO_KEYS = 0, SEVERAL_KEYS = -1, CONTAINER = -2;
 const KEY_AT = Int8Array.from(TABLE, ({ subcommands, hasOneKey, firstKey, keys }) => {
   if (subcommands !== null) return CONTAINER;
@@ -38,8 +38,8 @@ export class LookAhead {
   }
 
   /**
-   * Repeats the pass for another database, up to the next SELECT. Going on to the end each time
-   * would take quadratic time.
+   * Repeats the pass after the database has changed. It stops at the next SELECT, because
+   * continuing to the end of the batch each time would take quadratic time.
    */
   passAgain(batch: RequestBatch, from: number, database: number): void {
     let to = from;

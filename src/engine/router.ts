@@ -31,7 +31,7 @@ export interface Router {
    * grants no lease.
    */
   readonly isReplica: boolean;
-  /** Whether `route()` and `owns()` must be called until `leave()`. */
+  /** Whether commands need routing. If so, `route()` and `owns()` must be used until `leave()`. */
   readonly isActive: boolean;
   /**
    * Commands run between these two calls. A slot migration waits for `leave()` before it copies the
@@ -39,13 +39,15 @@ export interface Router {
    */
   enter(): void;
   leave(): void;
-  /** Null if the node has no ring. */
+  /** Finds the replies that need not wait for replication. Null if the node has no WAL ring. */
   readonly reads: ReadDependencies | null;
   /** Whether `route()` may send the command to other nodes, instead of redirecting its client. */
   mayForward(command: Command): boolean;
   /** Decides where the loaded command runs. */
   route(c: CommandContext, command: Command, path: EntryPath, access: Access): Decision;
-  /** Returns the error for a command that is rejected because the node has lost its log. */
+  /**
+   * Returns the error for a command that is rejected because the replication log is unavailable.
+   */
   turnAway(c: CommandContext, command: Command, error: string): string;
   /** Whether the key at argument `at` of the batch belongs to this node's shard group. */
   owns(batch: RequestBatch, at: number): boolean;

@@ -20,8 +20,8 @@ import type { KeyAccess } from "./key_access.ts";
 import { replyName } from "./long_names.ts";
 
 /**
- * The words of a reference. MEMORY is an index into `#memories`, and HASH is set by
- * `dropDuplicate()`.
+ * The word offsets within a member's reference, and its size. MEMORY holds an index into
+ * `#memories`, and HASH is set by `dropDuplicate()`.
  */
 const MEMORY = 0, WORD = 1, BYTES = 2, HASH = 3, REF_WORDS = 4;
 const CAPACITY_MIN = 16;
@@ -202,7 +202,10 @@ export class MemberRefs {
 
   // ---- reading ----------------------------------------------------------------------------------
 
-  /** Returns the view that `startOf()` and `endOf()` refer to. It is valid until the next call. */
+  /**
+   * Returns the view that holds member `index`, from `startOf()` to `endOf()`. It is valid until
+   * the next call.
+   */
   viewOf(index: number): DataView {
     return this.#read(index).view;
   }

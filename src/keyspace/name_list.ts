@@ -8,9 +8,11 @@ import type { Store } from "../store/store.ts";
 
 const CHUNK_BITS = 16;
 const CHUNK_WORDS = 1 << CHUNK_BITS;
-/** The chunks start small and grow, because most lists are short. */
+/**
+ * The size of the first chunk. It is small because most lists are short; later chunks are larger.
+ */
 const FIRST_CHUNK_WORDS = 128;
-/** Names are read up to 3 bytes past their end. */
+/** Padding after the last name, because names are read up to 3 bytes past their end. */
 const SLACK_WORDS = 1;
 /** The initial size of the hash table, a power of two. Each entry has two words. */
 const INITIAL_TABLE_SIZE = 64;

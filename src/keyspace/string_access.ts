@@ -138,7 +138,7 @@ export class StringAccess {
     const { c } = this;
     const { argStart, argEnd, argHash, view } = c.batch, keyAt = c.first + keyIndex;
     // Avoid `putString()` in a transaction or under a cache rule. It may publish the WAL record
-    // immediately, and they still have effects to add to that record.
+    // immediately, but the transaction or rule still has effects to add to that record.
     if (c.isInTransaction || c.onChange !== null) {
       const { number } = c.store.shardOf(argHash[keyAt]);
       c.effects!.put(number, c.key(keyIndex));

@@ -21,7 +21,7 @@ import { Tracking } from "./tracking.ts";
 
 export { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL };
 
-/** The shared word for the lock that gives messages a global order. */
+/** The index of the shared lock word that gives messages a global order. */
 const ORDER = 0;
 /** A pseudo `NameKind` for tracking prefixes, which share the table of patterns. */
 const PREFIX = 3;
@@ -33,11 +33,9 @@ const PREFIX = 3;
 const INTEREST_LOCK = 32;
 const HAS_INTEREST = 33;
 
-/**
- * The heap size of a subscription, not counting its name, and the extra size of a worker's first
- * subscription to a name or a prefix.
- */
+/** The heap size of a subscription, not counting its name. */
 const SUBSCRIPTION_BYTES = 96;
+/** The additional heap size of a worker's first subscription to a name or a prefix. */
 const NAME_BYTES = 512;
 
 export class Messages {

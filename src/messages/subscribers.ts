@@ -52,11 +52,9 @@ export class Subscribers {
   };
   /** The current messages in each format, encoded on first use. */
   readonly #encoded: (Uint8Array<ArrayBuffer> | null)[] = Array(FORMAT_COUNT).fill(null);
-  /**
-   * For the current delivery: the byte limit for one subscriber, and the bytes that may still be
-   * encoded.
-   */
+  /** The most bytes that the current delivery may queue for one subscriber. */
   #queuedBytesMax = 0;
+  /** The number of bytes that the current delivery may still encode. */
   #bytesLeft = 0;
   #dropped = 0;
 

@@ -64,7 +64,7 @@ const COMPACTION_GROWTH_MIN = 1 + 1 / 16;
 const CARRIER_GROWTH = 1.5;
 const CREDIT_UNITS_KEPT_MAX = unitsOf(RECORDER_CREDIT_BYTES);
 
-/** Is told which keys each record changes; see `process/uncommitted_keys.ts`. */
+/** Receives the keys that each WAL record changes. See `process/uncommitted_keys.ts`. */
 export interface ChangedKeys {
   add(hash: number): void;
   addAll(): void;
@@ -74,7 +74,7 @@ export interface ChangedKeys {
 export class EffectRecorder implements EffectLog {
   /** The number of records published. */
   published = 0;
-  /** Set on the workers of a cluster node. */
+  /** Tracks the keys with uncommitted writes on a cluster node. Null on a standalone server. */
   changedKeys: ChangedKeys | null = null;
 
   readonly #store: Store;
@@ -192,7 +192,8 @@ export class EffectRecorder implements EffectLog {
   admitAdditional(keptBytes: number, boundBytes: number, nowMs: number): boolean {
     if (this.#isSyncOverdue(nowMs)) return false;
     const totalBytes = this.#writer.length + boundBytes;
-    // A spilled record has memory reserved only for its own effects, not for additional ones.
+    // Fail if the record has outgrown the ring and spilled into a block. That block has memory
+    // reserved only for the record's own effects.
     if (totalBytes > this.#ringRecordBytesMax) return false;
     const kept = keptBytes > this.#ringRecordBytesMax ? CARRIED_BYTES : keptBytes;
     return this.#ensureCredit(unitsOf(kept) + unitsOf(totalBytes));
@@ -270,7 +271,9 @@ export class EffectRecorder implements EffectLog {
       : this.admitAdditional(keptBytes, boundBytes, nowMs);
   }
 
-  /** Takes credit for a record of this size, if the ring can hold it now. */
+  /**
+   * Reserves ring space for a record of this size. Returns false if the ring cannot hold it now.
+   */
   #fitsRing(bytes: number): boolean {
     return bytes <= this.#ringRecordBytesMax && this.#ensureCredit(unitsOf(bytes));
   }
@@ -302,8 +305,8 @@ export class EffectRecorder implements EffectLog {
   }
 
   /**
-   * Whether a record of this size must be rejected. That is so if it exceeds WAL_RECORD_BYTES_MAX,
-   * or if it fits neither in the ring nor in the store memory reserved for it.
+   * Whether a record of this size must be rejected, because it exceeds WAL_RECORD_BYTES_MAX, or
+   * fits neither in the ring nor in the store memory reserved for it.
    */
   isTooLong(boundBytes: number): boolean {
     if (this.#reservedBytes > WAL_RECORD_BYTES_MAX) return true;
@@ -624,7 +627,7 @@ export class EffectRecorder implements EffectLog {
     return ref;
   }
 
-  /** Refers to a block that is already pinned for the WAL. */
+  /** Adds a reference to a block to the record. The block is already pinned for the WAL. */
   readonly #referPinned: BlockSink = (shardNumber, firstPage, lengthBytes) => {
     this.#writer.refer(shardNumber, firstPage, 0, lengthBytes);
   };

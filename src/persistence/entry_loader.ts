@@ -81,7 +81,7 @@ export class EntryLoader implements RecordTarget {
   #reader = new EffectReader(this.#bytes);
   readonly #key: KeyRange = { hash: 0, database: 0, view: this.#view, start: 0, end: 0 };
   readonly #value: ValueRange = { bytes: this.#bytes, view: this.#view, start: 0, end: 0 };
-  /** The batch of pending puts, as parallel arrays. */
+  /** The number of pending puts, which the following parallel arrays describe. */
   #count = 0;
   readonly #hash = new Int32Array(LOAD_GROUP);
   /** Slot hints from the prefetch. They are unused, because each put does its own lookup. */

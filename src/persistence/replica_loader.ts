@@ -1,5 +1,5 @@
-// Replay on a node that serves clients meanwhile. Changes from the replication log or a slot
-// migration pass the store's change hook, as those of commands do.
+// Replay of effects on a node that is serving clients. Changes from the replication log or a slot
+// migration pass through the store's change hook, like the changes of commands.
 import type { KeyRange, Shard, Store } from "../store/store.ts";
 import { EntryLoader } from "./entry_loader.ts";
 

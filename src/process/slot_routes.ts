@@ -20,14 +20,12 @@ const STRAY_KEY_COUNT = 3;
 const IS_STRAY_DROP_REQUESTED = 4;
 const WORKER_COUNT = 5;
 /**
- * Each worker has one cache line from here on. Its first word is a counter that is odd while the
- * worker runs commands.
+ * The word index of the workers' cache lines, one per worker. The first word of a line is a counter
+ * that is odd while the worker runs commands.
  */
 const WORKERS_AT = 16;
 const WORKER_WORDS = 16;
-/**
- * The index of the float64, within a worker's cache line, that holds the worker's announced time.
- */
+/** The float64 index, within a worker's cache line, of the time that the worker has announced. */
 const CLOCK_CELL = 1;
 const OWNERS_AT_BYTES = (WORKERS_AT + WORKERS_MAX * WORKER_WORDS) * 4;
 const TENURES_AT_BYTES = OWNERS_AT_BYTES + SLOTS * 2;

@@ -4,9 +4,9 @@
 // A table holds, for each group of keys by hash, a ring position after its last write. Keys that
 // share an entry also share a shard, so the shard's lock keeps the positions in order.
 
-/** A power of two, and a multiple of the number of shards. */
+/** The number of table entries. It is a power of two, and a multiple of the number of shards. */
 const ENTRIES = 65_536;
-/** The entry for writes that concern all keys. */
+/** The index of an additional entry, for writes that concern all keys. */
 const ALL_KEYS = ENTRIES;
 export const UNCOMMITTED_KEYS_BYTES = (ENTRIES + 2) * 4;
 /** A WAL record with more keys than this counts as a write of all keys. */
@@ -21,7 +21,7 @@ export interface RingCursors {
 export class UncommittedKeys {
   readonly #positions: Int32Array;
   readonly #ring: RingCursors;
-  /** The hashes of the keys in this thread's open WAL record. */
+  /** The hashes of the keys in this thread's unpublished WAL record. */
   readonly #hashes: number[] = [];
   #hasAll = false;
 
@@ -30,18 +30,21 @@ export class UncommittedKeys {
     this.#ring = ring;
   }
 
-  /** The open record changes the key with this hash. */
+  /** Notes that the unpublished WAL record changes the key with this hash. */
   add(hash: number): void {
     if (this.#hashes.length < RECORD_KEYS_MAX) this.#hashes.push(hash);
     else this.#hasAll = true;
   }
 
-  /** The open record may change the result of any command. */
+  /** Notes that the unpublished WAL record may change the result of any command. */
   addAll(): void {
     this.#hasAll = true;
   }
 
-  /** The open record is now in the ring. Its shards must still be locked. */
+  /**
+   * Marks the noted keys as uncommitted. Call it once their record is in the ring, with its shards
+   * still locked.
+   */
   publish(): void {
     const hashes = this.#hashes, { tail } = this.#ring;
     while (hashes.length > 0) this.#positions[hashes.pop()! & (ENTRIES - 1)] = tail;
@@ -69,7 +72,10 @@ export class UncommittedKeys {
     return this.#isUncommitted(hash & (ENTRIES - 1));
   }
 
-  /** A position beyond the tail is so old that the cursors have wrapped since. */
+  /**
+   * Whether an entry's last write is uncommitted. A position that seems to be beyond the tail
+   * counts as committed, because it is so old that the cursors have wrapped since.
+   */
   #isUncommitted(entry: number): boolean {
     const position = Atomics.load(this.#positions, entry), ring = this.#ring;
     return !ring.isSynced(position) && ((ring.tail - position) | 0) >= 0;

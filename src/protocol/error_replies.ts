@@ -264,8 +264,8 @@ export function replyTooLarge(bytesMax: number): string {
 }
 
 /**
- * The error for an atomic reply that is too large. Its limit is the client output limit. If that is
- * not below its default, the limit is at least half of maxmemory.
+ * The error for an atomic reply that is too large. The limit is the client output limit, or half of
+ * maxmemory if that is more and the client output limit was not lowered.
  */
 export function atomicReplyTooLarge(
   settings: { readonly clientOutputBytesMax: number; readonly atomicReplyBytesMax: number },

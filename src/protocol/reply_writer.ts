@@ -31,7 +31,7 @@ export interface ReplyWriter {
   createBuffered?(): ReplyWriter;
   /**
    * Writes a long reply that never changes. `cache` keeps its bytes, so `write` runs once for each
-   * protocol version. Absent if the protocol does not allow that.
+   * protocol version. Absent if the protocol's replies cannot be cached.
    */
   constant?(cache: Uint8Array[], write: (reply: ReplyWriter) => void): void;
   /** `+OK`. */

@@ -400,7 +400,7 @@ function readNode(first: StreamId, all: readonly ListpackValue[], entries: Strea
   return at === all.length;
 }
 
-/** Returns NaN if the text is not an integer. */
+/** Converts a listpack element to a number. Returns NaN if it is not an integer. */
 function integerOf(bytes: ListpackValue): number {
   if (typeof bytes === "number") return bytes;
   const small = parseInteger(bytes, 0, bytes.length);

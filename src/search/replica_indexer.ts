@@ -7,15 +7,16 @@ export function indexReplicatedChanges(store: Store, memory: WebAssembly.Memory 
   const searches = new Searches({
     store,
     memory,
-    // On this path no key expires until the log says so. Queries check the expiry times themselves.
+    // Pass time 0, so that no key expires here before the replication log says so. Queries check
+    // the expiry times themselves.
     nowMs: () => 0,
     pause: () => Promise.resolve(),
   });
   store.listeners.add({
     mayWant: () => false,
     changed: () => {},
-    // After a flush the same definitions may be loaded again, with other keys. A swapped database
-    // keeps its keys, and its indexes with them.
+    // Reset the indexes after a flush, because the same definitions may be loaded again with other
+    // keys. After SWAPDB a database still has its keys, so its indexes stay valid.
     replaced: (database) => {
       if (database < 0 || store.entryCounts(database).entries === 0) searches.reset(database);
     },

@@ -17,9 +17,7 @@ import type { Ring } from "../wal/ring.ts";
 import type { ReplyHold } from "./tcp/output_queue.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
 
-/**
- * Stands for a position if the WAL failed during the batch, whose replies must then not be sent.
- */
+/** A pseudo WAL position for a batch during which the WAL failed. Its replies must not be sent. */
 const LOST = NaN;
 /** Waiters are rechecked at this interval even without a wake-up. */
 const WAIT_MS = 1000;
@@ -31,11 +29,12 @@ interface LogInPlace {
   write(): boolean;
 }
 
-/** Added to a ring position that all replicas must reach too. */
+/** An offset that is added to a ring position to mark that all replicas must reach it too. */
 const EVERYWHERE = 2 ** 32;
+/** Positions from this value on include EVERYWHERE, since a ring position is a signed int32. */
 const IS_EVERYWHERE = 2 ** 31;
 
-/** A connection's output queue, or a promise. */
+/** Something that waits for the WAL: a connection's output queue, or a promise from `until()`. */
 interface Waiter {
   /** Called when the WAL has advanced. Returns whether the waiter must keep waiting. */
   resume(): boolean;
@@ -49,7 +48,7 @@ type Requester = Pick<Session, "consistency">;
 interface Lease {
   /** Whether this node may answer from memory, because no other can be the primary. */
   readonly isHeld: boolean;
-  /** Commands are being rejected, and their errors need not wait. */
+  /** Whether the node is rejecting commands. Their error replies need not wait. */
   readonly isPaused: boolean;
   /** Whether all replicas have applied the ring up to `cursor`. */
   isEverywhere(cursor: number): boolean;
@@ -63,7 +62,9 @@ interface Lease {
 }
 
 export class ReplyGate implements ReplyHold {
-  /** Without it, every reply waits for the whole ring. */
+  /**
+   * Finds the reads that show only committed data. If null, every reply waits for the whole ring.
+   */
   readonly #reads: ReadDependencies | null;
   readonly #ring: Ring;
   readonly #inPlace: LogInPlace | null;
@@ -108,8 +109,8 @@ export class ReplyGate implements ReplyHold {
   }
 
   /**
-   * Returns the WAL position that must be durable before the replies since `begin()` are sent. Null
-   * if there is none, or LOST if their writes may have been lost.
+   * Returns the WAL position that must be durable before the replies since `begin()` are sent.
+   * Returns null if they need not wait, or LOST if their writes may have been lost.
    */
   judge(requester: Requester): number | null {
     const ring = this.#ring, lease = this.#lease;
@@ -133,7 +134,8 @@ export class ReplyGate implements ReplyHold {
     // The node is no longer the primary, so the batch may have read an uncommitted change.
     if (ring.failures !== this.#failuresAtBegin) return LOST;
     if (ring.isFailed) return this.#published() === this.#publishedAtBegin ? null : LOST;
-    // An append sent from now on proves that the node is still the primary.
+    // At level STRONG, or without a lease, append a marker to the ring. Its commit proves that the
+    // node is still the primary.
     if (includesLevel(level, CONSISTENCY_STRONG) || !lease.isHeld) ring.mark();
     else if (!includesLevel(level, CONSISTENCY_ALL) && this.#hasReadCommitted(requester)) {
       return null;
@@ -142,12 +144,15 @@ export class ReplyGate implements ReplyHold {
     if (!includesLevel(level, CONSISTENCY_ALL)) return ring.isSynced(tail) ? null : tail;
     if (lease.isEverywhere(tail)) return null;
     lease.wantEverywhere();
-    // The request to the replicas needs a record to carry it.
+    // The request for acknowledgements travels with a record, so add one if none is pending.
     if (ring.isSynced(tail)) ring.mark();
     return tail + EVERYWHERE;
   }
 
-  /** A read may write too, when a cache rule extends its key's TTL. */
+  /**
+   * Whether the batch has written nothing and has read only committed data. Even a read command may
+   * write, when a cache rule extends its key's TTL.
+   */
   #hasReadCommitted(requester: Requester): boolean {
     return this.#published() === this.#publishedAtBegin &&
       this.#reads?.isCommitted(requester) === true;

@@ -3,7 +3,10 @@ import { WORD_PADDING_BYTES } from "../limits.ts";
 import { keyBytesOf, keyStartOf } from "./record.ts";
 import type { Shard } from "./shard.ts";
 
-/** Short keys share a buffer, because allocating one per key took a tenth of a disk read's CPU. */
+/**
+ * The size of the buffer that short keys share. Allocating a buffer for each key took a tenth of a
+ * disk read's CPU time.
+ */
 const BUFFER_BYTES = 4096;
 let view = new DataView(new ArrayBuffer(0)), usedBytes = 0;
 

@@ -54,7 +54,7 @@ export const SLAB_PAGES = 19;
 export const FREE_SLOT_UNITS = 20;
 /** The page that compaction is emptying (evacuating), as page number + 1, or 0 for none. */
 export const EVACUATING = 21;
-/** The offset in that page at which evacuation continues, in 8-byte units. */
+/** The offset in the page EVACUATING at which evacuation continues, in 8-byte units. */
 export const EVACUATE_AT = 22;
 /** The size class at which the search for a sparse page resumes. */
 export const EVACUATE_SEARCH = 23;

@@ -111,8 +111,9 @@ export class Shard {
   readonly unitMask: number;
   /** The mask that keeps a torn page number in range. */
   readonly pageMask: number;
-  /** The bank (shared pool of pages) that holds this shard's slots, and that bank's first page. */
+  /** The number of the bank (shared pool of pages) that holds this shard's slots. */
   readonly bank: number;
+  /** The number of that bank's first page. */
   readonly firstPage: number;
 
   /**

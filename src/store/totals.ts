@@ -41,14 +41,14 @@ export interface StoreTotals {
   expiredFields: number;
   expiredFieldsActively: number;
   watchedKeys: number;
-  /** Deleted values that are being freed lazily, and those that have already been freed. */
+  /** The number of deleted values that await lazy freeing. */
   lazyFreePending: number;
+  /** The number of deleted values that have been freed lazily. */
   lazyFreed: number;
   evicted: number;
-  /**
-   * Evicted keys that the admission filter rejected, and keys that it admitted in place of another.
-   */
+  /** The number of evicted keys that the admission filter had rejected. */
   rejected: number;
+  /** The number of keys that the admission filter admitted in place of another key. */
   admitted: number;
   /** Memory of the frequency sketch. Not included in `usedBytes`. */
   admissionBytes: number;

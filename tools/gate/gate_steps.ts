@@ -80,7 +80,10 @@ const BARRIER_TESTS = [
 /** Tests and benchmarks have their own dependency list, so that the server does not download it. */
 const CONFIG = "--config=tests/deno.json";
 
-/** Installs the packages. It runs first, because the steps' time limits allow for no downloads. */
+/**
+ * The arguments that install the packages. Installation runs first, because the steps' time limits
+ * leave no time for downloads.
+ */
 export const INSTALL_ARGS = ["install", CONFIG];
 
 const TOY_ENV = { MAYFLY_BENCH_TOY: "1" };

@@ -52,7 +52,7 @@ export function processCpuUs(pid: number): number {
   return cpuUsFromStat(Deno.readTextFileSync(`/proc/${pid}/stat`));
 }
 
-/** Returns the text of a file of each thread. */
+/** Returns the contents of /proc/<pid>/task/<thread>/<file> for each thread of a process. */
 function threadFiles(pid: number, file: string): string[] {
   return [...Deno.readDirSync(`/proc/${pid}/task`)].flatMap(({ name }) => {
     try {

@@ -59,7 +59,7 @@ export function exportCommand(output: ToolOutput): Command {
       try {
         output.print(await write(path, sources, verify, new ProgressLine(output.progress)));
         for (const node of options.strayKeys ? [] : nodes) {
-          // Other servers do not know the command.
+          // Ignore an error, because servers other than mayfly do not know this command.
           const count = await countStrayKeys(node).catch(() => 0);
           if (count > 0) output.print(`  ${count} skipped on ${node.name}: ${FOREIGN_SLOT}\n`);
         }

@@ -5,7 +5,10 @@ import { ClusterMap, SlotsUnserved } from "./cluster_map.ts";
 
 const REPLY_MS_MAX = 5000;
 
-/** A point in the primary's history. All writes after `offset` ran after `sourceMs`. */
+/**
+ * A position in the primary's replication stream. All writes after `offset` ran after the time
+ * `sourceMs`.
+ */
 export interface Position {
   readonly id: string;
   readonly offset: number;

@@ -33,7 +33,7 @@ export function runInTimeSlices(
   );
 }
 
-/** Runs the first time slice of `work`. If that finishes it, replies and returns true. */
+/** Runs the first time slice of `work`. If the work finishes in it, replies and returns true. */
 export function finishInFirstSlice(
   c: CommandContext,
   work: WaitingWork<Finish>,

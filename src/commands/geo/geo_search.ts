@@ -20,7 +20,7 @@ import type { SearchArea } from "./search_area.ts";
 import { runNow, type Work } from "../../runtime/pacing.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
 
-/** With more candidates than this, filtering runs after the unlock and yields to other clients. */
+/** With more candidates than this, they are filtered in time slices, after the lock is released. */
 const UNSLICED_MEMBERS_MAX = 1024;
 
 /**

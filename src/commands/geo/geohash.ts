@@ -15,7 +15,7 @@ const ALPHABET = "0123456789bcdefghjkmnpqrstuvwxyz";
 const CHARACTER_BITS = 5;
 const POLE = 90;
 const WORD = 2 ** 32, HALF_WORD = 2 ** 16;
-/** A table, because `**` with a variable exponent takes longer than the rest of a conversion. */
+/** A lookup table, because `**` with a variable exponent would dominate a conversion's time. */
 const POWERS_OF_TWO = Float64Array.from({ length: SCORE_BITS + 1 }, (_, bits) => 2 ** bits);
 
 /**

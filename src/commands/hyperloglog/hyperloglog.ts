@@ -30,7 +30,10 @@ import {
 } from "./sketch.ts";
 
 const hash = new ElementHash();
-/** Reused, because allocating them takes several times as long as a PFADD. Created on first use. */
+/**
+ * Scratch buffers, created on first use. They are reused, because allocating them takes several
+ * times as long as a PFADD.
+ */
 let sketchBuffer: Uint8Array | null = null, registerBuffer: Uint8Array | null = null;
 
 function emptyRegisters(): Uint8Array {
@@ -57,7 +60,8 @@ function readSketch(c: CommandContext): Uint8Array | null {
 }
 
 /**
- * Stores the changed sketch. Returns false if memory is short, in which case the handler must not reply.
+ * Stores the changed sketch. Returns false if memory is short, in which case the handler must not
+ * reply.
  */
 function store(c: CommandContext, sketch: Sketch): boolean {
   if (sketch.wasDense) return storeRegisters(c, sketch);

@@ -1,5 +1,5 @@
-// GETLEASE and LEASE, which prevent cache stampedes. Of the clients that miss a key, one gets a
-// lease to compute the value. The others wait for it, or get the stale value.
+// GETLEASE and LEASE, which prevent cache stampedes. When several clients miss a key, one of them
+// gets a lease to compute the value. The others wait for the value, or get the stale one.
 import {
   LEASE_TIME,
   NOT_AN_INTEGER,

@@ -31,7 +31,10 @@ function* finishedWork<Result>(result: Result): Work<Result> {
   return result;
 }
 
-/** Returns an index's statistics without `foreignCount` documents that other shard groups count. */
+/**
+ * Returns an index's statistics. They exclude `foreignCount` documents, which are in the slots of
+ * other shard groups and are counted there.
+ */
 function statisticsOf(index: SearchIndex, foreignCount: number): Statistics {
   const { hashes, bytes, searches, searchTimeUs, failures, isFilled } = index.numbers;
   const stores = [...index.vectors.values()];

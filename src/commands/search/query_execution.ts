@@ -126,8 +126,8 @@ function* shardQuery(
     });
     parts.push(`{"total":${run.total},"hits":[${hits}]}`);
   }
-  // If a slot has moved meanwhile, its keys may have been deleted here. Report no slots in that
-  // case, so that the coordinator asks again.
+  // If a slot has moved during the query, its keys may have been deleted here. In that case, report
+  // that the result covers no slots, so that the coordinator asks again.
   const covered = slots.version === version ? rangesOf((slot) => owned[slot] === 1) : [];
   const rest = { slots: covered, summary } satisfies Omit<NonNullable<ShardResult>, "hits">;
   return (reply) => reply.bulkText(`{"hits":[${parts}],${JSON.stringify(rest).slice(1)}`);

@@ -18,7 +18,10 @@ import { failReplyTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 
 const encoder = new TextEncoder();
 
-/** The encoded replies that describe all commands, which many clients request when they connect. */
+/**
+ * Caches of the encoded replies that describe all commands. Many clients request these replies when
+ * they connect.
+ */
 const ALL_INFO: Uint8Array[] = [], ALL_NAMES: Uint8Array[] = [];
 
 function replyConstant(

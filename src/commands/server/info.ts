@@ -104,7 +104,7 @@ function serverLines({ services, nowMs }: CommandContext): InfoLine[] {
     ["server_time_usec", Math.floor(toWallMs(nowMs)) * 1000],
     ["hz", parameterOf(services, "hz")],
     ["configured_hz", parameterOf(services, "hz")],
-    // Seconds in 24 bits, as OBJECT IDLETIME counts them.
+    // The time in seconds, truncated to 24 bits like Redis's LRU clock.
     ["lru_clock", Math.floor(toWallMs(nowMs) / 1000) & 0xffffff],
     ["config_file", config.configPath ?? ""],
     ["io_threads_active", config.workerCount > 1 ? 1 : 0],

@@ -23,7 +23,9 @@ import type { SortRequest } from "./sort_request.ts";
 import { ValueTexts } from "./value_texts.ts";
 import type { Work } from "../../runtime/pacing.ts";
 
-/** The most elements, and bytes, that are copied while the lock is held, for about 0.2 ms. */
+/**
+ * The limits on the elements and bytes that one slice copies. It holds the lock for about 0.2 ms.
+ */
 const ELEMENTS_PER_SLICE = 1024;
 const BYTES_PER_SLICE = 1_048_576;
 /**
@@ -168,8 +170,8 @@ export class SortReader {
       if (elements.lengthBytes <= SORTED_BYTES_MAX) elements.append(set.bytes, set.start, set.end);
     });
     if (elements.lengthBytes > SORTED_BYTES_MAX) return sortTooLarge(SORTED_BYTES_MAX);
-    // A set has no order, so sort it for STORE, transactions and scripts, whose result must be
-    // deterministic.
+    // A set has no order. Sort it even if no sorting was requested when the result must be
+    // deterministic, as for STORE, transactions and scripts.
     const forcesSort = !isSorted && (storeIndex > 0 || this.#isInTransaction);
     return this.#cursor === 0 ? this.#finishCopy(elements.count, 0, forcesSort) : null;
   }

@@ -139,7 +139,7 @@ function sortAgain(c: CommandContext): boolean {
   }
   const job = currentJob = new SortJob(c, request, false);
   queueMicrotask(() => job.reader.release());
-  // Keys of other shards cannot be read while this one is locked.
+  // BY and GET patterns read other keys, whose shards cannot be locked while this shard is.
   const needsOthers = by?.key != null || gets.some(({ key }) => key !== null);
   const shard = c.store.shardOf(c.key(1).hash);
   if (needsOthers) job.result = SORT_KEY_MODIFIED;

@@ -55,7 +55,10 @@ export class ValueLookup {
     this.#addValue(keyEnd, pattern.field === null ? -1 : fieldAt, fieldAt + field.length, found);
   }
 
-  /** Whether the last `add()` has found a value on disk, and must be completed with `addFromDisk()`. */
+  /**
+   * Whether the last `add()` has found a value on disk. If so, the caller must complete the lookup
+   * with `addFromDisk()`.
+   */
   get isOnDisk(): boolean {
     return this.#onDisk !== null;
   }
@@ -109,7 +112,9 @@ export class ValueLookup {
   }
 }
 
-/** Null stands for a value that cannot be read. */
+/**
+ * Appends a value to `found`. If `bytes` is null, the value was unreadable and counts as missing.
+ */
 function addBytes(found: ValueTexts, bytes: Uint8Array | null): void {
   if (bytes === null) found.addAbsent();
   else found.append(bytes, 0, bytes.length);

@@ -17,7 +17,7 @@ import { REPEATED_BYTES_MAX } from "../../limits.ts";
 
 const OPERATIONS = ["AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"] as const;
 type Operation = typeof OPERATIONS[number];
-/** How a source bit is merged into the result bit: the outcome is bit (2 × result + source). */
+/** The truth table of each step. Bit number `2 * resultBit + sourceBit` is the new result bit. */
 const TRUTH_TABLES = {
   SET: 0b1010,
   NOT: 0b0101,

@@ -35,7 +35,8 @@ const MINUS = 0x2d;
 const APPLIED_OVERFLOW = "ERR applied increment would overflow";
 
 /**
- * The running command's options, reused by each call. Numbers are argument indexes, 0 if absent.
+ * The running command's options, in a reused object. Its numbers are the indexes of the options'
+ * arguments, or 0 for an absent option.
  */
 const options = {
   isFloat: false,

@@ -130,7 +130,8 @@ function buildTable(a: Uint8Array, b: Uint8Array): Int32Array {
     const byte = a[i], above = i * width + 1 | 0, row = above + width | 0;
     for (let j = 0, left = 0, diagonal = 0; j < width - 1; j++) {
       const up = table[above + j | 0];
-      // The maximum of the three, without branches, which are unpredictable here.
+      // Take the maximum of the diagonal, upper and left cells. Avoid branches, which are
+      // unpredictable here.
       const matched = diagonal + ((byte ^ b[j]) - 1 >>> 31) | 0;
       const best = matched - (matched - up & matched - up >> 31) | 0;
       table[row + j | 0] = left = left - (left - best & left - best >> 31) | 0;

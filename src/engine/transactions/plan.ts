@@ -19,12 +19,12 @@ import type { Admission } from "../admission.ts";
 import { IN_EXEC } from "../entry_path.ts";
 
 /**
- * For a transaction with more effects than this, memory is freed before it locks. Smaller
+ * If a transaction's effects exceed this size, memory is freed before it takes its locks. Smaller
  * transactions evict as they run.
  */
 const LONG_BYTES_MIN = 2 ** 17;
 
-/** One per worker, for the running transaction. */
+/** Prepares and locks the running transaction. Each worker has one instance. */
 export class TransactionPlan {
   readonly #store: Store;
   readonly #reservation: MemoryReservation;
@@ -122,7 +122,8 @@ export class TransactionPlan {
     const databases = new DatabaseTracker(c);
     for (const queued of transaction.commands) {
       const command = queued.command;
-      // Writes may store values, and SELECT changes where.
+      // Visit only writes, which may store values, and unlocked commands such as SELECT, which
+      // changes the database that those values go to.
       if (!command.isWrite && command.kind !== UNLOCKED) continue;
       this.load(c, transaction, queued);
       const isElement = storesLargeArguments(c, command);

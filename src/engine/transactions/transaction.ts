@@ -14,7 +14,7 @@ import type { Staged } from "../../keyspace/staging.ts";
 
 const BYTES_START = 256;
 const NO_BUFFER = new DataView(new ArrayBuffer(0)), NO_BYTES = new Uint8Array(0);
-/** The last buffer of BYTES_START that was released. Allocating one costs as much as a few GETs. */
+/** A released buffer of size BYTES_START, for reuse. Allocating one costs as much as a few GETs. */
 let spare: { bytes: Uint8Array<ArrayBuffer>; view: DataView<ArrayBuffer> } | null = null;
 
 /** A command that waits for EXEC. Its arguments are in the transaction's buffer. */
@@ -44,7 +44,10 @@ export interface WatchedKey {
   readonly tenure: number;
 }
 
-/** Returns the tenure of the key's slot, which ends if the slot moves. Always 0 without a cluster. */
+/**
+ * Returns the tenure of the key's slot: a number that changes if this node may have missed a change
+ * to the slot's keys, as when the slot moves. Always 0 without a cluster.
+ */
 export function tenureOf({ services }: CommandContext, { view, start, end }: KeyRange): number {
   if (services.cluster === null) return 0;
   const bytes = new Uint8Array(view.buffer, view.byteOffset);
@@ -55,14 +58,15 @@ export class Transaction {
   isOpen = false;
   /** Set if a command was rejected, which makes EXEC fail. */
   isAborted = false;
-  /** Whether any queued command writes, and whether any queries other threads. */
+  /** Whether any queued command writes. */
   hasWrites = false;
+  /** Whether any queued command queries other threads. */
   hasAsks = false;
   /** A bound on the WAL size of all effects, except for values that are not arguments. */
   effectBytes = 0;
   /** Whether any command may log a value that is not an argument. */
   mayGrow = false;
-  /** The additional disk space of large arguments. */
+  /** The disk space that large arguments need in the WAL, in addition to `effectBytes`. */
   referredBytes = 0;
   /** The size of the queued `denyoom` commands, as an estimate of what they store. */
   storedBytes = 0;

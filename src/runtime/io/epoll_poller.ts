@@ -35,8 +35,9 @@ const END_EVENTS = EPOLLERR | EPOLLHUP | EPOLLRDHUP;
 /** What is known about a socket. */
 interface Entry {
   readonly socket: PolledSocket;
-  /** An operation is in flight and waits for an event. */
+  /** Whether a read waits for the socket to become readable. */
   awaitsInput: boolean;
+  /** Whether a write waits for the socket to become writable. */
   awaitsOutput: boolean;
   /** The peer has closed its side, so a short read does not mean that the next one would block. */
   hasEnded: boolean;

@@ -16,7 +16,7 @@ export class EpollSignal {
   readonly #event = new Uint8Array(new ArrayBuffer(4 * IO_EVENT.words));
   #isSubmitted = false;
 
-  /** Throws if the kernel lacks or forbids such requests. */
+  /** Throws if the kernel lacks or forbids AIO poll requests. */
   constructor(libc: Libc, epollFd: number, eventFd: number) {
     const context = new BigInt64Array(1), request = this.#request;
     checked("io_setup", libc.io_setup(AIO_CALLS.setup, 1, context));
@@ -24,7 +24,7 @@ export class EpollSignal {
     this.#context = context[0];
     request[IOCB.opcode] = CMD_POLL;
     request[IOCB.fd] = epollFd;
-    // A poll request has its events in place of the buffer.
+    // A poll request stores its event mask in the `buffer` field.
     request[IOCB.buffer] = POLLIN;
     request[IOCB.flags] = FLAG_RESFD;
     request[IOCB.resultFd] = eventFd;

@@ -28,7 +28,8 @@ const RUNTIME = 0, ENTERING = 1, DRAINING = 2, BLOCKING = 3;
  */
 const ROUNDS_PER_SIGNAL = 3;
 /**
- * After this long without a completion the runtime's loop takes over, which makes timers cheaper.
+ * After this long without a completed operation, the runtime's loop takes over the waiting, because
+ * timers are cheaper there.
  */
 const IDLE_MS = 10_000;
 /**
@@ -52,7 +53,9 @@ export class EventLoop implements SocketLoop {
   #drainTurnsLeft = 0;
   #lastCompletionAtMs = -Infinity;
   #runtimeUntilMs = 0;
-  /** The promise of the `wait()` callers for whom the sockets have yet to be checked. */
+  /**
+   * The promise for callers of `wait()` that must still wait until the sockets have been polled.
+   */
   #turn: PromiseWithResolvers<void> | null = null;
   /** The promise of the `wait()` callers that resume at the end of the next round. */
   #dueTurn: PromiseWithResolvers<void> | null = null;

@@ -16,7 +16,10 @@ import {
 import { AIO_CALLS, FLAG_RESFD, IO_EVENT, IOCB } from "./aio_structures.ts";
 import type { EventLoop } from "./event_loop.ts";
 
-/** Fails with EAGAIN instead of blocking the thread, for example on a lock that a slow write holds. */
+/**
+ * Makes a read fail with EAGAIN instead of blocking the thread, for example on a lock that a slow
+ * write holds.
+ */
 const RWF_NOWAIT = 8;
 
 export class FileReads {

@@ -4,7 +4,7 @@ import { EAGAIN, EINTR } from "../libc.ts";
 /** One buffer, or several for a vectored call. */
 export type Buffers = Uint8Array | readonly Uint8Array[];
 
-/** A read into this buffer transfers nothing, and finishes when the descriptor is readable. */
+/** A special buffer. A read into it transfers nothing, and finishes when there is input. */
 export const READINESS: Uint8Array = new Uint8Array(0);
 
 /** A socket as a back end sees it. At most one read and one write are in flight. */
@@ -35,7 +35,7 @@ export interface Poller {
   remove(socket: PolledSocket): void;
   startRead(socket: PolledSocket): void;
   startWrite(socket: PolledSocket): void;
-  /** Makes `poll()` return once, when `fd` is readable. It is always the same descriptor. */
+  /** Makes one `poll()` return when `fd` becomes readable. All calls must pass the same `fd`. */
   watch(fd: number): void;
   /**
    * Submits queued operations and finishes those that are done. Returns their number, which may be

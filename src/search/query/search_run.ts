@@ -36,8 +36,8 @@ const SPARE_MATCHES = 4;
  */
 const BATCH_BYTES_MAX = 524_288;
 /**
- * A KNN query for at most this many neighbours reads each candidate's content at once. A larger one
- * reads only that of the neighbours it returns.
+ * A KNN query for at most this many neighbours reads the content of every candidate immediately. A
+ * larger query reads only the content of the neighbours that it returns.
  */
 const EAGER_NEAREST_MAX = 32;
 /** The bytes charged for a match, or for an entry of a set. */

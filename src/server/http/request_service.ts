@@ -55,7 +55,7 @@ export interface RequestServiceOptions extends HandlerLog {
    * does.
    */
   readonly isSentAtOnce: boolean;
-  /** Why the server should get no requests now, or null. */
+  /** Returns why the server is not ready for requests, or null if it is ready. */
   notReadyReason(): string | null;
   /** Ends the process after a broken invariant. */
   fail(error: unknown): void;
@@ -203,7 +203,8 @@ export class RequestService implements HttpHandler {
     uploads.sweep(HTTP_STALL_MS_MAX / CONNECTION_SWEEP_MS);
     const unreadBytesMax = settings.allClientsOutputBytesMax / config.workerCount;
     const { disk, account } = engine.store;
-    // Unread values from the disk cache keep other clients' values from being read.
+    // Also check the clients' memory with the disk cache on. Values from disk that one client has
+    // not received yet take memory that other clients' disk reads need.
     const isFull = counters[COUNTER.outputBytesNow] > unreadBytesMax ||
       disk.isOn && !account.hasRoomForClients;
     downloads.sweep(isFull ? HTTP_STALL_MS_FULL : HTTP_STALL_MS_MAX);

@@ -50,7 +50,7 @@ import { READ_MAY_WAIT, type SessionTraffic } from "../../session.ts";
 const CHUNKS_GATHERED_MAX = 16;
 /** The number of microtasks within which a write completes if the socket accepts it immediately. */
 const SETTLED_AFTER = 16;
-/** The size up to which an incomplete request counts as short. */
+/** The largest incomplete request that may stay in the buffer while a coalesced read waits. */
 const PARKED_INPUT_BYTES_MAX = 65_536;
 
 export class Connection extends ClientSession
@@ -89,7 +89,7 @@ export class Connection extends ClientSession
   #stagedAt = -1;
   /** The number of bytes of a large value that have been received into `#staged`. */
   #receivedBytes = 0;
-  /** The offset of that large value in its request. */
+  /** The offset of the large value that is being received, within its request. */
   #openAt = 0;
   #isClosed = false;
   /** The client has shut down its sending side. */
@@ -578,7 +578,8 @@ export class Connection extends ClientSession
   #countBuffers(): void {
     if (this.#isClosed) return; // its buffers are no longer counted
     const { counters } = this.#host;
-    // A long buffer grows by doubling, but only the part that is written to takes memory.
+    // Count only the used part of a large buffer. It grows by doubling, and the rest is not
+    // resident.
     const { capacity, filled } = this.#input, usedBytes = Math.max(filled, this.#neededBytes);
     const input = Math.min(capacity, Math.max(usedBytes, READ_BUFFER_BYTES_LARGE_MAX)) +
       (this.#ahead?.bytes ?? 0);

@@ -41,7 +41,10 @@ export interface QueuePool extends ChunkPool {
 /** Decides when replies that depend on the WAL may be sent. */
 export interface ReplyHold {
   isReached(cursor: number): boolean;
-  /** Calls the queue's `resume()` on each WAL progress until it returns false, or `abandon()`. */
+  /**
+   * Calls the queue's `resume()` whenever the WAL advances, until it returns false. Calls the
+   * queue's `abandon()` if the WAL fails.
+   */
   wait(queue: OutputQueue): void;
 }
 

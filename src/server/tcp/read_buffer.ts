@@ -15,7 +15,7 @@ import {
   WORD_PADDING_BYTES,
 } from "../../limits.ts";
 
-/** Enough for the connections that close in one round of the event loop. */
+/** The most free initial buffers: enough for the connections that close in one event loop round. */
 const INITIAL_BUFFERS_KEPT_MAX = 128;
 const NO_BYTES = new Uint8Array(WORD_PADDING_BYTES);
 

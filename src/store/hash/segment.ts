@@ -101,7 +101,7 @@ export function deadWords(i32: Int32Array, base: number): number {
   return i32[base + 1] & COUNT_MASK;
 }
 
-/** Returns the free space between the slots and the heap. */
+/** Returns the number of free words between the slots and the heap. */
 export function freeWords(i32: Int32Array, base: number, capacity: number): number {
   const header = i32[base];
   return capacity - (slotsAt(i32, base) - base) - (header & COUNT_MASK) - (header >>> HEAP_SHIFT);

@@ -282,7 +282,7 @@ export class SortedSetReader implements TieBreaker {
   #visitScore(score: number, hashes: readonly number[], visit: () => void): void {
     const { i32 } = this.shard, from = this.countTo(score, false);
     if (from === this.count) return;
-    // Most scores are distinct.
+    // Avoid building a Set for a single hash, the usual case because most scores are distinct.
     const wanted = hashes.length === 1 ? null : new Set(hashes);
     this.seekRank(from);
     for (let left = hashes.length; left > 0 && this.score === score;) {

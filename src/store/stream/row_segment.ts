@@ -195,7 +195,8 @@ export class RowSegment {
   }
 
   /**
-   * Copies a whole leaf without dead words in two ranges. This is the usual case when a leaf grows.
+   * Copies a whole leaf that has no dead words, with one copy for its slots and one for its
+   * contents. This is the usual case when a leaf grows.
    */
   #copyAll(source: RowSegment, used: number): void {
     const { i32, base } = this, first = this.#slot(0), low = this.words - used;

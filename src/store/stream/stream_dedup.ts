@@ -31,7 +31,10 @@ export const DEDUP_NAME_BYTES_MAX = (ROW_BYTES_MAX - RECORD_WORDS * 4) >> 1;
 
 const UNUSED: DedupState = { durationS: 0, recordsMax: 0, added: 0, duplicates: 0 };
 
-/** The input of a digest: the number of the word, the producer's length, producer and message. */
+/**
+ * The buffer for a digest's input: the index of the digest word to compute, the producer ID's
+ * length, the producer ID and the message ID.
+ */
 let joined = new Uint8Array(0), joinedView = new DataView(joined.buffer);
 const NAMES_AT = 8, NO_BYTES = new Uint8Array(0);
 
@@ -217,7 +220,7 @@ function sequenceOf({ seqHigh, seqLow }: RowKey): number {
   return seqHigh * WORD + seqLow;
 }
 
-/** Writes the names into `joined`, and returns its length. */
+/** Writes the producer and message IDs into `joined`, and returns the length used. */
 function joinNames(producer: Uint8Array, message: Uint8Array): number {
   const length = NAMES_AT + producer.length + message.length;
   if (length + WORD_PADDING_BYTES > joined.length) {

@@ -347,7 +347,10 @@ export class StreamGroups {
     this.#idle.create(group, this.pending(group));
   }
 
-  /** Yields the released entries, and then those delivered up to `untilMs`, each by delivery time. */
+  /**
+   * Yields the released entries, and then the entries delivered up to `untilMs`. Both are ordered
+   * by delivery time.
+   */
   *idle(group: number, untilMs: number): Generator<Pending> {
     if (this.#mayHaveIndex && this.#idle.exists(group)) {
       for (const id of this.#idle.ids(group, untilMs)) yield this.findPending(group, id)!;

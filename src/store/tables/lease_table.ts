@@ -294,7 +294,7 @@ export class LeaseTable implements ChangeListener {
     return this.countIn(shard);
   }
 
-  /** Returns the number of leases in the shard. May also be called without the lock. */
+  /** Returns the number of leases in the shard. Needs no lock. */
   countIn(shard: Shard): number {
     return this.#words[this.#partitionOf(shard) + COUNT_AT];
   }
