@@ -54,7 +54,8 @@ import { clientsAllowed } from "./process/open_files.ts";
 import { TcpServer } from "./server/tcp/tcp_server.ts";
 import type { Sessions } from "./session.ts";
 import { Searches } from "./search/searches.ts";
-import { LOG_FULL, SharedClusterState, SharedLease } from "./process/shared_cluster_state.ts";
+import { LOG_FULL, SharedClusterState } from "./process/shared_cluster_state.ts";
+import { SharedLease } from "./process/shared_lease.ts";
 import { ProcessState, Settings } from "./config/settings.ts";
 import {
   PageRelease,

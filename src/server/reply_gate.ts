@@ -51,9 +51,9 @@ interface Lease {
   /** Whether the node is rejecting commands. Their error replies need not wait. */
   readonly isPaused: boolean;
   /** Whether all replicas have applied the ring up to `cursor`. */
-  isEverywhere(cursor: number): boolean;
+  isOnAllReplicas(cursor: number): boolean;
   /** Asks the replicas to acknowledge the next record of the replication log. */
-  wantEverywhere(): void;
+  requestReplicaProgress(): void;
   /** Reports that a reply waits, which ends the delay before the next commit. */
   noteWaitingReply(): void;
   /** Changes whenever the replication log commits a record or a replica applies one. */
@@ -142,8 +142,8 @@ export class ReplyGate implements ReplyHold {
     }
     const tail = ring.tail;
     if (!includesLevel(level, CONSISTENCY_ALL)) return ring.isSynced(tail) ? null : tail;
-    if (lease.isEverywhere(tail)) return null;
-    lease.wantEverywhere();
+    if (lease.isOnAllReplicas(tail)) return null;
+    lease.requestReplicaProgress();
     // The request for acknowledgements travels with a record, so add one if none is pending.
     if (ring.isSynced(tail)) ring.mark();
     return tail + EVERYWHERE;
@@ -161,7 +161,7 @@ export class ReplyGate implements ReplyHold {
   isReached(cursor: number): boolean {
     return cursor < IS_EVERYWHERE
       ? this.#ring.isSynced(cursor)
-      : this.#lease!.isEverywhere(cursor | 0);
+      : this.#lease!.isOnAllReplicas(cursor | 0);
   }
 
   /** Registers a queue with held replies. Called while a batch's replies are being queued. */

@@ -4,6 +4,8 @@ import { ChaosCluster, type ClusterShape } from "./chaos_cluster.ts";
 import { type FaultKind, FAULTS, upgradeSteps } from "./chaos_faults.ts";
 import { ChaosModel } from "./chaos_model.ts";
 import { ChaosRecord } from "./chaos_record.ts";
+import { ROOT } from "../../tools/build/runtime_flags.ts";
+import { checkoutEntry } from "../../tools/build/server_entry.ts";
 import type { ClusterProcesses } from "../../tools/cluster/cluster_processes.ts";
 
 const SETTLE_MS = 1000;
@@ -65,6 +67,8 @@ export async function runChaos(
   let clients: Promise<unknown> = Promise.resolve();
   try {
     model.isUpgrading = upgradeFrom !== undefined;
+    // Building a bundle blocks this thread, and with it the links between the nodes and NATS.
+    if (upgradeFrom !== undefined) checkoutEntry(ROOT);
     await cluster.start(upgradeFrom);
     clients = Promise.all([record.run(), model.run()]);
     // A client that fails ends the run.

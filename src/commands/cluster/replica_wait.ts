@@ -20,7 +20,7 @@ export function waitForReplicas(
   if (clusterState.replicasAt(tail) >= wanted || c.isInTransaction) {
     return c.reply.integer(clusterState.replicasAt(tail));
   }
-  clusterState.wantEverywhere();
+  clusterState.requestReplicaProgress();
   if (!ring.isSynced(tail)) clusterState.noteWaitingReply();
   ring.wake();
   const wait = c.wait = Wait.forReply(SYNC);

@@ -5,8 +5,8 @@ import {
   createClusterMemory,
   hostAndPort,
   SharedClusterState,
-  SharedLease,
 } from "../../../src/process/shared_cluster_state.ts";
+import { SharedLease } from "../../../src/process/shared_lease.ts";
 
 Deno.test("SharedLease ends no later than the cluster thread's lease", () => {
   const clusterState = new SharedClusterState(createClusterMemory());

@@ -4,8 +4,8 @@ import { ConsistencyChoice } from "../../../src/commands/cluster/consistency_cho
 import {
   createClusterMemory,
   SharedClusterState,
-  SharedLease,
 } from "../../../src/process/shared_cluster_state.ts";
+import { SharedLease } from "../../../src/process/shared_lease.ts";
 import { ReplyGate } from "../../../src/server/reply_gate.ts";
 import {
   CONSISTENCY_ALL,
