@@ -184,6 +184,7 @@ export const WATCHED_INPUT_BYTES = 65_536;
  * REPLY_CHUNK_BYTES.
  */
 export const QUEUED_CHUNK_BYTES_MIN = 1024;
+/** The free chunks of that size that a worker keeps for reuse. */
 export const QUEUED_CHUNKS_KEPT_MAX = 1024;
 /** Log lines about clients that a worker writes between two sweeps. */
 export const LOG_LINES_PER_SWEEP_MAX = 10;

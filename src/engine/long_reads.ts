@@ -168,8 +168,8 @@ export class LongReader implements LongReads {
   }
 
   /**
-   * Reads pieces under the shard's lock until `endsAtMs`. A read changes nothing, so the lock is
-   * released even after an exception.
+   * Reads pieces under the shard's lock until `endsAtMs`. Unlike a write, a read that throws cannot
+   * leave the shard inconsistent, so it is safe to unlock after an exception.
    */
   #readPieces(
     attempt: Attempt,

@@ -152,7 +152,7 @@ export function encodeClaim(
   return bytes;
 }
 
-/** Decodes a record without copying it. Returns null if it is not an intact batch. */
+/** Decodes a record without copying it. Returns null if it is damaged. */
 export function decodeBatch(bytes: Uint8Array): Batch | null {
   if (bytes.length < BATCH_HEADER_BYTES) return null;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

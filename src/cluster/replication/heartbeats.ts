@@ -64,7 +64,8 @@ export class Heartbeats {
   readonly #otherGroups = new Map<number, Membership>();
   readonly #progress = new ReplicaProgress();
   /**
-   * Replicas are polled after each batch up to this ring cursor; null if no reply waits for them.
+   * The replicas are polled after each batch, until the ring is committed up to this cursor. Null if
+   * no client's reply is waiting for replicas.
    */
   #pollUntil: number | null = null;
   /** The sequences at which this replica must report to the primary: the next and the last. */

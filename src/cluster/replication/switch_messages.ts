@@ -4,8 +4,8 @@ export interface SwitchRequest {
   /** The node that is asked to hand over. The whole group receives the request. */
   readonly primary: string;
   /**
-   * The replica that is to take over; the response then comes at the end. If absent, the primary
-   * chooses one and responds at the start.
+   * The replica that should take over. If set, the primary responds when the switch-over has
+   * finished. If absent, it chooses a replica and responds as soon as the switch-over begins.
    */
   readonly to?: string;
 }

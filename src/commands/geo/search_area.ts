@@ -7,7 +7,7 @@ const EARTH_RADIUS = 6372797.560856;
 const DEGREE = Math.PI / 180;
 /** Half the length of the equator in the Mercator projection, in metres. */
 const MERCATOR_MAX = 20037726.37;
-/** The latitudes at which a circle of latitude is about a half and a quarter of the equator. */
+/** Cells narrow toward the poles, so beyond each of these latitudes Redis doubles their size. */
 const NARROW_FROM = 66, NARROWER_FROM = 80;
 
 /** The centre cell and its neighbours, as offsets to the east and north. */

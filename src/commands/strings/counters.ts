@@ -19,7 +19,7 @@ function addOne(sign: 1 | -1): (c: CommandContext) => void {
 function addArgument(sign: 1 | -1): (c: CommandContext) => void {
   return (c) => {
     const small = c.argSafeInteger(2);
-    // `-small` could be −0, which would be stored with its sign.
+    // `small` is NaN unless the argument is a safe integer.
     if (small === small) return add(c, sign === 1 ? small : 0 - small);
     const bigDelta = parseBigInteger(c.bytes, c.argStart(2), c.argEnd(2));
     if (bigDelta === null) c.failNotInteger();

@@ -146,7 +146,7 @@ export class WriteRules {
       { count, positions, specs } = keysOf(c, command),
       keys: WrittenKey[] = [];
     for (let i = 0; i < count; i++) {
-      // COPY stores its second key in the target database only.
+      // Skip COPY's destination here. It is inspected below, in the target database.
       if (c.targetIndex !== 0 && i > 0) continue;
       keys.push(this.#inspectKey(command, positions[i], command.keys[specs[i]].flags));
     }

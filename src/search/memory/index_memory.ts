@@ -56,9 +56,9 @@ export const SLOT = {
   id: 2,
   /** A number that changes each time the slot is assigned to an index. */
   epoch: 3,
-  /** Atomic: 1 + the number of the last completed scan of existing keys. */
+  /** Atomic: the ID of the last completed scan of existing keys, plus 1 so that 0 means none. */
   scanned: 4,
-  /** Atomic: 1 + the number of the last scan that was started. */
+  /** Atomic: the ID of the last scan that was started, plus 1. */
   scanning: 5,
   /** Atomic: whether a thread is doing the index's background work. */
   isMaintained: 6,

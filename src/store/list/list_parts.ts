@@ -1,9 +1,9 @@
 // A list's memory outside its record: the leaves and nodes of its tree, and its outside elements.
 //
 // A large list's record holds the tree's header and the size of its outside elements in 8-byte
-// units. Only leaves have outside elements. Unless such an element is a block, its first part
-// points back to its leaf through the part number. The caller holds the write lock unless stated
-// otherwise.
+// units. Only leaves have outside elements. One that is not a block stores the reference to its
+// leaf in the `number` field of its first part (see `part.ts`). The caller holds the write lock
+// unless stated otherwise.
 import { copyPieces } from "../../bytes/piecewise_bytes.ts";
 import {
   allocateValue,
