@@ -185,7 +185,7 @@ export const WATCHED_INPUT_BYTES = 65_536;
  */
 export const QUEUED_CHUNK_BYTES_MIN = 1024;
 /** The free chunks of that size that a worker keeps for reuse. */
-export const QUEUED_CHUNKS_KEPT_MAX = 1024;
+export const SMALL_REPLY_CHUNKS_KEPT_MAX = 1024;
 /** Log lines about clients that a worker writes between two sweeps. */
 export const LOG_LINES_PER_SWEEP_MAX = 10;
 /** The interval between sweeps for idle and stalled connections. */
@@ -456,13 +456,13 @@ export const LOG_HELD_BYTES_MAX = 67_108_864;
  * `maxmemory`. With this limit, a value is usually written before it is evicted, so eviction frees
  * its memory immediately.
  */
-export const LOG_UNWRITTEN_PART = 1 / 8;
+export const WAL_UNWRITTEN_PART = 1 / 8;
 /**
  * The interval at which an active WAL writer polls for records, unless a client waits for a sync.
  */
-export const LOG_POLL_MS = 4;
+export const WAL_POLL_MS = 4;
 /** Empty polls before the WAL writer sleeps until woken. */
-export const LOG_IDLE_ROUNDS = 25;
+export const WAL_IDLE_ROUNDS = 25;
 /** Under `interval`, writers wait while unsynced records are older than this. */
 export const UNSYNCED_MS_MAX = 1000;
 /** The interval between attempts to use a disk that has failed. */

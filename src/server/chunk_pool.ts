@@ -4,9 +4,9 @@ import {
   LARGE_CHUNKS_FAST_COPY,
   LARGE_CHUNKS_KEPT_MAX,
   QUEUED_CHUNK_BYTES_MIN,
-  QUEUED_CHUNKS_KEPT_MAX,
   REPLY_CHUNK_BYTES,
   REPLY_CHUNKS_KEPT_MAX,
+  SMALL_REPLY_CHUNKS_KEPT_MAX,
   WORD_PADDING_BYTES,
 } from "../limits.ts";
 import { isFastCopy } from "../bytes/shared_copy.ts";
@@ -71,7 +71,7 @@ export class ReplyChunkPool implements QueuePool {
    */
   release(chunk: Chunk): void {
     if (chunk.bytes.length === QUEUED_CHUNK_BYTES_MIN + WORD_PADDING_BYTES) {
-      if (this.#queueChunks.length < QUEUED_CHUNKS_KEPT_MAX) this.#queueChunks.push(chunk);
+      if (this.#queueChunks.length < SMALL_REPLY_CHUNKS_KEPT_MAX) this.#queueChunks.push(chunk);
       return;
     }
     if (chunk.bytes.length === LARGE_CHUNK_BYTES + WORD_PADDING_BYTES) {

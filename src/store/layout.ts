@@ -291,7 +291,7 @@ export function boundLevels(bucketCount: number): readonly [number, number, numb
 }
 
 // ---- memory account: shared by all shards, in units of 4 KiB ------------------------------------
-export const ACCOUNT_BYTES = 192;
+export const ACCOUNT_STRUCT_BYTES = 192;
 export const ACCOUNT_USED = 0;
 export const ACCOUNT_LIMIT = 1;
 /**

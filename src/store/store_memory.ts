@@ -88,7 +88,7 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
   const memory: StoreMemory = {
     shards: createShardMemories(shardCount, reachBytes),
     banks: createBankMemory(bankBytes, bankCount, homeCount, options.isServing),
-    account: new SharedArrayBuffer(L.ACCOUNT_BYTES),
+    account: new SharedArrayBuffer(L.ACCOUNT_STRUCT_BYTES),
     clock: createClockMemory(),
     accessClock: createAccessClockMemory(options.tickStart),
     eviction: createEvictionMemory(shardCount),

@@ -11,7 +11,7 @@ import {
   LOG_HELD_BYTES_MAX,
   LOG_HELD_BYTES_MIN,
   LOG_HELD_PART,
-  LOG_UNWRITTEN_PART,
+  WAL_UNWRITTEN_PART,
 } from "../../limits.ts";
 import {
   ACCOUNT_CAPACITY,
@@ -155,7 +155,7 @@ export class Account {
       LOG_HELD_BYTES_MIN,
       Math.min(LOG_HELD_BYTES_MAX, bytes * LOG_HELD_PART),
     );
-    const unwrittenBytesMax = Math.max(LOG_HELD_BYTES_MIN, bytes * LOG_UNWRITTEN_PART);
+    const unwrittenBytesMax = Math.max(LOG_HELD_BYTES_MIN, bytes * WAL_UNWRITTEN_PART);
     const set = (word: number, to: number) =>
       Atomics.store(this.#words, word, Math.floor(to / ACCOUNT_UNIT_BYTES));
     set(ACCOUNT_WAL_MAX, logBytesMax);

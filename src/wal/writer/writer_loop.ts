@@ -7,8 +7,8 @@ import {
   GATHER_MS_MAX,
   GATHER_PART,
   HEAL_TRY_MS,
-  LOG_IDLE_ROUNDS,
-  LOG_POLL_MS,
+  WAL_IDLE_ROUNDS,
+  WAL_POLL_MS,
 } from "../../limits.ts";
 import { isProgramError } from "../disk/disk_errors.ts";
 import {
@@ -185,10 +185,10 @@ export class WriterLoop {
       // Clients wait for each write, so each write wakes this thread immediately.
       waiting.sleep(SLEEP_MS_MAX, isNeeded);
     } else if (
-      this.#idleRounds < LOG_IDLE_ROUNDS || writer.hasUnsynced && fsync === FSYNC_INTERVAL
+      this.#idleRounds < WAL_IDLE_ROUNDS || writer.hasUnsynced && fsync === FSYNC_INTERVAL
     ) {
       // No client is waiting. Polling collects larger frames, and saves the workers a wake-up call.
-      if (!ring.hasRequests) waiting.rest(LOG_POLL_MS);
+      if (!ring.hasRequests) waiting.rest(WAL_POLL_MS);
     } else waiting.sleep(SLEEP_MS_MAX, isNeeded);
   }
 

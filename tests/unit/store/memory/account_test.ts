@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { LOG_HELD_BYTES_MIN } from "../../../../src/limits.ts";
 import { Account } from "../../../../src/store/memory/account.ts";
-import { ACCOUNT_BYTES, ACCOUNT_UNIT_BYTES } from "../../../../src/store/layout.ts";
+import { ACCOUNT_STRUCT_BYTES, ACCOUNT_UNIT_BYTES } from "../../../../src/store/layout.ts";
 
 Deno.test("reserve() keeps memory for its thread until endReserve()", () => {
-  const memory = new SharedArrayBuffer(ACCOUNT_BYTES);
+  const memory = new SharedArrayBuffer(ACCOUNT_STRUCT_BYTES);
   const one = new Account(memory), other = new Account(memory);
   one.limitBytes = 100 * ACCOUNT_UNIT_BYTES;
   assert.ok(other.take(60));
@@ -27,7 +27,7 @@ Deno.test("reserve() keeps memory for its thread until endReserve()", () => {
 
 Deno.test("the WAL ring reduces only the allowance for memory without a key", () => {
   const usableOf = (ringUnits: number, clientUnits: number) => {
-    const account = new Account(new SharedArrayBuffer(ACCOUNT_BYTES));
+    const account = new Account(new SharedArrayBuffer(ACCOUNT_STRUCT_BYTES));
     account.ringBytes = ringUnits * ACCOUNT_UNIT_BYTES;
     account.limitBytes = 1600 * ACCOUNT_UNIT_BYTES;
     account.addForClients(clientUnits);
@@ -42,7 +42,7 @@ Deno.test("the WAL ring reduces only the allowance for memory without a key", ()
 });
 
 Deno.test("logCaughtUp() resolves once the WAL has cleared either kind of backlog", async () => {
-  const account = new Account(new SharedArrayBuffer(ACCOUNT_BYTES));
+  const account = new Account(new SharedArrayBuffer(ACCOUNT_STRUCT_BYTES));
   account.limitBytes = LOG_HELD_BYTES_MIN;
   const units = LOG_HELD_BYTES_MIN / ACCOUNT_UNIT_BYTES;
   // Atomics.waitAsync() does not keep the event loop alive.
