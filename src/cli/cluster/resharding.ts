@@ -7,7 +7,7 @@ import type { Endpoint } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { clusterStatus } from "./status.ts";
 import { countStrayKeys } from "./stray_keys.ts";
-import { pause, Topology } from "./topology.ts";
+import { despiteFailover, pause, Topology } from "./topology.ts";
 
 /**
  * A migration counts as stalled after this long without progress. A step takes less time, unless it
@@ -25,9 +25,30 @@ export interface GroupChange {
 export async function reshard(
   seed: Endpoint,
   output: ToolOutput,
-  { added, removed }: GroupChange,
+  change: GroupChange,
 ): Promise<void> {
-  let topology = await Topology.settled(seed, added);
+  // A wrong address fails here, without retries.
+  await Topology.read(seed);
+  const { moves, retiring } = await despiteFailover(() => startMigrations(seed, change));
+  await watch(seed, moves, output);
+  for (const group of retiring) {
+    const states = await despiteFailover(async () =>
+      (await Topology.read(seed)).slotStatesOf(group)
+    );
+    if (states.some(({ state }) => state !== "importing")) {
+      throw new Error(`group ${group} still has slots: run the command again`);
+    }
+  }
+  const status = await despiteFailover(() => clusterStatus(seed));
+  output.print(`${totalSlotsOf(moves)} slots have moved\n${status}`);
+}
+
+/** Replaces all running migrations by those that the change needs. It can be repeated. */
+async function startMigrations(
+  seed: Endpoint,
+  { added, removed }: GroupChange,
+): Promise<{ moves: readonly PlannedMove[]; retiring: readonly number[] }> {
+  const topology = await Topology.settled(seed, added);
   const wanted = [...new Set([...topology.owners, ...added])].filter((group) => group !== removed);
   if (wanted.length === 0) throw new Error("the last group has to keep its slots");
   // Stray keys would block an import, and would be abandoned with a group that is removed.
@@ -42,19 +63,12 @@ export async function reshard(
   for (const { from, to, slots } of moves) {
     await topology.askPrimary(from, ["CLUSTER", "GIVE", `${to}`, ...rangesText(slots).split(" ")]);
   }
-  topology = await watch(seed, moves, output);
-  if (retiring.length > 0 && topology.hasPrimary(removed!)) {
-    const states = await topology.slotStatesOf(removed!);
-    if (states.some(({ state }) => state !== "importing")) {
-      throw new Error(`group ${removed} still has slots: run the command again`);
-    }
-  }
-  output.print(`${totalSlotsOf(moves)} slots have moved\n${await clusterStatus(seed)}`);
+  return { moves, retiring };
 }
 
 export async function cancelMigrations(seed: Endpoint, output: ToolOutput): Promise<void> {
-  const topology = await Topology.settled(seed);
-  await stopMigrations(topology, []);
+  await Topology.read(seed);
+  await despiteFailover(async () => stopMigrations(await Topology.settled(seed), []));
   output.print(`no slots are migrating\n${await clusterStatus(seed)}`);
 }
 
@@ -80,12 +94,13 @@ async function watch(
   seed: Endpoint,
   moves: readonly PlannedMove[],
   output: ToolOutput,
-): Promise<Topology> {
+): Promise<void> {
   const total = totalSlotsOf(moves), sources = [...new Set(moves.map(({ from }) => from))];
   let before = 0, movedAtMs = performance.now(), idleSinceMs = Infinity;
   try {
     for (;; await pause()) {
-      const topology = await Topology.read(seed), owners = topology.ownerOfSlots;
+      const topology = await despiteFailover(() => Topology.read(seed));
+      const owners = topology.ownerOfSlots;
       const moved = moves.reduce(
         (sum, { to, slots }) => sum + [...slotsOf(slots)].filter((i) => owners[i] === to).length,
         0,
@@ -94,7 +109,7 @@ async function watch(
       const states = await Promise.all(sources.map((group) => topology.slotStatesOf(group)))
         .catch(() => null);
       const isIdle = states !== null && states.flat().every(({ group }) => group === 0);
-      if (isIdle && moved === total) return topology;
+      if (isIdle && moved === total) return;
       idleSinceMs = isIdle ? Math.min(idleSinceMs, performance.now()) : Infinity;
       if (performance.now() - idleSinceMs > STALLED_MS / 4) {
         throw new Error(`the migration was cancelled after ${moved} of ${total} slots`);

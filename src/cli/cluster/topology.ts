@@ -2,7 +2,13 @@
 import { parseRanges, slotCount, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
 import { counted } from "../../config/counted.ts";
 import type { SlotState } from "../../process/cluster_requests.ts";
-import { askOnce, type Endpoint, ErrorReply, type Reply } from "../client/connection.ts";
+import {
+  askOnce,
+  ConnectionError,
+  type Endpoint,
+  ErrorReply,
+  type Reply,
+} from "../client/connection.ts";
 
 export const POLL_MS = 100;
 /** A new group, or one that has lost its primary, elects a primary within this time. */
@@ -23,6 +29,31 @@ export interface GroupLine {
 
 export function pause(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, POLL_MS));
+}
+
+/** The errors of a node that is no longer primary, or that is reloading. */
+const CHANGE_OF_PRIMARY = /^(?:MOVED|READONLY|CLUSTERDOWN|LOADING|TRYAGAIN)\b|not the primary/;
+
+class NoPrimary extends Error {
+  constructor(group: number) {
+    super(`group ${group} has no primary: start nodes with --cluster-group ${group}`);
+  }
+}
+
+/** Repeats `step` while it fails as it would during a change of primary, for at most `msMax`. */
+export async function despiteFailover<Result>(
+  step: () => Promise<Result>,
+  msMax = SETTLE_MS_MAX,
+): Promise<Result> {
+  for (const endMs = performance.now() + msMax;; await pause()) {
+    try {
+      return await step();
+    } catch (error) {
+      const isTransient = error instanceof ConnectionError || error instanceof NoPrimary ||
+        error instanceof ErrorReply && CHANGE_OF_PRIMARY.test(error.reason);
+      if (!isTransient || performance.now() >= endMs) throw error;
+    }
+  }
 }
 
 export class Topology {
@@ -46,7 +77,7 @@ export class Topology {
       );
       if (unknown === 0 && groupWithoutPrimary === undefined) return topology;
       if (performance.now() < endMs) continue;
-      if (groupWithoutPrimary !== undefined) throw noPrimary(groupWithoutPrimary);
+      if (groupWithoutPrimary !== undefined) throw new NoPrimary(groupWithoutPrimary);
       throw new Error(
         `the owner of ${counted(unknown, "slot")} is unknown: is every group running?`,
       );
@@ -74,7 +105,7 @@ export class Topology {
   /** Throws if the group has no primary. */
   primaryOf(group: number): Endpoint {
     const primary = this.#findPrimary(group);
-    if (primary === undefined) throw noPrimary(group);
+    if (primary === undefined) throw new NoPrimary(group);
     return this.seed.at!(primary.host, primary.port);
   }
 
@@ -99,10 +130,6 @@ export class Topology {
     const { nodes = [] } = this.groups.find(({ group }) => group === number) ?? {};
     return nodes.find(({ isPrimary, health }) => isPrimary && health === "online");
   }
-}
-
-function noPrimary(group: number): Error {
-  return new Error(`group ${group} has no primary: start nodes with --cluster-group ${group}`);
 }
 
 function groupOf(reply: Reply): GroupLine {

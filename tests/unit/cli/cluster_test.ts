@@ -1,6 +1,6 @@
-// The output of `mayfly cluster`.
+// The output of `mayfly cluster`, and its retries.
 import assert from "node:assert/strict";
-import { progressText } from "../../../src/cli/cluster/resharding.ts";
+import { progressText, reshard } from "../../../src/cli/cluster/resharding.ts";
 import type { Endpoint, Reply } from "../../../src/cli/client/connection.ts";
 import { clusterStatus } from "../../../src/cli/cluster/status.ts";
 
@@ -56,4 +56,52 @@ Deno.test("progressText() draws a bar, and points to the logs once the migration
     progressText(2731, 5461, 31_500),
     /^\[#{12}-{12}\] 2731 of 5461 slots, none for 31 s: .* logs$/,
   );
+});
+
+Deno.test("reshard() continues when a primary closes its connection or has stepped down", async () => {
+  const failures: Record<string, (string | null)[]> = {
+    RETIRE: [null],
+    GIVE: ["-ERR this node is not the primary of its shard group", null],
+  };
+  let hasMoved = false, isDenied = false, printed = "";
+  const groupOf = (group: number, slots: string) => [
+    ...["group", group, "slots", slots],
+    ...["nodes", [["ip", "node", "port", group, "role", "master", "health", "online"]]],
+  ];
+  /** Null closes the connection. */
+  const answer = (port: number, subcommand: string): Reply | null => {
+    if (isDenied && subcommand === "RETIRE") return "-NOPERM no permission";
+    if (failures[subcommand]?.length > 0) return failures[subcommand].shift()!;
+    if (subcommand === "GIVE") hasMoved = true, failures.GROUPS = [null];
+    const slots = hasMoved ? ["0-16383", ""] : ["0-8191", "8192-16383"];
+    if (subcommand === "GROUPS") return slots.map((text, i) => groupOf(i + 1, text));
+    if (subcommand !== "SLOTSTATES") return 0;
+    return slots[port - 1] === "" ? [] : [["owned", slots[port - 1], 0, 0]];
+  };
+  const at = (_host: string, port: number): Endpoint => ({
+    name: `${port}`,
+    login: null,
+    at,
+    open() {
+      const request = Promise.withResolvers<string>();
+      return Promise.resolve({
+        write(bytes: Uint8Array) {
+          request.resolve(new TextDecoder().decode(bytes));
+          return Promise.resolve(bytes.length);
+        },
+        async read(into: Uint8Array) {
+          const reply = answer(port, (await request.promise).split("\r\n")[4]);
+          return reply === null ? null : new TextEncoder().encodeInto(encoded(reply), into).written;
+        },
+        close() {},
+      });
+    },
+  });
+  const run = () =>
+    reshard(at("node", 1), { print: (text) => void (printed += text) }, { added: [], removed: 2 });
+  await run();
+  assert.match(printed, /^8192 slots have moved/);
+  assert.deepEqual(Object.values(failures).flat(), []);
+  isDenied = true;
+  await assert.rejects(run, /NOPERM/);
 });
