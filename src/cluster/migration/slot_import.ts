@@ -19,8 +19,13 @@ import { sleep } from "../replication/sleep.ts";
 import { changesKey, COPY_HEADER, CopyDecoder, visitEffects, visitRecords } from "./copy_format.ts";
 import type { Definitions } from "./definitions.ts";
 
-/** The bytes of effects applied per lock hold: about a millisecond of work. */
-const SLICE_BYTES = 65_536;
+/**
+ * The bounds on the bytes of effects applied per lock hold. Keys that search indexes cover take far
+ * longer than others, so the size adapts until a slice takes about SLICE_MS.
+ */
+const SLICE_BYTES_MIN = 1024, SLICE_BYTES_MAX = 65_536, SLICE_MS = 2;
+/** After this much work the thread yields, because it also sends appends and renews the lease. */
+const BUSY_MS_MAX = 10;
 /** The limit on imported effects that wait to be logged. */
 const QUEUED_BYTES_MAX = 1_048_576;
 /** The attempts to store a slice, because clients may use up the memory that was freed for it. */
@@ -57,6 +62,9 @@ export class SlotImport {
   #databases: number[] = [];
   /** Imported keys that were evicted here, by database and name. */
   readonly #evicted = new Set<string>();
+  #sliceBytes = SLICE_BYTES_MIN;
+  /** The time spent on slices since the thread last yielded. */
+  #busyMs = 0;
 
   constructor(options: ImportOptions) {
     this.#options = options;
@@ -86,10 +94,29 @@ export class SlotImport {
       if (this.error !== null) return;
       if (type === COPY_HEADER) {
         await this.#adoptDefinitions(JSON.parse(new TextDecoder().decode(payload)));
-      } else {for (const slice of slicesOf(payload)) {
-          await this.#import(() => this.#translateEffects(slice));
-        }}
+      } else await this.#importEffects(payload);
     }
+  }
+
+  async #importEffects(payload: Uint8Array): Promise<void> {
+    const ends: number[] = [];
+    visitEffects(new EffectReader(payload), 0, payload.length, (_, _start, end) => ends.push(end));
+    let from = 0;
+    for (const end of ends) {
+      if (end - from < this.#sliceBytes && end < payload.length) continue;
+      const slice = payload.subarray(from, end);
+      from = end;
+      await this.#import(() => this.#translateEffects(slice));
+      if (this.#busyMs < BUSY_MS_MAX) continue;
+      this.#busyMs = 0;
+      await sleep(0);
+    }
+  }
+
+  #adaptSlices(tookMs: number): void {
+    const bytes = tookMs > SLICE_MS ? this.#sliceBytes / 2 : this.#sliceBytes * 2;
+    this.#sliceBytes = Math.min(SLICE_BYTES_MAX, Math.max(SLICE_BYTES_MIN, bytes));
+    this.#busyMs += tookMs;
   }
 
   async #adoptDefinitions(definitions: Definitions): Promise<void> {
@@ -104,7 +131,9 @@ export class SlotImport {
     while (isPrimary() && (batcher.queuedBytes > QUEUED_BYTES_MAX || !hasSpace())) await sleep(1);
     for (let tries = 0; this.error === null; tries++) {
       if (!isPrimary()) this.error = "this node is no longer primary";
+      const startMs = performance.now();
       const missingBytes = store.changeAtomically(() => this.#tryApply(select, tries));
+      this.#adaptSlices(performance.now() - startMs);
       send();
       if (missingBytes === 0) return;
       evictFor(missingBytes);
@@ -164,18 +193,6 @@ export class SlotImport {
 
 function nameOf(database: number, bytes: Uint8Array, { keyStart, keyEnd }: EffectReader): string {
   return `${database} ${latin1(bytes.subarray(keyStart, keyEnd))}`;
-}
-
-function slicesOf(payload: Uint8Array): Uint8Array[] {
-  if (payload.length <= SLICE_BYTES) return [payload];
-  const slices: Uint8Array[] = [];
-  let from = 0;
-  visitEffects(new EffectReader(payload), 0, payload.length, (_, _start, end) => {
-    if (end - from < SLICE_BYTES && end < payload.length) return;
-    slices.push(payload.subarray(from, end));
-    from = end;
-  });
-  return slices;
 }
 
 /** Concatenates the pieces into a buffer with WORD_PADDING_BYTES of padding after them. */
