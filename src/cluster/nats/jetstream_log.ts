@@ -58,7 +58,11 @@ export class JetStreamLog implements ReplicationLog {
       this.#watchdog.recordSuccess();
       return sequence;
     } catch (error) {
-      jetStream.errors.report("append to the replication log", error);
+      const isRefused = hasCode(error, CODE.wrongLastSequence, CODE.wrongLastSequenceConstant);
+      // The nodes of a new group compete for its first record, so losing that is no problem.
+      if (!isRefused || expected > 0) {
+        jetStream.errors.report("append to the replication log", error);
+      }
       if (isFull(error)) {
         this.fullReason = messageOf(error);
         this.#watchdog.recordSuccess();
@@ -67,7 +71,6 @@ export class JetStreamLog implements ReplicationLog {
       // A rejection counts as a failure too, because a partitioned leader rejects all appends that
       // follow one that it cannot replicate.
       this.#watchdog.recordFailure(sentAtMs, performance.now());
-      const isRefused = hasCode(error, CODE.wrongLastSequence, CODE.wrongLastSequenceConstant);
       return isRefused ? REFUSED : UNKNOWN;
     }
   }
