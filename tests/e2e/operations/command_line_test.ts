@@ -214,8 +214,9 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
           JSON.parse(line).message as string
         );
         assert.match(lines.splice(0, 3).join(), /^mayfly .*,data directory .*,eviction policy /);
-        assert.match(lines[0]!, /^loaded: 0 keys in /);
-        assert.ok(lines.some((line) => READY.test(line)));
+        // The workers start while the data loads, so their lines may come first.
+        const loadedAt = lines.findIndex((line) => line.startsWith("loaded: 0 keys in "));
+        assert.ok(loadedAt >= 0 && loadedAt < lines.findIndex((line) => READY.test(line)), stderr);
         assert.equal(lines.at(-1), "stopped");
         assert.deepEqual(
           Array.from(Deno.readDirSync(`${folder}/data`), (each) => each.name).sort(),
