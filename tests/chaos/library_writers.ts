@@ -32,7 +32,8 @@ async function ofNodeRedis(
 
 const OPENERS: Record<string, (nodes: Node[]) => Promise<Client>> = {
   "ioredis Sentinel": (sentinels) => ofIoredis(new Redis({ sentinels, name: NAME })),
-  "ioredis cluster": (nodes) => ofIoredis(new Cluster(nodes)),
+  // As cluster.md advises: after a failed ready check, ioredis sometimes never connects again.
+  "ioredis cluster": (nodes) => ofIoredis(new Cluster(nodes, { enableReadyCheck: false })),
   "node-redis Sentinel": (sentinelRootNodes) =>
     ofNodeRedis(createSentinel({ name: NAME, sentinelRootNodes }).on("error", ignore)),
   "node-redis cluster": (nodes) =>
