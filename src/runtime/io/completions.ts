@@ -11,6 +11,9 @@ export interface CompletedSocket {
 export class Completions {
   readonly #writes: CompletedSocket[] = [];
   readonly #reads: CompletedSocket[] = [];
+  /** The index of the current run's next read, and the end of its reads. */
+  #next = 0;
+  #end = 0;
 
   addWrite(socket: CompletedSocket): void {
     this.#writes.push(socket);
@@ -24,28 +27,29 @@ export class Completions {
     return this.#reads.length === 0 && this.#writes.length === 0;
   }
 
-  /**
-   * Runs the callbacks. With many reads it calls `submit()` in between, which sends the replies so
-   * far and frees their buffers for the next replies. Reads that finish meanwhile are left for the
-   * next run.
-   */
-  run(submit: () => void): void {
-    const reads = this.#reads, count = reads.length;
+  /** Starts a run of the callbacks. Reads that finish later are left for the next run. */
+  begin(): void {
+    this.#next = 0;
+    this.#end = this.#reads.length;
+  }
+
+  get hasMoreGroups(): boolean {
+    return this.#next < this.#end;
+  }
+
+  /** Runs the callbacks of all writes, and those of the run's next group of reads. */
+  readonly runGroup = (): void => {
+    const reads = this.#reads, from = this.#next, count = this.#end;
+    const end = this.#next = Math.min(count, from + READS_PER_SUBMISSION_MAX);
     // Writes run first, so that the replies to the new requests find their output queues idle.
     this.#runWrites();
-    for (let from = 0; from < count; from += READS_PER_SUBMISSION_MAX) {
-      if (from > 0) {
-        submit();
-        this.#runWrites();
-      }
-      const end = Math.min(count, from + READS_PER_SUBMISSION_MAX);
-      if (count > 1) { for (let i = from; i < end; i++) reads[i].announceRead(); }
-      for (let i = from; i < end; i++) reads[i].completeRead();
-    }
+    if (count > 1) { for (let i = from; i < end; i++) reads[i].announceRead(); }
+    for (let i = from; i < end; i++) reads[i].completeRead();
+    if (end < count) return;
     if (reads.length > count) reads.splice(0, count);
     // Empty the array with `pop()`, because setting its length to 0 would free its storage.
     else while (reads.length > 0) reads.pop();
-  }
+  };
 
   #runWrites(): void {
     const writes = this.#writes;

@@ -12,6 +12,7 @@
 import { setImmediate } from "node:timers";
 import { SLICE_MS_MAX, TURN_MS_MAX } from "../../limits.ts";
 import { type Libc, signalEventFd } from "../libc.ts";
+import { RESOLVED } from "../microtask_call.ts";
 import { redirectWakeUps, runtimeWork } from "../runtime_work.ts";
 import type { Socket } from "../socket.ts";
 import { Completions } from "./completions.ts";
@@ -151,7 +152,6 @@ export class EventLoop implements SocketLoop {
   #runRound(mayWait: boolean): number {
     const turn = this.#dueTurn, { core } = this.#link;
     const count = this.#poll(mayWait && turn === null);
-    core.runNextTicks();
     if (turn !== null) {
       this.#dueTurn = null;
       // The replies go out before the long-running work continues.
@@ -163,17 +163,19 @@ export class EventLoop implements SocketLoop {
     return count;
   }
 
+  /**
+   * Polls, and runs the callbacks and microtasks. Between groups of callbacks it sends the replies
+   * so far, which frees their buffers for the next replies.
+   */
   #poll(mayWait: boolean): number {
-    const { completions } = this, count = this.poller.poll(mayWait && completions.isEmpty);
-    completions.run(this.#submit);
-    return count;
+    const { completions, poller } = this, count = poller.poll(mayWait && completions.isEmpty);
+    for (completions.begin();; poller.poll(false)) {
+      // The callbacks run commands; see `microtask_call.ts`.
+      if (!completions.isEmpty) void RESOLVED.then(completions.runGroup);
+      this.#link.core.runNextTicks();
+      if (!completions.hasMoreGroups) return count;
+    }
   }
-
-  readonly #submit = (): void => {
-    // Requests that are not handled in the callbacks run as microtasks.
-    this.#link.core.runNextTicks();
-    this.poller.poll(false);
-  };
 
   get #hasWork(): boolean {
     return this.poller.hasQueued || !this.completions.isEmpty;

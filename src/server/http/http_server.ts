@@ -2,6 +2,7 @@
 // handler is loaded with the first request, so that a server with only TCP clients does not pay for
 // it.
 import { CONNECTION_SWEEP_MS, HTTP_STOP_MS_MAX, LOG_LINES_PER_SWEEP_MAX } from "../../limits.ts";
+import { callInMicrotask } from "../../runtime/microtask_call.ts";
 import { platform } from "../../runtime/platform.ts";
 import type { TlsPem } from "../tls/tls_files.ts";
 import { problem } from "./problem.ts";
@@ -64,9 +65,10 @@ export class HttpServer {
         },
       }, (request, client) => {
         noteRuntimeWork();
-        const answer = this.#service === null
+        const handler = this.#service;
+        const answer = handler === null
           ? this.load().then((loaded) => loaded.handle(request, client))
-          : this.#service.handle(request, client);
+          : callInMicrotask(() => handler.handle(request, client));
         return service.isRetired ? withConnectionClose(answer) : answer;
       });
     const log = (text: string) =>
