@@ -49,6 +49,10 @@ export function sweepExpired(shard: Shard, entriesMax: number, nowMs: number): n
     dueHash[due] = hash;
     dueRef[due++] = ref;
   }
+  // INFO and DBSIZE take no lock. Count first, so that a key that is gone has been counted.
+  shard.words[L.EXPIRED_COUNT] += due;
+  shard.words[L.EXPIRED_ACTIVELY] += due;
+  shard.words[L.EXPIRED_FIELDS_ACTIVELY] += elements;
   const isObserved = shard.words[L.INTERESTS] !== 0;
   for (let i = 0; i < due; i++) {
     // A key whose last field has expired is reported as deleted, not as expired.
@@ -57,9 +61,6 @@ export function sweepExpired(shard: Shard, entriesMax: number, nowMs: number): n
     }
     removeAt(shard, slotOfRef(shard, dueHash[i] >>> shard.addressShift, dueRef[i]), dueRef[i]);
   }
-  shard.words[L.EXPIRED_COUNT] += due;
-  shard.words[L.EXPIRED_ACTIVELY] += due;
-  shard.words[L.EXPIRED_FIELDS_ACTIVELY] += elements;
   shard.lateMs = nowMs - earliestMs;
   return due + elements;
 }

@@ -9,7 +9,7 @@ import { infoNumber, readInfo, readStats } from "../../support/servers/server_nu
 const STORM_KEYS = 30_000;
 const BATCH = 1000;
 
-/** Stores keys that all expire at one moment, which it gives and which is still to come; 0: it came too soon. */
+/** Stores keys that all expire in `inMs`, and returns that time. */
 async function fillStorm(client: RespClient, count: number, inMs: number): Promise<number> {
   const atMs = Date.now() + inMs, value = "x".repeat(64);
   for (let from = 0; from < count; from += BATCH) {
@@ -17,18 +17,19 @@ async function fillStorm(client: RespClient, count: number, inMs: number): Promi
       { length: BATCH },
       (_, i) => ["SET", `storm:${from + i}`, value, "PXAT", String(atMs)],
     );
-    for (const reply of await client.pipeline(batch)) {
-      if (plain(reply) !== "+OK") return 0;
-    }
+    for (const reply of await client.pipeline(batch)) assert.equal(plain(reply), "+OK");
   }
-  return Date.now() < atMs ? atMs : 0;
+  return atMs;
 }
 
-/** The same on a machine of any speed: with twice the time where it was not enough. */
-async function storm(client: RespClient, count: number): Promise<number> {
+/**
+ * Calls `fillStorm()` with more and more time, so that it works on a machine of any speed. Also
+ * returns INFO from before the keys expire.
+ */
+async function storm(client: RespClient, count: number) {
   for (let inMs = 2000; inMs <= 16_000; inMs *= 2) {
-    const atMs = await fillStorm(client, count, inMs);
-    if (atMs !== 0) return atMs;
+    const atMs = await fillStorm(client, count, inMs), full = await readInfo(client);
+    if (Date.now() < atMs) return { atMs, full };
   }
   throw new Error(`${count} keys were not stored within 16 s`);
 }
@@ -42,8 +43,7 @@ for (const workers of [1, 4]) {
     using reader = await connect(server.port);
     const others = Array.from({ length: 500 }, (_, i) => `other:${i}`);
     await client.pipeline(others.map((key, i) => ["SET", key, key, ...i % 2 ? ["EX", "900"] : []]));
-    const atMs = await storm(client, STORM_KEYS);
-    const full = await readInfo(client), before = full.number("expired_keys");
+    const { atMs, full } = await storm(client, STORM_KEYS), before = full.number("expired_keys");
     const isRunning = { value: true };
     const reading = (async () => {
       for (let i = 0; isRunning.value; i++) {
