@@ -4,7 +4,11 @@ import { needs, needsAll, needsUnix } from "../../support/needs.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 
 /** Runs the script's last part, which follows the installation, with an `npx` that runs these shell commands. */
-async function run(test: string, long: string): Promise<[code: number, lastLine: string]> {
+async function run(
+  test: string,
+  long: string,
+  lineCount = 1,
+): Promise<[code: number, ...lastLines: string[]]> {
   const script = Deno.readTextFileSync(`${ROOT}.ci/run`);
   const npx = `npx() { case "$1 $2 $3 $4" in
     "--yes deno@${Deno.version.deno} task test") ${test};;
@@ -12,7 +16,7 @@ async function run(test: string, long: string): Promise<[code: number, lastLine:
   const { code, stdout } = await new Deno.Command("bash", {
     args: ["-euo", "pipefail", "-c", `${npx}\n${script.slice(script.indexOf("# Both tasks"))}`],
   }).output();
-  return [code, new TextDecoder().decode(stdout).trimEnd().split("\n").at(-1)!];
+  return [code, ...new TextDecoder().decode(stdout).trimEnd().split("\n").slice(-lineCount)];
 }
 
 Deno.test(".ci/run ends with the total of both tasks, and fails if either does", {
@@ -23,6 +27,13 @@ Deno.test(".ci/run ends with the total of both tasks, and fails if either does",
   assert.deepEqual(await run(good, good), [0, "10 passed, 0 failed, 2 skipped"]);
   assert.deepEqual(await run(bad, good), [1, "8 passed, 2 failed, 1 skipped"]);
   assert.deepEqual(await run(good, bad), [1, "8 passed, 2 failed, 1 skipped"]);
+  const reported = `printf 'slowest: a\\nFAILED a\\n  why\\n'; ${bad}`;
+  assert.deepEqual(await run(reported, good, 3), [
+    1,
+    "FAILED a",
+    "  why",
+    "8 passed, 2 failed, 1 skipped",
+  ]);
   assert.deepEqual(await run(good, "echo no total"), [1, "5 passed, 1 failed, 1 skipped"]);
   assert.deepEqual(await run(`${good}; return 9`, good), [1, "10 passed, 1 failed, 2 skipped"]);
 });
