@@ -18,12 +18,14 @@ export interface RedisBenchmarkSpec {
   readonly lastArgumentBytes?: number;
   /** Opens a connection for each request. */
   readonly reconnects?: boolean;
+  readonly usesTls?: boolean;
 }
 
 export interface RedisBenchmarkResult {
   readonly throughputPerS: number;
   readonly latencyUsP50: number;
   readonly latencyUsP99: number;
+  readonly latencyUsMax: number;
 }
 
 // The CSV columns after the test's name: rps, then avg, min, p50, p95, p99 and max latency in ms.
@@ -48,6 +50,7 @@ export function parseRedisBenchmarkCsv(text: string): RedisBenchmarkResult {
     throughputPerS: cells[0],
     latencyUsP50: cells[3] * 1000,
     latencyUsP99: cells[5] * 1000,
+    latencyUsMax: cells[6] * 1000,
   };
 }
 
@@ -80,6 +83,7 @@ export async function runRedisBenchmark(
   args.push("-r", `${spec.keyCount}`);
   if (spec.valueBytes !== undefined) args.push("-d", `${spec.valueBytes}`);
   if (spec.reconnects === true) args.push("-k", "0");
+  if (spec.usesTls === true) args.push("--tls", "--insecure");
   if (spec.lastArgumentBytes !== undefined) args.push("-x");
   if (typeof spec.command === "string") args.push("-t", spec.command);
   else args.push(...spec.command);

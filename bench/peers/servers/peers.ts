@@ -1,6 +1,7 @@
 // Finds and starts the servers to compare, and reads their versions.
 import { type Child, runChild, startChild } from "./children.ts";
 import type { Protocol } from "../load/requests.ts";
+import { makeCertificates } from "../../../tests/support/servers/certificates.ts";
 import { runtimeFlags } from "../../../tools/build/runtime_flags.ts";
 import { checkoutEntry, SOURCE_ENTRY } from "../../../tools/build/server_entry.ts";
 
@@ -16,6 +17,10 @@ export interface StartOptions {
   readonly fsync?: "everysec" | "always" | "snapshot";
   /** Names the data directory, so that a later server can reuse it. By default it is a new one. */
   readonly dataName?: string;
+  /** Makes the server a cache of this size that evicts by LRU. */
+  readonly maxmemoryBytes?: number;
+  /** Also listens on `RunningServer.tlsPort`. */
+  readonly hasTls?: boolean;
 }
 
 interface MayflyVariant {
@@ -38,6 +43,7 @@ export interface Peer {
 export interface RunningServer {
   readonly peer: Peer;
   readonly port: number;
+  readonly tlsPort?: number | undefined;
   readonly pid: number;
   stop(): Promise<void>;
 }
@@ -102,9 +108,42 @@ export async function versionOf(command: string): Promise<string | null> {
   }
 }
 
-function dataDirOf(scratchDir: string, { dataName = crypto.randomUUID() }: StartOptions): string {
-  Deno.mkdirSync(`${scratchDir}/${dataName}`, { recursive: true });
-  return `${scratchDir}/${dataName}`;
+/** A server's folder and ports, and the flags that mayfly shares with Redis and Valkey. */
+interface Setup {
+  readonly folder: string;
+  readonly port: number;
+  readonly tlsPort: number | undefined;
+  readonly flags: string[];
+}
+
+async function setUp(scratchDir: string, options: StartOptions): Promise<Setup> {
+  const folder = `${scratchDir}/${options.dataName ?? crypto.randomUUID()}`, port = freePort();
+  const flags = ["--port", `${port}`], tlsPort = options.hasTls === true ? freePort() : undefined;
+  Deno.mkdirSync(folder, { recursive: true });
+  if (options.maxmemoryBytes !== undefined) {
+    flags.push("--maxmemory", `${options.maxmemoryBytes}`, "--maxmemory-policy", "allkeys-lru");
+  }
+  if (tlsPort !== undefined) {
+    await makeCertificates(folder);
+    flags.push("--tls-port", `${tlsPort}`, "--tls-auth-clients", "no");
+    flags.push("--tls-cert-file", `${folder}/cert.pem`, "--tls-key-file", `${folder}/key.pem`);
+  }
+  return { folder, port, tlsPort, flags };
+}
+
+/** Like `waitUntilReady()`. Stopping the server also removes its folder, unless that is named. */
+async function waitUntilSetUp(
+  peer: Peer,
+  { folder, port, tlsPort }: Setup,
+  { dataName }: StartOptions,
+  child: Child,
+): Promise<RunningServer> {
+  const server = await waitUntilReady(peer, port, child);
+  const stop = async () => {
+    await server.stop();
+    if (dataName === undefined) Deno.removeSync(folder, { recursive: true });
+  };
+  return { ...server, tlsPort, stop };
 }
 
 export async function mayflyPeer(
@@ -123,21 +162,18 @@ export async function mayflyPeer(
     protocol: "resp",
     version: await gitVersion(dir),
     start: async (options) => {
-      const flags = ["--workers", `${options.workers}`, ...io === undefined ? [] : ["--io", io]];
+      const setup = await setUp(scratchDir, options), { flags } = setup;
+      flags.push("--workers", `${options.workers}`, ...io === undefined ? [] : ["--io", io]);
       if (options.fsync === undefined) flags.push("--persistence", "off");
-      else flags.push("--data-dir", dataDirOf(scratchDir, options));
+      else flags.push("--data-dir", setup.folder);
       if (options.fsync === "always") flags.push("--fsync", "always");
       if (options.clientsMax !== undefined) flags.push("--max-clients", `${options.clientsMax}`);
       if (options.valueBytesMax !== undefined) {
         flags.push("--max-value-bytes", `${options.valueBytesMax}`);
       }
-      const port = freePort();
-      flags.push("--port", `${port}`, "--http-port", `${freePort()}`);
-      return await waitUntilReady(
-        peer,
-        port,
-        startChild(Deno.execPath(), [...args, ...flags], { cwd: dir }),
-      );
+      flags.push("--http-port", `${freePort()}`);
+      const child = startChild(Deno.execPath(), [...args, ...flags], { cwd: dir });
+      return await waitUntilSetUp(peer, setup, options, child);
     },
   };
   return peer;
@@ -161,20 +197,13 @@ function redisPeer(name: string, version: string, scratchDir: string): Peer {
     protocol: "resp",
     version,
     start: async (options) => {
-      const port = freePort();
-      const flags = [
-        "--port",
-        `${port}`,
-        "--bind",
-        "127.0.0.1",
-        "--save",
-        "",
-      ];
+      const setup = await setUp(scratchDir, options), { flags } = setup;
+      flags.push("--bind", "127.0.0.1", "--save", "");
       const { fsync = "snapshot" } = options;
       if (fsync !== "snapshot") flags.push("--appendonly", "yes", "--appendfsync", fsync);
-      flags.push("--dir", dataDirOf(scratchDir, options), "--io-threads", `${options.workers}`);
+      flags.push("--dir", setup.folder, "--io-threads", `${options.workers}`);
       if (options.clientsMax !== undefined) flags.push("--maxclients", `${options.clientsMax}`);
-      return await waitUntilReady(peer, port, startChild(`${name}-server`, flags));
+      return await waitUntilSetUp(peer, setup, options, startChild(`${name}-server`, flags));
     },
   };
   return peer;

@@ -29,7 +29,11 @@ export async function pacedBenchmark(
   const run = async (wanted: number) => {
     const operations = Math.min(OPERATIONS_MAX, Math.max(operationsMin, Math.round(wanted)));
     const secondsMax = warmSeconds + seconds + SECONDS_SLACK;
-    const all = { ...spec, port: server.port, operations };
+    const all = {
+      ...spec,
+      port: spec.usesTls === true ? server.tlsPort! : server.port,
+      operations,
+    };
     if (before !== undefined) {
       await runRedisBenchmark(executable, { ...all, command: before }, secondsMax);
     }

@@ -12,6 +12,8 @@ export interface Scenario {
   readonly words: readonly string[];
   /** The size of the stored strings, and of the value that SET appends to `words`. Default: 64. */
   readonly valueBytes?: number;
+  /** The number of keys that requests choose from. By default, those that were stored. */
+  readonly keyCount?: number;
   readonly clients?: number;
   readonly pipeline?: number;
   /** Each request has a connection of its own. */
@@ -48,11 +50,13 @@ function getAndSet(suffix: string, rest: Omit<Scenario, "name" | "words">): Scen
 }
 
 export const SCENARIOS: readonly Scenario[] = [
-  ...getAndSet("", { cpuTarget: 0.9 }),
+  ...getAndSet("", { cpuTarget: 1 }),
   { name: "get-one-client", words: GET, clients: 1, cpuTarget: 1 },
   ...getAndSet("-pipeline", { pipeline: 16, cpuTarget: 0.7 }),
   { name: "mget-100", words: ["MGET", ...Array(100).fill(KEY)], cpuTarget: 0.7 },
-  { name: "connect", words: GET, reconnects: true, cpuTarget: 1.3 },
+  { name: "connect", words: GET, reconnects: true, cpuTarget: 1 },
+  { name: "get-tls", words: GET, server: { hasTls: true }, cpuTarget: 1 },
+  { name: "connect-tls", words: GET, reconnects: true, server: { hasTls: true }, cpuTarget: 1.15 },
   {
     name: "hset-pipeline",
     words: ["HSET", "hash", "field:__rand_int__", "v".repeat(DEFAULT_VALUE_BYTES)],
@@ -70,14 +74,24 @@ export const SCENARIOS: readonly Scenario[] = [
     words: ["EVAL", COUNTER_SCRIPT, "1", "counter:__rand_int__"],
     cpuTarget: 1.1,
   },
-  { name: "eval-cjson", words: ["EVAL", CJSON_SCRIPT, "0", DOCUMENT], cpuTarget: 1.5 },
+  { name: "eval-cjson", words: ["EVAL", CJSON_SCRIPT, "0", DOCUMENT], cpuTarget: 1 },
   ...getAndSet("-4kb", { valueBytes: 4 * KIB, cpuTarget: 0.95 }),
   ...getAndSet("-100kb", { valueBytes: 100 * KIB, clients: 8, cpuTarget: 1 }),
   ...getAndSet("-1mb", { valueBytes: MIB, clients: 8, cpuTarget: 1 }),
   ...getAndSet("-4mb", { valueBytes: 4 * MIB, clients: 4 }),
+  {
+    name: "set-4mb-full",
+    words: SET,
+    valueBytes: 4 * MIB,
+    clients: 4,
+    keyCount: 100_000,
+    // Smaller than the keys that are stored beforehand.
+    server: { maxmemoryBytes: 120 * MIB },
+    cpuTarget: 1,
+  },
   ...getAndSet("-32mb", { valueBytes: 32 * MIB, clients: 2 }),
   { name: "get-everysec", words: GET, server: { fsync: "everysec" }, p99Target: 1 },
-  { name: "set-everysec", words: SET, server: { fsync: "everysec" }, cpuTarget: 1 },
+  { name: "set-everysec", words: SET, server: { fsync: "everysec" }, cpuTarget: 1, p99Target: 1 },
   { name: "set-always", words: SET, server: { fsync: "always" }, cpuTarget: 1 },
   ...getAndSet("-two-threads", { server: { workers: 2 } }),
 ];
@@ -116,7 +130,8 @@ export async function runScenario(
   const figures = await pacedBenchmark(executable, server, {
     clients: Math.min(scenario.clients ?? Infinity, sizes.clients),
     pipeline: scenario.pipeline ?? 1,
-    keyCount: keyCountOf(scenario, sizes),
+    keyCount: scenario.keyCount ?? keyCountOf(scenario, sizes),
+    usesTls: server.tlsPort !== undefined,
     command: scenario.words,
     reconnects: scenario.reconnects === true,
     ...scenario.words === SET ? { lastArgumentBytes: valueBytes } : {},

@@ -2,6 +2,7 @@
 import { COLLECTION_GROUP, COLLECTION_MEMORY_GROUP } from "./collection_workload.ts";
 import { CONNECTION_GROUP } from "./connection_workload.ts";
 import { EXPIRY_GROUP } from "./expiry_workload.ts";
+import { FRESH_SERVER_GROUPS } from "./fresh_server_workload.ts";
 import { HASH_GROUP } from "./hash_workload.ts";
 import { HEADLINE_GROUP, LIFECYCLE_GROUP } from "./headline_workload.ts";
 import { INFERENCE_GROUP } from "./inference_workload.ts";
@@ -17,6 +18,7 @@ import type { Sizes, WorkloadGroup } from "./workload.ts";
 export const WORKLOAD_GROUPS: readonly WorkloadGroup[] = [
   HEADLINE_GROUP,
   LIFECYCLE_GROUP,
+  ...FRESH_SERVER_GROUPS,
   ...THROUGHPUT_GROUPS,
   HASH_GROUP,
   MEMORY_GROUP,

@@ -109,6 +109,7 @@ Deno.test("parseRedisBenchmarkCsv() reads a row whose name holds commas and quot
     throughputPerS: 128205.13,
     latencyUsP50: 199,
     latencyUsP99: 543,
+    latencyUsMax: 1087,
   });
   assert.throws(() => parseRedisBenchmarkCsv(`${header}\n`), /table/);
   assert.throws(() => parseRedisBenchmarkCsv("Error from server: ERR unknown command\n"), /table/);
@@ -254,7 +255,7 @@ Deno.test("judge() reports a target as met, missed or missing from the paired re
     sample(run, "redis", "get", { cpuUsPerOp: run }),
     sample(run, "mayfly", "set", { cpuUsPerOp: 0.85 * run }),
     sample(run, "redis", "set", { cpuUsPerOp: run }),
-    sample(run, "valkey", "set", { cpuUsPerOp: 0.9 * run }),
+    sample(run, "valkey", "set", { cpuUsPerOp: 0.8 * run }),
   ]);
   const verdicts = (server: string) =>
     judge(samples, server, ["headline"]).slice(0, 2).map(({ verdict }) => verdict);
@@ -313,9 +314,9 @@ Deno.test("barTable() shows bound, figure and verdict of a missed bar", () => {
     sample(1, "redis", "get", { cpuUsPerOp: 10 }),
   ];
   const judgements = judge(samples, "mayfly", ["headline"]);
-  assert.equal(boundText(judgements[0].bar), "≤ 0.9");
+  assert.equal(boundText(judgements[0].bar), "≤ 1");
   const row = barTable(judgements).split("\n")[2];
-  assert.match(row, /^\| get +\| mayfly +\| .*≤ 0\.9 +\| 1\.20 +\| missed +\|$/);
+  assert.match(row, /^\| get +\| mayfly +\| .*≤ 1 +\| 1\.20 +\| missed +\|$/);
 });
 
 Deno.test("groupTable() shows medians and ratios, and omits empty columns", () => {
