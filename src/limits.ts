@@ -52,7 +52,7 @@ export const EVICTION_POLL_MS = 50;
 /** The interval between checks for eviction while no command runs and memory use is constant. */
 export const EVICTION_QUIET_MS = 1000;
 export const EVICTION_TURN_MS = 2;
-/** The time slice of background eviction while there is more to evict. */
+/** The time slice of background eviction while there is more to evict, or no command runs. */
 export const EVICTION_TURN_BUSY_MS = 1;
 /** The time slice of background compaction while memory is not short. */
 export const EVICTION_TURN_SPARE_MS = 0.1;
@@ -511,6 +511,8 @@ export const HISTORY_SAMPLE_MS = 1000;
  */
 export const SAMPLE_TURN_MS = 0.1;
 export const SAMPLE_REST_MS = 2;
+/** The time slice if no command has run since the last sample. It saves an idle server wake-ups. */
+export const SAMPLE_QUIET_TURN_MS = 2;
 /**
  * A worker's periodic tasks share a timer with this period. Its lateness is the event loop's lag.
  */

@@ -39,7 +39,9 @@ export function evictionTask(parts: EvictionParts): Task {
     const beganMs = performance.now();
     let isMore = false, tookMs = 0;
     if (left === 0) left = Math.ceil((count - workerIndex) / workerCount);
-    for (; left > 0 && tookMs < (isMore ? EVICTION_TURN_BUSY_MS : EVICTION_TURN_SPARE_MS); left--) {
+    // Short slices spare clients. Without clients they would only add wake-ups.
+    const isQuiet = skippedMs > 0;
+    for (; left > 0 && tookMs < (isMore || isQuiet ? EVICTION_TURN_BUSY_MS : EVICTION_TURN_SPARE_MS); left--) {
       if (shardNumber >= count) shardNumber = workerIndex;
       if (parts.evict(shards[shardNumber]!)) isMore = true;
       else shardNumber += workerCount;
@@ -48,7 +50,6 @@ export function evictionTask(parts: EvictionParts): Task {
     parts.onTurn(tookMs);
     if (isMore) activity = NaN;
     if (isMore || left > 0) return EVICTION_TURN_MS;
-    const isQuiet = skippedMs > 0;
     skippedMs = 0;
     return isQuiet ? TICK_MS : EVICTION_POLL_MS;
   };

@@ -16,6 +16,7 @@ import {
   CENSUS_ENTRIES_PER_STEP,
   DATABASE_COUNT,
   HISTORY_SAMPLE_MS,
+  SAMPLE_QUIET_TURN_MS,
   SAMPLE_REST_MS,
   SAMPLE_TURN_MS,
 } from "../limits.ts";
@@ -51,15 +52,18 @@ export function startSampling(
     forecast.write(yield* forecastInSteps(store, nowMs(), Math.random()));
     yield* new TtlCensus(services.metrics.memory.ttls).update(store, nowMs(), Math.random());
   }
+  let lastCommands = 0;
   let isEstimating = false, pauseTimer: ReturnType<typeof setTimeout> | undefined;
   const pause = () => new Promise((resolve) => pauseTimer = setTimeout(resolve, SAMPLE_REST_MS));
   const timer = setInterval(async () => {
     history.add(sampler.take(nowMs()));
+    const commands = services.metrics.counter("commands"), isQuiet = commands === lastCommands;
+    lastCommands = commands;
     // With many shards, an estimate can take longer than the interval. Do not start a second one.
     if (isEstimating) return;
     isEstimating = true;
-    await pause();
-    await runPaced(estimate(), { sliceMs: SAMPLE_TURN_MS, pause });
+    if (!isQuiet) await pause();
+    await runPaced(estimate(), { sliceMs: isQuiet ? SAMPLE_QUIET_TURN_MS : SAMPLE_TURN_MS, pause });
     isEstimating = false;
   }, HISTORY_SAMPLE_MS);
   return () => {

@@ -8,8 +8,7 @@ export const ROOT: string = fileURLToPath(new URL("../../", import.meta.url));
 
 /** V8 options. They are passed on the command line, because deno.json has no field for them. */
 export const V8_FLAGS: readonly string[] = [
-  // Omitting the Maglev compiler and using a 1 MiB young generation save memory in every thread.
-  "--no-maglev",
+  // A 1 MiB young generation saves memory in every thread.
   "--max-semi-space-size=1",
   // Without this flag, each large memory reservation causes a full collection in every thread.
   "--incremental-marking-soft-trigger=90",
