@@ -485,6 +485,11 @@ export const SNAPSHOT_EXPIRED_MS = 60_000;
 /** The payload size of a snapshot frame. A frame with a single long value may be larger. */
 export const SNAPSHOT_FRAME_BYTES = 262_144;
 /**
+ * A snapshot is synced after each piece of this size. One sync of the whole file would hold up the
+ * WAL's syncs until the ring is full and commands wait.
+ */
+export const SNAPSHOT_SYNC_BYTES = 8_388_608;
+/**
  * A snapshot is taken when the WAL has this size and is this many percent larger than the last
  * snapshot.
  */

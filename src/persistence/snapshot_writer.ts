@@ -9,7 +9,7 @@
 // The file is long because each form of value is copied in its own way, into the same frame and
 // under the same lock.
 import { mappedBytes } from "../bytes/mapped_bytes.ts";
-import { SNAPSHOT_CHAINS_PER_HOLD, SNAPSHOT_FRAME_BYTES } from "../limits.ts";
+import { SNAPSHOT_CHAINS_PER_HOLD, SNAPSHOT_FRAME_BYTES, SNAPSHOT_SYNC_BYTES } from "../limits.ts";
 import type { Disk, DiskFile } from "../wal/disk/disk_interface.ts";
 import {
   FRAME_HEADER_BYTES,
@@ -98,6 +98,7 @@ class SnapshotWriter {
   readonly #segmentId = randomId();
   readonly #writer = new EffectWriter(0, mappedBytes(2 * SNAPSHOT_FRAME_BYTES));
   #fileOffset = FILE_HEADER_BYTES;
+  #syncedOffset = 0;
   #records = 0;
   #entries = 0;
   /** Blocks that were pinned under the lock, to be written after it is released. */
@@ -181,13 +182,23 @@ class SnapshotWriter {
   }
 
   #scan(shard: Shard): void {
-    const { store, pause } = this.#options;
+    const { store } = this.#options;
     let cursor = 0;
     do {
       cursor = store.scanShard(shard, cursor, SNAPSHOT_CHAINS_PER_HOLD, this.#visit);
       this.#writeDeferred(shard);
-      pause();
+      this.#pause();
     } while (cursor !== 0);
+  }
+
+  /** Runs between two holds of a lock. */
+  #pause(): void {
+    const { isScratch, pause } = this.#options;
+    if (isScratch !== true && this.#fileOffset - this.#syncedOffset >= SNAPSHOT_SYNC_BYTES) {
+      this.#file.sync();
+      this.#syncedOffset = this.#fileOffset;
+    }
+    pause();
   }
 
   /** Writes the values that were deferred during the last lock hold. */
@@ -279,14 +290,14 @@ class SnapshotWriter {
    * because the WAL then has the later state.
    */
   #copyLong(shard: Shard, key: KeyRange, type: number): void {
-    const { store, pause } = this.#options;
+    const { store } = this.#options;
     store.lockRead(shard);
     const ref = entries.findKey(shard, key);
     if (this.#stillHasType(shard, ref, type)) this.#copyString(shard, ref);
     store.unlockRead(shard);
     this.#writeLarge();
     if (this.#writer.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
-    pause();
+    this.#pause();
   }
 
   #stillHasType(shard: Shard, ref: number, type: number): boolean {
@@ -313,7 +324,7 @@ class SnapshotWriter {
    * be applied in any order, because several threads load a snapshot.
    */
   #scanElements(shard: Shard, key: KeyRange, type: number): void {
-    const { store, pause, nowMs } = this.#options, encoder = this.#encoders[type]!;
+    const { store, nowMs } = this.#options, encoder = this.#encoders[type]!;
     let cursor = 0;
     do {
       store.lockRead(shard);
@@ -327,7 +338,7 @@ class SnapshotWriter {
       store.unlockRead(shard);
       this.#writeLarge();
       if (this.#writer.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
-      pause();
+      this.#pause();
     } while (cursor !== 0);
   }
 
