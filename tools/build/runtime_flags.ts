@@ -10,6 +10,8 @@ export const ROOT: string = fileURLToPath(new URL("../../", import.meta.url));
 export const V8_FLAGS: readonly string[] = [
   // A 1 MiB young generation saves memory in every thread.
   "--max-semi-space-size=1",
+  // Waking helper threads costs more than they save on so small a generation.
+  "--no-parallel-scavenge",
   // Without this flag, each large memory reservation causes a full collection in every thread.
   "--incremental-marking-soft-trigger=90",
   // Lets a quiet worker return its garbage; see src/runtime/heap_release.ts.
