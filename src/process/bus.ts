@@ -164,8 +164,10 @@ export class Bus {
 
   /** Sends to each worker separately, so that a busy one does not delay the others. */
   #askWorkers(question: Question, timeoutMs: number): void {
-    const bytes = serialize(question), { askId } = question;
+    const { askId } = question;
+    let bytes: Uint8Array | undefined;
     for (const worker of this.outbox.others) {
+      bytes ??= serialize(question);
       this.outbox.send([worker], TOPIC.question, bytes, timeoutMs).then(
         (isSent) => isSent || this.#recordAnswer(askId, worker, null),
       );

@@ -220,11 +220,19 @@ function addAfterKeyword(
       key = position + 1 + (search === OPTION ? last : 0);
       if (search === STREAMS) break;
     }
-    position += options.find(([name]) => isWord(batch, first + position, name))?.[1] ?? 0;
+    position += valueCountOf(options, batch, first + position);
   }
   if (key === 0 || key >= argCount) return;
   const count = search === STREAMS ? (argCount - key) / 2 : 1;
   if (Number.isInteger(count)) found.addRange(index, key, key + count - 1, 1);
+}
+
+/** Returns how many values the option at argument `index` takes, or 0 if it is not listed. */
+function valueCountOf(options: KeySpec["options"], batch: ArgumentBytes, index: number): number {
+  for (let i = 0; i < options.length; i++) {
+    if (isWord(batch, index, options[i][0])) return options[i][1];
+  }
+  return 0;
 }
 
 /**

@@ -3,7 +3,7 @@
 // Like Redis, this follows Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog
 // sketches" (2017).
 import { pooledWords } from "../../bytes/pooled_arrays.ts";
-import { REGISTERS } from "./sketch.ts";
+import { REGISTERS, wordsOf } from "./sketch.ts";
 
 /** The hash bits left after the 14 index bits (q in the paper). Registers range from 0 to q + 1. */
 const RUNS = 50;
@@ -12,15 +12,18 @@ const ALPHA = 0.721347520444481703680;
 
 export function cardinalityOf(registers: Uint8Array): number {
   const counts = pooledWords(64);
-  const words = new Int32Array(registers.buffer, registers.byteOffset, REGISTERS / 4);
+  const words = wordsOf(registers);
   let emptyWords = 0;
   for (let i = 0; i < words.length; i++) {
     const four = words[i];
-    if (four === 0) emptyWords++;
-    else {counts[four & 63]++,
-        counts[four >> 8 & 63]++,
-        counts[four >> 16 & 63]++,
-        counts[four >> 24]++;}
+    if (four === 0) {
+      emptyWords++;
+      continue;
+    }
+    counts[four & 63]++;
+    counts[four >> 8 & 63]++;
+    counts[four >> 16 & 63]++;
+    counts[four >> 24]++;
   }
   counts[0] += emptyWords * 4;
   let sum = REGISTERS * tau((REGISTERS - counts[RUNS + 1]) / REGISTERS);

@@ -8,12 +8,13 @@
 //              00nnnnnn            n + 1 registers of value 0
 //              01nnnnnn nnnnnnnn   n + 1 registers of value 0
 //              1vvvvvnn            n + 1 registers of value v + 1
+import { pooledBytes } from "../../bytes/pooled_arrays.ts";
+
 export const REGISTERS = 16_384;
 export const HEADER_BYTES = 16;
 export const DENSE_BYTES = HEADER_BYTES + REGISTERS * 6 / 8;
 /** A sparse sketch needs at most two bytes per register. */
 export const BYTES_MAX = HEADER_BYTES + REGISTERS * 2;
-import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 
 const MAGIC = [0x48, 0x59, 0x4c, 0x4c];
 const ENCODING = 4;
@@ -32,6 +33,7 @@ const VALUES_MAX = 4;
 const SPARSE_VALUE_MAX = 32;
 /** After a change, this many runs are checked for neighbours that can be merged. */
 const RUNS_MERGED_MAX = 5;
+const BIT_6_OF_BYTES = 0x40404040;
 
 /** Whether `bytes` starts with a valid header for a HyperLogLog of `lengthBytes`. */
 export function isSketch(bytes: Uint8Array, lengthBytes: number): boolean {
@@ -56,13 +58,16 @@ export function cachedCount(bytes: Uint8Array): number {
  */
 export function mergeRegisters(registers: Uint8Array, bytes: Uint8Array): boolean {
   if (isDense(bytes)) {
-    // Three bytes hold four registers.
-    for (let i = 0, at = HEADER_BYTES; i < REGISTERS; i += 4, at += 3) {
-      const four = bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16);
-      registers[i] = Math.max(registers[i], four & 63);
-      registers[i + 1] = Math.max(registers[i + 1], (four >>> 6) & 63);
-      registers[i + 2] = Math.max(registers[i + 2], (four >>> 12) & 63);
-      registers[i + 3] = Math.max(registers[i + 3], four >>> 18);
+    // Three bytes hold four registers, which are compared at once in the bytes of one word.
+    const words = wordsOf(registers);
+    for (let i = 0, at = HEADER_BYTES; i < words.length; i++, at += 3) {
+      const packed = bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16, old = words[i];
+      const four = packed & 0x3f | packed << 2 & 0x3f00 | packed << 4 & 0x3f0000 |
+        packed << 6 & 0x3f000000;
+      // Bit 6 of a byte survives the subtraction if the old register is at least as large.
+      const isKept = ((old | BIT_6_OF_BYTES) - four) & BIT_6_OF_BYTES;
+      const keptMask = isKept - (isKept >> 6);
+      words[i] = old & keptMask | four & ~keptMask;
     }
     return true;
   }
@@ -74,6 +79,11 @@ export function mergeRegisters(registers: Uint8Array, bytes: Uint8Array): boolea
     for (; index < end; index++) if (value > registers[index]) registers[index] = value;
   }
   return index === REGISTERS;
+}
+
+/** Returns a view of the registers, four to a word. */
+export function wordsOf(registers: Uint8Array): Int32Array {
+  return new Int32Array(registers.buffer, registers.byteOffset, REGISTERS / 4);
 }
 
 function denseValue(bytes: Uint8Array, index: number): number {
@@ -147,18 +157,23 @@ export class Sketch {
 
   /** Sets all registers to `registers`, none of which may be lower than the current one. */
   setAll(registers: Uint8Array): void {
-    const words = new Int32Array(registers.buffer, registers.byteOffset, REGISTERS / 4);
+    const words = wordsOf(registers);
     for (let word = 0, at = HEADER_BYTES; word < words.length; word++, at += 3) {
-      if (words[word] === 0) continue;
-      const i = word * 4, bytes = this.#bytes;
-      const four = registers[i] | registers[i + 1] << 6 | registers[i + 2] << 12 |
-        registers[i + 3] << 18;
-      if (isDense(bytes) && four === (bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16)) {
+      const four = words[word], bytes = this.#bytes;
+      if (four === 0) continue;
+      if (!isDense(bytes)) {
+        for (let i = word * 4; i < word * 4 + 4; i++) {
+          if (registers[i] !== 0) this.set(i, registers[i]);
+        }
         continue;
       }
-      for (let each = i; each < i + 4; each++) {
-        if (registers[each] !== 0) this.set(each, registers[each]);
-      }
+      const packed = four & 0x3f | four >> 2 & 0xfc0 | four >> 4 & 0x3f000 | four >> 6 & 0xfc0000;
+      if (packed === (bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16)) continue;
+      bytes[at] = packed;
+      bytes[at + 1] = packed >> 8;
+      bytes[at + 2] = packed >> 16;
+      this.changedFrom = Math.min(this.changedFrom, at);
+      this.changedTo = Math.max(this.changedTo, at + 3);
     }
   }
 
