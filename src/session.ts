@@ -212,4 +212,11 @@ export interface Session {
 }
 
 /** All sessions of this worker, by id. */
-export type Sessions = Map<number, Session>;
+export interface Sessions {
+  readonly size: number;
+  has(id: number): boolean;
+  get(id: number): Session | undefined;
+  set(id: number, session: Session): void;
+  delete(id: number): void;
+  values(): Iterable<Session>;
+}

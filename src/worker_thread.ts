@@ -52,6 +52,7 @@ import { createTlsPorts, openPlainPorts, type WorkerServers } from "./server/wor
 import { LoopTurns, type Turns } from "./server/loop_turns.ts";
 import { clientsAllowed } from "./process/open_files.ts";
 import { TcpServer } from "./server/tcp/tcp_server.ts";
+import { IdMap } from "./runtime/id_map.ts";
 import type { Sessions } from "./session.ts";
 import { Searches } from "./search/searches.ts";
 import { LOG_FULL, SharedClusterState } from "./process/shared_cluster_state.ts";
@@ -226,7 +227,7 @@ function openParts(message: StartMessage, io: Backend) {
   const clock = new Clock(memory.clock), turns: Turns = io.loop ?? new LoopTurns();
   const metricsMemory = message.metricsMemory as MetricsMemory;
   const metrics = new WorkerMetrics(metricsMemory, workerIndex);
-  const sessions: Sessions = new Map();
+  const sessions: Sessions = new IdMap();
   const bus = new Bus(
     (question) => scope.postMessage(question),
     message.inboxMemories,

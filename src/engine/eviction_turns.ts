@@ -41,7 +41,11 @@ export function evictionTask(parts: EvictionParts): Task {
     if (left === 0) left = Math.ceil((count - workerIndex) / workerCount);
     // Short slices spare clients. Without clients they would only add wake-ups.
     const isQuiet = skippedMs > 0;
-    for (; left > 0 && tookMs < (isMore || isQuiet ? EVICTION_TURN_BUSY_MS : EVICTION_TURN_SPARE_MS); left--) {
+    for (
+      ;
+      left > 0 && tookMs < (isMore || isQuiet ? EVICTION_TURN_BUSY_MS : EVICTION_TURN_SPARE_MS);
+      left--
+    ) {
       if (shardNumber >= count) shardNumber = workerIndex;
       if (parts.evict(shards[shardNumber]!)) isMore = true;
       else shardNumber += workerCount;

@@ -14,6 +14,7 @@ import {
   TYPE_STREAM,
   TYPE_STRING,
 } from "../../store/store.ts";
+import { IdMap } from "../../runtime/id_map.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
 
 /**
@@ -52,7 +53,7 @@ interface BlockedClient {
 export class BlockedClients {
   readonly #store: Store;
   readonly #worker: number;
-  readonly #byTicket = new Map<number, BlockedClient>();
+  readonly #byTicket = new IdMap<BlockedClient>();
   /** The estimated heap size of all this worker's waits. */
   #bytes = 0;
 

@@ -28,6 +28,7 @@ import type { Settings } from "../../config/settings.ts";
 import { ReplyChunkPool } from "../chunk_pool.ts";
 import { LingeringClose } from "./lingering_close.ts";
 import type { Turns } from "../loop_turns.ts";
+import { IdMap } from "../../runtime/id_map.ts";
 import { keepAlive } from "../../runtime/keepalive.ts";
 import { ReadBufferPool } from "./read_buffer.ts";
 import type { ReplyGate } from "../reply_gate.ts";
@@ -111,7 +112,7 @@ export class TcpServer {
   readonly #options: TcpServerOptions;
   readonly #listeners: { close(): void }[] = [];
   #unixPath: string | null = null;
-  readonly #connections = new Set<Connection>();
+  readonly #connections = new IdMap<Connection>();
   /** The shared state for connections that the runtime serves. */
   readonly #host: ConnectionHost;
   /** The shared state for connections that the native event loop serves. */
@@ -317,7 +318,7 @@ export class TcpServer {
       isAuthenticated: !hasPassword,
     });
     counters[COUNTER.connectionsNow]++;
-    this.#connections.add(connection);
+    this.#connections.set(connection.id, connection);
     sessions.set(connection.id, connection);
     void connection.serve();
   }
@@ -330,7 +331,7 @@ export class TcpServer {
 
   #closed(client: ClientSession): void {
     const { settings, counters, sessions } = this.#options;
-    if (!this.#connections.delete(client as Connection)) return;
+    if (!this.#connections.delete(client.id)) return;
     sessions.delete(client.id);
     this.#options.engine.services.monitor.end(client);
     this.#options.engine.forget(client);
