@@ -11,6 +11,8 @@ export interface Selection {
   readonly paths: readonly string[];
   /** Passed to `deno test --filter`. */
   readonly title: string | undefined;
+  /** The I/O back ends that work on this machine, other than the default. */
+  readonly otherBackends?: readonly string[];
 }
 
 /** One Deno process. A `tests` step is counted test by test, any other step as one test. */
@@ -46,11 +48,7 @@ export const PUBLIC_RUNTIME_TESTS = [
 ]
   .map((name) => `tests/e2e/${name}_test.ts`);
 
-/**
- * The I/O back ends on which the TCP tests are repeated. Their first run uses the server's own
- * choice, which is io_uring where that works.
- */
-const OTHER_BACKENDS = Deno.build.os === "linux" ? ["epoll", "runtime"] : [];
+/** The tests that are repeated on the other I/O back ends. Their first run uses the default. */
 export const BACKEND_TESTS = [
   "tcp/connections",
   "operations/ending",
@@ -135,14 +133,17 @@ function titlesOf(file: TestFile, suites: readonly Suite[]): string | undefined 
   return suites.includes("long") ? undefined : OTHER_TITLES;
 }
 
-function backendSteps(files: readonly TestFile[], { paths, title }: Selection): Step[] {
+function backendSteps(
+  files: readonly TestFile[],
+  { paths, title, otherBackends = [] }: Selection,
+): Step[] {
   return files.map(({ path }) => path)
     .filter((path) => BACKEND_TESTS.includes(path))
     .filter((path) => paths.length === 0 || paths.some((part) => path.includes(part)))
     .flatMap((path) => {
       const [step] = testSteps(path, title);
       // Skip the `runtime` back end for files that already run with the public runtime.
-      return OTHER_BACKENDS
+      return otherBackends
         .filter((io) => io !== "runtime" || !PUBLIC_RUNTIME_TESTS.includes(path))
         .map((io) => ({ ...step, name: `${path} (--io ${io})`, env: { MAYFLY_IO: io } }));
     });

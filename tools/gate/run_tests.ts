@@ -7,6 +7,7 @@ import { GateReport } from "./gate_report.ts";
 import { gateSteps, INSTALL_ARGS, type Step } from "./gate_steps.ts";
 import { ROOT } from "../build/runtime_flags.ts";
 import { serverEntry, SOURCE_ENTRY, TEST_ENTRY_VARIABLE } from "../build/server_entry.ts";
+import { findOtherBackends } from "./other_backends.ts";
 import { killRunningSteps, runStep } from "./step_process.ts";
 import { findTestFiles } from "./test_suites.ts";
 
@@ -87,7 +88,7 @@ async function main(): Promise<never> {
   let steps: Step[];
   try {
     parseSeed(Deno.env.get(SEED_VARIABLE));
-    steps = gateSteps(options, findTestFiles(ROOT));
+    steps = gateSteps({ ...options, otherBackends: findOtherBackends() }, findTestFiles(ROOT));
   } catch (error) {
     console.log(`cannot run the tests: ${(error as Error).message}`);
     Deno.exit(2);

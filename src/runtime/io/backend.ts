@@ -12,7 +12,7 @@ export interface Backend {
   readonly name: BackendName;
   /** The native event loop, or null for the `runtime` back end. */
   readonly loop: EventLoop | null;
-  /** Why each faster back end that was tried is not in use. */
+  /** Why each back end that was tried is not in use. */
   readonly reasons: readonly string[];
 }
 
@@ -31,7 +31,8 @@ export function openBackend(wanted: BackendName | "auto"): Backend {
   const unbound = bindLibc();
   if (unbound !== null) return { ...fallback, reasons: [unbound] };
   let link: RuntimeLink | null = null;
-  for (const name of wanted === "auto" ? ["uring", "epoll"] as const : [wanted]) {
+  // epoll comes first: io_uring measured no faster, and many systems forbid it.
+  for (const name of wanted === "auto" ? ["epoll", "uring"] as const : [wanted]) {
     try {
       link ??= new RuntimeLink(libc!);
       const poller = new POLLERS[name](libc!, link.eventFd);

@@ -1,5 +1,4 @@
-// The epoll back end, for systems where io_uring is missing or forbidden. Sockets are
-// edge-triggered.
+// The epoll back end, which is the default. Sockets are edge-triggered.
 import { EPOLL_EVENTS_MAX } from "../../limits.ts";
 import {
   checked,

@@ -91,6 +91,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "platform.ts",
     "seqlock.ts",
     "short_lived.ts",
+    "id_map.ts",
     "runtime_work.ts",
     "memory_advice.ts",
     "heap_release.ts",
