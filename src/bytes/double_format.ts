@@ -12,6 +12,9 @@ const TRAILING_ZEROS_MAX = 7;
  * do.
  */
 const DECIMAL_PLACES_MAX = 6;
+/** A decimal of up to 15 digits that parses to a double is that double's shortest form. */
+const SHORT_DECIMAL_LIMIT = 1e15;
+const MINUS = 45, POINT = 46, ZERO = 48;
 
 /** Formats a double. Non-finite values become `inf`, `-inf` and `nan`. */
 export function formatDouble(value: number): string {
@@ -28,11 +31,26 @@ export function formatDouble(value: number): string {
 
 /** Writes `formatDouble(value)` at `position`, and returns the position after it. */
 export function writeDouble(bytes: Uint8Array, position: number, value: number): number {
-  // Most scores are integers.
-  if (value === (value | 0) && (value !== 0 || 1 / value > 0)) {
+  // Most scores are integers, or short decimals.
+  if (Number.isSafeInteger(value) && !Object.is(value, -0)) {
     return writeInteger(bytes, position, value);
+  }
+  const size = Math.abs(value), scale = size < 1e9 ? 1e6 : 1e3, scaled = Math.round(size * scale);
+  if (size >= 0.001 && scaled < SHORT_DECIMAL_LIMIT && scaled / scale === size) {
+    if (value < 0) bytes[position++] = MINUS;
+    return writeDecimal(bytes, position, scaled, scale);
   }
   const text = formatDouble(value);
   for (let i = 0; i < text.length; i++) bytes[position++] = text.charCodeAt(i);
   return position;
+}
+
+/** Writes `scaled / scale`, which must not be an integer. `scale` is a power of ten. */
+function writeDecimal(bytes: Uint8Array, position: number, scaled: number, scale: number): number {
+  const whole = Math.floor(scaled / scale), point = writeInteger(bytes, position, whole);
+  // Adding `scale` keeps the fraction's leading zeros. The point replaces its 1.
+  let end = writeInteger(bytes, point, scaled - whole * scale + scale);
+  bytes[point] = POINT;
+  while (bytes[end - 1] === ZERO) end--;
+  return end;
 }

@@ -1,6 +1,8 @@
 // formatDouble() against the replies of Redis 8.8.
 import assert from "node:assert/strict";
-import { formatDouble } from "../../../src/bytes/double_format.ts";
+import { DOUBLE_BYTES_MAX, formatDouble, writeDouble } from "../../../src/bytes/double_format.ts";
+import { SEED } from "../../support/seed.ts";
+import { randomFrom } from "../../support/store/store_access.ts";
 
 Deno.test("formatDouble() writes numbers as Redis does", () => {
   const cases: [number, string][] = [
@@ -27,4 +29,17 @@ Deno.test("formatDouble() writes numbers as Redis does", () => {
     [NaN, "nan"],
   ];
   for (const [value, text] of cases) assert.equal(formatDouble(value), text);
+});
+
+Deno.test("writeDouble() writes the text of formatDouble()", () => {
+  const random = randomFrom(SEED), bytes = new Uint8Array(DOUBLE_BYTES_MAX);
+  const values = [0, -0, NaN, -Infinity, 0.001, 999_999_999.999999, 1e9 + 0.001, 2 ** 53];
+  for (let i = 0; i < 20_000; i++) {
+    const digits = Array.from({ length: 1 + random.below(17) }, () => random.below(10)).join("");
+    values.push(Number(`${random.below(2) === 0 ? "-" : ""}${digits}e-${random.below(9)}`));
+  }
+  for (const value of values) {
+    const text = String.fromCharCode(...bytes.subarray(0, writeDouble(bytes, 0, value)));
+    assert.equal(text, formatDouble(value), `MAYFLY_TEST_SEED=${SEED}`);
+  }
 });
