@@ -1,5 +1,6 @@
 // FUNCTION DUMP and RESTORE transfer libraries between redis-server and mayfly in both directions.
 import assert from "node:assert/strict";
+import { functionsPayload } from "../../src/rdb/functions.ts";
 import { needsReference, startReference } from "../support/servers/redis_server.ts";
 import { connect, plain } from "../support/clients/resp_client.ts";
 import { startServer } from "../support/servers/server.ts";
@@ -39,6 +40,12 @@ Deno.test({
         /number_of_functions:[1-9]\d*/.exec(String(plain(await client.command("INFO", "memory"))))
           ?.[0];
       assert.equal(await functionsOf(to), await functionsOf(from));
+      const twins = [CODES[0], CODES[0].replace("name=a", "name=twin")];
+      const clashing = functionsPayload(twins.map((code) => new TextEncoder().encode(code)));
+      assert.match(
+        String(plain(await to.command("FUNCTION", "RESTORE", clashing, "FLUSH"))),
+        /Function a already exists/,
+      );
       const damaged = payload.slice();
       damaged[10] ^= 1;
       assert.match(String(plain(await to.command("FUNCTION", "RESTORE", damaged))), /checksum/);

@@ -117,14 +117,15 @@ export class FunctionCatalog {
 
   /**
    * Returns the name of a function in `added` that is already taken, or null. Functions of the
-   * libraries that `added` replaces do not count.
+   * libraries that `added` replaces do not count; with `replacesAll`, no existing function does.
    */
-  clash(added: readonly LoadedLibrary[]): string | null {
+  clash(added: readonly LoadedLibrary[], replacesAll: boolean): string | null {
     const replaced = new Set(added.map(({ name }) => name)), taken = new Set<string>();
     for (const { functions } of added) {
       for (const { name } of functions) {
         const key = name.toLowerCase(), owner = this.#functions.get(key)?.library;
-        if (taken.has(key) || owner !== undefined && !replaced.has(owner)) return name;
+        const isKept = owner !== undefined && !replacesAll && !replaced.has(owner);
+        if (isKept || taken.has(key)) return name;
         taken.add(key);
       }
     }

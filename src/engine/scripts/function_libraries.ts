@@ -61,10 +61,9 @@ export class FunctionLibraries {
 
   #refusal(added: readonly LoadedLibrary[], policy: LibraryPolicy): string | null {
     const catalog = this.#catalog;
-    if (policy === "clears") return null;
     const taken = policy === "keeps" ? added.find(({ name }) => catalog.has(name)) : undefined;
     if (taken !== undefined) return `ERR Library '${taken.name}' already exists`;
-    const clash = catalog.clash(added);
+    const clash = catalog.clash(added, policy === "clears");
     return clash === null ? null : `ERR Function ${clash} already exists`;
   }
 
