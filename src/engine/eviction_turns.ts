@@ -39,13 +39,10 @@ export function evictionTask(parts: EvictionParts): Task {
     const beganMs = performance.now();
     let isMore = false, tookMs = 0;
     if (left === 0) left = Math.ceil((count - workerIndex) / workerCount);
-    // Short slices spare clients. Without clients they would only add wake-ups.
+    // Short slices keep clients from waiting. On a quiet server they would only add wake-ups.
     const isQuiet = skippedMs > 0;
-    for (
-      ;
-      left > 0 && tookMs < (isMore || isQuiet ? EVICTION_TURN_BUSY_MS : EVICTION_TURN_SPARE_MS);
-      left--
-    ) {
+    const spareMs = isQuiet ? EVICTION_TURN_BUSY_MS : EVICTION_TURN_SPARE_MS;
+    for (; left > 0 && tookMs < (isMore ? EVICTION_TURN_BUSY_MS : spareMs); left--) {
       if (shardNumber >= count) shardNumber = workerIndex;
       if (parts.evict(shards[shardNumber]!)) isMore = true;
       else shardNumber += workerCount;
