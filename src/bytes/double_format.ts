@@ -23,6 +23,11 @@ export function formatDouble(value: number): string {
   if (size >= 0.001 && size < 10_000 || Number.isSafeInteger(value)) return String(value);
   if (!Number.isFinite(value)) return value !== value ? "nan" : value > 0 ? "inf" : "-inf";
   if (Number.isInteger(value) && size <= EXACT_MAX) return String(BigInt(value));
+  if (size >= 1 && !Number.isInteger(value)) {
+    // Timestamps with a fraction are common scores, and this is faster than the general case.
+    const plain = String(value), places = plain.length - 1 - plain.indexOf(".");
+    return places <= DECIMAL_PLACES_MAX ? plain : value.toExponential();
+  }
   const scientific = value.toExponential(), [mantissa, exponent] = scientific.split("e");
   const digits = mantissa.replace(/[-.]/g, ""), zeros = Number(exponent) + 1 - digits.length;
   if (zeros < -DECIMAL_PLACES_MAX || zeros > TRAILING_ZEROS_MAX) return scientific;
