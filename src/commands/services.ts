@@ -40,7 +40,10 @@ export interface ShardGroups {
     args: readonly Uint8Array[],
     isRead: boolean,
   ): Promise<Uint8Array>;
-  /** Runs a command on all groups with slots. Returns the sum of their replies, or an error. */
+  /**
+   * Runs a command on all groups with slots, which answer with a `groupReply()`. Returns the sum of
+   * their counts, or an error.
+   */
   askAll(session: Session, args: readonly Uint8Array[]): Promise<Uint8Array>;
 }
 

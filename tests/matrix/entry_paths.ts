@@ -135,7 +135,13 @@ export async function openEntryPaths(server: MatrixServer): Promise<EntryPaths> 
     },
     {
       // The node that forwards a command has checked the permissions.
-      ...direct("from another node", leaving(node), over(node)),
+      ...direct("from another node", leaving(node), async (words) => {
+        const [reply, ...rest] = await node.pipeline([words]), error = errorOf(reply);
+        // A group's part of a deletion also reports its slots.
+        const hasSlots = error === null && words[0].toUpperCase() === "DELPREFIX";
+        assert.equal(rest.length, hasSlots ? 1 : 0);
+        return error;
+      }),
       applies: (_, state) => !state.isRestricted,
     },
   ];

@@ -1,6 +1,7 @@
 // Proxies commands to other nodes: a command for another shard group, the parts of a multi-key
 // command, and commands for all groups. It retries while slots migrate or a primary fails over.
-import { slotOf } from "../../bytes/slots.ts";
+import { ReplyCursor } from "../../bytes/reply_cursor.ts";
+import { parseRanges, rangesOf, slotOf, type SlotRange, SLOTS } from "../../bytes/slots.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import type { ShardGroups } from "../../commands/services.ts";
@@ -25,6 +26,8 @@ import { MergedReply, type MergeRule } from "./split_commands.ts";
 const RETRYABLE_ERROR = /^-(?:MOVED|CLUSTERDOWN|TRYAGAIN|READONLY|LOADING) /;
 /** A command for all groups is repeated at most this often while slots keep moving. */
 const ROUNDS_MAX = 20;
+/** The longest wait for a new slot map between rounds. All rounds outlast a lost announcement. */
+const ROUND_PAUSE_MS = 250;
 const MINUS = 45;
 const ERROR_PREFIX_BYTES = 16;
 const encoder = new TextEncoder();
@@ -69,6 +72,8 @@ export class Forwarder implements ShardGroups {
   toSlot(c: CommandContext, command: Command, slot: number | null): Wait | null {
     if (command.definition.mergeReplies !== undefined) return this.split(c, command);
     if (!this.#mayForward(c, command)) return null;
+    // Slots may leave the only group while the command runs.
+    if (command.has("all_groups")) return this.toAllGroups(c);
     const args = argumentsOf(c);
     // The other node may not have the script.
     const text = command.name.startsWith("evalsha")
@@ -172,20 +177,27 @@ export class Forwarder implements ShardGroups {
   }
 
   /**
-   * Runs a command on all groups and sums the replies. Repeats it if slots have moved meanwhile,
-   * since both the source and the destination may have missed their keys.
+   * Runs a command on all groups and sums the replies. Repeats it until the groups have reported
+   * every slot, since both the source and the destination may miss the keys of a slot that moves.
+   * This node's slot map may not show such a move yet.
    */
   async askAll(session: Session, args: readonly Uint8Array[]): Promise<Uint8Array> {
     const merged = new MergedReply("sum", 0), { slots } = this.#cluster;
+    const isCovered = new Uint8Array(SLOTS);
     for (let round = 0; round < ROUNDS_MAX; round++) {
-      const { version, owners } = slots;
+      const { version } = slots, groups = [...slots.owners];
       const replies = await Promise.all(
-        [...owners].map((group) => this.ask(session, group, args, false)),
+        groups.map((group) => this.ask(session, group, args, false)),
       );
-      const failed = replies.find((reply) => reply[0] === MINUS);
-      if (failed !== undefined) return failed;
-      for (const reply of replies) merged.add(reply, []);
-      if (slots.version === version) return merged.bytes;
+      for (const [i, reply] of replies.entries()) {
+        if (reply[0] === MINUS) return reply;
+        merged.add(reply, []);
+        const covered = reportedSlots(reply) ??
+          rangesOf((slot) => slots.ownerOf(slot) === groups[i] && slots.version === version);
+        for (const [first, last] of covered) isCovered.fill(1, first, last + 1);
+      }
+      if (!isCovered.includes(0)) return merged.bytes;
+      await slots.changed(version, ROUND_PAUSE_MS);
     }
     return errorReply(SLOTS_MOVING);
   }
@@ -212,6 +224,15 @@ export class Forwarder implements ShardGroups {
     const isRetryable = RETRYABLE_ERROR.test(decoder.decode(reply.subarray(0, ERROR_PREFIX_BYTES)));
     return isRetryable && !isOver() ? null : reply;
   }
+}
+
+/** Returns the slots of a `groupReply()`, or null if an older node has sent only the count. */
+function reportedSlots(reply: Uint8Array): SlotRange[] | null {
+  const cursor = new ReplyCursor(reply);
+  cursor.skipLine();
+  if (cursor.at === reply.length) return null;
+  cursor.skipLine();
+  return parseRanges(cursor.text());
 }
 
 function waitForReply({ session }: CommandContext, reply: Promise<Uint8Array>): Wait {

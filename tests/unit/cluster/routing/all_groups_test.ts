@@ -1,0 +1,95 @@
+// suite: test
+// Commands for all shard groups, with slots that move at chosen points.
+import assert from "node:assert/strict";
+import { SLOTS } from "../../../../src/bytes/slots.ts";
+import { NODE_PRIMARY, NODE_REPLICA } from "../../../../src/process/shared_cluster_state.ts";
+import { plain } from "../../../support/clients/reply_parser.ts";
+import { EngineClient } from "../../../support/engine/engine_client.ts";
+import { EnginePath } from "../../../support/engine/engine_path.ts";
+import {
+  connectNode,
+  createBoard,
+  isOfFirst,
+  LocalPubSub,
+} from "../../../support/engine/node_pair.ts";
+
+/** A key of each group. */
+const FIRST_KEY = "k{b}", SECOND_KEY = "k{a}";
+const encoder = new TextEncoder(), decoder = new TextDecoder();
+
+/** Receives a command for another group, and returns its reply. Both are text. */
+type Interceptor = (line: string, send: () => Promise<string>, group: number) => Promise<string>;
+
+class Group {
+  readonly path: EnginePath;
+  readonly client: EngineClient;
+
+  constructor(readonly number: number, pubSub: LocalPubSub) {
+    this.path = new EnginePath(null, ["--cluster-forward", "yes"], null, createBoard(number), true);
+    this.client = new EngineClient(this.path.engine);
+    connectNode(this.path, number, pubSub);
+  }
+
+  async ask(line: string): Promise<unknown> {
+    return plain(await this.client.command(...line.split(" ")));
+  }
+
+  /** Sets this node's view of who owns the upper half of the slots. */
+  setUpperOwner(owner: number): void {
+    const owners = Uint16Array.from({ length: SLOTS }, (_, slot) => isOfFirst(slot) ? 1 : owner);
+    this.path.engine.services.cluster!.slots.setOwners(this.number, owners);
+  }
+
+  intercept(interceptor: Interceptor): void {
+    const { forwarder } = this.path.link!, ask = forwarder.ask.bind(forwarder);
+    forwarder.ask = async (session, group, args, isRead) => {
+      const line = args.map((arg) => decoder.decode(arg)).join(" ");
+      const send = async () => decoder.decode(await ask(session, group, args, isRead));
+      return encoder.encode(await interceptor(line, send, group));
+    };
+  }
+}
+
+/** Creates two groups with one document each. */
+async function createGroups(): Promise<Group[]> {
+  const pubSub = new LocalPubSub(), groups = [1, 2].map((number) => new Group(number, pubSub));
+  assert.equal(await groups[0].ask("FT.CREATE i SCHEMA t TAG"), "+OK");
+  for (const key of [FIRST_KEY, SECOND_KEY]) await groups[0].ask(`HSET ${key} t x`);
+  assert.deepEqual(keyCounts(groups), [1, 1]);
+  return groups;
+}
+
+function keyCounts(groups: readonly Group[]): number[] {
+  return groups.map(({ path }) => path.engine.store.entryCounts(0).entries);
+}
+
+Deno.test("DELPREFIX covers slots whose move the coordinator has not heard of", async () => {
+  const groups = await createGroups(), [first, second] = groups;
+  // The second group scans just before it takes its slots, and the first one's view never changes.
+  second.setUpperOwner(1);
+  first.intercept(async (_, send, group) => {
+    const reply = await send();
+    if (group === 2) second.setUpperOwner(2);
+    return reply;
+  });
+  assert.equal(await first.ask("DELPREFIX k"), 2);
+  assert.deepEqual(keyCounts(groups), [0, 0]);
+});
+
+Deno.test("DELPREFIX through a replica covers slots that leave the only group meanwhile", async () => {
+  const groups = await createGroups(), [first] = groups, { cluster } = first.path.engine.services;
+  first.setUpperOwner(1);
+  cluster!.role = NODE_REPLICA;
+  const deleting = first.ask("DELPREFIX k");
+  // The same node then plays the primary that receives the command.
+  cluster!.role = NODE_PRIMARY;
+  first.setUpperOwner(2);
+  assert.equal(await deleting, 2);
+  assert.deepEqual(keyCounts(groups), [0, 0]);
+});
+
+Deno.test("DELPREFIX accepts the replies of older nodes, which report no slots", async () => {
+  const [first] = await createGroups();
+  first.intercept(async (_, send) => (await send()).split("$")[0]);
+  assert.equal(await first.ask("DELPREFIX k"), 2);
+});
