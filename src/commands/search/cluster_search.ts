@@ -8,6 +8,7 @@ import { SearchError } from "../../search/definition.ts";
 import { SLOTS } from "../../bytes/slots.ts";
 import { FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
 import { isLeading } from "../../process/shared_cluster_state.ts";
+import { unknownSubcommand } from "../../protocol/error_replies.ts";
 import type { Hits } from "../../search/query/hit.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
@@ -39,7 +40,7 @@ const encoder = new TextEncoder();
 export class ClusterSearch {
   readonly #client: QueryClient;
 
-  private constructor(c: CommandContext) {
+  constructor(c: CommandContext) {
     this.#client = clientOf(c);
   }
 
@@ -76,7 +77,8 @@ export class ClusterSearch {
       words,
       isRead,
     );
-    if (reply[0] === MINUS) fail(textOf(reply.subarray(1, -2)));
+    const error = errorOf(reply);
+    if (error !== null) fail(error);
     return textOf(reply.subarray(reply.indexOf(LINE_FEED) + 1, -2));
   }
 
@@ -100,20 +102,34 @@ export class ClusterSearch {
     return list;
   }
 
-  /**
-   * Runs a command that changes an index on the first group, and copies the result to the others.
-   * With `runsOnAllGroups`, every group runs the command, because it also deletes keys.
-   */
-  async change(args: readonly Uint8Array[], runsOnAllGroups: boolean): Promise<Finish> {
-    const [first, ...others] = this.#groups;
+  /** Runs a command that changes an index on the first group, and copies the result to the others. */
+  async change(args: readonly Uint8Array[]): Promise<Finish> {
+    const [first] = this.#groups;
     // Synchronize first, so that an unavailable group fails the command before anything has
     // changed.
     await this.synchronize(first);
     await this.#ask(first, "CHANGE", ...args);
-    if (runsOnAllGroups) {
-      await Promise.all(others.map((group) => this.#ask(group, "CHANGE", ...args)));
-    }
     await this.synchronize(first);
+    return (reply) => reply.ok();
+  }
+
+  /**
+   * Runs FT.DROPINDEX DD. The index stays until all slots are free of its documents, because a
+   * group needs it to find those of the slots that it takes meanwhile.
+   */
+  async dropWithDocuments([command, given, option]: readonly Uint8Array[]): Promise<Finish> {
+    const { services: { shardGroups }, session } = this.#client;
+    // Resolve an alias only once, because it may be moved meanwhile.
+    const name = resolveName(await this.synchronize(), textOf(given));
+    const words = ["FT._SHARD", "EMPTY", name].map((word) => encoder.encode(word));
+    const error = errorOf(await shardGroups!.askAll(session, words));
+    if (error === null) return this.change([command, encoder.encode(name)]);
+    if (error !== unknownSubcommand("EMPTY", "FT._SHARD")) fail(error);
+    // An older node can only delete and drop in one step. No slots move during a rolling upgrade.
+    await Promise.all(
+      this.#groups.map((group) => this.#ask(group, "CHANGE", command, name, option)),
+    );
+    await this.synchronize();
     return (reply) => reply.ok();
   }
 
@@ -140,12 +156,7 @@ export class ClusterSearch {
       if (performance.now() > endsAtMs) {
         fail("TRYAGAIN the shard groups disagree on their slots or indexes");
       }
-      if (results.includes(null)) {
-        const list = await this.synchronize();
-        if (!list.some(([each, { aliases }]) => each === name || aliases?.includes(name))) {
-          fail(noSuchIndex(name));
-        }
-      }
+      if (results.includes(null)) resolveName(await this.synchronize(), name);
       await new Promise((resolve) => setTimeout(resolve, FORWARD_RETRY_MS));
       index = searches.find(session.database, name);
       if (
@@ -190,6 +201,17 @@ export class ClusterSearch {
     if (finish === undefined) throw new SearchError(DISCONNECTED);
     return finish;
   }
+}
+
+function errorOf(reply: Uint8Array): string | null {
+  return reply[0] === MINUS ? textOf(reply.subarray(1, -2)) : null;
+}
+
+/** Returns the name of the index with that name or alias. Throws if there is none. */
+function resolveName(list: DefinitionList, name: string): string {
+  const found = list.find(([each]) => each === name) ??
+    list.find(([, { aliases }]) => aliases?.includes(name));
+  return found?.[0] ?? fail(noSuchIndex(name));
 }
 
 /** Whether each slot was searched by exactly one group. */

@@ -1,23 +1,17 @@
 // The commands that create, change and drop indexes, as one shard group runs them.
-import {
-  type BulkDelete,
-  type Deletion,
-  keyOf,
-  settleChanges,
-} from "../../keyspace/bulk_delete.ts";
+import { slotCount, SLOTS } from "../../bytes/slots.ts";
+import { settleChanges } from "../../keyspace/bulk_delete.ts";
 import { SEARCH_INDEXES_MAX } from "../../limits.ts";
 import { OUT_OF_MEMORY, SYNTAX, walFailed } from "../../protocol/error_replies.ts";
 import { encodeDefinition, type IndexDefinition } from "../../search/definition.ts";
-import { viewOfKey } from "../../search/documents/document_source.ts";
-import { HASH } from "../../search/documents/document_view.ts";
 import { SLOT } from "../../search/memory/index_memory.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
-import { record, type Shard, type Store, TYPE_HASH, TYPE_JSON } from "../../store/store.ts";
 import type { EffectLog } from "../../wal/effects.ts";
-import { createBulkDelete, writeFailure } from "../context/bulk_deletion.ts";
+import { writeFailure } from "../context/bulk_deletion.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { CHANGES, READS } from "../prefix_permissions.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
+import { deleteDocuments } from "./document_deletion.ts";
 import { checkPermissions, mayAccess, noSuchIndex, openIndex } from "./index_access.ts";
 import { readAlteration, readDefinition } from "./schema_arguments.ts";
 
@@ -150,7 +144,15 @@ function moveAlias(
   };
 }
 
-export function applyChange(c: CommandContext, change: IndexChange): Outcome {
+/**
+ * Applies a change to this shard group. `continueInCluster` takes over if slots have moved to
+ * another group while documents were being deleted.
+ */
+export function applyChange(
+  c: CommandContext,
+  change: IndexChange,
+  continueInCluster?: () => Outcome,
+): Outcome {
   const { store, services: { searches }, session: { database }, isInTransaction } = c;
   const effects = c.effects as EffectLog | null;
   if (searches.memory === null) {
@@ -185,10 +187,12 @@ export function applyChange(c: CommandContext, change: IndexChange): Outcome {
     if (effects === null || effects.hasSpaceFor(bytes)) return commit();
     if (isInTransaction) return effects.admitHeld(bytes) ? commit() : fail(OUT_OF_MEMORY);
   }
-  const deletion = emptiedIndex === undefined ? true : deleteDocuments(c, emptiedIndex);
+  const deletion = emptiedIndex && deleteDocuments(c, emptiedIndex);
   return (async () => {
     // Drop the index last, so that the command can be repeated if the server stops midway.
-    if (!await deletion) fail(walFailed(writeFailure(c) ?? ""));
+    const deleted = await deletion,
+      isPartial = deleted !== undefined && slotCount(deleted.slots) < SLOTS;
+    if (isPartial && continueInCluster !== undefined) return continueInCluster();
     while (effects?.admit(logBytes(), searches.nowMs()) === false) {
       const failure = writeFailure(c);
       if (failure !== null) fail(walFailed(failure));
@@ -245,33 +249,4 @@ function storeDefinitions(
   if (failure !== null) throw failure;
   searches.refresh();
   return names;
-}
-
-/** Deletes the keys of all documents in an index. Returns false if the deletion stopped early. */
-async function deleteDocuments(c: CommandContext, index: SearchIndex): Promise<boolean> {
-  const { store, services: { searches } } = c, deletion = createBulkDelete(c);
-  await searches.fill(index);
-  return await deletion.run(deleteEach(store, index, deletion));
-}
-
-function* deleteEach(store: Store, index: SearchIndex, deletion: BulkDelete): Deletion {
-  const { documents: { ids, keys }, memory: { words }, database } = index;
-  const type = index.definition.isJson ? TYPE_JSON : TYPE_HASH;
-  const isDocument = (shard: Shard, ref: number) =>
-    record.typeOf(shard, ref) === type &&
-    index.covers(record.databaseOf(shard, ref), keyOf(shard, ref));
-  for (let id = 0; id < index.read(() => ids.size); id++) {
-    const found = index.read(() => {
-      const address = ids.get(id);
-      return address === 0 ? null : { key: keys.keyOf(address), hash: words[address + HASH] };
-    });
-    if (found === null) continue;
-    const { key, hash } = found, shard = store.shardOf(hash);
-    store.lockRead(shard);
-    const ref = record.findHinted(shard, hash, database, viewOfKey(key), 0, key.length, 0);
-    const keysToDelete = ref === 0 ? [] : [store.copyKey(shard, ref)];
-    store.unlockRead(shard);
-    if (!(yield* deletion.deleteKeys(shard, keysToDelete, isDocument))) return false;
-  }
-  return true;
 }

@@ -214,6 +214,15 @@ export const SEARCH_COMMANDS: readonly Command[] = [
       summary: "Internal: change an index on one shard group",
     }),
     defineCommand({
+      ...handledBy("shardEmpty", ["write", ...INTERNAL]),
+      name: "ft._shard|empty",
+      syntax: "index",
+      arity: 3,
+      since: OWN_SINCE,
+      complexity: "O(N) where N is the number of documents in the index.",
+      summary: "Internal: delete a shard group's documents",
+    }),
+    defineCommand({
       ...handledBy("shardAdopt", ["write", ...INTERNAL]),
       name: "ft._shard|adopt",
       syntax: "definitions",

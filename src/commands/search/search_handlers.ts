@@ -4,11 +4,13 @@ import { SYNTAX } from "../../protocol/error_replies.ts";
 import { CursorStore } from "../../search/cursor_store.ts";
 import type { IndexDefinition } from "../../search/definition.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
+import { groupReply } from "../cluster/slot_deletion.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { READS } from "../prefix_permissions.ts";
+import { CHANGES, READS } from "../prefix_permissions.ts";
 import { readCursor } from "./aggregate_plan.ts";
 import { ArgumentReader, copyArguments, fail, textOf } from "./argument_reader.ts";
 import { ClusterSearch } from "./cluster_search.ts";
+import { deleteDocuments } from "./document_deletion.ts";
 import { checkPermissions, mayAccess, openIndex } from "./index_access.ts";
 import { applyChange, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
 import { RESULTS_MAX } from "./query_arguments.ts";
@@ -60,10 +62,18 @@ export const handlers = {
   /** Runs one of the commands in INDEX_CHANGES. */
   change(c: CommandContext): Outcome {
     const args = copyArguments(c), name = commandName(args), cluster = ClusterSearch.of(c);
-    if (cluster === null) return applyChange(c, INDEX_CHANGES[name](c, args));
+    if (cluster === null) {
+      const coordinator = new ClusterSearch(c);
+      return applyChange(
+        c,
+        INDEX_CHANGES[name](c, args),
+        () => coordinator.dropWithDocuments(args),
+      );
+    }
     // Check permissions here, because the other nodes do not know the user.
     if (c.session.permissions !== null) INDEX_CHANGES[name](c, args);
-    return cluster.change(args, name === "ft.dropindex" && args.length > 2);
+    const deletesKeys = name === "ft.dropindex" && args.length === 3 && c.argIs(2, "DD");
+    return deletesKeys ? cluster.dropWithDocuments(args) : cluster.change(args);
   },
 
   /** FT._LIST */
@@ -115,6 +125,12 @@ export const handlers = {
   shardChange(c: CommandContext): Outcome {
     const args = nodeArguments(c);
     return applyChange(c, INDEX_CHANGES[commandName(args)](c, args));
+  },
+
+  /** FT._SHARD EMPTY index */
+  shardEmpty(c: CommandContext): Outcome {
+    const index = openIndex(c, textOf(nodeArguments(c)[0]), CHANGES);
+    return deleteDocuments(c, index).then(({ count, slots }) => groupReply(count, slots));
   },
 
   /** FT._SHARD ADOPT definitions: replaces the database's index definitions with these. */

@@ -129,6 +129,29 @@ Deno.test("slots that move between groups", OPTIONS, async (test) => {
     }
   });
 
+  await test.step("FT.DROPINDEX DD deletes the keys of slots that are being handed over", async () => {
+    fill();
+    let dropping: Promise<unknown> | null = null;
+    await giveAround(first, second, ONE_SLOT, () => {
+      dropping = first.ask(...words("FT.DROPINDEX docs DD"));
+      return Promise.resolve();
+    }, "take");
+    const reply = await dropping;
+    await second.give(ONE_SLOT, first);
+    assert.equal(reply, "+OK");
+    assert.equal(await first.ask("DBSIZE"), 0);
+    assert.deepEqual(await first.ask("FT._LIST"), []);
+  });
+
+  await test.step("keys that are flushed after they were copied do not reach the destination", async () => {
+    fill();
+    await giveAround(first, second, ONE_SLOT, async () => {
+      assert.equal(await first.ask("FLUSHDB"), "+OK");
+    });
+    await second.give(ONE_SLOT, first);
+    assert.equal(await first.ask("DBSIZE"), 0);
+  });
+
   await test.step("FLUSHALL resets the counts", async () => {
     fill();
     first.run("flushall");

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { SLOTS } from "../../../../src/bytes/slots.ts";
 import { NODE_PRIMARY, NODE_REPLICA } from "../../../../src/process/shared_cluster_state.ts";
+import { unknownSubcommand } from "../../../../src/protocol/error_replies.ts";
 import { plain } from "../../../support/clients/reply_parser.ts";
 import { EngineClient } from "../../../support/engine/engine_client.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
@@ -92,4 +93,41 @@ Deno.test("DELPREFIX accepts the replies of older nodes, which report no slots",
   const [first] = await createGroups();
   first.intercept(async (_, send) => (await send()).split("$")[0]);
   assert.equal(await first.ask("DELPREFIX k"), 2);
+});
+
+Deno.test("FT.DROPINDEX DD covers slots that leave the only group meanwhile", async () => {
+  const groups = await createGroups(), [first] = groups;
+  await first.ask("FT.ALIASADD alias i");
+  first.setUpperOwner(1);
+  const dropping = first.ask("FT.DROPINDEX alias DD");
+  first.setUpperOwner(2);
+  assert.equal(await dropping, "+OK");
+  assert.deepEqual(keyCounts(groups), [0, 0]);
+  assert.deepEqual(groups.map(({ path }) => path.searches.all.length), [0, 0]);
+});
+
+Deno.test("FT.DROPINDEX DD keeps the index if a group fails, so that it can be repeated", async () => {
+  const groups = await createGroups(), [first] = groups;
+  let isDown = true;
+  first.intercept(async (line, send, group) =>
+    isDown && group === 2 && !line.includes("ADOPT") ? "-CLUSTERDOWN down\r\n" : await send()
+  );
+  assert.equal(await first.ask("FT.DROPINDEX i DD"), "-CLUSTERDOWN down");
+  isDown = false;
+  assert.match(String(await first.ask("FT.DROPINDEX i DD more")), /^-ERR/);
+  assert.equal(await first.ask("FT.DROPINDEX i KEEP"), "-ERR syntax error");
+  assert.deepEqual(keyCounts(groups), [0, 1]);
+  assert.equal(await first.ask("FT.DROPINDEX i DD"), "+OK");
+  assert.deepEqual(keyCounts(groups), [0, 0]);
+});
+
+Deno.test("FT.DROPINDEX DD works with an older node, which lacks FT._SHARD EMPTY", async () => {
+  const groups = await createGroups(), [first] = groups;
+  first.intercept(async (line, send, group) =>
+    group === 2 && line.includes("EMPTY")
+      ? `-${unknownSubcommand("EMPTY", "FT._SHARD")}\r\n`
+      : await send()
+  );
+  assert.equal(await first.ask("FT.DROPINDEX i DD"), "+OK");
+  assert.deepEqual(keyCounts(groups), [0, 0]);
 });
