@@ -10,7 +10,7 @@ const SLICE_MS = 2;
  * of a normal one, because many commands may arrive at once.
  */
 const FIRST_SLICE_FRACTION = 1 / 8;
-export const DISCONNECTED = "ERR the client has disconnected";
+const DISCONNECTED = "ERR the client has disconnected";
 
 /** The callbacks that resume this worker's suspended commands, oldest first. */
 const queue: (() => void)[] = [];

@@ -4,7 +4,6 @@
 // The first group's definitions are authoritative: a change is made there and then copied. A query
 // names the definition that it expects, so a group that has missed a change, or has joined since,
 // is brought up to date on demand.
-import { SearchError } from "../../search/definition.ts";
 import { SLOTS } from "../../bytes/slots.ts";
 import { FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
 import { isLeading } from "../../process/shared_cluster_state.ts";
@@ -13,18 +12,17 @@ import type { Hits } from "../../search/query/hit.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { continueInTimeSlices, DISCONNECTED } from "../context/turns.ts";
 import { fail, textOf } from "./argument_reader.ts";
 import { noSuchIndex } from "./index_access.ts";
 import { answer, clientOf, type QueryClient } from "./query_execution.ts";
 import {
   MergedHits,
   type Planner,
-  QUERY_SLICE_MS,
   type QueryContext,
   type QueryPlan,
   type QueryTimer,
 } from "./query_plan.ts";
+import { finishQuery } from "./query_turns.ts";
 import {
   decodeHits,
   type DefinitionList,
@@ -176,7 +174,7 @@ export class ClusterSearch {
     );
   }
 
-  async #merge(
+  #merge(
     plan: QueryPlan,
     results: readonly NonNullable<ShardResult>[],
     index: SearchIndex,
@@ -196,10 +194,7 @@ export class ClusterSearch {
     // `isInfo` keeps the merge out of the statistics, because each group has already counted the
     // query.
     const work = answer(this.#client, { index, heldBytes, isInfo: true, start });
-    const { services, session } = this.#client;
-    const finish = await continueInTimeSlices(services, session, work, QUERY_SLICE_MS);
-    if (finish === undefined) throw new SearchError(DISCONNECTED);
-    return finish;
+    return finishQuery(this.#client.services, this.#client.session, work);
   }
 }
 

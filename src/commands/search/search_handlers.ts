@@ -6,12 +6,13 @@ import type { IndexDefinition } from "../../search/definition.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
 import { groupReply } from "../cluster/slot_deletion.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
+import { QUERY, Wait } from "../context/wait.ts";
 import { CHANGES, READS } from "../prefix_permissions.ts";
 import { readCursor } from "./aggregate_plan.ts";
 import { ArgumentReader, copyArguments, fail, textOf } from "./argument_reader.ts";
 import { ClusterSearch } from "./cluster_search.ts";
 import { deleteDocuments } from "./document_deletion.ts";
-import { checkPermissions, mayAccess, openIndex } from "./index_access.ts";
+import { checkPermissions, errorReply, mayAccess, openIndex } from "./index_access.ts";
 import { applyChange, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
 import { RESULTS_MAX } from "./query_arguments.ts";
 import { planAndRunQuery, PLANNERS, runTask } from "./query_execution.ts";
@@ -46,7 +47,7 @@ function commandName(args: readonly Uint8Array[]): string {
 
 export const handlers = {
   /** Runs one of the query commands in PLANNERS. */
-  query(c: CommandContext): Outcome | void {
+  query(c: CommandContext): void {
     const args = copyArguments(c),
       planner = PLANNERS[commandName(args)],
       cluster = ClusterSearch.of(c);
@@ -56,7 +57,7 @@ export const handlers = {
     }
     const index = c.services.searches.find(c.session.database, c.argText(1));
     if (index !== null) checkPermissions(c, index.definition, READS);
-    return cluster.query(args, planner, index);
+    c.wait = Wait.forReply(QUERY, cluster.query(args, planner, index).catch(errorReply));
   },
 
   /** Runs one of the commands in INDEX_CHANGES. */

@@ -1,7 +1,10 @@
 // suite: test
-// Commands for all shard groups, with slots that move at chosen points.
+// Commands for all shard groups, with slots that move and clients that leave at chosen points.
 import assert from "node:assert/strict";
 import { SLOTS } from "../../../../src/bytes/slots.ts";
+import { finishQuery } from "../../../../src/commands/search/query_turns.ts";
+import { WAIT } from "../../../../src/engine/run_result.ts";
+import { HALF_CLOSED_WAIT_MS } from "../../../../src/limits.ts";
 import { NODE_PRIMARY, NODE_REPLICA } from "../../../../src/process/shared_cluster_state.ts";
 import { unknownSubcommand } from "../../../../src/protocol/error_replies.ts";
 import { plain } from "../../../support/clients/reply_parser.ts";
@@ -13,6 +16,7 @@ import {
   isOfFirst,
   LocalPubSub,
 } from "../../../support/engine/node_pair.ts";
+import { SkippingClock } from "../../../support/faults/skipping_clock.ts";
 
 /** A key of each group. */
 const FIRST_KEY = "k{b}", SECOND_KEY = "k{a}";
@@ -131,3 +135,31 @@ Deno.test("FT.DROPINDEX DD works with an older node, which lacks FT._SHARD EMPTY
   assert.equal(await first.ask("FT.DROPINDEX i DD"), "+OK");
   assert.deepEqual(keyCounts(groups), [0, 0]);
 });
+
+Deno.test("a merge is cancelled if its client has stopped sending and it keeps others waiting", async () => {
+  const [first] = await createGroups(), { engine } = first.path, { services } = engine;
+  using clock = new SkippingClock();
+  const { yieldToClients } = services, run = engine.run.bind(engine);
+  Object.assign(services, {
+    yieldToClients: () => (clock.skip(HALF_CLOSED_WAIT_MS), yieldToClients()),
+  });
+  engine.run = (session, ...rest) => {
+    const result = run(session, ...rest);
+    // A connection notices the end of its input only in a wait that watches the socket.
+    const isWatched = result.outcome === WAIT && result.wait.kind.atInputEnd !== "unwatched";
+    if (isWatched && session === first.client.session) engine.endInput(session);
+    return result;
+  };
+  assert.deepEqual(await first.ask("FT.SEARCH i * LIMIT 0 0"), [2]);
+
+  const ready = Promise.withResolvers<void>();
+  const other = finishQuery(services, first.path.session, emptyQuery(), ready.promise);
+  assert.match(String(await first.ask("FT.SEARCH i *")), /^-ERR the query was cancelled/);
+  ready.resolve();
+  await other;
+});
+
+function* emptyQuery(): Generator<null, () => void> {
+  yield null;
+  return () => {};
+}
