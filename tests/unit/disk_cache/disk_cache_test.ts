@@ -4,10 +4,13 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import type { DemoterOptions } from "../../../src/disk_cache/demoter.ts";
 import { ValueReader } from "../../../src/disk_cache/value_reader.ts";
+import { HTTP_STALL_MS_FULL } from "../../../src/limits.ts";
 import { plain } from "../../support/clients/reply_parser.ts";
 import { DiskMover } from "../../support/engine/disk_mover.ts";
 import { EngineClient } from "../../support/engine/engine_client.ts";
+import { HttpPath } from "../../support/engine/http_path.ts";
 import { ReplayedPath } from "../../support/engine/replayed_path.ts";
+import { SkippingClock } from "../../support/faults/skipping_clock.ts";
 import { checkInvariants } from "../../support/store/store_invariants.ts";
 
 const MIB = 2 ** 20;
@@ -350,4 +353,32 @@ test("persist=no keys move to disk and back without the WAL", async () => {
   await server.mover.moveAll();
   assert.equal(server.store.diskTotals().values, 1);
   assert.doesNotMatch(server.replayed(1), /a/);
+});
+
+test("stalled HTTP readers are dropped early once they hold the memory for reads", async () => {
+  const server = new Server(), http = new HttpPath({ path: server.path });
+  const { account } = server.store, keys = names(8), stalled: Response[] = [];
+  await server.putOnDisk(keys, 2 * MIB);
+  using clock = new SkippingClock();
+  const sweepAfter = (ms: number) => (clock.skip(ms), http.service.sweep());
+  const get = (key: string) => http.request(`/v1/keys/${key}`);
+
+  const slow = await get("k0");
+  sweepAfter(HTTP_STALL_MS_FULL);
+  assert.ok(
+    await slow.text() === valueOf("k0", 2 * MIB),
+    "a stall is harmless while memory is free",
+  );
+
+  while (account.hasRoomForClients) {
+    assert.ok(stalled.length < keys.length - 1);
+    stalled.push(await get(keys[stalled.length + 1]));
+  }
+  await server.path.engine.services.yieldToClients();
+  sweepAfter(HTTP_STALL_MS_FULL - 1);
+  assert.equal(account.hasRoomForClients, false);
+  sweepAfter(1);
+  assert.equal(account.hasRoomForClients, true);
+  for (const response of stalled) await assert.rejects(response.text(), /not read for 2 s/);
+  await server.check();
 });
