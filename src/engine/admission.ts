@@ -230,9 +230,9 @@ export class Admission {
   }
 
   /**
-   * The fast path for pipelines. Returns command `index` of the batch if it has the same kind as
-   * the running command, which precedes it, and `admit()` would accept it for the same reasons.
-   * Otherwise returns null, and the engine calls `admit()`. The caller reserves WAL space.
+   * The fast path for pipelines: admits command `index` of the batch, which follows `running`.
+   * Returns the command if both have the same kind and `admit()` would accept both for the same
+   * reasons. Otherwise returns null, and the engine calls `admit()`. The caller reserves WAL space.
    */
   admitNext(running: Command, numbers: Int16Array, index: number): Command | null {
     const c = this.#context, { batch } = c, { commandArg, commandStyle } = batch;

@@ -21,8 +21,8 @@ import { COMMANDS } from "../commands/table.ts";
 import { ALONE_FROM, QUEUED } from "./command_numbers.ts";
 
 /**
- * The first this many batches are all timed. After that only every eighth is, and it counts eight
- * times, because two clock reads cost 0.2 to 0.4 µs.
+ * The number of batches after startup that are all timed. Two clock reads cost 0.2 to 0.4 µs, so
+ * later only every eighth batch is timed, and it counts eight times.
  */
 const ALWAYS_TIMED_BATCHES = 4096;
 const BATCHES_PER_TIMING = 8;
@@ -78,7 +78,10 @@ export class BatchAccounts {
   #unloggedFrom = -1;
   /** The time at which command `#unloggedFrom` started. */
   #unloggedSinceMs = 0;
-  /** The running batch. `beginAlone()` saves it and the next three fields for `flush()`. */
+  /**
+   * The running batch. `beginAlone()` sets it, with `#numberOf`, `#from` and `#running`, so that
+   * `flush()` can count commands in the middle of the batch.
+   */
   #batch!: RequestBatch;
   #numberOf!: Int16Array;
   /** The index of the first command that the engine was asked to run. */
@@ -213,8 +216,9 @@ export class BatchAccounts {
   }
 
   /**
-   * Records the time of a command that ran alone. Any short scripts just before it share that time
-   * equally with it. If the time is long and `isShort` is false, this command gets all of it.
+   * Records the time of a command that ran alone. The time is divided equally among this command
+   * and any short scripts just before it. If it reaches SHORT_SCRIPTS_MS and `isShort` is false, it
+   * is all attributed to this command.
    */
   noteAlone(
     c: CommandContext,

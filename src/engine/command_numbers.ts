@@ -5,7 +5,7 @@ import { COMMANDS } from "../commands/table.ts";
 import { ARGUMENTS_TIMED_ALONE, KEYS_TIMED_ALONE } from "../limits.ts";
 import type { Family } from "../telemetry/history.ts";
 
-/** Stands in a batch for the number of a command that MULTI has queued. EXEC counts the command. */
+/** The placeholder command number of a request that MULTI has queued. EXEC counts it later. */
 export const QUEUED = -2;
 
 export const COMMAND_NAMES: readonly string[] = COMMANDS.all.map(({ name }) => name);

@@ -3,13 +3,13 @@ import { KEY_BYTES_BOUND } from "../config/flags.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { INLINE_VALUE_BYTES_MAX, LONG_VALUE_BYTES_MAX } from "../store/store.ts";
 
-/** The WAL size of an effect's header, which is allowed for once per argument. */
+/** The WAL size of an effect's header. The bounds assume one effect per argument. */
 const EFFECT_BYTES_PER_ARGUMENT = 32;
 /** WAL space for one short value that a command logs although it is not an argument. */
 const EFFECT_BYTES_PER_COMMAND = INLINE_VALUE_BYTES_MAX + 256;
 /**
- * Arguments up to this total length are counted in full, without looking at each one. In a longer
- * command, those that the WAL only refers to are left out.
+ * Up to this total length, a command's arguments are counted in full without examining each. Above
+ * it, the bound excludes the arguments that the ring references instead of copying.
  */
 const UNEXAMINED_BYTES_MAX = 262_144;
 /** Arguments up to this length are copied into the ring. */

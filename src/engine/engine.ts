@@ -716,10 +716,11 @@ export class Engine implements Runners {
   }
 
   /**
-   * Runs a multi-key string read with the disk cache on. A read that fits one group of keys
-   * restarts after waiting for the disk. A longer read waits between its groups, or for all values
-   * beforehand if its client's replies cannot be paused. Returns false if the command has yet to
+   * Runs a multi-key string read with the disk cache on. Returns false if the command has yet to
    * run.
+   *
+   * If the keys fit one group, the read waits for the disk and then restarts. A longer read waits
+   * between its groups. If its client's replies cannot be paused, it waits for all values first.
    */
   #runWithDisk(command: Command, last: number): boolean {
     const c = this.#context, disk = this.disk!;

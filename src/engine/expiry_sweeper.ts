@@ -153,8 +153,8 @@ export class ExpirySweeper {
     onSlice(tookMs);
     if (hasMore) counters[COUNTER.expirySlicesCut]++;
     this.isWaiting = hasMore;
-    // Compute the pause from little more than the planned length. A slice that took much longer was
-    // probably preempted by the operating system.
+    // The pause is proportional to the slice's duration, capped just above its planned length. A
+    // slice that took much longer was probably preempted by the operating system.
     const restMs = Math.min(tookMs, sliceMs + EXPIRY_SLICE_MS_MIN) * rest;
     this.#nextAtMs = endedMs + restMs;
     this.#overdueAtMs = this.#nextAtMs + restMs;

@@ -66,8 +66,8 @@ export class MemoryReservation {
     const { evictionPolicy, isAdmitting } = settings;
     const kind = clockKindOf(evictionPolicy, isAdmitting);
     if (kind === BY_FREQUENCY) setCounting(settings.lfuLogFactor, settings.lfuDecayMinutes, nowMs);
-    // Under CLIENT REPLAY no key may expire. With a time of 0, the evictor takes no key for
-    // expired, and counts each removal as an eviction.
+    // Under CLIENT REPLAY no key may expire. With a time of 0, the evictor sees no key as expired,
+    // and counts each removal as an eviction.
     this.evictor.begin(evictionPolicy, settings.isReplaying ? 0 : nowMs, isAdmitting);
     this.evictor.useRules(settings.cacheRules);
     if (this.evictionLog !== null) {

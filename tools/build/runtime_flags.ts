@@ -14,7 +14,8 @@ export const V8_FLAGS: readonly string[] = [
   "--no-parallel-scavenge",
   // Without this flag, each large memory reservation causes a full collection in every thread.
   "--incremental-marking-soft-trigger=90",
-  // Lets a quiet worker return its garbage; see src/runtime/heap_release.ts.
+  // Lets a quiet worker collect its garbage and release the memory; see
+  // src/runtime/heap_release.ts.
   "--expose-gc",
   // More inlining saves CPU.
   "--max-inlined-bytecode-size=1500",

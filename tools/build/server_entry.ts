@@ -14,8 +14,8 @@ export const TEST_ENTRY_VARIABLE = "MAYFLY_TEST_ENTRY";
 const ENTRY_PROGRAMS = ["tools/build/server_entry.ts", "tools/server_entry.ts"];
 
 /**
- * Returns the entry relative to `root`, which ends with a separator. Calls `warn` with the reason
- * if the entry is the source and not a bundle.
+ * Returns the entry module's path relative to `root`. `root` must end with a separator. If there is
+ * no bundle, calls `warn` with the reason and returns the source entry.
  */
 export async function serverEntry(root: string, warn: (reason: string) => void): Promise<string> {
   try {
@@ -26,7 +26,10 @@ export async function serverEntry(root: string, warn: (reason: string) => void):
   }
 }
 
-/** Returns the entry that `deno task serve` runs in a checkout of any version, relative to it. */
+/**
+ * Returns the entry module that `deno task serve` runs in the checkout at `root`, which may be of
+ * any version. The path is relative to `root`.
+ */
 export function checkoutEntry(root: string): string {
   const program = ENTRY_PROGRAMS.find((path) => existsSync(`${root}/${path}`));
   if (program === undefined) return SOURCE_ENTRY;

@@ -55,8 +55,8 @@ export class DefinitionAdoption {
       changes.push({ ...definition, text: "" });
     }
     for (const [id, definition] of offered) {
-      // The indexes of the lowest group with slots are authoritative, so a higher group may still
-      // have one that was dropped here.
+      // Among groups with slots, the one with the lowest number decides which indexes exist. A
+      // source with a higher number may still have an index that was dropped here.
       if (!mirrors && definition.kind === "index" && from > group) continue;
       if (!own.has(id)) this.#added.add(id);
       const mayReplace = mirrors || this.#added.has(id);

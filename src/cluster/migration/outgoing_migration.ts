@@ -24,8 +24,8 @@ import type { MigrationRequest, MigrationResponse } from "./migration_messages.t
 export interface SlotCopy {
   /**
    * Returns the next piece, null at the end, or undefined if the copy is invalid. `isHeld` says
-   * that commands for the slots are paused. Without it, a few changes may still be unsent at the
-   * end.
+   * that commands for the slots are paused. If they are not, null means only that few changes
+   * remain.
    */
   next(isHeld: boolean): Promise<Uint8Array | null | undefined>;
   end(): void;

@@ -28,7 +28,7 @@ const SLICE_BYTES_MIN = 1024, SLICE_BYTES_MAX = 65_536, SLICE_MS = 2;
 const BUSY_MS_MAX = 10;
 /** The limit on imported effects that wait to be logged. */
 const QUEUED_BYTES_MAX = 1_048_576;
-/** The attempts to store a slice, because clients may use up the memory that was freed for it. */
+/** The most attempts to store a slice. Clients may use up the memory that was freed for it. */
 const MEMORY_TRIES = 100;
 const MEMORY_RETRY_MS = 5;
 /** The offset of the database in an effect, after the array header and the kind. */

@@ -296,8 +296,8 @@ export class SlotManager {
       const isClose = copy.backlogBytes <= HELD_BYTES_MAX || performance.now() > catchUpEndsAtMs;
       if (isHeld ? copy.backlogBytes > 0 : !isClose) return await copy.next();
       if (isDrained) return null;
-      // The destination answers an empty piece once it has logged all earlier pieces. Waiting for
-      // that now keeps the wait out of the pause.
+      // The destination answers an empty piece once it has logged all earlier pieces. Wait for that
+      // answer now, before clients' commands are paused.
       isDrained = true;
       return new Uint8Array(0);
     };

@@ -126,7 +126,10 @@ export class SlotOwners {
     this.#slotRoutes.setOwners(group, served);
   }
 
-  /** The other group that took the slot last, in move `moveMin` or later; null if none is known. */
+  /**
+   * Returns the group, other than this one, that took the slot most recently. Moves numbered below
+   * `moveMin` are ignored. Returns null if no such group is known.
+   */
   #otherOwner(slot: number, moveMin: number): number | null {
     let owner: number | null = null, move = moveMin;
     for (const [group, table] of this.#otherTables) {

@@ -41,7 +41,10 @@ export interface SlotRecord extends SlotMove, SlotNote {
   readonly step: SlotStep;
 }
 
-/** Slots with the same state, move number and peer. A note is a separate entry, without slots. */
+/**
+ * One entry of a serialized slot table: all slots that share a state, a move number and a peer. The
+ * `SlotNote` fields are set only in one extra entry, whose `slots` is empty.
+ */
 export interface SlotTableEntry extends SlotMove, SlotNote {
   readonly state: number;
 }
@@ -151,8 +154,8 @@ export class SlotTable {
   }
 
   /**
-   * Finds up to `slotsMax` slots in `state` that share a move number and a destination. It chooses
-   * the lowest destination group that is at least `peerMin`.
+   * Finds up to `slotsMax` slots in `state` that share a move number and a destination. Of the
+   * destinations from `peerMin` on, it chooses the one with the lowest group number.
    */
   find(state: number, slotsMax = SLOTS, peerMin = 0): SlotMove | null {
     const states = this.#states, peers = this.#peers;

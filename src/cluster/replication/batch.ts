@@ -63,7 +63,7 @@ export interface Claim {
   /** The last committed record, as the candidate sees it. */
   readonly after: CommittedRecord;
   readonly node: string;
-  /** The snapshot from which the state restarts; "" if the state continues. */
+  /** For a renewal, the ID of the snapshot that all nodes load. "" for an ordinary claim. */
   readonly snapshot: string;
 }
 

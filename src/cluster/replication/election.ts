@@ -34,8 +34,7 @@ export function claimAtMs(view: ElectionView, members: Membership, nowMs: number
   const peers = members.alive(nowMs).filter(({ role, isAhead }) =>
     role !== "loading" && (!hasRival || isAhead === true)
   );
-  // A peer that holds more of the log's lost records than this node must be the one to rebuild the
-  // log.
+  // The log must be rebuilt by a peer if that peer holds more of the lost records than this node.
   const holdsMore = (peer: Peer) =>
     (peer.isAhead === true || peer.last.sequence > logEnd) && compareProgress(peer.last, last) > 0;
   if (peers.some(holdsMore)) return Infinity;

@@ -171,9 +171,7 @@ export class GroupMember {
     return nowMs - this.#fullAtMs < LEASE_MS;
   }
 
-  /**
-   * Returns what keeps this node from becoming primary even if the group has no primary, or null.
-   */
+  /** Returns the obstacle that would keep this node from replacing a failed primary, or null. */
   obstacle(nowMs: number): Obstacle | null {
     const { node, members } = this.#options;
     if (this.#isPrimary || this.#isLoading || this.#isForced) return null;
@@ -268,8 +266,8 @@ export class GroupMember {
   }
 
   /**
-   * Gives up the lease and stops appending, so that a replica may be offered to claim after `last`.
-   * Requires `canSend`.
+   * Gives up the lease and stops appending, so that the primary can invite a replica to claim
+   * directly after `last`. Requires `canSend`.
    */
   yieldLease(): void {
     if (!this.canSend) throw new Error("a primary yielded with a batch in flight");
@@ -475,9 +473,9 @@ export class GroupMember {
   }
 
   /**
-   * Handles a batch whose epoch or predecessor is not committed here. If a check of the log passes,
-   * the batch may be a record that all nodes skip. If such batches continue, the other nodes are
-   * committing them.
+   * Handles a batch whose epoch or predecessor is not committed here. It may be a record that all
+   * nodes skip, so at first this node only checks the log. If such batches keep arriving, the other
+   * nodes are committing them, and this node reloads.
    */
   #onForeignBatch(sequence: number): void {
     if (sequence > this.#foreignSequence) this.#foreignBatches++;
@@ -492,7 +490,9 @@ export class GroupMember {
     return verdict === FOREIGN || claim !== null && claim.after.sequence >= this.#unreadable;
   }
 
-  /** Stops before a missing record. The store stays as it is, in case no node has more. */
+  /**
+   * Stops reading before a missing record. Keeps the store, which may be the group's newest data.
+   */
   #onGap(sequence: number, nowMs: number): void {
     // A trim between the check and the read also looks like a gap.
     if (this.#suspectedGap !== sequence) {
@@ -524,9 +524,12 @@ export class GroupMember {
   }
 
   /**
-   * Handles a log that has lost the last committed record, by following it again from a common
-   * record at or before `end`. It rewinds well before `end`, because a late duplicate of a record
-   * may occupy that record's old sequence.
+   * Handles a log that has lost this node's last committed record. Keeps the store, and reads the
+   * log again from an earlier record. `first` is the log's first sequence, and `end` is the last
+   * one that may still match this node's history.
+   *
+   * Reading restarts well before `end`, because a late duplicate of a record may occupy that
+   * record's old sequence.
    */
   #rewind(end: number, first: number): void {
     this.#history = this.#keepStore().history.upTo(end, first);

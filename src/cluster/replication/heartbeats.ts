@@ -68,7 +68,7 @@ export class Heartbeats {
    * no client's reply is waiting for replicas.
    */
   #pollUntil: number | null = null;
-  /** The sequences at which this replica must report to the primary: the next and the last. */
+  /** The earliest and the latest sequence for which the primary awaits this replica's report. */
   #nextReportSequence = Infinity;
   #lastReportSequence = 0;
   /** When the slot map was last complete, or about to be. */
@@ -204,13 +204,13 @@ export class Heartbeats {
     clusterState.setFacts({ name, epoch, groups, members, skipped, isSettling, ...status });
   }
 
-  /** Whether some slots lack a primary, and one is to be expected. */
+  /** Whether some slots lack a primary, but are expected to get one soon. */
   #isSettling(groups: readonly GroupOfSlots[], nowMs: number): boolean {
     const slotsOf = (test: (member: MemberFacts) => boolean) =>
       slotCount(groups.filter(({ members }) => members.some(test)).flatMap(({ slots }) => slots));
     const served = slotsOf(isLeading);
-    // The timeout runs only while this node knows of some primary, and no group without one has a
-    // live node.
+    // Restart the timeout if no primary is known yet, if all slots are served, or if a group
+    // without a primary still has a live node to elect.
     const isElecting = slotsOf(({ health }) => health === "alive") > served;
     if (served === 0 || served >= SLOTS || isElecting) this.#expectedAtMs = nowMs;
     return served < SLOTS && nowMs - this.#expectedAtMs < SETTLING_MS_MAX;

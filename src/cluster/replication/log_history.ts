@@ -79,8 +79,8 @@ export class LogHistory {
   }
 
   /**
-   * Returns this history rewound to REWIND_RECORDS retained records before `sequence`, but not to
-   * before the log's `first` record.
+   * Returns a copy of this history that is cut off at `sequence`, and then shortened by up to
+   * REWIND_RECORDS retained records. The shortening stops at `first`, the log's first sequence.
    */
   upTo(sequence: number, first: number): LogHistory {
     const records = this.#records.filter((record) => record.sequence <= sequence);

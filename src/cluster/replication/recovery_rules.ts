@@ -22,8 +22,8 @@ export class LostRecords {
   /** The ID of the snapshot that a renewal claim can name; "" until it is saved. */
   savedAs = "";
   /**
-   * The log holds a history that does not descend from the store's history, and must not replace
-   * it.
+   * Whether the log holds a rival history: one that does not descend from the store's history. A
+   * rival must not replace the store's data.
    */
   hasRival = false;
   hasRivalWrites = false;

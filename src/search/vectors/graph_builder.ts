@@ -12,8 +12,9 @@ const { DOCUMENT, LINKS, TAG } = N;
 const DEFAULT_WIDTH = 80, WIDTH_MAX = 1000;
 const LEVEL_MAX = 8;
 /**
- * The search width on the graph levels above the highest one that a new node joins. It is twice a
- * query's, because a vector that is linked into the wrong cluster stays hard to find.
+ * The beam with which an insertion descends from the top of the graph to the new node's highest
+ * level. It is twice as wide as a query's, because a vector that is linked into the wrong cluster
+ * stays hard to find.
  */
 const DESCENT_BEAM = beamOf(16);
 /**

@@ -25,8 +25,8 @@ export interface Beam {
   readonly margin: Margin | null;
   /**
    * The radius of a range search, as a cost. Nodes inside it are always expanded, and are kept in
-   * `within` instead of the beam. Each of them also allows the margin more expansions, so a range
-   * search looks as far past its radius as a KNN search for equally many nodes would.
+   * `within` instead of the beam. Each such node raises the margin's limit on expansions. A range
+   * search with n results thus explores as far as a KNN search for n nodes.
    */
   readonly costMax: number;
   /** Filters the results. The search still traverses nodes that it rejects. */

@@ -57,8 +57,8 @@ export class VectorCandidates {
   /** The distance beyond which vectors are left out. It shrinks as near ones are found. */
   limit: number;
   /**
-   * For each of the `count` best candidates, the greatest distance that it can have. The distances
-   * are negated, so that the largest is on top. That distance becomes `limit`.
+   * Upper bounds on the distances of the `count` best candidates. They are negated, so that the
+   * largest bound is on top of the heap. That bound becomes `limit`.
    */
   readonly #upperBounds = new NumberHeap();
 

@@ -66,7 +66,9 @@ export class VectorKernel {
     this.#costsUntil(node, count, field, NaN);
   }
 
-  /** Whether any of the first `count` of `nodes` is as near to `node` as `costMax`, or nearer. */
+  /**
+   * Whether the cost between `node` and any of the first `count` of `nodes` is at most `costMax`.
+   */
   hasWithin(node: number, count: number, field: VectorField, costMax: number): boolean {
     return this.#costsUntil(node, count, field, costMax) === 1;
   }

@@ -43,8 +43,8 @@ export function isWindowFull({ sketch }: WindowView, entries: number): boolean {
 }
 
 /**
- * Returns the minimum window size for `entries` keys. The same number of keys may leave the window
- * in one pass.
+ * Returns the minimum window size for a shard with `entries` keys. It also limits how many keys are
+ * evicted at once, because each victim is compared with a key from the window.
  */
 export function windowSizeMin(entries: number): number {
   return Math.max(1, entries >>> WINDOW_MIN_SHIFT);

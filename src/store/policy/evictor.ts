@@ -588,7 +588,7 @@ export class Evictor {
 
   /**
    * Returns how many keys to evict at once. With the admission filter on, `count` is limited to the
-   * window's size, so that every victim can be compared with a key from the window.
+   * window's minimum size, so that every victim can be compared with a key from the window.
    */
   #batchSize(shard: Shard, count: number): number {
     return this.#choice.isAdmitting
@@ -753,8 +753,8 @@ export class Evictor {
    */
   #compact(shard: Shard, movesMax: number): number {
     const isInProgress = hasLazyFreeWork(shard) || shard.words[L.EVACUATING] !== 0;
-    // If some keys are not evictable, they can keep all pages nearly full however many other keys
-    // are evicted. In that case, compact a page even if it is not sparse.
+    // Unevictable keys can keep all pages nearly full, no matter how many other keys are evicted.
+    // If there are such keys, compact a page even if it is not sparse.
     const isAnyPage = this.#hasUnevictableKeys &&
       shard.words[L.FREE_SLOT_UNITS] >= 2 * L.PAGE_UNITS;
     if (!isInProgress && !beginEvacuation(shard, isAnyPage ? 1 : undefined)) return 0;

@@ -8,8 +8,8 @@ import type { Shard } from "../shard.ts";
 import { type EvictionState, VICTIM_TICK } from "./eviction_state.ts";
 
 /**
- * From this mean value size on, a more exact eviction order costs little compared with storing the
- * values.
+ * The mean value size from which shards' ages are compared. Storing such values costs far more than
+ * the comparison.
  */
 export const LARGE_VALUE_BYTES = 4096;
 /**

@@ -49,8 +49,8 @@ const UNPROTECTED_MIN = 3;
 /** Buckets examined per victim. Each costs a few cache misses if its records are read. */
 const CHAINS_MAX = 256;
 /**
- * The most buckets examined to find a first evictable key while the disk cache exempts keys from
- * eviction.
+ * The most buckets examined in the search for the first evictable key. Applies while the disk cache
+ * exempts keys from eviction.
  */
 const CHAINS_WITH_DISK_MAX = 1024;
 /**
