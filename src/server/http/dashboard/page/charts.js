@@ -18,9 +18,13 @@ export function colour(name) {
  * A panel with a chart. Its specification has `title`, `series` (each `{label, colour, fill?,
  * dash?}`), `text(value)`, and `data(samples)`, which returns one column per series.
  *
- * Optional are `stacked`, `logarithmic` and `isWide`; `low` and `high`, the axis's minimum range;
- * `most`; `top(columns)`, which replaces the largest value; `mark(value)`, `increments` and
- * `splits` for the ticks; and `paint(plot, samples, windowS)`, which draws instead of lines.
+ * Optional fields:
+ * - `stacked`, `logarithmic`, `isWide`: the chart's style.
+ * - `low`: the bottom of a linear y axis.
+ * - `high`, `most`: the minimum and the maximum for the top of that axis.
+ * - `top(columns)`: returns the value that the axis must fit, by default the largest.
+ * - `mark(value)`, `increments`, `splits`: the labels, steps and positions of the ticks.
+ * - `paint(plot, samples, windowS)`: draws the data, instead of the usual lines.
  */
 export class TimeChart {
   #spec;
@@ -69,9 +73,7 @@ export class TimeChart {
     else this.point(this.#secondsAgo);
   }
 
-  /**
-   * Marks the time so many seconds ago, and shows its values in the legend. 0 is the latest sample.
-   */
+  /** Moves the cursor back by `secondsAgo` from the latest sample, and updates the legend. */
   point(secondsAgo) {
     this.#secondsAgo = secondsAgo;
     if (this.#plot === null) return;

@@ -83,8 +83,8 @@ function countChart(id, title, series) {
 }
 
 /**
- * Returns the page's charts. Calls made have their own chart, because they would vanish on the
- * scale of calls saved.
+ * Returns the page's charts. The model calls that were made have their own chart, because they
+ * would be invisible on the scale of the calls that the cache saved.
  */
 function chartList(hasProxy) {
   return [
@@ -160,7 +160,7 @@ export class InferencePage {
     });
   }
 
-  /** Returns the key prefixes, without the proxy's, whose keys are counted by model instead. */
+  /** Returns the key prefixes. Omits the proxy's prefix, because its keys are counted by model. */
   #namespaces() {
     const { namespaces, models } = this.#now;
     return namespaces.filter(({ name }) => name !== "proxy" || models.length === 0);
