@@ -26,17 +26,17 @@ export function* listPieces(text: string, chars: number): Generator<string> {
     else if (code === CLOSE_ARRAY || code === CLOSE_MAP) {
       if (depth-- > 0) continue;
       if (code === CLOSE_MAP || !BLANK.test(text.slice(at + 1))) break;
-      yield piece(text, start, at, start === open + 1);
+      yield sliceAsArray(text, start, at, start === open + 1);
       return;
     } else if (code === COMMA && depth === 0 && at - start >= chars) {
-      yield piece(text, start, at, false);
+      yield sliceAsArray(text, start, at, false);
       start = at + 1;
     }
   }
   throw new SyntaxError("unterminated list");
 }
 
-function piece(text: string, start: number, end: number, mayBeEmpty: boolean): string {
+function sliceAsArray(text: string, start: number, end: number, mayBeEmpty: boolean): string {
   const elements = text.slice(start, end);
   if (!mayBeEmpty && BLANK.test(elements)) throw new SyntaxError("an element is missing");
   return `[${elements}]`;
