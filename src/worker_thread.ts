@@ -44,7 +44,7 @@ import {
 } from "./telemetry/metrics.ts";
 import { SilentWriter } from "./protocol/silent_writer.ts";
 import { AuthThrottle } from "./server/auth_throttle.ts";
-import { ReplyChunkPool } from "./server/chunk_pool.ts";
+import { inProcessChunks } from "./server/chunk_pool.ts";
 import { HttpServer } from "./server/http/http_server.ts";
 import { ReplyGate } from "./server/reply_gate.ts";
 import type { NodeLink } from "./cluster/routing/node_link.ts";
@@ -76,7 +76,7 @@ import { type Backend, openBackend } from "./runtime/io/backend.ts";
 import { ClientBalancer } from "./server/tcp/client_balancer.ts";
 import { awaitInRuntime } from "./runtime/runtime_work.ts";
 import { bindLibc, libc } from "./runtime/libc.ts";
-import { HeapRelease } from "./runtime/heap_release.ts";
+import { configureAllocator, HeapRelease } from "./runtime/heap_release.ts";
 import { MemoryAdvice } from "./runtime/memory_advice.ts";
 import { createLoaderClient } from "./server/loader_client.ts";
 
@@ -120,6 +120,7 @@ async function start(message: StartMessage): Promise<void> {
   const { config, workerIndex } = message;
   // Needed even with `--io runtime`, which uses the C library to release memory.
   bindLibc();
+  configureAllocator();
   const io = openBackend(config.ioBackend);
   if (config.ioBackend !== "auto" && config.ioBackend !== io.name) {
     return refuse(`--io ${config.ioBackend} is not available: ${io.reasons.join("; ")}`);
@@ -141,7 +142,7 @@ async function start(message: StartMessage): Promise<void> {
   }
   const nodes = await linkNodes(message, parts, log.cluster);
   const services = createServices(message, parts, log, nodes);
-  const silent = new SilentWriter(new ReplyChunkPool());
+  const silent = new SilentWriter(inProcessChunks);
   const engine = new Engine(store, services, clock, metrics, log.recorder, silent, nodes?.router);
   const openClient = services.openClient = () => createLoaderClient(engine, reportError);
   importFile = async (path) => {
@@ -486,6 +487,7 @@ function startPeriodicTasks(
   ticker.repeat(() => {
     reportAlive();
     inPlace?.closeOldSegment();
+    inProcessChunks.trim();
     if (settings.state === ProcessState.READY) {
       searches.tend();
       if (workerIndex === 0) store.account.lowerOverdraftBase();

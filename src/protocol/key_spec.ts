@@ -140,13 +140,23 @@ export function nameAfter(
   return { ...keyAfter(keyword, 1, options, ""), target: "name", last: value };
 }
 
+/** The capacity of a new `ArgumentList`, and the largest that is kept for the next command. */
+const POSITIONS_MIN = 64, POSITIONS_KEPT_MAX = 65_536;
+
 /** The arguments that `findArguments()` found, in the order of the specifications. */
 export class ArgumentList {
   count = 0;
   /** Positions within the command. */
-  positions: Int32Array = new Int32Array(64);
+  positions: Int32Array = new Int32Array(POSITIONS_MIN);
   /** For each position, the index of its specification. */
-  specs: Uint8Array = new Uint8Array(64);
+  specs: Uint8Array = new Uint8Array(POSITIONS_MIN);
+
+  clear(): void {
+    this.count = 0;
+    if (this.positions.length <= POSITIONS_KEPT_MAX) return;
+    this.positions = new Int32Array(POSITIONS_MIN);
+    this.specs = new Uint8Array(POSITIONS_MIN);
+  }
 
   addRange(spec: number, first: number, last: number, step: number): void {
     const needed = this.count + last - first + 1;
@@ -182,7 +192,7 @@ export function findArguments(
   first: number,
   argCount: number,
 ): ArgumentList {
-  found.count = 0;
+  found.clear();
   for (let i = 0; i < specs.length; i++) {
     const spec = specs[i];
     if (spec.search === RANGE) {

@@ -122,3 +122,16 @@ export const threadHeap: ThreadHeap = {
     libc?.malloc_trim(0);
   },
 };
+
+const M_TRIM_THRESHOLD = -1, M_MMAP_THRESHOLD = -3;
+
+/**
+ * Fixes the thresholds of the C library's allocator for the whole process. By default glibc raises
+ * them to fit the largest buffer that was freed, and then keeps up to 64 MiB at the top of each
+ * thread's arena, which malloc_trim() does not release.
+ */
+export function configureAllocator(): void {
+  libc?.mallopt(M_TRIM_THRESHOLD, 2 * MIB);
+  // Shorter buffers, such as copies of a 4 MB value, reuse memory instead of faulting in pages.
+  libc?.mallopt(M_MMAP_THRESHOLD, 8 * MIB);
+}

@@ -40,6 +40,7 @@ const SYMBOLS = {
   write: { parameters: [INT, BUFFER, SIZE], result: INT },
   getpagesize: { parameters: [], result: INT },
   malloc_trim: { parameters: [SIZE], result: INT },
+  mallopt: { parameters: [INT, INT], result: INT },
   errnoAddress: { name: "__errno_location", parameters: [], result: LONG },
   copyFrom: { name: "memcpy", parameters: [BUFFER, LONG, SIZE], result: "void" },
   /** Used to get a buffer's address, because memmove returns its first argument. */

@@ -3,6 +3,7 @@
 //
 // The file is long because compiling, running and the time limit all work on one Lua stack with a
 // fixed layout.
+import { releasePages } from "../bytes/mapped_bytes.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { SCRIPT_MEMORY_BYTES_KEPT_MAX } from "../limits.ts";
@@ -161,6 +162,14 @@ export class Interpreter {
 
   get sizeBytes(): number {
     return this.#lua.sizeBytes;
+  }
+
+  /**
+   * Returns the memory to the system, after which the interpreter must not be used. V8's optimized
+   * code may refer to the instance, and so keep it from the garbage collector indefinitely.
+   */
+  close(): void {
+    releasePages(this.#lua.bytes);
   }
 
   /** Compiles a script. Returns its registry reference, or an error message. */

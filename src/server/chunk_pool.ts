@@ -100,3 +100,6 @@ export class ReplyChunkPool implements QueuePool {
     else chunk.bytes.buffer.transfer(0);
   }
 }
+
+/** The thread's pool for all clients without a TCP connection: HTTP, the proxy and other nodes. */
+export const inProcessChunks: ReplyChunkPool = new ReplyChunkPool();

@@ -4,6 +4,7 @@
 // It passes lists of arguments to the engine, continues after each wait, and cancels a wait whose
 // client has left. A session runs one list at a time. An exception from the engine is a broken
 // invariant, and ends the process.
+import { freeIfLarge } from "../bytes/mapped_bytes.ts";
 import { Wait, WORK } from "../commands/context/wait.ts";
 import { REJECTED, type SingleReader, UNSURE } from "../engine/single_read.ts";
 import type { Engine } from "../engine/engine.ts";
@@ -233,7 +234,10 @@ export class CommandRunner {
       const { outcome, next, wait, writeReply } = engine.run(session, batch, 0, writer, writer);
       from += next;
       batch.stagedValue = null;
-      if (batch.bytes !== this.#scratch) batch.reset(this.#scratch, this.#scratchView);
+      if (batch.bytes !== this.#scratch) {
+        freeIfLarge(batch.bytes);
+        batch.reset(this.#scratch, this.#scratchView);
+      }
       batch.shrink();
       this.#limitReplies(session, writer);
       if (outcome === CLOSE) break;

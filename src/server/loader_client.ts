@@ -4,7 +4,7 @@ import type { Engine } from "../engine/engine.ts";
 import { ReplyBuffer } from "../protocol/reply_buffer.ts";
 import { RespWriter } from "../protocol/resp_writer.ts";
 import { READ_PLAIN } from "../session.ts";
-import { ReplyChunkPool } from "./chunk_pool.ts";
+import { inProcessChunks } from "./chunk_pool.ts";
 import { type Command, CommandRunner } from "./command_runner.ts";
 import { HttpSession } from "./http/http_session.ts";
 
@@ -21,7 +21,7 @@ export function createLoaderClient(
 ): (commands: readonly Command[]) => Promise<Uint8Array> {
   const runner = new CommandRunner({ engine, replyBytesMax: () => Infinity, gate: null, fail });
   const session = new LoaderSession(engine.services.settings, READ_PLAIN, true, "", "", 0);
-  const writer = new RespWriter(new ReplyBuffer(new ReplyChunkPool()));
+  const writer = new RespWriter(new ReplyBuffer(inProcessChunks));
   return async (commands) => {
     await runner.start(session, commands, writer);
     return writer.out.takeBytes();

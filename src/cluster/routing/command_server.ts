@@ -7,7 +7,7 @@ import { decodeCommand, encodeReply } from "../../cluster/node_command.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 import { ReplyBuffer } from "../../protocol/reply_buffer.ts";
 import { RespWriter } from "../../protocol/resp_writer.ts";
-import { ReplyChunkPool } from "../../server/chunk_pool.ts";
+import { inProcessChunks } from "../../server/chunk_pool.ts";
 import { type AnswerGate, CommandRunner } from "../../server/command_runner.ts";
 import { type LeaseHolders, READ_NO_WAIT } from "../../session.ts";
 import { HttpSession } from "../../server/http/http_session.ts";
@@ -44,7 +44,6 @@ export class CommandServer {
   readonly #engine: Engine;
   readonly #inboxes: NodeInboxes;
   readonly #runner: CommandRunner;
-  readonly #pool = new ReplyChunkPool();
   readonly #writers: NodeWriter[] = [];
 
   constructor(
@@ -76,7 +75,7 @@ export class CommandServer {
       .select(database);
     if (holders !== undefined) session.holders = holders;
     session.consistency = new ConsistencyChoice(level);
-    const writer = this.#writers.pop() ?? new NodeWriter(new ReplyBuffer(this.#pool));
+    const writer = this.#writers.pop() ?? new NodeWriter(new ReplyBuffer(inProcessChunks));
     try {
       const waiting = this.#runner.run(session, [args], writer);
       if (waiting !== null) await waiting;

@@ -144,7 +144,10 @@ export class ScriptRunner implements Scripts, ScriptHost {
     const interpreter = this.#openInterpreter(), at = c.first + 1;
     const script = isNamed ? this.#cache.named(c.batch, at) : this.#cache.ofText(c.batch, at);
     if (script === null) return c.reply.error(errors.NO_SCRIPT);
-    if (typeof script === "string") return c.reply.error(`ERR ${script}`);
+    if (typeof script === "string") {
+      this.#releaseLargeInterpreter();
+      return c.reply.error(`ERR ${script}`);
+    }
     const { flags } = script;
     if (isReadOnly && flags.isDeclared && !flags.noWrites) {
       return c.reply.error(WRITE_SCRIPT_IN_RO);
@@ -254,6 +257,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     problem ??= this.#libraries.add(c, interpreter, added, policy);
     this.#isLoading = false;
     for (const each of added) this.#catalog.drop(each);
+    this.#releaseLargeInterpreter();
     if (problem === null) return added.at(-1)?.name ?? "";
     c.reply.error(problem);
     return null;
@@ -277,6 +281,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   load(c: CommandContext): void {
     this.#openInterpreter();
     const script = this.#cache.ofText(c.batch, c.first + 2);
+    this.#releaseLargeInterpreter();
     if (typeof script === "string") return c.reply.error(`ERR ${script}`);
     if (!this.#storePermanently(c, script)) return c.reply.error(errors.SCRIPTS_FULL);
     c.services.cluster?.noteCatalogChange();
@@ -294,7 +299,8 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   #openInterpreter(): Interpreter {
-    if (this.#interpreter === null || this.#interpreter.needsReplacement) {
+    this.#releaseLargeInterpreter();
+    if (this.#interpreter === null) {
       this.#replies ??= this.#silent.createBuffered();
       this.#interpreter = this.#createInterpreter!();
     }
@@ -305,6 +311,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   /** Frees an interpreter that has grown large, without waiting for the next script. */
   #releaseLargeInterpreter(): void {
     if (this.#interpreter?.needsReplacement !== true) return;
+    this.#interpreter.close();
     this.#interpreter = null;
     this.#cache.reset(null);
     this.#catalog.reset(null);

@@ -4,6 +4,7 @@
 // watches, runs the commands, and publishes their effects as one WAL record. Commands that access
 // undeclared keys lock every shard. Nothing is awaited meanwhile: other threads are queried
 // beforehand.
+import { freeIfLarge } from "../../bytes/mapped_bytes.ts";
 import * as errors from "../../protocol/error_replies.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import { GROWTH_LOG_BYTES } from "../../limits.ts";
@@ -107,7 +108,9 @@ export class TransactionRunner implements Transactions {
     }
     this.#outer.restore(c);
     c.staging.discard();
+    const { bytes } = transaction;
     this.queue.end(session);
+    freeIfLarge(bytes);
   }
 
   /**

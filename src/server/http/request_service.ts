@@ -21,7 +21,7 @@ import { activeSpan } from "../../runtime/active_span.ts";
 import { headerOf } from "../../runtime/request_parts.ts";
 import { CONSISTENCY_QUORUM } from "../../session.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
-import { ReplyChunkPool } from "../chunk_pool.ts";
+import { inProcessChunks } from "../chunk_pool.ts";
 import { type AnswerGate, CommandRunner, OutcomeUnknown } from "../command_runner.ts";
 import type { Turns } from "../loop_turns.ts";
 import { BodyBudget } from "./body_budget.ts";
@@ -91,7 +91,7 @@ export class RequestService implements HttpHandler {
       engine,
       counters,
       runner: new CommandRunner({ engine, replyBytesMax, gate, fail }),
-      writers: new ReplyWriters(new ReplyChunkPool()),
+      writers: new ReplyWriters(inProcessChunks),
       uploads: new Uploads({ counters, turns, bufferBytesMax, valueBytesMax }),
       downloads: new Downloads(counters, turns),
       bodies: new BodyBudget(

@@ -13,7 +13,7 @@ import {
   ValueWriter,
 } from "../../protocol/value_writer.ts";
 import { READ_PLAIN } from "../../session.ts";
-import { ReplyChunkPool } from "../chunk_pool.ts";
+import { inProcessChunks } from "../chunk_pool.ts";
 import { type AnswerGate, type Command, CommandRunner, OutcomeUnknown } from "../command_runner.ts";
 import { HttpSession } from "../http/http_session.ts";
 import type { Charge } from "./buffer_budget.ts";
@@ -116,7 +116,6 @@ class ChargedWriter extends ValueWriter {
 export class StoreClient {
   readonly #engine: Engine;
   readonly #runner: CommandRunner;
-  readonly #pool = new ReplyChunkPool();
   readonly #writers: ChargedWriter[] = [];
   #isClosed = false;
 
@@ -152,7 +151,7 @@ export class StoreClient {
   async #run(commands: readonly Command[], charge: Charge | null): Promise<Reply[]> {
     if (this.#isClosed) return commands.map(() => undefined);
     const { services, clock } = this.#engine;
-    const writer = this.#writers.pop() ?? new ChargedWriter(new ReplyBuffer(this.#pool));
+    const writer = this.#writers.pop() ?? new ChargedWriter(new ReplyBuffer(inProcessChunks));
     const session = new ProxySession(
       services.settings,
       READ_PLAIN,

@@ -26,8 +26,8 @@ const LINUX = needsLinux("/proc");
 const FORMULA =
   "128 MiB + 1.5 × maxmemory + workers × (64 MiB + 8 × B) + connections × 16 KiB + Q + P + O + C";
 const MAXMEMORY_MIB = 64, CONNECTIONS_MAX = 400, QUERIES_MIB = 128;
-/** A worker keeps its pooled buffers and compiled code, and glibc up to 64 MiB of its arena. */
-const KEPT_MIB = 128;
+/** A worker keeps its pooled buffers and compiled code, which take about half of this. */
+const KEPT_MIB = 80;
 
 /** The formula for one worker. With this `maxmemory`, B and the overdraft have their least value of 64 MiB. */
 function boundMib({ overdraws, searches }: Load): number {
