@@ -203,13 +203,13 @@ export class LongReader implements LongReads {
   /** Runs the handler. Returns its long read, or null if it replied directly. */
   #runHandler(command: Command): LongRead | null {
     this.#isCapturing = true;
-    this.#captured = null;
     try {
       command.run(this.#context);
+      return this.#captured;
     } finally {
       this.#isCapturing = false;
+      this.#captured = null;
     }
-    return this.#captured;
   }
 
   #load({ session, command, args }: Reader, reply: ReplyWriter): void {

@@ -352,8 +352,10 @@ export class ListAccess {
     if (!list.prepare(shard, key, bytes + count * 2, expiresAtMs, false)) {
       return this.c.requestMemory(neededBytes);
     }
-    for (let i = 0; i < count; i++) {
-      if (push(i)) continue;
+    let pushed = 0;
+    while (pushed < count && push(pushed)) pushed++;
+    list.clearElement();
+    if (pushed < count) {
       list.discard();
       return this.c.requestMemory(neededBytes);
     }

@@ -45,6 +45,8 @@ export class ReplyToLua {
     cursor.at = 0;
     const isError = cursor.bytes[0] === MINUS;
     this.#value(l);
+    // Do not keep the copy of a long reply alive.
+    cursor.bytes = out.bytes;
     return isError;
   }
 

@@ -77,6 +77,15 @@ let currentJob: SortJob | null = null;
 /** How often the running SORT has read its key again, because the key had changed. */
 let restarts = 0;
 
+/** Sets `currentJob` until the next microtask, by which time the command has ended and unlocked. */
+function makeCurrent(job: SortJob): SortJob {
+  queueMicrotask(() => {
+    job.reader.release();
+    currentJob = null;
+  });
+  return currentJob = job;
+}
+
 /** SORT key [BY pattern] ... [STORE destination]. Does everything except storing the result. */
 function prepareSort(c: CommandContext): boolean {
   const request = readSortRequest(c, true);
@@ -87,14 +96,12 @@ function prepareSort(c: CommandContext): boolean {
     runInTimeSlices(c, sortAndReply(c, request));
     return false;
   }
-  const job = currentJob = savedJob ?? new SortJob(c, request);
+  const job = savedJob ?? new SortJob(c, request);
   if (isSameKey(c, 1, storeIndex)) job.reader.watch();
   if (!prepareInTimeSlices(c, job.work, createJobSaver(c, job))) return false;
   restarts = 0;
   c.runners.countLookups(job.lookup.hits, job.lookup.misses);
-  // Release the reader in a microtask, which runs after the locks are released however the command
-  // ends.
-  queueMicrotask(() => job.reader.release());
+  makeCurrent(job);
   if (typeof job.result !== "string") return true;
   c.reply.error(job.result);
   return false;
@@ -130,15 +137,13 @@ function sortAgain(c: CommandContext): boolean {
   const { request } = currentJob!, { by, gets } = request;
   if (restarts++ < RESTARTS_MAX) {
     return c.retry.after(() => {
-      const job = currentJob = new SortJob(c, request, false);
+      const job = makeCurrent(new SortJob(c, request, false));
       job.reader.watch();
-      queueMicrotask(() => job.reader.release());
       runNow(job.work, c.services.reportAlive);
       return true;
     });
   }
-  const job = currentJob = new SortJob(c, request, false);
-  queueMicrotask(() => job.reader.release());
+  const job = makeCurrent(new SortJob(c, request, false));
   // BY and GET patterns read other keys, whose shards cannot be locked while this shard is.
   const needsOthers = by?.key != null || gets.some(({ key }) => key !== null);
   const shard = c.store.shardOf(c.key(1).hash);

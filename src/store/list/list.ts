@@ -31,12 +31,12 @@ const INLINE_BYTES_MAX = 1024;
 const MANY_ELEMENTS = 1_000;
 
 const copyTarget = new ListSegment();
-const NO_BYTES = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0), NO_VIEW = new DataView(NO_BYTES.buffer);
 
 export class List extends ListLayout {
   /** The element that the next write stores. See `setElement()`. */
   #element: Uint8Array = NO_BYTES;
-  #elementView: DataView = new DataView(NO_BYTES.buffer);
+  #elementView: DataView = NO_VIEW;
   #elementStart = 0;
   #elementEnd = 0;
   #elementBlock: StagedBlock | null = null;
@@ -123,6 +123,11 @@ export class List extends ListLayout {
     this.#elementStart = start;
     this.#elementEnd = end;
     this.#elementBlock = block;
+  }
+
+  /** Drops the reference to the buffer of the last element, which may hold a whole list. */
+  clearElement(): void {
+    this.setElement(NO_BYTES, NO_VIEW, 0, 0);
   }
 
   /**

@@ -28,6 +28,14 @@ const CASES: Readonly<Record<string, (client: RespClient, httpPort: number) => P
       assert.equal((await client.command("EXEC") as unknown[]).length, 2500);
     }
   },
+  async "DUMP of a large value"(client) {
+    await client.command("SET", "key", new Uint8Array(6e7).fill(120));
+    assert.ok((await client.command("DUMP", "key") as Uint8Array).length > 6e7);
+  },
+  async "SORT with STORE"(client) {
+    await client.pipeline(Array(3000).fill(["RPUSH", "list", "x".repeat(20_000)]));
+    assert.equal(plain(await client.command("SORT", "list", "BY", "none", "STORE", "to")), 3000);
+  },
   async "HTTP commands and their replies"(_, httpPort) {
     const text = "x".repeat(15_000), texts = Array(1000).fill(text);
     const commands = [
