@@ -574,8 +574,8 @@ export const EPOLL_EVENTS_MAX = 256;
  */
 export const READS_PER_SUBMISSION_MAX = 56;
 /** The most buffers and bytes of one vectored read or write. A 1 MiB value fits with its header. */
-export const VECTOR_BUFFERS_MAX = 64;
-export const VECTOR_BYTES_MAX = 1_114_112;
+export const VECTORED_IO_BUFFERS_MAX = 64;
+export const VECTORED_IO_BYTES_MAX = 1_114_112;
 /** A send round ends early once its replies reach this size. */
 export const SEND_ROUND_BYTES_MAX = 65_536;
 /**

@@ -1,7 +1,7 @@
 // Copying and comparison of values that are stored in several pieces of shared memory.
 import { Buffer } from "node:buffer";
 import { copyFromShared, copyIn, copyOut, copyToShared } from "./shared_copy.ts";
-import { VECTOR_BUFFERS_MAX } from "../limits.ts";
+import { VECTORED_IO_BUFFERS_MAX } from "../limits.ts";
 
 /** Up to this length, a loop compares faster than a native call. */
 const BYTE_LOOP_MAX = 128;
@@ -165,7 +165,7 @@ export function gatherPieces(
   end: number,
   vector: Uint8Array[],
 ): number {
-  while (offset < end && vector.length < VECTOR_BUFFERS_MAX) {
+  while (offset < end && vector.length < VECTORED_IO_BUFFERS_MAX) {
     const piece = from.piece(offset, end - offset);
     vector.push(piece);
     offset += piece.length;

@@ -33,7 +33,7 @@ export interface ReplyWriter {
    * Writes a long reply that never changes. `cache` keeps its bytes, so `write` runs once for each
    * protocol version. Absent if the protocol's replies cannot be cached.
    */
-  constant?(cache: Uint8Array[], write: (reply: ReplyWriter) => void): void;
+  cachedReply?(cache: Uint8Array[], write: (reply: ReplyWriter) => void): void;
   /** `+OK`. */
   ok(): void;
   /** A simple string: ASCII without CR and LF. */

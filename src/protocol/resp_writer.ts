@@ -66,7 +66,7 @@ export class RespWriter implements ReplyWriter {
     return new RespWriter(new ReplyBuffer(this.out.pool));
   }
 
-  constant(cache: Uint8Array[], write: (reply: ReplyWriter) => void): void {
+  cachedReply(cache: Uint8Array[], write: (reply: ReplyWriter) => void): void {
     const index = this.#isResp3 ? 1 : 0;
     if (cache[index] === undefined) {
       const writer = this.createBuffered(), { out } = writer;

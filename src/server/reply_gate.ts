@@ -30,9 +30,9 @@ interface LogInPlace {
 }
 
 /** An offset that is added to a ring position to mark that all replicas must reach it too. */
-const EVERYWHERE = 2 ** 32;
-/** Positions from this value on include EVERYWHERE, since a ring position is a signed int32. */
-const IS_EVERYWHERE = 2 ** 31;
+const ALL_REPLICAS_OFFSET = 2 ** 32;
+/** The lowest position that includes that offset, since a ring position is a signed int32. */
+const ALL_REPLICAS_POSITION_MIN = 2 ** 31;
 
 /** Something that waits for the WAL: a connection's output queue, or a promise from `until()`. */
 interface Waiter {
@@ -146,7 +146,7 @@ export class ReplyGate implements ReplyHold {
     lease.requestReplicaProgress();
     // The request for acknowledgements travels with a record, so add one if none is pending.
     if (ring.isSynced(tail)) ring.mark();
-    return tail + EVERYWHERE;
+    return tail + ALL_REPLICAS_OFFSET;
   }
 
   /**
@@ -159,7 +159,7 @@ export class ReplyGate implements ReplyHold {
   }
 
   isReached(cursor: number): boolean {
-    return cursor < IS_EVERYWHERE
+    return cursor < ALL_REPLICAS_POSITION_MIN
       ? this.#ring.isSynced(cursor)
       : this.#lease!.isOnAllReplicas(cursor | 0);
   }

@@ -29,8 +29,8 @@ function replyConstant(
   cache: Uint8Array[],
   write: (reply: ReplyWriter) => void,
 ): void {
-  if (reply.constant === undefined) write(reply);
-  else reply.constant(cache, write);
+  if (reply.cachedReply === undefined) write(reply);
+  else reply.cachedReply(cache, write);
 }
 
 function replyAll(c: CommandContext, { topLevel }: CommandTable): void {

@@ -23,7 +23,7 @@ import {
   REPLIES_GATHERED_BYTES,
   REQUEST_OVERHEAD_BYTES_MAX,
   SHARED_MESSAGE_BYTES_MIN,
-  VECTOR_BYTES_MAX,
+  VECTORED_IO_BYTES_MAX,
   WAITING_PIECE_BYTES,
   WATCHED_INPUT_BYTES,
 } from "../../limits.ts";
@@ -391,10 +391,10 @@ export class Connection extends ClientSession
   #readInto(block: StagedBlock): Promise<number> {
     const from = this.#receivedBytes, socket = this.#socket;
     if (socket.readv === undefined || this.#ahead !== null) {
-      return this.#read(block.piece(from, VECTOR_BYTES_MAX));
+      return this.#read(block.piece(from, VECTORED_IO_BYTES_MAX));
     }
     const pieces: Uint8Array[] = [];
-    gatherPieces(block, from, Math.min(block.lengthBytes, from + VECTOR_BYTES_MAX), pieces);
+    gatherPieces(block, from, Math.min(block.lengthBytes, from + VECTORED_IO_BYTES_MAX), pieces);
     return socket.readv(pieces);
   }
 

@@ -11,8 +11,8 @@ import {
   QUEUED_CHUNK_BYTES_MIN,
   REPLY_CHUNK_BYTES,
   SENT_VALUE_BYTES,
-  VECTOR_BUFFERS_MAX,
-  VECTOR_BYTES_MAX,
+  VECTORED_IO_BUFFERS_MAX,
+  VECTORED_IO_BYTES_MAX,
   WORD_PADDING_BYTES,
 } from "../../limits.ts";
 import { gatherPieces } from "../../bytes/piecewise_bytes.ts";
@@ -329,16 +329,16 @@ export class OutputQueue implements Sender {
     let bytes = this.#end - this.#at;
     if (this.#source === null) vector.push(this.#piece());
     else {
-      const end = Math.min(this.#end, this.#at + VECTOR_BYTES_MAX);
+      const end = Math.min(this.#end, this.#at + VECTORED_IO_BYTES_MAX);
       if (gatherPieces(this.#source, this.#at, end, vector) < this.#end) return vector;
     }
     for (let i = this.#queueHead; i < queue.length; i++) {
-      if (bytes >= VECTOR_BYTES_MAX || vector.length === VECTOR_BUFFERS_MAX) break;
+      if (bytes >= VECTORED_IO_BYTES_MAX || vector.length === VECTORED_IO_BUFFERS_MAX) break;
       const { heldTo, chunk, source, endBytes } = queue[i];
       if (heldTo !== null && !this.#shared.gate!.isReached(heldTo)) break;
       if (source === null) vector.push(chunk!.bytes.subarray(0, endBytes));
       else {
-        const end = Math.min(source.lengthBytes, VECTOR_BYTES_MAX - bytes);
+        const end = Math.min(source.lengthBytes, VECTORED_IO_BYTES_MAX - bytes);
         if (gatherPieces(source, 0, end, vector) < source.lengthBytes) break;
       }
       bytes += source?.lengthBytes ?? endBytes;

@@ -34,13 +34,13 @@ Deno.test("bulkText() writes UTF-8, wherever the first character that is not ASC
   assert.equal(new TextDecoder().decode(out.takeBytes()), expected);
 });
 
-Deno.test("constant() encodes a reply once for each protocol version", () => {
+Deno.test("cachedReply() encodes a reply once for each protocol version", () => {
   const out = new ReplyBuffer(new ReplyChunkPool()), writer = new RespWriter(out);
   const cache: Uint8Array[] = [];
   let calls = 0;
   for (const version of [2, 3, 2, 3]) {
     writer.useVersion(version);
-    writer.constant(cache, (reply) => (calls++, reply.nil()));
+    writer.cachedReply(cache, (reply) => (calls++, reply.nil()));
   }
   assert.equal(new TextDecoder().decode(out.takeBytes()), "$-1\r\n_\r\n".repeat(2));
   assert.equal(calls, 2);
