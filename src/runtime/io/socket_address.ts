@@ -23,6 +23,11 @@ export class SocketAddress {
     return this.libc.getsockname(fd, this.bytes, this.resetLength()) === 0 ? this.parse() : null;
   }
 
+  /** Returns the address of a descriptor's peer, or null if it is not a connected IP socket. */
+  peerOf(fd: number): Deno.NetAddr | null {
+    return this.libc.getpeername(fd, this.bytes, this.resetLength()) === 0 ? this.parse() : null;
+  }
+
   /** Returns the address in `bytes`, or null if it is not an IP address. */
   parse(): Deno.NetAddr | null {
     const { bytes } = this, text = this.#text, family = bytes[0], port = bytes[2] << 8 | bytes[3];

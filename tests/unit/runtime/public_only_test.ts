@@ -95,6 +95,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "runtime_work.ts",
     "memory_advice.ts",
     "heap_release.ts",
+    "received_bytes.ts",
   ];
   for (const name of texts.keys()) {
     assert.ok(asks(name) || usePublicFunctionsOnly.includes(name), name);

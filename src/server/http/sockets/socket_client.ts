@@ -42,6 +42,7 @@ const STRING_HEADER_BYTES = 32;
 export type Feed = "stats" | "dashboard";
 
 interface SocketListener {
+  onMessage(text: string): void;
   /** `after` is the time of the last sample that the client has, or 0. */
   onSubscribed(feed: Feed, isOn: boolean, after: number): void;
   /** The server has disconnected the client, for this reason. */
@@ -115,6 +116,14 @@ export class SocketClient {
     this.#listener.onDropped(`replies of ${bytes} bytes were not read`);
   }
 
+  /** Disconnects a client whose unfinished message takes too much memory. */
+  dropUnfinished(bytes: number): void {
+    this.close(CLOSE_TOO_LARGE, "unfinished messages take too much memory");
+    this.#output.abort();
+    this.#listener.onDropped(`a message was unfinished after ${bytes} bytes`);
+    this.#closed();
+  }
+
   /** Sends MONITOR lines, each as `+line\r\n`, or Pub/Sub messages, each a line of JSON. */
   #sendPush(bytes: Uint8Array, waitingBytesMax: number): void {
     const text = new TextDecoder().decode(bytes);
@@ -131,10 +140,7 @@ export class SocketClient {
     this.#output.close(code, reason, code !== CLOSE_NORMAL);
   }
 
-  /**
-   * Call periodically. Disconnects a client that does not authenticate, because the runtime buffers
-   * a fragmented message without a limit. Also drops a client that does not answer a close.
-   */
+  /** Call periodically. Disconnects a client that does not authenticate or answer a close. */
   sweep(): void {
     const nowMs = performance.now(), isKnown = this.session.isAuthenticated;
     // The runtime does not report a client that disconnects during the handshake.
@@ -170,6 +176,7 @@ export class SocketClient {
     if (typeof data !== "string") {
       return this.close(CLOSE_UNSUPPORTED, "messages must be JSON text");
     }
+    this.#listener.onMessage(data);
     const isKnown = this.session.isAuthenticated;
     if (data.length > (isKnown ? HTTP_JSON_BYTES_MAX : HTTP_SOCKET_BYTES_UNAUTHENTICATED)) {
       return this.close(CLOSE_TOO_LARGE, "the message is too large");

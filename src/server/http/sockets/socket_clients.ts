@@ -15,6 +15,8 @@ import { problem } from "../problem.ts";
 import { hostOf } from "../client_checks.ts";
 import { headerOf } from "../../../runtime/request_parts.ts";
 import { CLOSE_GOING_AWAY, CLOSE_NORMAL, type Feed, SocketClient } from "./socket_client.ts";
+import { findConnection } from "../../../runtime/received_bytes.ts";
+import { UnfinishedMessages } from "./unfinished_messages.ts";
 
 /** The WebSocket protocol version of RFC 6455. */
 const SOCKET_VERSION = "13";
@@ -25,6 +27,7 @@ export class SocketClients {
   readonly #clients = new Set<SocketClient>();
   readonly #subscribers = new Set<SocketClient>();
   readonly #dashboards: DashboardSubscribers;
+  readonly #unfinished: UnfinishedMessages<SocketClient>;
   #statsTimer: ReturnType<typeof setInterval> | undefined;
 
   constructor(tools: HttpTools, log: (text: string) => void) {
@@ -32,6 +35,10 @@ export class SocketClients {
     this.#log = log;
     const feed = new DashboardFeed(tools.services, tools.engine.store);
     this.#dashboards = new DashboardSubscribers(feed, () => tools.notReadyReason());
+    this.#unfinished = new UnfinishedMessages(
+      () => tools.services.settings.clientStateBytesMax(tools.services.config.workerCount),
+      (client, bytes) => client.dropUnfinished(bytes),
+    );
   }
 
   /** Answers an upgrade. A client without credentials may send AUTH. */
@@ -41,7 +48,7 @@ export class SocketClients {
     remote: Deno.Addr,
     database: number,
   ): Response {
-    const tools = this.#tools, { counters, services: { settings, sessions } } = tools;
+    const tools = this.#tools, { counters, services: { settings, sessions, config } } = tools;
     const address = addressOf(remote);
     if (headerOf(request, "sec-websocket-version") !== SOCKET_VERSION) {
       return problem("upgrade-required", `only WebSocket version ${SOCKET_VERSION} is supported`, {
@@ -77,10 +84,12 @@ export class SocketClients {
     if (userName !== null) session.user = userName;
     session.permissions = tools.services.users.permissionsOf(session.user);
     const client = new SocketClient(tools, upgraded.socket, session, {
+      onMessage: (text) => this.#unfinished.noteDelivered(client, text),
       onSubscribed: (feed, isOn, after) => this.#subscribe(client, feed, isOn, after),
       onDropped: (reason) => this.#log(`WebSocket client ${address} dropped: ${reason}`),
       onClosed: () => {
         if (!this.#clients.delete(client)) return;
+        this.#unfinished.delete(client);
         this.#subscribe(client, "stats", false, 0);
         this.#subscribe(client, "dashboard", false, 0);
         sessions.delete(session.id);
@@ -90,6 +99,10 @@ export class SocketClients {
       },
     });
     this.#clients.add(client);
+    const fd = "hostname" in remote
+      ? findConnection(remote, [config.httpPort, config.httpsPort])
+      : -1;
+    if (fd >= 0) this.#unfinished.add(client, fd);
     sessions.set(session.id, session);
     return upgraded.response;
   }

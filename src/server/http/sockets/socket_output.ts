@@ -67,10 +67,15 @@ export class SocketOutput {
    */
   isLost(nowMs: number, waitMs: number): boolean {
     if (this.#endingAtMs === 0 || nowMs - this.#endingAtMs < waitMs) return false;
+    this.abort();
+    return true;
+  }
+
+  /** After `close()`, drops the connection without waiting for the client's answer. */
+  abort(): void {
     this.#drop();
     this.#closeNow();
     forceClose(this.#socket);
-    return true;
   }
 
   #flushQueue(): void {
