@@ -580,6 +580,8 @@ export class Engine implements Runners {
       const errorsBefore = reply.out.errors.length;
       reply.useVersion(session.protocolVersion);
       this.#failures.guard(wait.finish, reply, command.name, session);
+      // `result` keeps this wait alive until the next one, and `finish` may hold a large result.
+      wait.finish = null;
       this.#accounts.countLateErrors(command.number, reply, errorsBefore);
       this.silent.drop();
     });

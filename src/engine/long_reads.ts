@@ -51,8 +51,8 @@ export class LongReader implements LongReads {
   readonly #batch = new RequestBatch();
   /** The buffer for the reply. Allocated lazily. */
   #reply: ReplyWriter | null = null;
-  /** Resolves when all queued reads have ended. */
-  #last: Promise<unknown> = Promise.resolve();
+  /** Resolves when all queued reads have ended, without keeping their replies alive. */
+  #last: Promise<void> = Promise.resolve();
   /**
    * Set while `#runHandler()` runs a handler. When that handler calls `run()`, its read is only
    * stored in `#captured`, instead of being queued.
@@ -88,7 +88,7 @@ export class LongReader implements LongReads {
     }
     const reader = { session, command, args, ms: 0 };
     const gathered = this.#last.then(() => this.#buildReply(reader));
-    this.#last = gathered.catch(() => {});
+    this.#last = gathered.then(() => {}, () => {});
     c.park(gathered);
   }
 
