@@ -1,5 +1,6 @@
 // The arguments of a batch's commands, kept for the slow log. They are copied in one piece and cut
 // apart on request, because a copy per argument takes eight times as long as a pipelined command.
+import { joinLengthPrefixed, splitLengthPrefixed } from "../bytes/length_prefixed.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { type Secrets, slowArguments } from "./slow_arguments.ts";
 
@@ -26,8 +27,7 @@ export function keepCommands(
   // Copy the arguments one by one unless they form one short range. Those of a script's call, for
   // example, are scattered in the interpreter's memory.
   if (commands.length === 1 || isStaged || end - start > MEAN_COMMAND_BYTES_MAX * commands.length) {
-    const cut = Array.from(commands, (command, i) => slowArguments(batch, command, secretsOf(i)));
-    return (index) => cut[index];
+    return keepTruncated(Array.from(commands, (at, i) => slowArguments(batch, at, secretsOf(i))));
   }
   const bytes = batch.bytes.slice(start, end);
   const starts = argStart.slice(argFrom, argTo), ends = argEnd.slice(argFrom, argTo);
@@ -45,4 +45,10 @@ export function keepCommands(
     };
     return slowArguments(alone, 0, secretsOf(index));
   };
+}
+
+/** Joins each command's arguments, because an array takes some hundred bytes however short it is. */
+function keepTruncated(commands: Uint8Array[][]): (index: number) => Uint8Array[] {
+  const lists = commands.map(joinLengthPrefixed);
+  return (index) => [...splitLengthPrefixed(lists[index], 0, lists[index].length)];
 }

@@ -107,7 +107,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   messages: ["telemetry", "store", "process", "config", "bytes"],
   search: ["json", "store", "config", "bytes"],
   json: ["bytes"],
-  telemetry: ["store", "process", "config"],
+  telemetry: ["store", "process", "config", "bytes"],
   persistence: ["store", "wal", "config", "bytes"],
   store: ["config", "bytes"],
   process: ["config", "bytes"],
