@@ -32,7 +32,8 @@ const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 //   settings    int32 state, then a cell for each of INT32_SETTINGS
 //   wide        float64 requested maxmemory, then a cell for each of WIDE_SETTINGS
 //   counts      int64 last client ID, int32 connected clients, int32 pending log lines
-//   databases   int32 version, the database table (a byte each), int32 hold of a switch-over,
+//   databases   int32 version, the database table (a byte each), int32 1 during SWAPDB,
+//               int32 hold of a switch-over,
 //               int32 clients in CLIENT REPLAY mode, int32 active expiry flag,
 //               int32 next pause ticket and current turn, float64 end of each kind of pause
 //   rules       the cache rules, as text
@@ -54,6 +55,7 @@ const LOG_LINES_PENDING = CONNECTED_CLIENTS + 1;
 const DATABASES_BYTES_AT = COUNTS_BYTES_AT + LINE_BYTES;
 const DATABASE_VERSION = DATABASES_BYTES_AT / 4;
 const DATABASE_TABLE = DATABASES_BYTES_AT + 4;
+const IS_SWAPPING = DATABASE_VERSION + 6;
 const IS_HELD = DATABASE_VERSION + 7;
 const REPLAYING_CLIENTS = DATABASE_VERSION + 8;
 const ACTIVE_EXPIRE = DATABASE_VERSION + 9;
@@ -365,6 +367,26 @@ export class Settings {
     this.setDatabaseTable(table);
   }
 
+  /** Whether a worker has raised the barrier of `swap_barrier.ts`. */
+  get isSwapping(): boolean {
+    return Atomics.load(this.#int32, IS_SWAPPING) !== 0;
+  }
+
+  /** Sets `isSwapping`. Returns false if another worker has done so. */
+  beginSwap(): boolean {
+    return Atomics.exchange(this.#int32, IS_SWAPPING, 1) === 0;
+  }
+
+  endSwap(): void {
+    Atomics.store(this.#int32, IS_SWAPPING, 0);
+    Atomics.notify(this.#int32, IS_SWAPPING);
+  }
+
+  /** Blocks the thread until the running swap ends. Returns false after `timeoutMs`. */
+  waitForSwap(timeoutMs: number): boolean {
+    return Atomics.wait(this.#int32, IS_SWAPPING, 1, timeoutMs) !== "timed-out";
+  }
+
   /** Returns a client ID that is unique across workers, starting at 1. */
   nextClientId(): number {
     return Number(Atomics.add(this.#int64, LAST_CLIENT_ID, 1n)) + 1;
@@ -412,12 +434,14 @@ export class Settings {
   }
 
   /**
-   * Marks the start or the end of a batch of commands, and counts a heartbeat. The stores are not
-   * atomic, because every batch calls this.
+   * Marks the start or the end of a batch of commands, and counts a heartbeat. The start is an
+   * atomic store, so that it precedes the batch's load of `isSwapping`.
    */
   setRunning(workerIndex: number, isRunning: boolean): void {
     this.#int32[HEARTBEATS + WORKER_WORDS * workerIndex]++;
-    this.#int32[IS_RUNNING + WORKER_WORDS * workerIndex] = isRunning ? 1 : 0;
+    const word = IS_RUNNING + WORKER_WORDS * workerIndex;
+    if (isRunning) Atomics.store(this.#int32, word, 1);
+    else this.#int32[word] = 0;
   }
 
   isRunning(workerIndex: number): boolean {

@@ -37,6 +37,7 @@ import { notifyMisses } from "./miss_events.ts";
 import { endCaching, noteReads } from "./read_notes.ts";
 import { ReadRunner } from "./read_runner.ts";
 import { SingleReader } from "./single_read.ts";
+import { SwapBarrier } from "./swap_barrier.ts";
 import { Unblocker } from "./blocking/unblocker.ts";
 import { BlockedClients } from "./blocking/blocked_clients.ts";
 import type { CacheRules } from "../config/cache_rules.ts";
@@ -57,7 +58,7 @@ import { ReadRules } from "./rules/read_rules.ts";
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const { CHANGE, READ, UNLOCKED } = K, { FROM_CLIENT, QUEUEING } = paths;
 const { CLOSE, DONE, FULL, WAIT } = results;
-const EXEC = COMMANDS.get("exec");
+const EXEC = COMMANDS.get("exec"), SWAPDB = COMMANDS.get("swapdb");
 const TEXT = STYLE_TEXT, ON = REPLY_ON, SKIP = REPLY_SKIP, TABLE = COMMANDS.all, ALONE = ALONE_FROM;
 
 export class Engine implements Runners {
@@ -75,6 +76,7 @@ export class Engine implements Runners {
   readonly transactions: TransactionRunner;
   readonly scripts: ScriptRunner;
   readonly longReads: LongReader;
+  readonly swapBarrier: SwapBarrier;
   readonly #reservation: MemoryReservation;
   readonly #admission: Admission;
   readonly #failures: CommandFailures;
@@ -108,6 +110,7 @@ export class Engine implements Runners {
   ) {
     this.#effects = effects;
     this.#followedRules = services.settings.cacheRules;
+    this.swapBarrier = new SwapBarrier(services);
     this.#ahead = new LookAhead(store);
     this.#numberOf = this.#ahead.numberOf;
     this.#accounts = new BatchAccounts(services, metrics);
@@ -277,6 +280,7 @@ export class Engine implements Runners {
       } catch (error) {
         next = this.#recover(error, session, batch, next, resp, text);
       }
+      if (this.swapBarrier.isRaised) this.swapBarrier.lower();
       if (resp.out.isFull && result.outcome === DONE && next < count) result.outcome = FULL;
     }
     this.#end(session, batch, from, next, resp);
@@ -328,6 +332,7 @@ export class Engine implements Runners {
   }
 
   #begin(session: Session, batch: RequestBatch, from: number, resp: ReplyWriter): void {
+    this.swapBarrier.beginBatch();
     const c = this.#context, nowMs = this.clock.nowMs(), { settings } = this.services;
     this.#accounts.begin(nowMs);
     resp.out.errors.running = c;
@@ -344,7 +349,6 @@ export class Engine implements Runners {
       session.permissionsVersion = users.version;
     }
     this.#ahead.pass(batch, from, session.database);
-    settings.setRunning(this.services.workerIndex, true);
     this.#admission.begin();
     if (this.disk !== null) this.disk.begin(batch.commandArg[from]);
     if (session.replayAtMs) c.nowMs = Math.min(nowMs, session.replayAtMs);
@@ -405,12 +409,13 @@ export class Engine implements Runners {
   }
 
   /**
-   * Admits the loaded command. May return a wait for the interpreter, or for EXEC's preparation.
+   * Admits the loaded command. May return a wait for the interpreter, or before EXEC or SWAPDB.
    */
   #admit(command: Command | null, isQueueing: boolean): Decision {
     const path = isQueueing && command?.isQueued ? QUEUEING : FROM_CLIENT;
     const decision = this.#admission.admit(command, path);
     if (decision !== null || command!.kind !== UNLOCKED) return decision;
+    if (command === SWAPDB && !isQueueing) return this.swapBarrier.raise();
     if (!command!.needsLua) {
       return isQueueing && command === EXEC ? this.transactions.prepare(this.#context) : null;
     }

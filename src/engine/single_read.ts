@@ -110,6 +110,7 @@ export class SingleReader {
     if (!decision) return UNSURE;
     const shard = store.shardOf(hash), begun = store.beginRead(shard);
     if ((begun & 1) !== 0) return UNSURE;
+    if (settings.databaseAt(session.databaseNumber) !== session.database) return UNSURE;
     accounts.begin(nowMs);
     const c = this.#context;
     c.session = session;

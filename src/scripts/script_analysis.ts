@@ -17,6 +17,7 @@ export interface ScriptAnalysis {
   /** Whether the script leaves KEYS and ARGV unmodified. */
   readonly keepsArguments: boolean;
   readonly mayWriteSharedTables: boolean;
+  readonly mentionsSwapdb: boolean;
 }
 
 /** Tables that all scripts share. */
@@ -39,7 +40,7 @@ const KEYWORD =
 
 /** Longer scripts are not analysed, and get the worst-case result. */
 const TEXT_CHARACTERS_MAX = 65_536;
-const WORST_CASE: ScriptAnalysis = {
+const WORST_CASE: Omit<ScriptAnalysis, "mentionsSwapdb"> = {
   usesOnlyDeclaredKeys: false,
   keepsArguments: false,
   mayWriteSharedTables: true,
@@ -54,12 +55,14 @@ export function analyzeScript(
   rangeOf: (command: string) => KeyRange | null,
 ): ScriptAnalysis {
   const tokens = text.length > TEXT_CHARACTERS_MAX ? null : luaTokens(text);
-  if (tokens === null) return WORST_CASE;
+  const mentionsSwapdb = /swapdb/i.test(text);
+  if (tokens === null) return { ...WORST_CASE, mentionsSwapdb };
   const reader = new KeyReader(tokens, rangeOf);
   return {
     usesOnlyDeclaredKeys: reader.usesOnlyDeclaredKeys(),
     keepsArguments: reader.keepsArguments(),
     mayWriteSharedTables: mayWriteSharedTables(tokens),
+    mentionsSwapdb,
   };
 }
 

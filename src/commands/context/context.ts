@@ -172,6 +172,7 @@ export interface Runners {
   readonly scripts: Scripts;
   readonly longReads: LongReads;
   readonly waits: Waits;
+  readonly swapBarrier: { raise(): Wait | null };
   readonly clock: Clock;
   /** Whether this is a cluster node other than its group's primary. */
   readonly isReplica: boolean;

@@ -156,6 +156,10 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (!this.#admit(c, flags.isDeclared, flags.allowsOom)) return;
     const args = { batch: c.batch, first: c.first + 3, keyCount, count };
     const { reply } = c, { analysis } = script;
+    if (analysis.mentionsSwapdb && !c.isInTransaction) {
+      c.wait = c.runners.swapBarrier.raise();
+      if (c.wait !== null) return;
+    }
     this.#holdShards(c, analysis.usesOnlyDeclaredKeys ? keyCount : -1);
     if (this.#waitsForDisk(c)) return;
     this.#begin(c, args);

@@ -53,7 +53,11 @@ export class TransactionQueue {
       settings.allClientsOutputBytesMax / config.workerCount,
     );
     if (after > TRANSACTION_BYTES_MAX || this.#queuedBytes + after - before > bytesMax) {
-      c.reply.error(errors.transactionTooLarge(TRANSACTION_BYTES_MAX));
+      c.reply.error(
+        after > TRANSACTION_BYTES_MAX
+          ? errors.transactionTooLarge(TRANSACTION_BYTES_MAX)
+          : `${errors.transactionTooLarge(Math.floor(bytesMax))} by all clients of this worker`,
+      );
       return false;
     }
     const writes = command.mayWrite, hasSmallEffects = command.has("small_effects");
@@ -70,6 +74,7 @@ export class TransactionQueue {
       transaction.storedBytes += c.argLength(i);
     }
     if (command.has("asks_workers")) transaction.hasAsks = true;
+    if (command.name === "swapdb") transaction.hasSwap = true;
     c.reply.status("QUEUED");
     return true;
   }

@@ -80,6 +80,8 @@ export class TransactionRunner implements Transactions {
     }
     const { disk } = this.held;
     if (disk !== null && this.#plan.requestValues(c, transaction, disk, false)) return disk.wait();
+    const swapWait = transaction.hasSwap ? c.runners.swapBarrier.raise() : null;
+    if (swapWait !== null) return swapWait;
     if (effects === null || !transaction.hasWrites || effects.rejectionReason() !== null) {
       return null;
     }

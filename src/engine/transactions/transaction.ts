@@ -62,6 +62,8 @@ export class Transaction {
   hasWrites = false;
   /** Whether any queued command queries other threads. */
   hasAsks = false;
+  /** Whether a SWAPDB is queued. */
+  hasSwap = false;
   /** A bound on the WAL size of all effects, except for values that are not arguments. */
   effectBytes = 0;
   /** Whether any command may log a value that is not an argument. */
@@ -193,7 +195,7 @@ export class Transaction {
     this.isOpen = false;
     this.isAborted = false;
     this.hasWrites = false;
-    this.hasAsks = false;
+    this.hasAsks = this.hasSwap = false;
   }
 
   #reserve(count: number): void {

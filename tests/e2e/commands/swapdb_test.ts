@@ -1,0 +1,31 @@
+// SWAPDB is atomic for the clients of other workers.
+import assert from "node:assert/strict";
+import { connect, plain } from "../../support/clients/resp_client.ts";
+import { startServer } from "../../support/servers/server.ts";
+
+const SWAPS = 150, CLIENTS = 3;
+const SWAPS_AND_FLUSHES: Readonly<Record<string, string[][]>> = {
+  "a pipeline": [["SWAPDB", "0", "1"], ["FLUSHDB"]],
+  "a transaction": [["MULTI"], ["SWAPDB", "0", "1"], ["FLUSHDB"], ["EXEC"]],
+  "a script": [["EVAL", "redis.call('SWAPDB', 0, 1) redis.call('FLUSHDB')", "0"]],
+};
+
+for (const [name, commands] of Object.entries(SWAPS_AND_FLUSHES)) {
+  Deno.test(`no client sees the flush of a database that ${name} has swapped out`, async () => {
+    await using server = await startServer({ workers: 3 });
+    using swapper = await connect(server.port);
+    await swapper.pipeline([["SET", "key", "value"], ["SELECT", "1"]]);
+    const seen = new Set<unknown>();
+    const probes = Array(50).fill([["GET", "key"], ["SET", "key", "value", "XX", "GET"]]).flat();
+    let isDone = false;
+    const clients = Promise.all(Array.from({ length: CLIENTS }, async () => {
+      using client = await connect(server.port);
+      do for (const reply of await client.pipeline(probes)) seen.add(plain(reply)); while (!isDone);
+    }));
+    for (let i = 0; i < SWAPS; i++) await swapper.pipeline([["SET", "key", "value"], ...commands]);
+    isDone = true;
+    await clients;
+    assert.deepEqual([...seen], ["value"]);
+    assert.equal(plain(await swapper.command("DBSIZE")), 0);
+  });
+}
