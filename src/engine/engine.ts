@@ -542,6 +542,7 @@ export class Engine implements Runners {
     this.#effects?.publish();
     this.#reservation.endAtomic();
     this.store.releaseWriteLocks();
+    this.services.searches.endAtomic();
     this.waits.postpone();
     c.session = session;
     c.batch = batch;

@@ -73,6 +73,13 @@ export class SlotRoutes {
     return this.ownerOf(slot) === this.ownGroup ? Atomics.load(this.#tenures, slot) : NaN;
   }
 
+  /** Returns a number that grows whenever a slot's tenure ends. */
+  tenureTotal(): number {
+    let total = 0;
+    for (let slot = 0; slot < SLOTS; slot++) total += this.#tenures[slot]!;
+    return total;
+  }
+
   /**
    * An array with a 1 for each slot whose keys this node lists and counts, or null if that is all
    * slots. The store may also hold keys that are being imported, or that another group has already

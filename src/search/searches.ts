@@ -23,6 +23,8 @@ import { runNow, runPaced, type Work } from "../runtime/pacing.ts";
 const CHAINS_PER_HOLD = 4;
 const SCAN_SLICE_MS = 0.5;
 const POLL_MS = 2;
+/** The memory for the keys of deferred removals, and that of each key in addition to its bytes. */
+const REMOVALS_BYTES_MAX = 16 * 2 ** 20, REMOVAL_BYTES = 256;
 
 export interface SearchesOptions {
   readonly store: Store;
@@ -33,6 +35,10 @@ export interface SearchesOptions {
   readonly pause: () => Promise<void>;
   /** The number of vectors from which approximate indexes use a graph. 0 or missing means never. */
   readonly graphVectorsMin?: () => number;
+}
+
+interface LockedShards {
+  has(hash: number): boolean;
 }
 
 export class Searches implements ChangeListener, IndexHost {
@@ -46,6 +52,11 @@ export class Searches implements ChangeListener, IndexHost {
   /** The value of `store.searches.changes` when `#indexes` was read. */
   #changes = 0;
   #isStale = false;
+  /** The shards of the running transaction or script, or null. */
+  #atomicShards: LockedShards | null = null;
+  /** The deleted keys whose documents are still in their indexes. */
+  readonly #removals: { database: number; key: Uint8Array; hash: number }[] = [];
+  #removalsBytes = 0;
   #maintenance: Promise<typeof Maintenance> | null = null;
 
   constructor({ store, memory, nowMs, pause, graphVectorsMin = () => 0 }: SearchesOptions) {
@@ -166,10 +177,48 @@ export class Searches implements ChangeListener, IndexHost {
         hash = this.store.hash(viewOfKey(key), 0, key.length, database);
         // Expiry and eviction are reported before the key is removed, so it would still be found.
         source = event === "expired" || event === "evicted" ? null : this.open(database, key, hash);
+        if (source === null && this.#deferRemoval(event, database, key, hash)) return;
       }
       if (source === null || event !== "expire" && event !== "persist") {
         index.update(key, hash, source);
       } else index.write(() => index.documents.setExpiry(key, source!.expiresAtMs));
+    }
+  }
+
+  /**
+   * Keeps the documents of deleted keys until `endAtomic()`. A key that a transaction or script
+   * deletes and writes again thus keeps its id, by which running queries and cursors know it.
+   */
+  beginAtomic(shards: LockedShards): void {
+    this.#atomicShards = shards;
+  }
+
+  endAtomic(): void {
+    this.#atomicShards = null;
+    this.applyRemovals();
+  }
+
+  #deferRemoval(event: ChangeEvent, database: number, key: Uint8Array, hash: number): boolean {
+    if (!this.#atomicShards?.has(hash) || event === "expired" || event === "evicted") return false;
+    if (this.#removalsBytes > REMOVALS_BYTES_MAX) return false;
+    this.#removals.push({ database, key: key.slice(), hash });
+    this.#removalsBytes += REMOVAL_BYTES + key.length;
+    return true;
+  }
+
+  /** Removes the documents that `beginAtomic()` has kept, unless their keys were written again. */
+  applyRemovals(): void {
+    if (this.#removals.length === 0) return;
+    this.#removalsBytes = 0;
+    for (const { database, key, hash } of this.#removals.splice(0)) {
+      const shard = this.store.shardOf(hash);
+      this.store.lockRead(shard);
+      if (this.open(database, key, hash) === null) {
+        for (const index of this.all) {
+          if (index.covers(database, key)) index.update(key, hash, null);
+        }
+      }
+      this.store.unlockRead(shard);
     }
   }
 

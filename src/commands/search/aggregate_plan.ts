@@ -15,7 +15,7 @@ import { IndexSnapshot } from "../../search/query/index_snapshot.ts";
 import { parseQuery } from "../../search/query/query_parser.ts";
 import { SearchRun } from "../../search/query/search_run.ts";
 import type { Finish } from "../context/context.ts";
-import { ArgumentReader, textOf } from "./argument_reader.ts";
+import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
 import { type Cell, type NamedRow, Pipeline } from "./pipeline_arguments.ts";
 import { QueryArguments, RESULTS_MAX } from "./query_arguments.ts";
 import { forEach, type QueryContext, type QueryPlan, type QueryResults } from "./query_plan.ts";
@@ -29,6 +29,15 @@ const CURSOR_DEFAULTS: CursorOptions = { pageRows: 1000, idleMs: 300_000 };
  */
 const PAGE_BUDGET_SHARE = 1 / 16;
 const LINE_BYTES = 64;
+const SLOTS_MOVED =
+  "ERR the cursor's documents may have moved to another node: run the query again";
+
+/** The first line of a cursor that lists documents. That of a cursor with whole rows is null. */
+interface CursorHeader {
+  readonly words: readonly string[];
+  /** On a cluster node, the total of the slots' tenures when the query began. */
+  readonly tenure: number | undefined;
+}
 
 export function planAggregate(
   args: readonly Uint8Array[],
@@ -44,12 +53,13 @@ export function planAggregate(
 export function* readCursor(context: QueryContext, id: number, count: number): Work<Finish> {
   const { index, searches, budget } = context, store = new CursorStore(index);
   const cursor = store.open(id, searches.nowMs()), pageRows = count || cursor.pageRows;
-  const [first] = store.lines(cursor, 0), words: string[] | null = JSON.parse(first);
+  const [first] = store.lines(cursor, 0), header: CursorHeader | null = JSON.parse(first);
   budget.charge(first.length * 2);
-  const aggregation = words && new Aggregation(words.map(bytesOf), index.definition, false);
+  const aggregation = header && new Aggregation(header.words.map(bytesOf), index.definition, false);
   let { position } = cursor;
   const lines = store.lines(cursor, position).map((line) => (position += line.length + 1, line));
   yield* addPage(context, aggregation?.rowsOf(context, lines) ?? storedRows(lines), pageRows);
+  if (header !== null && header.tenure !== context.slots?.tenureTotal()) fail(SLOTS_MOVED);
   const nextId = store.advance(cursor, position, pageRows, searches.nowMs());
   return context.results.finish(context.results.length, nextId);
 }
@@ -119,6 +129,9 @@ class Aggregation implements QueryPlan {
       return results.finish(pipeline.total);
     }
     const lines: string[] = [];
+    const header: CursorHeader | null = listsDocuments
+      ? { words: this.args.map(latin1), tenure: context.slots?.tenureTotal() }
+      : null;
     yield* forEach(rows, (row) => {
       const line = listsDocuments
         ? valueText(row[this.#lineColumn])
@@ -132,7 +145,7 @@ class Aggregation implements QueryPlan {
     yield* addPage(context, page, cursor.pageRows);
     const count = this.#hasCount ? pipeline.total : results.length;
     if (readCount === lines.length) return results.finish(count, 0);
-    lines.splice(0, readCount, JSON.stringify(listsDocuments ? this.args.map(latin1) : null));
+    lines.splice(0, readCount, JSON.stringify(header));
     const store = new CursorStore(index);
     const id = yield* store.create(lines, cursor, budget.totalBytes / 4, searches.nowMs);
     return results.finish(count, id);

@@ -148,8 +148,8 @@ export class ClusterSearch {
       const texts = index === null ? ["null"] : await this.#askAll(args, index);
       const results = texts.map((text): ShardResult => JSON.parse(text));
       if (index !== null && coversAllSlots(results)) {
-        const heldBytes = texts.reduce((sum, { length }) => sum + length * RESULT_COPIES, 0);
-        return this.#merge(planner(args, index.definition, true), results, index, heldBytes);
+        const resultBytes = texts.reduce((sum, { length }) => sum + length * RESULT_COPIES, 0);
+        return this.#merge(planner(args, index.definition, true), results, index, resultBytes);
       }
       if (performance.now() > endsAtMs) {
         fail("TRYAGAIN the shard groups disagree on their slots or indexes");
@@ -178,9 +178,11 @@ export class ClusterSearch {
     plan: QueryPlan,
     results: readonly NonNullable<ShardResult>[],
     index: SearchIndex,
-    heldBytes: number,
+    resultBytes: number,
   ): Promise<Finish> {
     const start = (context: QueryContext, timer: QueryTimer) => {
+      // Charged here, because the results may exceed what a task can hold while it waits.
+      context.budget.charge(resultBytes);
       const hits = plan.requests.map((request, number) => {
         const parts = results.map(({ hits }, group): Hits => ({
           total: hits[number].total,
@@ -193,7 +195,7 @@ export class ClusterSearch {
     };
     // `isInfo` keeps the merge out of the statistics, because each group has already counted the
     // query.
-    const work = answer(this.#client, { index, heldBytes, isInfo: true, start });
+    const work = answer(this.#client, { index, heldBytes: 0, isInfo: true, start });
     return finishQuery(this.#client.services, this.#client.session, work);
   }
 }

@@ -137,6 +137,7 @@ function* shardQuery(
 export function runTask(c: CommandContext, task: QueryTask): void {
   const { services, session } = c, { searches } = services, { index, isInfo } = task;
   const query = answer(clientOf(c), task);
+  searches.applyRemovals();
   if (!isInfo && c.isInTransaction) searches.fillNow(index, services.reportAlive);
   // Wait for the initial scan, because a result from a partly built index would look complete.
   const filling = isInfo || index.isFilled || c.isInTransaction ? undefined : searches.fill(index);
@@ -146,16 +147,17 @@ export function runTask(c: CommandContext, task: QueryTask): void {
 
 /** Runs a task within the memory budget for queries, and turns its errors into replies. */
 export function* answer(client: QueryClient, task: QueryTask): WaitingWork<Finish> {
-  const { services: { searches, settings }, session } = client, { index } = task;
+  const { services: { searches, settings, cluster }, session } = client, { index } = task;
   const budget = new QueryBudget(index.memory.words, settings.queryBudgetBytes);
   const timer = new QueryTimer();
   try {
     for (;;) {
       budget.charge(task.heldBytes);
       const results = new ResultList(client.format, budget);
+      const context = { index, searches, budget, results, slots: cluster?.slots };
       let finish: Finish | undefined;
       try {
-        return finish = yield* timer.run(task.start({ index, searches, budget, results }, timer));
+        return finish = yield* timer.run(task.start(context, timer));
       } catch (error) {
         if (!(error instanceof BudgetBusy && client.canWait)) throw error;
       } finally {

@@ -52,6 +52,8 @@ export interface QueryContext {
   readonly searches: Searches;
   readonly budget: QueryBudget;
   readonly results: ResultList;
+  /** The hash slots, on a cluster node. */
+  readonly slots: { tenureTotal(): number } | undefined;
 }
 
 /**

@@ -378,6 +378,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (!this.#isNested) {
       this.#effects?.beginAtomic(0);
       this.#reservation.beginAtomic();
+      c.services.searches.beginAtomic(this.#shards);
     }
     c.isText = false;
     c.first = 0;
@@ -400,6 +401,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
       c.store.longScripts.clear(c.services.workerIndex);
     }
     if (this.#isNested) return;
+    c.services.searches.endAtomic();
     this.#held.serveKeys(this.#shards);
     this.#effects?.publish();
     this.#reservation.endAtomic();

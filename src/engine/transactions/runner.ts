@@ -151,7 +151,9 @@ export class TransactionRunner implements Transactions {
       c.isLocked = true;
       this.reservation.beginAtomic();
       for (const { key } of transaction.watches) this.held.noteWatched(key);
+      c.services.searches.beginAtomic(this.#plan.shards);
       this.#runAll(c, transaction);
+      c.services.searches.endAtomic();
       this.held.serveKeys(this.#plan.shards);
       c.isLocked = false;
       c.isInTransaction = false;

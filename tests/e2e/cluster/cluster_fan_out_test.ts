@@ -67,6 +67,12 @@ Deno.test("searches cover all shard groups, also while slots move, and fail if a
     "the groups know each other",
     async () => (await groupsOf(first)).length === 2,
   );
+  const [, cursor] = await ask(
+    first,
+    ..."FT.AGGREGATE i * WITHCURSOR COUNT 1".split(" "),
+  ) as unknown[];
+  const readPage = () => ask(first, "FT.CURSOR", "READ", "i", String(cursor));
+  assert.equal((await readPage() as unknown[])[1], cursor);
   assert.equal(await ask(first, "CLUSTER", "GIVE", "2", "0-8191"), "+OK");
   await until("the slots have moved", async () => {
     assert.deepEqual(await askAll(first, [["FT.SEARCH", "i", "*", "LIMIT", "0", "0"]]), [[COUNT]]);
@@ -74,6 +80,11 @@ Deno.test("searches cover all shard groups, also while slots move, and fail if a
     return sizes[0] + sizes[1] === COUNT && sizes[1] > COUNT * 0.4;
   });
   for (const node of [first, second]) assert.deepEqual(await askAll(node, QUERIES), expected);
+  assert.match(String(await readPage()), /may have moved to another node/);
+  // Only one of these queries fits the budget at a time, so the others must wait.
+  assert.equal(await ask(first, "CONFIG", "SET", "search-query-memory", "48mb"), "+OK");
+  const together = await Promise.all(Array.from({ length: 6 }, () => askAll(first, [QUERIES[5]])));
+  for (const [reply] of together) assert.equal((reply as unknown[])[0], COUNT);
   const info = await ask(second, "FT.INFO", "i") as unknown[];
   assert.equal(info[info.indexOf("num_docs") + 1], COUNT);
   const [fused] = await askAll(second, [[

@@ -211,3 +211,17 @@ Deno.test("cursors share a quarter of the budget, which a dropped index returns"
   await engine.run("FT.DROPINDEX i");
   assert.equal(engine.path.searches.memory!.cursorPages, 0);
 });
+
+Deno.test("a cursor keeps a document that a transaction or script deletes and writes again", async () => {
+  const engine = await filled("32mb"), count = "FT.SEARCH i * LIMIT 0 0";
+  const query = "FT.AGGREGATE i * SORTBY 1 @n MAX 5 WITHCURSOR COUNT 1";
+  const rows = await readAll(engine, query, async () => {
+    for (const line of ["MULTI", "DEL k1 k2", "HSET k1 n 1", count]) await engine.run(line);
+    assert.deepEqual(await engine.run("EXEC"), [2, 1, [COUNT - 1]]);
+    await engine.run(
+      "EVAL redis.call('del',KEYS[1],KEYS[2])redis.call('hset',KEYS[1],'n',3) 2 k3 k4",
+    );
+    assert.equal(engine.path.searches.numbers()[0].hashes, COUNT - 2);
+  });
+  assert.deepEqual(rows, [["n", "0"], ["n", "1"], ["n", "3"]]);
+});
