@@ -73,7 +73,14 @@ export class SlotRoutes {
     return this.ownerOf(slot) === this.ownGroup ? Atomics.load(this.#tenures, slot) : NaN;
   }
 
-  /** Returns a number that grows whenever a slot's tenure ends. */
+  /** Whether this is the lowest-numbered group with slots, counting those that are HELD. */
+  isFirstOwner(): boolean {
+    const { ownGroup } = this, owners = this.#owners;
+    return (owners.includes(ownGroup) || owners.includes(HELD)) &&
+      owners.every((owner) => owner === NO_GROUP || owner >= ownGroup);
+  }
+
+  /** Returns a number that changes whenever a slot's tenure ends. */
   tenureTotal(): number {
     let total = 0;
     for (let slot = 0; slot < SLOTS; slot++) total += this.#tenures[slot]!;

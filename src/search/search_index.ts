@@ -124,6 +124,15 @@ export class SearchIndex {
     return false;
   }
 
+  /** Marks the current scan as finished without running it, for SKIPINITIALSCAN. */
+  skipScan(): void {
+    for (const offset of [SLOT.skippedScan, SLOT.scanning, SLOT.scanned]) this.markScan(offset);
+  }
+
+  get hasSkippedScan(): boolean {
+    return this.word(SLOT.skippedScan) >= this.scanMark;
+  }
+
   get numbers(): IndexNumbers {
     const counter = (offset: number) =>
       Number(Atomics.load(this.memory.counters, (this.slot + offset) / 2));

@@ -3,7 +3,8 @@
 //
 // The first group's definitions are authoritative: a change is made there and then copied. A query
 // names the definition that it expects, so a group that has missed a change, or has joined since,
-// is brought up to date on demand.
+// is brought up to date on demand. Each group checks its own slot table for whether it is the
+// first, because the coordinator's may be outdated.
 import { SLOTS } from "../../bytes/slots.ts";
 import { FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
 import { isLeading } from "../../process/shared_cluster_state.ts";
@@ -27,11 +28,14 @@ import {
   decodeHits,
   type DefinitionList,
   fingerprintOf,
+  FIRST_GROUP_CHANGING,
   type ShardResult,
 } from "./shard_protocol.ts";
 
 /** The copies of a shard group's result that count as memory use, such as parsed JSON and hits. */
 const RESULT_COPIES = 3;
+/** Matches the errors of a change that is repeated. */
+const ALREADY_APPLIED = /already exists|does not exist|no such index|duplicate/i;
 const MINUS = 45, LINE_FEED = 10;
 const encoder = new TextEncoder();
 
@@ -80,34 +84,59 @@ export class ClusterSearch {
     return textOf(reply.subarray(reply.indexOf(LINE_FEED) + 1, -2));
   }
 
-  async definitions(group = this.#groups[0]): Promise<DefinitionList> {
-    return JSON.parse(await this.#ask(group, "DEFINITIONS"));
+  /** Calls `use` with the first group, and again while that role passes to another group. */
+  async #withFirstGroup<Result>(use: (first: number) => Promise<Result>): Promise<Result> {
+    for (const endsAtMs = performance.now() + FORWARD_MS_MAX;; await pause()) {
+      try {
+        return await use(this.#groups[0]);
+      } catch (error) {
+        if (!isFirstGroupChanging(error) || performance.now() > endsAtMs) throw error;
+      }
+    }
+  }
+
+  async definitions(): Promise<DefinitionList> {
+    return JSON.parse(await this.#withFirstGroup((first) => this.#ask(first, "DEFINITIONS")));
+  }
+
+  synchronize(): Promise<DefinitionList> {
+    return this.#withFirstGroup((first) => this.#copyFrom(first));
   }
 
   /**
    * Copies the definitions of `source` to all groups. A group without slots needs them to
    * coordinate a query, and may be about to take slots, but the copy does not depend on it.
    */
-  async synchronize(source = this.#groups[0]): Promise<DefinitionList> {
-    const list = await this.definitions(source), text = JSON.stringify(list);
+  async #copyFrom(source: number): Promise<DefinitionList> {
+    const text = await this.#ask(source, "DEFINITIONS");
     const others = this.#client.services.cluster!.facts!.groups.filter((group) =>
       group.number !== source && (group.slots.length > 0 || group.members.some(isLeading))
     );
-    await Promise.all(others.map(({ number, slots }) => {
-      const adopted = this.#ask(number, "ADOPT", text);
-      return slots.length > 0 ? adopted : adopted.catch(() => {});
-    }));
-    return list;
+    await Promise.all(
+      others.map(({ number, slots }) =>
+        this.#ask(number, "ADOPT", text).catch((error) => {
+          if (slots.length > 0 || isFirstGroupChanging(error)) throw error;
+        })
+      ),
+    );
+    return JSON.parse(text);
   }
 
   /** Runs a command that changes an index on the first group, and copies the result to the others. */
   async change(args: readonly Uint8Array[]): Promise<Finish> {
-    const [first] = this.#groups;
-    // Synchronize first, so that an unavailable group fails the command before anything has
-    // changed.
-    await this.synchronize(first);
-    await this.#ask(first, "CHANGE", ...args);
-    await this.synchronize(first);
+    let changedGroup = 0;
+    await this.#withFirstGroup(async (first) => {
+      if (first !== changedGroup) {
+        // Copy first, so that an unavailable group fails the command before anything has changed.
+        await this.#copyFrom(first);
+        await this.#ask(first, "CHANGE", ...args).catch((error) => {
+          // The change may have reached a new first group together with its slots.
+          if (changedGroup === 0 || !ALREADY_APPLIED.test(error.message)) throw error;
+        });
+        changedGroup = first;
+      }
+      await this.#copyFrom(first);
+    });
     return (reply) => reply.ok();
   }
 
@@ -155,7 +184,7 @@ export class ClusterSearch {
         fail("TRYAGAIN the shard groups disagree on their slots or indexes");
       }
       if (results.includes(null)) resolveName(await this.synchronize(), name);
-      await new Promise((resolve) => setTimeout(resolve, FORWARD_RETRY_MS));
+      await pause();
       index = searches.find(session.database, name);
       if (
         session.permissions !== null && index !== null &&
@@ -198,6 +227,14 @@ export class ClusterSearch {
     const work = answer(this.#client, { index, heldBytes: 0, isInfo: true, start });
     return finishQuery(this.#client.services, this.#client.session, work);
   }
+}
+
+function pause(): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, FORWARD_RETRY_MS));
+}
+
+function isFirstGroupChanging(error: unknown): boolean {
+  return (error as Error).message === FIRST_GROUP_CHANGING;
 }
 
 function errorOf(reply: Uint8Array): string | null {

@@ -4,7 +4,6 @@ import { settleChanges } from "../../keyspace/bulk_delete.ts";
 import { SEARCH_INDEXES_MAX } from "../../limits.ts";
 import { OUT_OF_MEMORY, SYNTAX, walFailed } from "../../protocol/error_replies.ts";
 import { encodeDefinition, type IndexDefinition } from "../../search/definition.ts";
-import { SLOT } from "../../search/memory/index_memory.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import { writeFailure } from "../context/bulk_deletion.ts";
@@ -39,7 +38,8 @@ export interface IndexChange {
    * SearchError to reject the command.
    */
   definitions(): Definitions;
-  readonly skipsScan?: boolean;
+  /** The names of the indexes that leave out existing keys. */
+  readonly unscanned?: readonly string[];
   /** For FT.DROPINDEX DD: the index whose documents are deleted first. */
   readonly emptiedIndex?: SearchIndex;
 }
@@ -65,7 +65,7 @@ export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
     // user, and that node only parses the command.
     if (find(name)?.name !== name) check();
     const definitions = () => (check(), new Map([[name, definition]]));
-    return { definitions, skipsScan };
+    return { definitions, unscanned: skipsScan ? [name] : [] };
   },
 
   "ft.alter"(c, args) {
@@ -170,7 +170,7 @@ export function applyChange(
     const scans = names.flatMap((name) => {
       const index = searches.find(database, name);
       if (index === null || index.isFilled) return [];
-      if (change.skipsScan) return index.markScan(SLOT.scanning), index.markScan(SLOT.scanned), [];
+      if (change.unscanned?.includes(name)) return index.skipScan(), [];
       // In a transaction, defer the scan so that it does not run under the transaction's locks.
       return isInTransaction
         ? searches.pause().then(() => searches.fill(index))

@@ -17,7 +17,7 @@ import { applyChange, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
 import { RESULTS_MAX } from "./query_arguments.ts";
 import { planAndRunQuery, PLANNERS, runTask } from "./query_execution.ts";
 import type { QueryContext } from "./query_plan.ts";
-import { type DefinitionList, fingerprintOf } from "./shard_protocol.ts";
+import { type DefinitionList, fingerprintOf, FIRST_GROUP_CHANGING } from "./shard_protocol.ts";
 
 export { respond } from "./index_access.ts";
 
@@ -43,6 +43,14 @@ export function loadLanguages(c: CommandContext): Promise<void> | null {
 
 function commandName(args: readonly Uint8Array[]): string {
   return textOf(args[0]).toLowerCase();
+}
+
+function deletesDocuments(args: readonly Uint8Array[]): boolean {
+  return commandName(args) === "ft.dropindex" && args.length === 3 && /^DD$/i.test(textOf(args[2]));
+}
+
+function isAuthoritative({ services }: CommandContext): boolean {
+  return services.cluster?.slots.isFirstOwner() ?? true;
 }
 
 export const handlers = {
@@ -73,8 +81,7 @@ export const handlers = {
     }
     // Check permissions here, because the other nodes do not know the user.
     if (c.session.permissions !== null) INDEX_CHANGES[name](c, args);
-    const deletesKeys = name === "ft.dropindex" && args.length === 3 && c.argIs(2, "DD");
-    return deletesKeys ? cluster.dropWithDocuments(args) : cluster.change(args);
+    return deletesDocuments(args) ? cluster.dropWithDocuments(args) : cluster.change(args);
   },
 
   /** FT._LIST */
@@ -119,12 +126,15 @@ export const handlers = {
   /** FT._SHARD DEFINITIONS */
   shardDefinitions(c: CommandContext): Outcome {
     nodeArguments(c);
+    if (!isAuthoritative(c)) fail(FIRST_GROUP_CHANGING);
     return (reply) => reply.bulkText(JSON.stringify(localDefinitions(c)));
   },
 
   /** FT._SHARD CHANGE command [argument ...] */
   shardChange(c: CommandContext): Outcome {
     const args = nodeArguments(c);
+    // During a rolling upgrade, FT.DROPINDEX DD is sent to every group.
+    if (!deletesDocuments(args) && !isAuthoritative(c)) fail(FIRST_GROUP_CHANGING);
     return applyChange(c, INDEX_CHANGES[commandName(args)](c, args));
   },
 
@@ -139,7 +149,9 @@ export const handlers = {
     const list: DefinitionList = JSON.parse(textOf(nodeArguments(c)[0]));
     const { services: { searches }, session: { database } } = c;
     const definitions = () => {
-      const wanted = new Map(list.toReversed());
+      const wanted = new Map(
+        list.map(([name, definition]) => [name, definition] as const).reverse(),
+      );
       const changes = new Map<string, IndexDefinition | null>();
       for (const { name, definition } of searches.list(database)) {
         if (!wanted.has(name)) changes.set(name, null);
@@ -147,12 +159,17 @@ export const handlers = {
       }
       return new Map([...changes, ...wanted]);
     };
-    return definitions().size === 0 ? (reply) => reply.ok() : applyChange(c, { definitions });
+    if (definitions().size === 0) return (reply) => reply.ok();
+    if (isAuthoritative(c)) fail(FIRST_GROUP_CHANGING);
+    const unscanned = list.flatMap(([name, , skipsScan]) => skipsScan ? [name] : []);
+    return applyChange(c, { definitions, unscanned });
   },
 };
 
 function localDefinitions({ services: { searches }, session }: CommandContext): DefinitionList {
-  return searches.list(session.database).map(({ name, definition }) => [name, definition]);
+  return searches.list(session.database).map((
+    { name, definition, hasSkippedScan },
+  ) => [name, definition, hasSkippedScan]);
 }
 
 function nodeArguments(c: CommandContext): Uint8Array[] {

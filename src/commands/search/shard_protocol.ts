@@ -17,8 +17,15 @@ export type ShardResult = null | {
   readonly summary: unknown;
 };
 
-/** The indexes of a database, the newest first. */
-export type DefinitionList = readonly (readonly [name: string, definition: IndexDefinition])[];
+/** The indexes of a database, the newest first. `skipsScan` is FT.CREATE's SKIPINITIALSCAN. */
+export type DefinitionList =
+  readonly (readonly [name: string, definition: IndexDefinition, skipsScan?: boolean])[];
+
+/**
+ * A group's reply if it disagrees with the coordinator on whose definitions are authoritative. It is
+ * not TRYAGAIN, after which the same group would be asked again.
+ */
+export const FIRST_GROUP_CHANGING = "ERR slots are moving between shard groups: try again";
 
 /** A hit as JSON. Bytes are in Base64. Numbers are strings, because JSON has no infinity. */
 type WireHit = readonly [

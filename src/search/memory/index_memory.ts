@@ -85,8 +85,10 @@ export const SLOT = {
   newTerms: 29,
   wordCount: 32,
   cursorPages: 33,
+  /** Atomic: the ID of the scan that SKIPINITIALSCAN has skipped, plus 1. */
+  skippedScan: 34,
   /** The text of the last indexing failure: its length, followed by its bytes. */
-  lastFailure: 34,
+  lastFailure: 35,
   sizeClasses: 96,
   vectors: 192,
 } as const;

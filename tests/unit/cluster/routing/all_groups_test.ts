@@ -45,6 +45,17 @@ class Group {
     this.path.engine.services.cluster!.slots.setOwners(this.number, owners);
   }
 
+  /** Tells this node that the second group has taken all slots. */
+  retireFirstGroup(): void {
+    const cluster = this.path.engine.services.cluster!, facts = cluster.facts!;
+    const [first, second] = facts.groups;
+    cluster.slots.setOwners(this.number, new Uint16Array(SLOTS).fill(2));
+    cluster.setFacts({
+      ...facts,
+      groups: [{ ...first, slots: [] }, { ...second, slots: [[0, SLOTS - 1]] }],
+    });
+  }
+
   intercept(interceptor: Interceptor): void {
     const { forwarder } = this.path.link!, ask = forwarder.ask.bind(forwarder);
     forwarder.ask = async (session, group, args, isRead) => {
@@ -162,4 +173,33 @@ Deno.test("a merge is cancelled if its client has stopped sending and it keeps o
 function* emptyQuery(): Generator<null, () => void> {
   yield null;
   return () => {};
+}
+
+Deno.test("SKIPINITIALSCAN applies to every group, until FT.ALTER scans", async () => {
+  const [first] = await createGroups();
+  assert.equal(await first.ask("FT.CREATE j SKIPINITIALSCAN SCHEMA t TAG"), "+OK");
+  assert.deepEqual(await first.ask("FT.SEARCH j * LIMIT 0 0"), [0]);
+  assert.equal(await first.ask("FT.ALTER j SCHEMA ADD u TAG"), "+OK");
+  assert.deepEqual(await first.ask("FT.SEARCH j * LIMIT 0 0"), [2]);
+});
+
+for (const isCarried of [false, true]) {
+  Deno.test(`FT.CREATE outlasts the first group, whose slots ${isCarried ? "carry" : "lack"} the index`, async () => {
+    const groups = await createGroups(), [first, second] = groups;
+    const stepAfterMove = isCarried ? "DEFINITIONS" : "CHANGE";
+    const other = new EngineClient(second.path.engine);
+    let hasSentChange = false, hasMoved = false;
+    second.intercept(async (line, send) => {
+      hasSentChange ||= line.includes("CHANGE");
+      if (hasMoved || !hasSentChange || !line.includes(stepAfterMove)) return send();
+      hasMoved = true;
+      if (isCarried) await first.ask("FT.SEARCH j *");
+      for (const group of groups) group.retireFirstGroup();
+      // The former first group never hears of this index, and must not remove it.
+      await other.command(..."FT.CREATE k SCHEMA t TAG".split(" "));
+      return send();
+    });
+    assert.equal(await second.ask("FT.CREATE j SCHEMA t TAG"), "+OK");
+    assert.deepEqual((await second.ask("FT._LIST") as string[]).sort(), ["i", "j", "k"]);
+  });
 }
