@@ -1,4 +1,5 @@
 // A connection that applies Redis's logged commands to the target, in order and at most once.
+import { ARGUMENTS_MAX } from "../../limits.ts";
 import { Connection, ConnectionError, type Endpoint } from "../client/connection.ts";
 import { ERROR, INTEGER, LIST } from "../client/reply_reader.ts";
 import { CommandBatch } from "./command_batch.ts";
@@ -6,6 +7,7 @@ import { addCommand } from "./import_commands.ts";
 import { checkTargetError, NO_SUCH_DATABASE } from "./import_target.ts";
 import { textOf, type Words } from "./log_reader.ts";
 import { replayOf } from "./logged_commands.ts";
+import { isLong, splitCommand } from "./long_commands.ts";
 import { DATABASE_MAX } from "./server_source.ts";
 import type { SkippedKeys } from "./skipped_keys.ts";
 
@@ -36,18 +38,23 @@ export class Replayer extends Connection {
     const replay = replayOf(name, words);
     if (replay === null) return;
     if (name === "SELECT") this.#hasDatabase = Number(textOf(words[1])) <= DATABASE_MAX;
-    if (this.#hasDatabase || NEEDS_NO_DATABASE.test(name)) {
+    if (!this.#hasDatabase && !NEEDS_NO_DATABASE.test(name)) {
+      if (name !== "SELECT") this.#skip(NO_SUCH_DATABASE, words);
+      return;
+    }
+    const pieces = isLong(words) ? splitCommand(name, words) : null;
+    if (pieces !== null) pieces.reduce(addCommand, this.#batch);
+    else if (words.length > ARGUMENTS_MAX) {
+      this.#skip(`${name} has more than ${ARGUMENTS_MAX} arguments`, words);
+    } else {
       if (replay.ignored !== undefined) this.#ignoredErrors.set(this.#batch.count, replay.ignored);
       addCommand(this.#batch, replay.words);
-    } else if (name !== "SELECT") {
-      const key = words[1] ?? name;
-      this.failed.add(NO_SUCH_DATABASE, typeof key === "string" ? key : decoder.decode(key));
     }
   }
 
   /**
    * Applies the queued commands. More may be queued meanwhile, but only one call may be pending.
-   * Throws if the target accepts no writes at all.
+   * Throws if the target accepts no writes at all, or a command exceeds its request limit.
    */
   async flush(): Promise<void> {
     const batch = this.#batch, ignored = this.#ignoredErrors, { replies } = this;
@@ -59,6 +66,13 @@ export class Replayer extends Connection {
         if (replies.kind === LIST) parts += Math.max(0, replies.number);
         if (replies.kind !== ERROR) continue;
         const reason = this.#checkError(replies.text());
+        // The target closes the connection after this error.
+        if (reason.startsWith("ERR Protocol error")) {
+          const [[name]] = batch.commands(entry), key = JSON.stringify(batch.keyTextOf(entry));
+          throw new Error(
+            `the import is incomplete: ${this.name} rejected ${textOf(name)} ${key}: ${reason}`,
+          );
+        }
         if (!ignored.get(entry)?.test(reason)) this.failed.add(reason, batch.keyTextOf(entry));
       }
     }
@@ -96,6 +110,10 @@ export class Replayer extends Connection {
       : null;
     if (advice === null) return;
     throw new Error(`${purpose} needs an empty standalone server, but ${this.name} ${advice}`);
+  }
+
+  #skip(reason: string, [name, key = name]: Words): void {
+    this.failed.add(reason, typeof key === "string" ? key : decoder.decode(key));
   }
 
   #send(batch: CommandBatch): Promise<void> {

@@ -17,8 +17,8 @@ import type { Words } from "./log_reader.ts";
 export const PAYLOAD_BYTES_MAX = GATHERED_VALUE_BYTES_MIN;
 /** LZF expands its input by less than this factor. */
 const EXPANSION_MAX = 100;
-const COMMAND_WORDS_MAX = 1000;
-const COMMAND_BYTES_MAX = 1 << 18;
+export const COMMAND_WORDS_MAX = 1000;
+export const COMMAND_BYTES_MAX = 1 << 18;
 
 export function isCollection([type]: Uint8Array): boolean {
   return [isHashType, isListType, isSetType, isSortedSetType, isStreamType].some((is) => is(type));
