@@ -212,11 +212,8 @@ export class SourceReader {
       if (refusal !== "") return this.#source.onRefused(keys.keyTextOf(entry), refusal);
       if (replies.number < 0 || ttlMs === -2) return;
       const payload = replies.bytes.subarray(replies.start, replies.end);
-      return take(
-        keys.keyOf(entry),
-        payload,
-        ttlMs < 0 ? 0 : this.link.sentAtMs + Math.max(1, ttlMs),
-      );
+      const expiresAtMs = ttlMs < 0 ? 0 : this.link.sentAtMs + Math.max(1, ttlMs);
+      return take(keys.keyOf(entry), payload, Math.min(expiresAtMs, Number.MAX_SAFE_INTEGER));
     });
   }
 }

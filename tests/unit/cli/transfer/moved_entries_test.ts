@@ -273,3 +273,10 @@ Deno.test("parseAddress() takes the password from a variable or a file, and neve
     Deno.env.delete(`${variable}_FILE`);
   }
 });
+
+Deno.test("an expiry time above 2^53 on a running server is clamped", async () => {
+  const from = new EnginePath(), to = new EnginePath();
+  from.replies("SET key value PX 9007199254740991\r\n");
+  await bring(new LiveSource([new ServerSource(linkTo(from), everything)], false), linkTo(to));
+  assert.ok(Number(linesOf(await to.allReplies(encode("PTTL key\r\n")))[0]) > 9e15);
+});
