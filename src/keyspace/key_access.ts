@@ -84,10 +84,10 @@ export class KeyAccess extends KeyReader {
 
   /**
    * Returns the expiry time that `--default-ttl` and `--ttl-rule` assign to a key stored without a
-   * TTL. 0 means never.
+   * TTL. 0 means never. Under CLIENT REPLAY, keys keep the expiry that they had on their source.
    */
   defaultExpiry(keyIndex: number): number {
-    if (!this.#ttl.hasDefaults) return 0;
+    if (!this.#ttl.hasDefaults || this.session.replayAtMs) return 0;
     const at = this.first + keyIndex, { bytes, argStart, argEnd } = this.batch;
     return this.#ttl.expiresAtMs(bytes, argStart[at], argEnd[at], this.nowMs);
   }

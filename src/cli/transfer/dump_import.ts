@@ -46,6 +46,8 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
   settings.evictionPolicy = EVICTION_POLICIES.indexOf("noeviction");
   let keys = 0;
   try {
+    // Keys without a TTL must not get the default TTL.
+    await command("CLIENT", "REPLAY", "ON");
     const progress = new ProgressLine(reportAlive);
     const source = openFile(path, { matches: null, database: null, replaces: true }, progress);
     try {
@@ -69,5 +71,6 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
     return { type: "imported", keys: 0, skipped: [], error: (error as Error).message };
   } finally {
     settings.evictionPolicy = evictionPolicy;
+    await command("CLIENT", "REPLAY", "OFF");
   }
 }

@@ -6,7 +6,14 @@ import { addCommand } from "./import_commands.ts";
 import { textOf, type Words } from "./log_reader.ts";
 import { commandsFor, isCollection, PAYLOAD_BYTES_MAX } from "./value_commands.ts";
 import { SkippedKeys } from "./skipped_keys.ts";
-import { ERROR, LIST, STATUS } from "../client/reply_reader.ts";
+import {
+  isUnfinished,
+  markedBatch,
+  replacing,
+  takesDefaultTtl,
+  UNFINISHED_AT_MS,
+} from "./unfinished_keys.ts";
+import { ERROR, INTEGER, LIST, STATUS } from "../client/reply_reader.ts";
 import { ErrorReply } from "../client/connection.ts";
 import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection.ts";
 
@@ -15,8 +22,14 @@ import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection
  * with fewer of them, all might land on one worker.
  */
 export const CONNECTIONS = 8;
+const NO_KEY = -2;
 const BAD_FORMAT = "ERR Bad data format";
 const EXPANDS_TOO_MUCH = "decompresses to more than";
+/**
+ * Errors that do not affect a value that is stored in pieces. A producer's record may outlive its
+ * stream entry, and the pieces also arrive if the user may not run transactions.
+ */
+const HARMLESS = /No such message|no permissions to run the '(?:multi|exec)'/;
 export const NO_SUCH_DATABASE = `the target has only the databases 0 to ${DATABASE_MAX}`;
 export const UNREADABLE_MODULE_DATA = "the data of these module types is not supported";
 
@@ -45,12 +58,14 @@ export class ImportTally {
   indexes = 0;
   /** Keys, libraries and indexes skipped because they already existed. */
   kept = 0;
-  readonly skipped = new SkippedKeys();
+
+  constructor(readonly skipped: SkippedKeys = new SkippedKeys()) {}
 }
 
 export class ImportTarget {
   readonly link: RetryingConnection;
   readonly #tally: ImportTally;
+  #hasDefaultTtls: boolean | undefined;
 
   /** With `stopsWhenFull`, an exception is thrown if the target is out of memory or disk space. */
   constructor(options: RetryingEndpoint, tally: ImportTally, readonly stopsWhenFull = false) {
@@ -81,27 +96,73 @@ export class ImportTarget {
       await this.#storeInPieces(last, database);
       batch.removeLast();
     }
-    const expanding: number[] = [];
-    await this.link.send(batch, database, 1, (entry) => {
-      if (replies.kind === STATUS) tally.stored++;
-      else if (replies.kind !== ERROR) tally.kept++;
+    this.#hasDefaultTtls ??= await this.#askForDefaultTtls();
+    const commands = this.#hasDefaultTtls ? batch.commands() : null;
+    const expanding: number[] = [], marked: number[] = [], existing: number[] = [];
+    const fail = (entry: number, reason: string): void => {
+      if (!willRetry(entry, reason)) tally.skipped.add(reason, batch.keyTextOf(entry));
+    };
+    const sendForKeys = async (
+      name: string,
+      entries: number[],
+      onReply: (entry: number) => void,
+    ): Promise<void> => {
+      if (entries.length === 0) return;
+      const next = new CommandBatch();
+      for (const entry of entries) addCommand(next, [name, batch.keyOf(entry)]);
+      await this.link.send(next, database, 1, (i) => onReply(entries[i]));
+    };
+    await this.link.send(commands ? markedBatch(commands) : batch, database, 1, (entry) => {
+      if (replies.kind === STATUS) {
+        if (commands && takesDefaultTtl(commands[entry])) marked.push(entry);
+        else tally.stored++;
+      } else if (replies.kind !== ERROR) existing.push(entry);
       else {
         const reason = replies.text();
         if (this.stopsWhenFull) checkTargetError(this.link.name, reason);
-        if (reason.startsWith("BUSYKEY")) tally.kept++;
+        if (reason.startsWith("BUSYKEY")) existing.push(entry);
         else if (reason.includes(EXPANDS_TOO_MUCH) && isCollection(batch.commands(entry)[0][3])) {
           expanding.push(entry);
-        } else if (!willRetry(entry, reason)) tally.skipped.add(reason, batch.keyTextOf(entry));
+        } else fail(entry, reason);
       }
     });
+    await sendForKeys("PERSIST", marked, (entry) => {
+      if (replies.kind === ERROR) fail(entry, replies.text());
+      else tally.stored++;
+    });
+    const unfinished: number[] = [];
+    await sendForKeys("PEXPIRETIME", existing, (entry) => {
+      if (replies.kind === INTEGER && isUnfinished(replies.number)) unfinished.push(entry);
+      else if (replies.kind !== ERROR || !willRetry(entry, replies.text())) tally.kept++;
+    });
+    if (unfinished.length > 0) {
+      const all = batch.commands(), again = new CommandBatch();
+      for (const entry of unfinished) addCommand(again, replacing(all[entry]));
+      await this.store(again, database, (i, error) => willRetry(unfinished[i], error));
+    }
     for (const entry of expanding) {
       await this.#storeInPieces(batch.commands(entry)[0], database);
     }
   }
 
+  /** Returns whether the target has a default TTL or TTL rules, and true if it does not say. */
+  async #askForDefaultTtls(): Promise<boolean> {
+    const { link } = this;
+    let hasDefaults = true;
+    await link.withRetries(async () => {
+      try {
+        const pairs = await link.ask(["CONFIG", "GET", "default-ttl", "ttl-rule"]) as string[];
+        hasDefaults = pairs.some((value, i) => i % 2 === 1 && value !== "" && value !== "0");
+      } catch (error) {
+        if (!(error instanceof ErrorReply)) throw error;
+      }
+    });
+    return hasDefaults;
+  }
+
   /**
    * Rebuilds the value of a RESTORE command with ordinary commands, so not atomically. After a
-   * connection failure it starts over.
+   * connection failure it starts over. The key is marked as unfinished until it is complete.
    */
   async #storeInPieces(restore: Uint8Array[], database: number): Promise<void> {
     const { link } = this, { replies } = link, tally = this.#tally, batch = new CommandBatch();
@@ -113,9 +174,7 @@ export class ImportTarget {
       for (let parts = batch.count; parts > 0; parts--) {
         if (!replies.next()) await link.readPart();
         if (replies.kind === LIST) parts += Math.max(0, replies.number);
-        // Ignore XIDMPRECORD's error for a deleted entry, because a producer's record may outlive
-        // it.
-        if (replies.kind === ERROR && !/No such message/.test(replies.text())) {
+        if (replies.kind === ERROR && !HARMLESS.test(replies.text())) {
           failure ||= replies.text();
         }
       }
@@ -125,18 +184,30 @@ export class ImportTarget {
     await link.withRetries(async () => {
       batch.clear();
       await link.select(database);
-      await send([mayWriteKey ? "DEL" : "EXISTS", key]);
-      if (failure === "" && !(mayWriteKey ||= replies.number === 0)) return void tally.kept++;
+      if (!mayWriteKey) await send(["PEXPIRETIME", key]);
+      if (failure === "") {
+        mayWriteKey ||= replies.number === NO_KEY || isUnfinished(replies.number);
+        if (!mayWriteKey) return void tally.kept++;
+        await send(["DEL", key]);
+      }
       const commands = commandsFor(key, payload);
       if (commands === null) failure ||= BAD_FORMAT;
+      const mark: Words = ["PEXPIREAT", key, UNFINISHED_AT_MS];
+      let exists = false;
       for (const words of commands ?? []) {
         if (failure !== "") break;
-        if (addCommand(batch, words).isFull) await send();
-      }
-      if (mayWriteKey && textOf(expiresAtMs) !== "0") {
-        addCommand(batch, ["PEXPIREAT", key, expiresAtMs]);
+        // Any command that may create the key also marks it, atomically.
+        (exists ? [words] : [["MULTI"], words, mark, ["EXEC"]]).reduce(addCommand, batch);
+        // A hash disappears again if all its fields so far expire.
+        exists ||= words[0] !== "HSETEX";
+        if (batch.isFull) await send();
       }
       if (batch.count > 0) await send();
+      if (failure === "") {
+        await send(
+          textOf(expiresAtMs) === "0" ? ["PERSIST", key] : ["PEXPIREAT", key, expiresAtMs],
+        );
+      }
       if (failure === "") return void tally.stored++;
       if (mayWriteKey) await send(["DEL", key]);
       if (this.stopsWhenFull) checkTargetError(link.name, failure);

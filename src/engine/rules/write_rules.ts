@@ -102,7 +102,7 @@ export class WriteRules {
   run(command: Command): void {
     const c = this.#context, keys = this.#keys = this.#inspect(command);
     if (!keys.some((key) => key.isRuled)) return command.run(c);
-    const fieldTtlMs = keys[0].rule?.fieldTtlMs ?? 0;
+    const fieldTtlMs = c.session.replayAtMs ? 0 : keys[0].rule?.fieldTtlMs ?? 0;
     try {
       if (this.#effects !== null && !this.#prepareLog(this.#effects, keys)) return;
       if (fieldTtlMs > 0) c.fieldExpiresAtMs = c.jitteredExpiry(c.nowMs + fieldTtlMs);
