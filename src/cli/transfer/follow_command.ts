@@ -6,8 +6,8 @@ import type { ToolOutput } from "../tool_failure.ts";
 import { evictedKeys } from "./eviction_check.ts";
 import { FollowedPrimary } from "./followed_primary.ts";
 import { Follower, POLL_MS, sleep } from "./follower.ts";
-import { ImportTally } from "./import_target.ts";
 import { Replayer } from "./replayer.ts";
+import { SkippedKeys } from "./skipped_keys.ts";
 
 /** Without a terminal, the progress is printed this often. */
 const REPORT_MS = 10_000;
@@ -29,16 +29,16 @@ export async function follow(
   target: Endpoint,
   output: ToolOutput,
 ): Promise<void> {
-  const tally = new ImportTally();
+  const skipped = new SkippedKeys();
   const print = (line: string) => {
     output.progress?.("");
     output.print(`${line}\n`);
   };
-  tally.skipped.onNewReason = (reason, key) => print(`skipping ${JSON.stringify(key)}: ${reason}`);
+  skipped.onNewReason = (reason, key) => print(`skipping ${JSON.stringify(key)}: ${reason}`);
   using resources = new DisposableStack();
-  const checkEvictions = await prepareTarget(resources.use(new Replayer(target, tally.skipped)));
+  const checkEvictions = await prepareTarget(resources.use(new Replayer(target, skipped)));
   const followers = (await FollowedPrimary.findAll(source))
-    .map((primary) => resources.use(new Follower(primary, target, tally, print)));
+    .map((primary) => resources.use(new Follower(primary, target, skipped, print)));
   let isRunning = true, isStopping = false;
   resources.use(onStopSignal(() => {
     isStopping = true;
@@ -53,14 +53,14 @@ export async function follow(
         if (!(error instanceof ConnectionError)) throw error;
       });
       if (!isRunning) return;
-      const status = statusOf(followers, tally);
+      const status = statusOf(followers);
       const isBehind = followers.some((each) => each.activity !== null || each.lagMs > BEHIND_MS);
       if (!isStopping && isCaughtUp && !hasCaughtUp) {
         hasCaughtUp = true;
         print(
-          tally.skipped.count === 0
+          skipped.count === 0
             ? "caught up: to switch, stop the writes to the source and press Ctrl-C"
-            : `caught up, but incomplete: ${tally.skipped.count} skipped, see above`,
+            : `caught up, but incomplete: ${skipped.count} skipped, see above`,
         );
       } else if (!isStopping && isBehind && hasCaughtUp) {
         hasCaughtUp = false;
@@ -83,12 +83,16 @@ export async function follow(
   for (const { name, appliedOffset } of followers) {
     if (appliedOffset !== null) print(`${name}: stopped at offset ${appliedOffset}`);
   }
-  for (const line of tally.skipped.lines()) print(line);
+  for (const line of skipped.lines()) print(line);
   await checkEvictions();
   followers.forEach(checkComplete);
-  const { count } = tally.skipped;
+  const { count } = skipped;
   if (count > 0) throw new Error(`${counted(count, "key or command", "keys or commands")} skipped`);
-  print("the target has every write that the source had acknowledged at the interrupt");
+  print(
+    followers.some(({ primaryLink }) => primaryLink !== undefined)
+      ? "the target matches the source, a replica that may lag: compare the offset with its primary's"
+      : "the target has every write that the source had acknowledged at the interrupt",
+  );
 }
 
 /** Checks the target. Returns a function that throws if it has evicted keys since. */
@@ -113,9 +117,12 @@ async function prepareTarget(connection: Replayer): Promise<() => Promise<void>>
   return () => pending = pending.then(check, check);
 }
 
-function checkComplete({ name, appliedOffset, finalOffset }: Follower): void {
+function checkComplete({ name, appliedOffset, finalOffset, primaryLink }: Follower): void {
   if (appliedOffset === null) {
     throw new Error(`stopped before the snapshot of ${name} was loaded: the target is incomplete`);
+  }
+  if (primaryLink === "down") {
+    throw new Error(`${name} is a replica that has lost its primary, so writes may be missing`);
   }
   if (finalOffset === null) {
     throw new Error(`${name} did not confirm its offset, so later writes may be missing`);
@@ -125,12 +132,13 @@ function checkComplete({ name, appliedOffset, finalOffset }: Follower): void {
   }
 }
 
-function statusOf(followers: readonly Follower[], { stored }: ImportTally): string {
+function statusOf(followers: readonly Follower[]): string {
+  const sum = (of: (follower: Follower) => number) => followers.reduce((all, f) => all + of(f), 0);
   const busy = followers.find(({ activity }) => activity !== null);
   if (busy !== undefined) {
+    const stored = sum(({ storedKeys }) => storedKeys);
     return `${followers.length > 1 ? `${busy.name}: ` : ""}${busy.activity}, ${stored} keys stored`;
   }
-  const sum = (of: (follower: Follower) => number) => followers.reduce((all, f) => all + of(f), 0);
   const lagS = Math.max(...followers.map(({ lagMs }) => lagMs)) / 1000;
   const lag = formatMemorySize(sum(({ lagBytes }) => lagBytes));
   const age = Number.isFinite(lagS) ? `, ${lagS.toFixed(1)} s` : "";

@@ -15,6 +15,8 @@ export interface Position {
   readonly sourceMs: number;
   /** When the position was requested, by `performance.now()`. */
   readonly askedAtMs: number;
+  /** If the source is itself a replica, the state of the link to its primary. */
+  readonly primaryLink: "up" | "down" | undefined;
 }
 
 /**
@@ -97,6 +99,7 @@ export class FollowedPrimary implements Disposable {
         offset: Number(field("master_repl_offset") ?? 0),
         sourceMs: nowMs - (silentS === undefined ? 1 : (Math.abs(Number(silentS)) + 1) * 1000),
         askedAtMs,
+        primaryLink: field("master_link_status") as Position["primaryLink"],
       };
     });
     asked.catch(() => this[Symbol.dispose]());

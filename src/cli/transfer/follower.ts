@@ -7,10 +7,11 @@ import { formatMemorySize } from "../../config/memory_size.ts";
 import { ConnectionError, type Endpoint, ErrorReply } from "../client/connection.ts";
 import { FileSource } from "./file_source.ts";
 import type { FollowedPrimary, Position } from "./followed_primary.ts";
-import { CONNECTIONS, type ImportTally, ImportTarget, storeDefinitions } from "./import_target.ts";
+import { CONNECTIONS, ImportTally, ImportTarget, storeDefinitions } from "./import_target.ts";
 import { LogReader, textOf } from "./log_reader.ts";
 import { Replayer, SCAN_COUNT } from "./replayer.ts";
 import { type History, IS_TEMPORARY, ReplicationLink } from "./replication_link.ts";
+import type { SkippedKeys } from "./skipped_keys.ts";
 
 export const POLL_MS = 200;
 const RETRY_MS = 1000;
@@ -32,6 +33,7 @@ export class Follower implements Disposable {
   #history: History | null = null;
   #link: ReplicationLink | null = null;
   #isLinked = false;
+  #tally: ImportTally | null = null;
   #snapshot: FileSource | null = null;
   /** The primary's most recently polled position. */
   #latestPosition: Position | null = null;
@@ -51,7 +53,7 @@ export class Follower implements Disposable {
   constructor(
     readonly primary: FollowedPrimary,
     readonly target: Endpoint,
-    readonly tally: ImportTally,
+    readonly skipped: SkippedKeys,
     readonly notify: (message: string) => void,
   ) {}
 
@@ -79,8 +81,17 @@ export class Follower implements Disposable {
     return performance.now() - (this.#reachedPosition?.askedAtMs ?? -Infinity);
   }
 
+  /** The number of keys stored from the current snapshot. */
+  get storedKeys(): number {
+    return this.#tally?.stored ?? 0;
+  }
+
+  get primaryLink(): Position["primaryLink"] {
+    return this.#latestPosition?.primaryLink;
+  }
+
   get isCaughtUp(): boolean {
-    return this.#isLinked && this.lagMs < CAUGHT_UP_MS;
+    return this.#isLinked && this.primaryLink !== "down" && this.lagMs < CAUGHT_UP_MS;
   }
 
   get lagBytes(): number {
@@ -89,6 +100,7 @@ export class Follower implements Disposable {
 
   /** Describes what the follower is doing other than applying changes, or returns null. */
   get activity(): string | null {
+    if (this.primaryLink === "down") return "waiting for the source to reach its primary";
     const bytes = this.#link?.snapshotBytes ?? 0;
     if (!this.#isLinked && this.#isReceiving) {
       if (bytes > 0) return `receiving the snapshot: ${formatMemorySize(bytes)}`;
@@ -186,6 +198,7 @@ export class Follower implements Disposable {
   #replaceHistory(history: History | null): void {
     this.#history?.[Symbol.dispose]();
     this.#history = history;
+    this.#tally = this.#snapshot = null;
     this.appliedOffset =
       this.finalOffset =
       this.#awaitedPosition =
@@ -215,7 +228,7 @@ export class Follower implements Disposable {
         await this.#idle();
         continue;
       }
-      using target = new Replayer(this.target, this.tally.skipped);
+      using target = new Replayer(this.target, this.skipped);
       try {
         await this.#open(target);
         await this.#loadSnapshot(history, target);
@@ -246,7 +259,8 @@ export class Follower implements Disposable {
   }
 
   async #loadSnapshot(history: History, target: Replayer): Promise<void> {
-    const { snapshot, sourceMs } = history, setup = replayAt(sourceMs), { tally } = this;
+    const { snapshot, sourceMs } = history, setup = replayAt(sourceMs);
+    const tally = this.#tally = new ImportTally(this.skipped);
     await target.run([setup]);
     if (this.#hasWritten) await this.#deleteOwnKeys(target);
     if (this.#hasWritten && !this.primary.isInCluster) await target.run([["FUNCTION", "FLUSH"]]);

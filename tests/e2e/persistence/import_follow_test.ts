@@ -286,3 +286,18 @@ Deno.test("a proxy that closes the connection at replication commands gets the s
   await using follower = new ImportFollower(listener.addr.port, target.port);
   assert.match((await follower.ended()).stderr, /closed.*mayfly import without --follow/);
 });
+
+test("a replica that has lost its primary does not confirm the switch", async () => {
+  await using primary = await startReference({ config });
+  await using replica = await startReference({
+    config: `${config}\nreplicaof 127.0.0.1 ${primary.port}`,
+  });
+  await using target = await startServer({ workers: 1 });
+  await untilReply(replica, /master_link_status:up/, "INFO", "replication");
+  await using follower = new ImportFollower(replica.port, target.port);
+  await follower.untilPrinted(/^caught up/);
+  await run(replica, "CONFIG SET masterauth wrong; CLIENT KILL TYPE master");
+  const { code, stderr } = await follower.interrupt();
+  assert.equal(code, 1);
+  assert.match(stderr, /has lost its primary/);
+});
