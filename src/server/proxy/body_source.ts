@@ -44,10 +44,11 @@ export async function gather(
   source: BodySource,
   budget: BufferBudget,
   charge: Charge,
+  bytesMax: number = CACHED_BYTES_MAX,
 ): Promise<Bytes | BodySource> {
   const parts: Bytes[] = [];
   try {
-    for (let bytes = 0; bytes <= CACHED_BYTES_MAX && !budget.isSpent;) {
+    for (let bytes = 0; bytes <= bytesMax && !budget.isSpent;) {
       const piece = await source.read();
       if (piece === null) {
         source.close();

@@ -22,7 +22,11 @@ export class BufferBudget {
   }
 
   get isSpent(): boolean {
-    return this.#counters[COUNTER.proxyBytesNow] >= this.#bytesMax;
+    return this.freeBytes <= 0;
+  }
+
+  get freeBytes(): number {
+    return this.#bytesMax - this.#counters[COUNTER.proxyBytesNow];
   }
 
   open(): Charge {

@@ -2,6 +2,8 @@
 
 /** A longer request or decoded answer passes through uncached. */
 export const CACHED_BYTES_MAX = 32 * 2 ** 20;
+/** The same for the answer to a batch of embeddings, whose vectors are stored one by one. */
+export const BATCH_ANSWER_BYTES_MAX = 128 * 2 ** 20;
 /**
  * The limit on the requests and answers that all workers buffer together. Above it, requests pass
  * through uncached.

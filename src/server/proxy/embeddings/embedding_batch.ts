@@ -18,12 +18,13 @@ import {
 import type { Claims } from "../claims.ts";
 import type { Span } from "../json_spans.ts";
 import { type Header, sharedHeaders, withCacheStatus } from "../proxy_headers.ts";
-import { UNATTENDED_BATCH_MS_MAX } from "../proxy_limits.ts";
+import { BATCH_ANSWER_BYTES_MAX, UNATTENDED_BATCH_MS_MAX } from "../proxy_limits.ts";
 import type { CacheableRequest, ProxyAnswer, ProxyParts } from "../proxy_parts.ts";
 import { storingObstacle } from "../upstream.ts";
 import { shortLived } from "../../../runtime/short_lived.ts";
 import {
   type Envelope,
+  estimateItemBytes,
   inputsOf,
   joinAnswer,
   splitAnswer,
@@ -40,6 +41,8 @@ type Exit = ProxyAnswer | BypassReason;
 const KEYS_PER_STEP = 128;
 /** The estimated memory of an input's key, its entries in the maps, and its parts of the answer. */
 const INPUT_OVERHEAD_BYTES = 1024;
+/** Allows for vectors of unequal size, and for the overhead of buffering an answer. */
+const ANSWER_MARGIN = 1.1;
 const SLICE_MS = 1;
 
 export class EmbeddingBatch {
@@ -125,6 +128,7 @@ export class EmbeddingBatch {
     if (exit !== null) return exit;
     await claims.release();
     for (const key of awaited) {
+      if (this.#found.has(key)) continue;
       const result = await claims.wait(key, this.#decode, signal);
       if (typeof result === "string") break;
       this.#addCached(key, result.found);
@@ -149,9 +153,19 @@ export class EmbeddingBatch {
     return busy;
   }
 
+  /** Estimates whether the answer for `count` inputs can be buffered. */
+  #canBuffer(count: number): boolean {
+    const { body, fields } = this.#request, [known] = this.#found.values();
+    const itemBytes = known?.body.length ?? estimateItemBytes(body, fields!);
+    const bytesMax = Math.min(BATCH_ANSWER_BYTES_MAX, this.#parts.budget.freeBytes - body.length);
+    return count * itemBytes * ANSWER_MARGIN <= bytesMax;
+  }
+
   /** Sends the inputs of these keys, and stores their vectors. */
-  async #send(keys: readonly string[]): Promise<Exit | null> {
-    if (keys.length === 0) return null;
+  async #send(missing: readonly string[]): Promise<Exit | null> {
+    if (missing.length === 0) return null;
+    // An answer that cannot be buffered is of use only if it answers the client's own request.
+    const keys = this.#canBuffer(missing.length) ? missing : this.#keys;
     const { statistics, turns } = this.#parts, { body, model, charge } = this.#request;
     const inputs = keys.map((key) => this.#inputs.get(key)!), startedAtMs = performance.now();
     const isOriginal = keys.length === this.#keys.length;
@@ -189,7 +203,7 @@ export class EmbeddingBatch {
     });
     this.#envelope = withUsageOf(this.#envelope, envelope);
     this.#headers = headers;
-    const failure = obstacle ?? (await this.#store(keys) ? null : "store");
+    const failure = obstacle ?? (await this.#store(missing) ? null : "store");
     if (failure !== null) statistics.add(model, "notStored");
     this.#storing = failure === null ? "; stored" : `; detail=${failure}`;
     return null;
@@ -208,7 +222,8 @@ export class EmbeddingBatch {
     signal.addEventListener("abort", onLeft);
     try {
       const answer = await upstream.send(request.upstream, body, unattended.signal);
-      return { answer, content: await gather(answer.body, budget, request.charge) };
+      const content = await gather(answer.body, budget, request.charge, BATCH_ANSWER_BYTES_MAX);
+      return { answer, content };
     } finally {
       signal.removeEventListener("abort", onLeft);
       clearTimeout(timer);

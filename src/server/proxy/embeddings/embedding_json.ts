@@ -2,7 +2,7 @@
 // Inputs and items keep their bytes, except for an item's `index`.
 import { joinBytes } from "../../../bytes/piecewise_bytes.ts";
 import type { Bytes } from "../body_source.ts";
-import { elementsOf, isObject, parseJson, type Span, typeOf } from "../json_spans.ts";
+import { elementsOf, isObject, parseJson, shortValue, type Span, typeOf } from "../json_spans.ts";
 import { INPUTS_MAX } from "../proxy_limits.ts";
 import { fieldsOf } from "../request_kind.ts";
 
@@ -24,6 +24,19 @@ const [OPEN, COMMA, CLOSE, EMPTY_LIST, OPEN_INDEX] = ["[", ",", "]", "[]", '{"in
 /** The bytes of an array of token IDs: digits, commas and white space. */
 const IN_TOKEN_LIST = new Uint8Array(256);
 for (const byte of encoder.encode("0123456789, \t\r\n")) IN_TOKEN_LIST[byte] = 1;
+
+/** The length of OpenAI's longest vectors, which is assumed if a request names none. */
+const ASSUMED_DIMENSIONS = 3072;
+const BASE64_FLOAT_BYTES = 16 / 3, TEXT_FLOAT_BYTES = 24, ITEM_OVERHEAD_BYTES = 100;
+
+/** Estimates the size of one item of the answer from the request's fields. */
+export function estimateItemBytes(body: Bytes, fields: ReadonlyMap<string, Span>): number {
+  const dimensions = shortValue(body, fields.get("dimensions"));
+  const encoding = shortValue(body, fields.get("encoding_format"));
+  const count = typeof dimensions === "number" ? dimensions : ASSUMED_DIMENSIONS;
+  const floatBytes = encoding === "base64" ? BASE64_FLOAT_BYTES : TEXT_FLOAT_BYTES;
+  return ITEM_OVERHEAD_BYTES + count * floatBytes;
+}
 
 /** Returns the inputs in the value of `input`, or null if it has an unknown form. */
 export function inputsOf(body: Bytes, input: Span): Span[] | null {
