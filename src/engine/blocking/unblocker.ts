@@ -3,7 +3,8 @@
 // between.
 //
 // Nothing is awaited under a lock. If WAL space or another shard's lock is unavailable, no client
-// is claimed, and the key is served right afterwards with all shards held.
+// is claimed, and the key is served right afterwards with all shards held. The same happens to
+// a long chain of BLMOVEs.
 //
 // The file is long because recording a changed key, serving its clients and postponing them share
 // the same queues and locks.
@@ -35,11 +36,15 @@ import type { HeldCommands } from "../held_commands.ts";
 import { HeldShards } from "../held_shards.ts";
 import { loadArguments } from "../loaded_arguments.ts";
 import { copyReply } from "./copied_reply.ts";
+import { decodeServed, encodeServed, ServedReplies, type ServedReply } from "./served_replies.ts";
 import { StandInSession } from "./stand_in_session.ts";
 import { type BlockedClients, COALESCED_READ } from "./blocked_clients.ts";
 
-/** The header of a message to another worker: the ticket, and the WAL's failure count. */
-const HEADER_BYTES = 8;
+/**
+ * BLMOVE can pass one element through any number of clients, and each move keeps a copy until the
+ * WAL has written it. After this many bytes of repeated moves, further moves are postponed.
+ */
+const MOVED_AGAIN_BYTES_MAX = 4 * 2 ** 20;
 
 /**
  * While a stream's blocked clients are served, up to this many consumer groups are remembered as
@@ -72,11 +77,6 @@ const NOTHING = 1;
 const LACKS_RESOURCE = 2;
 type Outcome = typeof NEXT | typeof NOTHING | typeof LACKS_RESOURCE;
 
-interface ServedReply {
-  readonly worker: number;
-  readonly message: Uint8Array<ArrayBuffer>;
-}
-
 export class Unblocker implements ChangeListener, Waits {
   /**
    * Whether a key with blocked clients has changed. `serve()` must be called before its shard is
@@ -106,7 +106,11 @@ export class Unblocker implements ChangeListener, Waits {
   #isServingPostponed = false;
   #pollTimer: ReturnType<typeof setTimeout> | undefined;
   readonly #allShards: HeldShards;
-  #served: ServedReply[] = [];
+  #served: ServedReplies | null = null;
+  /** The bytes of long elements that the current `serve()` has moved more than once. */
+  #movedAgainBytes = 0;
+  /** Resolves when the last reply for another worker is in that worker's inbox. */
+  #lastSend: Promise<unknown> | null = null;
   /** The additional shards that were locked for the clients' other keys. */
   readonly #extraShards: Shard[] = [];
 
@@ -133,7 +137,7 @@ export class Unblocker implements ChangeListener, Waits {
     const { bus, settings } = context.services;
     bus.reader.listen(
       TOPIC.served,
-      (bytes, start, end) => this.#receiveReply(bytes.slice(start, end)),
+      (bytes, start, end) => this.#receive(decodeServed(bytes.slice(start, end))),
     );
     bus.reader.listen(TOPIC.databases, () => {
       this.#serveLater(clients.moveDatabases((number) => settings.databaseAt(number)));
@@ -202,7 +206,7 @@ export class Unblocker implements ChangeListener, Waits {
   wakeAll(): void {
     const { others } = this.#context.services.bus.outbox;
     const { settings } = this.#context.services;
-    for (const worker of others) this.#send(worker, TOPIC.databases, new Uint8Array(0));
+    for (const worker of others) void this.#send(worker, TOPIC.databases, new Uint8Array(0));
     queueMicrotask(() => {
       this.#serveLater(this.clients.moveDatabases((number) => settings.databaseAt(number)));
     });
@@ -216,26 +220,28 @@ export class Unblocker implements ChangeListener, Waits {
     const served = this.#served, { workerIndex } = this.#context.services;
     // Expiry and eviction change keys outside any command, so nothing has called `serve()`.
     if (this.isDue) this.postpone();
-    if (served.length === 0) return;
-    this.#served = [];
-    for (const { worker, message } of served) {
-      if (worker === workerIndex) this.#receiveReply(message);
-      else this.#send(worker, TOPIC.served, message);
+    if (served === null) return;
+    this.#served = null;
+    for (const reply of served.all) {
+      if (reply.worker === workerIndex) this.#receive(reply);
+      else this.#lastSend = this.#send(reply.worker, TOPIC.served, encodeServed(reply));
     }
   }
 
-  #send(worker: number, topic: number, message: Uint8Array): void {
-    void this.#context.services.bus.outbox.send([worker], topic, message, Infinity);
+  #send(worker: number, topic: number, message: Uint8Array): Promise<unknown> {
+    return this.#context.services.bus.outbox.send([worker], topic, message, Infinity);
+  }
+
+  #receive(reply: ServedReply): void {
+    for (const ticket of reply.tickets) this.#answer(ticket, reply);
   }
 
   /** Delivers a reply to one of this worker's clients. */
-  #receiveReply(message: Uint8Array<ArrayBuffer>): void {
-    const [ticket, failures] = new Int32Array(message.buffer, 0, 2),
-      { ring, messages } = this.#context.services,
-      written = this.clients.writtenKeys(ticket);
+  #answer(ticket: number, { bytes, failures }: ServedReply): void {
+    const { ring, messages } = this.#context.services, written = this.clients.writtenKeys(ticket);
     const session = this.clients.served(ticket, (reply, hasPairs) => {
-      if (hasPairs && message[HEADER_BYTES] === MAP_PREFIX) reply.array(1);
-      copyReply(message, HEADER_BYTES, reply);
+      if (hasPairs && bytes[0] === MAP_PREFIX) reply.array(1);
+      copyReply(bytes, 0, reply);
     });
     if (session !== null && written.length > 0) messages.tracking.catchUp(session, written);
     // If the WAL has failed since the command ran, its change may not survive a restart, so
@@ -263,6 +269,7 @@ export class Unblocker implements ChangeListener, Waits {
     c.session = this.#session;
     c.isInTransaction = c.isLocked = true;
     c.isText = false;
+    this.#movedAgainBytes = 0;
     shards.within(() => {
       // A served command may push to another key with blocked clients.
       for (
@@ -362,7 +369,7 @@ export class Unblocker implements ChangeListener, Waits {
       if (!exists && leaseMs > 0 && leases.takeImplicit(shard, key, token, leaseMs) !== 0) {
         c.leases.watch(key, leases.nowMs() + leaseMs, 0);
       }
-      this.#deliver(ticket, waits.workerOf(entry), new Uint8Array(0));
+      this.#deliver(ticket, waits.workerOf(entry), null);
     }
     waits.unlink(shard, entry);
     return NEXT;
@@ -386,6 +393,10 @@ export class Unblocker implements ChangeListener, Waits {
     const command = COMMANDS.all[waits.rowOf(entry)], session = this.#session;
     if (!exists && command.hasReply === undefined) return NOTHING;
     if (command.isWrite && this.#isReplica) return NOTHING;
+    if (command.deniesOom && this.#movedAgainBytes >= MOVED_AGAIN_BYTES_MAX) {
+      this.#missingResource = this.#lastSend;
+      return LACKS_RESOURCE;
+    }
     session.user = decoder.decode(args.at(-1)!.slice());
     session.permissions = c.services.users.permissionsOf(session.user);
     session.database = key.database;
@@ -438,19 +449,21 @@ export class Unblocker implements ChangeListener, Waits {
     if (rejection === null) this.#held.run(command, null, Infinity);
     else reply.error(rejection);
     this.#held.end();
-    this.#deliver(ticket, worker, reply.out.takeBytes());
+    const sharedBytes = this.#deliver(ticket, worker, reply.out);
+    if (command.deniesOom) this.#movedAgainBytes += sharedBytes;
     reply.out.errors.length = 0;
   }
 
-  /** Queues the reply for the blocked client with this ticket. It is sent after the unlock. */
-  #deliver(ticket: number, worker: number, bytes: Uint8Array): void {
-    const c = this.#context, message = new Uint8Array(HEADER_BYTES + bytes.length);
-    new Int32Array(message.buffer, 0, 2).set([ticket, c.services.ring?.failures ?? 0]);
-    message.set(bytes, HEADER_BYTES);
-    this.#served.push({ worker, message });
+  /**
+   * Queues the reply for the blocked client with this ticket. It is sent after the unlock. Returns
+   * the number of bytes that it shares with an earlier reply.
+   */
+  #deliver(ticket: number, worker: number, out: ReplyWriter["out"] | null): number {
+    const c = this.#context, served = this.#served ??= new ServedReplies();
     // Make sure that `unlocked()` is called to send the reply. The command may have released a
     // lease without changing any key, which raises no event.
     c.store.listeners.hasPendingEvents = true;
+    return served.add(out, ticket, worker, c.services.ring?.failures ?? 0);
   }
 
   // ---- postponed keys ---------------------------------------------------------------------------
@@ -486,7 +499,7 @@ export class Unblocker implements ChangeListener, Waits {
       shards.release();
       this.#admission.end();
       effects?.settle();
-      if (store.listeners.hasPendingEvents || this.#served.length > 0) store.listeners.unlocked();
+      if (store.listeners.hasPendingEvents || this.#served !== null) store.listeners.unlocked();
       // Wait for the resource that was missing.
       if (this.#postponed.length > 0) {
         await Promise.all([this.#missingResource, c.services.yieldToClients()]);

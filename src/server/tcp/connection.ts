@@ -13,7 +13,7 @@
 //
 // The file is long because reading, running and writing share the client's state and wait for each
 // other.
-import type { Wait } from "../../commands/context/wait.ts";
+import { KEYS, type Wait } from "../../commands/context/wait.ts";
 import { DONE, FULL, WAIT } from "../../engine/run_result.ts";
 import {
   COPIED_REPLY_BYTES_MAX,
@@ -30,6 +30,7 @@ import {
 import { COUNTER } from "../../telemetry/metrics.ts";
 import type { RemainingKeys } from "../../engine/remaining_keys.ts";
 import { fillPieces, gatherPieces } from "../../bytes/piecewise_bytes.ts";
+import { isLongReply } from "../../engine/blocking/equal_replies.ts";
 import { type RequestBatch, STYLE_TEXT } from "../../protocol/request_batch.ts";
 import { parseRequests } from "../../protocol/request_parser.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
@@ -99,6 +100,8 @@ export class Connection extends ClientSession
   #reads = 0;
   #countedInput = 0;
   #countedOutput = 0;
+  /** The length of the queued replies that other clients may share. */
+  #sharedReplyBytes = 0;
   /** Whether part of a request has arrived since the last sweep. */
   #isReceiving = false;
   /** When a sweep last found the connection receiving or writing. */
@@ -326,10 +329,24 @@ export class Connection extends ClientSession
     if (this.#isClosed) return false;
     this.#ahead?.stop();
     writeReply();
+    if (kind === KEYS && isLongReply(this.#host.out)) this.#shareReply();
     this.#flush();
     if (kind.atInputEnd !== "retry" || !this.#ahead?.filled) return false;
     this.#neededBytes = this.#input.filled + 1;
     return true;
+  }
+
+  /** Replaces the reply with a shared copy, because one write may unblock thousands of clients. */
+  #shareReply(): void {
+    const { out, budget } = this.#host, source = budget.shareReply(out);
+    this.#sharedReplyBytes += source.lengthBytes;
+    out.pushSource({
+      ...source,
+      release: () => {
+        this.#sharedReplyBytes -= source.lengthBytes;
+        source.release();
+      },
+    });
   }
 
   #protocolError(batch: RequestBatch): void {
@@ -433,8 +450,8 @@ export class Connection extends ClientSession
 
   /** Whether further commands must wait until the client has read some replies. */
   #isOutputFull(): boolean {
-    const { unread, counters } = this.#host, { bytes, valueBytes } = this.#output;
-    if (valueBytes > unread.unreadValueBytesMax) return true;
+    const { unread, counters } = this.#host, bytes = this.#output.bytes + this.#sharedReplyBytes;
+    if (this.#output.valueBytes > unread.unreadValueBytesMax) return true;
     return bytes > unread.grantedBytes &&
       (bytes >= unread.unreadBytesMax || counters[COUNTER.outputBytesNow] > unread.allBytesMax);
   }
@@ -447,9 +464,11 @@ export class Connection extends ClientSession
     if (this.#isClosed) return { bytes: 0, sentBytes: 0, isWriting: false };
     this.#countOutput();
     const { bytes, valueBytes, isWriting } = this.#output;
-    // Count Pub/Sub and MONITOR messages, but not values that are sent from the store. Such values
+    // Count shared messages and replies, but not values that are sent from the store. Such values
     // have a separate limit.
-    const messageBytes = this.subscriptions !== null || this.isMonitor ? valueBytes : 0;
+    const messageBytes = this.subscriptions !== null || this.isMonitor
+      ? valueBytes
+      : this.#sharedReplyBytes;
     return { bytes: bytes + messageBytes, sentBytes: this.#sentTotal, isWriting };
   }
 

@@ -4,7 +4,8 @@
 // for one long reply. Above this limit no client's commands run, until replies have been read or
 // the clients that hold them have been disconnected. The largest backlog does not count, so that
 // one client can always read the longest reply at its own pace.
-import type { ValueSource } from "../../protocol/reply_buffer.ts";
+import { EqualReplies } from "../../engine/blocking/equal_replies.ts";
+import type { ReplyBuffer, ValueSource } from "../../protocol/reply_buffer.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import type { UnreadLimits } from "./unread_limits.ts";
 
@@ -43,6 +44,7 @@ export class OutputBudget {
   /** Long messages that are queued by reference, each with the number of queues that hold it. */
   readonly #referenceCounts = new Map<Uint8Array, number>();
   #sharedBytes = 0;
+  readonly #replies = new EqualReplies();
   /** For each client, its total of sent bytes, and since when that total has not changed. */
   readonly #progress = new WeakMap<BudgetClient, { sentBytes: number; sinceMs: number }>();
   #largest: BudgetClient | null = null;
@@ -75,11 +77,18 @@ export class OutputBudget {
     };
   }
 
+  /** Takes the reply in `out`, and shares it with the clients that have an equal one queued. */
+  shareReply(out: ReplyBuffer): ValueSource {
+    return this.share(this.#replies.take(out));
+  }
+
   #changeReferenceCount(message: Uint8Array, change: number): void {
     const before = this.#referenceCounts.get(message) ?? 0;
     if (before === 0 || before + change === 0) this.#sharedBytes += change * message.length;
-    if (before + change === 0) this.#referenceCounts.delete(message);
-    else this.#referenceCounts.set(message, before + change);
+    if (before + change === 0) {
+      this.#referenceCounts.delete(message);
+      this.#replies.forget(message);
+    } else this.#referenceCounts.set(message, before + change);
   }
 
   /**
