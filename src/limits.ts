@@ -44,6 +44,8 @@ export const EVICTION_TRIES_MAX = 8;
  * memory is reserved for the write, so two or three rounds suffice unless the write can never fit.
  */
 export const RECLAIM_TRIES_MAX = 16;
+/** The fraction of `maxmemory` for keys whose values are on disk. The rest is left for values. */
+export const DISK_KEYS_FRACTION_MAX = 1 / 2;
 /**
  * The interval between checks for background eviction. While there is more to evict, the interval
  * is EVICTION_TURN_MS.

@@ -6,6 +6,7 @@
 
 import { BY_FREQUENCY, clockKindOf } from "../config/eviction_policies.ts";
 import { ProcessState, type Settings } from "../config/settings.ts";
+import { DISK_KEYS_FRACTION_MAX } from "../limits.ts";
 import {
   accessStamp,
   ANY_IN_MEMORY,
@@ -38,10 +39,10 @@ const OUTDATED_FRACTION = 1 / 8;
  */
 const DEMAND_KEPT_MS = 5000;
 /**
- * If keys whose values are on disk take more than KEYS_FRACTION_MAX of `maxmemory`, the oldest
+ * If keys whose values are on disk take more than DISK_KEYS_FRACTION_MAX of `maxmemory`, the oldest
  * EVICTED_FRACTION of the ring's contents is evicted, with its keys.
  */
-const KEYS_FRACTION_MAX = 1 / 2, EVICTED_FRACTION = 1 / 16;
+const EVICTED_FRACTION = 1 / 16;
 /**
  * Added to the current tick, so that a key accessed during a sample does not look a whole clock
  * wraparound old.
@@ -235,7 +236,9 @@ export class Demoter {
   #limitKeyMemory(): void {
     const { store } = this.#options, state = this.#state, { head, tail } = state;
     const isSwept = state.writableEnd >= tail + state.capacityBytes;
-    if (isSwept && store.diskTotals().keyBytes > store.account.limitBytes * KEYS_FRACTION_MAX) {
+    if (
+      isSwept && store.diskTotals().keyBytes > store.account.limitBytes * DISK_KEYS_FRACTION_MAX
+    ) {
       state.raiseTail(Math.ceil(tail + (head - tail) * EVICTED_FRACTION));
     }
   }

@@ -70,7 +70,11 @@ export class ValueMover {
       this.writer.commit();
       return moves.filter((move) => move.reference !== null && this.#replace(move)).length;
     } finally {
-      for (const { pin } of moves) pin?.release();
+      for (const { pin, candidate } of moves) {
+        if (pin === null) continue;
+        pin.release();
+        this.store.disk.countTransit(candidate.lengthBytes, -1);
+      }
       this.effects?.settle();
     }
   }
@@ -81,6 +85,7 @@ export class ValueMover {
     const ref = findCandidate(store.disk, candidate);
     if (ref === 0) return store.unlockRead(shard);
     const pin = record.isBlock(shard, ref) ? store.pin(shard, ref) : null;
+    if (pin !== null) store.disk.countTransit(candidate.lengthBytes, 1);
     const stored = record.isEncoded(shard, ref) ? compressed.storedCopy(shard, ref) : null;
     const reference = pin === null && stored === null ? writer.add(slotValue(shard, ref)) : null;
     const move = { candidate, keyBytes: record.keyBytesOf(shard, ref), pin, stored, reference };

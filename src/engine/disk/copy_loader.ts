@@ -49,11 +49,18 @@ export class CopyLoader {
    */
   free(command: CommandCopies): void {
     for (const copy of command.values()) copy.release();
-    this.#heldBytes -= this.#held.get(command) ?? 0;
+    this.#setHeldBytes(this.#heldBytes - (this.#held.get(command) ?? 0));
     this.#held.delete(command);
     this.#waiting.get(command)?.resolve(null);
     this.#waiting.delete(command);
     this.#startWaiting();
+  }
+
+  #setHeldBytes(bytes: number): void {
+    const { disk } = this.context.store;
+    disk.countTransit(bytes, 1);
+    disk.countTransit(this.#heldBytes, -1);
+    this.#heldBytes = bytes;
   }
 
   #fits(copies: readonly DiskCopy[]): boolean {
@@ -84,7 +91,7 @@ export class CopyLoader {
   #start(command: CommandCopies, copies: readonly DiskCopy[]): Promise<unknown> {
     const bytes = lengthOf(copies);
     this.#held.set(command, (this.#held.get(command) ?? 0) + bytes);
-    this.#heldBytes += bytes;
+    this.#setHeldBytes(this.#heldBytes + bytes);
     const reads = copies.map((copy) => this.#read(copy));
     return reads.length === 1 ? reads[0] : Promise.all(reads);
   }

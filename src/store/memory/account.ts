@@ -74,6 +74,8 @@ export class Account {
    * How far this thread's allocations may exceed the limit, as one of the `_OVERDRAFT` constants.
    */
   overdraft: number = NO_OVERDRAFT;
+  /** The client memory that does not lower this thread's limit, in units. */
+  ignoredClientUnits = 0;
   readonly #words: Int32Array<SharedArrayBuffer>;
   /**
    * This thread's reservation, in units. It already counts as used, so no other thread can take it.
@@ -100,6 +102,12 @@ export class Account {
   hasRoom(units: number): boolean {
     return Atomics.load(this.#words, ACCOUNT_USED) - this.#reservedUnits + units <=
       this.#threadLimit();
+  }
+
+  /** Returns the bytes to free before `units` more are within the limit. */
+  missingBytes(units: number): number {
+    return this.usedBytes +
+      (units - this.#reservedUnits - this.#threadLimit()) * ACCOUNT_UNIT_BYTES;
   }
 
   /**
@@ -381,6 +389,7 @@ export class Account {
   }
 
   #overheadUnits(): number {
-    return Atomics.load(this.#words, ACCOUNT_CLIENTS) + Atomics.load(this.#words, ACCOUNT_IDLE);
+    const clientUnits = Atomics.load(this.#words, ACCOUNT_CLIENTS) - this.ignoredClientUnits;
+    return Math.max(0, clientUnits) + Atomics.load(this.#words, ACCOUNT_IDLE);
   }
 }

@@ -21,6 +21,7 @@ import {
   isVolatile,
   NO_EVICTION,
 } from "../../config/eviction_policies.ts";
+import { DISK_KEYS_FRACTION_MAX } from "../../limits.ts";
 import { windowSizeMin } from "./admission_window.ts";
 import { accessStamp, clockEncoding, kindOfEncoding } from "./access.ts";
 import {
@@ -39,6 +40,7 @@ import {
   expiresAtMsOf,
   isBlock,
   isExpired,
+  isOnDisk,
   isTransient,
   keyBytesOf,
   mayHaveParts,
@@ -166,6 +168,7 @@ interface EvictableStore {
   moveRecords(shard: Shard, movesMax: number): void;
   hashOfRecord(shard: Shard, ref: number): number;
   useRules(rules: CacheRules): void;
+  diskTotals(): { keyBytes: number };
 }
 
 export class Evictor {
@@ -200,7 +203,7 @@ export class Evictor {
     this.#sink = sink;
     this.#ages = new ShardAges(store.shards, store.eviction);
     this.evictable = new EvictableMemory(store.shards);
-    this.#setExemption(store.disk.isOn);
+    this.#resetExemption();
   }
 
   /** Sets the policy, the time and the admission setting for the calls that follow. */
@@ -215,16 +218,13 @@ export class Evictor {
     if (rules === this.#rules) return;
     this.#rules = rules;
     this.#store.useRules(rules);
-    this.#setExemption(this.#store.disk.isOn);
+    this.#resetExemption();
   }
 
-  /**
-   * Updates the test for keys that are exempt from eviction. With `followsDisk`, the keys that the
-   * disk cache should keep are exempt too.
-   */
-  #setExemption(followsDisk: boolean): void {
+  /** Exempts the keys that the cache rules protect, and those that the disk cache should keep. */
+  #resetExemption(): void {
     const { shards, disk } = this.#store, covers = shards[0].protection?.covers ?? null;
-    this.#choice.isExempt = followsDisk ? exemptionWithDisk(disk, covers) : covers;
+    this.#choice.isExempt = disk.isOn ? exemptionWithDisk(disk, covers) : covers;
   }
 
   /** Whether the policy or a cache rule forbids evicting some keys. */
@@ -332,14 +332,52 @@ export class Evictor {
     const pages = Math.ceil(bytes / L.PAGE_BYTES + 1);
     // Evict nothing for a value that can never fit.
     if (pages * L.PAGE_BYTES > this.#store.account.limitBytes) return false;
+    if (this.#store.disk.isOn) return this.#reclaimWithDisk(pages, isReserved, isInTransaction);
+    return this.#reclaimSparedLast(pages, isReserved, isInTransaction);
+  }
+
+  #reclaimWithDisk(pages: number, isReserved: boolean, isInTransaction: boolean): boolean {
+    const { account, disk } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
+    // Values in transit count as client memory. They would not exist without the disk cache, so they
+    // must not make a write fail. The reservation stays valid when they count again.
+    account.ignoredClientUnits = disk.transitUnits;
+    try {
+      if (account.ignoredClientUnits > 0 && account.hasRoom(units)) {
+        if (!isReserved || account.reserve(units)) return true;
+      }
+      // Clients hold so much memory that the write would not fit an empty cache.
+      if (isReserved && account.missingBytes(units) > account.usedBytes) return false;
+      if (this.#reclaim(pages, isReserved, isInTransaction)) return true;
+      // The disk thread may have freed the memory meanwhile.
+      account.ignoredClientUnits = disk.transitUnits;
+      const missingBytes = account.missingBytes(units);
+      if (missingBytes <= 0 && (!isReserved || account.reserve(units))) return true;
+      this.#choice.isExempt = this.#lastResortExemption(missingBytes);
+      return this.#reclaimSparedLast(pages, isReserved, isInTransaction);
+    } finally {
+      account.ignoredClientUnits = 0;
+      this.#resetExemption();
+    }
+  }
+
+  /**
+   * Returns a test for the keys that stay even if a write then fails. Keys whose values are on disk
+   * stay if they are within their share of memory, and too small to free `missingBytes`.
+   */
+  #lastResortExemption(missingBytes: number): Choice["isExempt"] {
+    const { shards, account } = this.#store, covers = shards[0].protection?.covers ?? null;
+    const { keyBytes } = this.#store.diskTotals();
+    const usefulBytes = Math.min(missingBytes, account.limitBytes * DISK_KEYS_FRACTION_MAX);
+    if (keyBytes === 0 || keyBytes >= usefulBytes) return covers;
+    return (shard, ref) => isOnDisk(shard, ref) || covers !== null && covers(shard, ref);
+  }
+
+  #reclaimSparedLast(pages: number, isReserved: boolean, isInTransaction: boolean): boolean {
     if (this.#reclaim(pages, isReserved, isInTransaction)) return true;
-    const { spared } = this, { isOn } = this.#store.disk;
-    this.#setExemption(false);
-    let isReclaimed = isOn && this.#reclaim(pages, isReserved, isInTransaction);
+    const { spared } = this;
     this.spared = NONE_SPARED;
-    isReclaimed ||= spared.length > 0 && this.#reclaim(pages, isReserved, isInTransaction);
+    const isReclaimed = spared.length > 0 && this.#reclaim(pages, isReserved, isInTransaction);
     this.spared = spared;
-    this.#setExemption(isOn);
     return isReclaimed;
   }
 

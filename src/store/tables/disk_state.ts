@@ -83,6 +83,7 @@ const STATUS_AT = 0,
   IS_ASLEEP_AT = 2,
   PROGRESS_AT = 3,
   TAIL_MOVES_AT = 4,
+  TRANSIT_AT = 5,
   SIGNAL_COUNT = 16;
 
 export function createDiskMemory(shardCount: number, options?: DiskOptions): SharedArrayBuffer {
@@ -225,6 +226,19 @@ export class DiskState {
   }
   set demandBytes(bytes: number) {
     this.#numbers[DEMAND_AT] = bytes;
+  }
+
+  /**
+   * The size of the values in transit, in units of the account: the blocks that the disk thread has
+   * pinned, and the copies that unfinished commands have read from disk.
+   */
+  get transitUnits(): number {
+    return Atomics.load(this.#signals, TRANSIT_AT);
+  }
+
+  /** Adds (1) or removes (−1) `bytes` in transit. */
+  countTransit(bytes: number, sign: 1 | -1): void {
+    Atomics.add(this.#signals, TRANSIT_AT, sign * Math.ceil(bytes / ACCOUNT_UNIT_BYTES));
   }
 
   reserveBytes({ limitBytes }: Account): number {

@@ -60,6 +60,7 @@ class Server extends ReplayedPath {
     assert.equal(this.replayed(1), this.state);
     assert.equal(this.store.totals().clientValueBytes, 0);
     assert.equal(this.store.totals().pinnedBlocks, 0);
+    assert.equal(this.store.disk.transitUnits, 0);
     if (checksStore) checkInvariants(this.store);
   }
 }
@@ -381,4 +382,39 @@ test("stalled HTTP readers are dropped early once they hold the memory for reads
   assert.equal(account.hasRoomForClients, true);
   for (const response of stalled) await assert.rejects(response.text(), /not read for 2 s/);
   await server.check();
+});
+
+test("a write to a large value on disk needs no memory for the copy that was read", async () => {
+  const server = new Server();
+  await server.putOnDisk(names(100));
+  await server.putOnDisk(["big"], 10 * MIB);
+  await server.ask("SET", "small", "1");
+  assert.equal(await server.ask("APPEND", "big", "x"), 10 * MIB + 1);
+  assert.equal(server.store.totals().evicted, 0);
+  await server.check();
+});
+
+test("a write needs no memory for an evicted value that the disk thread still holds", async () => {
+  const server = new Server();
+  await server.putOnDisk(names(100));
+  await server.ask("SET", "big", valueOf("big", 10 * MIB));
+  server.file.before = (operation) => {
+    if (operation === "sync") server.path.replies(`SETRANGE next ${10 * MIB} x\r\n`);
+  };
+  server.mover.moveBatch();
+  assert.equal(await server.ask("EXISTS", "next", ...names(100)), 101);
+  await server.check();
+});
+
+test("keys on disk are not evicted for memory that they cannot free", async () => {
+  const server = new Server(), { store } = server;
+  await server.putOnDisk(names(100));
+  const otherWrite = store.stage(store.shards[0], 10 * MIB)!;
+  assert.match(String(await server.ask("SETRANGE", "a", `${10 * MIB}`, "x")), /OOM/);
+  otherWrite.discard();
+  await server.ask("SET", "small", "1");
+  const upload = store.stageReceived(store.shards[0], 10 * MIB)!;
+  assert.match(String(await server.ask("SETRANGE", "a", `${10 * MIB}`, "x")), /OOM/);
+  upload.discard();
+  assert.equal(store.totals().evicted, 0);
 });
