@@ -7,7 +7,7 @@
 import type { DiskCopy } from "../disk_cache/disk_copy.ts";
 import { type KeyOnDisk, keyOnDisk } from "../disk_cache/reference_eviction.ts";
 import type { Session } from "../session.ts";
-import { diskReferences, type Shard, type Store } from "../store/store.ts";
+import { diskReferences, type KeyRange, type Shard, type Store } from "../store/store.ts";
 
 /** The copies that were read for one session's current command, by their position on disk. */
 export class CommandCopies extends Map<number, DiskCopy> {
@@ -23,8 +23,13 @@ export class CommandCopies extends Map<number, DiskCopy> {
 export interface DiskActions {
   /** Evicts the requested keys. Returns false if the evictions cannot be logged. */
   evictRequested(): boolean;
-  /** Stores the copy as its key's value. Returns false if out of memory. */
-  promote(copy: DiskCopy): boolean;
+  /** Stores the copy as the key's value. Returns false if out of memory. */
+  promote(copy: DiskCopy, key: KeyRange): boolean;
+  /**
+   * Returns whether the key at argument `toIndex` may take the disk reference of the key found last.
+   * Unlike the other operations, this requires the locks of both keys.
+   */
+  mayShareReference(toIndex: number): boolean;
 }
 
 export class DiskValues {

@@ -7,6 +7,7 @@ import { APPEND_LOCKED_BYTES_MAX, COMPRESS_BYTES_MIN, WORD_PADDING_BYTES } from 
 import {
   type Block,
   type ChangeEvent,
+  diskReferences,
   entries,
   INLINE_VALUE_BYTES_MAX,
   type KeyRange,
@@ -211,8 +212,8 @@ export class StringAccess {
     c.compressor.isCorrupt = false;
     if (c.ref === 0 || !record.isEncoded(c.shard, c.ref)) return true;
     if (c.isOnDisk) {
-      const copy = c.diskCopy();
-      return copy !== null && c.retry.after(() => c.diskValues.actions!.promote(copy));
+      const copy = c.diskCopy(), key = c.store.copyKey(c.shard, c.ref);
+      return copy !== null && c.retry.after(() => c.diskValues.actions!.promote(copy, key));
     }
     if (isCorrupt) {
       c.reply.error(VALUE_CORRUPT);
@@ -435,6 +436,9 @@ export class StringAccess {
    */
   putCopy(fromIndex: number, toIndex: number, expiresAtMs: number): boolean {
     const { c } = this;
+    if (c.isOnDisk && c.diskValues.actions!.mayShareReference(toIndex)) {
+      return this.#putReference(toIndex, expiresAtMs);
+    }
     if (!this.isPlain(fromIndex)) return false;
     const type = c.type, softEndsAtMs = record.softEndsAtMsOf(c.shard, c.ref);
     if (!record.isBlock(c.shard, c.ref)) {
@@ -450,6 +454,22 @@ export class StringAccess {
       const from = c.key(fromIndex), fromShard = c.store.shardOf(from.hash);
       return c.staging.stageCopy(fromShard, from, shard, toIndex, c.nowMs);
     });
+  }
+
+  /** Stores the disk reference of the key found last in the key at `toIndex`. */
+  #putReference(toIndex: number, expiresAtMs: number): boolean {
+    const { c } = this;
+    c.store.beginUnloggedChange();
+    const start = record.valueStartOf(c.shard, c.ref), length = diskReferences.DISK_REFERENCE_BYTES;
+    this.#paddedValue(length).set(c.shard.u8.subarray(start, start + length));
+    const softEndsAtMs = record.softEndsAtMsOf(c.shard, c.ref);
+    const key = c.key(toIndex), shard = c.store.shardOf(key.hash);
+    if (!entries.putString(shard, key, this.#value, expiresAtMs, c.accessClock, softEndsAtMs)) {
+      return c.retry.forMemory();
+    }
+    diskReferences.markOnDisk(shard, entries.findKey(shard, key));
+    this.#logText(shard, key, TYPE_STRING);
+    return true;
   }
 
   #putDigits(keyIndex: number, count: number, expiresAtMs: number): boolean {

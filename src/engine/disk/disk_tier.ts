@@ -14,7 +14,12 @@ import { CommandCopies, type DiskActions } from "../../keyspace/disk_values.ts";
 import { PLAIN_BYTES_PER_COMMAND } from "../../limits.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import type { Session } from "../../session.ts";
-import { type DiskEvictionCause, diskReferences, record } from "../../store/store.ts";
+import {
+  type DiskEvictionCause,
+  diskReferences,
+  type KeyRange,
+  record,
+} from "../../store/store.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import type { MemoryReservation } from "../memory_reservation.ts";
 import { CopyLoader } from "./copy_loader.ts";
@@ -68,8 +73,15 @@ export class DiskTier implements DiskActions {
     context.diskValues.actions = this;
   }
 
-  promote(copy: DiskCopy): boolean {
-    return this.#promotion.promote(copy);
+  promote(copy: DiskCopy, key: KeyRange): boolean {
+    return this.#promotion.promote(copy, key);
+  }
+
+  mayShareReference(toIndex: number): boolean {
+    const c = this.#context, { start, end } = c.key(toIndex);
+    // Below the tail, the sweep may have passed the destination already, and would miss the key.
+    return diskReferences.positionOf(c.shard, c.ref) >= c.store.disk.tail &&
+      c.services.settings.cacheRules.find(c.batch.bytes, start, end)?.evicts !== false;
   }
 
   // ---- the life of copies -----------------------------------------------------------------------

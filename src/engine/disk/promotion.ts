@@ -6,7 +6,13 @@ import type { DiskCopy } from "../../disk_cache/disk_copy.ts";
 import { findOnDisk } from "../../disk_cache/reference_eviction.ts";
 import { logStoredForm, storedFormLogBytes } from "../../disk_cache/value_move.ts";
 import { RECLAIM_TRIES_MAX } from "../../limits.ts";
-import { entries, LONG_VALUE_BYTES_MAX, record, type StagedBlock } from "../../store/store.ts";
+import {
+  entries,
+  type KeyRange,
+  LONG_VALUE_BYTES_MAX,
+  record,
+  type StagedBlock,
+} from "../../store/store.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import type { MemoryReservation } from "../memory_reservation.ts";
 
@@ -32,20 +38,21 @@ export class Promotion {
 
   /**
    * Brings a value back into memory for the running write, evicting other keys if necessary.
-   * Returns false if it gets no memory, or no WAL space to log the move.
+   * Returns false if it gets no memory, or no WAL space to log the move. `key` may differ from
+   * the key for which the copy was read, because RENAME and COPY pass references on.
    */
-  promote(copy: DiskCopy): boolean {
+  promote(copy: DiskCopy, key: KeyRange): boolean {
     const c = this.context, { store, staging, nowMs } = c, { lengthBytes } = copy.reference;
     const { evictionLog, logBytes } = this.reservation;
     if (evictionLog !== null && !c.isInTransaction) evictionLog.keptBytes = logBytes;
     let outcome: Outcome = "no memory";
     for (let tries = 0; tries < RECLAIM_TRIES_MAX; tries++) {
-      outcome = this.#tryPromote(copy, c.isInTransaction ? 0 : logBytes, c.isInTransaction);
+      outcome = this.#tryPromote(copy, key, c.isInTransaction ? 0 : logBytes, c.isInTransaction);
       if (outcome === "done") break;
       if (outcome === "no memory") {
         if (!staging.reclaim(nowMs, lengthBytes, true)) break;
       } else if (c.isInTransaction) break;
-      else this.effects!.admitBlocking(logBytes + 2 * logBytesOf(copy), nowMs);
+      else this.effects!.admitBlocking(logBytes + 2 * logBytesOf(key, lengthBytes), nowMs);
     }
     store.account.endReserve();
     return outcome === "done";
@@ -73,17 +80,17 @@ export class Promotion {
       if (lengthBytes <= account.limitBytes * REREAD_WINDOW_FRACTION) {
         disk.demandBytes = Math.max(disk.demandBytes, lengthBytes);
         const isPossible = mayWrite && disk.hasRoom(account, 1, lengthBytes) &&
-          this.effects?.admit(logBytesOf(copy), nowMs, lengthBytes) !== false;
-        if (isPossible) this.#tryPromote(copy, 0, false);
+          this.effects?.admit(logBytesOf(copy.key, lengthBytes), nowMs, lengthBytes) !== false;
+        if (isPossible) this.#tryPromote(copy, copy.key, 0, false);
       }
       copy.release();
     }
     if (!disk.hasRoom(account, 2, disk.demandBytes)) disk.wake();
   }
 
-  #tryPromote(copy: DiskCopy, keptBytes: number, isInTransaction: boolean): Outcome {
+  #tryPromote(copy: DiskCopy, key: KeyRange, keptBytes: number, isInTransaction: boolean): Outcome {
     const { store, nowMs } = this.context, { effects } = this, value = copy.value!;
-    const { hash } = copy.key, shard = store.shardOf(hash);
+    const { hash } = key, shard = store.shardOf(hash);
     let block: StagedBlock | null = null, outcome: Outcome = "done";
     if (value.lengthBytes > LONG_VALUE_BYTES_MAX) {
       block = store.stage(shard, value.lengthBytes);
@@ -93,9 +100,9 @@ export class Promotion {
     store.enterWrite(shard);
     // If the key has changed since it was read, there is nothing to promote, and the command finds
     // the new value.
-    const old = findOnDisk(shard, copy);
+    const old = findOnDisk(shard, { key, reference: copy.reference });
     const isLogged = old !== 0 && effects !== null && !record.isTransient(shard, old);
-    if (isLogged && !effects.admitEviction(keptBytes, logBytesOf(copy), nowMs)) {
+    if (isLogged && !effects.admitEviction(keptBytes, logBytesOf(key, value.lengthBytes), nowMs)) {
       outcome = "no WAL space";
     } else if (old !== 0) {
       const ref = entries.moveToMemory(shard, old, block ?? value);
@@ -113,7 +120,7 @@ export class Promotion {
 /**
  * Returns the WAL size of a promotion. A block is logged by reference, so its bytes do not count.
  */
-function logBytesOf({ key, reference: { lengthBytes } }: DiskCopy): number {
+function logBytesOf(key: KeyRange, lengthBytes: number): number {
   const copiedBytes = lengthBytes > LONG_VALUE_BYTES_MAX ? 0 : lengthBytes;
   return storedFormLogBytes(key.end - key.start, copiedBytes);
 }

@@ -27,6 +27,7 @@ function readsStrings(c: CommandContext, command: Command): boolean {
     return false;
   }
   if (name === "delex") return c.argCount > 2;
+  // RENAME and COPY rarely need the value, but a later command may read it under its new name.
   return needsLua || copiesValue || name === "dump" ||
     STRING_GROUPS.includes(definition.group) && !WITHOUT_VALUE.includes(name);
 }

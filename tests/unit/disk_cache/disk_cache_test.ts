@@ -418,3 +418,40 @@ test("keys on disk are not evicted for memory that they cannot free", async () =
   upload.discard();
   assert.equal(store.totals().evicted, 0);
 });
+
+test("RENAME, MOVE and COPY leave values on disk, and evict nothing", async () => {
+  const server = new Server(), keys = names(30);
+  await server.putOnDisk(keys, MIB);
+  assert.equal(await server.ask("COPY", "k0", "copy"), 1);
+  assert.equal(await server.ask("MOVE", "copy", "1"), 1);
+  assert.equal(server.file.reads, 0);
+  await server.client.pipeline([["MULTI"], ...keys.map((key) => ["RENAME", key, `new${key}`]), [
+    "EXEC",
+  ]]);
+  assert.equal(server.store.diskTotals().values, 31);
+  assert.ok(await server.ask("GET", "newk7") === valueOf("k7", MIB));
+  await server.check(true);
+});
+
+test("keys that share a value on disk change independently", async () => {
+  const server = new Server();
+  await server.putOnDisk(["a"]);
+  const replies = await server.client.pipeline(
+    "MULTI,RENAME a b,COPY b c,APPEND c x,MGET a b c,EXEC".split(",").map((line) =>
+      line.split(" ")
+    ),
+  );
+  assert.deepEqual(plain(replies[5]), ["+OK", 1, 8001, [null, valueOf("a"), `${valueOf("a")}x`]]);
+  await server.check(true);
+});
+
+test("RENAME brings a value into memory for evict=no, or if its region is being emptied", async () => {
+  const server = new Server("--cache-rule kept*\tevict=no"), { disk } = server.store;
+  await server.putOnDisk(["a", "b"]);
+  await server.ask("RENAME", "a", "kept");
+  disk.raiseTail(disk.head);
+  await server.ask("RENAME", "b", "c");
+  await server.path.engine.disk!.sweep();
+  assert.deepEqual(await server.ask("MGET", "kept", "c"), [valueOf("a"), valueOf("b")]);
+  await server.check();
+});
