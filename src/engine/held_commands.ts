@@ -56,6 +56,12 @@ export class HeldCommands {
     if (disk !== null && !command.needsLua) {
       // The command cannot wait here, so keys whose values were not loaded beforehand are evicted.
       disk.requestValues(command, true);
+      // Nothing may change during CLIENT PAUSE, so a read then only sees them as missing.
+      if (
+        c.diskValues.isRequested && !command.mayWrite && c.services.settings.pauseEndsAtMs > c.nowMs
+      ) {
+        return this.#runHiding(command, finish, outputBytesMax);
+      }
       if (!disk.evictRequested()) return c.reply.error(OUT_OF_MEMORY), false;
     }
     if (c.session.tracking !== null) noteReads(c, command);
@@ -80,6 +86,11 @@ export class HeldCommands {
       default:
         return command.prepare?.(c) === false || this.#changes.runHeld(command);
     }
+  }
+
+  /** Separate from `#run()`, where the closure would cost an allocation for every command. */
+  #runHiding(command: Command, finish: Finish | null, outputBytesMax: number): boolean {
+    return this.disk!.hidingRequested(() => this.#run(command, finish, outputBytesMax));
   }
 
   /** The disk cache, or null if it is off. */

@@ -41,7 +41,9 @@ function existsOne(c: CommandContext, index: number): void {
   c.count++;
   // Clients such as LMCache expect to read the value after EXISTS has found it. If the disk cache
   // is about to overwrite the value, evict the key first, so that EXISTS does not report it.
-  if (c.isOnDisk && !c.isInTransaction) c.diskValues.requestIfDue(c.shard, c.ref);
+  if (c.isOnDisk && !c.isInTransaction && c.services.settings.pauseEndsAtMs <= c.nowMs) {
+    c.diskValues.requestIfDue(c.shard, c.ref);
+  }
 }
 
 /**

@@ -8,7 +8,12 @@ import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { DISK, Wait } from "../../commands/context/wait.ts";
 import { DiskCopy } from "../../disk_cache/disk_copy.ts";
-import { evictOnDisk, type KeyOnDisk, sweepShard } from "../../disk_cache/reference_eviction.ts";
+import {
+  evictOnDisk,
+  findOnDisk,
+  type KeyOnDisk,
+  sweepShard,
+} from "../../disk_cache/reference_eviction.ts";
 import type { ValueReader } from "../../disk_cache/value_reader.ts";
 import { CommandCopies, type DiskActions } from "../../keyspace/disk_values.ts";
 import { PLAIN_BYTES_PER_COMMAND } from "../../limits.ts";
@@ -17,8 +22,10 @@ import type { Session } from "../../session.ts";
 import {
   type DiskEvictionCause,
   diskReferences,
+  entries,
   type KeyRange,
   record,
+  type Shard,
 } from "../../store/store.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import type { MemoryReservation } from "../memory_reservation.ts";
@@ -183,6 +190,25 @@ export class DiskTier implements DiskActions {
 
   evictRequested(cause: DiskEvictionCause = "not_loaded"): boolean {
     return this.#context.diskValues.takeRequests().every((found) => this.#evict(found, cause));
+  }
+
+  /**
+   * Runs a read that sees the requested keys as missing, without evicting them. A transaction or
+   * script must hold their shards.
+   */
+  hidingRequested(read: () => boolean): boolean {
+    const { store, diskValues } = this.#context, hidden: [Shard, KeyRange][] = [];
+    for (const found of diskValues.takeRequests()) {
+      const shard = store.shardOf(found.key.hash);
+      if (findOnDisk(shard, found) !== 0) {
+        hidden.push([shard, entries.toggleHidden(shard, found.key)]);
+      }
+    }
+    try {
+      return read();
+    } finally {
+      for (const [shard, key] of hidden) entries.toggleHidden(shard, key);
+    }
   }
 
   /** Evicts a key whose value is on disk. Returns false if a transaction lacks the WAL space. */

@@ -455,3 +455,15 @@ test("RENAME brings a value into memory for evict=no, or if its region is being 
   assert.deepEqual(await server.ask("MGET", "kept", "c"), [valueOf("a"), valueOf("b")]);
   await server.check();
 });
+
+test("scripts and EXISTS evict nothing during CLIENT PAUSE", async () => {
+  const server = new Server(), { disk } = server.store;
+  await server.putOnDisk(["a"]);
+  await server.ask("CLIENT", "PAUSE", "600000", "WRITE");
+  const script = "return {redis.call('get', 'a'), redis.call('mget', 'a', 'a')}";
+  assert.deepEqual(await server.ask("EVAL_RO", script, "0"), [null, [null, null]]);
+  disk.raiseTail(disk.head);
+  assert.equal(await server.ask("EXISTS", "a"), 1);
+  assert.equal(await server.ask("GET", "a"), valueOf("a"));
+  await server.check(true);
+});
