@@ -99,6 +99,7 @@ export class ClusterSearch {
     return JSON.parse(await this.#withFirstGroup((first) => this.#ask(first, "DEFINITIONS")));
   }
 
+  /** Copies the first group's definitions to all groups, and returns them. */
   synchronize(): Promise<DefinitionList> {
     return this.#withFirstGroup((first) => this.#copyFrom(first));
   }
