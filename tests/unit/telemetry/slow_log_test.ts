@@ -10,6 +10,8 @@ import {
   SlowLog,
 } from "../../../src/telemetry/slow_log.ts";
 import { LATENCY_SAMPLES_MAX } from "../../../src/limits.ts";
+import { RequestBatch } from "../../../src/protocol/request_batch.ts";
+import { keepCommands } from "../../../src/telemetry/kept_commands.ts";
 
 function entry(number: number): SlowEntry {
   return { number, atS: 1, durationUs: 2, args: [], address: "", clientName: "" };
@@ -144,4 +146,17 @@ Deno.test("ageText() uses the largest unit, and latencyAdvice() names the slow e
     /fast-command: 2 latency spikes .*mean 40\.0 ms, worst 50 ms, the last 6s ago/s,
   );
   assert.match(text, /delayed by lock contention/);
+});
+
+Deno.test("keepCommands() copies a single command's arguments into one buffer", () => {
+  const batch = new RequestBatch(), bytes = new TextEncoder().encode("GETkey");
+  batch.reset(bytes, new DataView(bytes.buffer));
+  batch.argStart.set([0, 3]);
+  batch.argEnd.set([3, 6]);
+  batch.commandArg.set([0, 2]);
+  const argumentsOf = keepCommands(batch, Int32Array.of(0), () => undefined);
+  bytes.fill(0);
+  const args = argumentsOf(0);
+  assert.deepEqual(args.map((arg) => new TextDecoder().decode(arg)), ["GET", "key"]);
+  assert.equal(args[0].buffer, args[1].buffer);
 });
