@@ -27,8 +27,8 @@ import { finishQuery } from "./query_turns.ts";
 import {
   decodeHits,
   type DefinitionList,
+  DEFINITIONS_CHANGING,
   fingerprintOf,
-  FIRST_GROUP_CHANGING,
   type ShardResult,
 } from "./shard_protocol.ts";
 
@@ -84,13 +84,13 @@ export class ClusterSearch {
     return textOf(reply.subarray(reply.indexOf(LINE_FEED) + 1, -2));
   }
 
-  /** Calls `use` with the first group, and again while that role passes to another group. */
+  /** Calls `use` with the first group, and again while a group replies with DEFINITIONS_CHANGING. */
   async #withFirstGroup<Result>(use: (first: number) => Promise<Result>): Promise<Result> {
     for (const endsAtMs = performance.now() + FORWARD_MS_MAX;; await pause()) {
       try {
         return await use(this.#groups[0]);
       } catch (error) {
-        if (!isFirstGroupChanging(error) || performance.now() > endsAtMs) throw error;
+        if (!areDefinitionsChanging(error) || performance.now() > endsAtMs) throw error;
       }
     }
   }
@@ -116,7 +116,7 @@ export class ClusterSearch {
     await Promise.all(
       others.map(({ number, slots }) =>
         this.#ask(number, "ADOPT", text).catch((error) => {
-          if (slots.length > 0 || isFirstGroupChanging(error)) throw error;
+          if (slots.length > 0 || areDefinitionsChanging(error)) throw error;
         })
       ),
     );
@@ -234,8 +234,8 @@ function pause(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, FORWARD_RETRY_MS));
 }
 
-function isFirstGroupChanging(error: unknown): boolean {
-  return (error as Error).message === FIRST_GROUP_CHANGING;
+function areDefinitionsChanging(error: unknown): boolean {
+  return (error as Error).message === DEFINITIONS_CHANGING;
 }
 
 function errorOf(reply: Uint8Array): string | null {

@@ -38,8 +38,10 @@ export interface IndexChange {
    * SearchError to reject the command.
    */
   definitions(): Definitions;
-  /** The names of the indexes that leave out existing keys. */
-  readonly unscanned?: readonly string[];
+  /** Starts fetching what `definitions()` needs. It is called while the context is still valid. */
+  prepare?(): Promise<void>;
+  /** Returns whether the index leaves out existing keys. */
+  skipsScan?(name: string): boolean;
   /** For FT.DROPINDEX DD: the index whose documents are deleted first. */
   readonly emptiedIndex?: SearchIndex;
 }
@@ -65,7 +67,7 @@ export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
     // user, and that node only parses the command.
     if (find(name)?.name !== name) check();
     const definitions = () => (check(), new Map([[name, definition]]));
-    return { definitions, unscanned: skipsScan ? [name] : [] };
+    return { definitions, skipsScan: () => skipsScan };
   },
 
   "ft.alter"(c, args) {
@@ -170,7 +172,7 @@ export function applyChange(
     const scans = names.flatMap((name) => {
       const index = searches.find(database, name);
       if (index === null || index.isFilled) return [];
-      if (change.unscanned?.includes(name)) return index.skipScan(), [];
+      if (change.skipsScan?.(name)) return index.skipScan(), [];
       // In a transaction, defer the scan so that it does not run under the transaction's locks.
       return isInTransaction
         ? searches.pause().then(() => searches.fill(index))
@@ -183,19 +185,21 @@ export function applyChange(
     });
   };
   const bytes = logBytes(), { emptiedIndex } = change;
-  if (emptiedIndex === undefined) {
+  if (emptiedIndex === undefined && change.prepare === undefined) {
     if (effects === null || effects.hasSpaceFor(bytes)) return commit();
     if (isInTransaction) return effects.admitHeld(bytes) ? commit() : fail(OUT_OF_MEMORY);
   }
   const deletion = emptiedIndex && deleteDocuments(c, emptiedIndex);
   return (async () => {
+    if (change.prepare !== undefined) await change.prepare();
     // Drop the index last, so that the command can be repeated if the server stops midway.
     const deleted = await deletion,
       isPartial = deleted !== undefined && slotCount(deleted.slots) < SLOTS;
     if (isPartial && continueInCluster !== undefined) return continueInCluster();
-    while (effects?.admit(logBytes(), searches.nowMs()) === false) {
+    while (effects !== null) {
       const failure = writeFailure(c);
       if (failure !== null) fail(walFailed(failure));
+      if (effects.admit(logBytes(), searches.nowMs())) break;
       await effects.waitForSpace();
     }
     try {

@@ -3,6 +3,7 @@
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { CursorStore } from "../../search/cursor_store.ts";
 import type { IndexDefinition } from "../../search/definition.ts";
+import type { SearchIndex } from "../../search/search_index.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
 import { groupReply } from "../cluster/slot_deletion.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
@@ -13,11 +14,11 @@ import { ArgumentReader, copyArguments, fail, textOf } from "./argument_reader.t
 import { ClusterSearch } from "./cluster_search.ts";
 import { deleteDocuments } from "./document_deletion.ts";
 import { checkPermissions, errorReply, mayAccess, openIndex } from "./index_access.ts";
-import { applyChange, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
+import { applyChange, type Definitions, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
 import { RESULTS_MAX } from "./query_arguments.ts";
 import { planAndRunQuery, PLANNERS, runTask } from "./query_execution.ts";
 import type { QueryContext } from "./query_plan.ts";
-import { type DefinitionList, fingerprintOf, FIRST_GROUP_CHANGING } from "./shard_protocol.ts";
+import { type DefinitionList, DEFINITIONS_CHANGING, fingerprintOf } from "./shard_protocol.ts";
 
 export { respond } from "./index_access.ts";
 
@@ -126,7 +127,7 @@ export const handlers = {
   /** FT._SHARD DEFINITIONS */
   shardDefinitions(c: CommandContext): Outcome {
     nodeArguments(c);
-    if (!isAuthoritative(c)) fail(FIRST_GROUP_CHANGING);
+    if (!isAuthoritative(c)) fail(DEFINITIONS_CHANGING);
     return (reply) => reply.bulkText(JSON.stringify(localDefinitions(c)));
   },
 
@@ -134,7 +135,7 @@ export const handlers = {
   shardChange(c: CommandContext): Outcome {
     const args = nodeArguments(c);
     // During a rolling upgrade, FT.DROPINDEX DD is sent to every group.
-    if (!deletesDocuments(args) && !isAuthoritative(c)) fail(FIRST_GROUP_CHANGING);
+    if (!deletesDocuments(args) && !isAuthoritative(c)) fail(DEFINITIONS_CHANGING);
     return applyChange(c, INDEX_CHANGES[commandName(args)](c, args));
   },
 
@@ -144,27 +145,38 @@ export const handlers = {
     return deleteDocuments(c, index).then(({ count, slots }) => groupReply(count, slots));
   },
 
-  /** FT._SHARD ADOPT definitions: replaces the database's index definitions with these. */
+  /**
+   * FT._SHARD ADOPT definitions: if the database's index definitions differ from these, replaces them
+   * with the first group's. Those are read again, because a later copy may have overtaken this one.
+   */
   shardAdopt(c: CommandContext): Outcome {
-    const list: DefinitionList = JSON.parse(textOf(nodeArguments(c)[0]));
-    const { services: { searches }, session: { database } } = c;
+    let list: DefinitionList = JSON.parse(textOf(nodeArguments(c)[0]));
+    const { store, services: { searches }, session: { database } } = c;
+    const version = store.searches.changes;
     const definitions = () => {
-      const wanted = new Map(
-        list.map(([name, definition]) => [name, definition] as const).reverse(),
-      );
-      const changes = new Map<string, IndexDefinition | null>();
-      for (const { name, definition } of searches.list(database)) {
-        if (!wanted.has(name)) changes.set(name, null);
-        else if (fingerprintOf(wanted.get(name)) === fingerprintOf(definition)) wanted.delete(name);
-      }
-      return new Map([...changes, ...wanted]);
+      const changes = changesTo(list, searches.list(database));
+      const isSuperseded = isAuthoritative(c) || store.searches.changes !== version;
+      return changes.size > 0 && isSuperseded ? fail(DEFINITIONS_CHANGING) : changes;
     };
     if (definitions().size === 0) return (reply) => reply.ok();
-    if (isAuthoritative(c)) fail(FIRST_GROUP_CHANGING);
-    const unscanned = list.flatMap(([name, , skipsScan]) => skipsScan ? [name] : []);
-    return applyChange(c, { definitions, unscanned });
+    return applyChange(c, {
+      definitions,
+      prepare: async () => void (list = await new ClusterSearch(c).definitions()),
+      skipsScan: (name) => list.some(([each, , skipsScan]) => each === name && skipsScan),
+    });
   },
 };
+
+/** Returns the changes that turn `indexes` into those of `list`. */
+function changesTo(list: DefinitionList, indexes: readonly SearchIndex[]): Definitions {
+  const wanted = new Map(list.map(([name, definition]) => [name, definition] as const).reverse());
+  const changes = new Map<string, IndexDefinition | null>();
+  for (const { name, definition } of indexes) {
+    if (!wanted.has(name)) changes.set(name, null);
+    else if (fingerprintOf(wanted.get(name)) === fingerprintOf(definition)) wanted.delete(name);
+  }
+  return new Map([...changes, ...wanted]);
+}
 
 function localDefinitions({ services: { searches }, session }: CommandContext): DefinitionList {
   return searches.list(session.database).map((

@@ -22,10 +22,11 @@ export type DefinitionList =
   readonly (readonly [name: string, definition: IndexDefinition, skipsScan?: boolean])[];
 
 /**
- * A group's reply if it disagrees with the coordinator on whose definitions are authoritative. It is
- * not TRYAGAIN, after which the same group would be asked again.
+ * A group's reply if it disagrees with the coordinator on whose definitions are authoritative, or
+ * if two copies overlap. It is not TRYAGAIN, after which the same request would be sent again.
  */
-export const FIRST_GROUP_CHANGING = "ERR slots are moving between shard groups: try again";
+export const DEFINITIONS_CHANGING =
+  "ERR the slots or indexes of the shard groups are changing: try again";
 
 /** A hit as JSON. Bytes are in Base64. Numbers are strings, because JSON has no infinity. */
 type WireHit = readonly [

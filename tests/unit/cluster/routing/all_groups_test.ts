@@ -203,3 +203,15 @@ for (const isCarried of [false, true]) {
     assert.deepEqual((await second.ask("FT._LIST") as string[]).sort(), ["i", "j", "k"]);
   });
 }
+
+Deno.test("a copy of the definitions that another has overtaken does not undo it", async () => {
+  const [first, second] = await createGroups();
+  first.intercept(async (line, send) => {
+    if (line.includes("ADOPT") && line.includes('"j"')) {
+      await second.ask("FT.CREATE k SCHEMA t TAG");
+    }
+    return send();
+  });
+  assert.equal(await first.ask("FT.CREATE j SCHEMA t TAG"), "+OK");
+  assert.deepEqual(second.path.searches.all.map(({ name }) => name), ["i", "j", "k"]);
+});
