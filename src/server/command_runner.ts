@@ -5,7 +5,7 @@
 // client has left. A session runs one list at a time. An exception from the engine is a broken
 // invariant, and ends the process.
 import { freeIfLarge } from "../bytes/mapped_bytes.ts";
-import { Wait, WORK } from "../commands/context/wait.ts";
+import { COALESCED, KEYS, Wait, WORK } from "../commands/context/wait.ts";
 import { REJECTED, type SingleReader, UNSURE } from "../engine/single_read.ts";
 import type { Engine } from "../engine/engine.ts";
 import { CLOSE, WAIT } from "../engine/run_result.ts";
@@ -20,6 +20,7 @@ import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { Session } from "../session.ts";
 import { StagedBlock } from "../store/store.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../runtime/runtime_work.ts";
+import { WakeQueue } from "./wake_queue.ts";
 
 /**
  * A command argument. A string is encoded as UTF-8. A block holds a value that was received
@@ -98,6 +99,7 @@ export class CommandRunner {
   /** After `start()`: whether a command is waiting, so that more replies will follow. */
   isParked = false;
   readonly #options: RunnerOptions;
+  readonly #woken = new WakeQueue();
   readonly #batch = new RequestBatch();
   readonly #scratch = new Uint8Array(HTTP_SCRATCH_BYTES_KEPT);
   readonly #scratchView = new DataView(this.#scratch.buffer);
@@ -284,6 +286,8 @@ export class CommandRunner {
       const before = this.#untilSynced(session);
       if (before !== null) await before;
       await wait.done;
+      const turn = wait.kind === KEYS || wait.kind === COALESCED ? this.#woken.enter() : null;
+      if (turn !== null) await turn;
     } catch (error) {
       wait.cancel();
       throw error;

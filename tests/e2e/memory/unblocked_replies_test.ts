@@ -78,3 +78,26 @@ Deno.test("long replies that differ in one byte go to their own clients, in orde
     });
   }
 });
+
+Deno.test(
+  "HTTP requests that wait for a lease do not all copy the value at once",
+  LINUX,
+  async () => {
+    await using server = await startServer({ workers: 1, flags: ["--maxmemory", "64mb"] });
+    using writer = await connect(server.port, { timeoutMs: 120_000 });
+    await writer.command("GETLEASE", "leased", "LEASE", "120000");
+    const url = `http://127.0.0.1:${server.httpPort}/v1/keys/leased?lease=&wait=120000`;
+    const value = VALUE.slice(0, 400_000), matches: Promise<boolean>[] = [];
+    while (matches.length < 1500) {
+      matches.push(fetch(url).then(async (response) => await response.text() === value));
+      if (matches.length % 100 === 0) await untilInfo(writer, "blocked_clients", matches.length);
+    }
+    const beforeMib = statusMib(server, "VmHWM");
+    await writer.command("SET", "leased", value);
+    assert.ok((await Promise.all(matches)).every(Boolean));
+    // All at once they take over 1,100 MiB.
+    const grownMib = Math.ceil(statusMib(server, "VmHWM") - beforeMib);
+    console.log(`${grownMib} MiB`);
+    assert.ok(grownMib < 850, `${grownMib} MiB`);
+  },
+);
