@@ -76,7 +76,7 @@ export class SlotRoutes {
   /** Whether this is the lowest-numbered group with slots, counting those that are HELD. */
   isFirstOwner(): boolean {
     const { ownGroup } = this, owners = this.#owners;
-    return (owners.includes(ownGroup) || owners.includes(HELD)) &&
+    return (owners.includes(ownGroup) || this.hasHeldSlots) &&
       owners.every((owner) => owner === NO_GROUP || owner >= ownGroup);
   }
 
