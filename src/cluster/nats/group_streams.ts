@@ -3,7 +3,7 @@ import type { Config } from "../../config/config.ts";
 import { RECORD_BYTES_MAX } from "../../limits.ts";
 import type { StorageUsage } from "../migration/group_snapshots.ts";
 import { sleep } from "../replication/sleep.ts";
-import type { JetStream } from "./jetstream_api.ts";
+import { CODE, hasCode, type JetStream } from "./jetstream_api.ts";
 import { JetStreamLog } from "./jetstream_log.ts";
 import { ManagedStream, REPLICAS, StreamRejected } from "./managed_stream.ts";
 import { SnapshotStore } from "./snapshot_store.ts";
@@ -14,6 +14,11 @@ const MESSAGE_HEADER_BYTES = 1024;
 /** Servers that have just started, or lost their leader, do not answer for some seconds. */
 const OPEN_MS_MAX = 30_000;
 const RETRY_MS = 100;
+/**
+ * How often to ask for three replicas before accepting one. NATS servers that start together have a
+ * leader before it knows all of them.
+ */
+const PEER_ATTEMPTS_MAX = 40;
 /** The log's share of --cluster-max-bytes. The rest holds two snapshots. */
 const LOG_SHARE = 1 / 3;
 
@@ -69,20 +74,21 @@ export class GroupStreams {
   async open(): Promise<number> {
     const { errors } = this.#jetStream;
     const endMs = performance.now() + OPEN_MS_MAX;
-    for (;; await sleep(RETRY_MS)) {
+    for (let peerAttempts = 0;; await sleep(RETRY_MS)) {
       try {
-        return await this.#open();
+        return await this.#open(peerAttempts < PEER_ATTEMPTS_MAX);
       } catch (error) {
+        if (hasCode(error, CODE.noPeers) && peerAttempts++ < PEER_ATTEMPTS_MAX) continue;
         if (error instanceof StreamRejected || performance.now() > endMs) throw error;
         errors.report("open the streams", error);
       }
     }
   }
 
-  async #open(): Promise<number> {
+  async #open(needsPeers: boolean): Promise<number> {
     let replicas = REPLICAS;
     for (const stream of [this.#logStream, this.#snapshotStream]) {
-      const info = await stream.ensure();
+      const info = await stream.ensure(needsPeers);
       replicas = Math.min(replicas, info.config.num_replicas);
       await stream.raiseLimit(info)
         .catch((error) => this.#jetStream.errors.report("apply --cluster-max-bytes", error));

@@ -34,13 +34,16 @@ export class ManagedStream {
     this.#bytesMax = bytesMax;
   }
 
-  /** Creates the stream if it does not exist. */
-  async ensure(): Promise<StreamInfo> {
+  /**
+   * Creates the stream if it does not exist. If too few servers are available, it gets one replica,
+   * or with `needsPeers` the error is thrown.
+   */
+  async ensure(needsPeers: boolean = false): Promise<StreamInfo> {
     const { streams } = this.#jetStream.manager;
     // A create request is slow even if the stream exists.
     const info = await streams.info(this.#names.stream).catch((error) => {
       if (!hasCode(error, CODE.streamNotFound)) throw error;
-      return this.#create(REPLICAS);
+      return this.#create(REPLICAS, needsPeers);
     });
     this.isLegacy ||= !info.config.description;
     return info;
@@ -69,7 +72,7 @@ export class ManagedStream {
     return true;
   }
 
-  async #create(replicas: number): Promise<StreamInfo> {
+  async #create(replicas: number, needsPeers: boolean): Promise<StreamInfo> {
     const { streams } = this.#jetStream.manager, { stream, subject } = this.#names;
     try {
       return await streams.add({
@@ -88,8 +91,9 @@ export class ManagedStream {
     } catch (error) {
       // Another node created it first.
       if (hasCode(error, CODE.streamInUse)) return await streams.info(stream);
+      if (needsPeers && hasCode(error, CODE.noPeers)) throw error;
       const hasTooFew = hasCode(error, CODE.notClustered, CODE.noPeers, CODE.noLimitsForReplicas);
-      if (hasTooFew && replicas > 1) return await this.#create(1);
+      if (hasTooFew && replicas > 1) return await this.#create(1, false);
       if (!(error instanceof JetStreamApiError) || error.status === UNAVAILABLE) throw error;
       const advice = hasCode(error, CODE.maxBytesRequired) ? ": set --cluster-max-bytes" : "";
       throw new StreamRejected(`cannot create the stream ${stream}: ${error.message}${advice}`);

@@ -70,8 +70,10 @@ Deno.test("twelve clients find the primary after a partition, a switch-over and 
       await FAULTS[kind](cluster, 1);
       await clients.untilAllWrite();
     }
-    const port = await cluster.findPrimary(1), info = `${await ask({ port }, "INFO")}`;
-    assert.match(info, /cluster_log_copies:3/);
+    const port = await cluster.findPrimary(1);
+    // If a NATS server joined late, its copy shows at the node's next periodic check.
+    await untilReply({ port }, /cluster_log_copies:3/, "INFO");
+    const info = `${await ask({ port }, "INFO")}`;
     const isOld = /cluster_nats_version:2\.1[01]\./.test(info);
     assert.match(info, isOld ? /durability:at risk: NATS/ : /durability:ok if NATS has sync_/);
   } catch (error) {
