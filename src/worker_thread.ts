@@ -75,7 +75,7 @@ import type {
 import { type Backend, openBackend } from "./runtime/io/backend.ts";
 import { ClientBalancer } from "./server/tcp/client_balancer.ts";
 import { awaitInRuntime } from "./runtime/runtime_work.ts";
-import { bindLibc, libc } from "./runtime/libc.ts";
+import { bindLibc, boundLibc } from "./runtime/libc.ts";
 import { configureAllocator, HeapRelease } from "./runtime/heap_release.ts";
 import { MemoryAdvice } from "./runtime/memory_advice.ts";
 import { createLoaderClient } from "./server/loader_client.ts";
@@ -506,6 +506,7 @@ function startPeriodicTasks(
     activity: () => allMetrics.counter("commands") + store.account.usedBytes,
     onTurn: (ms) => latencyEvents.note("eviction-cycle", ms, clock.nowMs()),
   }));
+  const libc = boundLibc();
   if (workerIndex === 0 && libc !== null) {
     const advice = new MemoryAdvice(libc), release = new PageRelease(store.shards, advice);
     if (searches.memory !== null) advice.useHugePages(searches.memory.denseBytes, true);

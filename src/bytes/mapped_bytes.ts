@@ -1,5 +1,5 @@
 // Large temporary buffers whose memory returns to the operating system when they are freed.
-import { libc } from "../runtime/libc.ts";
+import { boundLibc } from "../runtime/libc.ts";
 import { MemoryAdvice } from "../runtime/memory_advice.ts";
 
 /**
@@ -30,6 +30,7 @@ export function freeIfLarge(bytes: Uint8Array): void {
 
 /** On Linux, returns the pages of `bytes` to the system. Their contents are then undefined. */
 export function releasePages(bytes: Uint8Array): void {
+  const libc = boundLibc();
   if (libc !== null) new MemoryAdvice(libc).release(bytes);
 }
 

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { join } from "node:path";
 import type { EventLoop } from "../runtime/io/event_loop.ts";
 import { FileReads } from "../runtime/io/file_reads.ts";
-import { bindLibc, errno, libc } from "../runtime/libc.ts";
+import { bindLibc, boundLibc, errno } from "../runtime/libc.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
 import { alignedBytes, type RingFile, SECTOR_BYTES } from "./ring_file.ts";
 
@@ -75,7 +75,7 @@ function initializeFile(
   if (freeBytes < fileBytes) {
     throw new Error(`it needs ${fileBytes} bytes, and ${freeBytes} are free`);
   }
-  const isRefused = bindLibc() === null && libc!.fallocate(fd, 0, 0n, BigInt(fileBytes)) < 0;
+  const isRefused = bindLibc() === null && boundLibc()!.fallocate(fd, 0, 0n, BigInt(fileBytes)) < 0;
   if (isRefused && [ENOSPC, EFBIG].includes(errno())) {
     fs.ftruncateSync(fd, 0);
     throw new Error(`there is no space for ${fileBytes} bytes`);

@@ -4,7 +4,7 @@
 // and the buffers of clients that have left, for ever. After one huge command it also lets the heap
 // grow to several times that command's size. The C library then keeps what V8 has freed.
 import { TICK_MS } from "../limits.ts";
-import { libc } from "./libc.ts";
+import { boundLibc } from "./libc.ts";
 
 /** What `HeapRelease` needs from the runtime. */
 export interface ThreadHeap {
@@ -119,7 +119,7 @@ export const threadHeap: ThreadHeap = {
     (globalThis as { gc?(): void }).gc?.();
   },
   trimAllocator() {
-    libc?.malloc_trim(0);
+    boundLibc()?.malloc_trim(0);
   },
 };
 
@@ -131,7 +131,7 @@ const M_TRIM_THRESHOLD = -1, M_MMAP_THRESHOLD = -3;
  * thread's arena, which malloc_trim() does not release.
  */
 export function configureAllocator(): void {
-  libc?.mallopt(M_TRIM_THRESHOLD, 2 * MIB);
+  boundLibc()?.mallopt(M_TRIM_THRESHOLD, 2 * MIB);
   // Shorter buffers, such as copies of a 4 MB value, reuse memory instead of faulting in pages.
-  libc?.mallopt(M_MMAP_THRESHOLD, 8 * MIB);
+  boundLibc()?.mallopt(M_MMAP_THRESHOLD, 8 * MIB);
 }

@@ -80,10 +80,14 @@ const ERROR_NAMES: Readonly<Record<number, string>> = {
   [ECANCELED]: "ECANCELED",
 };
 
-/** The bound functions, or null until `bindLibc()` has succeeded in this thread. */
-export let libc: Libc | null = null;
+let libc: Libc | null = null;
 let errnoAddress = 0n;
 const errnoCopy = new Int32Array(new ArrayBuffer(4));
+
+/** The bound functions, or null until `bindLibc()` has succeeded in this thread. */
+export function boundLibc(): Libc | null {
+  return libc;
+}
 
 /** Binds the functions for this thread. Returns why that is not possible, or null. */
 export function bindLibc(): string | null {

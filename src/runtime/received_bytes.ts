@@ -1,6 +1,6 @@
 // The kernel's count of the bytes received on a TCP connection that the runtime reads by itself.
 import { SocketAddress } from "./io/socket_address.ts";
-import { libc } from "./libc.ts";
+import { boundLibc } from "./libc.ts";
 
 const IPPROTO_TCP = 6, TCP_INFO = 11;
 /** The index of `tcpi_bytes_received` in `struct tcp_info`, in 64-bit words. */
@@ -17,6 +17,7 @@ let lastFd = 0;
  * usually next to the one found last.
  */
 export function findConnection(peer: Deno.NetAddr, localPorts: readonly (number | null)[]): number {
+  const libc = boundLibc();
   if (libc === null) return -1;
   const address = new SocketAddress(libc);
   for (let step = 0; step < 2 * DISTANCE_MAX; step++) {
@@ -32,6 +33,6 @@ export function findConnection(peer: Deno.NetAddr, localPorts: readonly (number 
 export function receivedBytes(fd: number): number {
   info[BYTES_RECEIVED] = 0n;
   infoLength[0] = info.byteLength;
-  libc!.getsockopt(fd, IPPROTO_TCP, TCP_INFO, info, infoLength);
+  boundLibc()!.getsockopt(fd, IPPROTO_TCP, TCP_INFO, info, infoLength);
   return Number(info[BYTES_RECEIVED]);
 }

@@ -68,22 +68,23 @@ async function bundle(root: string, output: string): Promise<void> {
   }).output();
   if (signal.aborted) throw new Error("bundling timed out");
   if (!success) throw new Error(new TextDecoder().decode(stderr).trim());
-  hideDynamicImports(root, output);
+  // Imported here, so that a start with an existing bundle does not load the parser.
+  const { withFunctionScope } = await import("./function_scope.ts");
+  for (const path of filesIn(root, output)) {
+    const code = hideDynamicImports(Deno.readTextFileSync(root + path), root + output);
+    Deno.writeTextFileSync(root + path, withFunctionScope(code));
+  }
 }
 
 /**
  * Rewrites `import("x")` to a computed name, which keeps the import lazy. Deno loads every module
  * named in a literal `import()` at startup, in each thread.
  */
-function hideDynamicImports(root: string, folder: string): void {
-  for (const path of filesIn(root, folder)) {
-    const code = Deno.readTextFileSync(root + path).replaceAll(
-      /\bimport\("(\.\/[^"]+)"\)/g,
-      (call, target) =>
-        existsSync(`${root}${folder}/${target}`) ? `import(String("${target}"))` : call,
-    );
-    Deno.writeTextFileSync(root + path, code);
-  }
+function hideDynamicImports(code: string, folder: string): string {
+  return code.replaceAll(
+    /\bimport\("(\.\/[^"]+)"\)/g,
+    (call, target) => existsSync(`${folder}/${target}`) ? `import(String("${target}"))` : call,
+  );
 }
 
 /** Returns a hash of everything that the bundle depends on. */
@@ -98,7 +99,8 @@ function fingerprintOf(root: string): string {
     }
   };
   addFolder("src");
-  ["deno.json", "deno.lock", "tools/build/server_bundle.ts"].forEach(add);
+  addFolder("tools/build");
+  ["deno.json", "deno.lock"].forEach(add);
   return hash.digest("hex").slice(0, 16);
 }
 

@@ -1,5 +1,5 @@
 // Chooses and opens the I/O back end of a worker.
-import { bindLibc, type Libc, libc } from "../libc.ts";
+import { bindLibc, boundLibc, type Libc } from "../libc.ts";
 import { EpollPoller } from "./epoll_poller.ts";
 import { EventLoop } from "./event_loop.ts";
 import type { Poller } from "./poller.ts";
@@ -34,9 +34,9 @@ export function openBackend(wanted: BackendName | "auto"): Backend {
   // epoll comes first: io_uring measured no faster, and many systems forbid it.
   for (const name of wanted === "auto" ? ["epoll", "uring"] as const : [wanted]) {
     try {
-      link ??= new RuntimeLink(libc!);
-      const poller = new POLLERS[name](libc!, link.eventFd);
-      return { name, loop: new EventLoop(libc!, poller, link), reasons };
+      link ??= new RuntimeLink(boundLibc()!);
+      const poller = new POLLERS[name](boundLibc()!, link.eventFd);
+      return { name, loop: new EventLoop(boundLibc()!, poller, link), reasons };
     } catch (error) {
       reasons.push((error as Error).message);
       if (link === null) break;

@@ -19,8 +19,12 @@ const DIGITS = Uint8Array.from("0123456789abcdef", (digit) => digit.charCodeAt(0
 /** The buffer in which a tag is built, which takes half the time of joining twelve strings. */
 const tagBytes = new Uint8Array(TAG_BYTES).fill(QUOTE);
 
-/** Set by `entityTag()`: whether the bytes are ASCII. */
-export let taggedAscii = false;
+let isAscii = false;
+
+/** Whether the bytes of the last call of `entityTag()` were ASCII. */
+export function taggedAscii(): boolean {
+  return isAscii;
+}
 
 /**
  * Returns the quoted ETag of `bytes[start..end)`: the length, and two 32-bit multiplicative hashes
@@ -34,7 +38,7 @@ export function entityTag(bytes: Uint8Array, start = 0, end = bytes.length): str
     h1 = Math.imul(h1 ^ byte, 0x9e3779b1);
     h2 = Math.imul(h2 ^ byte, 0x5f356495);
   }
-  taggedAscii = all < 128;
+  isAscii = all < 128;
   h1 = Math.imul(h1 ^ (h1 >>> 16), 0x85ebca6b) ^ Math.imul(h2 ^ (h2 >>> 13), 0xc2b2ae35);
   h2 = Math.imul(h2 ^ (h2 >>> 16), 0x85ebca6b) ^ Math.imul(h1 ^ (h1 >>> 13), 0xc2b2ae35);
   putHex(1, h1);

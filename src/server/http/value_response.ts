@@ -35,7 +35,7 @@ export function valueResponse(
     return new Response(null, { headers });
   }
   return quickResponse(
-    isTaggedAtOnce && taggedAscii
+    isTaggedAtOnce && taggedAscii()
       ? asciiText(bytes, start, end)
       : bytes.subarray(start, end) as Uint8Array<ArrayBuffer>,
     headers,

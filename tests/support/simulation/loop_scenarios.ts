@@ -11,7 +11,7 @@ import { FileReads } from "../../../src/runtime/io/file_reads.ts";
 import { NativeListener } from "../../../src/runtime/io/native_listener.ts";
 import { RuntimeLink } from "../../../src/runtime/io/runtime_link.ts";
 import { UringPoller } from "../../../src/runtime/io/uring_poller.ts";
-import { bindLibc, EAGAIN, type Libc, libc } from "../../../src/runtime/libc.ts";
+import { bindLibc, boundLibc, EAGAIN, type Libc } from "../../../src/runtime/libc.ts";
 import {
   awaitInRuntime,
   noteRuntimeWork,
@@ -193,7 +193,7 @@ export const SCENARIOS: Readonly<Record<string, (loop: EventLoop) => Promise<voi
     });
     await pause(50);
     socket.close();
-    const isOpen = () => libc!.fcntl(socket.fd, 1, 0) >= 0;
+    const isOpen = () => boundLibc()!.fcntl(socket.fd, 1, 0) >= 0;
     assert.ok(isOpen());
     await Promise.all([read, write]);
     assert.ok(!isOpen());
@@ -354,21 +354,21 @@ export const SCENARIOS: Readonly<Record<string, (loop: EventLoop) => Promise<voi
 function openLoop(backend: string): EventLoop {
   const reason = bindLibc();
   if (reason !== null) throw new Error(reason);
-  const link = new RuntimeLink(libc!);
+  const link = new RuntimeLink(boundLibc()!);
   const enter: Libc["io_uring_enter"] = (...args) => {
     if (args[3] > 0 && (args[4] & 128) === 0) iowaits++;
-    return libc!.io_uring_enter(...args);
+    return boundLibc()!.io_uring_enter(...args);
   };
   const options = { entryCount: URING_ENTRIES, lacksNoIowait: backend === "uring before 6.15" };
   const poller = backend === "epoll"
-    ? new EpollPoller(libc!, link.eventFd)
-    : new UringPoller({ ...libc!, io_uring_enter: enter }, link.eventFd, options);
+    ? new EpollPoller(boundLibc()!, link.eventFd)
+    : new UringPoller({ ...boundLibc()!, io_uring_enter: enter }, link.eventFd, options);
   const poll = poller.poll.bind(poller);
   poller.poll = (mayWait) => {
     rounds[mayWait ? "waiting" : "other"]++;
     return poll(mayWait);
   };
-  return new EventLoop(libc!, poller, link);
+  return new EventLoop(boundLibc()!, poller, link);
 }
 
 if (import.meta.main) {

@@ -18,8 +18,8 @@ function sourcesIn(folder: string): string {
   }).join("\n");
 }
 
-Deno.test("deno.json lists only packages that the server imports", () => {
-  const sources = sourcesIn(`${ROOT}src`);
+Deno.test("deno.json lists only packages that the server or its build imports", () => {
+  const sources = sourcesIn(`${ROOT}src`) + sourcesIn(`${ROOT}tools/build`);
   const unused = Object.keys(server.imports).filter((name) =>
     !PEERS.includes(name) && !new RegExp(`(?:from |import\\()"${name}["/]`).test(sources)
   );
