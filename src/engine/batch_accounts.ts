@@ -19,6 +19,7 @@ import type { Services } from "../commands/services.ts";
 import { keepCommands } from "../telemetry/kept_commands.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { ALONE_FROM, QUEUED } from "./command_numbers.ts";
+import { stopwatchMs } from "../runtime/stopwatch.ts";
 
 /**
  * The number of batches after startup that are all timed. Two clock reads cost 0.2 to 0.4 µs, so
@@ -111,7 +112,7 @@ export class BatchAccounts {
     this.logsAll = slowUs === 0;
     this.isEach = this.#wasSlow || this.#isMonitored || (slowUs > 0 && slowUs < FINE_SLOW_LOG_US) ||
       (settings.eventClasses & MISS_EVENTS) !== 0;
-    this.#startMs = this.#isTimed || this.logsAll ? performance.now() : 0;
+    this.#startMs = this.#isTimed || this.logsAll ? stopwatchMs() : 0;
     this.#unloggedFrom = -1;
     this.#unloggedSinceMs = this.#startMs;
     this.#countedTo = this.#countedGrouped = 0;
@@ -130,7 +131,7 @@ export class BatchAccounts {
   endSingle(number: number, batch: RequestBatch, isHit: boolean): void {
     this.metrics.commands.count(number, 1);
     if (this.#isTimed) {
-      const ns = (performance.now() - this.#startMs) * 1e6;
+      const ns = (stopwatchMs() - this.#startMs) * 1e6;
       this.metrics.observe(ns, 1, this.#weight);
       this.metrics.commands.observe(number, ns, 1, this.#weight);
     }
@@ -151,7 +152,7 @@ export class BatchAccounts {
     // command.
     if (this.#unloggedFrom === command) return this.#unloggedSinceMs;
     this.#shortScriptCount = 0;
-    const nowMs = performance.now();
+    const nowMs = stopwatchMs();
     // Log the earlier commands now, because this command may read the slow log.
     if (this.logsAll) this.#logUpTo(c.session, c.batch, numberOf, from, command, nowMs);
     return this.#unloggedSinceMs = nowMs;
@@ -227,7 +228,7 @@ export class BatchAccounts {
     sinceMs: number,
     isShort: boolean,
   ): void {
-    const nowMs = performance.now(), elapsedMs = nowMs - sinceMs;
+    const nowMs = stopwatchMs(), elapsedMs = nowMs - sinceMs;
     const count = isShort || elapsedMs < SHORT_SCRIPTS_MS ? this.#shortScriptCount + 1 : 1;
     const ms = elapsedMs / count;
     this.#shortScriptCount = 0;
@@ -248,7 +249,7 @@ export class BatchAccounts {
    */
   beginNested(c: CommandContext, command: Command): number {
     if (this.#isMonitored) this.#monitorScript(c, 0, command);
-    return this.#isTimed || this.#isAlwaysTimed(c, command) ? performance.now() : 0;
+    return this.#isTimed || this.#isAlwaysTimed(c, command) ? stopwatchMs() : 0;
   }
 
   /**
@@ -271,7 +272,7 @@ export class BatchAccounts {
       this.#countErrorsOf(number, reply, errorsBefore);
     }
     if (sinceMs !== 0) {
-      const ms = performance.now() - sinceMs;
+      const ms = stopwatchMs() - sinceMs;
       const weight = this.#isAlwaysTimed(c, command) ? 1 : this.#weight;
       this.metrics.commands.observe(number, ms * 1e6, 1, weight);
       this.#logIfSlow(isInScript ? SCRIPT_CLIENT : session, c.batch, 0, number, ms);
@@ -380,10 +381,10 @@ export class BatchAccounts {
     const groupedCount = next - from - this.#aloneCount - this.#rejectedCount;
     let elapsedMs: number;
     if (this.logsAll) {
-      const nowMs = performance.now();
+      const nowMs = stopwatchMs();
       elapsedMs = nowMs - this.#startMs;
       this.#logUpTo(session, batch, numberOf, from, next, nowMs);
-    } else if (this.#isTimed) elapsedMs = performance.now() - this.#startMs;
+    } else if (this.#isTimed) elapsedMs = stopwatchMs() - this.#startMs;
     // An untimed batch uses the wall clock, so a clock step may be reported as one slow command.
     else elapsedMs = groupedCount > 0 ? wallMs() - toWallMs(this.#nowMs) : 0;
     // After a slow batch, each command of the next one is timed. Commands that are expected to be

@@ -4,6 +4,7 @@
 //
 // Code that runs for each query avoids a `function*` inside another function, because each one gets
 // a new prototype, which fills V8's old heap. See also `short_lived.ts`.
+import { stopwatchMs } from "./stopwatch.ts";
 
 /**
  * Long work, as a generator that yields null wherever it may be paused. It holds no lock at those
@@ -64,10 +65,10 @@ export function runSlice<Result>(
   work: Iterator<unknown, Result>,
   sliceMs: number,
 ): IteratorResult<unknown, Result> {
-  const endsAtMs = performance.now() + sliceMs;
+  const endsAtMs = stopwatchMs() + sliceMs;
   for (;;) {
     const step = work.next();
-    if (step.done || step.value instanceof Promise || performance.now() >= endsAtMs) return step;
+    if (step.done || step.value instanceof Promise || stopwatchMs() >= endsAtMs) return step;
   }
 }
 

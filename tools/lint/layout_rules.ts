@@ -133,6 +133,7 @@ const PORTABILITY_FILES: readonly string[] = [
   "platform.ts",
   "seqlock.ts",
   "short_lived.ts",
+  "stopwatch.ts",
   "id_map.ts",
   "runtime_work.ts",
   "shared_text.ts",

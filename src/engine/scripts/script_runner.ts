@@ -41,6 +41,7 @@ import { readScriptFlags } from "../../scripts/script_flags.ts";
 import { FunctionCatalog, type LoadedLibrary } from "./function_catalog.ts";
 import { FunctionLibraries } from "./function_libraries.ts";
 import { type CachedScript, ScriptCache } from "./script_cache.ts";
+import { stopwatchMs } from "../../runtime/stopwatch.ts";
 
 const UNDECLARED_KEY = "ERR Script attempted to access a key that is not among its KEYS";
 const READ_ONLY = "ERR Write commands are not allowed from read-only scripts.";
@@ -489,7 +490,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   stopReason(): string | null {
-    const { services, store } = this.#context, nowMs = performance.now();
+    const { services, store } = this.#context, nowMs = stopwatchMs();
     services.reportAlive();
     if (this.#beganAtMs === 0) {
       this.#beganAtMs = nowMs;

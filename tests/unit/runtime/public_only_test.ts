@@ -92,6 +92,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "seqlock.ts",
     "short_lived.ts",
     "id_map.ts",
+    "stopwatch.ts",
     "runtime_work.ts",
     "memory_advice.ts",
     "heap_release.ts",
