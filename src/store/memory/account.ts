@@ -29,6 +29,7 @@ import {
   ACCOUNT_WAL,
   ACCOUNT_WAL_MAX,
 } from "../layout.ts";
+import { loadAcquire } from "../../runtime/seqlock.ts";
 
 /**
  * The fraction of the limit that memory other than keys may take without counting as used. It is
@@ -100,7 +101,7 @@ export class Account {
 
   /** Whether `units` more would be within the limit. */
   hasRoom(units: number): boolean {
-    return Atomics.load(this.#words, ACCOUNT_USED) - this.#reservedUnits + units <=
+    return loadAcquire(this.#words, ACCOUNT_USED) - this.#reservedUnits + units <=
       this.#threadLimit();
   }
 
@@ -236,7 +237,7 @@ export class Account {
   }
 
   #threadLimit(): number {
-    const limit = this.#limit() + Atomics.load(this.#words, ACCOUNT_LENT);
+    const limit = this.#limit() + loadAcquire(this.#words, ACCOUNT_LENT);
     if (this.overdraft === NO_OVERDRAFT) return limit;
     return Math.max(limit - Math.max(0, this.#lentUnits), this.#overdrawnLimit(this.overdraft));
   }
@@ -256,9 +257,9 @@ export class Account {
    * instead. Such a cache can then still be drained.
    */
   #overdrawnLimit(eighths: number): number {
-    const words = this.#words, limit = Atomics.load(words, ACCOUNT_LIMIT);
-    const base = Math.max(limit, Atomics.load(words, ACCOUNT_PLANNED));
-    const available = Math.max(0, Atomics.load(words, ACCOUNT_CAPACITY) - base);
+    const words = this.#words, limit = loadAcquire(words, ACCOUNT_LIMIT);
+    const base = Math.max(limit, loadAcquire(words, ACCOUNT_PLANNED));
+    const available = Math.max(0, loadAcquire(words, ACCOUNT_CAPACITY) - base);
     // A draining RENAME copies its key, which may be as large as `base` and so exceed the limit.
     const size = Math.max(eighths === DRAINING_OVERDRAFT ? base : limit, OVERDRAFT_UNITS_MIN);
     return base + Math.floor(Math.min(available, size) * eighths / 8);
@@ -381,15 +382,15 @@ export class Account {
    * now.
    */
   #limit(more = 0, shareShift = KEYS_SHARE_SHIFT): number {
-    const limit = Atomics.load(this.#words, ACCOUNT_LIMIT), overhead = this.#overheadUnits() + more;
-    const excess = overhead - Atomics.load(this.#words, ACCOUNT_UNKEYED_MAX);
+    const limit = loadAcquire(this.#words, ACCOUNT_LIMIT), overhead = this.#overheadUnits() + more;
+    const excess = overhead - loadAcquire(this.#words, ACCOUNT_UNKEYED_MAX);
     if (excess <= 0) return limit;
     const half = limit >>> KEYS_SHARE_SHIFT;
     return Math.max(limit - excess, Math.min(limit >>> shareShift, limit + half - overhead));
   }
 
   #overheadUnits(): number {
-    const clientUnits = Atomics.load(this.#words, ACCOUNT_CLIENTS) - this.ignoredClientUnits;
-    return Math.max(0, clientUnits) + Atomics.load(this.#words, ACCOUNT_IDLE);
+    const clientUnits = loadAcquire(this.#words, ACCOUNT_CLIENTS) - this.ignoredClientUnits;
+    return Math.max(0, clientUnits) + loadAcquire(this.#words, ACCOUNT_IDLE);
   }
 }
