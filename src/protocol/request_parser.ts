@@ -39,10 +39,11 @@ export function parseRequests(
   from: number,
   to: number,
   limits: ParseLimits,
+  commandsMax: number = BATCH_COMMANDS_MAX,
 ): number {
   // Parse one request at a time before AUTH, because the limits for the next request depend on this
   // one's result.
-  const commandsMax = limits.authenticated ? BATCH_COMMANDS_MAX : 1;
+  if (!limits.authenticated) commandsMax = 1;
   let position = from;
   while (
     position < to && batch.commandCount < commandsMax && batch.argCount < BATCH_ARGUMENTS_SOFT_MAX

@@ -13,7 +13,7 @@
 //
 // The file is long because reading, running and writing share the client's state and wait for each
 // other.
-import { KEYS, type Wait } from "../../commands/context/wait.ts";
+import { KEYS, type Wait, WORK } from "../../commands/context/wait.ts";
 import { DONE, FULL, WAIT } from "../../engine/run_result.ts";
 import {
   COPIED_REPLY_BYTES_MAX,
@@ -31,7 +31,7 @@ import { COUNTER } from "../../telemetry/metrics.ts";
 import type { RemainingKeys } from "../../engine/remaining_keys.ts";
 import { fillPieces, gatherPieces } from "../../bytes/piecewise_bytes.ts";
 import { isLongReply } from "../../engine/blocking/equal_replies.ts";
-import { type RequestBatch, STYLE_TEXT } from "../../protocol/request_batch.ts";
+import { BATCH_COMMANDS_MAX, type RequestBatch, STYLE_TEXT } from "../../protocol/request_batch.ts";
 import { parseRequests } from "../../protocol/request_parser.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import type { InputHandler, Socket } from "../../runtime/socket.ts";
@@ -80,6 +80,8 @@ export class Connection extends ClientSession
   #wait: Wait | null = null;
   #writeReply: (() => void) | null = null;
   #neededBytes = 0;
+  /** The limit on the length of the next batch. */
+  #commandsMax: number = BATCH_COMMANDS_MAX;
   /** The last read filled the buffer. */
   #wasFull = false;
   /** `handle()` has run the last read's requests. */
@@ -237,7 +239,8 @@ export class Connection extends ClientSession
       batch.stagedAt = this.#stagedAt < 0 ? -1 : this.#stagedAt;
       batch.stagedValue = this.#staged;
       limits.authenticated = this.isAuthenticated;
-      const end = parseRequests(batch, from, input.filled, limits);
+      const end = parseRequests(batch, from, input.filled, limits, this.#commandsMax);
+      this.#commandsMax = Math.min(this.#commandsMax * 4, BATCH_COMMANDS_MAX);
       const isStagedUsed = batch.stagedArg >= 0;
       if (batch.commandCount > 0) {
         this.#boundReplies();
@@ -251,6 +254,9 @@ export class Connection extends ClientSession
           // If `next` is 0, no command has run, and the same input is parsed again later.
           if (next > 0) from = batch.commandEnd[next - 1];
           batch.restoreLines(from);
+          if (outcome === WAIT && next < batch.commandCount) {
+            this.#shortenBatches(result.wait, next);
+          }
           if (outcome === WAIT) waitFor = this.#startWait(result.wait, result.writeReply);
           else if (outcome === FULL) {
             this.#remainingKeys = result.remainingKeys;
@@ -275,13 +281,27 @@ export class Connection extends ClientSession
         break;
       }
     }
-    if (from === input.filled) this.readDeadlineMs = 0;
+    if (from === input.filled) {
+      this.readDeadlineMs = 0;
+      this.#commandsMax = BATCH_COMMANDS_MAX;
+    }
     input.consume(from);
     if (this.#stagedAt > 0) this.#stagedAt -= from;
     this.#host.batch.shrink();
     this.#flush();
     if (this.#host.chore.isWaiting) this.#host.chore.runBetween();
     return waitFor;
+  }
+
+  /**
+   * Keeps batches short while a pipeline keeps waiting, because the commands after a wait are parsed
+   * again. Coalesced reads and disk reads look ahead in their batch, so they need all of it.
+   */
+  #shortenBatches({ kind, isRetry }: Wait, commandsRun: number): void {
+    if (kind !== WORK || isRetry || this.#host.engine.services.settings.cacheRules.affectsReads) {
+      return;
+    }
+    this.#commandsMax = commandsRun + 1;
   }
 
   /**

@@ -93,3 +93,11 @@ Deno.test("a long reply is completed when the server stops during another client
     assert.ok(length <= "+OK\r\n".length || length === whole.replies.length, `${length} bytes`);
   }
 });
+
+Deno.test("a pipeline of commands that wait is answered in order", async () => {
+  const numbers = Array.from({ length: 2000 }, (_, i) => i + 1);
+  const waits = (n: number) => n < 50 || n % 700 === 0;
+  const text = numbers.map((n) => `INCR "n"\r\n${waits(n) ? "CLIENT UNBLOCK 999\r\n" : ""}`);
+  const { replies } = await serve(new TextEncoder().encode(text.join("")));
+  assert.equal(replies, numbers.map((n) => `:${n}\r\n${waits(n) ? ":0\r\n" : ""}`).join(""));
+});
