@@ -69,6 +69,7 @@ export class Command implements AclCommand {
   readonly needsLua: boolean;
   readonly runsWhileLoading: boolean;
   readonly runsInScripts: boolean;
+  readonly runsInMulti: boolean;
   readonly isQueued: boolean;
   readonly appends: boolean;
   readonly copiesValue: boolean;
@@ -116,6 +117,7 @@ export class Command implements AclCommand {
     this.needsLua = this.has("lua");
     this.runsWhileLoading = this.has("loading");
     this.runsInScripts = !this.has("noscript") && !this.has("asks_workers");
+    this.runsInMulti = !this.has("no_multi");
     this.isQueued = !this.has("not_queued");
     this.appends = this.has("appends");
     this.copiesValue = this.has("copies_value");

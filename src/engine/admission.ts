@@ -135,7 +135,7 @@ export class Admission {
     const { session } = c;
     if (!session.isAuthenticated && command.needsAuth) return errors.NO_AUTH;
     if (path === IN_SCRIPT && !command.runsInScripts) return SCRIPT_NOT_ALLOWED;
-    if ((path === QUEUEING || path === IN_SCRIPT) && command.has("no_multi")) {
+    if ((path === QUEUEING || path === IN_SCRIPT) && !command.runsInMulti) {
       return errors.NOT_IN_MULTI;
     }
     if (session.permissions !== null) {
@@ -268,12 +268,18 @@ export class Admission {
 
   #checkLengths({ keys, names }: Command): string | null {
     const c = this.#context, { batch, first, argCount } = c;
-    const { count, positions } = findArguments(keys, batch, first, argCount);
-    for (let i = 0; i < count; i++) {
-      const bytes = c.argLength(positions[i]);
-      if (bytes > this.#keyBytesMax) return errors.keyTooLong(bytes, this.#keyBytesMax);
+    // Finding the keys and names costs more than seeing that no argument is long.
+    let longestBytes = 0;
+    for (let i = 1; i < argCount; i++) longestBytes = Math.max(longestBytes, c.argLength(i));
+    if (longestBytes > this.#keyBytesMax) {
+      const { count, positions } = findArguments(keys, batch, first, argCount);
+      for (let i = 0; i < count; i++) {
+        const bytes = c.argLength(positions[i]);
+        if (bytes > this.#keyBytesMax) return errors.keyTooLong(bytes, this.#keyBytesMax);
+      }
     }
     for (const { label, at, bytesMax } of names) {
+      if (longestBytes <= bytesMax) continue;
       const found = findArguments([at], batch, first, argCount);
       for (let i = 0; i < found.count; i++) {
         const bytes = c.argLength(found.positions[i]);

@@ -17,6 +17,11 @@ export function lastKeyOf(c: CommandContext, command: Command): number {
 /** Hashes the command's keys as keys of `database`, into the batch's `argHash`. */
 export function hashKeys(c: CommandContext, command: Command, database: number): void {
   const { store, first, batch: { view, argStart, argEnd, argHash } } = c;
+  if (command.hasOneKey && command.firstKey < c.argCount) {
+    const at = first + command.firstKey;
+    argHash[at] = store.hash(view, argStart[at], argEnd[at], database);
+    return;
+  }
   const { count, positions } = keysOf(c, command);
   for (let i = 0; i < count; i++) {
     const at = first + positions[i];

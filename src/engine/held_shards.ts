@@ -12,39 +12,32 @@ import { keysOf } from "./command_keys.ts";
  */
 export class HeldShards {
   readonly #store: Store;
-  /**
-   * For each shard, the value of `#round` when it was last added. The shard is in the set if the
-   * two are still equal, so incrementing `#round` empties the set.
-   */
-  readonly #roundOf: Uint32Array;
-  /** Each shard's sequence number at `beginRead()`. */
+  /** One bit per shard, set if it is in the set. */
+  readonly #bits: Int32Array;
+  /** The numbers of the shards in ascending order, after `#list()`. */
+  readonly #numbers: Int32Array;
+  /** The length of `#numbers`, or −1 if the set has changed since `#list()`. */
+  #count = 0;
+  /** For each entry of `#numbers`, the shard's sequence number at `beginRead()`. */
   readonly #begun: Int32Array;
-  #round = 0;
-  /**
-   * The lowest and highest shard number in the set. Visiting only this range saves time for
-   * scripts, which usually have one shard.
-   */
-  #low = 0;
-  #high = -1;
 
   constructor(store: Store) {
     this.#store = store;
-    this.#roundOf = new Uint32Array(store.shards.length);
+    this.#bits = new Int32Array(Math.ceil(store.shards.length / 32));
+    this.#numbers = new Int32Array(store.shards.length);
     this.#begun = new Int32Array(store.shards.length);
   }
 
   clear(): void {
-    this.#round = (this.#round + 1) >>> 0;
-    this.#low = this.#roundOf.length;
-    this.#high = -1;
+    for (let i = 0; i < this.#bits.length; i++) this.#bits[i] = 0;
+    this.#count = 0;
   }
 
   /** Adds the shard of the key with this hash. */
   add(hash: number): void {
     const number = hash & this.#store.shardMask;
-    this.#roundOf[number] = this.#round;
-    if (number < this.#low) this.#low = number;
-    if (number > this.#high) this.#high = number;
+    this.#bits[number >>> 5] |= 1 << number;
+    this.#count = -1;
   }
 
   /** Replaces the set with the shards of keys `from` to `to` of the loaded command. */
@@ -55,12 +48,7 @@ export class HeldShards {
     to: number,
   ): void {
     this.clear();
-    this.#widenToAll();
-    // `add()` is inlined here, because its field loads are noticeable in MGET's 200 ns per key.
-    const roundOf = this.#roundOf, round = this.#round, mask = this.#store.shardMask;
-    for (let key = from; key <= to; key += command.keyStep) {
-      roundOf[argHash[first + key] & mask] = round;
-    }
+    for (let key = from; key <= to; key += command.keyStep) this.add(argHash[first + key]);
   }
 
   /** Replaces the set with the shards of all keys of the loaded command. */
@@ -76,44 +64,50 @@ export class HeldShards {
 
   /** Whether the shard of the key with this hash is in the set. */
   has(hash: number): boolean {
-    return this.#roundOf[hash & this.#store.shardMask] === this.#round;
+    const number = hash & this.#store.shardMask;
+    return (this.#bits[number >>> 5] & 1 << number) !== 0;
   }
 
   addAll(): void {
-    this.#roundOf.fill(this.#round);
-    this.#widenToAll();
+    for (let number = 0; number < this.#numbers.length; number++) this.add(number);
   }
 
-  /** Widens the range to all shards. */
-  #widenToAll(): void {
-    this.#low = 0;
-    this.#high = this.#roundOf.length - 1;
+  /** Updates `#numbers`, and returns the number of shards. */
+  #list(): number {
+    if (this.#count >= 0) return this.#count;
+    const bits = this.#bits, numbers = this.#numbers;
+    let count = 0;
+    for (let i = 0; i < bits.length; i++) {
+      for (let word = bits[i]; word !== 0; word &= word - 1) {
+        numbers[count++] = i * 32 + 31 - Math.clz32(word & -word);
+      }
+    }
+    return this.#count = count;
+  }
+
+  #shardAt(index: number): Shard {
+    return this.#store.shards[this.#numbers[index]];
   }
 
   // ---- lock-free reads --------------------------------------------------------------------------
 
   /** Records the sequence numbers. Returns false if one of the shards is being written. */
   beginRead(): boolean {
-    const store = this.#store, roundOf = this.#roundOf, begun = this.#begun, round = this.#round;
-    let isFree = true;
-    for (let i = 0; i < begun.length; i++) {
-      if (roundOf[i] !== round) continue;
-      begun[i] = store.beginRead(store.shards[i]);
-      if ((begun[i] & 1) !== 0) isFree = false;
+    let all = 0;
+    for (let i = 0, count = this.#list(); i < count; i++) {
+      all |= this.#begun[i] = this.#store.beginRead(this.#shardAt(i));
     }
-    return isFree;
+    return (all & 1) === 0;
   }
 
   /** Returns whether no shard has changed since `beginRead()`. Counts a retry for each that has. */
   validateRead(): boolean {
-    const store = this.#store, roundOf = this.#roundOf, begun = this.#begun, round = this.#round;
-    let isValid = true;
-    for (let i = 0; i < begun.length; i++) {
-      if (roundOf[i] !== round || store.validateRead(store.shards[i], begun[i])) continue;
-      isValid = false;
-      store.noteRetry(store.shards[i]);
+    const store = this.#store, begun = this.#begun, count = this.#list();
+    if (count === 0 || store.validateReads(this.#numbers, begun, count)) return true;
+    for (let i = 0; i < count; i++) {
+      if (!store.validateRead(this.#shardAt(i), begun[i])) store.noteRetry(this.#shardAt(i));
     }
-    return isValid;
+    return false;
   }
 
   // ---- locks ------------------------------------------------------------------------------------
@@ -121,11 +115,12 @@ export class HeldShards {
   /** Runs `use` with the write locks made reentrant, for code that would take them again. */
   within(use: () => void): void {
     const store = this.#store, reentrant: Shard[] = [];
-    this.#forEachShard((_, shard) => {
-      if (store.isHeld(shard)) return;
+    for (let i = 0, count = this.#list(); i < count; i++) {
+      const shard = this.#shardAt(i);
+      if (store.isHeld(shard)) continue;
       store.beginReentrant(shard);
       reentrant.push(shard);
-    });
+    }
     try {
       use();
     } finally {
@@ -135,39 +130,29 @@ export class HeldShards {
 
   /** Locks the shards against writers. */
   lockRead(): void {
-    this.#forEachShard((store, shard) => store.lockRead(shard));
+    for (let i = 0, count = this.#list(); i < count; i++) this.#store.lockRead(this.#shardAt(i));
   }
 
   unlockRead(): void {
-    this.#forEachShard((store, shard) => store.unlockRead(shard));
+    for (let i = 0, count = this.#list(); i < count; i++) this.#store.unlockRead(this.#shardAt(i));
   }
 
   /** Locks the shards for one write command. */
   lockWrite(): void {
-    this.#forEachShard((store, shard) => store.lockWrite(shard));
+    for (let i = 0, count = this.#list(); i < count; i++) this.#store.lockWrite(this.#shardAt(i));
   }
 
   unlockWrite(): void {
-    this.#forEachShard((store, shard) => store.unlockWrite(shard));
+    for (let i = 0, count = this.#list(); i < count; i++) this.#store.unlockWrite(this.#shardAt(i));
   }
 
   /** Locks the shards reentrantly, for several commands in a row. */
   hold(): void {
-    this.#forEachShard((store, shard) => store.hold(shard));
+    for (let i = 0, count = this.#list(); i < count; i++) this.#store.hold(this.#shardAt(i));
   }
 
   release(): void {
-    const store = this.#store, roundOf = this.#roundOf, round = this.#round;
     // Release in reverse order, because the held shards form a stack.
-    for (let i = this.#high; i >= this.#low; i--) {
-      if (roundOf[i] === round) store.release(store.shards[i]);
-    }
-  }
-
-  #forEachShard(use: (store: Store, shard: Shard) => void): void {
-    const store = this.#store, roundOf = this.#roundOf, round = this.#round;
-    for (let i = this.#low; i <= this.#high; i++) {
-      if (roundOf[i] === round) use(store, store.shards[i]);
-    }
+    for (let i = this.#list() - 1; i >= 0; i--) this.#store.release(this.#shardAt(i));
   }
 }

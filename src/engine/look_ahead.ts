@@ -8,7 +8,8 @@ import { ONE_FIELD } from "../commands/command_definition.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { findArguments } from "../protocol/key_spec.ts";
 
-const TABLE = COMMANDS.all, LOOKUP = COMMANDS.lookup, SELECT = COMMANDS.get("select").number;
+const TABLE = COMMANDS.all, LOOKUP = COMMANDS.lookup;
+const SELECT = COMMANDS.get("select").number, SWAPDB = COMMANDS.get("swapdb").number;
 /** Special values in KEY_AT, which otherwise has the position of each command's only key. */
 const NO_KEYS = 0, SEVERAL_KEYS = -1, CONTAINER = -2;
 const KEY_AT = Int8Array.from(TABLE, ({ subcommands, hasOneKey, firstKey, keys }) => {
@@ -38,12 +39,15 @@ export class LookAhead {
   }
 
   /**
-   * Repeats the pass after the database has changed. It stops at the next SELECT, because
-   * continuing to the end of the batch each time would take quadratic time.
+   * Repeats the pass after the database has changed. It stops at the next SELECT or SWAPDB,
+   * because continuing to the end of the batch each time would take quadratic time.
    */
   passAgain(batch: RequestBatch, from: number, database: number): void {
     let to = from;
-    while (to < batch.commandCount && this.numberOf[to++] !== SELECT);
+    while (to < batch.commandCount) {
+      const number = this.numberOf[to++];
+      if (number === SELECT || number === SWAPDB) break;
+    }
     this.pass(batch, from, database, to);
   }
 

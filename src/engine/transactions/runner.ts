@@ -184,7 +184,7 @@ export class TransactionRunner implements Transactions {
       keptBytes -= queued.effectBytes;
       this.#plan.load(c, transaction, queued);
       hashKeys(c, queued.command, c.session.database);
-      c.staging.restore(queued.blocks.splice(0));
+      if (queued.blocks.length > 0) c.staging.restore(queued.blocks.splice(0));
       const errorsBefore = reply.out.errors.length, { command, finish } = queued;
       reply.mark();
       const error = isRecordFull && command.isWrite

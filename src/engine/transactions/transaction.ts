@@ -136,13 +136,14 @@ export class Transaction {
   ): void {
     const first = batch.commandArg[index], end = batch.commandArg[index + 1];
     this.#reserve(lengthOf(batch, first, end));
-    const ranges: number[] = [];
+    const ranges = new Array<number>((end - first) * 2);
     for (let at = first; at < end; at++) {
       const start = this.#filled, from = batch.argStart[at], to = batch.argEnd[at];
       if (to - from <= SHORT_COPY_BYTES_MAX) copyShort(batch.view, from, to, this.view, start);
       else this.bytes.set(batch.bytes.subarray(from, to), start);
       this.#filled += to - from;
-      ranges.push(start, this.#filled);
+      ranges[(at - first) * 2] = start;
+      ranges[(at - first) * 2 + 1] = this.#filled;
     }
     const isStaged = batch.stagedArg >= first && batch.stagedArg < end;
     this.#overheadBytes += overheadOf(end - first);
