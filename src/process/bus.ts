@@ -140,6 +140,11 @@ export class Bus {
     }) as Promise<Value[]>;
   }
 
+  /** Returns this worker's own answer, from a handler that is synchronous. */
+  askSelf(kind: BusKind, payload: unknown): unknown {
+    return this.#answerers.get(kind)!(payload);
+  }
+
   /** Sets or replaces the handler for requests of `kind`. */
   answer(kind: BusKind, answerer: BusAnswerer): void {
     this.#answerers.set(kind, answerer);

@@ -8,6 +8,7 @@ import { clientLine, isClientName } from "./client_line.ts";
 import type { ClientKillAnswer, ClientListAnswer, ClientRequest } from "./client_requests.ts";
 import type { CommandContext } from "../context/context.ts";
 import { isNameTooLong } from "./client_name.ts";
+import { askWorkers } from "../context/worker_answers.ts";
 
 export { registerClientAnswers } from "./client_requests.ts";
 
@@ -56,11 +57,9 @@ function list(c: CommandContext): void {
   const filter = readClientFilter(c, false);
   if (filter === null) return;
   const ids = filter.find(({ criterion, isNegated }) => criterion === "ID" && !isNegated)?.operand;
-  const answers = c.services.bus.ask<ClientListAnswer>("client-list", clientRequest(c, filter));
-  c.park(answers.then(
-    (lists) => (reply) => reply.verbatim(listText(lists.flat(), ids as number[] | undefined)),
-    (error: Error) => (reply) => reply.error(`ERR ${error.message}`),
-  ));
+  askWorkers<ClientListAnswer>(c, "client-list", clientRequest(c, filter), (reply, lists) => {
+    reply.verbatim(listText(lists.flat(), ids as number[] | undefined));
+  });
 }
 
 /** Formats the reply of CLIENT LIST, in the order of `ids` or else by ascending ID. */
@@ -79,17 +78,13 @@ function kill(c: CommandContext): void {
     : readClientFilter(c, true);
   if (filter === null) return;
   const session = c.session;
-  const answers = c.services.bus.ask<ClientKillAnswer>("client-kill", clientRequest(c, filter));
-  c.park(answers.then(
-    (all) => (reply) => {
-      const count = all.reduce((total, each) => total + each.count, 0);
-      if (!isOldForm) reply.integer(count);
-      else if (count === 0) reply.error(NO_SUCH_CLIENT);
-      else reply.ok();
-      if (all.some((each) => each.includesCaller)) session.isClosing = true;
-    },
-    (error: Error) => (reply) => reply.error(`ERR ${error.message}`),
-  ));
+  askWorkers<ClientKillAnswer>(c, "client-kill", clientRequest(c, filter), (reply, all) => {
+    const count = all.reduce((total, each) => total + each.count, 0);
+    if (!isOldForm) reply.integer(count);
+    else if (count === 0) reply.error(NO_SUCH_CLIENT);
+    else reply.ok();
+    if (all.some((each) => each.includesCaller)) session.isClosing = true;
+  });
 }
 
 /** CLIENT CAPA capability [capability ...]. As in Valkey, unknown ones are ignored. */

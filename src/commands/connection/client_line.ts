@@ -12,10 +12,10 @@ export function clientLine(session: Session, nowMs: number, workerIndex = 0): st
   const queuedBytes = transaction?.queuedBytes ?? 0;
   const fields = {
     "id": session.id,
-    "addr": session.address,
-    "laddr": session.localAddress,
+    "addr": asWord(session.address),
+    "laddr": asWord(session.localAddress),
     "fd": -1,
-    "name": session.name,
+    "name": asWord(session.name),
     "age": secondsSince(session.createdAtMs, nowMs),
     "idle": secondsSince(session.lastCommandAtMs, nowMs),
     "flags": flagsOf(session),
@@ -39,21 +39,25 @@ export function clientLine(session: Session, nowMs: number, workerIndex = 0): st
     "tot-mem": readBufferBytes + queuedBytes + output,
     "events": output > 0 ? "rw" : "r",
     "cmd": session.lastCommand || "NULL",
-    "user": session.user,
+    "user": asWord(session.user),
     "redir": session.tracking?.redirectId ?? -1,
     "resp": session.protocolVersion,
-    "lib-name": session.libraryName,
-    "lib-ver": session.libraryVersion,
+    "lib-name": asWord(session.libraryName),
+    "lib-ver": asWord(session.libraryVersion),
     "io-thread": workerIndex,
     "tot-net-in": traffic?.receivedBytes ?? 0,
     "tot-net-out": traffic?.sentBytes ?? 0,
     "tot-cmds": session.commandCount,
     "read-events": traffic?.reads ?? 0,
-    ...capabilities ? { capa: capabilities } : {},
   };
-  // Replace spaces and control characters, which a socket path or a user name may contain.
-  return Object.entries(fields)
-    .map(([name, value]) => `${name}=${String(value).replace(/[\s\p{Cc}]/gu, "_")}`).join(" ");
+  let line = "";
+  for (const name in fields) line += ` ${name}=${fields[name as keyof typeof fields]}`;
+  return (capabilities ? `${line} capa=${capabilities}` : line).slice(1);
+}
+
+/** Replaces spaces and control characters, which a socket path or a user name may contain. */
+function asWord(text: string): string {
+  return text.replace(/[\s\p{Cc}]/gu, "_");
 }
 
 /**

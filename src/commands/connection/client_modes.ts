@@ -7,6 +7,7 @@ import { NOT_NOTED } from "../../store/store.ts";
 import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
 import { ConsistencyChoice, defaultLevel, levelNamed } from "../cluster/consistency_choice.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
+import { askWorkers } from "../context/worker_answers.ts";
 
 /** CLIENT REPLY ON | OFF | SKIP. Only ON gets a reply. */
 function reply(c: CommandContext): void {
@@ -80,12 +81,9 @@ function unblock(c: CommandContext): void {
   const id = c.argInteger(2);
   if (id !== id) return c.failNotInteger();
   const question: UnblockRequest = { id, isError: c.argCount === 4 && c.argIs(3, "ERROR") };
-  c.park(
-    c.services.bus.ask<boolean>("client-unblock", question).then(
-      (answers) => (reply) => reply.integer(answers.includes(true) ? 1 : 0),
-      (error: Error) => (reply) => reply.error(`ERR ${error.message}`),
-    ),
-  );
+  askWorkers<boolean>(c, "client-unblock", question, (reply, answers) => {
+    reply.integer(answers.includes(true) ? 1 : 0);
+  });
 }
 
 /** CLIENT CONSISTENCY [NEXT] ONE | QUORUM | ALL | STRONG */

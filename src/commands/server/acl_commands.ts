@@ -8,6 +8,7 @@ import { denialMessage } from "../../users/denial_text.ts";
 import type { Selector } from "../../users/selector.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
 import { ACL_RULES_BYTES_MAX } from "../../limits.ts";
+import { askWorkers } from "../context/worker_answers.ts";
 
 const DEFAULT_ENTRY_COUNT = 10;
 const PASSWORD_BITS = 256;
@@ -49,15 +50,10 @@ export function replyAfterUsersChange(
 ): void {
   const { services, session } = c;
   services.cluster?.noteCatalogChange();
-  c.park(
-    services.bus.ask<boolean>("users-changed", session.id).then(
-      (answers) => (writer) => {
-        reply(writer);
-        if (answers.includes(true)) session.isClosing = true;
-      },
-      (error: Error) => (writer) => writer.error(`ERR ${error.message}`),
-    ),
-  );
+  askWorkers<boolean>(c, "users-changed", session.id, (writer, answers) => {
+    reply(writer);
+    if (answers.includes(true)) session.isClosing = true;
+  });
 }
 
 /** Whether acl-pubsub-default gives new users all channels. */
@@ -159,21 +155,13 @@ function log(c: CommandContext): void {
   const resets = c.argCount === 3 && c.argIs(2, "RESET");
   const count = c.argCount === 2 || resets ? DEFAULT_ENTRY_COUNT : c.argInteger(2);
   if (Number.isNaN(count)) return c.reply.error(NOT_AN_INTEGER);
-  const { bus, denials } = c.services;
-  c.park(
-    bus.ask<readonly DenialEntry[]>("denials", resets).then(
-      (answers) => (reply) => {
-        if (resets) return reply.ok();
-        const entries = mergeEntries(answers.flat(), denials.entriesMax()).slice(
-          0,
-          Math.max(0, count),
-        );
-        reply.array(entries.length);
-        for (const entry of entries) writeEntry(reply, entry);
-      },
-      (error: Error) => (reply) => reply.error(`ERR ${error.message}`),
-    ),
-  );
+  const { denials } = c.services;
+  askWorkers<readonly DenialEntry[]>(c, "denials", resets, (reply, answers) => {
+    if (resets) return reply.ok();
+    const entries = mergeEntries(answers.flat(), denials.entriesMax()).slice(0, Math.max(0, count));
+    reply.array(entries.length);
+    for (const entry of entries) writeEntry(reply, entry);
+  });
 }
 
 function writeEntry(reply: ReplyWriter, entry: DenialEntry): void {

@@ -18,6 +18,7 @@ import {
 import type { CommandContext } from "../context/context.ts";
 import { globMatches, PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import { replyAfterUsersChange } from "./acl_commands.ts";
+import { askWorkers } from "../context/worker_answers.ts";
 
 const PASSWORD_PARAMETER = "requirepass";
 
@@ -57,13 +58,17 @@ function get(c: CommandContext): void {
   const { parameters, settings } = c.services;
   const matching = withRedisParameters(parameters, settings).filter(({ name }) =>
     literalNames.has(name) ||
-    patterns.some((pattern) => globMatches(pattern, latin1Bytes(name), true))
+    patterns.length > 0 && matchesAny(patterns, latin1Bytes(name))
   );
   c.reply.map(matching.length);
   for (const parameter of matching) {
     c.reply.bulkText(literalNames.get(parameter.name) ?? parameter.name);
     c.reply.bulkText(parameter.get());
   }
+}
+
+function matchesAny(patterns: readonly Uint8Array[], name: Uint8Array): boolean {
+  return patterns.some((pattern) => globMatches(pattern, name, true));
 }
 
 /** CONFIG SET parameter value [parameter value ...]. Sets all or none. */
@@ -154,12 +159,7 @@ function sizeError(c: CommandContext): string | null {
 function resetStatistics(c: CommandContext): void {
   c.services.metrics.resetStoreCounters(c.store.totals());
   c.store.disk.resetCounters();
-  c.park(
-    c.services.bus.ask("reset-statistics", null).then(
-      () => (reply) => reply.ok(),
-      (error: Error) => (reply) => reply.error(`ERR ${error.message}`),
-    ),
-  );
+  askWorkers(c, "reset-statistics", null, (reply) => reply.ok());
 }
 
 /** CONFIG REWRITE. Writes the settings that can change at run time to the file of `--config`. */

@@ -10,6 +10,7 @@ import {
   mergeEvents,
 } from "../../telemetry/latency_events.ts";
 import { latencyAdvice, latencyGraph } from "../../telemetry/latency_report.ts";
+import { askWorkers } from "../context/worker_answers.ts";
 
 /** LATENCY HISTOGRAM's buckets end at powers of two of nanoseconds, from 1 µs to about 34 s. */
 const EXPONENT_FIRST = 10;
@@ -131,12 +132,9 @@ function queryWorkers(
   question: LatencyQuestion,
   finish: (reply: ReplyWriter, events: readonly EventHistory[]) => void,
 ): void {
-  c.park(
-    c.services.bus.ask<readonly EventHistory[]>("latency-events", question).then(
-      (answers) => (reply) => finish(reply, mergeEvents(answers)),
-      (error: Error) => (reply) => reply.error(`ERR ${error.message}`),
-    ),
-  );
+  askWorkers<readonly EventHistory[]>(c, "latency-events", question, (reply, answers) => {
+    finish(reply, mergeEvents(answers));
+  });
 }
 
 const LATENCY_SUBCOMMANDS: readonly Command[] = [

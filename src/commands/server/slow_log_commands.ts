@@ -9,6 +9,7 @@ import {
   type SlowLogAnswer,
   type SlowLogQuestion,
 } from "../../telemetry/slow_log.ts";
+import { askWorkers } from "../context/worker_answers.ts";
 
 const DEFAULT_ENTRY_COUNT = 10;
 const ENTRY_FIELDS = 6;
@@ -57,17 +58,11 @@ function reset(c: CommandContext): void {
 
 function queryWorkers(
   c: CommandContext,
-  question: Omit<SlowLogQuestion, "before">,
+  { newest, resets }: Omit<SlowLogQuestion, "before">,
   finish: (reply: ReplyWriter, answers: readonly SlowLogAnswer[]) => void,
 ): void {
-  const { bus, metrics } = c.services;
-  const before = metrics.nextSlowLogNumber;
-  c.park(
-    bus.ask<SlowLogAnswer>("slow-log", { ...question, before }).then(
-      (answers) => (reply) => finish(reply, answers),
-      (error: Error) => (reply) => reply.error(`ERR ${error.message}`),
-    ),
-  );
+  const before = c.services.metrics.nextSlowLogNumber;
+  askWorkers(c, "slow-log", { newest, resets, before }, finish);
 }
 
 const SLOW_LOG_SUBCOMMANDS: readonly Command[] = [

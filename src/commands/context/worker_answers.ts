@@ -1,0 +1,28 @@
+// Commands whose reply combines the answers of all workers.
+import type { BusKind } from "../../process/bus.ts";
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
+import type { CommandContext } from "./context.ts";
+
+/** The requests that touch only a worker's logs, and so may be answered during a command. */
+const LOG_REQUESTS: readonly BusKind[] = ["slow-log", "latency-events", "denials"];
+
+/** Sends a request to every worker, and lets `finish` reply once they have answered. */
+export function askWorkers<Answer>(
+  c: CommandContext,
+  kind: BusKind,
+  request: unknown,
+  finish: (reply: ReplyWriter, answers: Answer[]) => void,
+): void {
+  const { bus } = c.services;
+  // EXEC starts such commands ahead of the others, and takes their replies from their waits.
+  const mayReplyNow = bus.outbox.others.length === 0 && c.session.transaction === null;
+  if (mayReplyNow && LOG_REQUESTS.includes(kind)) {
+    return finish(c.reply, [bus.askSelf(kind, request) as Answer]);
+  }
+  c.park(
+    bus.ask<Answer>(kind, request).then(
+      (answers) => (reply) => finish(reply, answers),
+      (error: Error) => (reply) => reply.error(`ERR ${error.message}`),
+    ),
+  );
+}
