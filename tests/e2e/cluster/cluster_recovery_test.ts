@@ -104,11 +104,11 @@ async function rejectedLogin(): Promise<void> {
   group.urls = group.urls.replace("//", "//a:right@");
   const node = await group.primary([await group.add()]);
   group.nats.configure(login("other"));
+  await node.untilLogged(/NATS: cannot use the connection: .*Authorization/i);
   // The client library would give up after the second rejection.
   await new Promise((resolve) => setTimeout(resolve, 3000));
   group.nats.configure(login("right"));
   await untilReply(node, /^\+OK$/, "SET", "a", "1");
-  assert.match(node.output().stderr, /NATS: cannot use the connection: .*Authorization/i);
 }
 
 async function natsAway(): Promise<void> {

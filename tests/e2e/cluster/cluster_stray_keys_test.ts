@@ -52,7 +52,7 @@ Deno.test("stray keys are reported, can be exported, and stop add-group until dr
     "INFO counts them",
     async () => /cluster_stray_keys:20\r/.exec(await info()) ?? undefined,
   );
-  assert.match(second.output().stderr, /WARN.*found 20 stray keys/);
+  await second.untilLogged(/WARN.*found 20 stray keys/);
   const tool = (...args: string[]) => runHere(...args, "--port", String(second.port));
 
   const refused = await tool("cluster", "add-group", "2");

@@ -59,7 +59,7 @@ Deno.test("a subscriber that does not read is disconnected, without affecting ot
   );
   const info = await readInfo(publisher);
   assert.equal(info.number("client_output_buffer_limit_disconnections"), 1);
-  assert.match(server.output().stderr, /client dropped: .*not read/);
+  await server.untilLogged(/client dropped: .*not read/);
   await slow.ended();
 });
 

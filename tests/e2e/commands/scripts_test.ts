@@ -121,7 +121,7 @@ Deno.test("[long] SCRIPT KILL ends another worker's script, but one that has wri
     assert.match(textOf(await busy.reply(60_000)), /hard time limit of 20000 ms/);
     assert.equal(plain(await busy.command("GET", "a")), "1");
   });
-  assert.match(server.output().stderr, /ERROR .*a script was interrupted after 20000 ms/);
+  await server.untilLogged(/ERROR .*a script was interrupted after 20000 ms/);
 });
 
 Deno.test("scripts take and return values of 20 MB, and fail at the memory limit with many of them", async () => {

@@ -144,7 +144,7 @@ Deno.test({
       }
       return true;
     });
-    assert.match(server.output().stderr, /HTTP listener reopened/);
+    await server.untilLogged(/HTTP listener reopened/);
     assert.equal(plain(await client.command("PING")), "+PONG");
     for (const socket of crowd) socket.close();
   },

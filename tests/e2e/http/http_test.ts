@@ -297,10 +297,7 @@ Deno.test("/ws drops a client that does not read its replies, and serves the oth
   await until("the client's end", async () => await connected() === 1);
   const stats = String(plain(await client.command("INFO", "stats")));
   assert.match(stats, /client_output_buffer_limit_disconnections:1\r\n/);
-  assert.match(
-    server.output().stderr,
-    /WebSocket client 127\.0\.0\.1:\d+ dropped: replies of \d+/,
-  );
+  await server.untilLogged(/WebSocket client 127\.0\.0\.1:\d+ dropped: replies of \d+/);
 });
 
 Deno.test("[long] /ws drops only the client with the largest backlog when the total limit is exceeded", async () => {

@@ -37,7 +37,7 @@ Deno.test("variables and flags override --config, and CONFIG REWRITE updates the
     }
     const rewritten = await Deno.readTextFile(path);
     assert.equal(rewritten, "# limits\nmax-clients 60\n\nidle-timeout 200\nlog-level warning\n");
-    await using server = await startServer({ flags: ["--config", path] });
+    await using server = await startServer({ isQuiet: true, flags: ["--config", path] });
     using client = await connect(server.port);
     assert.deepEqual(plain(await client.command("CONFIG", "GET", "maxclients")), [
       "maxclients",

@@ -149,7 +149,7 @@ Deno.test({
       assert.equal(await infoNumber(near, "rejected_connections"), round);
     }
     assert.equal(await infoNumber(near, "connected_clients"), 1);
-    assert.match(server.output().stderr, /no password is set: remote clients are rejected/);
+    await server.untilLogged(/no password is set: remote clients are rejected/);
   },
 });
 

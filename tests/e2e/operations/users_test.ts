@@ -13,7 +13,6 @@ Deno.test("users of --aclfile log in over TCP and HTTP, follow their rules, and 
     await using server = await startServer({ workers: 2, flags: ["--aclfile", path] });
     using admin = await connect(server.port);
     assert.equal(plain(await admin.command("AUTH", "all")), "+OK");
-    while (String(plain(await admin.command("GET", "a"))).startsWith("-LOADING"));
     using app = await connect(server.port);
     assert.equal(plain(await app.command("AUTH", "app", "pass")), "+OK");
     assert.equal(plain(await app.command("SET", "app:1", "one")), "+OK");

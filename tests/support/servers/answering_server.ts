@@ -10,7 +10,7 @@ if (Deno.args.includes("--refuse")) {
   console.error("no such flag: --refuse");
   Deno.exit(2);
 }
-console.error(`pid ${Deno.pid}`);
+console.error(`ready: pid ${Deno.pid}`);
 Deno.addSignalListener("SIGTERM", () => Deno.exit(exitCode));
 const listener = Deno.listen({ hostname: "127.0.0.1", port: Number(Deno.args[portAt]) });
 let asked = 0;

@@ -30,9 +30,10 @@ function claimRow(base: number, count: number): boolean {
   const claimed: string[] = [];
   for (let port = base; port < base + count; port++) {
     const path = `${CLAIMS_FOLDER}/${port}`;
-    if (isFree(port) && claim(path)) claimed.push(path);
+    if (claim(path)) claimed.push(path);
   }
-  if (claimed.length === count) return true;
+  // The check binds a port, so it must not touch one that another test's server is about to bind.
+  if (claimed.length === count && claimed.every((_, i) => isFree(base + i))) return true;
   for (const path of claimed) Deno.removeSync(path);
   return false;
 }

@@ -5,13 +5,14 @@ import { freePort } from "./free_port.ts";
 import { connect, plain } from "../clients/resp_client.ts";
 import { mayflyArguments, ROOT } from "./serve_task.ts";
 import { assertNoHandlerException } from "../../../tools/cluster/handler_exceptions.ts";
+import { until } from "../polling.ts";
 
 export { freePort };
 
 /** On Windows, a signal sent to another process kills it. */
 const HAS_SIGNALS = Deno.build.os !== "windows";
 const START_TIMEOUT_MS = 60_000;
-const STOP_TIMEOUT_MS = 20_000;
+const STOP_TIMEOUT_MS = 60_000;
 const PROBE_TIMEOUT_MS = 1_000;
 const PROBE_PAUSE_MS = 20;
 /** Another process may take the free port before the server binds it. */
@@ -47,6 +48,8 @@ export interface ServerOptions {
   readonly expectsExceptions?: boolean;
   /** Nothing is read from standard error until the process has ended. */
   readonly isLogUnread?: boolean;
+  /** The server logs no ready line, for example because of its log level. */
+  readonly isQuiet?: boolean;
 }
 
 export interface Output {
@@ -55,8 +58,8 @@ export interface Output {
 }
 
 /**
- * Starts a server and waits up to 60 s until it answers PING with anything but LOADING. Throws with
- * the server's output if it exits or stays silent.
+ * Starts a server and waits up to 60 s until it answers PING with anything but LOADING, and has
+ * logged its ready line. Throws with the server's output if it exits or stays silent.
  */
 export async function startServer(options: ServerOptions = {}): Promise<RunningServer> {
   for (let attempt = 1;; attempt++) {
@@ -69,7 +72,7 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningS
       options,
     );
     const server = new RunningServer(process, port, httpPort);
-    const problem = await untilReady(server, process, options.hostname ?? "127.0.0.1");
+    const problem = await untilReady(server, process, options);
     if (problem === null) return server;
     await server.kill();
     const { stdout, stderr } = server.output();
@@ -120,7 +123,7 @@ export class RunningServer {
 
   /**
    * Shuts the server down gracefully and returns its exit code. Throws with the output if it has
-   * not exited after 20 s.
+   * not exited after 60 s.
    */
   async stop(): Promise<number> {
     if (HAS_SIGNALS) this.#process.signal("SIGTERM");
@@ -162,6 +165,11 @@ export class RunningServer {
   /** Returns the last 1 MiB of each output stream. It is complete once the server has exited. */
   output(): Output {
     return this.#process.output();
+  }
+
+  /** Waits for a log line, which may be written after the reply to the command that caused it. */
+  async untilLogged(pattern: RegExp): Promise<void> {
+    await until(`the log has ${pattern}`, () => this.output().stderr, (log) => pattern.test(log));
   }
 
   /**
@@ -284,7 +292,7 @@ export class MayflyProcess {
 async function untilReady(
   server: RunningServer,
   process: MayflyProcess,
-  hostname: string,
+  { hostname = "127.0.0.1", isQuiet, isLogUnread }: ServerOptions,
 ): Promise<string | null> {
   const deadlineMs = performance.now() + START_TIMEOUT_MS;
   let last = "never tried";
@@ -295,10 +303,16 @@ async function untilReady(
       using client = await connect(server.port, { hostname, timeoutMs: PROBE_TIMEOUT_MS });
       const reply = plain(await client.command("PING"));
       last = String(reply);
-      if (!last.startsWith("-LOADING")) return null;
+      // Tests count connections, so the server must have closed this one.
+      await client.closeWrite();
+      await client.ended(START_TIMEOUT_MS);
+      if (last.startsWith("-LOADING")) continue;
+      // The log is written in the background, and NOAUTH is the reply even during loading.
+      if (isQuiet || isLogUnread || /\bready: .*\n/.test(process.output().stderr)) return null;
+      last += ", but no ready line";
     } catch (error) {
       last = error instanceof Error ? error.message : String(error);
     }
   }
-  return `it did not answer PING within ${START_TIMEOUT_MS} ms; last: ${last}`;
+  return `it was not ready within ${START_TIMEOUT_MS} ms; last: ${last}`;
 }

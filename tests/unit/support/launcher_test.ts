@@ -21,7 +21,7 @@ Deno.test(
     const httpPort = String(server.httpPort);
     assert.deepEqual(args.slice(3, 7), ["--persistence", "off", "--http-port", httpPort]);
     assert.deepEqual(args.slice(7), ["--workers", "3", "--load", "--extra", "a b"]);
-    assert.equal(server.output().stderr.trim(), `pid ${server.pid}`, "no wrapper process");
+    assert.equal(server.output().stderr.trim(), `ready: pid ${server.pid}`, "no wrapper process");
     assert.equal(await server.stop(), 0);
     assert.equal(await server.stop(), 0, "stop() again gives the same code");
   },
