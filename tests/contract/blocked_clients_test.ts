@@ -72,7 +72,7 @@ async function outcome(
     await sleep(SETTLE_MS);
     await other.command("CLIENT", "UNBLOCK", id, "ERROR");
   }
-  return plain(await waiter.reply(2000).catch(() => null));
+  return plain(await waiter.reply().catch(() => null));
 }
 
 Deno.test({

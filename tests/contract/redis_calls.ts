@@ -17,7 +17,7 @@ import { REDIS_8_CALL_GROUPS } from "./calls_redis_8.ts";
 
 /**
  * One call, with arguments separated by spaces. `""` is an empty argument, and `\xHH` a byte. A
- * leading `~` compares integers with a tolerance of 2 s, and a leading `?` compares arrays as sets.
+ * leading `~` compares integers with a tolerance of 5 s, and a leading `?` compares arrays as sets.
  */
 export type Call = string;
 

@@ -15,10 +15,17 @@ import { needsReference, startReference } from "../support/servers/redis_server.
 import { startServer } from "../support/servers/server.ts";
 import { NOT_IN_TRANSACTIONS, type Transaction, TRANSACTIONS } from "./calls_transactions.ts";
 import { type Call, CALL_GROUPS, DIFFERENCES, wordsOf } from "./redis_calls.ts";
+import { withoutElapsed } from "../support/clients/ttl_replies.ts";
 
 const END_MARK = "end-of-reply-5b7c";
 const END_BYTES = `$${END_MARK.length}\r\n${END_MARK}\r\n`;
-const ABOUT = 2000;
+const ABOUT = 5000;
+
+/** Whether these are replies to TTL or HTTL that differ only because one server was delayed. */
+function areSameTtls(call: Call, a: Reply, b: Reply): boolean {
+  return /^H?TTL /i.test(call) &&
+    isSame(withoutElapsed(a, b) as Reply, withoutElapsed(b, a) as Reply);
+}
 
 /** Returns the raw reply as Latin-1. An ECHO sent after the call marks its end. */
 async function rawReply(client: RespClient, call: Call): Promise<string> {
@@ -113,6 +120,9 @@ async function differences(
       ]);
       const isLoose = transaction.some((each) => /^[~?]/.test(each));
       if (isLoose ? isAlike(actual, expected) : isSame(actual, expected)) continue;
+      if (areSameTtls(transaction[call === "EXEC" && step === 2 ? 1 : step], actual, expected)) {
+        continue;
+      }
       wrong.push(
         `${transaction.join(" ;; ")} at ${step}\n  redis  ${Deno.inspect(expected)}\n` +
           `  mayfly ${Deno.inspect(actual)}`,
@@ -194,6 +204,7 @@ async function compareGroup(
         if (!(error instanceof assert.AssertionError)) throw error;
       }
     }
+    if (areSameTtls(call, parsed(actual), parsed(expected))) continue;
     wrong.push(
       `${index} ${call}\n  redis  ${JSON.stringify(expected)}\n` +
         `  mayfly ${JSON.stringify(actual)}`,

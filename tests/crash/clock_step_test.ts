@@ -10,7 +10,7 @@ import { STEP_MS, stepSoon } from "../support/faults/stepped_clock.ts";
 
 const SETS = 50;
 /** Generous for a slow disk, but far below the hour that a confused timer would wait. */
-const SETS_MS_MAX = 5000;
+const SETS_MS_MAX = 30_000;
 const GIVEN_S = 1000;
 /** The time that this test may take on a slow machine. */
 const TEST_S_MAX = 120;

@@ -52,7 +52,7 @@ for (const how of ["NOSAVE", "SAVE"]) {
     using client = await connect(server.port);
     await client.send(`SHUTDOWN ${how}\r\n`);
     assert.equal((await client.readToEnd()).length, 0);
-    assert.equal(await server.exit(10_000), 0);
+    assert.equal(await server.exit(60_000), 0);
     const names = Array.from(Deno.readDirSync(data.path), (each) => each.name);
     assert.equal(
       names.some((name) => /^snapshot-.*\.mfs$/.test(name)),

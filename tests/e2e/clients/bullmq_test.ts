@@ -59,9 +59,11 @@ Deno.test("BullMQ's jobs support retries, delays, priorities and children", asyn
     await assert.rejects(result(failed), /hopeless/);
     assert.deepEqual((await queue.getFailed()).map(({ id }) => id), [failed.id]);
 
+    const distant = await queue.add("plain", { text: "never" }, { delay: 3_600_000 });
+    assert.equal(await distant.getState(), "delayed");
+    await distant.remove();
     const addedAtMs = Date.now();
     const delayed = await queue.add("plain", { text: "later" }, { delay: DELAY_MS });
-    assert.equal(await delayed.getState(), "delayed");
     assert.equal(await result(delayed), "LATER");
     assert.ok(Date.now() - addedAtMs >= DELAY_MS);
 

@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
-import { freePort, runMayfly, startServer } from "../../support/servers/server.ts";
+import { freePort, runMayfly, runPing, startServer } from "../../support/servers/server.ts";
 
 Deno.test("mayfly ping exits with 0 if a server is ready, and with 1 and a message otherwise", async () => {
   await using server = await startServer();
-  const good = await runMayfly(["ping", "--port", String(server.port)]);
+  const good = await runPing(["--port", String(server.port)]);
   assert.deepEqual([good.code, good.stdout, good.stderr], [0, "PONG\n", ""]);
-  const bad = await runMayfly(["ping", "--port", String(freePort())]);
+  const bad = await runPing(["--port", String(freePort())]);
   assert.equal(bad.code, 1);
   assert.match(bad.stderr, /^mayfly: cannot reach 127\.0\.0\.1:\d+: Connection refused[^\n]*\n$/);
   const wrong = await runMayfly(["ping", "--port", "abc"]);
@@ -30,16 +30,16 @@ Deno.test("mayfly ping takes its password from a file, and is refused without it
   await Deno.writeTextFile(path, "secret\n");
   await using server = await startServer({ env: { MAYFLY_REQUIREPASS: "secret" } });
   const port = String(server.port);
-  const without = await runMayfly(["ping", "--port", port]);
+  const without = await runPing(["--port", port]);
   assert.equal(without.code, 1);
   assert.match(without.stderr, /NOAUTH/);
-  const withFile = ["ping", "--port", port, "--password-file", path];
-  assert.equal((await runMayfly(withFile)).code, 0);
+  const withFile = ["--port", port, "--password-file", path];
+  assert.equal((await runPing(withFile)).code, 0);
   using admin = await connect(server.port);
   await admin.command("AUTH", "secret");
   await admin.command("ACL", "SETUSER", "app", "on", ">other", "+ping");
   await Deno.writeTextFile(path, "other\n");
-  assert.equal((await runMayfly([...withFile, "--user", "app"])).code, 0);
+  assert.equal((await runPing([...withFile, "--user", "app"])).code, 0);
   await Deno.remove(path);
 });
 

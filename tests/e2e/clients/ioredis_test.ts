@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { Redis } from "ioredis";
 import { freePort, startServer } from "../../support/servers/server.ts";
+import { assertTtl } from "../../support/clients/ttl_replies.ts";
 
 const BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
 const RECONNECT_MS = 20;
@@ -48,7 +49,7 @@ for (const protocol of [2, 3]) {
           ["a", "42", "b", "zwei"],
         ]);
         assert.deepEqual(await client.hexpire("h", 100, "FIELDS", 2, "a", "nobody"), [1, -2]);
-        assert.deepEqual(await client.httl("h", "FIELDS", 2, "a", "b"), [100, -1]);
+        assertTtl(await client.httl("h", "FIELDS", 2, "a", "b"), [100, -1]);
         assert.deepEqual(await client.hpersist("h", "FIELDS", 1, "a"), [1]);
         assert.equal(await client.hdel("h", "a", "b", "f"), 3);
         await client.hset("h", new Map([[BYTES, BYTES]]));

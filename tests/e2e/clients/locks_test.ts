@@ -5,6 +5,7 @@ import { Redis } from "ioredis";
 import Redlock from "redlock";
 import { Mutex, Semaphore } from "redis-semaphore";
 import { startServer } from "../../support/servers/server.ts";
+import { until } from "../../support/polling.ts";
 
 const HOLDERS = 6;
 const ROUNDS = 10;
@@ -42,7 +43,7 @@ Deno.test("redlock's locks are exclusive, can be extended, and are released only
   });
   const client = new Redis(server.port), redlock = new Redlock([client], { retryCount: 0 });
   try {
-    const lock = await redlock.lock(["lock:a", "lock:b"], 1000);
+    const lock = await redlock.lock(["lock:a", "lock:b"], 10_000);
     await assert.rejects(async () => await redlock.lock("lock:b", 1000));
     const extended = await lock.extend(TTL_MS);
     assert.ok(await client.pttl("lock:a") > 10_000);
@@ -67,9 +68,12 @@ Deno.test("redis-semaphore's Mutex is exclusive, and refreshes its lock", async 
   });
   const client = new Redis(server.port);
   try {
-    const first = new Mutex(client, "a", { lockTimeout: 300, refreshInterval: 50 });
+    const first = new Mutex(client, "a", { lockTimeout: TTL_MS, refreshInterval: 50 });
     const second = new Mutex(client, "a", { acquireTimeout: 600 });
     await first.acquire();
+    const expiresAtMs = async () => Number(await client.call("PEXPIRETIME", "mutex:a"));
+    const firstAtMs = await expiresAtMs();
+    await until("the lock is refreshed", expiresAtMs, (atMs) => atMs > firstAtMs);
     assert.equal(await second.tryAcquire(), false);
     await assert.rejects(() => second.acquire(), /timeout/i);
     await first.release();

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { createClient, RESP_TYPES, WatchError } from "redis";
 import { freePort, startServer } from "../../support/servers/server.ts";
+import { assertTtl } from "../../support/clients/ttl_replies.ts";
 
 const BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
 const RECONNECT_MS = 20;
@@ -64,14 +65,14 @@ for (const version of [2, 3] as const) {
         const drawn = await client.hRandFieldCountWithValues("h", 3);
         assert.deepEqual(drawn.map(({ field }) => field).sort(), ["a", "b", "f"]);
         assert.deepEqual(await client.hExpire("h", ["a", "nobody"], 100), [1, -2]);
-        assert.deepEqual(await client.hTTL("h", ["a", "b"]), [100, -1]);
+        assertTtl(await client.hTTL("h", ["a", "b"]), [100, -1]);
         assert.deepEqual(
           await client.hGetEx("h", ["b"], { expiration: { type: "EX", value: 60 } }),
           [
             "zwei",
           ],
         );
-        assert.deepEqual(await client.hTTL("h", ["b"]), [60]);
+        assertTtl(await client.hTTL("h", ["b"]), [60]);
         assert.deepEqual(await client.hPersist("h", ["a"]), [1]);
         assert.deepEqual(await client.hGetDel("h", ["a", "nobody"]), ["42", null]);
         const options = { expiration: { type: "EX", value: 30 }, mode: "FNX" } as const;

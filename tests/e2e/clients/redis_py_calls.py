@@ -75,7 +75,8 @@ assert dict(client.hscan_iter("h", match="[ab]")) == {b"a": b"42", b"b": b"zwei"
 assert sorted(client.hrandfield("h", 3)) == [b"a", b"b", b"f"]
 if hasattr(client, "hexpire"):
     assert client.hexpire("h", 100, "a", "nobody") == [1, -2]
-    assert client.httl("h", "a", "b") == [100, -1] and client.hpersist("h", "a") == [1]
+    expiring, lasting = client.httl("h", "a", "b")
+    assert 90 < expiring <= 100 and lasting == -1 and client.hpersist("h", "a") == [1]
 assert client.hdel("h", "a", "b", "f") == 3 and not client.exists("h")
 client.set("text", "x")
 try:

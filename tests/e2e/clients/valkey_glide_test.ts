@@ -22,18 +22,21 @@ Deno.test({
     Logger.init("off");
     await using server = await startServer({ workers: 2 });
     const addresses = [{ host: "127.0.0.1", port: server.port }], requestTimeout = 10_000;
+    const advancedConfiguration = { connectionTimeout: 30_000 };
     const channelsAndPatterns = {
       [GlideClientConfiguration.PubSubChannelModes.Exact]: new Set(["news"]),
     };
     const subscriber = await GlideClient.createClient({
       addresses,
       requestTimeout,
+      advancedConfiguration,
       pubsubSubscriptions: { channelsAndPatterns },
     });
     for (const protocol of [ProtocolVersion.RESP2, ProtocolVersion.RESP3]) {
       const client = await GlideClient.createClient({
         addresses,
         requestTimeout,
+        advancedConfiguration,
         protocol,
         clientName: "glide",
       });

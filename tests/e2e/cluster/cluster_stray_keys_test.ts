@@ -11,7 +11,7 @@ import { FRAME_RECORDS } from "../../../src/wal/files/frame.ts";
 import { RECORD_HEADER_BYTES, recordFirstWord, recordSecondWord } from "../../../src/wal/record.ts";
 import { put, writeEffect } from "../../support/engine/log_maker.ts";
 import { until } from "../../support/polling.ts";
-import { openStreams } from "../../support/servers/nats_servers.ts";
+import { appendAfter, openStreams } from "../../support/servers/nats_servers.ts";
 import { needs } from "../../support/needs.ts";
 import { ask, NodeGroup } from "../../support/servers/node_group.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
@@ -33,8 +33,8 @@ async function writeStrayLog(url: string): Promise<void> {
   batch.set(effects.bytes.subarray(0, length), start);
   const header = { group: 2, epoch: { number: 1, id: 1n }, oldestMs: 0, clockMs: 0 };
   writeBatchHeader(batch, { ...header, kind: FRAME_RECORDS, number: 1, groups: 1 });
-  await log.append(0, encodeClaim(header, { after: NO_RECORD, node: "old", snapshot: "" }));
-  assert.equal(await log.append(1, batch), 2);
+  await appendAfter(log, 0, encodeClaim(header, { after: NO_RECORD, node: "old", snapshot: "" }));
+  assert.equal(await appendAfter(log, 1, batch), 2);
 }
 
 Deno.test("stray keys are reported, can be exported, and stop add-group until dropped", {

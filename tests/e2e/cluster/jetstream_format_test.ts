@@ -1,7 +1,7 @@
 // Stream names, subjects and manifest fields are stored data: running clusters depend on them.
 import assert from "node:assert/strict";
 import { NO_RECORD } from "../../../src/cluster/replication/batch.ts";
-import { NatsServers, openStreams } from "../../support/servers/nats_servers.ts";
+import { appendAfter, NatsServers, openStreams } from "../../support/servers/nats_servers.ts";
 import { needs } from "../../support/needs.ts";
 import { SimulatedDisk } from "../../support/faults/simulated_disk.ts";
 
@@ -14,7 +14,7 @@ Deno.test("a shard group's log and snapshots keep their JetStream names", {
   const stored = async (stream: string, subject: string) =>
     (await manager.streams.getMessage(stream, { last_by_subj: subject }))?.string() ?? "";
   const bytes = new TextEncoder().encode("abc"), file = new SimulatedDisk().create("file");
-  await log.append(0, bytes);
+  await appendAfter(log, 0, bytes);
   assert.equal(await stored("MAYFLY_c_2", "mayfly.c.2.log"), "abc");
 
   file.write(bytes, 0);

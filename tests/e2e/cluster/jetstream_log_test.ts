@@ -1,7 +1,7 @@
 // The group's log on a real nats-server: conditions, reading, interruptions and trimming.
 import assert from "node:assert/strict";
 import { REFUSED, UNKNOWN } from "../../../src/cluster/replication/replication_log.ts";
-import { NatsServers, openStreams } from "../../support/servers/nats_servers.ts";
+import { appendAfter, NatsServers, openStreams } from "../../support/servers/nats_servers.ts";
 import { needs } from "../../support/needs.ts";
 
 const bytesOf = (text: string) => new TextEncoder().encode(text);
@@ -18,9 +18,9 @@ Deno.test({
     await streams.open();
     assert.deepEqual(await log.inspect(0), { first: 0, last: 0, record: null });
     const reading = log.read(1);
-    assert.equal(await log.append(0, bytesOf("a")), 1);
-    assert.equal(await log.append(0, bytesOf("late")), REFUSED);
-    assert.equal(await log.append(1, bytesOf("b")), 2);
+    assert.equal(await appendAfter(log, 0, bytesOf("a")), 1);
+    assert.equal(await appendAfter(log, 0, bytesOf("late")), REFUSED);
+    assert.equal(await appendAfter(log, 1, bytesOf("b")), 2);
     for (const [sequence, text] of [[1, "a"], [2, "b"]] as const) {
       const record = await reading.next();
       assert.deepEqual([record?.sequence, textOf(record!.bytes)], [sequence, text]);
@@ -30,7 +30,7 @@ Deno.test({
     assert.equal(await waiting, null);
     // More than the server sends without an answer to its flow control.
     const large = new Uint8Array(500_000).fill(7);
-    for (let i = 2; i < 102; i++) assert.equal(await log.append(i, large), i + 1);
+    for (let i = 2; i < 102; i++) assert.equal(await appendAfter(log, i, large), i + 1);
     const again = log.read(3);
     for (let i = 3; i < 103; i++) {
       const record = await again.next();

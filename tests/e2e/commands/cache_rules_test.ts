@@ -148,14 +148,15 @@ Deno.test("readers get a delayed miss if the holder dies or never writes, once f
   dying.close();
   assert.equal(await ask(reader, "GET short:a"), null);
 
-  // The leases outlast the reader's deadline, so 100 separate waits would exceed the client's timeout.
+  // The leases outlast the reader's deadline, so 100 separate waits would take 30 s.
   const keys = Array.from({ length: 100 }, (_, i) => `short:${i}`),
     [patient] = await clients.open(1);
   await silent.pipeline(keys.map((key) => ["GETLEASE", key, "LEASE", "600000"]));
   const began = performance.now(),
     replies = await patient.pipeline(keys.map((key) => ["GET", key]));
   assert.deepEqual(replies.map(plain), keys.map(() => null));
-  assert.ok(performance.now() - began >= 290);
+  const tookMs = performance.now() - began;
+  assert.ok(tookMs >= 290 && tookMs < 15_000, `${tookMs} ms`);
 });
 
 Deno.test("DEL passes the lease to one waiter, and a waiter that leaves is forgotten", async () => {

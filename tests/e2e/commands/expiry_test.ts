@@ -5,6 +5,7 @@ import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { infoNumber, readInfo, readStats } from "../../support/servers/server_numbers.ts";
+import { assertTtl } from "../../support/clients/ttl_replies.ts";
 
 const STORM_KEYS = 30_000;
 const BATCH = 1000;
@@ -72,7 +73,7 @@ for (const workers of [1, 4]) {
 Deno.test("EXPIRY FORECAST, STATS, INFO and /metrics report the same forecast", async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
-  const ttls: [number, number][] = [[300, 5], [200, 30], [100, 300], [50, 3000], [25, 90_000]];
+  const ttls: [number, number][] = [[300, 8], [200, 30], [100, 300], [50, 3000], [25, 90_000]];
   for (const [count, seconds] of ttls) {
     await client.pipeline(
       Array.from({ length: count }, (_, i) => ["SET", `${seconds}:${i}`, "v", "EX", `${seconds}`]),
@@ -116,7 +117,7 @@ Deno.test("TTL rules are reported, changed at run time and rewritten", async () 
   assert.equal(info.number("default_ttl_seconds"), 500);
   await client.command("MSET", "a:1", "v", "b:1", "v", "c", "v");
   const ttl = async (key: string) => plain(await client.command("TTL", key)) as number;
-  assert.deepEqual([await ttl("a:1"), await ttl("b:1"), await ttl("c")], [60, -1, 500]);
+  assertTtl([await ttl("a:1"), await ttl("b:1"), await ttl("c")], [60, -1, 500]);
   const set = async (...pairs: string[]) => plain(await client.command("CONFIG", "SET", ...pairs));
   assert.equal(await set("default-ttl", "0", "active-expire-effort", "10"), "+OK");
   assert.match(String(await set("active-expire-effort", "11")), /between 1 and 10/);
@@ -131,7 +132,7 @@ Deno.test("TTL rules are reported, changed at run time and rewritten", async () 
   });
   assert.ok(put.ok);
   await put.body?.cancel();
-  assert.equal(await ttl("a:2"), 60);
+  assertTtl(await ttl("a:2"), 60);
 });
 
 Deno.test("after kill -9 every key keeps the expiry time from its rule and jitter", async () => {

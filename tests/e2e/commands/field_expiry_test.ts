@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
 import { startServer } from "../../support/servers/server.ts";
+import { assertTtl } from "../../support/clients/ttl_replies.ts";
 
 const SOON_MS = 60;
 const FAR_MS = 33_177_117_420_123;
@@ -115,7 +116,7 @@ Deno.test("changing a field keeps or resets its TTL", async () => {
   assert.deepEqual(await moments(..."abcde"), [-1, FAR_MS, FAR_MS, FAR_MS, -1]);
   await client.command("EXPIRE", "h", "100");
   assert.deepEqual(await moments("b"), [FAR_MS]);
-  assert.equal(await ask(client, "TTL", "h"), 100);
+  assertTtl(await ask(client, "TTL", "h"), 100);
 });
 
 Deno.test("fields keep their TTL when a hash is renamed, copied, moved and restored", async () => {
@@ -174,14 +175,14 @@ Deno.test("a new hash gets its TTL from a rule, and keeps it", async () => {
   await client.command("HINCRBY", "row:2", "a", "1");
   await client.command("HSETEX", "other", "EX", "50", "FIELDS", "1", "a", "1");
   for (const [key, ttl] of [["row:1", 500], ["row:2", 500], ["other", 900]] as const) {
-    assert.equal(await ask(client, "TTL", key), ttl, key);
+    assertTtl(await ask(client, "TTL", key), ttl, key);
   }
   await client.command("EXPIRE", "row:1", "100");
   await client.command("HSET", "row:1", "b", "2");
-  assert.equal(await ask(client, "TTL", "row:1"), 100);
+  assertTtl(await ask(client, "TTL", "row:1"), 100);
   await client.command("PERSIST", "row:1");
   await client.command("HDEL", "row:1", "b");
-  assert.equal(await ask(client, "TTL", "row:1"), -1);
+  assertTtl(await ask(client, "TTL", "row:1"), -1);
 });
 
 Deno.test("HRANDFIELD above the output limit is rejected, and the client stays connected", async () => {

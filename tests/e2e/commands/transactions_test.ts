@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { connect, ErrorReply, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
+import { until } from "../../support/polling.ts";
 
 const ACCOUNTS = 40;
 const TRANSFERS = 300;
@@ -66,8 +67,13 @@ Deno.test("WATCH notices expiry, and the changes of another worker's clients", a
       assert.equal(replies[2], null);
       assert.equal(plain(await other.command("GET", "k")), "vw");
     }
-    await one.command("SET", "k", "v", "PX", "60");
-    await one.command("WATCH", "k");
+    await until("the key is watched before it expires", async () => {
+      const commands = [["UNWATCH"], ["SET", "k", "v", "PX", "60"], ["WATCH", "k"], [
+        "EXISTS",
+        "k",
+      ]];
+      return (await one.pipeline(commands)).at(-1) === 1;
+    });
     const deadlineMs = performance.now() + WAIT_MS;
     while (plain(await others[0].command("EXISTS", "k")) === 1) {
       assert.ok(performance.now() < deadlineMs);

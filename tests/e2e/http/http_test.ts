@@ -333,9 +333,12 @@ Deno.test("shutdown completes requests in flight and closes /ws connections clea
   await using peer = await SocketPeer.open(server.httpPort);
   peer.send({ command: ["PING"] });
   await peer.next();
-  const startedAtMs = performance.now();
   assert.equal(await server.stop(), 0, server.output().stderr);
-  assert.ok(performance.now() - startedAtMs < 4_000, "a client of /ws held the server up");
+  assert.doesNotMatch(
+    server.output().stderr,
+    /shutdown timed out/,
+    "a client of /ws held the server up",
+  );
   assert.equal(await peer.closed(), 1001);
 });
 

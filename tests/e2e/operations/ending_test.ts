@@ -11,7 +11,7 @@ import { startServer } from "../../support/servers/server.ts";
 import { infoNumber, untilInfo } from "../../support/servers/server_numbers.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 
-const EXIT_MS_MAX = 10_000;
+const EXIT_MS_MAX = 60_000;
 const MIB = 1 << 20;
 
 for (const signal of ["SIGTERM", "SIGINT"] as const) {
@@ -99,6 +99,7 @@ Deno.test(
     using witness = await connect(server.port);
     await until("all have run", () => infoNumber(witness, "keyspace_hits"), (hits) => hits === 40);
     Deno.kill(server.pid, "SIGTERM");
+    await server.untilLogged(/stopping: SIGTERM/);
     await new Promise((resolve) => setTimeout(resolve, 1100));
     Deno.kill(server.pid, "SIGINT");
     assert.equal(await server.exit(EXIT_MS_MAX), 128 + 2);

@@ -49,7 +49,10 @@ Deno.test({
       const mayfly = `${folder}/node_modules/.bin/mayfly`;
       assert.deepEqual(
         await serve(folder, mayfly, [], async (port) => {
-          assert.equal(await run(mayfly, ["ping", "--port", `${port}`], folder), "PONG\n");
+          assert.equal(
+            await run(mayfly, ["ping", "--timeout", "30000", "--port", `${port}`], folder),
+            "PONG\n",
+          );
           using client = await connect(port);
           assert.equal(plain(await client.command("EVAL", "return 6 * 7", "0")), 42);
         }),

@@ -70,7 +70,7 @@ Deno.test("CLIENT PAUSE WRITE lets reads through and ends by itself", async () =
   using writer = await connect(server.port);
   using reader = await connect(server.port);
   await control.command("SET", "k", "old");
-  await control.command("CLIENT", "PAUSE", "300", "WRITE");
+  await control.command("CLIENT", "PAUSE", "4000", "WRITE");
   const writes = writer.pipeline([["GET", "k"], ["SET", "k", "new"], ["FLUSHDB"], ["GET", "k"]]);
   assert.equal(plain(await reader.command("GET", "k")), "old");
   assert.deepEqual((await writes).map(plain), ["old", "+OK", "+OK", null]);

@@ -150,7 +150,7 @@ Deno.test(
       Deno.kill(server.pid, "SIGCONT");
     }
     // A pause for each of them would take longer than a client waits.
-    using next = await connect(server.port);
+    using next = await connect(server.port, { timeoutMs: 10_000 });
     assert.equal(plain(await next.command("PING")), "+PONG");
     assert.doesNotMatch(server.output().stderr, /cannot accept/);
     assert.equal(plain(await witness.command("PING")), "+PONG");

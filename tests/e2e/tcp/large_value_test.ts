@@ -104,9 +104,9 @@ test("values at each size boundary stay intact under every full and partial read
 
 test("SET accepts options after a large value", async () => {
   const value = payload(3 * MIB, 2);
-  assert.equal(plain(await client.command("SET", "k", value, "EX", "10")), "+OK");
+  assert.equal(plain(await client.command("SET", "k", value, "EX", "1000")), "+OK");
   const ttl = plain(await client.command("PTTL", "k")) as number;
-  assert.ok(ttl > 5000 && ttl <= 10_000, `PTTL ${ttl}`);
+  assert.ok(ttl > 900_000 && ttl <= 1_000_000, `PTTL ${ttl}`);
   assertSameBytes(await client.command("GET", "k"), value);
   const next = payload(2 * MIB, 3);
   assertSameBytes(await client.command("SET", "k", next, "XX", "GET", "KEEPTTL"), value);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { needsUnix } from "../../support/needs.ts";
 import { plain, RespClient } from "../../support/clients/resp_client.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
-import { runMayfly, startServer } from "../../support/servers/server.ts";
+import { runMayfly, runPing, startServer } from "../../support/servers/server.ts";
 
 async function inFolder(run: (folder: string) => Promise<void>): Promise<void> {
   const folder = await Deno.makeTempDir({ dir: ROOT, prefix: ".tmp-unix-" });
@@ -37,7 +37,7 @@ Deno.test(
           new RegExp(`addr=${path}:0 `),
         );
         assert.equal((await Deno.stat(path)).mode! & 0o777, 0o700);
-        assert.equal((await runMayfly(["ping", "--unix-socket", path])).code, 0);
+        assert.equal((await runPing(["--unix-socket", path])).code, 0);
         const second = await runMayfly(["serve", "--port", "0", "--unix-socket", path]);
         assert.equal(second.code, 1);
         assert.match(second.stderr, /is in use by another server/);

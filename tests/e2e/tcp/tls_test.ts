@@ -3,12 +3,9 @@ import assert from "node:assert/strict";
 import { connect as connectTls } from "node:tls";
 import { makeCertificates, renewCertificate } from "../../support/servers/certificates.ts";
 import { needs } from "../../support/needs.ts";
-import { freePort, runMayfly, startServer } from "../../support/servers/server.ts";
+import { freePort, runMayfly, runPing, startServer } from "../../support/servers/server.ts";
 
 const RENEWAL_MS_MAX = 20_000;
-
-/** The default limit of `mayfly ping` is too short for a handshake on a busy machine. */
-const PATIENT = ["--timeout", "15000"];
 
 /** Recent versions of openssl no longer issue these by default. */
 const VERSION_1_CERTIFICATE = `-----BEGIN CERTIFICATE-----
@@ -46,17 +43,13 @@ Deno.test({
       using client = Deno.createHttpClient({ caCerts: [ca] });
       const answer = await fetch(`https://localhost:${httpsPort}/get?key=a`, { client });
       assert.equal((await answer.json()).message, "Key not found.");
-      const { code, stdout } = await runMayfly(
-        [
-          "ping",
-          ...PATIENT,
-          "--tls",
-          "--tls-ca-cert-file",
-          `${folder}/ca.pem`,
-          "--port",
-          `${port}`,
-        ],
-      );
+      const { code, stdout } = await runPing([
+        "--tls",
+        "--tls-ca-cert-file",
+        `${folder}/ca.pem`,
+        "--port",
+        `${port}`,
+      ]);
       assert.deepEqual([code, stdout], [0, "PONG\n"]);
 
       const env = { MAYFLY_SOURCE_TLS_CA_CERT_FILE: `${folder}/ca.pem` };
@@ -118,9 +111,7 @@ Deno.test({
         [server.port, /does not use TLS/],
       ];
       for (const [asked, text] of cases) {
-        const { code, stderr } = await runMayfly([
-          "ping",
-          ...PATIENT,
+        const { code, stderr } = await runPing([
           "--tls",
           "--port",
           `${asked}`,

@@ -1,7 +1,8 @@
 // HTTP clients for tests: JSON over fetch, and a WebSocket whose messages can be awaited.
 import assert from "node:assert/strict";
+import { until } from "../polling.ts";
 
-const WAIT_MS = 10_000;
+const WAIT_MS = 30_000;
 
 /** Sends a command, or a list of commands, and returns the response body. */
 export async function postCommand(port: number, body: unknown): Promise<unknown> {

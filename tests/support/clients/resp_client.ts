@@ -14,7 +14,8 @@ export interface ConnectOptions {
   readonly timeoutMs?: number;
 }
 
-const TIMEOUT_MS = 10_000;
+/** Generous, because a reply may wait for a slow disk. */
+const TIMEOUT_MS = 30_000;
 const READ_BYTES = 64 << 10;
 const encoder = new TextEncoder();
 

@@ -1,12 +1,15 @@
 // Starts nats-servers with JetStream for tests: one, or a cluster of three, on free ports with
 // directories of their own.
+import { Buffer } from "node:buffer";
 import { connect } from "@nats-io/transport-node";
 import { NatsErrorLog } from "../../../src/cluster/nats/error_log.ts";
 import { GroupStreams } from "../../../src/cluster/nats/group_streams.ts";
 import { openJetStream } from "../../../src/cluster/nats/jetstream_api.ts";
+import { REFUSED, UNKNOWN } from "../../../src/cluster/replication/replication_log.ts";
 import { freePort } from "./server.ts";
+import { until } from "../polling.ts";
 
-const READY_MS = 20_000;
+const READY_MS = 60_000;
 const LOOK_MS = 50;
 
 /** Text for the configuration file. */
@@ -131,6 +134,20 @@ export async function openStreams(url: string, clusterName = "main", clusterGrou
     warnings,
     [Symbol.asyncDispose]: () => connection.close(),
   });
+}
+
+/** Appends as a node does: after a timeout it sends the record again, and a refusal may be its own. */
+export async function appendAfter(
+  log: GroupStreams["log"],
+  last: number,
+  bytes: Uint8Array,
+): Promise<number> {
+  let attempts = 0;
+  const append = () => (attempts++, log.append(last, bytes));
+  const result = await until("NATS answers", append, (each) => each !== UNKNOWN);
+  if (result !== REFUSED || attempts === 1) return result;
+  const { record } = await until("NATS answers", () => log.inspect(last + 1));
+  return record !== null && Buffer.compare(record, bytes) === 0 ? last + 1 : REFUSED;
 }
 
 async function isHealthy(port: number): Promise<boolean> {

@@ -4,7 +4,7 @@ import { findProgram, type Need, needsFound } from "../needs.ts";
 import { connect, plain } from "../clients/resp_client.ts";
 import { freePort } from "./server.ts";
 
-const START_TIMEOUT_MS = 10_000;
+const START_TIMEOUT_MS = 60_000;
 
 /** The releases that mayfly is compared with. Replies differ between minor versions. */
 const REFERENCES = {

@@ -104,6 +104,14 @@ export async function runMayfly(
   );
 }
 
+/** Runs `mayfly ping` with more than its default second, which a busy machine can exceed. */
+export function runPing(
+  args: readonly string[],
+  options: Pick<ServerOptions, "env"> = {},
+): ReturnType<typeof runMayfly> {
+  return runMayfly(["ping", "--timeout", "30000", ...args], options);
+}
+
 /** A server that is ready. Use with `await using server = await startServer()`. */
 export class RunningServer {
   readonly port: number;

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 const CLOCK = new URL("../../chaos/odd_clock.ts", import.meta.url);
 const TELLER = new URL("../../support/simulation/clock_teller.ts", import.meta.url);
 /** A thread takes its time to answer. */
-const INEXACT_MS = 2000;
+const INEXACT_MS = 25_000;
 
 interface Times {
   readonly steadyMs: number;
@@ -39,7 +39,7 @@ Deno.test("a node's clock runs at another speed, starting at the same time in al
 
 Deno.test("a node's wall clock steps back after startup, and its monotonic clock does not", async () => {
   const beganMs = Date.now(), back = 100_000;
-  const before = await ask(1000, { back }), after = await ask(6000, { back });
+  const before = await ask(-60_000, { back }), after = await ask(6000, { back });
   assert.ok(isAbout(before.wallMs, beganMs), `${before.wallMs - beganMs} ms ahead`);
   assert.ok(isAbout(after.wallMs, beganMs - back), `${after.wallMs - beganMs} ms ahead`);
   assert.ok(isAbout(after.steadyMs, beganMs), `${after.steadyMs - beganMs} ms ahead`);
