@@ -17,6 +17,8 @@ Deno.test("after a kill, all keys that a script writes have the value of the sam
   try {
     for (let round = 0; round < ROUNDS; round++) {
       using client = await connect(current.port);
+      // A kill may lose all runs that were not synced.
+      await client.pipeline([["EVAL", SCRIPT, "0", `${round}:first`], ["WAITAOF", "1", "0", "0"]]);
       let run = 0;
       const writing = (async () => {
         for (;; run++) await client.command("EVAL", SCRIPT, "0", `${round}:${run}`);

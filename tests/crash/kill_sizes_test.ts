@@ -7,14 +7,14 @@ import { startServer } from "../support/servers/server.ts";
 import { anySize, checkSizedValue, sizedValue } from "../support/data/sized_values.ts";
 import { randomFrom } from "../support/store/store_access.ts";
 import { SEED } from "../support/seed.ts";
+import { until } from "../support/polling.ts";
 
 const WRITERS = 4, ROUNDS = 2, ROUND_MS = 1_200, KEYS = 60;
 const MAXMEMORY_MIB = 48;
 
-/** Writes and reads until the server is killed. Returns the number of commands answered. */
-async function write(client: RespClient, seed: number): Promise<number> {
+/** Writes and reads until the server is killed. */
+async function write(client: RespClient, seed: number, onAnswer: () => void): Promise<void> {
   const random = randomFrom(seed), part = () => random.below(2 ** 30) / 2 ** 30;
-  let answered = 0;
   for (let number = seed * 1_000_000;; number++) {
     const key = random.below(KEYS), value = sizedValue(anySize(part), number);
     const commands: (string | Uint8Array)[][] = [
@@ -26,13 +26,13 @@ async function write(client: RespClient, seed: number): Promise<number> {
       [["GET", `v:${key}`], ["HGET", `h:${key % 10}`, `f:${key}`]],
     ][random.below(6)];
     const replies = await client.pipeline(commands).catch(() => null);
-    if (replies === null) return answered;
+    if (replies === null) return;
     for (const reply of replies.flat()) {
       if (reply instanceof Uint8Array) checkSizedValue(reply, `seed ${SEED}, ${key}`);
       // EXEC may fail with OOM if it cannot log any more evictions.
       else assert.doesNotMatch(String(plain(reply)), /^-(?!OOM)/, `seed ${SEED}`);
     }
-    answered += commands.length;
+    onAnswer();
   }
 }
 
@@ -70,13 +70,17 @@ Deno.test("values and fields of any size are intact after kills of a full server
       const writers = await Promise.all(
         Array.from({ length: WRITERS }, () => connect(server.port, { timeoutMs: 30_000 })),
       );
-      const writing = writers.map((client, i) => write(client, SEED + round * WRITERS + i));
+      const answers = writers.map(() => 0);
+      const writing = writers.map((client, i) =>
+        write(client, SEED + round * WRITERS + i, () => answers[i]++)
+      );
       using other = await connect(server.port, { timeoutMs: 30_000 });
       await new Promise((resolve) => setTimeout(resolve, ROUND_MS / 2));
+      await until("every writer has made progress", () => Math.min(...answers) > 40);
       if (round === 0) assert.equal(plain(await other.command("SAVE")), "+OK");
       await new Promise((resolve) => setTimeout(resolve, ROUND_MS / 2));
       await server.kill();
-      for (const answered of await Promise.all(writing)) assert.ok(answered > 10, `${answered}`);
+      await Promise.all(writing);
       for (const client of writers) client.close();
       server = await startServer({ workers: 2, flags });
       using reader = await connect(server.port, { timeoutMs: 30_000 });

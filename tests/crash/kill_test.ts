@@ -8,6 +8,8 @@ import { RecordedClient } from "../support/clients/recorded_client.ts";
 import { startServer } from "../support/servers/server.ts";
 import { randomFrom } from "../support/store/store_access.ts";
 import { SEED } from "../support/seed.ts";
+import { until } from "../support/polling.ts";
+import { infoNumber } from "../support/servers/server_numbers.ts";
 
 const ROUNDS = Number(Deno.env.get("MAYFLY_CRASH_ROUNDS") ?? "50");
 const CLIENTS = 20;
@@ -46,7 +48,7 @@ async function killAgainAndAgain(
     { length: CLIENTS },
     (_, i) => new RecordedClient(`c${i}`, i % 3, randomFrom(SEED + i)),
   );
-  let mustHoldUntilMs = Infinity;
+  let mustHoldUntilMs = Infinity, shortestLossMs = Infinity;
   try {
     for (let round = 0; round <= rounds; round++) {
       const server = await startServer({
@@ -65,9 +67,15 @@ async function killAgainAndAgain(
           const saving = String(plain(await witness.command("BGSAVE")));
           assert.match(saving, /^\+|already in progress/);
         }
-        // Run for longer than the allowed loss, so that some writes must survive.
-        await pause((lossMsMax === Infinity ? 20 : lossMsMax + 50) + random.below(350));
-        mustHoldUntilMs = lossMsMax === Infinity ? Infinity : performance.now() - lossMsMax;
+        await pause(20 + random.below(350));
+        if (lossMsMax !== Infinity) {
+          mustHoldUntilMs = performance.now();
+          // A stalled disk delays the kill. The first sync may have begun before this moment.
+          const syncs = () => infoNumber(witness, "log_syncs"), before = await syncs();
+          await pause(lossMsMax);
+          await until("two syncs have ended", syncs, (count) => count >= before + 2);
+          shortestLossMs = Math.min(shortestLossMs, performance.now() - mustHoldUntilMs);
+        }
         await server.kill();
         const problems = (await Promise.all(loads)).filter((each) => each !== null);
         assert.deepEqual(problems, [], "clients met this");
@@ -81,6 +89,7 @@ async function killAgainAndAgain(
   } finally {
     await Deno.remove(dataDir, { recursive: true });
   }
+  assert.ok(shortestLossMs <= 3 * lossMsMax, `two syncs always took ${shortestLossMs} ms or more`);
   console.log(JSON.stringify(sumOf(clients)));
   return clients;
 }

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { DataDirectory } from "../support/servers/data_directory.ts";
 import { connect, plain } from "../support/clients/resp_client.ts";
 import { freePort, runMayfly, startServer } from "../support/servers/server.ts";
+import { until } from "../support/polling.ts";
 
 const COUNT = 60_000;
 const PER_COMMAND = 500;
@@ -125,6 +126,16 @@ Deno.test("an expired key is kept during loading, because a later effect may rem
 Deno.test("HTTP reports loading, and serves nothing from partly loaded data", async () => {
   using data = new DataDirectory();
   await makeLargeLog(data);
+  // Loading may end before this process is scheduled. Only such a start is repeated.
+  await until("requests arrive during loading", () => checkWhileLoading(data), Boolean, 180_000);
+});
+
+/** Starts a server on a copy of `original`. Returns whether any requests arrived during loading. */
+async function checkWhileLoading(original: DataDirectory): Promise<boolean> {
+  using data = new DataDirectory();
+  for (const { name } of Deno.readDirSync(original.path)) {
+    Deno.copyFileSync(`${original.path}/${name}`, `${data.path}/${name}`);
+  }
   const httpPort = freePort(), base = `http://127.0.0.1:${httpPort}`;
   // The limit is below the data's size. Loading must still keep all of it until the end, whatever
   // clients request.
@@ -162,10 +173,10 @@ Deno.test("HTTP reports loading, and serves nothing from partly loaded data", as
     for (const answer of answers) assert.match(answer, /^503 .*"detail":"LOADING /);
   }
   await using _server = await starting;
-  assert.ok(seen > 0, "the start was too short to be seen");
   assert.equal(await statusOf(`${base}/readyz`), '200 {"status":"ready"}');
   assert.match(await statusOf(`${base}/v1/command`, JSON_OF(["DBSIZE"])), /^200 .*[1-9]\d{4}/);
-});
+  return seen > 0;
+}
 
 const JSON_OF = (body: unknown): RequestInit => ({
   method: "POST",

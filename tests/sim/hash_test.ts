@@ -7,6 +7,7 @@ import { StoreAccess } from "../support/store/store_access.ts";
 import { checkInvariants } from "../support/store/store_invariants.ts";
 import type { HashReport, HashTask } from "./hash_load.ts";
 import { SEED } from "../support/seed.ts";
+import { until } from "../support/polling.ts";
 
 const THREADS = 4;
 /** A thread that is this late is considered hung. */
@@ -80,7 +81,9 @@ for (
 }
 
 Deno.test("the hash simulation detects readers that skip validation", async () => {
-  const reports = await simulate(newMemory(16 * 2 ** 20), 1_500, true);
-  const offences = reports.reduce((total, report) => total + report.offences, 0);
-  assert.ok(offences > 0, `MAYFLY_TEST_SEED=${SEED}: ${JSON.stringify(countsOf(reports))}`);
+  // On a busy machine, the threads may not run at the same time in one round.
+  await until(`a torn read with MAYFLY_TEST_SEED=${SEED}`, async () => {
+    const reports = await simulate(newMemory(16 * 2 ** 20), 1_500, true);
+    return reports.some(({ offences }) => offences > 0);
+  });
 });

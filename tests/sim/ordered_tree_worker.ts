@@ -28,7 +28,10 @@ scope.onmessage = ({ data: { memory, seed, durationMs } }) => {
   const access = new StoreAccess(memory), { store } = access, trees = new NumberTrees(access);
   const random = randomFrom(seed), keys = ["tree 0", "tree 1"].map((name) => access.key(name));
   const report: TreeReport = { reads: 0, offences: [] }, shard = store.shards[0];
-  for (const endMs = performance.now() + durationMs; performance.now() < endMs;) {
+  for (
+    const endMs = performance.now() + durationMs;
+    performance.now() < endMs || report.reads <= 100;
+  ) {
     const key = keys[random.below(keys.length)], begun = store.beginRead(shard);
     if (!trees.open(key)) continue;
     const { tree } = trees, count = tree.count, index = random.below(Math.max(1, count));

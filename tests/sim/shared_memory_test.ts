@@ -150,12 +150,21 @@ for (const { mix, maxmemoryMib, shardCount, part, happened } of RUNS) {
 for (const broken of ["", "confirm"] as const) {
   const what = broken === "" ? "finds nothing" : "finds torn reads";
   Deno.test(`the simulation ${what} on hot keys when readers skip ${broken || "no"} check`, async () => {
-    const memory = newMemory(64 * 2 ** 20), label = `MAYFLY_TEST_SEED=${SEED}`;
-    const reports = await simulate(memory, { durationMs: 1_000, broken, mix: "hot", seed: SEED });
-    const offences = reports.reduce((total, report) => total + report.offences, 0);
+    const label = `MAYFLY_TEST_SEED=${SEED}`;
+    const reports: LoadReport[] = [];
+    let offences = 0;
+    // On a busy machine, the threads may not run at the same time in one round.
+    for (let round = 0; round < 20; round++) {
+      const memory = newMemory(64 * 2 ** 20);
+      reports.push(
+        ...await simulate(memory, { durationMs: 1_000, broken, mix: "hot", seed: SEED }),
+      );
+      checkInvariants(new StoreAccess(memory).store);
+      offences = reports.reduce((total, report) => total + report.offences, 0);
+      if (sum(reports, "reads") > 100 && (broken === "" || offences > 0)) break;
+    }
     console.log(`${label}: ${offences} offences in ${sum(reports, "reads")} reads`);
     assert.ok(sum(reports, "reads") > 100, `${label}: ${sum(reports, "reads")} reads`);
     assert.equal(offences > 0, broken !== "", `${label}: ${offences} offences`);
-    checkInvariants(new StoreAccess(memory).store);
   });
 }

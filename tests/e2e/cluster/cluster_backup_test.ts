@@ -137,7 +137,7 @@ Deno.test("the tools cover a whole cluster", needs("nats-server", "redis-server"
       ),
     );
     const owner = restored[nodes.indexOf(tag[0])];
-    await group.primary([owner]);
+    for (const node of restored) await group.primary([node]);
     const [left, right] = await ask(owner, "MGET", "{a}left", "{a}right") as string[];
     assert.ok(Number(left) > 0 && left === right, `${left} and ${right}`);
     await ask(owner, "DEL", "{a}left", "{a}right");

@@ -32,7 +32,7 @@ async function changeCatalog(primary: RunningServer): Promise<string[]> {
 
 async function hasCatalog(node: RunningServer, scripts: readonly string[]): Promise<void> {
   await untilReply(node, /^app,default,reader$/, "ACL", "USERS");
-  assert.deepEqual(await ask(node, "SCRIPT", "EXISTS", ...scripts), [0, 1, 1]);
+  await untilReply(node, /^0,1,1$/, "SCRIPT", "EXISTS", ...scripts);
   using client = await connect(node.port);
   assert.equal(plain(await client.command("AUTH", "app", "secret")), "+OK");
   assert.match(String(plain(await client.command("GET", "other"))), /^-NOPERM/);
@@ -108,6 +108,7 @@ Deno.test({
     );
     await useAll("after");
     // The restarted node has replaced its earlier self, and announces a real address.
+    await untilReply(next, new RegExp(`:${old.port}@0 slave `), "CLUSTER", "NODES");
     const lines = String(await ask(next, "CLUSTER", "NODES")).trim().split("\n");
     assert.equal(lines.length, 2);
     assert.match(lines[1], new RegExp(`^${oldId} 127.0.0.1:${old.port}@0 slave `));

@@ -77,7 +77,9 @@ Deno.test("searches cover all shard groups, also while slots move, and fail if a
   await until("the slots have moved", async () => {
     assert.deepEqual(await askAll(first, [["FT.SEARCH", "i", "*", "LIMIT", "0", "0"]]), [[COUNT]]);
     const sizes = await Promise.all([first, second].map((node) => ask(node, "DBSIZE"))) as number[];
-    return sizes[0] + sizes[1] === COUNT && sizes[1] > COUNT * 0.4;
+    const views = await Promise.all([first, second].map(groupsOf));
+    return sizes[0] + sizes[1] === COUNT && sizes[1] > COUNT * 0.4 &&
+      views.every((groups) => groups.includes("2: 0-8191"));
   });
   for (const node of [first, second]) assert.deepEqual(await askAll(node, QUERIES), expected);
   assert.match(String(await readPage()), /may have moved to another node/);

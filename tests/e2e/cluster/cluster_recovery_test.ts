@@ -86,8 +86,8 @@ async function lostStoreAndPrimary(): Promise<void> {
   const [primary, replica] = await group.addPair();
   assert.equal(await fill(primary, "key", 1000), "+OK");
   assert.equal(await ask(primary, "WAIT", "1", "0"), 1);
-  await group.kill(primary);
-  await group.nats.loseStore();
+  // Both at once, so that the replica cannot take over in between.
+  await Promise.all([group.kill(primary), group.nats.loseStore()]);
   const starting = group.add();
   const waiting = new RegExp(`role:slave[^]*cluster_problem:.*127.0.0.1:${primary.port}: waiting`);
   await untilReply(replica, waiting, "INFO", "replication");

@@ -40,12 +40,11 @@ Deno.test("a planned switch-over", { ...needs("nats-server") }, async (test) => 
   /** A busy machine can make an attempt time out, so it is repeated. */
   const switchBy = async (node: RunningServer, ...command: string[]) => {
     await until(() => group.output, async () => {
-      const reply = `${await ask(node, ...command)}`;
+      const failures = () => primary.output().stderr.split("cannot hand over").length;
+      const before = failures(), reply = `${await ask(node, ...command)}`;
       assert.match(reply, /^(?:\+OK|-INPROG|-NOGOODSLAVE|-ERR (?:the|this|Master|You)) ?/);
       if (reply !== "+OK") return /^master/.test(`${await ask(replica, "ROLE")}`);
       const isDone = async () => /^master/.test(`${await ask(replica, "ROLE")}`);
-      const failures = () => primary.output().stderr.split("cannot hand over").length,
-        before = failures();
       await until("the attempt ends", async () => await isDone() || failures() > before);
       return await isDone();
     });
@@ -94,6 +93,7 @@ Deno.test("a planned switch-over", { ...needs("nats-server") }, async (test) => 
     await untilReply(primary, /blocked_clients:1/, "INFO", "clients");
     await ask(primary, "CLIENT", "PAUSE", "600000", "WRITE");
     const written = paused.command("SET", "paused", "1").catch(() => "closed");
+    await untilReply(primary, /blocked_clients:2/, "INFO", "clients");
     await switchBy(replica, "CLUSTER", "FAILOVER");
     assert.deepEqual([await popped, await written], ["closed", "closed"]);
     await ask(replica, "CLIENT", "UNPAUSE");

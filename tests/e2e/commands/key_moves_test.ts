@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
-import { readInfo } from "../../support/servers/server_numbers.ts";
+import { untilInfo } from "../../support/servers/server_numbers.ts";
 
 const LARGE = new Uint8Array(32 * 1024 * 1024).map((_, i) => (i * 2654435761) >>> 24);
 
@@ -32,7 +32,7 @@ Deno.test("RENAME and COPY of a large value keep every byte while others read it
     assert.deepEqual(value, LARGE, `${database} ${key}`);
   }
   await client.command("FLUSHALL");
-  assert.equal((await readInfo(client)).number("pinned_blocks"), 0);
+  await untilInfo(client, "pinned_blocks", 0);
 });
 
 Deno.test("SETRANGE and SETBIT on a large value that is being sent change a copy", async () => {
@@ -43,9 +43,7 @@ Deno.test("SETRANGE and SETBIT on a large value that is being sent change a copy
   // Its replies wait in the server: nothing of them is read yet.
   await slow.send("*2\r\n$3\r\nGET\r\n$1\r\na\r\n");
   await slow.send("*1\r\n$4\r\nPING\r\n");
-  for (let tries = 0; (await readInfo(client)).number("pinned_blocks") === 0; tries++) {
-    assert.ok(tries < 500, "the value is not being sent");
-  }
+  await untilInfo(client, "pinned_blocks", 1);
   assert.equal(plain(await client.command("SETRANGE", "a", "20000000", "changed")), LARGE.length);
   assert.equal(
     plain(await client.command("SETBIT", "a", "8", LARGE[1] < 128 ? "1" : "0")),

@@ -1,13 +1,9 @@
 // Commands that scan for longer than one time slice. They yield to other clients, and a scan
 // continues until it has something to return.
 import assert from "node:assert/strict";
-import {
-  connect,
-  encodeCommand,
-  plain,
-  type RespClient,
-} from "../../support/clients/resp_client.ts";
+import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
+import { until } from "../../support/polling.ts";
 
 const KEYS = 200_000;
 const PER_CALL = 5_000;
@@ -41,19 +37,30 @@ async function scan(...options: string[]): Promise<string[][]> {
   return pages;
 }
 
-Deno.test("KEYS returns every key once, and yields to other clients", async () => {
-  await using other = await connect(server.port);
+/**
+ * Repeats `run` until more than three PINGs are answered during one run. A client that is not
+ * scheduled misses its turns, but a command that never yields fails every time.
+ */
+async function assertYields(name: string, run: () => Promise<unknown>): Promise<void> {
+  using other = await connect(server.port);
   await other.command("PING");
-  using asking = await Deno.connect({ port: server.port });
-  let isBegun = false, answers = 0;
-  await asking.write(encodeCommand(["KEYS", "*"]));
-  const begun = asking.read(new Uint8Array(1)).finally(() => isBegun = true);
-  while (!isBegun) {
-    await other.command("PING");
-    answers++;
-  }
-  await begun;
-  assert.ok(answers > 3, `${answers} answers before the reply`);
+  await until(
+    `PINGs are answered during ${name}`,
+    async () => {
+      let isOver = false, answers = 0;
+      const running = run().finally(() => isOver = true);
+      for (; !isOver; answers++) await other.command("PING");
+      await running;
+      return answers;
+    },
+    (answers) => answers > 3,
+    20_000,
+  );
+}
+
+Deno.test("KEYS returns every key once, and yields to other clients", async () => {
+  // The pattern keeps the reply short, so that only the scan takes time.
+  await assertYields("KEYS", () => client.command("KEYS", "*none*"));
   const found = plain(await client.command("KEYS", "*")) as string[];
   assert.equal(found.length, KEYS);
   assert.equal(new Set(found).size, KEYS);
@@ -62,17 +69,11 @@ Deno.test("KEYS returns every key once, and yields to other clients", async () =
 Deno.test("BITCOUNT and BITPOS of a large string yield to other clients, and keep their reply order", async () => {
   const bits = 2 ** 31;
   await client.command("SETBIT", "bits", `${bits - 1}`, "1");
-  await using other = await connect(server.port);
   for (const [name, ...rest] of [["BITCOUNT", "bits"], ["BITPOS", "bits", "1"]]) {
-    let isAnswered = false, answers = 0;
-    const found = client.pipeline([[name, ...rest], ["STRLEN", "bits"]])
-      .finally(() => isAnswered = true);
-    while (!isAnswered) {
-      await other.command("PING");
-      answers++;
-    }
-    assert.deepEqual(await found, [name === "BITCOUNT" ? 1 : bits - 1, bits / 8]);
-    assert.ok(answers > 3, `${answers} answers before that to ${name}`);
+    await assertYields(name, async () => {
+      const found = await client.pipeline([[name, ...rest], ["STRLEN", "bits"]]);
+      assert.deepEqual(found, [name === "BITCOUNT" ? 1 : bits - 1, bits / 8]);
+    });
   }
   assert.equal(await client.command("DEL", "bits"), 1);
 });

@@ -14,7 +14,7 @@ const random = randomFrom(SEED);
 async function change(client: RespClient, key: string, isOver: () => boolean): Promise<number> {
   let first = 0, end = 0, changes = 0;
   const numbers = (count: number) => Array.from({ length: count }, () => `${end++}`);
-  while (!isOver()) {
+  while (!isOver() || changes === 0) {
     const commands: string[][] = [];
     const grow = end - first < 50 ? 700 : changes % 7 === 0 ? 40 : 1;
     commands.push(["RPUSH", key, ...numbers(grow)]);
@@ -46,7 +46,7 @@ async function change(client: RespClient, key: string, isOver: () => boolean): P
 
 async function read(client: RespClient, key: string, isOver: () => boolean): Promise<number> {
   let elements = 0;
-  while (!isOver()) {
+  while (!isOver() || elements === 0) {
     const from = `${random.below(60)}`,
       back = `-${1 + random.below(90)}`;
     const ranges = await client.pipeline([

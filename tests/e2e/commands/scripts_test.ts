@@ -116,7 +116,11 @@ Deno.test("[long] SCRIPT KILL ends another worker's script, but one that has wri
     const free = asked.find((each) => each !== null)!;
     assert.match(textOf(await ended), /^ERR Script killed by user with SCRIPT KILL/);
     await busy.command("CONFIG", "SET", "lua-time-limit", "1500");
-    await busy.send(encodeCommand(["EVAL", "redis.call('set', 'a', 1) while true do end", "0"]));
+    const script =
+      "redis.call('set', 'a', 1) redis.log(redis.LOG_WARNING, 'has written') while true do end";
+    await busy.send(encodeCommand(["EVAL", script, "0"]));
+    // Until its write, the script can be killed.
+    await server.untilLogged(/has written/);
     while (!textOf(await free.command("SCRIPT", "KILL")).startsWith("UNKILLABLE "));
     assert.match(textOf(await busy.reply(60_000)), /hard time limit of 20000 ms/);
     assert.equal(plain(await busy.command("GET", "a")), "1");

@@ -216,7 +216,7 @@ Deno.test("searches match a plain scan and return no deleted key, while other wo
   let told = 0, wrong = 0, compared = 0;
   const untilMs = performance.now() + 1500;
   await Promise.all(clients.map(async (client, number) => {
-    for (let i = 0; performance.now() < untilMs; i++) {
+    for (let i = 0; i < 4 || performance.now() < untilMs; i++) {
       const key = `llmcache:${number}:${i % 7}`;
       if (number < 4) {
         // Of each client's hashes the last seven are there for at most 20 ms.

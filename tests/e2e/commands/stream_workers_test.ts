@@ -17,7 +17,7 @@ const run = async (client: RespClient, ...words: string[]) => plain(await client
 /** Adds whole numbers in their order, each with a text of its length, and trims; the IDs are the numbers, too. */
 async function change(client: RespClient, key: string, isOver: () => boolean): Promise<number> {
   let end = 1;
-  while (!isOver()) {
+  while (!isOver() || end === 1) {
     const commands: string[][] = [];
     const add = (...options: string[]) => {
       const text = "x".repeat(end % 500 === 0 ? 20_000 : end % 90);
@@ -37,7 +37,7 @@ async function change(client: RespClient, key: string, isOver: () => boolean): P
 
 async function read(client: RespClient, key: string, isOver: () => boolean): Promise<number> {
   let found = 0;
-  while (!isOver()) {
+  while (!isOver() || found === 0) {
     const ranges = await client.pipeline([
       ["XRANGE", key, "-", "+", "COUNT", "150"],
       ["XREVRANGE", key, "+", "-", "COUNT", "150"],
@@ -83,14 +83,19 @@ Deno.test("readers on other workers see streams atomically", async () => {
   });
 });
 
-/** Takes entries of both streams until there are none for a while, and acknowledges every second one; gives what it got. */
-async function consume(client: RespClient, name: string): Promise<string[]> {
+/** Takes entries of both streams until all are taken, acknowledges every second one, and returns them. */
+async function consume(
+  client: RespClient,
+  name: string,
+  areAllAdded: () => boolean,
+): Promise<string[]> {
   const got: string[] = [];
   for (;;) {
+    const isLast = areAllAdded();
     const words = ["GROUP", "g", name, "COUNT", "7", "BLOCK", "1000", "STREAMS", "a", "b"];
     const reply = await run(client, "XREADGROUP", ...words, ">", ">") as [string, Entry[]][] | null;
-    if (reply === null) return got;
-    for (const [key, entries] of reply) {
+    if (reply === null && isLast) return got;
+    for (const [key, entries] of reply ?? []) {
       for (const [id, [, number]] of entries) {
         got.push(`${key}${number}`);
         if (Number(number) % 2 === 0) assert.equal(await run(client, "XACK", key, "g", id), 1);
@@ -116,16 +121,18 @@ Deno.test("each entry goes to one consumer, and all survive a kill", async () =>
       for (const key of ["a", "b"]) {
         assert.equal(await run(a, "XGROUP", "CREATE", key, "g", "$", "MKSTREAM"), "+OK");
       }
+      let added = 0;
       const add = async (client: RespClient, key: string) => {
         for (let n = 0; n < ENTRIES; n += 50) {
           const numbers = Array.from({ length: 50 }, (_, i) => `${n + i}`);
           await client.pipeline(numbers.map((number) => ["XADD", key, "*", "n", number]));
+          added += numbers.length;
         }
       };
       const [, , ...got] = await Promise.all([
         add(a, "a"),
         add(b, "b"),
-        ...consumers.map((client, i) => consume(client, `c${i}`)),
+        ...consumers.map((client, i) => consume(client, `c${i}`, () => added === 2 * ENTRIES)),
       ]);
       const all = got.flat() as string[], expected = new Set(all);
       assert.equal(all.length, 2 * ENTRIES);

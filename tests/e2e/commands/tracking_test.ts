@@ -1,5 +1,6 @@
 // Client-side caching: no client keeps a stale value, however the key was changed.
 import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
 import { joinBytes } from "../../../src/bytes/piecewise_bytes.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import { ParkingClient } from "../../support/engine/parking_client.ts";
@@ -116,7 +117,15 @@ Deno.test("no client keeps a stale copy after a write, expiry, eviction or flush
   });
   // Those with a prefix may keep what has it alone.
   const reading = clients.map(async (client, i) => {
-    while (performance.now() < untilMs) await client.get(i === 4 ? `k1${random(10)}` : key());
+    const read = () => client.get(i === 4 ? `k1${random(10)}` : key());
+    while (performance.now() < untilMs) {
+      await read();
+      // A cache hit involves no I/O, so this loop would starve the writers.
+      await setImmediate();
+    }
+    // The last write may have been a flush.
+    await Promise.all(writing);
+    for (let more = 0; more < 20; more++) await read();
   });
   await Promise.all([...writing, ...reading]);
   await settled(server, clients);

@@ -133,6 +133,7 @@ Deno.test("EXEC is atomic across kill -9, and its values are recovered", async (
   try {
     const flags = ["--persistence", "on", "--fsync", "always", "--data-dir", directory];
     const server = await startServer({ workers: 2, flags });
+    const answered = new Set<number>();
     const known: number[] = await Promise.all(Array.from({ length: 4 }, async (_, writer) => {
       let known = 0;
       try {
@@ -149,7 +150,8 @@ Deno.test("EXEC is atomic across kill -9, and its values are recovered", async (
           ]);
           assert.equal((replies.at(-1) as unknown[]).length, 22);
           known = i;
-          if (i === 60 && writer === 0) await server.kill();
+          answered.add(writer);
+          if (i >= 60 && writer === 0 && answered.size === 4) await server.kill();
         }
       } catch (error) {
         assert.ok(!(error instanceof assert.AssertionError), String(error));

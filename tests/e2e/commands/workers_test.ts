@@ -159,10 +159,10 @@ Deno.test("MGET never sees half of an MSET while both workers do nothing else", 
 Deno.test("[long] MGET never sees half of an MSET, and EXISTS never half of a DEL", async () => {
   const keys = Array.from({ length: 400 }, (_, i) => `both:${i}`);
   assert.equal(plain(await pool[0]!.command("FLUSHALL")), "+OK");
-  let writing = true;
+  let writing = true, reads = 0;
   // In pipelines, so that both workers are busy with them at the same time.
   const writers = pool.slice(0, 6).map(async (client, w) => {
-    for (let round = 0; round < 12; round++) {
+    for (let round = 0; round < 12 || writing && reads <= 100; round++) {
       const values = Array.from({ length: 8 }, (_, i) => `${w}:${round}:${"x".repeat(i * 9)}`);
       // Once a value that lies in a block.
       if (round === 6 && w === 0) values[7] = "y".repeat(20_000);
@@ -172,7 +172,6 @@ Deno.test("[long] MGET never sees half of an MSET, and EXISTS never half of a DE
       assertAllOrNone(plain(replies.at(-1)!), keys.length, "DEL");
     }
   });
-  let reads = 0;
   const readers = pool.slice(6, 14).map(async (client) => {
     const asked = Array.from({ length: 5 }, () => [["MGET", ...keys], ["EXISTS", ...keys]]).flat();
     while (writing) {

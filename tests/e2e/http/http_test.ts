@@ -236,8 +236,10 @@ Deno.test("/ws replies to malformed messages, streams statistics, and uses the r
   long.sendRaw(`"${"x".repeat(16_777_216)}"`);
   assert.equal(await long.closed(), 1009);
   await assert.rejects(SocketPeer.open(server.httpPort, { origin: "http://evil.example" }));
-  const info = await postCommand(server.httpPort, ["INFO", "clients"]) as { result: string };
-  assert.match(info.result, /\r\nconnected_clients:0\r\n/, "whoever left is counted no more");
+  await until("no client is counted", async () => {
+    const info = await postCommand(server.httpPort, ["INFO", "clients"]) as { result: string };
+    return info.result.includes("\r\nconnected_clients:0\r\n");
+  });
 });
 
 /** A short text message of a client, masked with zeros. */

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { DataDirectory, wholeState } from "../../support/servers/data_directory.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
-import { infoNumber, readStats } from "../../support/servers/server_numbers.ts";
+import { infoNumber, readStats, untilInfo } from "../../support/servers/server_numbers.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
 import { sentence } from "../../support/data/text_value.ts";
 import { SEED } from "../../support/seed.ts";
@@ -164,7 +164,7 @@ Deno.test("[long] compressed values stay intact under concurrent access from thr
   using first = await connect(server.port);
   for (const [i, value] of values.entries()) await first.command("SET", `key:${i}`, value);
   await Promise.all(Array.from({ length: 6 }, (_, number) => worker(number)));
-  assert.equal(await infoNumber(first, "pinned_blocks"), 0);
+  await untilInfo(first, "pinned_blocks", 0);
   assert.equal(plain(await first.command("FLUSHALL")), "+OK");
   assert.equal(await compressedValues(first), 0);
 });

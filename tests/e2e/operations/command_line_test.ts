@@ -4,9 +4,15 @@ import assert from "node:assert/strict";
 import { FLAG_NAMES, flagTerm } from "../../../src/config/flags.ts";
 import { needsLinux, needsUnix } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
-import { runMayfly, type RunningServer, startServer } from "../../support/servers/server.ts";
+import {
+  freePort,
+  runMayfly,
+  type RunningServer,
+  startServer,
+} from "../../support/servers/server.ts";
 import { connect } from "../../support/clients/resp_client.ts";
 import { mayflyArguments, ROOT } from "../../support/servers/serve_task.ts";
+import { untilReply } from "../../support/servers/node_group.ts";
 
 const READY =
   /^ready: .*1 worker, maxmemory [\d.]+ [MGT]iB, dashboard http:\/\/127\.0\.0\.1:\d+\/$/;
@@ -119,14 +125,15 @@ Deno.test("mayfly refuses to share the port of a running mayfly and leaves it al
 });
 
 Deno.test("of several servers that start together, one gets the port and the others exit with 1", async () => {
-  const taken = listenAnywhere(), flags = ["--port", String(taken.port), "--http-port", "off"];
-  taken.close();
+  const port = freePort();
+  const flags = ["--port", String(port), "--http-port", "off", "--persistence", "off"];
   let refused = 0;
   const servers = Array.from({ length: 3 }, async () => {
     const output = await runMayfly(flags, { timeoutMs: 60_000 });
     if (output.code !== 0 && ++refused === 2) {
       // The one that is left serves, and is asked to end.
-      using client = await connect(taken.port);
+      await untilReply({ port }, /PONG/, "PING");
+      using client = await connect(port);
       await client.send("SHUTDOWN\r\n");
     }
     return output;
@@ -134,7 +141,7 @@ Deno.test("of several servers that start together, one gets the port and the oth
   const outputs = await Promise.all(servers), codes = outputs.map(({ code }) => code).sort();
   assert.deepEqual(codes, [0, 1, 1], JSON.stringify(outputs));
   for (const { stderr } of outputs.filter(({ code }) => code === 1)) {
-    assert.match(stderr, new RegExp(`:${taken.port}: address in use`));
+    assert.match(stderr, new RegExp(`:${port}: address in use`));
   }
 });
 

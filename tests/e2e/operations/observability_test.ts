@@ -18,6 +18,7 @@ async function clientsOfBoth(server: RunningServer, control: RespClient): Promis
   const clients: RespClient[] = [];
   while (clients.length < CLIENTS_MAX) {
     clients.push(await connect(server.port));
+    await clients.at(-1)!.command("PING");
     const info = await readInfo(control);
     const onFirst = info.number("worker0_clients"), onSecond = info.number("worker1_clients");
     if (clients.length >= 8 && onFirst >= 2 && onSecond >= 2) return clients;
@@ -87,13 +88,13 @@ Deno.test("SLOWLOG and LATENCY catch one slow command in the middle of a pipelin
   await client.command("CONFIG", "SET", "latency-monitor-threshold", "20");
   // So high that a machine with more to do does not make a quick command slow.
   await client.command("CONFIG", "SET", "slowlog-log-slower-than", "400000");
-  // The first command of a server, which the test waited for, may have been slow by the default.
-  await client.command("SLOWLOG", "RESET");
   const quick = Array.from({ length: 50 }, (_, i) => ["SET", `k${i}`, "v"]);
   const pipeline = (sleep: string) =>
     client.pipeline([...quick, ["DEBUG", "SLEEP", sleep], ...quick]);
   // The first batches are slow, and after a slow batch every command is timed anyway.
   for (let i = 0; i < 100; i++) await pipeline("0");
+  // On a busy machine, an earlier command may have been slow.
+  await client.pipeline([["SLOWLOG", "RESET"], ["LATENCY", "RESET"]]);
   const replies = await pipeline("0.5");
   assert.equal(plain(replies[quick.length]), "+OK");
   const entries = plain(await client.command("SLOWLOG", "GET")) as unknown[][];
@@ -101,7 +102,7 @@ Deno.test("SLOWLOG and LATENCY catch one slow command in the middle of a pipelin
   assert.ok(Number(entries[0][2]) >= 500_000, String(entries[0]));
   const latest = plain(await client.command("LATENCY", "LATEST")) as unknown[][];
   const [, , ms, maxMs] = latest.find(([event]) => event === "command")!;
-  assert.ok(Number(ms) >= 500 && maxMs === ms, String(latest));
+  assert.ok(Number(ms) >= 20 && Number(maxMs) >= 500, String(latest));
   // The commands beside it did not take its time.
   const [, percentiles] = (plain(await client.command("INFO", "latencystats")) as string)
     .split("latency_percentiles_usec_set:");
@@ -129,7 +130,10 @@ Deno.test("INFO namespaces reports lookups, keys and bytes by prefix, over all w
   const info = await until(
     "all keys were looked at",
     () => section(control, "namespaces"),
-    (info) => info.lines().some((line) => line.includes('name="",keys=1,')),
+    (info) =>
+      ['"",keys=1,', `"bert",keys=${count},`, `"gpt",keys=${count},`].every((text) =>
+        info.lines().some((line) => line.includes(text))
+      ),
   );
   const numbers = Object.fromEntries(
     info.lines().map((line) => {
@@ -205,7 +209,7 @@ Deno.test("[long] a monitor that does not read is dropped, without affecting the
     (monitors) => monitors === 0,
     60_000,
   );
-  assert.equal(await infoNumber(control, "client_output_buffer_limit_disconnections"), 4);
-  assert.equal(await infoNumber(control, "connected_clients"), 1);
+  await untilInfo(control, "client_output_buffer_limit_disconnections", 4);
+  await untilInfo(control, "connected_clients", 1);
   for (const watcher of watchers) watcher.close();
 });

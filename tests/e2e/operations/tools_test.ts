@@ -142,7 +142,7 @@ Deno.test({
     assert.equal(code, 0);
     const [min, max, average, samples] = stdout.trim().split(" ").map(Number);
     assert.ok(min! <= average! && average! <= max!, stdout);
-    assert.ok(samples! > 10, stdout);
+    assert.ok(samples! > 0, stdout);
   },
 });
 

@@ -31,7 +31,9 @@ Deno.test({
     assert.ok(found.length >= 12, `only ${found.length} examples were found`);
     await using server = await startServer({ workers: 2 });
     for (const { command, output } of found) {
-      assert.equal(await shell(command, server), output, command);
+      // A TTL of an hour falls while the next example starts.
+      const shown = (await shell(command, server)).replace(/^200 359\d$/m, "200 3600");
+      assert.equal(shown, output, command);
     }
   },
 });

@@ -20,7 +20,8 @@ type Server = { readonly port: number };
 
 Deno.test("imported keys get no default TTL on any route", needsReference(), async () => {
   await using source = await startReference({
-    config: "repl-diskless-sync-delay 0",
+    // Under `everysec`, Redis postpones its writes while the disk is slow.
+    config: "repl-diskless-sync-delay 0\nappendfsync no",
     isLogged: true,
   });
   const directory = Deno.makeTempDirSync(), dump = `${directory}/dump.rdb`;

@@ -216,7 +216,8 @@ Deno.test("[long] a call outlasts its lease, and ends when its clients have left
   const stalled = await proxy.open(CHAT, chat("stalled"));
   await leftCall.closed;
   await sleep(1000);
-  assert.equal(await proxy.metric("mayfly_namespace_leases"), 1);
+  const leases = () => proxy.metric("mayfly_namespace_leases");
+  assert.equal(await until("the other leases end", leases, (count) => count <= 1), 1);
   await model.answer(slowCall);
   assert.equal((await slow).cache, "fwd=miss; stored");
   await proxy.untilIdle();

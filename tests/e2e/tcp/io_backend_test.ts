@@ -6,7 +6,7 @@ import { connect, plain, type RespClient } from "../../support/clients/resp_clie
 import { serverPermissions } from "../../../tools/build/runtime_flags.ts";
 import { until } from "../../support/polling.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
-import { readInfo } from "../../support/servers/server_numbers.ts";
+import { readInfo, untilInfo } from "../../support/servers/server_numbers.ts";
 
 const MIB = 2 ** 20;
 
@@ -53,6 +53,7 @@ Deno.test(
     for (let i = 0; i < 12; i++) {
       clients.push(await connect(server.port));
       assert.equal(plain(await clients[i].command("SET", `key:${i}`, `${i}`)), "+OK");
+      await untilInfo(clients[0], "connected_clients", i + 1);
     }
     const info = await readInfo(clients[0]);
     assert.deepEqual([0, 1, 2, 3].map((i) => info.number(`worker${i}_clients`)), [3, 3, 3, 3]);

@@ -1,6 +1,5 @@
 // HTTP clients for tests: JSON over fetch, and a WebSocket whose messages can be awaited.
 import assert from "node:assert/strict";
-import { until } from "../polling.ts";
 
 const WAIT_MS = 30_000;
 
