@@ -59,7 +59,11 @@ async function killAgainAndAgain(
         using witness = await connect(server.port);
         for (const client of clients) await client.verify(witness, mustHoldUntilMs);
         if (round === rounds) break;
+        const enough = sumOf(clients).acknowledged + CLIENTS;
         const loads = clients.map((client) => client.run(server.port).then(() => null, String));
+        let hasClientEnded = false;
+        void Promise.race(loads).then(() => hasClientEnded = true);
+        await until("the load runs", () => hasClientEnded || sumOf(clients).acknowledged > enough);
         // One server in four is killed during a snapshot.
         if (random.below(4) === 0) {
           // A snapshot may already be running, because a prefilled segment counts with its full
