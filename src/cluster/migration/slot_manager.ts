@@ -162,7 +162,7 @@ export class SlotManager {
       oldestMs: () => toWallMs(slotRoutes.oldestClockMs),
       clockMs: () => toWallMs(clock.nowMs()),
       bytesPerSlot: () => store.account.usedBytes / owners.table.heldCount,
-      copy: (slots) => this.#startSlotCopy(slots),
+      copy: (slots) => this.#startSlotCopy(slots, isPrimary),
       hold: (slots) => this.#hold(slots, isPrimary),
       release: (taken) => {
         if (isPrimary()) owners.release(taken);
@@ -231,18 +231,13 @@ export class SlotManager {
   startCopy(slots: readonly SlotRange[] | null): { copy: KeyCopy; stopWatching(): void } {
     const { scan, recordBytesMax, batcher } = this.#options;
     batcher.drain();
-    const { ruleState } = this.#options.store;
-    if (slots !== null) ruleState.countMigration(1);
     const copy = new KeyCopy({
       slots,
       scan,
       pieceBytesMax: recordBytesMax - REQUEST_OVERHEAD_BYTES,
     });
     this.#watchers.add(copy);
-    const stopWatching = () => {
-      if (this.#watchers.delete(copy) && slots !== null) ruleState.countMigration(-1);
-    };
-    return { copy, stopWatching };
+    return { copy, stopWatching: () => void this.#watchers.delete(copy) };
   }
 
   /**
@@ -280,11 +275,16 @@ export class SlotManager {
     return deletion.count;
   }
 
-  #startSlotCopy(slots: readonly SlotRange[]): SlotCopy {
+  #startSlotCopy(slots: readonly SlotRange[], isPrimary: () => boolean): SlotCopy {
     const { store, settings, catalog, catalogVersion, serverLog } = this.#options;
-    const { copy, stopWatching } = this.startCopy(slots);
+    let started: ReturnType<SlotManager["startCopy"]> | null = null, hasEnded = false;
+    store.ruleState.countMigration(1);
     let definedVersion = "", catchUpEndsAtMs = Infinity, isDrained = false;
     const next = async (isHeld: boolean) => {
+      // A command that has not seen the migration logs a key that becomes transient as deleted.
+      // The copy must not contain that effect.
+      if (started === null && !await this.#drainRunningCommands(isPrimary)) return undefined;
+      const { copy } = started ??= this.startCopy(slots);
       copy.check();
       const version = `${store.functions.changes} ${store.searches.changes} ${catalogVersion()}`;
       if (version !== definedVersion) {
@@ -307,8 +307,11 @@ export class SlotManager {
           void serverLog("warning", `restarting a slot migration: ${message}`)
         ),
       end: () => {
-        stopWatching();
-        copy.close();
+        if (hasEnded) return;
+        hasEnded = true;
+        store.ruleState.countMigration(-1);
+        started?.stopWatching();
+        started?.copy.close();
       },
     };
   }
@@ -319,10 +322,18 @@ export class SlotManager {
    * because the `give` record commits only after them.
    */
   async #hold(slots: readonly SlotRange[], isPrimary: () => boolean): Promise<boolean> {
-    const { slotRoutes, ring, batcher, send } = this.#options;
-    const endMs = performance.now() + SLOT_HOLD_MS_MAX;
     if (!isPrimary()) return false;
     this.#owners.hold(slots);
+    return await this.#drainRunningCommands(isPrimary);
+  }
+
+  /**
+   * Waits until the effects of all running commands have left the ring. Returns false on a
+   * timeout or a demotion.
+   */
+  async #drainRunningCommands(isPrimary: () => boolean): Promise<boolean> {
+    const { slotRoutes, ring, batcher, send } = this.#options;
+    const endMs = performance.now() + SLOT_HOLD_MS_MAX;
     const runs = slotRoutes.runs();
     let tail: number | null = null;
     for (; isPrimary() && performance.now() < endMs; await sleep(1)) {

@@ -1,7 +1,7 @@
 // suite: long
 // Migrations between whole nodes: concurrent sources, large keys under writes, definitions, expiry and cancellation.
 import assert from "node:assert/strict";
-import { slotOf, type SlotRange } from "../../../../src/bytes/slots.ts";
+import { slotOf, type SlotRange, SLOTS } from "../../../../src/bytes/slots.ts";
 import type { MigrationRequest } from "../../../../src/cluster/migration/migration_messages.ts";
 import { SLOT_OWNED } from "../../../../src/cluster/migration/slot_table.ts";
 import { sleep } from "../../../../src/cluster/replication/sleep.ts";
@@ -157,5 +157,49 @@ Deno.test(
     };
     await move(first, second, slotsOf("brief"));
     assert.equal(second.run("get brief"), "$-1\r\n");
+  },
+);
+
+Deno.test("a key that becomes transient just as a copy starts still moves", OPTIONS, async () => {
+  await using cluster = new LocalCluster();
+  const first = cluster.add(1, "--cache-rule", "kv:* persist=no"), second = cluster.add(2);
+  await until(
+    "both are primary",
+    () => cluster.nodes.every(({ node }) => node.member.role === "primary"),
+  );
+  const { slots } = first.clusterState, { hasPassed } = slots, { ruleState } = first.store;
+  // A write during an earlier migration has left the key persistent.
+  ruleState.countMigration(1);
+  first.run("set kv:a 1");
+  ruleState.countMigration(-1);
+  // A command that began before the migration ends only when the node waits for it.
+  slots.hasPassed = () => {
+    slots.hasPassed = hasPassed;
+    const owners = Array.from({ length: SLOTS }, (_, slot) => slots.ownerOf(slot));
+    slots.setOwners(1, owners.map(() => 1));
+    ruleState.countMigration(-1);
+    first.run("incr kv:a");
+    ruleState.countMigration(1);
+    slots.setOwners(1, owners);
+    return false;
+  };
+  await move(first, second, slotsOf("kv:a"));
+  assert.equal(second.run("get kv:a"), "$1\r\n2\r\n");
+  assert.equal(ruleState.isMigrating, false);
+});
+
+Deno.test(
+  "a primary that steps down during a copy stops logging transient keys",
+  OPTIONS,
+  async () => {
+    await using cluster = new LocalCluster();
+    const [first] = await startGroups(cluster, 2), cancelled = Promise.withResolvers<void>();
+    cluster.beforeRequest = ({ type }) => {
+      if (type === "put") first.node.slots.stepDown();
+      if (type === "cancel") cancelled.resolve();
+    };
+    assert.equal(await first.node.slots.offer(slotsOf("a"), 2), null);
+    await cancelled.promise;
+    assert.equal(first.store.ruleState.isMigrating, false);
   },
 );
