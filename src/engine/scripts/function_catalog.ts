@@ -6,6 +6,7 @@ import type { Interpreter } from "../../scripts/interpreter.ts";
 import type { RegisteredFunction } from "../../scripts/function_loader.ts";
 import { type StringTable, StringTableCursor } from "../../store/store.ts";
 import { SHEBANG_BYTES_MAX } from "../../limits.ts";
+import { analyzeScript, type ScriptAnalysis } from "../../scripts/script_analysis.ts";
 
 const NEWLINE = 10;
 const NAME = /^\w+$/;
@@ -15,6 +16,16 @@ const BAD_NAME =
 /** A library that has loaded, and can be added to the shared table. */
 export interface LoadedLibrary extends FunctionLibrary {
   readonly functions: readonly RegisteredFunction[];
+  /** Set by the first call of one of its functions. */
+  traits?: FunctionTraits;
+}
+
+type FunctionTraits = ScriptAnalysis & { readonly isFunction: true };
+
+function analyzeLibrary(code: Uint8Array): FunctionTraits {
+  const analysis = analyzeScript(decoder.decode(code.subarray(code.indexOf(NEWLINE))), () => null);
+  // A function gets its keys and arguments as parameters, which the analysis does not follow.
+  return { ...analysis, usesOnlyDeclaredKeys: false, keepsArguments: false, isFunction: true };
 }
 
 export class FunctionCatalog {
@@ -38,6 +49,12 @@ export class FunctionCatalog {
   /** Returns the function with this name, ignoring case as Redis does. */
   find(name: string): RegisteredFunction | undefined {
     return this.#functions.get(name.toLowerCase())?.registered;
+  }
+
+  /** Returns what the text of a function's library shows. `find()` must have found the function. */
+  traitsOf(name: string): FunctionTraits {
+    const library = this.#libraries.get(this.#functions.get(name.toLowerCase())!.library)!;
+    return library.traits ??= analyzeLibrary(library.code);
   }
 
   /** Reloads the libraries that have changed. Call it before a lookup. */

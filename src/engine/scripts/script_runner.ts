@@ -54,7 +54,6 @@ const LONG_MS = 10;
 const CALLS_PER_TIME_CHECK = 16;
 /** After a call whose arguments and reply exceed this size, the time limit is checked again. */
 const LONG_CALL_BYTES = 1_048_576;
-const FUNCTION_TRAITS = { mayWriteSharedTables: true, keepsArguments: false, isFunction: true };
 const decoder = new TextDecoder();
 
 export class ScriptRunner implements Scripts, ScriptHost {
@@ -157,10 +156,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (!this.#admit(c, flags.isDeclared, flags.allowsOom)) return;
     const args = { batch: c.batch, first: c.first + 3, keyCount, count };
     const { reply } = c, { analysis } = script;
-    if (analysis.mentionsSwapdb && !c.isInTransaction) {
-      c.wait = c.runners.swapBarrier.raise();
-      if (c.wait !== null) return;
-    }
+    if (analysis.mentionsSwapdb && waitsToSwap(c)) return;
     this.#holdShards(c, analysis.usesOnlyDeclaredKeys ? keyCount : -1);
     if (this.#waitsForDisk(c)) return;
     this.#begin(c, args);
@@ -186,13 +182,15 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#isReadOnly = noWrites;
     if (!this.#admit(c, true, found.flags.includes("allow-oom"))) return;
     const args = { batch: c.batch, first: c.first + 3, keyCount, count }, { reply } = c;
+    const traits = this.#catalog.traitsOf(name);
+    if (traits.mentionsSwapdb && waitsToSwap(c)) return;
     this.#holdShards(c, -1);
     if (this.#waitsForDisk(c)) return;
     this.#begin(c, args);
     this.#kind = RUNNING_FUNCTION;
     reply.mark();
     try {
-      interpreter.run(found.callback, found.name, args, reply, FUNCTION_TRAITS);
+      interpreter.run(found.callback, found.name, args, reply, traits);
     } catch (error) {
       this.#abandon(c, error);
     }
@@ -553,6 +551,11 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#ranOutOfMemory = true;
     return false;
   }
+}
+
+/** Raises the barrier that SWAPDB needs. Returns true if the command must wait for it. */
+function waitsToSwap(c: CommandContext): boolean {
+  return !c.isInTransaction && (c.wait = c.runners.swapBarrier.raise()) !== null;
 }
 
 /**

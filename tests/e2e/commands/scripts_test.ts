@@ -184,6 +184,9 @@ Deno.test("a script's changes to shared tables are invisible to the next one", a
     "rawset(_G, 'left', 1)",
   ];
   for (const script of leaving) await client.command("EVAL", script, "0");
+  const library = `#!lua name=a\nredis.register_function('f', function() ${leaving[0]} end)`;
+  await client.command("FUNCTION", "LOAD", library);
+  assert.equal(plain(await client.command("FCALL", "f", "0")), null);
   const found = await client.command(
     "EVAL",
     "return {tostring(string[1]), tostring(rawget(_G, 1)), tostring(rawget(_G, 'left')), ('abc'):len()}",

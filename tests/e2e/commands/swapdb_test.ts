@@ -8,13 +8,20 @@ const SWAPS_AND_FLUSHES: Readonly<Record<string, string[][]>> = {
   "a pipeline": [["SWAPDB", "0", "1"], ["FLUSHDB"]],
   "a transaction": [["MULTI"], ["SWAPDB", "0", "1"], ["FLUSHDB"], ["EXEC"]],
   "a script": [["EVAL", "redis.call('SWAPDB', 0, 1) redis.call('FLUSHDB')", "0"]],
+  "a function": [["FCALL", "swap", "0"]],
 };
+const LIBRARY = `#!lua name=swaps
+  redis.register_function('swap', function() redis.call('SWAPDB', 0, 1) redis.call('FLUSHDB') end)`;
 
 for (const [name, commands] of Object.entries(SWAPS_AND_FLUSHES)) {
   Deno.test(`no client sees the flush of a database that ${name} has swapped out`, async () => {
     await using server = await startServer({ workers: 3 });
     using swapper = await connect(server.port);
-    await swapper.pipeline([["SET", "key", "value"], ["SELECT", "1"]]);
+    await swapper.pipeline([["SET", "key", "value"], ["SELECT", "1"], [
+      "FUNCTION",
+      "LOAD",
+      LIBRARY,
+    ]]);
     const seen = new Set<unknown>();
     const probes = Array(50).fill([["GET", "key"], ["SET", "key", "value", "XX", "GET"]]).flat();
     let isDone = false;
