@@ -2,24 +2,33 @@
 //
 // A cursor is stored as lines of text, one for each remaining row. A line usually only identifies a
 // document. Each page then reads its documents again, checks that they still match the query, and
-// repeats the APPLY and FILTER steps. A line holds a whole row only if the row is not a document of
-// this node, because it comes from GROUPBY or from another shard group.
+// repeats the APPLY and FILTER steps. With several shard groups, a line identifies it by its key.
+// A line holds a whole row only after GROUPBY, or if a shard group runs an older release.
 import { latin1 } from "../../bytes/latin1.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import { ALL_FIELDS, DocumentColumns, SCORE } from "../../search/aggregate/columns.ts";
-import { bytesOf, textOf as valueText } from "../../search/aggregate/value.ts";
+import { bytesOf, type Row, textOf as valueText } from "../../search/aggregate/value.ts";
 import { type CursorOptions, CursorStore } from "../../search/cursor_store.ts";
 import type { IndexDefinition } from "../../search/definition.ts";
-import type { ListedDocument, SearchRequest } from "../../search/query/hit.ts";
+import type { Hit, Hits, ListedDocument, SearchRequest } from "../../search/query/hit.ts";
 import { IndexSnapshot } from "../../search/query/index_snapshot.ts";
+import type { QueryBudget } from "../../search/query/query_budget.ts";
 import { parseQuery } from "../../search/query/query_parser.ts";
 import { SearchRun } from "../../search/query/search_run.ts";
 import type { Finish } from "../context/context.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
 import { type Cell, type NamedRow, Pipeline } from "./pipeline_arguments.ts";
 import { QueryArguments, RESULTS_MAX } from "./query_arguments.ts";
-import { forEach, type QueryContext, type QueryPlan, type QueryResults } from "./query_plan.ts";
+import {
+  forEach,
+  type Listing,
+  type Page,
+  type QueryContext,
+  type QueryPlan,
+  type QueryResults,
+} from "./query_plan.ts";
 import { mapOf, type Tree } from "./search_replies.ts";
+import { toBase64 } from "./shard_protocol.ts";
 
 /** The defaults of RediSearch. The idle time is also the most that a client can ask for. */
 const CURSOR_DEFAULTS: CursorOptions = { pageRows: 1000, idleMs: 300_000 };
@@ -28,6 +37,8 @@ const CURSOR_DEFAULTS: CursorOptions = { pageRows: 1000, idleMs: 300_000 };
  * can be paged too.
  */
 const PAGE_BUDGET_SHARE = 1 / 16;
+/** The most documents that one page of a cursor requests from the shard groups. */
+const DISTRIBUTED_PAGE_ROWS_MAX = 10_000;
 const LINE_BYTES = 64;
 const SLOTS_MOVED =
   "ERR the cursor's documents may have moved to another node: run the query again";
@@ -36,7 +47,9 @@ const SLOTS_MOVED =
 interface CursorHeader {
   readonly words: readonly string[];
   /** On a cluster node, the total of the slots' tenures when the query began. */
-  readonly tenure: number | undefined;
+  readonly tenure?: number | undefined;
+  /** Whether the documents are in several shard groups. */
+  readonly isDistributed?: true;
 }
 
 export function planAggregate(
@@ -64,7 +77,43 @@ export function* readCursor(context: QueryContext, id: number, count: number): W
   return context.results.finish(context.results.length, nextId);
 }
 
+/**
+ * Returns the next page of a cursor over several shard groups, or null for any other cursor. `total`
+ * replaces the number of rows in the reply.
+ */
+export function distributedPage(
+  { index, searches }: Pick<QueryContext, "index" | "searches">,
+  id: number,
+  count: number,
+  total?: number,
+): Page | null {
+  const store = new CursorStore(index), cursor = store.open(id, searches.nowMs());
+  const [first] = store.lines(cursor, 0), header: CursorHeader | null = JSON.parse(first);
+  if (header?.isDistributed !== true) return null;
+  const pageRows = count || cursor.pageRows, args = header.words.map(bytesOf);
+  const lines = store.lines(cursor, cursor.position)
+    .take(Math.min(pageRows, DISTRIBUTED_PAGE_ROWS_MAX)).toArray();
+  return {
+    args,
+    keys: lines.map(keyOfLine),
+    isDivisible: true,
+    *finish(hits, context) {
+      let { position } = cursor;
+      const read = hits.map((hit, i) => (position += lines[i].length + 1, hit));
+      const aggregation = new Aggregation(args, index.definition, true);
+      yield* addPage(context, aggregation.rowsOfLoaded(context, read, lines), pageRows);
+      const nextId = store.advance(cursor, position, pageRows, searches.nowMs());
+      return context.results.finish(total ?? context.results.length, nextId);
+    },
+  };
+}
+
+function keyOfLine(line: string): string {
+  return line.split(" ")[0];
+}
+
 class Aggregation implements QueryPlan {
+  readonly listing: Listing | undefined;
   readonly requests: readonly SearchRequest[];
   readonly timeoutMs: number;
   readonly #request: SearchRequest;
@@ -110,35 +159,67 @@ class Aggregation implements QueryPlan {
     this.timeoutMs = options.timeoutMs;
     this.#columns = columns;
     this.#hasCount = options.hasCount;
-    if (cursor === null) return;
-    this.#cursor = { ...cursor, language: options.language };
-    if (isDistributed || pipeline.seen.has("GROUPBY")) return;
+    this.#cursor = cursor && { ...cursor, language: options.language };
+    if (pipeline.seen.has("GROUPBY") || cursor === null && !isDistributed) return;
     // Store the score by which the row was sorted, because scores change with every write.
-    this.#lineColumn = columns.defineHidden(({ id, created, score }) =>
-      columns.usesScore ? `${id} ${created} ${score}` : `${id} ${created}`
+    this.#lineColumn = columns.defineHidden(({ id, created, key, score }) =>
+      (isDistributed ? toBase64(key) : `${id} ${created}`) + (columns.usesScore ? ` ${score}` : "")
     );
-    this.requests = [{ ...request, attributes: columns.usedAttributes, readsAll: false }];
+    const listed = { ...request, attributes: columns.usedAttributes, readsAll: false };
+    if (isDistributed) {
+      this.listing = {
+        request: listed,
+        isCursor: cursor !== null,
+        choose: this.#choose.bind(this),
+      };
+    } else this.requests = [listed];
+  }
+
+  *#choose({ flow }: Hits, context: QueryContext): Work<Page> {
+    const { index, searches, budget } = context, { args } = this, cursor = this.#cursor;
+    const rows = this.#pipeline.run(this.#columns.rowsOf(flow), budget);
+    const lines = yield* this.#linesOf(rows, true, context), { total } = this.#pipeline;
+    if (cursor === null) {
+      const finish: Page["finish"] = (hits, context) =>
+        replyRows(context, this.rowsOfLoaded(context, hits, lines), total);
+      return { args, keys: lines.map(keyOfLine), isDivisible: false, finish };
+    }
+    const header: CursorHeader = { words: args.map(latin1), isDistributed: true };
+    lines.unshift(JSON.stringify(header));
+    const store = new CursorStore(index);
+    const id = yield* store.create(lines, cursor, budget.totalBytes / 4, searches.nowMs);
+    return distributedPage(context, id, 0, this.#hasCount ? total : undefined)!;
+  }
+
+  *#linesOf(
+    rows: Iterable<Row | null>,
+    listsDocuments: boolean,
+    { budget }: QueryContext,
+  ): Work<string[]> {
+    const lines: string[] = [];
+    yield* forEach(rows, (row) => {
+      const line = listsDocuments
+        ? valueText(row[this.#lineColumn])
+        : JSON.stringify(this.#pipeline.named(row));
+      budget.charge(LINE_BYTES + line.length);
+      lines.push(line);
+    });
+    return lines;
   }
 
   *finish({ hits: [{ flow }], context }: QueryResults<unknown>): Work<Finish> {
     const { index, searches, budget, results } = context;
-    const pipeline = this.#pipeline, cursor = this.#cursor, listsDocuments = this.#lineColumn >= 0;
+    const pipeline = this.#pipeline, cursor = this.#cursor;
+    const listsDocuments = this.#lineColumn >= 0 && this.listing === undefined;
     const rows = pipeline.run(this.#columns.rowsOf(flow), budget);
     if (cursor === null) {
       yield* forEach(rows, (row) => addRow(context, pipeline.named(row)));
       return results.finish(pipeline.total);
     }
-    const lines: string[] = [];
     const header: CursorHeader | null = listsDocuments
       ? { words: this.args.map(latin1), tenure: context.slots?.tenureTotal() }
       : null;
-    yield* forEach(rows, (row) => {
-      const line = listsDocuments
-        ? valueText(row[this.#lineColumn])
-        : JSON.stringify(pipeline.named(row));
-      budget.charge(LINE_BYTES + line.length);
-      lines.push(line);
-    });
+    const lines = yield* this.#linesOf(rows, listsDocuments, context);
     let readCount = 0;
     const unread = lines.values().map((line) => (readCount++, line));
     const page = listsDocuments ? this.rowsOf(context, unread) : storedRows(unread);
@@ -162,12 +243,34 @@ class Aggregation implements QueryPlan {
       const [id, created, score] = line.split(" ").map(Number);
       return { id, created, score };
     });
-    const snapshot = new IndexSnapshot(searches, index, budget), pipeline = this.#pipeline;
-    const { flow } = new SearchRun(snapshot, { ...this.#request, listed });
-    for (const row of pipeline.runOnEachRow(this.#columns.rowsOf(flow), budget)) {
-      yield row && pipeline.named(row);
+    const snapshot = new IndexSnapshot(searches, index, budget);
+    yield* this.#namedRows(new SearchRun(snapshot, { ...this.#request, listed }).flow, budget);
+  }
+
+  /** Like `rowsOf()`, for the hits that the shard groups have loaded, one for each line. */
+  rowsOfLoaded(
+    { budget }: QueryContext,
+    hits: IteratorObject<Hit | null>,
+    lines: readonly string[],
+  ): Iterable<NamedRow | null> {
+    const scored = hits.map((hit, i) => hit && { ...hit, score: Number(lines[i].split(" ")[1]) });
+    return this.#namedRows(scored, budget);
+  }
+
+  *#namedRows(hits: Iterable<Hit | null>, budget: QueryBudget): Generator<NamedRow | null, void> {
+    for (const row of this.#pipeline.runOnEachRow(this.#columns.rowsOf(hits), budget)) {
+      yield row && this.#pipeline.named(row);
     }
   }
+}
+
+function* replyRows(
+  context: QueryContext,
+  rows: Iterable<NamedRow | null>,
+  total: number,
+): Work<Finish> {
+  yield* forEach(rows, (row) => addRow(context, row));
+  return context.results.finish(total);
 }
 
 function readCursorOptions(reader: ArgumentReader): CursorOptions {

@@ -9,23 +9,13 @@ import { SLOTS } from "../../bytes/slots.ts";
 import { FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
 import { isLeading } from "../../process/shared_cluster_state.ts";
 import { unknownSubcommand } from "../../protocol/error_replies.ts";
-import type { Hits } from "../../search/query/hit.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { fail, textOf } from "./argument_reader.ts";
 import { noSuchIndex } from "./index_access.ts";
-import { answer, clientOf, type QueryClient } from "./query_execution.ts";
+import { clientOf, type QueryClient } from "./query_execution.ts";
 import {
-  MergedHits,
-  type Planner,
-  type QueryContext,
-  type QueryPlan,
-  type QueryTimer,
-} from "./query_plan.ts";
-import { finishQuery } from "./query_turns.ts";
-import {
-  decodeHits,
   type DefinitionList,
   DEFINITIONS_CHANGING,
   fingerprintOf,
@@ -36,8 +26,20 @@ import {
 const RESULT_COPIES = 3;
 /** Matches the errors of a change that is repeated. */
 const ALREADY_APPLIED = /already exists|does not exist|no such index|duplicate/i;
+export const NOT_IN_TRANSACTION =
+  "ERR search commands cannot run in a transaction or script in a cluster with several shard groups";
 const MINUS = 45, LINE_FEED = 10;
 const encoder = new TextEncoder();
+
+type ShardRequest = readonly [subcommand: "QUERY" | "LIST" | "LOAD", ...words: string[]];
+
+/** The results of all shard groups for one request. */
+export interface Gathered {
+  readonly index: SearchIndex;
+  readonly results: readonly NonNullable<ShardResult>[];
+  /** The memory that the results count for. */
+  readonly bytes: number;
+}
 
 export class ClusterSearch {
   readonly #client: QueryClient;
@@ -50,9 +52,7 @@ export class ClusterSearch {
   static of(c: CommandContext): ClusterSearch | null {
     if (c.services.cluster?.slots.isShared !== true) return null;
     if (!c.isInTransaction) return new ClusterSearch(c);
-    return fail(
-      "ERR search commands cannot run in a transaction or script in a cluster with several shard groups",
-    );
+    return fail(NOT_IN_TRANSACTION);
   }
 
   /** The groups that own slots, in order. */
@@ -72,7 +72,7 @@ export class ClusterSearch {
     const words = ["FT._SHARD", subcommand, ...args].map((arg) =>
       typeof arg === "string" ? encoder.encode(arg) : arg
     );
-    const isRead = subcommand === "QUERY" || subcommand === "DEFINITIONS";
+    const isRead = subcommand !== "CHANGE" && subcommand !== "ADOPT";
     const reply = await this.#client.services.shardGroups!.ask(
       this.#client.session,
       group,
@@ -162,24 +162,25 @@ export class ClusterSearch {
   }
 
   /**
-   * Runs a query on every shard group and merges the results. `checked` is the local index for
-   * which the user's permissions were checked, or null if this node does not have the index.
+   * Sends a query to every shard group, after the words of `request`, until their results cover all
+   * slots. `checked` is the local index for which the user's permissions were checked, or null if
+   * this node does not have the index.
    */
-  async query(
+  async gather(
+    request: ShardRequest,
     args: readonly Uint8Array[],
-    planner: Planner,
     checked: SearchIndex | null,
-  ): Promise<Finish> {
+  ): Promise<Gathered> {
     const { searches } = this.#client.services,
       session = this.#client.session,
       name = textOf(args[1]);
     const endsAtMs = performance.now() + FORWARD_MS_MAX;
     for (let index = checked;;) {
-      const texts = index === null ? ["null"] : await this.#askAll(args, index);
+      const texts = index === null ? ["null"] : await this.#askAll(request, args, index);
       const results = texts.map((text): ShardResult => JSON.parse(text));
       if (index !== null && coversAllSlots(results)) {
-        const resultBytes = texts.reduce((sum, { length }) => sum + length * RESULT_COPIES, 0);
-        return this.#merge(planner(args, index.definition, true), results, index, resultBytes);
+        const bytes = texts.reduce((sum, { length }) => sum + length * RESULT_COPIES, 0);
+        return { index, results, bytes };
       }
       if (performance.now() > endsAtMs) {
         fail("TRYAGAIN the shard groups disagree on their slots or indexes");
@@ -197,36 +198,15 @@ export class ClusterSearch {
     }
   }
 
-  #askAll(args: readonly Uint8Array[], { definition }: SearchIndex): Promise<string[]> {
+  #askAll(
+    request: ShardRequest,
+    args: readonly Uint8Array[],
+    { definition }: SearchIndex,
+  ): Promise<string[]> {
     const fingerprint = fingerprintOf(definition);
     return Promise.all(
-      this.#groups.map((group) => this.#ask(group, "QUERY", fingerprint, ...args)),
+      this.#groups.map((group) => this.#ask(group, ...request, fingerprint, ...args)),
     );
-  }
-
-  #merge(
-    plan: QueryPlan,
-    results: readonly NonNullable<ShardResult>[],
-    index: SearchIndex,
-    resultBytes: number,
-  ): Promise<Finish> {
-    const start = (context: QueryContext, timer: QueryTimer) => {
-      // Charged here, because the results may exceed what a task can hold while it waits.
-      context.budget.charge(resultBytes);
-      const hits = plan.requests.map((request, number) => {
-        const parts = results.map(({ hits }, group): Hits => ({
-          total: hits[number].total,
-          flow: decodeHits(hits[number].hits, group / results.length),
-        }));
-        return new MergedHits(request, parts);
-      });
-      timer.timeoutMs = plan.timeoutMs;
-      return plan.finish({ hits, summaries: results.map(({ summary }) => summary), context });
-    };
-    // `isInfo` keeps the merge out of the statistics, because each group has already counted the
-    // query.
-    const work = answer(this.#client, { index, heldBytes: 0, isInfo: true, start });
-    return finishQuery(this.#client.services, this.#client.session, work);
   }
 }
 

@@ -73,8 +73,11 @@ export interface QueryTask {
   start(context: QueryContext, timer: QueryTimer): Work<Finish>;
 }
 
+/** Returns the requests that a shard group runs for a plan. */
+export type ShardPart = (plan: QueryPlan, index: SearchIndex) => QueryPlan["requests"];
+
 /**
- * Plans and runs a query. With `isPart`, the query covers only the hash slots that this shard group
+ * Plans and runs a query. With `part`, the query covers only the hash slots that this shard group
  * owns, and the reply is a ShardResult.
  */
 export function planAndRunQuery(
@@ -82,7 +85,7 @@ export function planAndRunQuery(
   index: SearchIndex,
   planner: Planner,
   args: readonly Uint8Array[],
-  isPart = false,
+  part?: ShardPart,
 ): void {
   const { services } = c;
   runTask(c, {
@@ -90,9 +93,9 @@ export function planAndRunQuery(
     heldBytes: args.reduce((sum, { length }) => sum + ARGUMENT_BYTES + length, 0),
     isInfo: INFO_PLANNERS.has(planner),
     start(context, timer) {
-      const plan = planner(args, index.definition, isPart);
+      const plan = planner(args, index.definition, part !== undefined);
       timer.timeoutMs = plan.timeoutMs;
-      return isPart ? shardQuery(services, context, plan) : wholeQuery(context, plan);
+      return part ? shardQuery(services, context, plan, part) : wholeQuery(context, plan);
     },
   });
 }
@@ -109,12 +112,13 @@ function* shardQuery(
   { cluster }: Services,
   { searches, index, budget }: QueryContext,
   plan: QueryPlan,
+  part: ShardPart,
 ): Work<Finish> {
   const { slots } = cluster!, { version, ownGroup } = slots, owned = new Uint8Array(SLOTS);
   for (let slot = 0; slot < SLOTS; slot++) owned[slot] = slots.ownerOf(slot) === ownGroup ? 1 : 0;
   const snapshot = () => new IndexSnapshot(searches, index, budget, owned), parts: string[] = [];
   const summary = plan.summarize === undefined ? null : yield* plan.summarize(index, snapshot);
-  for (const request of plan.requests) {
+  for (const request of part(plan, index)) {
     // The coordinator needs all of this group's nearest neighbours, to choose the nearest across
     // all groups.
     const count = request.query.nearest === null ? request.count : Infinity;

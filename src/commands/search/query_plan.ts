@@ -35,6 +35,29 @@ export interface QueryPlan<Summary = unknown> {
   /** Computes any other result that a shard group contributes. It must be JSON-serializable. */
   summarize?(index: SearchIndex, snapshot: () => IndexSnapshot): Work<Summary>;
   finish(results: QueryResults<Summary>): Work<Finish>;
+  /** An alternative for several shard groups, which transfers only the documents of the reply. */
+  readonly listing?: Listing | undefined;
+}
+
+/** The first of two rounds. It chooses documents, which the second loads by their keys. */
+export interface Listing {
+  /** The plan's only request, without the content that the choice does not depend on. */
+  readonly request: SearchRequest;
+  /** Whether it starts a cursor. Other queries need two rounds only if one is too large. */
+  readonly isCursor: boolean;
+  choose(hits: Hits, context: QueryContext): Work<Page>;
+}
+
+/** The documents of one reply. */
+export interface Page {
+  /** The command whose plan loads them. */
+  readonly args: readonly Uint8Array[];
+  /** Their keys, in Base64. */
+  readonly keys: readonly string[];
+  /** Whether `finish()` may be given only the first documents. */
+  readonly isDivisible: boolean;
+  /** Takes a hit for each key, or null if the document is gone or no longer matches. */
+  finish(hits: IteratorObject<Hit | null>, context: QueryContext): Work<Finish>;
 }
 
 export interface QueryResults<Summary> {

@@ -9,16 +9,22 @@ import { groupReply } from "../cluster/slot_deletion.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { QUERY, Wait } from "../context/wait.ts";
 import { CHANGES, READS } from "../prefix_permissions.ts";
-import { readCursor } from "./aggregate_plan.ts";
+import { distributedPage, readCursor } from "./aggregate_plan.ts";
 import { ArgumentReader, copyArguments, fail, textOf } from "./argument_reader.ts";
-import { ClusterSearch } from "./cluster_search.ts";
+import { ClusterQuery } from "./cluster_query.ts";
+import { ClusterSearch, NOT_IN_TRANSACTION } from "./cluster_search.ts";
 import { deleteDocuments } from "./document_deletion.ts";
 import { checkPermissions, errorReply, mayAccess, openIndex } from "./index_access.ts";
 import { applyChange, type Definitions, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
 import { RESULTS_MAX } from "./query_arguments.ts";
-import { planAndRunQuery, PLANNERS, runTask } from "./query_execution.ts";
+import { planAndRunQuery, PLANNERS, runTask, type ShardPart } from "./query_execution.ts";
 import type { QueryContext } from "./query_plan.ts";
-import { type DefinitionList, DEFINITIONS_CHANGING, fingerprintOf } from "./shard_protocol.ts";
+import {
+  type DefinitionList,
+  DEFINITIONS_CHANGING,
+  fingerprintOf,
+  fromBase64,
+} from "./shard_protocol.ts";
 
 export { respond } from "./index_access.ts";
 
@@ -66,7 +72,7 @@ export const handlers = {
     }
     const index = c.services.searches.find(c.session.database, c.argText(1));
     if (index !== null) checkPermissions(c, index.definition, READS);
-    c.wait = Wait.forReply(QUERY, cluster.query(args, planner, index).catch(errorReply));
+    c.wait = Wait.forReply(QUERY, new ClusterQuery(c).run(args, planner, index).catch(errorReply));
   },
 
   /** Runs one of the commands in INDEX_CHANGES. */
@@ -103,6 +109,13 @@ export const handlers = {
     const id = reader.integer(),
       count = reader.accept("COUNT") ? reader.integer(1, RESULTS_MAX) : 0;
     if (!reader.isDone) fail(SYNTAX);
+    const { cluster, searches } = c.services;
+    const page = cluster && distributedPage({ index, searches }, id, count);
+    if (page !== null) {
+      if (c.isInTransaction) fail(NOT_IN_TRANSACTION);
+      c.wait = Wait.forReply(QUERY, new ClusterQuery(c).load(page, index).catch(errorReply));
+      return;
+    }
     const start = (context: QueryContext) => readCursor(context, id, count);
     runTask(c, { index, heldBytes: 0, isInfo: true, start });
   },
@@ -116,12 +129,23 @@ export const handlers = {
 
   /** FT._SHARD QUERY fingerprint command index [argument ...] */
   shardQuery(c: CommandContext): Outcome | void {
-    const [fingerprint, ...args] = nodeArguments(c);
-    const index = c.services.searches.find(c.session.database, textOf(args[1]));
-    if (index === null || fingerprintOf(index.definition) !== textOf(fingerprint)) {
-      return (reply) => reply.bulkText("null");
-    }
-    planAndRunQuery(c, index, PLANNERS[commandName(args)], args, true);
+    return runPart(c, nodeArguments(c), (plan) => plan.requests);
+  },
+
+  /** FT._SHARD LIST fingerprint command argument [argument ...] */
+  shardList(c: CommandContext): Outcome | void {
+    return runPart(c, nodeArguments(c), (plan) => [plan.listing!.request]);
+  },
+
+  /** FT._SHARD LOAD documents fingerprint command argument [argument ...], with `Page.keys` as JSON */
+  shardLoad(c: CommandContext): Outcome | void {
+    const [documents, ...args] = nodeArguments(c), keys: string[] = JSON.parse(textOf(documents));
+    return runPart(c, args, (plan, index) => {
+      const listed = keys.values()
+        .map((key) => ({ id: index.read(() => index.documents.idOf(fromBase64(key))) }))
+        .filter(({ id }) => id >= 0);
+      return [{ ...plan.requests[0], listed }];
+    });
   },
 
   /** FT._SHARD DEFINITIONS */
@@ -166,6 +190,19 @@ export const handlers = {
     });
   },
 };
+
+/** Runs this shard group's part of a query. */
+function runPart(
+  c: CommandContext,
+  [fingerprint, ...args]: readonly Uint8Array[],
+  part: ShardPart,
+): Outcome | void {
+  const index = c.services.searches.find(c.session.database, textOf(args[1]));
+  if (index === null || fingerprintOf(index.definition) !== textOf(fingerprint)) {
+    return (reply) => reply.bulkText("null");
+  }
+  planAndRunQuery(c, index, PLANNERS[commandName(args)], args, part);
+}
 
 /** Returns the changes that turn `indexes` into those of `list`. */
 function changesTo(list: DefinitionList, indexes: readonly SearchIndex[]): Definitions {

@@ -19,11 +19,14 @@ import { reportedDistance } from "../../search/vectors/vector_math.ts";
 import type { Finish } from "../context/context.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
 import { QueryArguments, readLimit } from "./query_arguments.ts";
-import { forEach, type QueryPlan } from "./query_plan.ts";
+import { forEach, type Page, type QueryPlan } from "./query_plan.ts";
 import type { ResultList } from "./result_list.ts";
 import { Decimal, mapOf, type Tree } from "./search_replies.ts";
+import { toBase64 } from "./shard_protocol.ts";
 
 const encoder = new TextEncoder();
+
+type HitFormat = (hit: Hit, isResp3: boolean) => Map<Tree, Tree>;
 
 interface ReturnField {
   readonly name: string;
@@ -195,13 +198,43 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
     timeoutMs: options.timeoutMs,
     finish: ({ hits: [found], context }) =>
       replyHits(found, options.limit, partsOf, context.results),
+    listing: {
+      request: { ...request, attributes: [], readsAll: false },
+      isCursor: false,
+      choose: (found) => choosePage(found, options.limit, partsOf, args),
+    },
+  };
+}
+
+function* choosePage(
+  found: Hits,
+  { offset, count }: SearchArguments["limit"],
+  partsOf: HitFormat,
+  args: readonly Uint8Array[],
+): Work<Page> {
+  const keys: string[] = [], scores: number[] = [];
+  let rank = 0;
+  yield* forEach(found.flow, ({ key, score }) => {
+    if (rank++ < offset || keys.length === count) return;
+    keys.push(toBase64(key));
+    scores.push(score);
+  });
+  const { total } = found;
+  return {
+    args,
+    keys,
+    isDivisible: false,
+    finish(hits, { results }) {
+      const flow = hits.map((hit, i) => hit && { ...hit, score: scores[i] });
+      return replyHits({ flow, total }, { offset: 0, count }, partsOf, results);
+    },
   };
 }
 
 function* replyHits(
-  found: Hits,
+  found: { readonly flow: Iterable<Hit | null>; readonly total: number },
   { offset, count }: SearchArguments["limit"],
-  partsOf: (hit: Hit, isResp3: boolean) => Map<Tree, Tree>,
+  partsOf: HitFormat,
   results: ResultList,
 ): Work<Finish> {
   let rank = 0;

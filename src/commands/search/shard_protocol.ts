@@ -43,17 +43,22 @@ export function fingerprintOf(definition: IndexDefinition | undefined): string {
   return definition === undefined ? "" : `${definition.id}:${crc32(encodeDefinition(definition))}`;
 }
 
-const toText = (bytes: Uint8Array) => Buffer.from(bytes).toString("base64");
-const toBytes = (text: string) => new Uint8Array(Buffer.from(text, "base64"));
+export function toBase64(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("base64");
+}
+
+export function fromBase64(text: string): Uint8Array {
+  return new Uint8Array(Buffer.from(text, "base64"));
+}
 
 export function encodeHit({ key, created, score, sortKey, distances, values, all }: Hit): WireHit {
   const numbers = [created, score, typeof sortKey === "number" ? sortKey : NaN, ...distances];
   return [
-    toText(key),
+    toBase64(key),
     numbers.map(String),
     typeof sortKey === "string" ? sortKey : null,
-    values.map((value) => value === null ? null : toText(value)),
-    all.map(toText),
+    values.map((value) => value === null ? null : toBase64(value)),
+    all.map(toBase64),
     values.flatMap((value, i) => value instanceof JsonNumber ? [i] : []),
   ];
 }
@@ -66,14 +71,14 @@ export function* decodeHits(hits: readonly WireHit[], tieBreak: number): Generat
   for (const hit of hits) yield decodeHit(hit, tieBreak);
 }
 
-function decodeHit(
+export function decodeHit(
   [key, numbers, sortText, values, all, jsonNumbers]: WireHit,
   tieBreak: number,
 ): Hit {
   const [created, score, sortNumber, ...distances] = numbers.map(Number);
   return {
     id: -1,
-    key: toBytes(key),
+    key: fromBase64(key),
     created: created + tieBreak,
     score,
     sortKey: Number.isNaN(sortNumber) ? sortText : sortNumber,
@@ -82,9 +87,9 @@ function decodeHit(
       value === null
         ? null
         : jsonNumbers?.includes(i)
-        ? new JsonNumber(toBytes(value))
-        : toBytes(value)
+        ? new JsonNumber(fromBase64(value))
+        : fromBase64(value)
     ),
-    all: all.map(toBytes),
+    all: all.map(fromBase64),
   };
 }

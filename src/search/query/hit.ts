@@ -36,9 +36,9 @@ export interface SearchRequest {
 export interface ListedDocument {
   readonly id: number;
   /** The document's creation sequence number. A later document with the same id has another. */
-  readonly created: number;
+  readonly created?: number;
   /** The score saved with the cursor, if any. It replaces the document's current score. */
-  readonly score: number | undefined;
+  readonly score?: number;
 }
 
 /** The memory of a hit, or of one of its values, in addition to its bytes. */

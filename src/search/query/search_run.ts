@@ -92,7 +92,9 @@ export class SearchRun implements Hits {
   *#loadListed(listed: Iterable<ListedDocument>): Generator<Hit | null, void> {
     for (const { id, created, score } of listed) {
       const hit = this.#load(id, true);
-      if (hit?.created === created) yield score === undefined ? hit : { ...hit, score };
+      if (hit !== null && hit.created === (created ?? hit.created)) {
+        yield score === undefined ? hit : { ...hit, score };
+      }
       if (hit !== null) this.snapshot.budget.release(hitBytes(hit));
       if (isStepOver()) yield null;
     }

@@ -1,6 +1,7 @@
 // suite: long
 // Search commands in a cluster with two shard groups, compared with a standalone server that has the same keys.
 import assert from "node:assert/strict";
+import { latin1 } from "../../../src/bytes/latin1.ts";
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { ask, groupsOf, NodeGroup } from "../../support/servers/node_group.ts";
@@ -31,7 +32,53 @@ const QUERIES: readonly Argument[][] = [
 
 async function askAll(node: RunningServer, commands: readonly Argument[][]): Promise<unknown[]> {
   using client = await connect(node.port, { timeoutMs: 60_000 });
-  return (await client.pipeline(commands)).map(plain);
+  return (await client.pipeline(commands)).map(decode);
+}
+
+/** Like `plain()`, but also for the bytes of a vector. */
+function decode(reply: Parameters<typeof plain>[0]): unknown {
+  if (Array.isArray(reply)) return reply.map(decode);
+  return reply instanceof Uint8Array ? latin1(reply) : plain(reply);
+}
+
+async function cursorRows(node: RunningServer, query: string): Promise<unknown[]> {
+  const rows = [];
+  for (let command = `FT.AGGREGATE i ${query}`;;) {
+    const [reply] = await askAll(node, [command.split(" ")]);
+    assert.ok(Array.isArray(reply), `${command}: ${reply}`);
+    rows.push(...reply[0].slice(1));
+    if (reply[1] === 0) return rows;
+    command = `FT.CURSOR READ i ${reply[1]}`;
+  }
+}
+
+/** Pages through documents that take more memory than queries may use. */
+async function checkSmallBudget(alone: RunningServer, ...nodes: RunningServer[]): Promise<void> {
+  for (const node of nodes) {
+    assert.equal(await ask(node, "CONFIG", "SET", "search-query-memory", "4mb"), "+OK");
+  }
+  const [node] = nodes,
+    pages = [
+      "FT.SEARCH i * SORTBY n WITHSORTKEYS LIMIT 190 5".split(" "),
+      "FT.SEARCH i * LIMIT 500 5".split(" "),
+      ["FT.SEARCH", "i", "*=>[KNN 150 @v $v]", "LIMIT", "140", "3", ...VECTOR],
+      "FT.AGGREGATE i * LOAD * APPLY @n*2 AS m SORTBY 2 @m DESC LIMIT 100 5".split(" "),
+    ];
+  assert.deepEqual(await askAll(node, pages), await askAll(alone, pages));
+  for (
+    const query of [
+      "* LOAD * SORTBY 1 @n MAX 1000 WITHCURSOR",
+      "* LOAD 2 __key padding FILTER @n>150 SORTBY 1 @n MAX 1000 WITHCURSOR COUNT 7",
+      "@t:{none} LOAD * WITHCURSOR",
+    ]
+  ) assert.deepEqual(await cursorRows(node, query), await cursorRows(alone, query));
+  assert.match(`${await askAll(node, [QUERIES[5]])}`, /^-TOOLARGE/);
+
+  // A page leaves out a document that no longer matches.
+  const query = "FT.AGGREGATE i @t:{t0} SORTBY 1 @n MAX 4 WITHCURSOR COUNT 2";
+  const [, cursor] = await ask(node, ...query.split(" ")) as unknown[];
+  assert.equal(await ask(node, "HSET", "d6", "t", "other"), 0);
+  assert.deepEqual(await ask(node, "FT.CURSOR", "READ", "i", `${cursor}`), [[1, ["n", "9"]], 0]);
 }
 
 Deno.test("searches cover all shard groups, also while slots move, and fail if a group is down", {
@@ -87,6 +134,7 @@ Deno.test("searches cover all shard groups, also while slots move, and fail if a
   assert.equal(await ask(first, "CONFIG", "SET", "search-query-memory", "48mb"), "+OK");
   const together = await Promise.all(Array.from({ length: 6 }, () => askAll(first, [QUERIES[5]])));
   for (const [reply] of together) assert.equal((reply as unknown[])[0], COUNT);
+  await checkSmallBudget(alone, first, second);
   const info = await ask(second, "FT.INFO", "i") as unknown[];
   assert.equal(info[info.indexOf("num_docs") + 1], COUNT);
   const [fused] = await askAll(second, [[

@@ -147,6 +147,21 @@ Deno.test("FT.DROPINDEX DD works with an older node, which lacks FT._SHARD EMPTY
   assert.deepEqual(keyCounts(groups), [0, 0]);
 });
 
+Deno.test("a cursor covers all groups, also with an older node that lacks FT._SHARD LIST", async () => {
+  for (const isOlder of [false, true]) {
+    const [first] = await createGroups();
+    first.intercept(async (line, send, group) =>
+      isOlder && group === 2 && !line.includes("QUERY")
+        ? `-${unknownSubcommand("LIST", "FT._SHARD")}\r\n`
+        : await send()
+    );
+    const query = "FT.AGGREGATE i * LOAD 1 __key SORTBY 1 @__key WITHCURSOR COUNT 1";
+    const [page, id] = await first.ask(query) as unknown[];
+    assert.deepEqual(page, [1, ["__key", SECOND_KEY]]);
+    assert.deepEqual(await first.ask(`FT.CURSOR READ i ${id}`), [[1, ["__key", FIRST_KEY]], 0]);
+  }
+});
+
 Deno.test("a merge is cancelled if its client has stopped sending and it keeps others waiting", async () => {
   const [first] = await createGroups(), { engine } = first.path, { services } = engine;
   using clock = new SkippingClock();
