@@ -12,6 +12,7 @@ import {
 } from "../protocol/error_replies.ts";
 import { INTEGER_BYTES_MAX, parseInteger } from "../bytes/number_format.ts";
 import { FlatBytes, joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
+import { copyOfRange } from "../bytes/short_copy.ts";
 import { COPIED_RANGE_BYTES_MAX } from "../limits.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { Session } from "../session.ts";
@@ -40,6 +41,9 @@ import { Retry } from "./retry.ts";
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const { hintedRecord, isExpired, valueBytesOf } = record;
 const STRING = TYPE_STRING, INLINE_BYTES_MAX = INLINE_VALUE_BYTES_MAX;
+
+/** Up to this length, a loop over a value is faster than creating a view of it. */
+const LOOP_BYTES_MAX = 64;
 
 const EMPTY = new FlatBytes(new Uint8Array(0));
 export const EMPTY_VIEW = new DataView(new ArrayBuffer(8));
@@ -348,6 +352,11 @@ export class KeyReader extends CommandArguments {
 
   /** Returns a copy of the value found. Needs the lock if it may be a block. */
   valueCopy(): Uint8Array<ArrayBuffer> {
+    const { shard, ref } = this, lengthBytes = valueBytesOf(shard, ref);
+    if (lengthBytes <= LOOP_BYTES_MAX && !record.isIndirect(shard, ref)) {
+      const start = record.valueStartOf(shard, ref);
+      return copyOfRange(shard.u8, start, start + lengthBytes);
+    }
     const { value } = this;
     return joinPieces(value, 0, value.lengthBytes);
   }

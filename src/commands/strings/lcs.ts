@@ -1,6 +1,5 @@
-// LCS: the longest common subsequence of two strings, by dynamic programming (Wagner and Fischer,
-// 1974).
-import { pooledWords } from "../../bytes/pooled_arrays.ts";
+// LCS: the longest common subsequence of two strings, by bit-parallel dynamic programming.
+import { pooledBytes, pooledWords } from "../../bytes/pooled_arrays.ts";
 import {
   LCS_LEN_AND_IDX,
   LCS_NO_STRINGS,
@@ -14,6 +13,10 @@ import type { CommandContext } from "../context/context.ts";
 import { argPosition } from "./string_ranges.ts";
 
 const EMPTY = new FlatBytes(new Uint8Array(0));
+/** The table's columns per word. The next bit takes the carry of an addition. */
+const STRIP_COLUMNS = 30, STRIP_MASK = (1 << STRIP_COLUMNS) - 1;
+/** For each byte value, the columns of the current strip that have it. All 0 between strips. */
+const columnsOf = new Int32Array(256);
 
 /** The two values, copied or pinned during the read and compared after it. */
 const values: (FlatBytes | PinnedBlock)[] = [EMPTY, EMPTY];
@@ -43,9 +46,8 @@ function lcs(c: CommandContext): void {
   try {
     replyLcs(c);
   } finally {
-    for (const pin of pins) pin.release();
-    pins.length = 0;
-    values.fill(EMPTY);
+    while (pins.length > 0) pins.pop()!.release();
+    values[0] = values[1] = EMPTY;
   }
 }
 
@@ -58,14 +60,10 @@ function replyLcs(c: CommandContext): void {
   if (cells * 4 > settings.gatheredValueBytesMax(config.workerCount)) {
     return c.reply.error(LCS_TOO_LARGE);
   }
-  const [a, b] = values.map((value) => joinPieces(value, 0, value.lengthBytes));
-  const table = buildTable(a, b);
-  const length = table[cells - 1];
+  const a = bytesOf(values[0]), b = bytesOf(values[1]), matches = backtrack(a, b, buildTable(a, b));
+  const length = matches.reduce((sum, match) => sum + match.length, 0);
   if (options.wantsLength) return c.reply.integer(length);
-  const matches: Match[] = [];
-  const common = new Uint8Array(length);
-  backtrack(a, b, table, common, matches);
-  if (!options.wantsMatches) return c.reply.bulk(common, 0, length);
+  if (!options.wantsMatches) return c.reply.bulk(joinMatches(a, matches, length), 0, length);
   const shown = matches.filter((match) => match.length >= options.lengthMin);
   c.reply.map(2);
   c.reply.bulkText("matches");
@@ -123,54 +121,55 @@ function readOptions(c: CommandContext): Options | null {
   return { wantsLength, wantsMatches, wantsLengths, lengthMin };
 }
 
-/** Builds the table of LCS lengths for all pairs of prefixes, with one row per prefix of `a`. */
+function bytesOf(value: FlatBytes | PinnedBlock): Uint8Array {
+  return value instanceof FlatBytes ? value.bytes : joinPieces(value, 0, value.lengthBytes);
+}
+
+/**
+ * Builds the table of LCS lengths for all pairs of prefixes, with a row per byte of `a` and a column
+ * per byte of `b`. A cell is one bit, which is 0 if its length exceeds that of the cell to its left.
+ * The table is stored in strips of STRIP_COLUMNS columns, with one word per row.
+ */
 function buildTable(a: Uint8Array, b: Uint8Array): Int32Array {
-  const width = b.length + 1, table = pooledWords((a.length + 1) * width);
-  for (let i = 0; i < a.length; i++) {
-    const byte = a[i], above = i * width + 1 | 0, row = above + width | 0;
-    for (let j = 0, left = 0, diagonal = 0; j < width - 1; j++) {
-      const up = table[above + j | 0];
-      // Take the maximum of the diagonal, upper and left cells. Avoid branches, which are
-      // unpredictable here.
-      const matched = diagonal + ((byte ^ b[j]) - 1 >>> 31) | 0;
-      const best = matched - (matched - up & matched - up >> 31) | 0;
-      table[row + j | 0] = left = left - (left - best & left - best >> 31) | 0;
-      diagonal = up;
+  const rows = a.length, table = pooledWords(rows * Math.ceil(b.length / STRIP_COLUMNS));
+  for (let first = 0, at = 0; at < table.length; first += STRIP_COLUMNS) {
+    const end = Math.min(b.length, first + STRIP_COLUMNS);
+    for (let j = first; j < end; j++) columnsOf[b[j]] |= 1 << j - first;
+    for (let i = 0, above = STRIP_MASK; i < rows; i++, at++) {
+      // The addition moves each 0 to the first match in the run of ones that precedes it.
+      const equal = columnsOf[a[i]], carry = first === 0 ? 0 : table[at - rows] >> STRIP_COLUMNS;
+      const row = table[at] = (above + (above & equal) + carry) | (above & ~equal);
+      above = row & STRIP_MASK;
     }
+    for (let j = first; j < end; j++) columnsOf[b[j]] = 0;
   }
   return table;
 }
 
-/**
- * Backtracks through the table to fill `common` and `matches`. Matches come last to first, as in
- * Redis.
- */
-function backtrack(
-  a: Uint8Array,
-  b: Uint8Array,
-  table: Int32Array,
-  common: Uint8Array,
-  matches: Match[],
-): void {
-  const width = b.length + 1;
-  let i = a.length, j = b.length, at = common.length, length = 0;
-  const close = () => {
-    if (length > 0) matches.push({ a: i, b: j, length });
-    length = 0;
-  };
-  while (i > 0 && j > 0) {
-    if (a[i - 1] === b[j - 1]) {
-      common[--at] = a[i - 1];
-      i--;
-      j--;
-      length++;
-      continue;
+/** Backtracks through the table. Matches come last to first, and ties are broken, as in Redis. */
+function backtrack(a: Uint8Array, b: Uint8Array, table: Int32Array): Match[] {
+  const matches: Match[] = [];
+  for (let i = a.length - 1, j = b.length - 1; i >= 0 && j >= 0;) {
+    if (a[i] === b[j]) {
+      let length = 0;
+      for (; i >= 0 && j >= 0 && a[i] === b[j]; i--, j--) length++;
+      matches.push({ a: i + 1, b: j + 1, length });
+    } else {
+      const row = table[(j / STRIP_COLUMNS | 0) * a.length + i];
+      if ((row >> j % STRIP_COLUMNS & 1) === 0) i--;
+      else j--;
     }
-    close();
-    if (table[(i - 1) * width + j] > table[i * width + j - 1]) i--;
-    else j--;
   }
-  close();
+  return matches;
+}
+
+/** Returns the subsequence, which has `length` bytes. */
+function joinMatches(a: Uint8Array, matches: readonly Match[], length: number): Uint8Array {
+  const common = pooledBytes(length);
+  for (const match of matches) {
+    for (let i = match.length - 1; i >= 0; i--) common[--length] = a[match.a + i];
+  }
+  return common;
 }
 
 export const LCS_COMMANDS: readonly Command[] = [

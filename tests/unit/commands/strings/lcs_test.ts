@@ -1,5 +1,6 @@
-// LCS must release every pin, even if it read the values more than once.
+// LCS against a plain implementation, and the release of its pins.
 import assert from "node:assert/strict";
+import fc from "fast-check";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { randomFrom } from "../../../support/store/store_access.ts";
 
@@ -16,4 +17,27 @@ Deno.test("LCS of a large value and a compressed one releases both", () => {
     assert.match(path.replies(`${command}\r\n`), /^:\d+|^-ERR/, command);
     assert.equal(path.engine.store.totals().pinnedBlocks, 0, command);
   }
+});
+
+/** Returns the subsequence that Redis chooses, by keeping one for each pair of prefixes. */
+function plainLcs(a: string, b: string): string {
+  let above: string[] = Array(b.length + 1).fill("");
+  for (const letter of a) {
+    const row = [""];
+    for (let j = 0; j < b.length; j++) {
+      const longer = above[j + 1].length > row[j].length ? above[j + 1] : row[j];
+      row.push(letter === b[j] ? above[j] + letter : longer);
+    }
+    above = row;
+  }
+  return above[b.length];
+}
+
+Deno.test("LCS agrees with plain dynamic programming across the words of its table", () => {
+  const path = new EnginePath(), unit = fc.constantFrom("a", "b", "c", "d", "e".repeat(31));
+  const text = fc.string({ unit, minLength: 1, maxLength: 25, size: "max" });
+  fc.assert(fc.property(text, text, (a, b) => {
+    path.replies(`MSET a ${a} b ${b}\r\n`);
+    assert.equal(path.replies("LCS a b\r\n").split("\r\n")[1], plainLcs(a, b));
+  }));
 });
