@@ -6,6 +6,7 @@ import { instantiate, wasmMemoryOf } from "./shared_copy.ts";
 /** The kernels' functions. Addresses are offsets in the buffer. Every count must be above 0. */
 export interface BulkKernels {
   countOnes(address: number, count: number): number;
+  runLength(address: number, count: number, byte: number): number;
   merge(table: number, to: number, from: number, count: number): void;
   hashBlocks(state: number, count: number): void;
 }

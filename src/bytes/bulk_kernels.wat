@@ -22,6 +22,28 @@
         (i64.lt_u (local.tee $at (i64.add (local.get $at) (i64.const 32))) (local.get $end))))
     (i32.wrap_i64 (local.get $ones)))
 
+  ;; Returns how many of `count` bytes equal `byte` from the start on. Both numbers are multiples
+  ;; of 64, so the result is rounded down.
+  (func (export "runLength") (param $address f64) (param $count i32) (param $byte i32) (result i32)
+    (local $at i64) (local $length i32) (local $same v128)
+    (local.set $at (i64.trunc_f64_u (local.get $address)))
+    (local.set $same (i8x16.splat (local.get $byte)))
+    (block $differs
+      (loop $next
+        (br_if $differs (v128.any_true
+          (v128.or
+            (v128.or
+              (v128.xor (local.get $same) (v128.load $shared (local.get $at)))
+              (v128.xor (local.get $same) (v128.load $shared offset=16 (local.get $at))))
+            (v128.or
+              (v128.xor (local.get $same) (v128.load $shared offset=32 (local.get $at)))
+              (v128.xor (local.get $same) (v128.load $shared offset=48 (local.get $at)))))))
+        (local.set $at (i64.add (local.get $at) (i64.const 64)))
+        (br_if $next
+          (i32.lt_u (local.tee $length (i32.add (local.get $length) (i32.const 64)))
+            (local.get $count)))))
+    (local.get $length))
+
   ;; Replaces each bit of `count` bytes at `to`, a multiple of 16, by a function of that bit and the
   ;; one at `from`. Bit (2 * to + from) of `table` is the function's result.
   (func (export "merge") (param $table i32) (param $toAddress f64) (param $fromAddress f64)

@@ -52,6 +52,9 @@ const FIRST_SUMS = BigUint64Array.of(
 
 const scratch = new Uint8Array(BLOCK_BYTES);
 const input = new DataView(scratch.buffer);
+const hashBytes = new Uint8Array(8), hashView = new DataView(hashBytes.buffer);
+/** The sum that `addMix()` adds to. Unlike a variable, an array element needs no allocation. */
+const mixSum = new BigUint64Array(1);
 
 const wrap = (value: bigint): bigint => BigInt.asUintN(64, value);
 const long = (view: DataView, at: number): bigint => view.getBigUint64(at, true);
@@ -59,7 +62,8 @@ const word = (view: DataView, at: number): bigint => BigInt(view.getUint32(at, t
 
 export class Xxh3 {
   readonly #value: HashInput;
-  readonly #sums = FIRST_SUMS.slice();
+  /** The sums of a long value. */
+  #sums: BigUint64Array | null = null;
   #at = 0;
   /** The hash as 16 hexadecimal digits, once `step()` has returned true. */
   hex = "";
@@ -70,10 +74,11 @@ export class Xxh3 {
 
   /** Hashes some more of the value. Returns true when it is done. */
   step(): boolean {
-    const length = this.#value.lengthBytes, sums = this.#sums;
+    const length = this.#value.lengthBytes;
     if (length <= SHORT_BYTES_MAX) return this.#finish(shortHash(this.#load(0, length)));
+    const sums = this.#sums ??= FIRST_SUMS.slice();
     const kernels = length > BLOCK_BYTES ? kernelsOf(this.#value.piece(this.#at, 1).buffer) : null;
-    if (kernels !== null && !this.#hashBlocks(kernels)) return false;
+    if (kernels !== null && !this.#hashBlocks(kernels, sums)) return false;
     for (let blocks = 0; this.#at + BLOCK_BYTES < length; this.#at += BLOCK_BYTES) {
       if (blocks++ === BLOCKS_PER_STEP) return false;
       accumulate(sums, this.#load(this.#at, BLOCK_BYTES) / STRIPE_BYTES, 0);
@@ -92,12 +97,12 @@ export class Xxh3 {
   }
 
   /** Hashes the next blocks with SIMD. Returns true if only the last block is left. */
-  #hashBlocks(kernels: BulkKernels): boolean {
+  #hashBlocks(kernels: BulkKernels, ownSums: BigUint64Array): boolean {
     const state = localScratch(), value = this.#value;
     const sums = new BigUint64Array(state.buffer, state.byteOffset, 8);
     const last = Math.floor((value.lengthBytes - 1) / BLOCK_BYTES) * BLOCK_BYTES;
     const end = Math.min(last, this.#at + KERNEL_BLOCKS_PER_STEP * BLOCK_BYTES);
-    sums.set(this.#sums);
+    sums.set(ownSums);
     state.set(SECRET_BYTES, KERNEL_SECRET_AT);
     while (this.#at < end) {
       const count = Math.min(end - this.#at, state.length - BLOCK_BYTES);
@@ -105,12 +110,13 @@ export class Xxh3 {
       kernels.hashBlocks(state.byteOffset, count / BLOCK_BYTES);
       this.#at += count;
     }
-    this.#sums.set(sums);
+    ownSums.set(sums);
     return end === last;
   }
 
   #finish(hash: bigint): true {
-    this.hex = hash.toString(16).padStart(16, "0");
+    hashView.setBigUint64(0, hash);
+    this.hex = hashBytes.toHex();
     return true;
   }
 
@@ -178,24 +184,38 @@ function shortHash(length: number): bigint {
     input.setBigUint64(0, low, true);
     return avalanche(count + input.getBigUint64(0, false) + high + fold(low, high));
   }
-  let hash = count * P64[0];
+  mixSum[0] = wrap(count * P64[0]);
   if (length <= 128) {
     for (let i = 0; i * 32 < length; i++) {
-      hash += mix(i * 16, i * 32) + mix(length - 16 - i * 16, i * 32 + 16);
+      addMix(i * 16, i * 32);
+      addMix(length - 16 - i * 16, i * 32 + 16);
     }
-    return avalanche(hash);
+  } else {
+    for (let i = 0; i < 8; i++) addMix(i * 16, i * 16);
+    mixSum[0] = avalanche(mixSum[0]);
+    for (let i = 8; i < length >> 4; i++) addMix(i * 16, (i - 8) * 16 + 3);
+    addMix(length - 16, 119);
   }
-  for (let i = 0; i < 8; i++) hash += mix(i * 16, i * 16);
-  hash = avalanche(hash);
-  for (let i = 8; i < length >> 4; i++) hash += mix(i * 16, (i - 8) * 16 + 3);
-  return avalanche(hash + mix(length - 16, 119));
+  return avalanche(mixSum[0]);
 }
 
-function mix(at: number, secretAt: number): bigint {
-  return fold(
-    long(input, at) ^ long(SECRET, secretAt),
-    long(input, at + 8) ^ long(SECRET, secretAt + 8),
-  );
+/**
+ * Adds `fold()` of 16 keyed bytes to `mixSum`. The product is built from 32-bit parts, because V8
+ * keeps only results of up to 64 bits in registers.
+ */
+function addMix(at: number, secretAt: number): void {
+  const a0 = keyedWord(at, secretAt), a1 = keyedWord(at + 4, secretAt + 4);
+  const b0 = keyedWord(at + 8, secretAt + 8), b1 = keyedWord(at + 12, secretAt + 12);
+  const lowest = BigInt.asUintN(64, a0 * b0);
+  const first = BigInt.asUintN(64, a1 * b0 + (lowest >> 32n));
+  const second = BigInt.asUintN(64, a0 * b1 + (first & 0xffffffffn));
+  const low = second << 32n | lowest & 0xffffffffn,
+    high = a1 * b1 + (first >> 32n) + (second >> 32n);
+  mixSum[0] = BigInt.asUintN(64, mixSum[0] + (low ^ high));
+}
+
+function keyedWord(at: number, secretAt: number): bigint {
+  return BigInt.asUintN(32, input.getBigUint64(at, true) ^ SECRET.getBigUint64(secretAt, true));
 }
 
 function fold(a: bigint, b: bigint): bigint {
@@ -209,7 +229,7 @@ function rotate(value: bigint, bits: bigint): bigint {
 
 function avalanche(sum: bigint): bigint {
   const value = wrap(sum), mixed = wrap((value ^ value >> 37n) * MIX[0]);
-  return mixed ^ mixed >> 32n;
+  return wrap(mixed ^ mixed >> 32n);
 }
 
 /** The final mix of XXH64. */

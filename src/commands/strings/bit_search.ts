@@ -1,13 +1,8 @@
 // Bit counting and bit search over string values.
-import { Buffer } from "node:buffer";
 import { KERNEL_BYTES_MIN, kernelsOf } from "../../bytes/bulk_kernels.ts";
 import type { StringValue } from "../../store/store.ts";
 
 const PIECE_BYTES = 1_048_576;
-/** Long runs of one byte value are compared natively, in chunks of this size. */
-const RUN_BYTES = 16_384;
-const ZEROS = new Uint8Array(RUN_BYTES);
-const ONES = new Uint8Array(RUN_BYTES).fill(0xff);
 
 /** Counts the set bits in the bit range `[from, to)`. Throws if the value ends before `to`. */
 export function countOnes(value: StringValue, from: number, to: number): number {
@@ -69,16 +64,16 @@ function forEachPiece(
 
 /** Returns the index of the first byte in `[from, to)` that is not `same` (0 or 255), or `to`. */
 function runEnd(bytes: Uint8Array, from: number, to: number, same: number): number {
-  const run = same === 0 ? ZEROS : ONES;
   let at = from;
-  while (
-    to - at >= RUN_BYTES && Buffer.compare(bytes.subarray(at, at + RUN_BYTES), run) === 0
-  ) at += RUN_BYTES;
-  while (at < to && ((bytes.byteOffset + at) & 7) !== 0) if (bytes[at++] !== same) return at - 1;
-  const count = (to - at) >> 3;
-  if (count > 0) {
-    const longs = new BigInt64Array(bytes.buffer, bytes.byteOffset + at, count);
-    at += countEqualLongs(longs, same === 0 ? 0n : -1n) * 8;
+  if (to - from >= KERNEL_BYTES_MIN) {
+    const { buffer, byteOffset } = bytes;
+    while (((byteOffset + at) & 7) !== 0) if (bytes[at++] !== same) return at - 1;
+    const kernels = kernelsOf(buffer);
+    if (kernels !== null) at += kernels.runLength(byteOffset + at, (to - at) & ~63, same);
+    else {
+      const longs = new BigInt64Array(buffer, byteOffset + at, (to - at) >> 3);
+      at += countEqualLongs(longs, same === 0 ? 0n : -1n) * 8;
+    }
   }
   while (at < to && bytes[at] === same) at++;
   return at;

@@ -96,7 +96,7 @@ function bitfield(c: CommandContext): void {
 function bitfieldRo(c: CommandContext): void {
   const operations = readOperations(c, true);
   if (operations === null) return;
-  if (c.find(1) !== 0 && (!c.requireString() || c.openRead() < 0)) return;
+  if (c.find(1) !== 0 && (!c.requireString() || c.openPart() < 0)) return;
   c.reply.array(operations.length);
   for (const operation of operations) c.reply.bigInteger(readField(c, operation));
 }

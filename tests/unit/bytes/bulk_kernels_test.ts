@@ -5,7 +5,7 @@ import { kernelsOf } from "../../../src/bytes/bulk_kernels.ts";
 import { FlatBytes } from "../../../src/bytes/piecewise_bytes.ts";
 import { createSharedBytes, moveWords, openSharedMemory } from "../../../src/bytes/shared_copy.ts";
 import { xxh3Hex } from "../../../src/bytes/xxh3.ts";
-import { countOnes } from "../../../src/commands/strings/bit_search.ts";
+import { countOnes, findBit } from "../../../src/commands/strings/bit_search.ts";
 
 const BYTES = 2 ** 20 + 4096;
 const [, piece] = createSharedBytes(2, BYTES, true), buffer = openSharedMemory(piece.memory);
@@ -62,4 +62,14 @@ Deno.test("moveWords() moves overlapping ranges as copyWithin() does", () => {
       assert.deepEqual([...words], expected);
     }
   }));
+});
+
+Deno.test("findBit() finds the end of every run in shared memory", () => {
+  const value = new FlatBytes(shared);
+  for (const wanted of [0, 1]) {
+    for (let at = 3; at < 600; at++) {
+      shared.fill(wanted === 1 ? 0 : 0xff, 0, 600)[at] ^= 1;
+      assert.equal(findBit(value, wanted, 20, 500 * 8), at < 500 ? at * 8 + 7 : -1);
+    }
+  }
 });
