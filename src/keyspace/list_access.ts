@@ -26,12 +26,14 @@ export interface ElementCopy {
   readonly length: number;
 }
 
+/** The buffer for the copy of a short element. */
+const shortCopy = new Uint8Array(SHORT_COPY_BYTES_MAX + WORD_PADDING_BYTES);
+const shortCopyView = dataViewOf(shortCopy);
+
 export class ListAccess {
   /** The list that the last lookup found. */
   readonly list: List;
   exists = false;
-  /** Pairs of index and count, for `removeRanges()`. */
-  readonly ranges: number[] = [];
 
   constructor(readonly c: KeyAccess, readonly staging: Staging) {
     this.list = c.store.createList();
@@ -86,13 +88,16 @@ export class ListAccess {
     return true;
   }
 
-  /** Copies the current element. Needs the lock. */
+  /** Copies the current element. The copy is valid until the next call. Needs the lock. */
   copyElement(): ElementCopy {
     const { list } = this, length = list.lengthBytes;
+    if (!list.isOutside && length <= SHORT_COPY_BYTES_MAX) {
+      copyShort(list.shard.view, list.start, list.start + length, shortCopyView, 0);
+      return { bytes: shortCopy, view: shortCopyView, length };
+    }
     const bytes = pooledBytes(length + WORD_PADDING_BYTES), view = dataViewOf(bytes);
     if (list.isOutside) readPieces(list.outsideValue, 0, length, bytes);
-    else if (length > SHORT_COPY_BYTES_MAX) copyOut(list.shard.u8, list.start, length, bytes, 0);
-    else copyShort(list.shard.view, list.start, list.start + length, view, 0);
+    else copyOut(list.shard.u8, list.start, length, bytes, 0);
     return { bytes, view, length };
   }
 
@@ -276,18 +281,16 @@ export class ListAccess {
 
   /** Removes `count` elements, starting at index `from`. */
   remove(keyIndex: number, from: number, count: number, event: ChangeEvent): boolean {
-    this.ranges.length = 0;
-    this.ranges.push(from, count);
-    return this.removeRanges(keyIndex, event);
+    return this.removeRanges(keyIndex, [from, count], event);
   }
 
   /**
-   * Removes the elements in `ranges`, which must be ascending, and deletes the list if it becomes
-   * empty. Removal from the middle needs memory, so a failure may leave some ranges removed.
+   * Removes the elements in `ranges`, ascending pairs of index and count, and deletes the list if it
+   * becomes empty. Removal from the middle needs memory, so a failure may leave some ranges removed.
    */
-  removeRanges(keyIndex: number, event: ChangeEvent): boolean {
+  removeRanges(keyIndex: number, ranges: readonly number[], event: ChangeEvent): boolean {
     this.c.store.beginUnloggedChange();
-    const { c, list, ranges } = this, { effects } = c;
+    const { c, list } = this, { effects } = c;
     let left = list.count;
     for (let i = 1; i < ranges.length; i += 2) left -= ranges[i];
     if (left === 0) {
@@ -300,7 +303,7 @@ export class ListAccess {
     let removed = 0;
     // Remove the ranges from last to first, so that the remaining indexes stay valid.
     for (let i = ranges.length - 2; i >= 0; i -= 2, removed++) {
-      this.#collectNumbers(ranges[i], ranges[i + 1], numbers);
+      if (effects !== null) this.#collectNumbers(ranges[i], ranges[i + 1], numbers);
       if (!list.removeRange(ranges[i], ranges[i + 1])) break;
     }
     this.#noteChange();

@@ -107,12 +107,12 @@ function lrem(c: CommandContext): void {
   const { count } = list.list,
     isForward = signedCount >= 0,
     wanted = signedCount === 0 ? count : Math.abs(signedCount);
-  const removed = collectMatchRanges(c, count, wanted, isForward);
-  if (removed === 0 || list.removeRanges(1, "lrem")) reply.integer(removed);
+  const ranges: number[] = [], removed = collectMatchRanges(c, count, wanted, isForward, ranges);
+  if (removed === 0 || list.removeRanges(1, ranges, "lrem")) reply.integer(removed);
 }
 
 /**
- * Finds up to `wanted` elements equal to argument 3, and stores their indexes in `list.ranges` as
+ * Finds up to `wanted` elements equal to argument 3, and stores their indexes in `ranges` as
  * ascending (start, length) pairs. Returns the number found.
  */
 function collectMatchRanges(
@@ -120,8 +120,9 @@ function collectMatchRanges(
   count: number,
   wanted: number,
   isForward: boolean,
+  ranges: number[],
 ): number {
-  const { ranges, list: elements } = list, positions: number[] = [];
+  const elements = list.list, positions: number[] = [];
   elements.seek(isForward ? 0 : count - 1);
   for (let i = 0; i < count && positions.length < wanted; i++) {
     if (list.isArgument(3)) positions.push(isForward ? i : count - 1 - i);
@@ -129,7 +130,6 @@ function collectMatchRanges(
     else elements.previous();
   }
   if (!isForward) positions.reverse();
-  ranges.length = 0;
   for (const position of positions) {
     const last = ranges.length - 2;
     if (last >= 0 && ranges[last] + ranges[last + 1] === position) ranges[last + 1]++;

@@ -138,17 +138,16 @@ function ltrim(c: CommandContext): void {
   const found = list.findForWrite(1);
   if (found < 0) return;
   if (found === 0) return reply.ok();
-  const { count } = list.list, { ranges } = list;
+  const { count } = list.list, ranges: number[] = [];
   const from = start < 0 ? Math.max(0, start + count) : start;
   const end = Math.min(count, stop < 0 ? stop + count + 1 : stop + 1);
-  ranges.length = 0;
   if (from >= end) ranges.push(0, count);
   else {
     if (from > 0) ranges.push(0, from);
     if (end < count) ranges.push(end, count - end);
   }
   if (ranges.length === 0) c.notify("ltrim", 1);
-  else if (!list.removeRanges(1, "ltrim")) return;
+  else if (!list.removeRanges(1, ranges, "ltrim")) return;
   reply.ok();
 }
 
