@@ -158,10 +158,30 @@ export class MemberRefs {
   sort(): this {
     this.#table = NO_TABLE;
     if (this.areInOrder()) return this;
-    const order = pooledWords(this.count);
-    for (let i = 0; i < order.length; i++) order[i] = i;
-    this.#order = order.sort((a, b) => this.#compare(a, b));
+    // A natural merge sort, because each source contributes a run that is mostly in order.
+    const { count } = this, ends = pooledWords(count);
+    let from = pooledWords(count), into = pooledWords(count), runs = 0;
+    for (let i = 0; i < count; i++) {
+      from[i] = i;
+      if (i + 1 === count || this.#compare(i, i + 1) > 0) ends[runs++] = i + 1;
+    }
+    for (; runs > 1; runs = (runs + 1) >> 1, [from, into] = [into, from]) {
+      for (let run = 0, start = 0; run < runs; run += 2) {
+        const end = ends[Math.min(run + 1, runs - 1)];
+        this.#merge(from, start, ends[run], end, into);
+        start = ends[run >> 1] = end;
+      }
+    }
+    this.#order = from;
     return this;
+  }
+
+  /** Merges the runs `[start, middle)` and `[middle, end)` of `from` into `into`. */
+  #merge(from: Int32Array, start: number, middle: number, end: number, into: Int32Array): void {
+    for (let at = start, left = start, right = middle; at < end; at++) {
+      const isLeft = right === end || left < middle && this.#compare(from[left], from[right]) <= 0;
+      into[at] = isLeft ? from[left++] : from[right++];
+    }
   }
 
   areInOrder(): boolean {

@@ -44,3 +44,21 @@ export class ScoredMembers extends PackedStrings {
     return true;
   }
 }
+
+/** The limits of a list that `reuseScoredMembers()` keeps. */
+const REUSED_MEMBERS_MAX = 256, REUSED_BYTES_MAX = 8192;
+let spare: ScoredMembers | null = null;
+
+/** Returns an empty list. Allocating one costs as much as a short command, so it may be reused. */
+export function takeScoredMembers(): ScoredMembers {
+  const members = spare ?? new ScoredMembers();
+  spare = null;
+  return members;
+}
+
+/** Keeps a list that is no longer needed for `takeScoredMembers()`, unless it has grown large. */
+export function reuseScoredMembers(members: ScoredMembers): void {
+  if (members.count > REUSED_MEMBERS_MAX || members.bytes.length > REUSED_BYTES_MAX) return;
+  members.clear();
+  spare = members;
+}

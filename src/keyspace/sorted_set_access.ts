@@ -220,23 +220,25 @@ export class SortedSetAccess {
   }
 
   /**
-   * Removes `count` members starting at rank `from`, and calls `onRemove()` for each beforehand.
-   * Fails without any change if there is not enough WAL space.
+   * Removes `count` members starting at rank `from`, and appends them to `copies`. Fails without any
+   * change if there is not enough WAL space.
    */
-  removeRange(from: number, count: number, onRemove: (set: SortedSet) => void = () => {}): boolean {
+  removeRange(from: number, count: number, copies: ScoredMembers | null = null): boolean {
     this.c.store.beginUnloggedChange();
     const { set, c } = this, isAll = count === set.count;
     if (count === 0) return true;
     if (!isAll && !c.hasLogSpace(this.#logBytesOf(from, count))) return false;
     this.#hasChanged = true;
-    set.seekRank(from);
-    for (let i = 0; i < count; i++) {
-      onRemove(set);
-      if (!isAll && c.effects !== null) this.#removed.addFound(set);
-      set.next();
-    }
+    if (copies !== null) this.#copyRange(from, count, copies);
+    if (!isAll && c.effects !== null) this.#copyRange(from, count, this.#removed);
     set.removeRange(from, count);
     return true;
+  }
+
+  #copyRange(from: number, count: number, copies: ScoredMembers): void {
+    const { set } = this;
+    set.seekRank(from);
+    do copies.addFound(set); while (--count > 0 && set.next());
   }
 
   /**

@@ -14,7 +14,7 @@ import {
   waitForKeys,
 } from "../context/key_waits.ts";
 import { TYPE_SORTED_SET } from "../../store/store.ts";
-import { ScoredMembers } from "../../keyspace/scored_members.ts";
+import { reuseScoredMembers, takeScoredMembers } from "../../keyspace/scored_members.ts";
 import { popFirstSet, popMembers, readMemberPop } from "./sorted_set_pops.ts";
 
 /** BZPOPMIN key [key ...] timeout, BZPOPMAX */
@@ -24,14 +24,16 @@ function popCommand(isMax: boolean) {
     const last = c.argCount - 1, timeoutMs = readTimeout(c, last);
     if (timeoutMs < 0) return;
     for (let key = 1; key < last; key++) {
-      const found = c.sortedSet.findForWrite(key), members = new ScoredMembers();
+      const found = c.sortedSet.findForWrite(key);
       if (found < 0) return;
       if (found === 0) continue;
+      const members = takeScoredMembers();
       if (!popMembers(c, key, 1, isMax, members)) return;
       c.reply.array(3);
       c.reply.bulk(c.bytes, c.argStart(key), c.argEnd(key));
       c.reply.bulk(members.bytes, members.startOf(0), members.endOf(0));
-      return c.reply.double(members.scoreOf(0));
+      c.reply.double(members.scoreOf(0));
+      return reuseScoredMembers(members);
     }
     waitForKeys(c, { timeoutMs, type: TYPE_SORTED_SET, command, keys: keysBeforeTimeout(c) });
   };

@@ -21,6 +21,7 @@ import {
 } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { MemberRefs } from "../../keyspace/member_refs.ts";
+import { sortShort } from "../../keyspace/short_sort.ts";
 import { openSources, type ScoreSource } from "./score_source.ts";
 
 type Operation = "union" | "inter" | "diff" | "card";
@@ -112,8 +113,8 @@ function compute(store: Store, operation: Operation, request: Request): MemberRe
 function sourcesBySize(
   { sources, weights }: Request,
 ): { source: ScoreSource | null; weight: number }[] {
-  return sources.map((source, i) => ({ source, weight: weights?.[i] ?? 1 }))
-    .sort((a, b) => (a.source?.count ?? 0) - (b.source?.count ?? 0));
+  const weighted = sources.map((source, i) => ({ source, weight: weights?.[i] ?? 1 }));
+  return sortShort(weighted, (a, b) => (a.source?.count ?? 0) - (b.source?.count ?? 0));
 }
 
 function weightedScore({ aggregate }: Request, weight: number, score: number): number {
@@ -143,11 +144,12 @@ function forEachCommonMember(
   request: Request,
   use: (source: ScoreSource, score: number) => boolean,
 ): void {
-  const [{ source: smallest, weight: smallestWeight }, ...others] = sourcesBySize(request);
+  const weighted = sourcesBySize(request),
+    { source: smallest, weight: smallestWeight } = weighted[0];
   smallest?.forEach((score) => {
     let sum = weightedScore(request, smallestWeight, score);
-    for (const { source, weight } of others) {
-      const other = smallest.scoreIn(source!);
+    for (let i = 1; i < weighted.length; i++) {
+      const { source, weight } = weighted[i], other = smallest.scoreIn(source!);
       if (other !== other) return true;
       sum = request.aggregate(sum, weightedScore(request, weight, other));
     }
@@ -164,11 +166,14 @@ function intersection(store: Store, request: Request): MemberRefs {
   return members;
 }
 
-function difference(store: Store, [first, ...others]: Request["sources"]): MemberRefs {
-  const members = new MemberRefs(store, first?.count ?? 0);
+function difference(store: Store, sources: Request["sources"]): MemberRefs {
+  const first = sources[0], members = new MemberRefs(store, first?.count ?? 0);
   first?.forEach((score) => {
-    const isShared = others.some((other) => other !== null && !Number.isNaN(first.scoreIn(other)));
-    if (!isShared) first.addTo(members, score);
+    for (let i = 1; i < sources.length; i++) {
+      const other = sources[i];
+      if (other !== null && !Number.isNaN(first.scoreIn(other))) return true;
+    }
+    first.addTo(members, score);
     return true;
   });
   return members;

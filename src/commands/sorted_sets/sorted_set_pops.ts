@@ -1,5 +1,5 @@
 // ZPOPMIN, ZPOPMAX, ZMPOP, ZRANDMEMBER and ZSCAN.
-import { formatDouble } from "../../bytes/double_format.ts";
+import { DOUBLE_BYTES_MAX, writeDouble } from "../../bytes/double_format.ts";
 import {
   CHANGE,
   CHANGE_ALL,
@@ -25,11 +25,16 @@ import {
 } from "../keys/element_scan.ts";
 import { readCursor } from "../keys/scan.ts";
 import { argPosition } from "../strings/string_ranges.ts";
-import { ScoredMembers } from "../../keyspace/scored_members.ts";
+import {
+  reuseScoredMembers,
+  type ScoredMembers,
+  takeScoredMembers,
+} from "../../keyspace/scored_members.ts";
 import { NameReader } from "../../store/store.ts";
 import { failReadTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 
 const names = new NameReader();
+const digits = new Uint8Array(DOUBLE_BYTES_MAX);
 
 /** ZPOPMIN key [count], ZPOPMAX key [count] */
 function popCommand(isMax: boolean) {
@@ -40,11 +45,12 @@ function popCommand(isMax: boolean) {
     if (!(wanted >= 0)) return reply.error(OUT_OF_RANGE_POSITIVE);
     const found = sortedSet.findForWrite(1);
     if (found < 0) return;
-    const members = new ScoredMembers();
+    const members = takeScoredMembers();
     if (found !== 0 && !popMembers(c, 1, wanted, isMax, members)) return;
     if (hasCount) reply.pairs(members.count);
     else reply.array(members.count * 2);
     replyPopped(c, members, isMax, hasCount);
+    reuseScoredMembers(members);
   };
 }
 
@@ -60,11 +66,7 @@ export function popMembers(
   members: ScoredMembers,
 ): boolean {
   const { sortedSet } = c, { count } = sortedSet.set, taken = Math.min(wanted, count);
-  const isDone = sortedSet.removeRange(
-    isMax ? count - taken : 0,
-    taken,
-    (set) => members.addFound(set),
-  );
+  const isDone = sortedSet.removeRange(isMax ? count - taken : 0, taken, members);
   if (isDone) sortedSet.commit(isMax ? "zpopmax" : "zpopmin", keyIndex);
   return isDone;
 }
@@ -117,11 +119,12 @@ export function readMemberPop(c: CommandContext, index: number): MemberPop | nul
  * with its key and the members. Returns false, without replying, if none of the keys exists.
  */
 export function popFirstSet(c: CommandContext, first: number, pop: MemberPop): boolean {
-  const members = new ScoredMembers(), { sortedSet, reply } = c;
+  const { sortedSet, reply } = c;
   for (let key = first; key < pop.where; key++) {
     const found = sortedSet.findForWrite(key);
     if (found < 0) return true;
     if (found === 0) continue;
+    const members = takeScoredMembers();
     if (!popMembers(c, key, pop.count, pop.isMax, members)) return true;
     reply.array(2);
     reply.bulk(c.bytes, c.argStart(key), c.argEnd(key));
@@ -132,6 +135,7 @@ export function popFirstSet(c: CommandContext, first: number, pop: MemberPop): b
       reply.bulk(members.bytes, members.startOf(at), members.endOf(at));
       reply.double(members.scoreOf(at));
     }
+    reuseScoredMembers(members);
     return true;
   }
   return false;
@@ -201,8 +205,9 @@ function zscan(c: CommandContext): void {
   const found = sortedSet.find(1);
   if (found < 0) return;
   if (found === 0) return replyScanHeader(c, 0, 0);
-  const scan = readScanOptions(c, "ZSCAN"), members = new ScoredMembers();
+  const scan = readScanOptions(c, "ZSCAN");
   if (scan === null || !c.mayIterate(set.isLarge ? Infinity : 0)) return;
+  const members = takeScoredMembers();
   const collect = () => {
     const { u8 } = names.read(set.shard, set.location.word, set.location.bytes);
     if (matchesPattern(scan, u8, names.start, names.end)) {
@@ -219,8 +224,9 @@ function zscan(c: CommandContext): void {
   replyScanHeader(c, next, members.count * (scan.hasValues ? 2 : 1));
   for (let i = 0; i < members.count; i++) {
     reply.bulk(members.bytes, members.startOf(i), members.endOf(i));
-    if (scan.hasValues) reply.bulkText(formatDouble(members.scoreOf(i)));
+    if (scan.hasValues) reply.bulk(digits, 0, writeDouble(digits, 0, members.scoreOf(i)));
   }
+  reuseScoredMembers(members);
 }
 
 export const SORTED_SET_POP_COMMANDS: readonly Command[] = [

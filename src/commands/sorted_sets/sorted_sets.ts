@@ -17,6 +17,7 @@ const scores: number[] = [];
 /** ZADD's options, as bit flags. */
 export const NX = 1, XX = 2, CHANGED = 16;
 const GT = 4, LT = 8, INCREMENTS = 32;
+const NINE = 57;
 const OPTIONS: readonly (readonly [string, number])[] = [
   ["NX", NX],
   ["XX", XX],
@@ -30,8 +31,8 @@ const OPTIONS: readonly (readonly [string, number])[] = [
 function zadd(c: CommandContext): void {
   let options = 0, from = 2;
   for (; from < c.argCount; from++) {
-    // Skip the option lookup for a one-byte argument, which can only be a score.
-    const option = c.argLength(from) > 1 ? optionAt(c, from) : 0;
+    // Skip the option lookup for an argument that starts like a number.
+    const option = c.bytes[c.argStart(from)] > NINE ? optionAt(c, from) : 0;
     if (option === 0) break;
     options |= option;
   }

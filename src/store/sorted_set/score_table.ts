@@ -8,6 +8,7 @@
 // Hashes can collide, so the caller confirms a score by finding the member in the member tree.
 // Entries with the same hash are always in one leaf. Reading is safe without a lock, because torn
 // counts are clamped.
+import { moveWords } from "../../bytes/shared_copy.ts";
 import { AFTER, OrderedTree } from "../ordered/tree.ts";
 import { PART_WORDS_MAX, partBase, partWords } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
@@ -137,7 +138,7 @@ export class ScoreTable {
     if (!this.#ensureSpace(isFloat)) return false;
     const { i32 } = shard, base = this.#base, step = this.#entryWords(), count = this.#count();
     const index = this.#indexOf(hash), word = base + 1 + index * step;
-    for (let i = base + count * step; i >= word; i--) i32[i + step] = i32[i];
+    moveWords(i32, word + step, word, base + 1 + count * step);
     i32[base]++;
     i32[word] = hash;
     this.#write(word, score);
@@ -212,8 +213,8 @@ export class ScoreTable {
     const { i32 } = this.#shard, step = this.#entryWords(), last = this.#base + 1 + end * step;
     const first = this.#base + 1 + from * step;
     if (isWide === (step === 3)) {
-      for (let word = first; word < last; word++) i32[to++] = i32[word];
-      return to;
+      moveWords(i32, to, first, last);
+      return to + last - first;
     }
     for (let word = first; word < last; word += 2) {
       float[0] = i32[word + 1];
@@ -251,12 +252,18 @@ export class ScoreTable {
   /** Removes one entry with this hash and score. Duplicates are interchangeable. */
   remove(hash: number, score: number): void {
     if (!this.#findScore(hash, score)) throw new Error("a member without an entry for its score");
+    this.removeFound();
+  }
+
+  /** Removes the current entry. */
+  removeFound(): void {
+    if (!this.#isAtHash) throw new Error("no entry of a member was found");
     const tree = this.#tree, { i32 } = this.#shard, base = this.#base, step = this.#entryWords();
     const count = this.#count(), index = this.#index;
     this.#isAtHash = false;
     if (count === 1) return tree.removeLeaf();
-    const end = base + 1 + count * step;
-    for (let word = base + 1 + (index + 1) * step; word < end; word++) i32[word - step] = i32[word];
+    const word = base + 1 + index * step;
+    moveWords(i32, word, word + step, base + 1 + count * step);
     i32[base]--;
     tree.changeCount(-1);
     if (index === 0) tree.changeKey(i32[base + 1] >>> 0);

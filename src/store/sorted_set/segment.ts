@@ -17,6 +17,7 @@
 // readers may see torn words, so counts, lengths and offsets are clamped to the view.
 //
 // The file is long because every operation depends on the one layout above.
+import { moveWords } from "../../bytes/shared_copy.ts";
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { STUB_WORDS, writeStub } from "../memory/outside_name.ts";
 import type { Member } from "./member.ts";
@@ -332,12 +333,6 @@ function writeScore(i32: Int32Array, word: number, width: number, slot: number, 
   }
 }
 
-/** Moves a range of words, which may overlap its target. A loop, because it is usually short. */
-function moveWords(i32: Int32Array, to: number, from: number, end: number): void {
-  if (to > from) { for (let i = end - 1; i >= from; i--) i32[i + to - from] = i32[i]; }
-  else for (let i = from; i < end; i++) i32[i + to - from] = i32[i];
-}
-
 /** Inserts a member at `index`. `hasRoom()` must be true. */
 export function insertAt(
   i32: Int32Array,
@@ -420,10 +415,12 @@ export function removeRange(
   to: number,
 ): void {
   const count = countOf(i32, base), width = widthOf(i32, base), step = width + 1;
-  let heap = heapWords(i32, base);
-  let dead = deadWords(i32, base) + heapWordsOf(i32, base, capacity, from, to);
+  const at = base + HEADER_WORDS, words = heapWordsOf(i32, base, capacity, from, to);
+  let heap = heapWords(i32, base), dead = deadWords(i32, base);
   if (count === to - from) heap = dead = 0;
-  const at = base + HEADER_WORDS;
+  // The newest member borders the free space, so it leaves no dead words.
+  else if (to - from === 1 && (i32[at + from * step] & OFFSET_MASK) === heap) heap -= words;
+  else dead += words;
   moveWords(i32, at + from * step, at + to * step, at + count * step);
   i32[base] = headerOf(count - (to - from), width, heap, dead);
 }
@@ -473,6 +470,8 @@ export function copyMembers(
   }
   if (holdsOversized(i32, base)) return copyOversized(i32, base, into, to, newWidth);
   const toStep = newWidth + 1, count = end - from;
+  const isPacked = newWidth === width && count === countOf(i32, base) && deadWords(i32, base) === 0;
+  if (isPacked && copyWords(i32, base, capacity, into, to, toCapacity)) return;
   let heap = 0;
   for (let index = from; index < end; index++) {
     const slot = i32[base + HEADER_WORDS + index * step], length = (slot >>> LENGTH_SHIFT) & 31;
@@ -504,8 +503,14 @@ export function copyWords(
   const front = HEADER_WORDS + countOf(i32, base) * (widthOf(i32, base) + 1);
   const heap = heapWords(i32, base);
   if (front + heap > toCapacity || holdsOversized(i32, base)) return false;
-  into.set(i32.subarray(base, base + front), to);
-  into.set(i32.subarray(base + capacity - heap, base + capacity), to + toCapacity - heap);
+  const heapEnd = base + capacity, toHeap = to + toCapacity - heap;
+  if (into !== i32) {
+    into.set(i32.subarray(base, base + front), to);
+    into.set(i32.subarray(heapEnd - heap, heapEnd), toHeap);
+  } else if (to !== base) {
+    moveWords(i32, to, base, base + front);
+    moveWords(i32, toHeap, heapEnd - heap, heapEnd);
+  }
   return true;
 }
 

@@ -205,7 +205,7 @@ export class SortedSet extends SortedSetLayout {
   /** Removes the member that `find()` found. The caller deletes an emptied set. */
   remove(): void {
     if (this.isLarge) {
-      this.table.remove(this.memberHash(), this.score);
+      this.table.removeFound();
       this.#dropOutside();
     }
     this.#removeFromLeaf(this.index, this.index + 1);

@@ -12,12 +12,6 @@ import * as S from "./segment.ts";
 /** The fill limits of a leaf, in members and heap words. They leave space for a few more. */
 const LEAF_MEMBERS = 112;
 const LEAF_HEAP_WORDS_MAX = 1_800;
-/**
- * Members are sorted by hash as float64 numbers. The low 27 bits of each number are the member's
- * index, and the 26 bits above them are the top bits of its hash.
- */
-const INDEX_RANGE = 2 ** 27;
-const HASH_SHIFT = 6;
 
 const member = new Member();
 
@@ -95,22 +89,29 @@ export function fillTable(
   k0: number,
   k1: number,
 ): boolean {
-  const { count } = members, hashes = new Int32Array(count), order = new Float64Array(count);
+  const { count } = members, hashes = new Int32Array(count);
   for (let index = 0; index < count; index++) {
     member.set(members.viewOf(index), members.startOf(index), members.endOf(index));
-    const hash = member.keyedHash(k0, k1);
-    hashes[index] = hash;
-    order[index] = (hash >>> HASH_SHIFT) * INDEX_RANGE + index;
+    hashes[index] = member.keyedHash(k0, k1);
   }
-  order.sort();
-  const numbers = new Int32Array(count);
-  for (let i = 0; i < count; i++) {
-    const number = order[i] % INDEX_RANGE, hash = hashes[number] >>> 0;
-    // The sort ignored the low hash bits. Such ties are rare and adjacent, so insertion sort fixes
-    // them.
+  return table.fill(indexesByHash(hashes), hashes, members);
+}
+
+/**
+ * Returns the indexes of `hashes`, sorted by the unsigned hash. Keyed hashes are uniform, so a
+ * bucket sort with one or two hashes per bucket takes linear time.
+ */
+function indexesByHash(hashes: Int32Array): Int32Array {
+  const count = hashes.length, shift = Math.clz32(count | 2) + 1;
+  const ends = new Int32Array(1 << 32 - shift), order = new Int32Array(count);
+  for (let index = 0; index < count; index++) ends[hashes[index] >>> shift]++;
+  for (let bucket = 1; bucket < ends.length; bucket++) ends[bucket] += ends[bucket - 1];
+  for (let index = 0; index < count; index++) order[--ends[hashes[index] >>> shift]] = index;
+  for (let i = 1; i < count; i++) {
+    const index = order[i], hash = hashes[index] >>> 0;
     let at = i;
-    for (; at > 0 && hashes[numbers[at - 1]] >>> 0 > hash; at--) numbers[at] = numbers[at - 1];
-    numbers[at] = number;
+    for (; at > 0 && hashes[order[at - 1]] >>> 0 > hash; at--) order[at] = order[at - 1];
+    order[at] = index;
   }
-  return table.fill(numbers, hashes, members);
+  return order;
 }

@@ -70,7 +70,8 @@ export class SortedSetLayout extends SortedSetReader {
     const newWidth = Math.max(width, S.widthOf(i32, base));
     const wanted = S.usedWordsAtWidth(i32, base, newWidth) + newWidth + 1 +
       S.heapWordsFor(memberBytes);
-    return wanted <= SMALL_WORDS_MAX && this.resize(wanted, newWidth);
+    // Do not shrink the record, which may have been sized for more members to come.
+    return wanted <= SMALL_WORDS_MAX && this.resize(Math.max(wanted, this.capacity), newWidth);
   }
 
   /** Resizes a small set's record to `words`, or compacts it in place if that is enough. */
