@@ -15,6 +15,7 @@ import {
 import type { KeyAccess } from "./key_access.ts";
 import type { HashFields } from "../rdb/hash.ts";
 import { isStaged } from "./large_arguments.ts";
+import { leastSizeOf } from "./least_size.ts";
 import { hasLogSpaceForNames } from "./long_names.ts";
 import type { Staging } from "./staging.ts";
 import { COMPUTED, DELETED, EXPIRES, HashChanges, SET } from "./hash_changes.ts";
@@ -31,8 +32,8 @@ export class HashAccess extends HashReader {
   readonly #changes: HashChanges;
   /** Whether `commit()` has to release a memory reservation. */
   #hasReservation = false;
-  /** The buffer for a value that a handler computed, such as the result of HINCRBY. */
-  readonly #value = new PaddedBytes();
+  /** The buffer into which a handler writes a value for `setComputed()`. */
+  readonly computed: PaddedBytes = new PaddedBytes();
   /** Preallocated long values, as triples of argument index, length and reference. */
   readonly #preallocated: number[] = [];
   readonly #names = new NameReservation();
@@ -108,7 +109,16 @@ export class HashAccess extends HashReader {
         hasLong = true;
       }
     }
-    if (!this.exists) return this.#create(keyIndex, words);
+    if (!this.exists) {
+      const size = leastSizeOf(
+        c,
+        from,
+        count,
+        PAIR_STEP,
+        (index) => hash.wordsFor(c.argLength(index), c.argLength(index + 1), expires),
+      );
+      return this.#create(keyIndex, size?.words ?? words, size?.names);
+    }
     if (hash.hasSpace(words) && !hasLong) return true;
     words = 0;
     for (let at = first; at < end; at += 2) {
@@ -127,8 +137,9 @@ export class HashAccess extends HashReader {
     let words = 0, wordsEach = 0;
     for (let at = c.first + from; at < c.first + from + count; at++) {
       if (!hash.find(view, argStart[at], argEnd[at])) continue;
-      const valueBytes = hash.lengthBytes;
-      const each = hash.wordsToSet(view, argStart[at], argEnd[at], valueBytes, true);
+      if (hash.location.hasExpiry) continue;
+      // The entry is rewritten, but keeps its slot.
+      const each = hash.wordsFor(argEnd[at] - argStart[at], hash.lengthBytes, true) - 1;
       words += each;
       if (each > wordsEach) wordsEach = each;
     }
@@ -142,9 +153,9 @@ export class HashAccess extends HashReader {
   }
 
   /** Creates a hash for `commit()` to link. Returns false if out of memory. */
-  #create(keyIndex: number, words: number): boolean {
+  #create(keyIndex: number, words: number, fields = 0): boolean {
     const c = this.c, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
-    if (!this.hash.prepare(shard, key, words, c.defaultExpiry(keyIndex), c.nowMs)) {
+    if (!this.hash.prepare(shard, key, words, c.defaultExpiry(keyIndex), c.nowMs, fields)) {
       return this.c.requestMemory(words * 4);
     }
     this.isNew = true;
@@ -233,15 +244,10 @@ export class HashAccess extends HashReader {
     );
   }
 
-  /** Like `set()`, for a value that the handler computed. */
-  setBytes(
-    keyIndex: number,
-    fieldIndex: number,
-    value: Uint8Array,
-    expiresAtMs: number,
-  ): number {
-    const { bytes, view } = this.#value.set(value);
-    return this.#set(keyIndex, fieldIndex, COMPUTED, bytes, view, 0, value.length, expiresAtMs);
+  /** Like `set()` with KEEP_EXPIRY, for the first `lengthBytes` of `computed`. */
+  setComputed(keyIndex: number, fieldIndex: number, lengthBytes: number): number {
+    const { bytes, view } = this.computed;
+    return this.#set(keyIndex, fieldIndex, COMPUTED, bytes, view, 0, lengthBytes, KEEP_EXPIRY);
   }
 
   #set(
@@ -300,20 +306,17 @@ export class HashAccess extends HashReader {
   }
 
   /**
-   * Sets the expiry time of an existing field; 0 means none. The handler must call `commit()` even
-   * after a failure.
+   * Sets the expiry time of the field that `findField()` found; 0 means none. The handler must call
+   * `commit()` even after a failure.
    */
   setFieldExpiry(fieldIndex: number, expiresAtMs: number): boolean {
     this.c.store.beginUnloggedChange();
-    if (!this.isOpen) return true;
-    const { batch, first } = this.c, at = first + fieldIndex, start = batch.argStart[at];
-    const result = this.hash.setExpiry(batch.view, start, batch.argEnd[at], expiresAtMs);
-    if (result < 0) {
+    if (this.hash.setFoundExpiry(expiresAtMs) < 0) {
       this.c.retry.forMemory();
       this.#discard();
       return false;
     }
-    if (result > 0) this.#changes.add(EXPIRES, fieldIndex, 0, expiresAtMs);
+    this.#changes.add(EXPIRES, fieldIndex, 0, expiresAtMs);
     return true;
   }
 

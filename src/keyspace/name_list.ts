@@ -12,6 +12,7 @@ const CHUNK_WORDS = 1 << CHUNK_BITS;
  * The size of the first chunk. It is small because most lists are short; later chunks are larger.
  */
 const FIRST_CHUNK_WORDS = 128;
+const KEPT_CHUNK_WORDS_MAX = 512;
 /** Padding after the last name, because names are read up to 3 bytes past their end. */
 const SLACK_WORDS = 1;
 /** The initial size of the hash table, a power of two. Each entry has two words. */
@@ -95,6 +96,17 @@ export class NameList {
     this.count++;
     this.usedBytes += 4 + words * 4;
     return ((this.#chunks.length - 1) << CHUNK_BITS) + at;
+  }
+
+  /** Empties the list for reuse. It keeps at most one small chunk. */
+  clear(): void {
+    const chunks = this.#chunks;
+    while (chunks.length > 0 && chunks.at(-1)!.i32.length > KEPT_CHUNK_WORDS_MAX) chunks.pop();
+    if (chunks.length > 1) chunks.splice(0, chunks.length - 1);
+    if (chunks.length > 0) chunks[0].filled = 0;
+    this.count = this.usedBytes = this.#tableCount = 0;
+    this.#table = NO_TABLE;
+    this.memory = EMPTY_MEMORY;
   }
 
   /** Restarts the iterator. */

@@ -16,8 +16,9 @@ import {
 } from "../store/store.ts";
 import { ADD_MEMBERS, REMOVE_FIELDS } from "../wal/effect_kinds.ts";
 import type { KeyAccess } from "./key_access.ts";
+import { leastSizeOf } from "./least_size.ts";
 import { replyName } from "./long_names.ts";
-import type { NameList } from "./name_list.ts";
+import { NameList } from "./name_list.ts";
 import { BAD_FORMAT } from "../protocol/error_replies.ts";
 import { KEPT_CURSORS, SourceCursors } from "./source_cursors.ts";
 
@@ -40,6 +41,7 @@ export class SetAccess {
   #kind = ADD_MEMBERS;
   readonly #names = new NameReservation();
   readonly #sources: MemberSet[] = [];
+  #spareList: NameList | null = null;
 
   constructor(readonly c: KeyAccess) {
     this.set = c.store.createSet();
@@ -164,6 +166,23 @@ export class SetAccess {
     return set.has(bytes, view, argStart[at], argEnd[at]);
   }
 
+  /** Returns an empty list. Allocating one costs as much as a short command, so it may be reused. */
+  takeList(): NameList {
+    const list = this.#spareList ?? new NameList(this.c.store);
+    this.#spareList = null;
+    return list;
+  }
+
+  /** Replies with the members of a list from `takeList()`, which must not be used afterwards. */
+  replyList(list: NameList): void {
+    for (list.rewind(); list.next();) {
+      const { memory, start, end } = list;
+      this.c.reply.bulkWords(memory.i32, memory.u8, start, end - start);
+    }
+    list.clear();
+    this.#spareList = list;
+  }
+
   // ---- changes; the shard is locked -------------------------------------------------------------
 
   /**
@@ -220,8 +239,10 @@ export class SetAccess {
     const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     const expiresAtMs = c.defaultExpiry(keyIndex);
     // The arguments may contain duplicates, so the final size is unknown.
-    const known = areIntegers ? Math.min(members, INTEGER_SET_MAX) : 1;
-    this.isNew = set.prepare(shard, key, known, words, areIntegers, expiresAtMs, c.nowMs);
+    const size = leastSizeOf(c, from, members, 1, (index) => set.wordsFor(c.argLength(index)));
+    const known = size?.names ?? (areIntegers ? Math.min(members, INTEGER_SET_MAX) : 1);
+    const knownWords = size?.words ?? words;
+    this.isNew = set.prepare(shard, key, known, knownWords, areIntegers, expiresAtMs, c.nowMs);
     return this.isNew || c.requestMemory(words * 4);
   }
 

@@ -2,7 +2,6 @@
 // or follow the block.
 //
 // On bad input, each function replies with the error and returns null, 0 or NaN.
-import { parseBigInteger } from "../../bytes/number_format.ts";
 import { fromWallMs } from "../../clock.ts";
 import { KEEP_EXPIRY } from "../../keyspace/hash_access.ts";
 import { FIELD_EXPIRES_AT_MS_MAX } from "../../limits.ts";
@@ -59,14 +58,14 @@ export function readFieldExpiry(
   form: TimeForm,
   name: string,
 ): number {
-  const time = parseBigInteger(c.bytes, c.argStart(index), c.argEnd(index));
+  const time = c.argInteger(index);
   const fromMs = form.isRelative ? c.nowMs : fromWallMs(0);
-  if (time === null) c.reply.error(NOT_AN_INTEGER);
-  else if (time < 0n) c.reply.error(NEGATIVE_EXPIRE);
+  if (time !== time) c.reply.error(NOT_AN_INTEGER);
+  else if (time < 0) c.reply.error(NEGATIVE_EXPIRE);
   else {
-    const atMs = fromMs + Number(time) * (form.isSeconds ? 1000 : 1);
+    const atMs = fromMs + time * (form.isSeconds ? 1000 : 1);
     if (atMs <= FIELD_EXPIRES_AT_MS_MAX) {
-      return form.isRelative && time > 0n ? c.jitteredExpiry(atMs) : atMs;
+      return form.isRelative && time > 0 ? c.jitteredExpiry(atMs) : atMs;
     }
     // Valkey accepts and logs later expiry times, so clamp them when replaying its log.
     if (c.session.replayAtMs) return FIELD_EXPIRES_AT_MS_MAX;
@@ -147,8 +146,8 @@ export function readAccessOptions(
     expiresAtMs: 0,
   };
   for (let i = 2; i < c.argCount; i++) {
-    const form = timeForm(c, i);
-    if (c.argIs(i, "FIELDS")) {
+    const isBlock = c.argIs(i, "FIELDS"), form = isBlock ? null : timeForm(c, i);
+    if (isBlock) {
       if (!readBlock(c, i, isSet ? 2 : 1, "ERR invalid number of fields", options)) return null;
       i = options.end - 1;
     } else if (form !== null || c.argIs(i, keepOrPersistWord)) {

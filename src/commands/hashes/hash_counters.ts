@@ -1,4 +1,5 @@
 // HINCRBY and HINCRBYFLOAT, with the same range and precision as in Redis.
+import { ExactSum } from "../../bytes/exact_sum.ts";
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import {
   FIELD_NOT_A_FLOAT,
@@ -13,6 +14,7 @@ import {
   formatLongDouble,
   INFINITE,
   LONG_DOUBLE_ZERO,
+  type LongDouble,
   parseLongDoubleBytes,
 } from "../../bytes/long_double.ts";
 import {
@@ -25,9 +27,6 @@ import {
 } from "../../bytes/number_format.ts";
 import { CHANGE, type Command, defineCommand, keyAt, ONE_FIELD } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { KEEP_EXPIRY } from "../../keyspace/hash_access.ts";
-
-const digits = new Uint8Array(INTEGER_BYTES_MAX + 12);
 
 /** HINCRBY key field increment. Uses BigInt only if the sum is outside ±2^53. */
 function hincrby(c: CommandContext): void {
@@ -42,7 +41,7 @@ function hincrby(c: CommandContext): void {
   const sum = (exists ? hash.valueInteger() : 0) + increment;
   // The slow path handles numbers beyond 2^53 and values that are not integers.
   if (!Number.isSafeInteger(sum)) return addBig(c, exists, bigIncrement ?? BigInt(increment));
-  if (store(c, digits.subarray(0, writeInteger(digits, 0, sum)))) c.reply.integer(sum);
+  if (store(c, writeInteger(hash.computed.bytes, 0, sum))) c.reply.integer(sum);
 }
 
 function addBig(c: CommandContext, exists: boolean, increment: bigint): void {
@@ -54,34 +53,46 @@ function addBig(c: CommandContext, exists: boolean, increment: bigint): void {
   if (old === null) return c.reply.error(FIELD_NOT_AN_INTEGER);
   const sum = old + increment;
   if (sum < INT64_MIN || sum > INT64_MAX) return c.reply.error(NO_OVERFLOW);
-  if (store(c, digits.subarray(0, writeBigInteger(digits, 0, sum)))) c.reply.bigInteger(sum);
+  if (store(c, writeBigInteger(c.hash.computed.bytes, 0, sum))) c.reply.bigInteger(sum);
 }
 
 /** HINCRBYFLOAT key field increment */
 function hincrbyfloat(c: CommandContext): void {
-  const increment = parseLongDoubleBytes(c.argBytes(3));
+  const exact = new ExactSum(), isExact = exact.add(c.bytes, c.argStart(3), c.argEnd(3));
+  const increment = isExact ? undefined : parseLongDoubleBytes(c.argBytes(3));
   if (increment === null) return c.reply.error(NOT_A_FLOAT);
   if (increment === INFINITE) return c.reply.error(INFINITE_INCREMENT);
   const { hash } = c, found = hash.findForWrite(1);
   if (found < 0) return;
-  const exists = found !== 0 && hash.findField(2);
-  const old = exists ? parseLongDoubleBytes(hash.valueCopy()) : LONG_DOUBLE_ZERO;
+  const text = found !== 0 && hash.findField(2) ? hash.valueCopy() : null;
+  if (isExact && (text === null || exact.add(text))) {
+    return storeFloat(c, exact.write(hash.computed.bytes));
+  }
+  const old = text === null ? LONG_DOUBLE_ZERO : parseLongDoubleBytes(text);
   if (old === null) return c.reply.error(FIELD_NOT_A_FLOAT);
-  const sum = old === INFINITE ? INFINITE : addLongDoubles(old, increment);
+  // An exact increment is a valid, finite number.
+  const addend = increment ?? parseLongDoubleBytes(c.argBytes(3)) as LongDouble;
+  const sum = old === INFINITE ? INFINITE : addLongDoubles(old, addend);
   if (sum === INFINITE) return c.reply.error(NOT_FINITE);
-  const text = latin1Bytes(formatLongDouble(sum));
-  if (store(c, text, "hincrbyfloat")) c.reply.bulk(text, 0, text.length);
+  const digits = latin1Bytes(formatLongDouble(sum));
+  hash.computed.set(digits);
+  storeFloat(c, digits.length);
+}
+
+function storeFloat(c: CommandContext, lengthBytes: number): void {
+  if (store(c, lengthBytes, "hincrbyfloat")) c.reply.bulk(c.hash.computed.bytes, 0, lengthBytes);
 }
 
 /**
- * Stores the new value. Returns false if memory is short, in which case the handler must not reply.
+ * Stores the value in `c.hash.computed`. Returns false if memory is short, in which case the handler
+ * must not reply.
  */
 function store(
   c: CommandContext,
-  value: Uint8Array,
+  lengthBytes: number,
   event: "hincrby" | "hincrbyfloat" = "hincrby",
 ): boolean {
-  const created = c.hash.setBytes(1, 2, value, KEEP_EXPIRY);
+  const created = c.hash.setComputed(1, 2, lengthBytes);
   c.hash.commit(event, 1);
   return created >= 0;
 }

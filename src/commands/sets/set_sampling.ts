@@ -10,7 +10,7 @@ import { INT64_MIN, parseBigInteger } from "../../bytes/number_format.ts";
 import { RANDOM_FIELDS_MAX } from "../../limits.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NameList } from "../../keyspace/name_list.ts";
+import type { NameList } from "../../keyspace/name_list.ts";
 import {
   matchesPattern,
   readScanOptions,
@@ -33,7 +33,11 @@ const DRAWS_MAX = 200;
 
 /** Picks `count` distinct members of the open set uniformly at random, or all if it has fewer. */
 function sample(c: CommandContext, count: number): NameList {
-  const { members: { set } } = c, chosen = new NameList(c.store), size = set.count;
+  const { members: { set } } = c, chosen = c.members.takeList(), size = set.count;
+  if (count === 1) {
+    if (set.random()) chosen.push(set.memory, set.start, set.end - set.start);
+    return chosen;
+  }
   if (count * FULL_SCAN_RATIO < size) {
     for (let draws = count * DRAWS_MAX; draws > 0 && chosen.count < count; draws--) {
       if (!set.random()) break;
@@ -51,13 +55,6 @@ function sample(c: CommandContext, count: number): NameList {
   return chosen;
 }
 
-function replyMembers(c: CommandContext, chosen: NameList): void {
-  for (chosen.rewind(); chosen.next();) {
-    const { memory, start, end } = chosen;
-    c.reply.bulkWords(memory.i32, memory.u8, start, end - start);
-  }
-}
-
 /** SPOP key [count] */
 function spop(c: CommandContext): void {
   if (c.argCount > 3) return c.reply.error(SYNTAX);
@@ -69,7 +66,7 @@ function spop(c: CommandContext): void {
   const chosen = sample(c, count);
   if (!members.removeListed(1, chosen, "spop")) return;
   if (hasCount) c.reply.set(chosen.count);
-  replyMembers(c, chosen);
+  members.replyList(chosen);
 }
 
 /** Parses SPOP's count. Returns NaN after replying with an error. */
@@ -93,7 +90,7 @@ function srandmember(c: CommandContext): void {
   if (!hasCount && members.set.random()) return replyMember(c, members.set);
   const chosen = sample(c, count);
   if (hasCount) reply.array(chosen.count);
-  replyMembers(c, chosen);
+  members.replyList(chosen);
 }
 
 /** Parses SRANDMEMBER's count. Returns NaN after replying with an error. */
@@ -128,7 +125,7 @@ function sscan(c: CommandContext): void {
   if (found === 0) return replyScanHeader(c, 0, 0);
   const options = readScanOptions(c, "SSCAN");
   if (options === null || !members.mayIterate()) return;
-  const matches = new NameList(c.store);
+  const matches = members.takeList();
   const collect = () => {
     const { memory, start, end } = set;
     if (matchesPattern(options, memory.u8, start, end)) matches.push(memory, start, end - start);
@@ -141,7 +138,7 @@ function sscan(c: CommandContext): void {
     scanned += options.countMin;
   } while (matches.count === 0 && next !== 0 && scanned < SCANNED_ELEMENTS_MAX);
   replyScanHeader(c, next, matches.count);
-  replyMembers(c, matches);
+  members.replyList(matches);
 }
 
 export const SET_SAMPLING_COMMANDS: readonly Command[] = [

@@ -1,4 +1,6 @@
 // GETRANGE, SUBSTR, SETRANGE and INCRBYFLOAT.
+import { EXACT_SUM_BYTES_MAX, ExactSum } from "../../bytes/exact_sum.ts";
+import { copyOfRange } from "../../bytes/short_copy.ts";
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import {
   NOT_A_FLOAT,
@@ -17,6 +19,7 @@ import { fillPieces } from "../../bytes/piecewise_bytes.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 
+const sumDigits = new Uint8Array(EXACT_SUM_BYTES_MAX);
 const EMPTY = new Uint8Array(0);
 /** Values of this length or more are not parsed as floats. */
 const FLOAT_BYTES_MAX = 5_120;
@@ -61,20 +64,28 @@ function setrange(c: CommandContext): void {
 
 /** INCRBYFLOAT key increment. Uses x86-64 long double arithmetic, so the digits match Redis's. */
 function incrbyfloat(c: CommandContext): void {
-  let old = LONG_DOUBLE_ZERO, expiresAtMs = 0;
+  let text: Uint8Array | null = null, expiresAtMs = 0;
   if (c.findForWrite(1) !== 0) {
     if (!c.requireString() || c.openRead() < 0) return;
-    const read = c.valueBytes < FLOAT_BYTES_MAX ? parseLongDoubleBytes(c.valueCopy()) : null;
-    if (read === null) return c.reply.error(NOT_A_FLOAT);
-    if (read === INFINITE) return c.reply.error(NOT_FINITE);
-    old = read;
+    if (c.valueBytes >= FLOAT_BYTES_MAX) return c.reply.error(NOT_A_FLOAT);
+    text = c.valueCopy();
     expiresAtMs = c.expiresAtMs;
   } else expiresAtMs = c.defaultExpiry(1);
+  const exact = new ExactSum();
+  if (exact.add(c.bytes, c.argStart(2), c.argEnd(2)) && (text === null || exact.add(text))) {
+    return storeFloat(c, copyOfRange(sumDigits, 0, exact.write(sumDigits)), expiresAtMs);
+  }
+  const old = text === null ? LONG_DOUBLE_ZERO : parseLongDoubleBytes(text);
+  if (old === null) return c.reply.error(NOT_A_FLOAT);
+  if (old === INFINITE) return c.reply.error(NOT_FINITE);
   const increment = parseLongDoubleBytes(c.argBytes(2));
   if (increment === null) return c.reply.error(NOT_A_FLOAT);
   const sum = increment === INFINITE ? INFINITE : addLongDoubles(old, increment);
   if (sum === INFINITE) return c.reply.error(NOT_FINITE);
-  const digits = latin1Bytes(formatLongDouble(sum));
+  storeFloat(c, latin1Bytes(formatLongDouble(sum)), expiresAtMs);
+}
+
+function storeFloat(c: CommandContext, digits: Uint8Array, expiresAtMs: number): void {
   if (!c.string.putBytes(1, digits, expiresAtMs)) return;
   c.notify("incrbyfloat", 1);
   c.reply.bulk(digits, 0, digits.length);

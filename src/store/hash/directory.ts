@@ -82,6 +82,13 @@ export function segmentNumber(hash: number, segments: number): number {
   return number < segments ? number : number & (high >>> 1);
 }
 
+/** Returns the part of `words` that falls to a segment. A split segment gets half as much. */
+export function segmentShare(words: number, number: number, segments: number): number {
+  const level = 31 - Math.clz32(segments), low = 1 << level;
+  const isSplit = number >= low || number < segments - low;
+  return words >>> (isSplit ? level + 1 : level);
+}
+
 /**
  * Returns the index of the word that refers to a segment's first part. In a torn read it may be any
  * word of the arena.

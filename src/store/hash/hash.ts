@@ -73,15 +73,15 @@ export class Hash extends HashReader {
   slot = 0;
   /** The key's hash. Valid only while the hash is open for writing. */
   #ownerHash = 0;
-  /** The size of new parts during a bulk load, in words. If 0, they are only as large as needed. */
-  #partWords = 0;
+  /** The expected size of a bulk load, in words. If 0, new parts are only as large as needed. */
+  #expectedWords = 0;
 
   // ---- opening ----------------------------------------------------------------------------------
 
   /** Opens a hash for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
   openForWrite(shard: Shard, ref: number, slot: number, ownerHash: number, nowMs: number): void {
     this.slot = slot;
-    this.#partWords = 0;
+    this.#expectedWords = 0;
     this.#ownerHash = ownerHash;
     this.open(shard, ref, nowMs);
   }
@@ -129,7 +129,7 @@ export class Hash extends HashReader {
     }
     this.openForWrite(shard, created, 0, key.hash, nowMs);
     if (isOrdered) O.beginOrder(shard, this.header);
-    this.#partWords = Math.ceil(words / segments);
+    this.#expectedWords = words;
     return true;
   }
 
@@ -370,8 +370,13 @@ export class Hash extends HashReader {
    * −1 if out of memory, with nothing changed.
    */
   setExpiry(view: DataView, start: number, end: number, expiresAtMs: number): number {
-    if (!this.find(view, start, end)) return 0;
-    const { shard, location } = this, { valueWord, valueBytes } = location;
+    return this.find(view, start, end) ? this.setFoundExpiry(expiresAtMs) : 0;
+  }
+
+  /** Like `setExpiry()`, for the field that `find()` found. */
+  setFoundExpiry(expiresAtMs: number): number {
+    const { shard, location, name: { view, start, end } } = this,
+      { valueWord, valueBytes } = location;
     if (expiresAtMs === 0 && location.expiresAtMs === 0) return 1;
     if (location.isOutside) return this.#setOutsideExpiry(expiresAtMs);
     if (location.hasExpiry) {
@@ -553,7 +558,7 @@ export class Hash extends HashReader {
         number,
         words,
         expires,
-        this.#partWords,
+        D.segmentShare(this.#expectedWords, number, i32[this.header + D.SEGMENTS]),
       );
       if (part === 0) return false;
       this.enter(number, part);

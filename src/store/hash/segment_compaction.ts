@@ -1,11 +1,12 @@
 // Compaction of a hash segment's heap, in place or into another slot. Requires the write lock.
+import { moveWords } from "../../bytes/shared_copy.ts";
 import * as S from "./segment.ts";
 
 const scratch = new Int32Array(S.SEGMENT_WORDS_MAX);
 const scratchLocation = new S.FieldLocation();
 
 /**
- * Rewrites a segment at `to`, which may equal `base`, with its live entries packed in slot order.
+ * Rewrites a segment at `to`, which may equal `base`, with its live entries packed.
  * The entry of slot `omitSlot` (−1 for none) is dropped; the caller refills it with `writeEntry()`.
  */
 export function compactSegment(
@@ -19,8 +20,13 @@ export function compactSegment(
   const count = S.countOf(i32, base),
     slots = S.slotsAt(i32, base),
     slotWords = slots - base + count;
+  if (to !== base) moveWords(i32, to, base, base + slotWords);
+  if (omitSlot < 0 && S.deadWords(i32, base) === 0) {
+    // Offsets count from the end, so a heap without gaps moves as a whole.
+    const words = S.heapWords(i32, base);
+    return moveWords(i32, to + toCapacity - words, base + capacity - words, base + capacity);
+  }
   let heap = 0;
-  if (to !== base) i32.copyWithin(to, base, base + slotWords);
   const toSlots = to + slots - base;
   for (let index = 0; index < count; index++) {
     if (index === omitSlot) continue;
