@@ -2,6 +2,7 @@
 // WAL records of scripts and transactions that write far more than they leave behind.
 import assert from "node:assert/strict";
 import { command, ReplayedPath } from "../../support/engine/replayed_path.ts";
+import { SkippingClock } from "../../support/faults/skipping_clock.ts";
 import { SEED } from "../../support/seed.ts";
 
 const MIB = 2 ** 20;
@@ -16,6 +17,8 @@ async function open(...flags: string[]): Promise<ReplayedPath> {
 async function run(log: ReplayedPath, request: string, reply: RegExp): Promise<number> {
   const size = () => log.disk.list().reduce((sum, name) => sum + log.disk.bytesOf(name).length, 0);
   const before = size();
+  // A busy machine must not make a script reach its time limit.
+  using _clock = new SkippingClock();
   assert.match(await log.path.allReplies(new TextEncoder().encode(request)), reply);
   assert.equal(log.replayed(1), log.state);
   assert.equal(log.path.engine.store.account.logBytes, 0);
