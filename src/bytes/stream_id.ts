@@ -197,7 +197,7 @@ function readUint64(bytes: Uint8Array, start: number, end: number): boolean {
     const number = parseInteger(bytes, start, end);
     if (number >= 0) {
       high = Math.floor(number / WORD_RANGE);
-      low = number % WORD_RANGE;
+      low = number >>> 0;
       return true;
     }
   }

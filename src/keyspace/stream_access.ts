@@ -2,9 +2,12 @@
 //
 // A handler changes the stream directly, notes which rows it has changed, and calls `end()` to log
 // them.
+import { latin1Bytes } from "../bytes/latin1.ts";
 import { ID_BYTES_MAX, type StreamId, writeStreamId } from "../bytes/stream_id.ts";
 import {
   type Consumer,
+  type DedupRecord,
+  type DedupState,
   type Group,
   type Pending,
   type Stream,
@@ -18,7 +21,6 @@ import { StreamEntryWriter } from "./stream_entry.ts";
 
 /** The maximum WAL size of a text row, not counting group and consumer names. */
 export const ROW_LOG_BYTES = 160;
-const encoder = new TextEncoder();
 const NO_BYTES = new Uint8Array(0);
 
 export class StreamAccess {
@@ -136,9 +138,14 @@ export class StreamAccess {
     this.#changed.push(streamRows.pendingRow(group.number, pending));
   }
 
-  /** Records a change to any other row. */
-  noteRow(row: StreamRow): void {
-    if (this.c.effects !== null) this.#changed.push(row);
+  /** Records that the deduplication settings or counters have changed. */
+  noteDedupState(state: DedupState): void {
+    if (this.c.effects !== null) this.#changed.push(streamRows.dedupStateRow(state));
+  }
+
+  /** Records that a producer's message was remembered. */
+  noteDedupRecord(record: DedupRecord): void {
+    if (this.c.effects !== null) this.#changed.push(streamRows.dedupRecordRow(record));
   }
 
   /** Records that an entry is no longer pending. */
@@ -149,7 +156,7 @@ export class StreamAccess {
   /** Records the deletion of one row, or of an inclusive range of rows. */
   noteRemoved(first: string, last = ""): void {
     if (this.c.effects === null) return;
-    const bytes = last === "" ? NO_BYTES : encoder.encode(last);
+    const bytes = last === "" ? NO_BYTES : latin1Bytes(last);
     this.#removed.push({ name: first, bytes, end: bytes.length });
   }
 

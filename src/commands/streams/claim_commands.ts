@@ -165,9 +165,9 @@ function claim(
   { stream: access }: CommandContext,
   group: Group,
   consumer: Consumer,
-  entry: Omit<Pending, "consumer">,
+  { id, deliveries, deliveredAtMs }: Omit<Pending, "consumer">,
 ): boolean {
-  const pending = { ...entry, consumer: consumer.number };
+  const pending = { id, consumer: consumer.number, deliveries, deliveredAtMs };
   if (!access.stream.groups.putPending(group.number, pending)) return false;
   access.notePending(group, pending);
   return true;
@@ -188,19 +188,22 @@ function xautoclaim(c: CommandContext): void {
   }
   const group = findGroup(c);
   if (group === null) return;
-  const candidates = stream.groups.pending(group.number, 0, {
-    first,
-    countMax: left * ATTEMPTS_FACTOR + 1,
-  });
+  // Read one more than needed, whose ID is the next cursor.
+  const countMax = left + 1;
+  let candidates = stream.groups.pending(group.number, 0, { first, countMax });
   if (!hasLogSpace(c, Math.min(left, candidates.length))) return;
   const wanted: Pending[] = [], deleted: StreamId[] = [];
   let at = 0;
   for (
-    const most = left * ATTEMPTS_FACTOR;
-    at < Math.min(most, candidates.length) && left > 0;
-    at++
+    let tries = left * ATTEMPTS_FACTOR;
+    tries > 0 && left > 0 && at < candidates.length;
+    tries--
   ) {
-    const pending = candidates[at];
+    if (at === countMax - 1) {
+      candidates = stream.groups.pending(group.number, 0, { first: candidates[at].id, countMax });
+      at = 0;
+    }
+    const pending = candidates[at++];
     if (!stream.has(pending.id)) deleted.push(pending.id);
     else if (isIdle(c, pending, minIdleMs)) wanted.push(pending);
     else continue;
@@ -221,7 +224,7 @@ function xautoclaim(c: CommandContext): void {
   }
   access.end(1);
   reply.array(3);
-  reply.bulkText(next.text);
+  replyId(reply, next);
   replyClaimed(c, claimed, hasOnlyIds);
   replyClaimed(c, deleted, true);
 }

@@ -2,6 +2,7 @@
 import { type Consumer, DELIVERIES_MAX, type Group, NEVER_ACTIVE } from "../../store/store.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "../context/context.ts";
+import { copyArgument } from "./stream_arguments.ts";
 
 /**
  * Returns the consumer that argument `index` names, creating it if necessary, and marks it as seen
@@ -32,7 +33,7 @@ export function addConsumer(
   index: number,
   isActive = false,
 ): Consumer | null {
-  const { stream: access, nowMs } = c, { stream } = access, name = c.argBytes(index).slice();
+  const { stream: access, nowMs } = c, { stream } = access, name = copyArgument(c, index);
   const activeAtMs = isActive ? nowMs : NEVER_ACTIVE;
   const created: Consumer = { number: stream.nextNumber, name, seenAtMs: nowMs, activeAtMs };
   if (!stream.groups.putConsumer(group.number, created)) {

@@ -19,7 +19,7 @@ import {
 import type { CommandContext } from "../context/context.ts";
 import { CHANGE, type Command, defineCommand, keyAt } from "../define_command.ts";
 import { argPosition } from "../strings/string_ranges.ts";
-import { readId } from "./stream_arguments.ts";
+import { copyArgument, readId } from "./stream_arguments.ts";
 
 /** The most expired records deleted when one is added. It exceeds 1 so that a backlog shrinks. */
 const EXPIRED_PER_ADD_MAX = 8;
@@ -54,6 +54,7 @@ function isLive({ nowMs }: CommandContext, { id }: DedupRecord, durationS: numbe
 /** Returns the number of unexpired records, and of their producers. */
 export function liveCounts(c: CommandContext): { records: number; producers: number } {
   const { durationS, added } = effectiveState(c);
+  if (added === 0) return { records: 0, producers: 0 };
   if (added > SCANNED_RECORDS_MAX) {
     return c.stream.stream.dedup.countLive((record) => isLive(c, record, durationS));
   }
@@ -81,8 +82,8 @@ export function readMessageName(
 ): MessageName | null {
   const longest = Math.max(c.argLength(index), firstField === 0 ? c.argLength(index + 1) : 0);
   if (longest > DEDUP_NAME_BYTES_MAX) return c.reply.error(NAME_TOO_LONG), null;
-  const producer = c.argBytes(index).slice();
-  if (firstField === 0) return { producer, message: c.argBytes(index + 1).slice() };
+  const producer = copyArgument(c, index);
+  if (firstField === 0) return { producer, message: copyArgument(c, index + 1) };
   const pairs: string[] = [];
   for (let i = firstField; i < c.argCount; i += 2) {
     pairs.push(sha256Hex(c.argBytes(i).slice()) + sha256Hex(c.argBytes(i + 1).slice()));
@@ -112,7 +113,7 @@ export function countDuplicate(c: CommandContext): void {
 
 function putState({ stream: access }: CommandContext, state: DedupState): boolean {
   if (!access.stream.dedup.putState(state)) return false;
-  access.noteRow(streamRows.dedupStateRow(state));
+  access.noteDedupState(state);
   return true;
 }
 
@@ -120,14 +121,14 @@ function putState({ stream: access }: CommandContext, state: DedupState): boolea
 export function recordMessage(c: CommandContext, name: MessageName, id: StreamId): boolean {
   const { stream: access } = c, { dedup } = access.stream, { state } = dedup;
   const { durationS, recordsMax } = effectiveState(c);
-  const record = { ...name, id, sequence: state.added + 1 };
+  const record = { sequence: state.added + 1, id, producer: name.producer, message: name.message };
   const expired = dedup.find(name.producer, name.message);
   if (!dedup.put(record)) return false;
   if (!putState(c, { ...state, added: record.sequence })) {
     dedup.remove(record);
     return false;
   }
-  access.noteRow(streamRows.dedupRecordRow(record));
+  access.noteDedupRecord(record);
   const forget = (old: DedupRecord | null) => {
     if (old === null) return;
     dedup.remove(old);

@@ -15,6 +15,7 @@ import { argPosition } from "../strings/string_ranges.ts";
 import { addConsumer } from "./consumers.ts";
 import {
   consumerName,
+  copyArgument,
   groupName,
   isCharacter,
   readId,
@@ -83,7 +84,7 @@ function create(c: CommandContext): void {
   if (access.group(GROUP_ARGUMENT) !== null) return reply.error(errors.BUSY_GROUP);
   if (found === 0 && !access.create(KEY_ARGUMENT)) return;
   const entriesRead = Math.min(options.entriesRead, stream.entriesAdded),
-    name = c.argBytes(GROUP_ARGUMENT).slice();
+    name = copyArgument(c, GROUP_ARGUMENT);
   const group = { number: stream.takeNumber(), name, lastId, entriesRead };
   if (!stream.groups.put(group)) return void access.requestMemory(name.length);
   access.noteGroup(group);

@@ -72,7 +72,8 @@ function findGroup(c: CommandContext, keyIndex: number, groupIndex: number): Gro
 function planReads(c: CommandContext, options: ReadArguments): StreamRead[] | null {
   const { firstKey, streams, groupIndex, countMax, claimIdleMs } = options, all: StreamRead[] = [];
   // If a key is repeated, its second read continues after the entries that the first read delivers.
-  const lastIds = new Map<string, StreamId>(), claimedKeys = new Set<string>();
+  const lastIds = streams === 1 ? null : new Map<string, StreamId>();
+  const claimedKeys = streams === 1 ? null : new Set<string>();
   let added = 0;
   for (let keyIndex = firstKey; keyIndex < firstKey + streams; keyIndex++) {
     const group = findGroup(c, keyIndex, groupIndex), at = keyIndex + streams;
@@ -84,12 +85,12 @@ function planReads(c: CommandContext, options: ReadArguments): StreamRead[] | nu
     if (isCharacter(c, at, ">")) {
       const key = streams === 1 ? "" : latin1(c.argBytes(keyIndex));
       if (claimIdleMs >= 0) c.stream.stream.groups.indexIdle(group.number);
-      const idle = claimIdleMs < 0 || claimedKeys.has(key)
+      const idle = claimIdleMs < 0 || claimedKeys?.has(key)
         ? []
         : idleEntries(c, group, claimIdleMs, countMax);
-      const ids = newIds(c, lastIds.get(key) ?? group.lastId, countMax - idle.length);
-      if (ids.length > 0) lastIds.set(key, ids.at(-1)!);
-      if (idle.length > 0) claimedKeys.add(key);
+      const ids = newIds(c, lastIds?.get(key) ?? group.lastId, countMax - idle.length);
+      if (ids.length > 0) lastIds?.set(key, ids.at(-1)!);
+      if (idle.length > 0) claimedKeys?.add(key);
       added += ids.length + idle.length;
       all.push({ keyIndex, group, seen: null, idle, ids, repeatsMax: idle.length });
       continue;
@@ -116,11 +117,8 @@ function idleEntries(
   minIdleMs: number,
   countMax: number,
 ): Pending[] {
-  const untilMs = minIdleMs === 0 ? Infinity : nowMs - minIdleMs, found: Pending[] = [];
-  for (const pending of stream.groups.idle(group.number, untilMs)) {
-    if (stream.has(pending.id) && found.push(pending) >= countMax) break;
-  }
-  return found;
+  const untilMs = minIdleMs === 0 ? Infinity : nowMs - minIdleMs;
+  return stream.groups.idle(group.number, untilMs, countMax, (id) => stream.has(id));
 }
 
 /** Returns the IDs of up to `countMax` entries after `lastId`. */
@@ -130,7 +128,7 @@ function newIds(
   countMax: number,
 ): StreamId[] {
   const ids: StreamId[] = [], first = lastId.clone();
-  if (stream.length === 0 || !first.increment()) return ids;
+  if (countMax === 0 || stream.length === 0 || !first.increment()) return ids;
   for (
     let hasEntry = stream.seek(first);
     hasEntry && ids.length < countMax;
@@ -217,10 +215,7 @@ function deliver(
   while (claimed < idle.length && markPending(idle[claimed].id, idle[claimed].deliveries + 1)) {
     claimed++;
   }
-  const counter = new ReadCounter(stream, group);
-  while (delivered < ids.length && (noAck || markPending(ids[delivered], 1))) {
-    counter.advance(ids[delivered++]);
-  }
+  while (delivered < ids.length && (noAck || markPending(ids[delivered], 1))) delivered++;
   reply.array(claimed + delivered);
   for (const { id, consumer: owner, deliveries, deliveredAtMs } of idle.slice(0, claimed)) {
     stream.has(id);
@@ -228,6 +223,8 @@ function deliver(
     replyClaimed(c, owner === NO_CONSUMER ? toWallMs(nowMs) : nowMs - deliveredAtMs, deliveries);
   }
   if (delivered === 0) return claimed;
+  const counter = new ReadCounter(stream, group);
+  for (let i = 0; i < delivered; i++) counter.advance(ids[i]);
   const changed = { ...group, lastId: ids[delivered - 1], entriesRead: counter.entriesRead };
   stream.groups.put(changed);
   access.noteGroup(changed);

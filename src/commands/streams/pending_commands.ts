@@ -11,6 +11,8 @@ import { acknowledge } from "./entry_deletion.ts";
 import { readIds, readRangeBound } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
+const NO_NAME: Uint8Array = new Uint8Array(0);
+
 /** XACK key group id [id ...] */
 function xack(c: CommandContext): void {
   const { stream: access, reply } = c, found = access.findForWrite(1);
@@ -57,11 +59,11 @@ function readPendingArguments(c: CommandContext): PendingArguments | null {
 function xpending(c: CommandContext): void {
   const { stream: access, reply, argCount } = c;
   if (argCount !== 3 && (argCount < 6 || argCount > 9)) return reply.error(SYNTAX);
+  // Always take the lock, because names and counts are read from many parts of the stream.
+  if (!c.mayIterate(Infinity)) return;
   const options = argCount === 3 ? null : readPendingArguments(c);
   if (options === null && argCount !== 3) return;
   if (access.find(1) < 0) return;
-  // Always take the lock, because names and counts are read from many parts of the stream.
-  if (!c.mayIterate(Infinity)) return;
   const group = access.group(2);
   if (group === null) return reply.error(errors.noGroup(c.argText(1), c.argText(2)));
   if (options === null) replySummary(c, group);
@@ -77,8 +79,8 @@ function replySummary({ stream: { stream }, reply }: CommandContext, { number }:
     reply.nil();
     return reply.nilArray();
   }
-  reply.bulkText(groups.pending(number, 0, { countMax: 1 })[0].id.text);
-  reply.bulkText(groups.lastPending(number)!.text);
+  replyId(reply, groups.pending(number, 0, { countMax: 1 })[0].id);
+  replyId(reply, groups.lastPending(number)!);
   const consumers = groups.consumers(number)
     .map((each) => ({ name: each.name, pending: groups.pendingCount(each.number) }))
     .filter(({ pending }) => pending > 0);
@@ -92,7 +94,7 @@ function replySummary({ stream: { stream }, reply }: CommandContext, { number }:
 
 function replyPending(c: CommandContext, { number }: Group, options: PendingArguments): void {
   const { reply, nowMs, stream: { stream: { groups } } } = c,
-    { consumerIndex, minIdleMs } = options;
+    { first, last, countMax, consumerIndex, minIdleMs } = options;
   let consumer = 0;
   if (consumerIndex > 0) {
     const start = c.argStart(consumerIndex), end = c.argEnd(consumerIndex);
@@ -100,7 +102,7 @@ function replyPending(c: CommandContext, { number }: Group, options: PendingArgu
     if (consumer === 0) return reply.array(0);
   }
   const untilMs = minIdleMs === 0 ? Infinity : nowMs - minIdleMs;
-  const found = groups.pending(number, consumer, { ...options, untilMs });
+  const found = groups.pending(number, consumer, { first, last, countMax, untilMs });
   const names = consumerNames(c, number);
   reply.array(found.length);
   for (const pending of found) {
@@ -120,10 +122,13 @@ export function consumerNames(
   { stream: { stream } }: CommandContext,
   group: number,
 ): (pending: Pending) => Uint8Array {
-  const names = new Map<number, Uint8Array>([[NO_CONSUMER, new Uint8Array(0)]]);
+  const names = new Map<number, Uint8Array>();
   return ({ consumer }) => {
-    const name = names.get(consumer) ?? stream.groups.numberedConsumer(group, consumer)!.name;
-    names.set(consumer, name);
+    let name = consumer === NO_CONSUMER ? NO_NAME : names.get(consumer);
+    if (name === undefined) {
+      name = stream.groups.numberedConsumer(group, consumer)!.name;
+      names.set(consumer, name);
+    }
     return name;
   };
 }

@@ -1,4 +1,5 @@
 // Argument parsing shared by the stream commands: IDs, range bounds and trimming options.
+import { pooledCopy } from "../../bytes/pooled_arrays.ts";
 import { ANY_SEQ, readStreamId, StreamId, WITHOUT_SEQ } from "../../bytes/stream_id.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -15,6 +16,11 @@ const OPEN_PARENTHESIS = 40;
 export function isCharacter(c: CommandContext, index: number, sign: string): boolean {
   return c.argEnd(index) - c.argStart(index) === 1 &&
     c.bytes[c.argStart(index)] === sign.charCodeAt(0);
+}
+
+/** Returns a short-lived copy of argument `index`. */
+export function copyArgument(c: CommandContext, index: number): Uint8Array {
+  return pooledCopy(c.bytes, c.argStart(index), c.argEnd(index));
 }
 
 /** Parses argument `index` as an ID. Returns false after replying with an error. */

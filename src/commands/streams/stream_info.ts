@@ -32,9 +32,10 @@ const NODE_ENTRIES = 100;
  * will be retried.
  */
 function findStream(c: CommandContext): boolean {
+  if (!c.mayIterate(Infinity)) return false;
   const found = c.stream.find(KEY_ARGUMENT);
   if (found === 0) c.reply.error(NO_SUCH_KEY);
-  return found > 0 && c.mayIterate(Infinity);
+  return found > 0;
 }
 
 /** XINFO STREAM key [FULL [COUNT count]] */
@@ -63,18 +64,18 @@ function replyCommonFields(c: CommandContext): void {
     reply.bulkText(name);
     reply.integer(value);
   };
-  const text = (name: string, value: string) => {
+  const idField = (name: string, value: StreamId) => {
     reply.bulkText(name);
-    reply.bulkText(value);
+    replyId(reply, value);
   };
   number("length", length);
   // mayfly has no radix tree, so report the numbers that Redis would have for small entries.
   number("radix-tree-keys", nodes);
   number("radix-tree-nodes", nodes + 1);
-  text("last-generated-id", stream.readLastId(id).text);
-  text("max-deleted-entry-id", stream.readMaxDeletedId(id).text);
+  idField("last-generated-id", stream.readLastId(id));
+  idField("max-deleted-entry-id", stream.readMaxDeletedId(id));
   number("entries-added", stream.entriesAdded);
-  text("recorded-first-entry-id", (length > 0 && stream.seek(ZERO_ID) ? stream.id : ZERO_ID).text);
+  idField("recorded-first-entry-id", length > 0 && stream.seek(ZERO_ID) ? stream.id : ZERO_ID);
   const { durationS, recordsMax, added, duplicates } = effectiveState(c), live = liveCounts(c);
   number("idmp-duration", durationS);
   number("idmp-maxsize", recordsMax);

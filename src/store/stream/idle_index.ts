@@ -32,7 +32,7 @@ function keyOf(group: number, { id, consumer, deliveredAtMs }: Pending): RowKey 
   const ms = Math.max(0, Math.floor(deliveredAtMs)) + 1;
   return from.at(spaceOf(group), FIRST_ID).set(
     Math.floor(ms / WORD_RANGE) + (consumer === NO_CONSUMER ? 0 : FLAG_OWNED),
-    ms % WORD_RANGE,
+    ms >>> 0,
     (id.msHigh << 16 | id.msLow >>> 16) >>> 0,
     (id.msLow << 16 | id.seqLow) >>> 0,
   );

@@ -94,10 +94,19 @@ export class RowSegment {
 
   /** Returns how many rows sort before `key`, or equal it if `isInclusive`. */
   countRowsTo(key: RowKey, isInclusive: boolean): number {
+    const { i32, base } = this, msLow = key.msLow >>> 0;
+    const prefixOrder = (i32[base + SPACE] >>> 0) - key.space ||
+      (i32[base + MS_HIGH] >>> 0) - key.msHigh;
+    if (prefixOrder !== 0) return prefixOrder < 0 ? this.count : 0;
     let low = 0, high = this.count;
     while (low < high) {
-      const middle = (low + high) >>> 1, order = this.compare(middle, key);
-      if (order < 0 || (order === 0 && isInclusive)) low = middle + 1;
+      const middle = (low + high) >>> 1, ms = i32[this.#slot(middle)] >>> 0;
+      if (ms === msLow) {
+        const order = this.compare(middle, key);
+        if (order === 0) return isInclusive ? middle + 1 : middle;
+        if (order < 0) low = middle + 1;
+        else high = middle;
+      } else if (ms < msLow) low = middle + 1;
       else high = middle;
     }
     return low;
@@ -189,22 +198,23 @@ export class RowSegment {
     const { i32, base } = source;
     this.#clear(i32[base + SPACE], i32[base + MS_HIGH], i32[base + SEQ_HIGH], i32[base + PIECE]);
     const used = i32[base + USED];
-    if (end - from === source.count && used === source.words - i32[base + LOW]) {
+    const isPacked = used === source.words - i32[base + LOW];
+    if (end - from === source.count && isPacked && i32 === this.i32) {
       this.#copyAll(source, used);
     } else this.append(source, from, end);
   }
 
   /**
-   * Copies a whole leaf that has no dead words, with one copy for its slots and one for its
-   * contents. This is the usual case when a leaf grows.
+   * Copies a whole leaf of the same shard that has no dead words, with one copy for its slots and
+   * one for its contents. This is the usual case when a leaf grows.
    */
   #copyAll(source: RowSegment, used: number): void {
     const { i32, base } = this, first = this.#slot(0), low = this.words - used;
     const end = first + source.count * SLOT_WORDS,
       moved = (this.words - source.words) << OFFSET_SHIFT;
     const last = source.base + source.words;
-    i32.set(source.i32.subarray(source.#slot(0), source.#slot(source.count)), first);
-    i32.set(source.i32.subarray(last - used, last), base + low);
+    moveWords(i32, first, source.#slot(0), source.#slot(source.count));
+    moveWords(i32, base + low, last - used, last);
     for (let word = first + 2; word < end; word += SLOT_WORDS) i32[word] += moved;
     i32[base + LOW] = low;
     i32[base + USED] = used;

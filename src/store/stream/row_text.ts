@@ -13,6 +13,7 @@
 // A consumer's row name has its group, its number and the time it was last active. That time is −1
 // for never, and defaults to the time last seen. A pending entry's row name has its group and ID.
 // Fields are separated by one space, and names may contain any bytes. Times are wall-clock times.
+import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { readStreamId, StreamId } from "../../bytes/stream_id.ts";
 import { fromWallMs, toWallMs } from "../../clock.ts";
 import {
@@ -84,7 +85,7 @@ export function dedupStateRow({ durationS, recordsMax, added, duplicates }: Dedu
 }
 
 export function dedupRecordRow({ sequence, id, producer, message }: DedupRecord): StreamRow {
-  const both = new Uint8Array(producer.length + message.length);
+  const both = pooledBytes(producer.length + message.length);
   both.set(producer);
   both.set(message, producer.length);
   return row(dedupRecordName(sequence), `${id.text} ${producer.length} `, both);
@@ -95,7 +96,7 @@ export function dedupRecordName(sequence: number): string {
 }
 
 function row(name: string, text: string, rest: Uint8Array = NO_BYTES): StreamRow {
-  const bytes = new Uint8Array(text.length + rest.length);
+  const bytes = pooledBytes(text.length + rest.length);
   for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
   bytes.set(rest, text.length);
   return { name, bytes, end: bytes.length };

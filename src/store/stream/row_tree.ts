@@ -148,6 +148,18 @@ export class RowTree implements TieBreaker {
     return this.#tree.before + this.#segment.countRowsTo(key, false);
   }
 
+  /** Returns the number of rows from `from` up to, but not including, `end`. */
+  countBetween(from: RowKey, end: RowKey): number {
+    if (!this.seek(from)) return 0;
+    const segment = this.#segment, start = this.#index, inLeaf = segment.countRowsTo(end, false);
+    // A range within one leaf needs no ranks.
+    if (inLeaf < segment.count || !this.#tree.next()) return inLeaf - start;
+    this.#enterLeaf();
+    if (segment.compare(0, end) >= 0) return inLeaf - start;
+    const before = this.#tree.before - inLeaf + start;
+    return this.countTo(end) - before;
+  }
+
   /** Moves to the row with this rank, which must be below the number of rows. */
   seekRank(rank: number): void {
     const index = this.#tree.seekIndex(rank);
@@ -306,14 +318,17 @@ export class RowTree implements TieBreaker {
     let removed = 0;
     while (this.seek(from) && this.key.compareRow(to) <= 0) {
       const end = this.#segment.countRowsTo(to, true);
+      const isLastLeaf = end < this.#segment.count;
       if (this.key.piece === 0) removed += end - this.#index;
       this.#removeFromLeaf(this.#index, end);
+      if (isLastLeaf) break;
     }
     return removed;
   }
 
   /** Like `remove()`, but removes whole subtrees at once. Every row must have a single piece. */
   removeMany(from: RowKey, to: RowKey): number {
+    if (!this.seek(from) || this.key.compareRow(to) > 0) return 0;
     const tree = this.#tree, rank = this.countTo(from);
     let left = this.countTo(to) - rank, removed = 0;
     if (left < MANY_ROWS) return this.remove(from, to);
@@ -329,8 +344,13 @@ export class RowTree implements TieBreaker {
   /** Removes the row with this key and invalidates the cursor. Returns false if there is none. */
   removeOne(key: RowKey): boolean {
     if (!this.find(key)) return false;
-    this.#removeFromLeaf(this.#index, this.#index + 1);
+    this.removeCurrent();
     return true;
+  }
+
+  /** Removes the current row and invalidates the cursor. */
+  removeCurrent(): void {
+    this.#removeFromLeaf(this.#index, this.#index + 1);
   }
 
   /** Skips up to `rows` rows within the current leaf, and returns how many it skipped. */

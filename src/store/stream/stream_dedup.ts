@@ -8,7 +8,7 @@
 //   2^31 + digest   by a 63-bit digest of the producer, then by sequence: no content
 // The last two are indexes and are not logged. Producers whose digests collide only share their
 // limit of records.
-import { copyOfRange } from "../../bytes/short_copy.ts";
+import { pooledCopy } from "../../bytes/pooled_arrays.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
 import { hashKey } from "../key_hash.ts";
@@ -123,7 +123,7 @@ export class StreamDedup {
   /** Returns the producer's oldest record if it has more than `recordsMax`, and otherwise null. */
   excess(producer: Uint8Array, recordsMax: number): DedupRecord | null {
     const { rows } = this, first = this.#producerKey(producer, 0);
-    const count = rows.countTo(first.cloneRow().setLastOfMs()) - rows.countTo(first);
+    const count = rows.countBetween(first, first.cloneRow().setLastOfMs());
     return count > recordsMax && rows.seek(first) ? this.at(sequenceOf(rows.key)) : null;
   }
 
@@ -149,7 +149,7 @@ export class StreamDedup {
   remove({ sequence, producer, message }: DedupRecord): void {
     const { rows } = this, byMessage = this.#messageKey(producer, message);
     // A newer record of the same message may have taken over the index row.
-    if (rows.find(byMessage) && this.#readSequence() === sequence) rows.removeOne(byMessage);
+    if (rows.find(byMessage) && this.#readSequence() === sequence) rows.removeCurrent();
     rows.removeOne(this.#producerKey(producer, sequence));
     rows.removeOne(keyOf(RECORDS, 0, sequence));
   }
@@ -204,14 +204,14 @@ export class StreamDedup {
     return {
       sequence: sequenceOf(key),
       id: readId(new StreamId(), i32, word),
-      producer: copyOfRange(u8, start, middle),
-      message: copyOfRange(u8, middle, word * 4 + bytes),
+      producer: pooledCopy(u8, start, middle),
+      message: pooledCopy(u8, middle, word * 4 + bytes),
     };
   }
 }
 
 function keyOf(first: number, second: number, sequence: number): RowKey {
-  const key = new RowKey().set(first, second, Math.floor(sequence / WORD), sequence % WORD);
+  const key = new RowKey().set(first, second, Math.floor(sequence / WORD), sequence >>> 0);
   key.space = SPACE;
   return key;
 }

@@ -15,7 +15,7 @@
 // `stream.ts` apply.
 //
 // The file is long because groups, consumers and pending entries must change together.
-import { copyOfRange } from "../../bytes/short_copy.ts";
+import { pooledCopy } from "../../bytes/pooled_arrays.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import type { Shard } from "../shard.ts";
 import {
@@ -158,7 +158,7 @@ export class StreamGroups {
 
   #readName(words: number): Uint8Array {
     const { word, bytes } = this.rows;
-    return copyOfRange(this.#shard.u8, (word + words) * 4, word * 4 + bytes);
+    return pooledCopy(this.#shard.u8, (word + words) * 4, word * 4 + bytes);
   }
 
   /** Returns all groups, sorted by name. */
@@ -189,8 +189,8 @@ export class StreamGroups {
   }
 
   #countOf(space: number, group: number): number {
-    const after = this.rows.countTo(setNamedKey(to, space, group + 1, 0, 0));
-    return after - this.rows.countTo(setNamedKey(from, space, group, 0, 0));
+    setNamedKey(to, space, group + 1, 0, 0);
+    return this.rows.countBetween(setNamedKey(from, space, group, 0, 0), to);
   }
 
   /** Inserts or updates a group. Returns false if out of memory. */
@@ -239,7 +239,7 @@ export class StreamGroups {
 
   /** Removes a consumer with its pending entries. */
   removeConsumer(group: number, consumer: Named): void {
-    this.#removePendingOfAll(group, [consumer]);
+    if (this.pendingCount(consumer.number) > 0) this.#removePendingOfAll(group, [consumer]);
     this.#remove(CONSUMERS, group, consumer);
   }
 
@@ -290,8 +290,8 @@ export class StreamGroups {
 
   /** Returns the number of pending entries of the group or consumer with this number. */
   pendingCount(number: number): number {
-    const after = this.rows.countTo(to.at(PENDING + number + 1, FIRST));
-    return after - this.rows.countTo(from.at(PENDING + number, FIRST));
+    to.at(PENDING + number + 1, FIRST);
+    return this.rows.countBetween(from.at(PENDING + number, FIRST), to);
   }
 
   /** Returns a group's greatest pending ID, or null. */
@@ -342,23 +342,33 @@ export class StreamGroups {
    * Requires the write lock.
    */
   indexIdle(group: number): void {
-    if (this.pendingCount(group) <= SCANNED_PENDING_MAX || this.#idle.exists(group)) return;
+    if (this.#mayHaveIndex && this.#idle.exists(group)) return;
+    if (this.pendingCount(group) <= SCANNED_PENDING_MAX) return;
     this.#shard.i32[this.#header + this.indexedWord] = 1;
     this.#idle.create(group, this.pending(group));
   }
 
   /**
-   * Yields the released entries, and then the entries delivered up to `untilMs`. Both are ordered
-   * by delivery time.
+   * Returns up to `countMax` entries that `accepts` selects: the released ones, and then those
+   * delivered up to `untilMs`. Both are ordered by delivery time. `accepts` may move the cursor.
    */
-  *idle(group: number, untilMs: number): Generator<Pending> {
+  idle(
+    group: number,
+    untilMs: number,
+    countMax: number,
+    accepts: (id: StreamId) => boolean,
+  ): Pending[] {
+    const found: Pending[] = [];
     if (this.#mayHaveIndex && this.#idle.exists(group)) {
-      for (const id of this.#idle.ids(group, untilMs)) yield this.findPending(group, id)!;
-      return;
+      for (const id of this.#idle.ids(group, untilMs)) {
+        if (accepts(id) && found.push(this.findPending(group, id)!) >= countMax) break;
+      }
+      return found;
     }
-    const rank = ({ consumer }: Pending) => consumer === NO_CONSUMER ? 0 : 1;
-    yield* this.pending(group, 0, { untilMs })
-      .sort((a, b) => rank(a) - rank(b) || a.deliveredAtMs - b.deliveredAtMs);
+    for (const pending of this.pending(group, 0, { untilMs }).sort(compareIdle)) {
+      if (accepts(pending.id) && found.push(pending) >= countMax) break;
+    }
+    return found;
   }
 
   /** Inserts or updates a pending entry. Returns false and changes nothing if out of memory. */
@@ -368,7 +378,8 @@ export class StreamGroups {
     const isNewOwner = before === null || before.consumer !== consumer;
     const isOwned = consumer !== NO_CONSUMER;
     if (isNewOwner && isOwned && !rows.put(to.at(PENDING + consumer, id), 0)) return false;
-    if (!rows.put(to.at(PENDING + group, id), PENDING_BYTES)) {
+    const isAtRow = before !== null && !(isNewOwner && isOwned);
+    if (!isAtRow && !rows.put(to.at(PENDING + group, id), PENDING_BYTES)) {
       if (isOwned) rows.removeOne(from.at(PENDING + consumer, id));
       return false;
     }
@@ -385,7 +396,7 @@ export class StreamGroups {
   removePending(group: number, id: StreamId): boolean {
     const before = this.findPending(group, id), { rows } = this;
     if (before === null) return false;
-    rows.removeOne(from.at(PENDING + group, before.id));
+    rows.removeCurrent();
     this.#removeOwner(before);
     if (this.#mayHaveIndex) this.#idle.update(group, before, null);
     return true;
@@ -434,4 +445,9 @@ function compareNames(a: Uint8Array, b: Uint8Array): number {
   const bytes = Math.min(a.length, b.length);
   for (let i = 0; i < bytes; i++) if (a[i] !== b[i]) return a[i] - b[i];
   return a.length - b.length;
+}
+
+function compareIdle(a: Pending, b: Pending): number {
+  return Number(b.consumer === NO_CONSUMER) - Number(a.consumer === NO_CONSUMER) ||
+    a.deliveredAtMs - b.deliveredAtMs;
 }
