@@ -329,10 +329,12 @@ export class ListAccess {
    * raises the event.
    */
   putAll(keyIndex: number, restored: RestoredElements, expiresAtMs: number): boolean {
-    const elements = restored.elements[Symbol.iterator]();
-    return this.putEach(keyIndex, restored.count, restored.bytes, expiresAtMs, () => {
-      const element: Uint8Array = elements.next().value, { buffer, byteOffset, length } = element;
-      this.list.setElement(element, new DataView(buffer, byteOffset, length), 0, length);
+    restored.rewind();
+    return this.putEach(keyIndex, restored.count, restored.bytes, expiresAtMs, (index) => {
+      restored.next();
+      const { bytes, view, start, end } = restored.element;
+      if (index > 0 && this.list.append(false, bytes, view, start, end)) return true;
+      this.list.setElement(bytes, view, start, end);
       return this.list.push(false);
     });
   }

@@ -19,6 +19,7 @@ const BIN_16 = 0xc5;
 const BIN_32 = 0xc6;
 /** Up to this length a byte loop is faster than a native copy. */
 const BYTE_LOOP_MAX = 48;
+const NO_BYTES = new Uint8Array(0);
 
 /** Encodes into bytes `[0, end)` of its own buffer. */
 export class StreamEntryWriter {
@@ -83,7 +84,7 @@ export class StreamEntryWriter {
 export class StreamEntryReader {
   /** The number of strings in the entry: a name and a value for each field. */
   strings = 0;
-  bytes: Uint8Array = new Uint8Array(0);
+  bytes: Uint8Array = NO_BYTES;
   /** The current string is `bytes[start..end)`. */
   start = 0;
   end = 0;
@@ -100,9 +101,10 @@ export class StreamEntryReader {
   }
 
   next(): void {
-    const typeByte = this.bytes[this.end++],
-      size = typeByte === BIN_16 ? 2 : typeByte === BIN_32 ? 4 : 1;
-    const length = this.#number(size);
+    const typeByte = this.bytes[this.end++];
+    const length = typeByte === BIN_8
+      ? this.bytes[this.end++]
+      : this.#number(typeByte === BIN_16 ? 2 : 4);
     this.start = Math.min(this.#last, this.end);
     this.end = Math.min(this.#last, this.start + length);
   }

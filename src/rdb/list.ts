@@ -3,7 +3,9 @@
 //    1      count, element*                       written, because every server reads it
 //   10, 14  one ziplist, or several               Redis before 7.0
 //   18      count, [1, element | 2, listpack]*    Redis 7.0 and later, and Valkey
-import { listpackElements } from "./listpack.ts";
+import { dataViewOf, pooledCopy } from "../bytes/pooled_arrays.ts";
+import { ByteRange } from "./byte_range.ts";
+import { ListpackCursor } from "./listpack.ts";
 import type { RdbReader } from "./reader.ts";
 import { ziplistElements } from "./ziplist.ts";
 
@@ -20,12 +22,70 @@ const PACKED = 2;
  * would exhaust the heap.
  */
 export class RestoredElements {
-  /** `bytes` is their total length. */
-  constructor(
-    readonly elements: Iterable<Uint8Array>,
-    readonly count: number,
-    readonly bytes: number,
-  ) {}
+  /** The current element, which may lack padding. */
+  readonly element: ByteRange = new ByteRange();
+  /** The number of elements and their total length, as `readList()` has counted them. */
+  count = 0;
+  bytes = 0;
+  /** Whether all the announced nodes were read. */
+  isComplete = false;
+  readonly #start: number;
+  #nodesRead = 0;
+  /** The rest of the current node, if it is a listpack or, in reverse order, a ziplist. */
+  #listpack: ListpackCursor | null = null;
+  #ziplist: Uint8Array[] = [];
+
+  constructor(readonly reader: RdbReader, readonly type: number, readonly nodeCount: number) {
+    this.#start = reader.at;
+  }
+
+  rewind(): void {
+    this.reader.rewindTo(this.#start);
+    this.#nodesRead = 0;
+    this.#listpack = null;
+    this.#ziplist = [];
+  }
+
+  /** Advances to the next element. Returns false at the end, or if it is malformed. */
+  next(): boolean {
+    const { reader, type, element } = this;
+    for (;;) {
+      if (this.#listpack?.isAtEnd === false) return this.#listpack.nextInto(element);
+      if (this.#ziplist.length > 0) return this.#refer(this.#ziplist.pop()!);
+      if (this.#nodesRead === this.nodeCount) break;
+      this.#nodesRead++;
+      const container = type === TYPE_NODES ? reader.length() : type === TYPE_LIST ? PLAIN : PACKED;
+      if (container === PLAIN && !reader.isCompressed) return reader.stringInto(element);
+      const bytes = reader.string();
+      if (bytes === null) return false;
+      if (container === PLAIN) return this.#refer(bytes);
+      if (container !== PACKED || !this.#enterNode(bytes)) return false;
+    }
+    this.isComplete = true;
+    return false;
+  }
+
+  #refer(bytes: Uint8Array): true {
+    this.element.refer(bytes, dataViewOf(bytes), 0, bytes.length);
+    return true;
+  }
+
+  #enterNode(bytes: Uint8Array): boolean {
+    if (this.type === TYPE_NODES) return (this.#listpack ??= new ListpackCursor()).open(bytes);
+    const elements = ziplistElements(bytes);
+    if (elements !== null) this.#ziplist = elements.reverse();
+    return elements !== null;
+  }
+
+  /** A copy of each element. Iterating moves the cursor. */
+  get elements(): Iterable<Uint8Array> {
+    return this.#copies();
+  }
+
+  *#copies(): Generator<Uint8Array, void> {
+    const { element } = this;
+    for (this.rewind(); this.next();) yield pooledCopy(element.bytes, element.start, element.end);
+  }
 }
 
 /** Whether a payload's type byte announces a list. */
@@ -36,31 +96,9 @@ export function isListType(type: number): boolean {
 
 /** Reads the list after the type byte. Returns null if it is malformed or empty. */
 export function readList(reader: RdbReader, type: number): RestoredElements | null {
-  const start = reader.at;
-  let count = 0, bytes = 0;
-  for (const element of readElements(reader, type)) {
-    if (element === null) return null;
-    count++;
-    bytes += element.length;
-  }
-  const again = () => readElements(reader.from(start), type) as Iterator<Uint8Array>;
-  return count === 0 ? null : new RestoredElements({ [Symbol.iterator]: again }, count, bytes);
-}
-
-/** Yields the elements of a list, and finally null if it is malformed. */
-function* readElements(reader: RdbReader, type: number): Generator<Uint8Array | null, void> {
-  const count = type === TYPE_ZIPLIST ? 1 : reader.length();
-  if (count === null) return yield null;
-  for (let i = 0; i < count; i++) {
-    const container = type === TYPE_NODES ? reader.length() : type === TYPE_LIST ? PLAIN : PACKED;
-    const bytes = reader.string();
-    if (bytes === null || container !== PLAIN && container !== PACKED) return yield null;
-    if (container === PLAIN) {
-      yield bytes;
-      continue;
-    }
-    const packed = type === TYPE_NODES ? listpackElements(bytes) : ziplistElements(bytes);
-    if (packed === null) return yield null;
-    yield* packed;
-  }
+  const nodeCount = type === TYPE_ZIPLIST ? 1 : reader.length();
+  if (nodeCount === null) return null;
+  const list = new RestoredElements(reader, type, nodeCount);
+  for (; list.next(); list.count++) list.bytes += list.element.length;
+  return list.isComplete && list.count > 0 ? list : null;
 }

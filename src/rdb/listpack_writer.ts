@@ -1,18 +1,36 @@
 // A writer for listpacks, in which Redis stores stream entries. `listpack.ts` describes the layout.
 import { dataViewOf, pooledBytes } from "../bytes/pooled_arrays.ts";
+import { backLengthBytes } from "./listpack.ts";
 
 const HEADER_BYTES = 6;
 const END = 0xff;
 const COUNT_MAX = 65_535;
-const INITIAL_BYTES = 1_024;
+const SPARE_BYTES = 256;
+/** Up to this length a byte loop is faster than a native copy. */
+const BYTE_LOOP_MAX = 48;
 /** The maximum size of an element's header and trailing length. */
 const ELEMENT_OVERHEAD_BYTES = 14;
 
 export class ListpackWriter {
-  #bytes = pooledBytes(INITIAL_BYTES);
-  #view = dataViewOf(this.#bytes);
+  #bytes: Uint8Array;
+  #view: DataView;
   #end = HEADER_BYTES;
   #count = 0;
+
+  constructor(expectedBytes: number) {
+    this.#bytes = pooledBytes(expectedBytes + SPARE_BYTES);
+    this.#view = dataViewOf(this.#bytes);
+  }
+
+  /** The buffer, which an append may replace. */
+  get bytes(): Uint8Array {
+    return this.#bytes;
+  }
+
+  /** Replaces the first element. Both it and `value` must be integers from 0 to 127. */
+  replaceFirst(value: number): void {
+    this.#bytes[HEADER_BYTES] = value;
+  }
 
   get length(): number {
     return this.#end;
@@ -21,9 +39,16 @@ export class ListpackWriter {
   /** Appends a safe integer. */
   integer(value: number): void {
     this.#reserve(ELEMENT_OVERHEAD_BYTES);
+    if (value < 0 || value >= 128) return this.#longInteger(value);
+    // The value, and the element's length of 1.
+    this.#view.setUint16(this.#end, value | 0x100, true);
+    this.#end += 2;
+    this.#count++;
+  }
+
+  #longInteger(value: number): void {
     const start = this.#end, view = this.#view;
-    if (value >= 0 && value < 128) view.setUint8(start, value), this.#end += 1;
-    else if (value >= -4_096 && value < 4_096) {
+    if (value >= -4_096 && value < 4_096) {
       view.setUint16(start, 0xc000 | (value & 0x1fff));
       this.#end += 2;
     } else if (value >= -32_768 && value < 32_768) {
@@ -42,8 +67,9 @@ export class ListpackWriter {
     this.#endElement(start);
   }
 
-  string(bytes: Uint8Array): void {
-    const count = bytes.length;
+  /** Appends `from[first..end)`, and returns its offset in `bytes`. */
+  string(from: Uint8Array, first: number, end: number): number {
+    const count = end - first;
     this.#reserve(ELEMENT_OVERHEAD_BYTES + count);
     const start = this.#end, view = this.#view;
     if (count < 64) view.setUint8(start, 0x80 | count), this.#end += 1;
@@ -55,9 +81,12 @@ export class ListpackWriter {
       view.setUint32(start + 1, count, true);
       this.#end += 5;
     }
-    this.#bytes.set(bytes, this.#end);
+    const bytes = this.#bytes, at = this.#end;
+    if (count > BYTE_LOOP_MAX) bytes.set(from.subarray(first, end), at);
+    else for (let i = 0; i < count; i++) bytes[at + i] = from[first + i];
     this.#end += count;
     this.#endElement(start);
+    return at;
   }
 
   /**
@@ -66,15 +95,7 @@ export class ListpackWriter {
    */
   #endElement(start: number): void {
     const length = this.#end - start;
-    const size = length <= 127
-      ? 1
-      : length < 16_383
-      ? 2
-      : length < 2_097_151
-      ? 3
-      : length < 268_435_455
-      ? 4
-      : 5;
+    const size = backLengthBytes(length);
     for (let i = size - 1; i >= 0; i--) {
       const bits = length >>> 7 * i & 127;
       this.#bytes[this.#end++] = i === size - 1 ? bits : bits | 128;

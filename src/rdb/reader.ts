@@ -87,6 +87,11 @@ export class RdbReader {
     this.unpackedBytesMax = Infinity;
   }
 
+  /** Whether the next string is compressed. */
+  get isCompressed(): boolean {
+    return this.at < this.end && this.view.getUint8(this.at) === ENCODED_LZF;
+  }
+
   /** Reads a string, which may be encoded plainly, as an integer, or compressed. */
   string(): Uint8Array | null {
     if (this.at >= this.end) return null;

@@ -9,22 +9,17 @@
 //   IDMP       seconds | records per producer | producer count, producer* | added | duplicates
 //   producer   name | record count, [message, ID]*
 //
-// A node's listpack starts with the numbers of live and deleted entries, and the field names of its
-// first entry. Each entry then has its flags, its ID relative to the node's, its fields, and its
-// number of elements. An entry with the same field names as the first stores only its values.
-//
 // Type 15 is from Redis before 7.0, 19 from 7.0, 21 from 7.2, 26 from 8.6, and 27 from 8.8. The
 // oldest type that can hold the stream is written. Type 19 is used even though it loses the
 // consumers' active times.
-//
-// The file is long because its reader and writer must agree on every version of one format.
 import { latin1 } from "../bytes/latin1.ts";
-import { parseInteger } from "../bytes/number_format.ts";
 import { StreamId } from "../bytes/stream_id.ts";
-import { type ListpackValue, listpackValues, textOf } from "./listpack.ts";
-import { ListpackWriter } from "./listpack_writer.ts";
+import { EntryCursor, ListedEntries, type StreamEntry } from "./entry_cursor.ts";
 import type { RdbReader } from "./reader.ts";
+import { ID_BYTES, idAt, NodeWriter, PackedEntries } from "./stream_nodes.ts";
 import type { RdbWriter } from "./writer.ts";
+
+export type { StreamEntry };
 
 const TYPE_OLD = 15;
 const TYPE_STREAM = 19;
@@ -51,26 +46,12 @@ const NO_PRODUCERS: StreamProducers = {
 };
 const DURATION_S_MAX = 86_400;
 const RECORDS_MAX = 10_000;
-const ID_BYTES = 16;
 const LENGTH_64_BITS = 0x81;
-/** Redis's default limits for one node. */
-const NODE_ENTRIES_MAX = 100;
-const NODE_BYTES_MAX = 4_096;
-const DELETED = 1;
-const SAME_FIELDS = 2;
 /**
  * Counters saturate here, and larger times are rejected. Sums and differences of such numbers stay
  * below 2^53, so they are exact.
  */
 const NUMBER_MAX = 2 ** 52;
-const INTEGER = /^-?\d{1,19}$/;
-const decoder = new TextDecoder();
-
-export interface StreamEntry {
-  readonly id: StreamId;
-  /** Alternating fields and values. */
-  readonly strings: readonly Uint8Array[];
-}
 
 export interface StreamPending {
   readonly id: StreamId;
@@ -117,7 +98,7 @@ export class RestoredStream {
      * The entries. They are decoded while they are iterated, because the objects of a long stream
      * would exhaust the heap.
      */
-    readonly entries: Iterable<StreamEntry>,
+    readonly entries: EntryCursor | readonly StreamEntry[],
     readonly lastId: StreamId,
     readonly maxDeletedId: StreamId,
     readonly entriesAdded: number,
@@ -141,24 +122,20 @@ export function writeStream(writer: RdbWriter, stream: RestoredStream): number {
   );
   const type = hasReleased ? TYPE_RELEASED : producers !== null ? TYPE_PRODUCERS : TYPE_STREAM;
   const nodes: { readonly id: StreamId; readonly bytes: Uint8Array }[] = [];
-  const unpackedEntries: StreamEntry[] = [];
-  const addNode = () => {
-    const { bytes, end } = nodeOf(unpackedEntries);
-    nodes.push({ id: unpackedEntries[0].id, bytes });
-    unpackedEntries.splice(0, end);
-  };
-  let length = 0;
-  for (const entry of entries) {
-    length++;
-    if (unpackedEntries.push(entry) === NODE_ENTRIES_MAX) addNode();
+  const cursor = entries instanceof EntryCursor ? entries : new ListedEntries(entries);
+  let length = 0, node: NodeWriter | null = null;
+  cursor.rewind();
+  for (let hasEntry = cursor.next(); hasEntry;) {
+    node = new NodeWriter(cursor, node);
+    do length++; while ((hasEntry = cursor.next()) && node.add(cursor));
+    nodes.push({ id: node.id, bytes: node.finish() });
   }
-  while (unpackedEntries.length > 0) addNode();
   writer.byte(type);
   writer.length(nodes.length);
   for (const { id, bytes } of nodes) {
     writer.length(ID_BYTES);
     writeRawId(writer, id);
-    writeBytes(writer, bytes);
+    writer.verbatim(bytes);
   }
   writer.length(length);
   writeId(writer, lastId);
@@ -178,10 +155,10 @@ function writeProducers(writer: RdbWriter, producers: StreamProducers): void {
   writer.length(producers.recordsMax);
   writer.length(byProducer.size);
   for (const records of byProducer.values()) {
-    writeBytes(writer, records[0].producer);
+    writer.verbatim(records[0].producer);
     writer.length(records.length);
     for (const { message, id } of records) {
-      writeBytes(writer, message);
+      writer.verbatim(message);
       writeId(writer, id);
     }
   }
@@ -191,7 +168,7 @@ function writeProducers(writer: RdbWriter, producers: StreamProducers): void {
 
 function writeGroup(writer: RdbWriter, group: StreamGroup, type: number): void {
   const { name, lastId, entriesRead, consumers, pending } = group;
-  writeBytes(writer, name);
+  writer.verbatim(name);
   writeId(writer, lastId);
   if (entriesRead < 0) writeNumber(writer, 0xffffffff, 0xffffffff);
   else writer.length(entriesRead);
@@ -206,7 +183,7 @@ function writeGroup(writer: RdbWriter, group: StreamGroup, type: number): void {
   const byConsumer = Map.groupBy(pending, ({ consumer }) => consumer);
   for (const [i, { name, seenAtMs, activeAtMs }] of consumers.entries()) {
     const own = byConsumer.get(i) ?? [];
-    writeBytes(writer, name);
+    writer.verbatim(name);
     writer.time(seenAtMs);
     if (type >= TYPE_ACTIVE && activeAtMs >= 0) writer.time(activeAtMs);
     else if (type >= TYPE_ACTIVE) { for (let i = 0; i < 8; i++) writer.byte(0xff); }
@@ -221,69 +198,11 @@ function writeGroup(writer: RdbWriter, group: StreamGroup, type: number): void {
   for (const { id } of released) writeRawId(writer, id);
 }
 
-/** Encodes as many leading entries as fit one node. `end` is their number. */
-function nodeOf(entries: readonly StreamEntry[]): { bytes: Uint8Array; end: number } {
-  const names = entries[0].strings.filter((_, i) => i % 2 === 0), first = entries[0].id;
-  let end = 0, bytes = 0;
-  for (; end < entries.length; end++) {
-    const { id, strings } = entries[end];
-    bytes += strings.reduce((sum, each) => sum + each.length + 2, 8);
-    const ms = difference(id.msHigh, id.msLow, first.msHigh, first.msLow);
-    const seq = difference(id.seqHigh, id.seqLow, first.seqHigh, first.seqLow);
-    // An entry whose ID difference is not a safe integer starts a new node.
-    if (end > 0 && (bytes > NODE_BYTES_MAX || !isSafe(ms) || !isSafe(seq))) break;
-  }
-  const writer = new ListpackWriter();
-  writer.integer(end);
-  writer.integer(0);
-  writer.integer(names.length);
-  for (const name of names) writer.string(name);
-  writer.integer(0);
-  for (let i = 0; i < end; i++) writeEntry(writer, entries[i], names, first);
-  return { bytes: writer.finish(), end };
-}
-
-function writeEntry(
-  writer: ListpackWriter,
-  { id, strings }: StreamEntry,
-  names: readonly Uint8Array[],
-  first: StreamId,
-): void {
-  const fields = strings.length / 2;
-  const isSame = fields === names.length && names.every((name, i) => isEqual(name, strings[i * 2]));
-  writer.integer(isSame ? SAME_FIELDS : 0);
-  writer.integer(difference(id.msHigh, id.msLow, first.msHigh, first.msLow));
-  writer.integer(difference(id.seqHigh, id.seqLow, first.seqHigh, first.seqLow));
-  if (!isSame) writer.integer(fields);
-  for (let i = isSame ? 1 : 0; i < strings.length; i += isSame ? 2 : 1) writer.string(strings[i]);
-  writer.integer(isSame ? fields + 3 : fields * 2 + 4);
-}
-
-function difference(high: number, low: number, fromHigh: number, fromLow: number): number {
-  return (high - fromHigh) * 2 ** 32 + low - fromLow;
-}
-
-function isSafe(number: number): boolean {
-  return Math.abs(number) <= Number.MAX_SAFE_INTEGER;
-}
-
-function isEqual(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.length !== b.length) return false;
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
-  return true;
-}
-
-/** Writes a string verbatim, even if it looks like an integer. */
-function writeBytes(writer: RdbWriter, bytes: Uint8Array): void {
-  writer.pieces({ piece: (at, bytesMax) => bytes.subarray(at, at + bytesMax) }, bytes.length);
-}
-
-function writeWord(writer: RdbWriter, word: number): void {
-  for (let shift = 24; shift >= 0; shift -= 8) writer.byte(word >>> shift & 255);
-}
-
 function writeRawId(writer: RdbWriter, { msHigh, msLow, seqHigh, seqLow }: StreamId): void {
-  for (const word of [msHigh, msLow, seqHigh, seqLow]) writeWord(writer, word);
+  writer.word(msHigh);
+  writer.word(msLow);
+  writer.word(seqHigh);
+  writer.word(seqLow);
 }
 
 /** Writes an ID as two lengths. */
@@ -295,21 +214,21 @@ function writeId(writer: RdbWriter, { msHigh, msLow, seqHigh, seqLow }: StreamId
 function writeNumber(writer: RdbWriter, high: number, low: number): void {
   if (high === 0) return writer.length(low);
   writer.byte(LENGTH_64_BITS);
-  writeWord(writer, high);
-  writeWord(writer, low);
+  writer.word(high);
+  writer.word(low);
 }
 
 // ---- reading ------------------------------------------------------------------------------------
 
 /** Reads the stream after the type byte. Returns null if it is malformed. */
 export function readStream(reader: RdbReader, type: number): RestoredStream | null {
-  const start = reader.at;
-  let count = 0, newestId: StreamId | null = null;
-  for (const entry of readEntries(reader)) {
-    if (entry === null || newestId !== null && entry.id.compare(newestId) <= 0) return null;
-    newestId = entry.id;
-    count++;
+  const nodeCount = reader.length();
+  if (nodeCount === null) return null;
+  const entries = new PackedEntries(reader, nodeCount), newestId = new StreamId();
+  for (; entries.next(); newestId.copy(entries.id)) {
+    if (entries.totals.entries > 1 && entries.id.compare(newestId) <= 0) return null;
   }
+  if (!entries.isComplete) return null;
   const length = reader.length(), lastId = readId(reader);
   let maxDeletedId: StreamId | null = new StreamId(), entriesAdded = length;
   if (type !== TYPE_OLD) {
@@ -321,7 +240,7 @@ export function readStream(reader: RdbReader, type: number): RestoredStream | nu
   if (lastId === null || maxDeletedId === null || entriesAdded === null || groupCount === null) {
     return null;
   }
-  if (length !== count || newestId !== null && newestId.compare(lastId) > 0) return null;
+  if (length !== entries.totals.entries || newestId.compare(lastId) > 0) return null;
   for (let i = 0; i < groupCount; i++) {
     const group = readGroup(reader, type);
     if (group === null) return null;
@@ -331,23 +250,7 @@ export function readStream(reader: RdbReader, type: number): RestoredStream | nu
   if (hasDuplicateNames(groups)) return null;
   const producers = type >= TYPE_PRODUCERS ? readProducers(reader) : null;
   if (type >= TYPE_PRODUCERS && producers === null) return null;
-  const entries = {
-    [Symbol.iterator]: () => readEntries(reader.from(start)) as Iterator<StreamEntry>,
-  };
   return new RestoredStream(entries, lastId, maxDeletedId, entriesAdded, groups, producers);
-}
-
-/** Yields the entries of a stream, and finally null if a node is malformed. */
-function* readEntries(reader: RdbReader): Generator<StreamEntry | null, void> {
-  const nodes = reader.length();
-  if (nodes === null) return yield null;
-  for (let i = 0; i < nodes; i++) {
-    const id = reader.string(), packed = id === null ? null : reader.string();
-    const elements = packed === null ? null : listpackValues(packed), entries: StreamEntry[] = [];
-    if (id?.length !== ID_BYTES || elements === null) return yield null;
-    if (!readNode(rawId(id, 0), elements, entries)) return yield null;
-    yield* entries;
-  }
 }
 
 function readProducers(reader: RdbReader): StreamProducers | null {
@@ -372,43 +275,6 @@ function readProducers(reader: RdbReader): StreamProducers | null {
   return { durationS, recordsMax, added, duplicates, records };
 }
 
-/** Appends a node's entries to `entries`. Returns false if the node is malformed. */
-function readNode(first: StreamId, all: readonly ListpackValue[], entries: StreamEntry[]): boolean {
-  let at = 0;
-  const number = () => at < all.length ? integerOf(all[at++]) : NaN;
-  const count = number() + number(), nameCount = number();
-  if (!(nameCount >= 0)) return false;
-  const names = all.slice(at, at += nameCount).map(textOf);
-  // A zero ends the node's master entry.
-  if (!(count >= 0) || number() !== 0) return false;
-  for (let i = 0; i < count; i++) {
-    const flags = number();
-    if (flags !== flags || at + 2 > all.length) return false;
-    const ms = sum(first.msHigh, first.msLow, all[at++]);
-    const seq = sum(first.seqHigh, first.seqLow, all[at++]);
-    if (ms === null || seq === null) return false;
-    const isSame = (flags & SAME_FIELDS) !== 0, fields = isSame ? names.length : number();
-    if (!(fields >= 0 && fields * (isSame ? 1 : 2) <= all.length - at)) return false;
-    const strings: Uint8Array[] = [];
-    for (let field = 0; field < fields; field++) {
-      strings.push(isSame ? names[field] : textOf(all[at++]), textOf(all[at++]));
-    }
-    if (!(number() > 0)) return false;
-    const id = new StreamId().set(ms[0], ms[1], seq[0], seq[1]);
-    if ((flags & DELETED) === 0) entries.push({ id, strings });
-  }
-  return at === all.length;
-}
-
-/** Converts a listpack element to a number. Returns NaN if it is not an integer. */
-function integerOf(bytes: ListpackValue): number {
-  if (typeof bytes === "number") return bytes;
-  const small = parseInteger(bytes, 0, bytes.length);
-  if (small === small) return small;
-  const text = decoder.decode(bytes);
-  return INTEGER.test(text) ? Number(text) : NaN;
-}
-
 /** Reads a 64-bit counter, which XSETID and XCLAIM can set to any value in Redis. */
 function readCounter(reader: RdbReader): number | null {
   const count = reader.length();
@@ -422,21 +288,7 @@ function readTime(reader: RdbReader): number | null {
 }
 
 function hasDuplicateNames(named: readonly { readonly name: Uint8Array }[]): boolean {
-  return new Set(named.map(({ name }) => latin1(name))).size < named.length;
-}
-
-/**
- * Adds an element to a 64-bit number, and returns the high and low word. Returns null if the
- * element is not an integer.
- */
-function sum(high: number, low: number, element: ListpackValue): [number, number] | null {
-  const change = integerOf(element), exact = high * 2 ** 32 + low + change;
-  if (high < 2 ** 20 && isSafe(change) && isSafe(exact) && exact >= 0) {
-    return [Math.floor(exact / 2 ** 32), exact >>> 0];
-  }
-  if (change !== change) return null;
-  const whole = (BigInt(high) << 32n) + BigInt(low) + BigInt(decoder.decode(textOf(element)));
-  return [Number(whole >> 32n & 0xffffffffn), Number(whole & 0xffffffffn)];
+  return named.length > 1 && new Set(named.map(({ name }) => latin1(name))).size < named.length;
 }
 
 function readGroup(reader: RdbReader, type: number): StreamGroup | null {
@@ -520,13 +372,4 @@ function readRawId(reader: RdbReader): StreamId | null {
   if (at + ID_BYTES > reader.end) return null;
   reader.at += ID_BYTES;
   return idAt(view, at);
-}
-
-function rawId(bytes: Uint8Array, at: number): StreamId {
-  return idAt(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), at);
-}
-
-function idAt(view: DataView, at: number): StreamId {
-  const [msHigh, msLow, seqHigh, seqLow] = [0, 4, 8, 12].map((word) => view.getUint32(at + word));
-  return new StreamId().set(msHigh, msLow, seqHigh, seqLow);
 }

@@ -14,9 +14,10 @@ import {
 
 /** Redis never integer-encodes a longer string. */
 const INTEGER_BYTES_MAX = 11;
+const DIGIT_NINE = 57;
 const LENGTH_BYTES_MAX = 9;
 const INITIAL_BYTES = 256;
-/** Up to this length a byte loop is faster than a subarray and a native copy. */
+/** Up to this length a byte loop is faster than a native copy. The length takes one byte. */
 const BYTE_LOOP_MAX = 48;
 
 /** Writes into a buffer that grows without a limit, because it holds one value of limited size. */
@@ -71,16 +72,32 @@ export class RdbWriter {
   /** Writes `from[start..end)`, integer-encoded if it is the text of a 32-bit integer. */
   string(from: Uint8Array, start: number, end: number): void {
     const count = end - start;
-    const number = count <= INTEGER_BYTES_MAX ? parseInteger(from, start, end) : NaN;
-    if (number >= -(2 ** 31) && number < 2 ** 31) return this.#integer(number);
-    this.length(count);
-    this.#reserve(count);
-    if (count > BYTE_LOOP_MAX) this.#bytes.set(from.subarray(start, end), this.#filled);
-    else {
-      const bytes = this.#bytes;
-      for (let i = start, at = this.#filled; i < end; i++) bytes[at++] = from[i];
+    if (count > 0 && count <= INTEGER_BYTES_MAX && from[start] <= DIGIT_NINE) {
+      const number = parseInteger(from, start, end);
+      if (number >= -(2 ** 31) && number < 2 ** 31) return this.#integer(number);
     }
-    this.#filled += count;
+    if (count > BYTE_LOOP_MAX) return this.verbatim(from.subarray(start, end));
+    this.#reserve(1 + count);
+    const bytes = this.#bytes;
+    let at = this.#filled;
+    bytes[at++] = count;
+    for (let i = start; i < end; i++) bytes[at++] = from[i];
+    this.#filled = at;
+  }
+
+  /** Writes a string as it is, even if it looks like an integer. */
+  verbatim(bytes: Uint8Array): void {
+    this.length(bytes.length);
+    this.#reserve(bytes.length);
+    this.#bytes.set(bytes, this.#filled);
+    this.#filled += bytes.length;
+  }
+
+  /** Writes a big-endian 32-bit word. */
+  word(value: number): void {
+    this.#reserve(4);
+    this.#view.setUint32(this.#filled, value);
+    this.#filled += 4;
   }
 
   /** Writes a string of `count` bytes verbatim, from several pieces. */
@@ -134,7 +151,10 @@ export class RdbWriter {
 
   #reserve(count: number): void {
     const needed = this.#filled + count;
-    if (needed <= this.#bytes.length) return;
+    if (needed > this.#bytes.length) this.#grow(needed);
+  }
+
+  #grow(needed: number): void {
     const grown = pooledBytes(needed * 2);
     grown.set(this.#bytes.subarray(0, this.#filled));
     this.#bytes = grown;

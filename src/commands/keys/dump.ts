@@ -17,6 +17,7 @@ import { kindOf, VALUE_KINDS } from "../value_kinds.ts";
 import { PayloadOverLimit } from "../../rdb/reader.ts";
 
 const FREQUENCY_MAX = 255;
+const KINDS = Object.values(VALUE_KINDS);
 
 /** DUMP key */
 function dump(c: CommandContext): void {
@@ -68,7 +69,7 @@ function restore(c: CommandContext): void {
       `ERR DUMP payload contains ${value.name} (type ${value.type}), which is not supported`,
     );
   }
-  const kind = Object.values(VALUE_KINDS).find((each) => each!.restores(value))!;
+  const kind = KINDS.find((each) => each!.restores(value))!;
   const live = kind.countLive(c, value);
   const expiresAtMs = ttlMs === 0 ? 0 : ttlMs + (isAbsolute ? fromWallMs(0) : Math.floor(c.nowMs));
   const isExpired = expiresAtMs !== 0 && expiresAtMs <= c.nowMs;

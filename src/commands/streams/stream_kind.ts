@@ -1,9 +1,10 @@
 // The stream type's implementation of generic key commands such as DUMP, RESTORE and COPY.
-import { copyOfRange } from "../../bytes/short_copy.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import { fromWallMs, toWallMs } from "../../clock.ts";
 import { RDB_VERSION, withFooter } from "../../rdb/payload.ts";
-import { RELEASED, RestoredStream, type StreamEntry, writeStream } from "../../rdb/stream.ts";
+import { RELEASED, RestoredStream, writeStream } from "../../rdb/stream.ts";
+import { EntryCursor } from "../../rdb/entry_cursor.ts";
+import type { PackedEntries } from "../../rdb/stream_nodes.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
 import {
   NEVER_ACTIVE,
@@ -42,17 +43,35 @@ function dump(c: CommandContext): Uint8Array | undefined {
   return withFooter(writer, writeStream(writer, recordOf(c, access.stream)) || RDB_VERSION);
 }
 
-function* entriesOf(stream: Stream): Generator<StreamEntry, void> {
-  const reader = new StreamEntryReader();
-  for (let hasEntry = stream.length > 0 && stream.seek(START); hasEntry; hasEntry = stream.next()) {
-    const strings: Uint8Array[] = [], id = stream.id.clone();
+/** The entries of a stream in the store. Nothing else may move its cursor during an iteration. */
+class StoredEntries extends EntryCursor {
+  readonly #reader = new StreamEntryReader();
+  #hasStarted = false;
+
+  constructor(readonly stream: Stream) {
+    super();
+  }
+
+  rewind(): void {
+    this.#hasStarted = false;
+  }
+
+  next(): boolean {
+    const { stream } = this, reader = this.#reader;
+    if (!(this.#hasStarted ? stream.next() : stream.seek(START))) return false;
+    this.#hasStarted = true;
+    this.id.copy(stream.id);
     stream.readEntry();
-    reader.begin(stream.bytes, stream.start, stream.end);
-    for (let i = 0; i < reader.strings; i++) {
+    const { bytes, strings } = reader.begin(stream.bytes, stream.start, stream.end);
+    for (let i = 0; i < strings; i++) {
+      const string = this.strings[i] ??= { bytes, start: 0, end: 0 };
       reader.next();
-      strings.push(copyOfRange(reader.bytes, reader.start, reader.end));
+      string.bytes = bytes;
+      string.start = reader.start;
+      string.end = reader.end;
     }
-    yield { id, strings };
+    this.stringCount = strings;
+    return true;
   }
 }
 
@@ -75,7 +94,7 @@ function recordOf(c: CommandContext, stream: Stream): RestoredStream {
   const lastId = stream.readLastId(new StreamId());
   const deletedId = stream.readMaxDeletedId(new StreamId());
   return new RestoredStream(
-    entriesOf(stream),
+    new StoredEntries(stream),
     lastId,
     deletedId,
     stream.entriesAdded,
@@ -98,21 +117,22 @@ function restore(c: CommandContext, value: RestoredStream, expiresAtMs: number):
     );
     return false;
   }
-  let bytes = 0, rows = 1;
-  for (const { strings } of value.entries) {
-    bytes += strings.reduce((sum, { length }) => sum + length + 5, 0);
-    rows++;
-  }
+  const entries = value.entries as PackedEntries, { totals, strings } = entries;
+  let bytes = totals.bytes + totals.strings * 5, rows = 1 + totals.entries;
   for (const { consumers, pending } of value.groups) rows += 1 + consumers.length + pending.length;
   for (const { producer, message } of value.producers?.records ?? []) {
     bytes += producer.length + message.length + ROW_LOG_BYTES;
   }
   bytes += (rows + 1) * ROW_LOG_BYTES;
   if (!c.hasLogSpace(bytes) || !access.create(1, expiresAtMs)) return false;
-  for (const { id, strings } of value.entries) {
-    content.begin(strings.length, strings.reduce((sum, { length }) => sum + length, 0));
-    for (const each of strings) content.add(each, 0, each.length);
-    if (!stream.add(id, content.bytes, content.end)) return access.requestMemory(bytes);
+  for (entries.rewind(); entries.next();) {
+    content.begin(entries.stringCount, entries.stringBytes);
+    for (let i = 0; i < entries.stringCount; i++) {
+      content.add(strings[i].bytes, strings[i].start, strings[i].end);
+    }
+    if (!stream.add(entries.id, content.bytes, content.end, content.words)) {
+      return access.requestMemory(bytes);
+    }
   }
   stream.setLastId(value.lastId);
   stream.setMaxDeletedId(value.maxDeletedId);
