@@ -49,7 +49,10 @@ function geopos(c: CommandContext): void {
 
 /** GEOHASH key [member [member ...]] */
 function geohash(c: CommandContext): void {
-  replyEach(c, (score) => c.reply.bulkText(geohashOf(score)), () => c.reply.nil());
+  replyEach(c, (score) => {
+    const text = geohashOf(score);
+    c.reply.bulk(text, 0, text.length);
+  }, () => c.reply.nil());
 }
 
 /** GEODIST key member1 member2 [M | KM | FT | MI] */

@@ -1,4 +1,5 @@
 // Parsing and formatting of positions, distances and units.
+import { INTEGER_BYTES_MAX, writeInteger } from "../../bytes/number_format.ts";
 import { parseDouble } from "../../bytes/double_text.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -12,6 +13,11 @@ const UNITS: readonly (readonly [name: string, metres: number])[] = [
   ["MI", 1609.34],
 ];
 const DISTANCE_DIGITS = 4;
+const DISTANCE_SCALE = 10 ** DISTANCE_DIGITS;
+/** Scaling a distance on Earth errs by less than 0.001, so up to here it rounds correctly. */
+const ROUNDING_MAX = 0.499;
+const POINT = 46;
+const distanceText = new Uint8Array(INTEGER_BYTES_MAX);
 /** From this magnitude on, `toFixed()` uses exponential notation. */
 const FIXED_NOTATION_MAX = 1e21;
 
@@ -53,7 +59,15 @@ function formatSixDecimals(value: number): string {
 }
 
 export function replyDistance(reply: ReplyWriter, distance: number): void {
-  reply.bulkText(distance.toFixed(DISTANCE_DIGITS));
+  const scaled = distance * DISTANCE_SCALE, rounded = Math.round(scaled);
+  if (!(Math.abs(scaled - rounded) < ROUNDING_MAX)) {
+    return reply.bulkText(distance.toFixed(DISTANCE_DIGITS));
+  }
+  const whole = Math.floor(rounded / DISTANCE_SCALE), point = writeInteger(distanceText, 0, whole);
+  // A leading 1 keeps the fraction's zeros. The point replaces it.
+  const end = writeInteger(distanceText, point, rounded - (whole - 1) * DISTANCE_SCALE);
+  distanceText[point] = POINT;
+  reply.bulk(distanceText, 0, end);
 }
 
 export function replyPosition(reply: ReplyWriter, { longitude, latitude }: Position): void {

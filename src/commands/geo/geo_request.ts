@@ -125,12 +125,11 @@ export function readSearch(c: CommandContext, form: SearchForm): SearchRequest |
     const what = isStore ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS";
     return fail(`ERR ${what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options`);
   }
-  const name = isByOptions ? c.argText(0) : "";
   if (isByOptions && polygon === null && from === null && !hasMember) {
-    return fail(`ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ${name}`);
+    return fail(`ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ${c.argText(0)}`);
   }
   if (isByOptions && polygon === null && shape === null) {
-    return fail(`ERR exactly one of BYRADIUS and BYBOX can be specified for ${name}`);
+    return fail(`ERR exactly one of BYRADIUS and BYBOX can be specified for ${c.argText(0)}`);
   }
   if (isAny && count === 0) return fail(ANY_WITHOUT_COUNT);
   const area = polygon !== null && exists

@@ -16,7 +16,7 @@ const SAFE_MAX = 2 ** 53;
 export class GeoResults {
   /** All members of the covering cells, with their scores. */
   readonly members = new ScoredMembers();
-  /** For each member inside the area: its index in `members`, and its distance in metres. */
+  /** For each member in the area: its index in `members` and, if needed, its distance in metres. */
   readonly #indexes: number[] = [];
   readonly #distances: number[] = [];
   #tested = 0;
@@ -26,10 +26,13 @@ export class GeoResults {
 
   /** Tests the next candidate. Returns true if it is inside the area. */
   testNext(): boolean {
-    const number = this.#tested++, distance = this.area.distanceTo(this.#positionOf(number));
-    if (distance < 0) return false;
+    const { area, request: { hasDistance, storesDistance, order } } = this;
+    const number = this.#tested++, position = this.#positionOf(number);
+    if (!area.contains(position)) return false;
     this.#indexes.push(number);
-    this.#distances.push(distance);
+    if (hasDistance || storesDistance || order !== "none") {
+      this.#distances.push(area.distanceFromCenter(position));
+    }
     return true;
   }
 

@@ -23,6 +23,15 @@ import { shortLived } from "../../runtime/short_lived.ts";
 /** With more candidates than this, they are filtered in time slices, after the lock is released. */
 const UNSLICED_MEMBERS_MAX = 1024;
 
+function cellsToRead(area: SearchArea, { storeIndex, count }: SearchRequest): Cell[] {
+  // With very large cells, adjacent neighbours can be the same cell.
+  const cells = area.cells().filter(({ x, y }, i, all) =>
+    i < 2 || x !== all[i - 1].x || y !== all[i - 1].y
+  );
+  // Members are stored fastest in score order. Their order affects the result only with COUNT.
+  return storeIndex > 0 && count === 0 ? cells.sort((a, b) => scoreOf(a) - scoreOf(b)) : cells;
+}
+
 /**
  * Copies the members of the cells that cover the area. Returns null if the handler must be retried
  * under the lock.
@@ -33,11 +42,8 @@ function collectCandidates(
   request: SearchRequest,
 ): GeoResults | null {
   const { sortedSet: { set } } = c, found = new GeoResults(area, request);
-  let last: Cell | null = null, left = request.isAny ? request.count : Infinity;
-  for (const [i, cell] of area.cells().entries()) {
-    // With very large cells, adjacent neighbours can be the same cell.
-    if (last !== null && cell.x === last.x && cell.y === last.y) continue;
-    if (i > 0) last = cell;
+  let left = request.isAny ? request.count : Infinity;
+  for (const cell of cellsToRead(area, request)) {
     const from = set.countTo(scoreOf(cell), false);
     const count = set.countTo(scoreEndOf(cell), false) - from;
     if (!c.mayIterate(count)) return null;

@@ -87,14 +87,18 @@ export function boundsOf({ x, y, steps }: Cell) {
   };
 }
 
-/** Returns the standard geohash string for a score. It uses latitudes of ±90°, unlike the score. */
-export function geohashOf(score: number): string {
+const geohash = new Uint8Array(Math.ceil(SCORE_BITS / CHARACTER_BITS)).fill(ALPHABET.charCodeAt(0));
+
+/**
+ * Returns the standard geohash for a score, valid until the next call. It uses latitudes of ±90°,
+ * unlike the score.
+ */
+export function geohashOf(score: number): Uint8Array {
   const { x, y } = cellAt(positionOf(score), STEPS_MAX, POLE), bits = interleave(x, y);
-  let text = "";
-  for (let left = SCORE_BITS - CHARACTER_BITS; left >= 0; left -= CHARACTER_BITS) {
-    text += ALPHABET[bits / POWERS_OF_TWO[left] & ALPHABET.length - 1];
+  for (let i = 0, left = SCORE_BITS - CHARACTER_BITS; left >= 0; left -= CHARACTER_BITS) {
+    geohash[i++] = ALPHABET.charCodeAt(bits / POWERS_OF_TWO[left] & ALPHABET.length - 1);
   }
-  return text + ALPHABET[0];
+  return geohash;
 }
 
 /**

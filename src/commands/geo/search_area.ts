@@ -11,15 +11,31 @@ const MERCATOR_MAX = 20037726.37;
 const NARROW_FROM = 66, NARROWER_FROM = 80;
 
 /** The centre cell and its neighbours, as offsets to the east and north. */
-const NEIGHBOURS = [[0, 0], [0, 1], [0, -1], [1, 0], [-1, 0], [1, 1], [-1, 1], [1, -1], [-1, -1]];
+const NEIGHBOURS = [[0, 0], [0, 1], [0, -1], [1, 0], [-1, 0], [1, 1], [-1, 1], [1, -1], [-1, -1]]
+  .map(([east, north]) => ({ east, north }));
+/** The factor by which an estimate must clear a limit, which far exceeds any rounding error. */
+const MARGIN = 1 + 1e-9;
 
 /** Returns the great-circle distance in metres, by the haversine formula. */
-export function distanceBetween(a: Position, b: Position): number {
+export function distanceBetween(
+  a: Position,
+  b: Position,
+  cosineA: number = Math.cos(a.latitude * DEGREE),
+): number {
   const latitudeA = a.latitude * DEGREE, latitudeB = b.latitude * DEGREE;
   const u = Math.sin((latitudeB - latitudeA) / 2);
   const v = Math.sin((b.longitude * DEGREE - a.longitude * DEGREE) / 2);
-  const chord = Math.sqrt(u * u + Math.cos(latitudeA) * Math.cos(latitudeB) * v * v);
+  const chord = Math.sqrt(u * u + cosineA * Math.cos(latitudeB) * v * v);
   return 2 * EARTH_RADIUS * Math.asin(chord);
+}
+
+/**
+ * Returns the haversine of a distance in metres. Returns NaN, which fails every comparison, towards
+ * the antipode, where the haversine stops growing.
+ */
+function haversineOf(distance: number): number {
+  const sine = Math.sin(distance / EARTH_RADIUS / 2);
+  return distance < 2 * EARTH_RADIUS ? sine * sine : NaN;
 }
 
 /**
@@ -76,6 +92,12 @@ export class SearchArea {
   readonly height: number;
   /** The distance from the centre to the farthest point of the area, in metres. */
   readonly #radius: number;
+  /** The sine and cosine of the centre's latitude. */
+  readonly #sine: number;
+  readonly #cosine: number;
+  /** The haversines of the distances from the centre to the edges. */
+  readonly #eastLimit: number;
+  readonly #northLimit: number;
 
   /** `width` and `height` are given in units of `unit` metres. */
   constructor(
@@ -91,6 +113,40 @@ export class SearchArea {
     const halfWidth = width / 2, halfHeight = height / 2;
     this.#radius = (isCircle ? width : Math.sqrt(halfWidth * halfWidth + halfHeight * halfHeight)) *
       unit;
+    this.#sine = Math.sin(center.latitude * DEGREE);
+    this.#cosine = Math.cos(center.latitude * DEGREE);
+    this.#eastLimit = haversineOf(isCircle ? this.width : this.width / 2);
+    this.#northLimit = isCircle ? this.#eastLimit : haversineOf(this.height / 2);
+  }
+
+  /** Returns a position's distance from the centre in metres. */
+  distanceFromCenter(position: Position): number {
+    return distanceBetween(this.center, position, this.#cosine);
+  }
+
+  /** Like `distanceTo(position) >= 0`, but faster. */
+  contains(position: Position): boolean {
+    if (this.vertices !== null) return isInside(position, this.vertices);
+    const { center } = this, { longitude, latitude } = position;
+    // Taylor bounds on the terms of the haversine formula decide without trigonometry, except for
+    // positions close to the edge.
+    const north = latitude * DEGREE - center.latitude * DEGREE;
+    const east = longitude * DEGREE - center.longitude * DEGREE;
+    const northMax = north * north / 4, northMin = northMax * (1 - northMax / 3);
+    const eastMax = east * east / 4, eastMin = Math.max(0, eastMax * (1 - eastMax / 3));
+    const cosine = this.#cosine - this.#sine * north;
+    const cosineMax = cosine + 2 * northMax, cosineMin = Math.max(0, cosine - 2 * northMax);
+    const eastLimit = this.#eastLimit, northLimit = this.#northLimit;
+    if (northMin > northLimit * MARGIN) return false;
+    if (this.isCircle) {
+      if (northMin + this.#cosine * cosineMin * eastMin > eastLimit * MARGIN) return false;
+      if ((northMax + this.#cosine * cosineMax * eastMax) * MARGIN < eastLimit) return true;
+    } else {
+      if (cosineMin * cosineMin * eastMin > eastLimit * MARGIN) return false;
+      const isWithinWidth = cosineMax * cosineMax * eastMax * MARGIN < eastLimit;
+      if (isWithinWidth && northMax * MARGIN < northLimit) return true;
+    }
+    return this.distanceTo({ longitude, latitude }) !== -1;
   }
 
   /** Returns a position's distance from the centre in metres, or −1 if it is outside the area. */
@@ -106,7 +162,7 @@ export class SearchArea {
         return -1;
       }
     }
-    const distance = distanceBetween(center, position);
+    const distance = this.distanceFromCenter(position);
     return this.isCircle && distance > width ? -1 : distance;
   }
 
@@ -118,7 +174,7 @@ export class SearchArea {
     if (steps > 1 && !this.#isCovered(middle, bounds)) middle = cellAt(center, --steps);
     const middleBounds = boundsOf(middle);
     const found: Cell[] = [];
-    for (const [east, north] of NEIGHBOURS) {
+    for (const { east, north } of NEIGHBOURS) {
       const isOutside = steps >= 2 && (
         north < 0 && middleBounds.south < bounds.south ||
         north > 0 && middleBounds.north > bounds.north ||

@@ -3,6 +3,8 @@
 import assert from "node:assert/strict";
 import { cellAt, positionOf, scoreOf, STEPS_MAX } from "../../../../src/commands/geo/geohash.ts";
 import { distanceBetween, SearchArea } from "../../../../src/commands/geo/search_area.ts";
+import { replyDistance } from "../../../../src/commands/geo/geo_arguments.ts";
+import type { ReplyWriter } from "../../../../src/protocol/reply_writer.ts";
 import { EffectLines } from "../../../support/engine/effect_lines.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { ParkingClient } from "../../../support/engine/parking_client.ts";
@@ -125,4 +127,38 @@ Deno.test("GEOADD logs scores, and a stored search result is logged whole", asyn
   assert.equal(sink.take(), "( put 0:d )");
   await client.run("GEORADIUS s 50 1 1 km STORE d");
   assert.equal(sink.take(), "( remove 0:d )");
+});
+
+Deno.test("contains() agrees with distanceTo() up to the edge of an area", () => {
+  for (let i = 1; i <= 2000; i++) {
+    const center = { longitude: 180 * Math.sin(i), latitude: 85 * Math.sin(i * 7) };
+    const far = { longitude: 180 * Math.sin(i * 11), latitude: 85 * Math.sin(i * 13) };
+    const metres = 2 ** (i % 27) - 1,
+      area = new SearchArea(center, i % 2 === 0, metres, metres * (i % 5), 1);
+    // Bisect the way from the centre to `far`, which converges on the edge.
+    for (let part = 0.5, step = 0.25; step > 1e-18; step /= 2) {
+      const position = {
+        longitude: center.longitude + part * (far.longitude - center.longitude),
+        latitude: center.latitude + part * (far.latitude - center.latitude),
+      };
+      const isInside = area.distanceTo(position) >= 0;
+      assert.equal(area.contains(position), isInside, `area ${i} at ${part}`);
+      part += isInside ? step : -step;
+    }
+  }
+});
+
+Deno.test("replyDistance() rounds like toFixed(), also at ties", () => {
+  let text = "";
+  const reply: Pick<ReplyWriter, "bulk" | "bulkText"> = {
+    bulk: (bytes, start, end) => text = String.fromCharCode(...bytes.subarray(start, end)),
+    bulkText: (given) => text = given,
+  };
+  for (const whole of [0, 9, 65_000_000]) {
+    for (let i = 0; i <= 100_000; i += 7) {
+      const distance = whole + i / 100_000;
+      replyDistance(reply as ReplyWriter, distance);
+      assert.equal(text, distance.toFixed(4));
+    }
+  }
 });
