@@ -109,6 +109,10 @@ export class SortReader {
     }
   }
 
+  get isWatching(): boolean {
+    return this.#watch !== null;
+  }
+
   /** Returns whether the key is unchanged since `watch()`. The shard must be locked. */
   isCurrent(): boolean {
     return this.#watch === null ||

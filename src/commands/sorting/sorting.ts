@@ -78,11 +78,10 @@ let currentJob: SortJob | null = null;
 let restarts = 0;
 
 /** Sets `currentJob` until the next microtask, by which time the command has ended and unlocked. */
-function makeCurrent(job: SortJob): SortJob {
-  queueMicrotask(() => {
-    job.reader.release();
-    currentJob = null;
-  });
+function makeCurrent(job: SortJob, mayWatch = true): SortJob {
+  // A microtask for every job would keep all jobs of a pipeline in memory.
+  if (mayWatch) queueMicrotask(() => job.reader.release());
+  if (currentJob === null) queueMicrotask(() => currentJob = null);
   return currentJob = job;
 }
 
@@ -98,10 +97,14 @@ function prepareSort(c: CommandContext): boolean {
   }
   const job = savedJob ?? new SortJob(c, request);
   if (isSameKey(c, 1, storeIndex)) job.reader.watch();
-  if (!prepareInTimeSlices(c, job.work, createJobSaver(c, job))) return false;
+  let save: (() => void) | null = null;
+  if (!prepareInTimeSlices(c, job.work, () => save!())) {
+    save = createJobSaver(c, job);
+    return false;
+  }
   restarts = 0;
   c.runners.countLookups(job.lookup.hits, job.lookup.misses);
-  makeCurrent(job);
+  makeCurrent(job, job.reader.isWatching);
   if (typeof job.result !== "string") return true;
   c.reply.error(job.result);
   return false;

@@ -18,15 +18,15 @@ import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { KeyPattern } from "./key_pattern.ts";
 import type { ValueTexts } from "./value_texts.ts";
 
-const KEY_BYTES_START = 256;
+const NO_BYTES = new Uint8Array(0), NO_VIEW = dataViewOf(NO_BYTES);
 
 export class ValueLookup {
   hits = 0;
   misses = 0;
   #hash: Hash | null = null;
   #onDisk: DiskReference | null = null;
-  #bytes = pooledBytes(KEY_BYTES_START);
-  #view = dataViewOf(this.#bytes);
+  #bytes = NO_BYTES;
+  #view = NO_VIEW;
 
   /** `stamp` is the access stamp to record, for eviction, on the keys that are read. */
   constructor(

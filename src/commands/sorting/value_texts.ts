@@ -3,9 +3,11 @@ import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { joinPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { PackedStrings } from "../../keyspace/packed_strings.ts";
 
+const NONE_ABSENT = new Uint8Array(0);
+
 export class ValueTexts extends PackedStrings {
   /** 1 for each missing value. Values beyond the array's end are present. */
-  #absent = new Uint8Array(0);
+  #absent = NONE_ABSENT;
 
   addPieces(from: PiecewiseBytes, lengthBytes: number): void {
     this.append(joinPieces(from, 0, lengthBytes), 0, lengthBytes);
