@@ -99,12 +99,12 @@ export function openSharedMemory(memory: SharedMemory): SharedArrayBuffer {
 }
 
 /**
- * Instantiates a WebAssembly module from Base64. The module imports the shared `memory` and this
+ * Instantiates a WebAssembly module from Base64. The module may import the shared `memory` and this
  * thread's local memory.
  */
-export function instantiate(base64: string, memory: WebAssembly.Memory): WebAssembly.Exports {
+export function instantiate(base64: string, memory?: WebAssembly.Memory): WebAssembly.Exports {
   const code = Uint8Array.from(atob(base64), (each) => each.charCodeAt(0));
-  const imports = { shared: { memory }, own: { memory: own ??= createLocalMemory() } };
+  const imports = { shared: { memory: memory! }, own: { memory: own ??= createLocalMemory() } };
   return new WebAssembly.Instance(new WebAssembly.Module(code), imports).exports;
 }
 

@@ -3,6 +3,7 @@
 // Like Redis, this follows Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog
 // sketches" (2017).
 import { pooledWords } from "../../bytes/pooled_arrays.ts";
+import { kernelFor } from "./register_kernel.ts";
 import { REGISTERS, wordsOf } from "./sketch.ts";
 
 /** The hash bits left after the 14 index bits (q in the paper). Registers range from 0 to q + 1. */
@@ -10,8 +11,16 @@ const RUNS = 50;
 /** 1 / (2 ln 2) */
 const ALPHA = 0.721347520444481703680;
 
-export function cardinalityOf(registers: Uint8Array): number {
-  const counts = pooledWords(64);
+/** Returns how many registers have each value. */
+function histogramOf(registers: Uint8Array): Int32Array {
+  const counts = pooledWords(64), kernel = kernelFor(registers);
+  if (kernel !== null) {
+    for (let value = 0, left = REGISTERS; left > 0 && value < counts.length; value++) {
+      counts[value] = kernel.count(registers.byteOffset, value);
+      left -= counts[value];
+    }
+    return counts;
+  }
   const words = wordsOf(registers);
   let emptyWords = 0;
   for (let i = 0; i < words.length; i++) {
@@ -26,6 +35,11 @@ export function cardinalityOf(registers: Uint8Array): number {
     counts[four >> 24]++;
   }
   counts[0] += emptyWords * 4;
+  return counts;
+}
+
+export function cardinalityOf(registers: Uint8Array): number {
+  const counts = histogramOf(registers);
   let sum = REGISTERS * tau((REGISTERS - counts[RUNS + 1]) / REGISTERS);
   for (let run = RUNS; run >= 1; run--) sum = (sum + counts[run]) * 0.5;
   sum += REGISTERS * sigma(counts[0] / REGISTERS);

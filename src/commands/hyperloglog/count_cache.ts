@@ -2,6 +2,7 @@
 // a read must not write. Comparing a sketch with a cached copy is many times faster than computing
 // its count.
 import { Buffer } from "node:buffer";
+import { BYTE_LOOP_MAX } from "./sketch.ts";
 
 /** The number of cache entries, which together hold at most 1 MiB of sketches. */
 const CACHE_ENTRIES = 64;
@@ -12,7 +13,7 @@ const cache = new Array<{ readonly sketch: Uint8Array; readonly count: number } 
 /** Returns the cached count for exactly this sketch, or −1. `keyHash` selects the cache entry. */
 export function findCachedCount(keyHash: number, sketch: Uint8Array): number {
   const entry = cache[(keyHash >>> 8) % CACHE_ENTRIES];
-  return entry !== undefined && Buffer.compare(entry.sketch, sketch) === 0 ? entry.count : -1;
+  return entry !== undefined && isEqual(entry.sketch, sketch) ? entry.count : -1;
 }
 
 /**
@@ -20,4 +21,11 @@ export function findCachedCount(keyHash: number, sketch: Uint8Array): number {
  */
 export function cacheCount(keyHash: number, sketch: Uint8Array, count: number): void {
   cache[(keyHash >>> 8) % CACHE_ENTRIES] = { sketch, count };
+}
+
+function isEqual(a: Uint8Array, b: Uint8Array): boolean {
+  if (a.length !== b.length) return false;
+  if (a.length > BYTE_LOOP_MAX) return Buffer.compare(a, b) === 0;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
 }

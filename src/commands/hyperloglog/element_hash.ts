@@ -65,8 +65,10 @@ export class ElementHash {
   /** x *= m, in 64 bits. */
   #multiply(): void {
     const low = this.#low, a = low >>> 16, b = low & 0xffff, c = M_LOW >>> 16, d = M_LOW & 0xffff;
-    const bd = b * d, middle = a * d + (bd >>> 16), cross = b * c + (middle & 0xffff);
-    const carried = a * c + Math.floor(middle / 65_536) + Math.floor(cross / 65_536);
+    // No product or sum here exceeds 32 bits.
+    const middle = Math.imul(a, d) + (Math.imul(b, d) >>> 16) | 0;
+    const cross = Math.imul(b, c) + (middle & 0xffff) | 0;
+    const carried = Math.imul(a, c) + (middle >>> 16) + (cross >>> 16);
     this.#high = (carried + Math.imul(this.#high, M_LOW) + Math.imul(low, M_HIGH)) | 0;
     this.#low = Math.imul(low, M_LOW);
   }

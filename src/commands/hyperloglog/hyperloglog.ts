@@ -37,7 +37,7 @@ const hash = new ElementHash();
 let sketchBuffer: Uint8Array | null = null, registerBuffer: Uint8Array | null = null;
 
 function emptyRegisters(): Uint8Array {
-  return (registerBuffer ??= new Uint8Array(REGISTERS)).fill(0);
+  return (registerBuffer ??= createFastCopyBytes(REGISTERS)).fill(0);
 }
 
 /**
@@ -139,16 +139,16 @@ function countOne(c: CommandContext): void {
 /** PFMERGE destkey [sourcekey ...] */
 function pfmerge(c: CommandContext): void {
   const registers = emptyRegisters();
-  let isAnyDense = false, before: Uint8Array | null = null;
+  let isAnyDense = false;
   for (let i = 1; i < c.argCount; i++) {
     if (c.find(i) === 0) continue;
     const bytes = readSketch(c);
     if (bytes === null) return;
     if (isDense(bytes)) isAnyDense = true;
     if (!mergeRegisters(registers, bytes)) return c.reply.error(CORRUPTED_SKETCH);
-    if (i === 1) before = c.argCount > 2 ? bytes.slice() : bytes;
   }
-  c.findForWrite(1);
+  const exists = c.findForWrite(1) !== 0, before = exists ? readSketch(c) : null;
+  if (exists && before === null) return;
   const sketch = new Sketch(before, c.services.settings.sparseSketchBytesMax);
   if (isAnyDense) sketch.toDense();
   sketch.setAll(registers);

@@ -9,6 +9,7 @@
 //              01nnnnnn nnnnnnnn   n + 1 registers of value 0
 //              1vvvvvnn            n + 1 registers of value v + 1
 import { pooledBytes } from "../../bytes/pooled_arrays.ts";
+import { kernelFor } from "./register_kernel.ts";
 
 export const REGISTERS = 16_384;
 export const HEADER_BYTES = 16;
@@ -34,6 +35,13 @@ const SPARSE_VALUE_MAX = 32;
 /** After a change, this many runs are checked for neighbours that can be merged. */
 const RUNS_MERGED_MAX = 5;
 const BIT_6_OF_BYTES = 0x40404040;
+/** A run's length by its first byte, or 0 if it has two. This avoids an unpredictable branch. */
+const SHORT_RUN_LENGTHS = Uint8Array.from(
+  { length: 256 },
+  (_, header) => header >= VALUE ? (header & 3) + 1 : header >= WIDE ? 0 : header + 1,
+);
+/** Up to this length a byte loop is faster than a native call. */
+export const BYTE_LOOP_MAX = 64;
 
 /** Whether `bytes` starts with a valid header for a HyperLogLog of `lengthBytes`. */
 export function isSketch(bytes: Uint8Array, lengthBytes: number): boolean {
@@ -58,6 +66,11 @@ export function cachedCount(bytes: Uint8Array): number {
  */
 export function mergeRegisters(registers: Uint8Array, bytes: Uint8Array): boolean {
   if (isDense(bytes)) {
+    const kernel = kernelFor(registers, bytes);
+    if (kernel !== null) {
+      kernel.merge(registers.byteOffset, bytes.byteOffset + HEADER_BYTES);
+      return true;
+    }
     // Three bytes hold four registers, which are compared at once in the bytes of one word.
     const words = wordsOf(registers);
     for (let i = 0, at = HEADER_BYTES; i < words.length; i++, at += 3) {
@@ -84,6 +97,16 @@ export function mergeRegisters(registers: Uint8Array, bytes: Uint8Array): boolea
 /** Returns a view of the registers, four to a word. */
 export function wordsOf(registers: Uint8Array): Int32Array {
   return new Int32Array(registers.buffer, registers.byteOffset, REGISTERS / 4);
+}
+
+/** Returns the index of the first nonzero word from `at` on, or the number of words. */
+function skipZeros(words: Int32Array, at: number): number {
+  const end = REGISTERS / 4;
+  while (at + 4 <= end && (words[at] | words[at + 1] | words[at + 2] | words[at + 3]) === 0) {
+    at += 4;
+  }
+  while (at < end && words[at] === 0) at++;
+  return at;
 }
 
 function denseValue(bytes: Uint8Array, index: number): number {
@@ -157,10 +180,17 @@ export class Sketch {
 
   /** Sets all registers to `registers`, none of which may be lower than the current one. */
   setAll(registers: Uint8Array): void {
+    const kernel = isDense(this.#bytes) ? kernelFor(registers, this.#bytes) : null;
+    if (kernel !== null) {
+      const range = kernel.pack(registers.byteOffset, this.#bytes.byteOffset + HEADER_BYTES);
+      if (range !== 0) {
+        this.#noteChanged(HEADER_BYTES + (range >> 16), HEADER_BYTES + (range & 0xffff));
+      }
+      return;
+    }
     const words = wordsOf(registers);
-    for (let word = 0, at = HEADER_BYTES; word < words.length; word++, at += 3) {
-      const four = words[word], bytes = this.#bytes;
-      if (four === 0) continue;
+    for (let word = skipZeros(words, 0); word < words.length; word = skipZeros(words, word + 1)) {
+      const four = words[word], bytes = this.#bytes, at = HEADER_BYTES + word * 3;
       if (!isDense(bytes)) {
         for (let i = word * 4; i < word * 4 + 4; i++) {
           if (registers[i] !== 0) this.set(i, registers[i]);
@@ -172,17 +202,20 @@ export class Sketch {
       bytes[at] = packed;
       bytes[at + 1] = packed >> 8;
       bytes[at + 2] = packed >> 16;
-      this.changedFrom = Math.min(this.changedFrom, at);
-      this.changedTo = Math.max(this.changedTo, at + 3);
+      this.#noteChanged(at, at + 3);
     }
+  }
+
+  #noteChanged(from: number, to: number): void {
+    if (from < this.changedFrom) this.changedFrom = from;
+    if (to > this.changedTo) this.changedTo = to;
   }
 
   #setDense(index: number, value: number): number {
     const bytes = this.#bytes;
     if (denseValue(bytes, index) >= value) return 0;
     const at = HEADER_BYTES + ((index * 6) >>> 3), shift = (index * 6) & 7;
-    if (at < this.changedFrom) this.changedFrom = at;
-    if (at + 2 > this.changedTo) this.changedTo = Math.min(at + 2, DENSE_BYTES);
+    this.#noteChanged(at, Math.min(at + 2, DENSE_BYTES));
     bytes[at] = (bytes[at] & ~(63 << shift)) | (value << shift);
     if (shift > 2) {
       bytes[at + 1] = (bytes[at + 1] & ~(63 >>> (8 - shift))) | (value >>> (8 - shift));
@@ -207,10 +240,13 @@ export class Sketch {
   #setSparse(index: number, value: number): number {
     const bytes = this.#bytes, end = this.#length;
     let at = HEADER_BYTES, first = 0, before = HEADER_BYTES;
-    while (at < end && first + runLength(bytes, at) <= index) {
-      first += runLength(bytes, at);
-      before = at;
-      at += runBytes(bytes, at);
+    while (at < end) {
+      const short = SHORT_RUN_LENGTHS[bytes[at]];
+      const next = first + (short === 0 ? runLength(bytes, at) : short) | 0;
+      if (next > index) break;
+      first = next;
+      before = at++;
+      if (short === 0) at++;
     }
     if (at >= end) return -1;
     const length = runLength(bytes, at), old = runValue(bytes, at);
@@ -235,8 +271,11 @@ export class Sketch {
       longer.set(this.#bytes);
       this.#bytes = longer;
     }
-    this.#bytes.copyWithin(at + run.length, at + removed, this.#length);
-    this.#bytes.set(run, at);
+    const bytes = this.#bytes, rest = at + removed, growth = run.length - removed;
+    if (growth > 0 && this.#length - rest <= BYTE_LOOP_MAX) {
+      for (let i = this.#length - 1; i >= rest; i--) bytes[i + growth] = bytes[i];
+    } else if (growth !== 0) bytes.copyWithin(rest + growth, rest, this.#length);
+    for (let i = 0; i < run.length; i++) bytes[at + i] = run[i];
     this.#length = length;
   }
 
