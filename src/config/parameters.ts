@@ -255,7 +255,8 @@ export function setParameters(
 ): string | null {
   const chosen: Parameter[] = [];
   for (const [name] of pairs) {
-    const parameter = parameters.find((candidate) => candidate.name === name.toLowerCase());
+    const lowerName = name.toLowerCase();
+    const parameter = parameters.find((candidate) => candidate.name === lowerName);
     if (parameter === undefined) {
       return `Unknown option or number of arguments for CONFIG SET - '${name}'`;
     }

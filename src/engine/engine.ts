@@ -60,6 +60,7 @@ const { CHANGE, READ, UNLOCKED } = K, { FROM_CLIENT, QUEUEING } = paths;
 const { CLOSE, DONE, FULL, WAIT } = results;
 const EXEC = COMMANDS.get("exec"), SWAPDB = COMMANDS.get("swapdb");
 const TEXT = STYLE_TEXT, ON = REPLY_ON, SKIP = REPLY_SKIP, TABLE = COMMANDS.all, ALONE = ALONE_FROM;
+const NO_BYTES = new Uint8Array(0);
 
 export class Engine implements Runners {
   /** The fast path for reading one key without a batch. */
@@ -239,7 +240,7 @@ export class Engine implements Runners {
   announceSettings(): void {
     const { outbox } = this.services.bus;
     this.#admission.readPause();
-    void outbox.send(outbox.others, TOPIC.settings, new Uint8Array(0), Infinity);
+    void outbox.send(outbox.others, TOPIC.settings, NO_BYTES, Infinity);
     // Deferred, because a transaction may hold locks now.
     queueMicrotask(() => this.#followSettings());
   }

@@ -137,9 +137,9 @@ export class Messages {
 
   unsubscribe(session: Session, kind: NameKind, name: Uint8Array): void {
     const subscriber = session.subscriptions as Subscriber | null;
-    if (subscriber?.names[kind].has(latin1(name))) {
-      this.#unsubscribe(subscriber, kind, latin1(name));
-    }
+    if (subscriber === null) return;
+    const text = latin1(name);
+    if (subscriber.names[kind].has(text)) this.#unsubscribe(subscriber, kind, text);
   }
 
   /** Returns the client's subscriptions of this kind. */

@@ -31,9 +31,8 @@ function subscribe(kind: NameKind): (c: CommandContext) => void {
 function unsubscribe(kind: NameKind): (c: CommandContext) => void {
   return (c) => {
     const { services: { messages }, session } = c, reply = pushWriter(c);
-    const names: (Uint8Array | null)[] = c.argCount === 1
-      ? messages.namesOf(session, kind)
-      : Array.from({ length: c.argCount - 1 }, (_, i) => c.argBytes(i + 1));
+    const names: (Uint8Array | null)[] = c.argCount === 1 ? messages.namesOf(session, kind) : [];
+    for (let i = 1; i < c.argCount; i++) names.push(c.argBytes(i));
     if (names.length === 0) names.push(null);
     if (session.speaksJson) reply.array(names.length);
     for (const name of names) {

@@ -89,9 +89,9 @@ function set(c: CommandContext): void {
   if (isLoading && pairs.some(([name]) => name.toLowerCase() === "maxmemory")) {
     return c.reply.error(MAXMEMORY_WHILE_LOADING);
   }
-  const known = withRedisParameters(parameters, settings).map((parameter) =>
-    parameter.name === PASSWORD_PARAMETER ? passwordParameter(c) : parameter
-  );
+  const all = withRedisParameters(parameters, settings);
+  // The first parameter with a name is the one that is set.
+  const known = setsPassword ? [passwordParameter(c), ...all] : all;
   const reason = setParameters(known, pairs);
   if (reason !== null) return c.reply.error(`ERR ${reason}`);
   // Apply maxmemory to the store, which enforces its own copy of the limit.
