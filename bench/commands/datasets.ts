@@ -77,7 +77,7 @@ export const DATASETS: readonly Dataset[] = [{
     "DECR c",
     "INCRBY c 7",
     "DECRBY c 7",
-    "INCRBYFLOAT c 0.25",
+    "INCRBYFLOAT c 0.1",
     "INCREX c EX 999",
   ],
 }, {
@@ -114,7 +114,7 @@ export const DATASETS: readonly Dataset[] = [{
     "HSETNX h new v; HDEL h new",
     "HMGET h [#]",
     "HINCRBY h n 1",
-    "HINCRBYFLOAT h n 0.25",
+    "HINCRBYFLOAT h n 0.1",
     "HEXPIRE e 9999 FIELDS 1 {mid}",
     "HPEXPIRE e 9999000 FIELDS {n} [#]",
     `HEXPIREAT e ${AT_S} FIELDS 1 {mid}`,
