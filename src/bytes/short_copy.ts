@@ -20,18 +20,3 @@ export function copyShort(
   }
   if (start < end) to.setInt32(at, from.getInt32(start, true), true);
 }
-
-/** V8 keeps arrays up to this length in its heap, where they are cheap to allocate. */
-const HEAP_BYTES_MAX = 64;
-
-/** Like `bytes.slice()`, in a fraction of its time for a short range. */
-export function copyOfRange(
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-): Uint8Array<ArrayBuffer> {
-  if (end - start > HEAP_BYTES_MAX || end < start) return bytes.slice(start, end);
-  const copy = new Uint8Array(end - start);
-  for (let i = 0; i < copy.length; i++) copy[i] = bytes[start + i];
-  return copy;
-}

@@ -1,6 +1,6 @@
 // Read access to hashes, with or without a lock. A cursor moves to a field by name, in order or at
 // random.
-import { copyOfRange } from "../bytes/short_copy.ts";
+import { pooledCopy } from "../bytes/pooled_arrays.ts";
 import { WRONG_TYPE } from "../protocol/error_replies.ts";
 import { INLINE_NAME_BYTES_MAX, LONG_READ_BYTES, LONG_READ_ELEMENTS } from "../limits.ts";
 import { INTEGER_BYTES_MAX, parseInteger } from "../bytes/number_format.ts";
@@ -362,5 +362,5 @@ export class HashReader {
 const EMPTY_VALUE: LongBytes = { lengthBytes: 0, piece: () => new Uint8Array(0) };
 
 function copyOf(bytes: Uint8Array, start: number, count: number): Uint8Array<ArrayBuffer> {
-  return copyOfRange(bytes, start, start + count);
+  return pooledCopy(bytes, start, start + count);
 }

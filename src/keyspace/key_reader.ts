@@ -12,7 +12,7 @@ import {
 } from "../protocol/error_replies.ts";
 import { INTEGER_BYTES_MAX, parseInteger } from "../bytes/number_format.ts";
 import { FlatBytes, joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
-import { copyOfRange } from "../bytes/short_copy.ts";
+import { pooledCopy } from "../bytes/pooled_arrays.ts";
 import { COPIED_RANGE_BYTES_MAX } from "../limits.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { Session } from "../session.ts";
@@ -350,12 +350,12 @@ export class KeyReader extends CommandArguments {
     return this.isLocked ? stringValue(this.shard, this.ref) : slotValue(this.shard, this.ref);
   }
 
-  /** Returns a copy of the value found. Needs the lock if it may be a block. */
+  /** Returns a short-lived copy of the value found. Needs the lock if it may be a block. */
   valueCopy(): Uint8Array<ArrayBuffer> {
     const { shard, ref } = this, lengthBytes = valueBytesOf(shard, ref);
     if (lengthBytes <= LOOP_BYTES_MAX && !record.isIndirect(shard, ref)) {
       const start = record.valueStartOf(shard, ref);
-      return copyOfRange(shard.u8, start, start + lengthBytes);
+      return pooledCopy(shard.u8, start, start + lengthBytes);
     }
     const { value } = this;
     return joinPieces(value, 0, value.lengthBytes);

@@ -3,7 +3,6 @@
 // It is a small store of its own, with one database per kind of name. Lookups are lock-free, and a
 // name needs no JavaScript object.
 import { dataViewOf, pooledBytes } from "../bytes/pooled_arrays.ts";
-import { copyOfRange } from "../bytes/short_copy.ts";
 import { pooledWordMemory } from "../bytes/word_memory.ts";
 import { latin1 } from "../bytes/latin1.ts";
 import {
@@ -84,7 +83,7 @@ export class NameTable {
     const visit = (shard: Shard, ref: number) => {
       if (record.databaseOf(shard, ref) !== kind) return;
       const start = record.keyStartOf(shard, ref), first = record.valueStartOf(shard, ref) >>> 2;
-      const name = copyOfRange(shard.u8, start, start + record.keyBytesOf(shard, ref));
+      const name = shard.u8.slice(start, start + record.keyBytesOf(shard, ref));
       found.set(latin1(name), { name, counts: shard.i32.slice(first, first + this.counts.length) });
     };
     for (const shard of this.#store.shards) {

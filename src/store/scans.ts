@@ -2,7 +2,7 @@
 // holds one shard's read lock.
 //
 // The functions are documented in `store.ts`, through which they are called.
-import { copyOfRange } from "../bytes/short_copy.ts";
+import { pooledCopy } from "../bytes/pooled_arrays.ts";
 import { nextCursor, visitChain, visitCursor } from "./buckets/bucket_index.ts";
 import {
   clearDatabaseBit,
@@ -200,7 +200,7 @@ class KeyChoice {
     }
     if (record.isExpired(shard, ref, this.nowMs) || Math.random() * ++this.#seenCount >= 1) return;
     const start = record.keyStartOf(shard, ref);
-    this.key = copyOfRange(shard.u8, start, start + record.keyBytesOf(shard, ref));
+    this.key = pooledCopy(shard.u8, start, start + record.keyBytesOf(shard, ref));
   };
 }
 

@@ -1,6 +1,6 @@
 // GETRANGE, SUBSTR, SETRANGE and INCRBYFLOAT.
 import { EXACT_SUM_BYTES_MAX, ExactSum } from "../../bytes/exact_sum.ts";
-import { copyOfRange } from "../../bytes/short_copy.ts";
+import { pooledCopy } from "../../bytes/pooled_arrays.ts";
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import {
   NOT_A_FLOAT,
@@ -73,7 +73,7 @@ function incrbyfloat(c: CommandContext): void {
   } else expiresAtMs = c.defaultExpiry(1);
   const exact = new ExactSum();
   if (exact.add(c.bytes, c.argStart(2), c.argEnd(2)) && (text === null || exact.add(text))) {
-    return storeFloat(c, copyOfRange(sumDigits, 0, exact.write(sumDigits)), expiresAtMs);
+    return storeFloat(c, pooledCopy(sumDigits, 0, exact.write(sumDigits)), expiresAtMs);
   }
   const old = text === null ? LONG_DOUBLE_ZERO : parseLongDoubleBytes(text);
   if (old === null) return c.reply.error(NOT_A_FLOAT);

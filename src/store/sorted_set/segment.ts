@@ -507,7 +507,7 @@ export function copyWords(
   if (into !== i32) {
     into.set(i32.subarray(base, base + front), to);
     into.set(i32.subarray(heapEnd - heap, heapEnd), toHeap);
-  } else if (to !== base) {
+  } else if (to !== base || toCapacity !== capacity) {
     moveWords(i32, to, base, base + front);
     moveWords(i32, toHeap, heapEnd - heap, heapEnd);
   }

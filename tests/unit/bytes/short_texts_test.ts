@@ -1,8 +1,12 @@
 // The fast paths for short texts and small arrays, against the general ones.
 import assert from "node:assert/strict";
 import { shortAscii } from "../../../src/bytes/latin1.ts";
-import { pooledBytes, pooledFloats, pooledWords } from "../../../src/bytes/pooled_arrays.ts";
-import { copyOfRange } from "../../../src/bytes/short_copy.ts";
+import {
+  pooledBytes,
+  pooledCopy,
+  pooledFloats,
+  pooledWords,
+} from "../../../src/bytes/pooled_arrays.ts";
 import { ReplyBuffer } from "../../../src/protocol/reply_buffer.ts";
 import { RespWriter } from "../../../src/protocol/resp_writer.ts";
 import { ReplyChunkPool } from "../../../src/server/chunk_pool.ts";
@@ -17,7 +21,7 @@ Deno.test("shortAscii() decodes short ASCII, and nothing else", () => {
     assert.equal(shortAscii(bytes, 2, 2 + length), length > 256 ? null : ascii(length));
     assert.equal(shortAscii(bytes, 1, 2 + length), null);
     assert.equal(shortAscii(bytes, 2, 3 + length), null);
-    assert.deepEqual(copyOfRange(bytes, 1, 1 + length), bytes.slice(1, 1 + length));
+    assert.deepEqual(pooledCopy(bytes, 1, 1 + length), bytes.slice(1, 1 + length));
   }
 });
 
