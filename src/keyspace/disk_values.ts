@@ -11,8 +11,8 @@ import { diskReferences, type KeyRange, type Shard, type Store } from "../store/
 
 /** The copies that were read for one session's current command, by their position on disk. */
 export class CommandCopies extends Map<number, DiskCopy> {
-  /** How often the command has waited for the disk. */
-  rounds = 0;
+  /** How often the command has requested each key, by the key's hash. */
+  readonly requestCounts = new Map<number, number>();
   bytes = 0;
 }
 

@@ -34,8 +34,8 @@ import { Promotion } from "./promotion.ts";
 import { keysNeedingValues } from "./value_needs.ts";
 
 /**
- * The most times that one command waits for the disk. Its values may keep moving to disk while it
- * waits, so after that the keys whose values it still lacks are evicted, and it sees misses.
+ * The most times that one command waits for the same key. A key may be rewritten and move to disk
+ * again during each wait, so after that it is evicted, and the command sees a miss.
  */
 const DISK_WAITS_MAX = 8;
 /**
@@ -152,11 +152,12 @@ export class DiskTier implements DiskActions {
     if (c.first !== this.#resumedAt) this.release(session);
     const copies = diskValues.copies.get(session) ?? new CommandCopies(), added: DiskCopy[] = [];
     diskValues.copies.set(session, copies);
-    copies.rounds++;
     for (const found of diskValues.takeRequests()) {
       const known = copies.get(found.reference.position);
       if (known !== undefined && known.problem === null && isSame(known, found)) continue;
-      if (known !== undefined || copies.rounds > DISK_WAITS_MAX) this.#evict(found, "not_loaded");
+      const count = (copies.requestCounts.get(found.key.hash) ?? 0) + 1;
+      copies.requestCounts.set(found.key.hash, count);
+      if (known !== undefined || count > DISK_WAITS_MAX) this.#evict(found, "not_loaded");
       else this.#addCopy(copies, found, added);
     }
     for (const found of diskValues.upcoming.splice(0)) {

@@ -252,8 +252,7 @@ Deno.test("a transaction that changes more than maxmemory from disk loses no key
     flags: [...data.flags("interval"), ...FLAGS],
   });
   using client = await connect(server.port, PATIENT);
-  // The later keys push the transaction's keys to disk. If those still moved during EXEC, it could
-  // reach its limit of waits.
+  // The later keys push the transaction's keys to disk.
   const keys = KEYS.slice(0, 900);
   for (const key of keys) await client.command("SET", key, valueOf(key, 64_000));
   const appends = keys.slice(0, 400).map((key) => ["APPEND", key, "x"]);

@@ -467,3 +467,18 @@ test("scripts and EXISTS evict nothing during CLIENT PAUSE", async () => {
   assert.equal(await server.ask("GET", "a"), valueOf("a"));
   await server.check(true);
 });
+
+test("a transaction loses no key if its values move to disk one by one while it waits", async () => {
+  const server = new Server(), client = server.connect(), disk = server.path.engine.disk!;
+  const keys = names(20), later = keys.slice(1), startWait = disk.wait.bind(disk);
+  await server.putOnDisk([keys[0]]);
+  disk.wait = () => {
+    const wait = startWait();
+    return Object.assign(wait, {
+      done: wait.done.then(() => server.putOnDisk(later.splice(0, 1))),
+    });
+  };
+  await client.command("MULTI");
+  for (const key of keys) await client.command("APPEND", key, "x");
+  assert.deepEqual(plain(await client.command("EXEC")), keys.map(() => 8001));
+});
