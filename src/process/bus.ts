@@ -140,9 +140,10 @@ export class Bus {
     }) as Promise<Value[]>;
   }
 
-  /** Returns this worker's own answer, from a handler that is synchronous. */
-  askSelf(kind: BusKind, payload: unknown): unknown {
-    return this.#answerers.get(kind)!(payload);
+  /** Like `ask()`, for this worker alone and a handler that is synchronous. */
+  askSelf<Value>(kind: BusKind, payload: unknown): Value[] {
+    const answerer = this.#answerers.get(kind);
+    return answerer === undefined ? [] : [answerer(payload) as Value];
   }
 
   /** Sets or replaces the handler for requests of `kind`. */

@@ -17,7 +17,7 @@ export function askWorkers<Answer>(
   // EXEC starts such commands ahead of the others, and takes their replies from their waits.
   const mayReplyNow = bus.outbox.others.length === 0 && c.session.transaction === null;
   if (mayReplyNow && LOG_REQUESTS.includes(kind)) {
-    return finish(c.reply, [bus.askSelf(kind, request) as Answer]);
+    return finish(c.reply, bus.askSelf(kind, request));
   }
   c.park(
     bus.ask<Answer>(kind, request).then(
