@@ -25,8 +25,14 @@ import type { EffectLog } from "../wal/effects.ts";
 import { ALONE_FROM } from "./command_numbers.ts";
 import { type MemoryReservation, waitForLogSpace } from "./memory_reservation.ts";
 import { effectBytes, referredBytes, scatteredEffectBytes } from "./effect_bytes.ts";
-import * as paths from "./entry_path.ts";
-import type { EntryPath } from "./entry_path.ts";
+import {
+  type EntryPath,
+  FROM_CLIENT,
+  IN_EXEC,
+  IN_SCRIPT,
+  QUEUEING,
+  UNBLOCKING,
+} from "./entry_path.ts";
 import type { Decision, Router } from "./router.ts";
 import { MemoryAdmission } from "./memory_admission.ts";
 import { ClientPause } from "./waits/client_pause.ts";
@@ -35,8 +41,6 @@ import type { RequestBatch } from "../protocol/request_batch.ts";
 import type { Session } from "../session.ts";
 import type { WorkerMetrics } from "../telemetry/metrics.ts";
 
-// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
-const { FROM_CLIENT, QUEUEING, IN_EXEC, IN_SCRIPT, UNBLOCKING } = paths;
 const TABLE = COMMANDS.all, EXEC = COMMANDS.get("exec");
 const FLUSHALL = COMMANDS.get("flushall"), FLUSHDB = COMMANDS.get("flushdb");
 

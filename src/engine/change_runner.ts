@@ -31,9 +31,7 @@ import { effectBytes } from "./effect_bytes.ts";
 import type { HeldShards } from "./held_shards.ts";
 import { WriteRules } from "./rules/write_rules.ts";
 
-// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
-const runSet = set, GROUP_MAX = CHANGES_PER_GROUP, { writeGroups, writesGrouped } = COUNTER;
-const NONE = NO_OVERDRAFT, DRAINING = DRAINING_OVERDRAFT;
+const { writeGroups, writesGrouped } = COUNTER;
 
 /** Serves the clients that are blocked on keys which have changed. */
 export interface KeyService {
@@ -107,7 +105,7 @@ export class ChangeRunner {
     let group = 1;
     for (let done = 1;; done++, group++) {
       c.reply.mark();
-      account.overdraft = command.deniesOom ? NONE : DRAINING;
+      account.overdraft = command.deniesOom ? NO_OVERDRAFT : DRAINING_OVERDRAFT;
       this.#runHandler(command);
       if (c.retry.isRequested) {
         this.#shards.setKeys(c, command);
@@ -115,7 +113,7 @@ export class ChangeRunner {
       }
       // A staged block belongs to an argument of this command, so the group ends here.
       if (c.retry.isRequested || !c.staging.isEmpty || this.keys.isDue) break;
-      if (done === GROUP_MAX || next === count) break;
+      if (done === CHANGES_PER_GROUP || next === count) break;
       const following = this.#nextInGroup(command, next);
       if (following === null) break;
       command = following;
@@ -213,7 +211,7 @@ export class ChangeRunner {
    */
   #allowOverdraft(command: Command): void {
     if (command.deniesOom) return;
-    this.#store.account.overdraft = DRAINING;
+    this.#store.account.overdraft = DRAINING_OVERDRAFT;
     if (command.copiesValue) this.#store.account.beginLoan();
   }
 
@@ -340,7 +338,7 @@ export class ChangeRunner {
 
   #end(): void {
     const c = this.#context;
-    this.#store.account.overdraft = NONE;
+    this.#store.account.overdraft = NO_OVERDRAFT;
     c.staging.discard();
     if (!c.decompressedValues.isEmpty) c.decompressedValues.clear();
   }
@@ -367,7 +365,7 @@ export class ChangeRunner {
   #runHandler(command: Command): void {
     if (this.rules.isActive) this.rules.run(command);
     // A direct call, so that V8 can inline it.
-    else if (command.run === runSet) runSet(this.#context);
+    else if (command.run === set) set(this.#context);
     else command.run(this.#context);
     this.#store.endUnloggedChange();
   }

@@ -13,10 +13,17 @@ import { Admission } from "./admission.ts";
 import { CommandFailures } from "./command_failures.ts";
 import { lastKeyOf } from "./command_keys.ts";
 import { MemoryReservation } from "./memory_reservation.ts";
-import * as paths from "./entry_path.ts";
+import { FROM_CLIENT, QUEUEING } from "./entry_path.ts";
 import type { Decision, ReadDependencies, Router } from "./router.ts";
 import type { Command } from "../commands/command.ts";
-import * as K from "../commands/command_definition.ts";
+import {
+  CHANGE,
+  CHANGE_ALL,
+  READ,
+  READ_ALL,
+  READ_EACH,
+  UNLOCKED,
+} from "../commands/command_definition.ts";
 import { CommandContext, type Runners } from "../commands/context/context.ts";
 import { COALESCED, Wait, WORK } from "../commands/context/wait.ts";
 import type { UnblockRequest } from "../commands/connection/client_modes.ts";
@@ -51,22 +58,19 @@ import { REPLY_ON, REPLY_SKIP, type Session } from "../session.ts";
 import { NOT_NOTED, type Shard, type StagedBlock, type Store } from "../store/store.ts";
 import { TOPIC } from "../process/topics.ts";
 import { shortLived } from "../runtime/short_lived.ts";
-import * as results from "./run_result.ts";
+import { CLOSE, DONE, FULL, RunResult, WAIT } from "./run_result.ts";
 import { WaitingSessions } from "./waits/waiting_sessions.ts";
 import { ReadRules } from "./rules/read_rules.ts";
 
-// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
-const { CHANGE, READ, UNLOCKED } = K, { FROM_CLIENT, QUEUEING } = paths;
-const { CLOSE, DONE, FULL, WAIT } = results;
 const EXEC = COMMANDS.get("exec"), SWAPDB = COMMANDS.get("swapdb");
-const TEXT = STYLE_TEXT, ON = REPLY_ON, SKIP = REPLY_SKIP, TABLE = COMMANDS.all, ALONE = ALONE_FROM;
+const TABLE = COMMANDS.all;
 const NO_BYTES = new Uint8Array(0);
 
 export class Engine implements Runners {
   /** The fast path for reading one key without a batch. */
   readonly single: SingleReader;
 
-  readonly #result = new results.RunResult();
+  readonly #result = new RunResult();
   readonly #waiting: WaitingSessions;
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
@@ -264,7 +268,7 @@ export class Engine implements Runners {
     from: number,
     resp: ReplyWriter,
     text: ReplyWriter,
-  ): results.RunResult {
+  ): RunResult {
     const c = this.#context, count = batch.commandCount, result = this.#result;
     this.#begin(session, batch, from, resp);
     let next = from;
@@ -273,8 +277,8 @@ export class Engine implements Runners {
       const number = this.#numberOf[next];
       c.first = batch.commandArg[next];
       c.argCount = batch.commandArg[next + 1] - c.first;
-      c.isText = batch.commandStyle[next] === TEXT;
-      c.reply = session.replyMode !== ON ? this.silent : c.isText ? text : resp;
+      c.isText = batch.commandStyle[next] === STYLE_TEXT;
+      c.reply = session.replyMode !== REPLY_ON ? this.silent : c.isText ? text : resp;
       const command = number < 0 ? null : TABLE[number];
       try {
         next = this.#runLoaded(command, next, from);
@@ -448,7 +452,7 @@ export class Engine implements Runners {
       return index;
     }
     const isSameLevel = session.consistency === null || session.consistency.step();
-    if (replyMode === SKIP) session.replyMode = ON;
+    if (replyMode === REPLY_SKIP) session.replyMode = REPLY_ON;
     let next = index + 1;
     if (typeof decision === "string") this.#reject(command, index, decision, isQueueing);
     else if (decision !== null) this.#startWait(decision, command!);
@@ -466,12 +470,12 @@ export class Engine implements Runners {
     isSameLevel: boolean,
   ): number {
     const c = this.#context, accounts = this.#accounts, { session, reply, misses } = c;
-    const isAlone = accounts.isEach || c.argCount >= ALONE[command.number], { kind } = command;
+    const isAlone = accounts.isEach || c.argCount >= ALONE_FROM[command.number], { kind } = command;
     const aloneAtMs = isAlone ? accounts.beginAlone(c, this.#numberOf, from, index) : 0;
     if (session.tracking !== null) noteReads(c, command);
     // CLIENT REPLY SKIP and tracking work per command, so such commands are not grouped.
-    const isGroup = isSameLevel && !isAlone && session.tracking === null && replyMode !== SKIP &&
-      this.#admission.allowsGroups;
+    const isGroup = isSameLevel && !isAlone && session.tracking === null &&
+      replyMode !== REPLY_SKIP && this.#admission.allowsGroups;
     let next = index + 1;
     const groupEnd = !isGroup
       ? next
@@ -551,7 +555,7 @@ export class Engine implements Runners {
     c.isLocked = c.isInTransaction = false;
     const reply = c.reply = c.reply === this.silent
       ? this.silent
-      : batch.commandStyle[index] === TEXT
+      : batch.commandStyle[index] === STYLE_TEXT
       ? text
       : resp;
     this.#failures.clearContext();
@@ -745,17 +749,17 @@ export class Engine implements Runners {
 
   #runSeveralKeys(command: Command): void {
     const c = this.#context;
-    if (command.kind === K.CHANGE_ALL) {
+    if (command.kind === CHANGE_ALL) {
       this.#changes.runAll(command);
       return;
     }
-    if (command.kind === K.READ_ALL) {
+    if (command.kind === READ_ALL) {
       this.#reads.runAll(command);
       return;
     }
     const last = lastKeyOf(c, command), { repliesPerKey = 1 } = command.definition;
     c.count = 0;
-    const readsDisk = this.disk !== null && command.kind === K.READ_EACH &&
+    const readsDisk = this.disk !== null && command.kind === READ_EACH &&
       command.definition.group === "string";
     if (readsDisk && this.#runWithDisk(command, last)) return;
     if (command.begin!(c, Math.floor((last - command.firstKey) / command.keyStep) + 1) === false) {
@@ -765,7 +769,7 @@ export class Engine implements Runners {
     for (let from = command.firstKey; from <= last; from += step) {
       const to = Math.min(last, from + step - 1);
       this.#repliesOwed = (Math.floor((last - from) / command.keyStep) + 1) * repliesPerKey;
-      if (command.kind !== K.READ_EACH) this.#changes.runGroup(command, from, to);
+      if (command.kind !== READ_EACH) this.#changes.runGroup(command, from, to);
       else {
         while (!this.#reads.runGroup(command, from, to)) {
           if (readsDisk && c.reply.out.fullBytes !== Infinity) {

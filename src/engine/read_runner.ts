@@ -3,7 +3,7 @@
 // A handler runs between two loads of its shard's sequence number. If that has changed, the reply
 // is discarded and the handler runs again, eventually under the lock.
 import type { Command } from "../commands/command.ts";
-import * as K from "../commands/command_definition.ts";
+import { READ, READ_ALL } from "../commands/command_definition.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { atomicReplyTooLarge } from "../protocol/error_replies.ts";
 import { get } from "../commands/strings/strings.ts";
@@ -23,9 +23,6 @@ import { GroupLookups } from "./group_lookups.ts";
 import type { HeldShards } from "./held_shards.ts";
 import type { LookAhead } from "./look_ahead.ts";
 import { keysOf } from "./command_keys.ts";
-
-// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
-const runGet = get, GROUP_MAX = READS_PER_GROUP, { READ, READ_ALL } = K;
 
 const pause: () => void = (Atomics as { pause?: () => void }).pause ?? (() => {});
 
@@ -90,14 +87,14 @@ export class ReadRunner {
       begun[group++] = sequence;
       // A direct call, so that V8 can inline it: saves 40 of 350 ns.
       try {
-        if (command.run === runGet) runGet(c);
+        if (command.run === get) get(c);
         else command.run(c);
       } catch {
         // Torn data can make a handler throw, so run it again under the lock.
         c.needsLock = true;
       }
       if (notesLookups) this.#lookups.note(group - 1, c);
-      if (group === GROUP_MAX || next === count || out.isFull) break;
+      if (group === READS_PER_GROUP || next === count || out.isFull) break;
       const following = this.#admission.admitNext(command, numberOf, next);
       if (following === null) break;
       command = following;

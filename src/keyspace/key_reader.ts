@@ -38,9 +38,7 @@ import type { DiskCopy } from "../disk_cache/disk_copy.ts";
 import { DiskValues } from "./disk_values.ts";
 import { Retry } from "./retry.ts";
 
-// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const { hintedRecord, isExpired, valueBytesOf } = record;
-const STRING = TYPE_STRING, INLINE_BYTES_MAX = INLINE_VALUE_BYTES_MAX;
 
 /** Up to this length, a loop over a value is faster than creating a view of it. */
 const LOOP_BYTES_MAX = 64;
@@ -124,7 +122,7 @@ export class KeyReader extends CommandArguments {
     const { argHash, argStart, argEnd, argSlot, view } = this.batch;
     const hash = argHash[at], start = argStart[at], end = argEnd[at], slot = argSlot[at];
     const database = this.session.database;
-    const ref = hintedRecord(shard, hash, database, view, start, end, slot, STRING);
+    const ref = hintedRecord(shard, hash, database, view, start, end, slot, TYPE_STRING);
     if (ref === 0) return record.findHinted(shard, hash, database, view, start, end, slot);
     shard.slot = slot;
     return ref;
@@ -279,12 +277,12 @@ export class KeyReader extends CommandArguments {
       start,
       end,
       slot,
-      STRING,
+      TYPE_STRING,
     );
     if (ref === 0 || isExpired(shard, ref, this.nowMs)) return false;
     this.store.noteAccess(shard, slot, this.readClock);
     this.hits++;
-    const bytes = Math.min(valueBytesOf(shard, ref), INLINE_BYTES_MAX);
+    const bytes = Math.min(valueBytesOf(shard, ref), INLINE_VALUE_BYTES_MAX);
     this.reply.bulkWords(shard.i32, shard.u8, shard.valueStart, bytes, shard.view);
     return true;
   }

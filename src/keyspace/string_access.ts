@@ -24,7 +24,6 @@ import type { KeyAccess } from "./key_access.ts";
 import type { Staged } from "./staging.ts";
 import { EMPTY_VIEW } from "./key_reader.ts";
 
-// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const { overwriteString } = entries;
 
 /** A partial change to a value below this size is logged as the whole value. */

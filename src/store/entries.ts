@@ -76,9 +76,6 @@ import { dropOutside, lazyFreeStep } from "./memory/value_memory.ts";
 import { valueTypeOf } from "./value_types.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
 
-// Local copies are compiled as constants; an import is loaded at each use.
-const { FLAGS_INDIRECT, FLAGS_CACHE_RULE, TYPE_MASK, TYPE_STRING } = L;
-
 /** Up to this length, copying by words is faster than `set()`: three times as fast at 64 bytes. */
 const WORD_COPY_BYTES_MAX = 320;
 /** The number of slots that can be freed in the time it takes to move one record. */
@@ -162,7 +159,7 @@ export function overwriteString(
   stamp: number,
 ): boolean {
   if (valueEnd - valueStart > WORD_COPY_BYTES_MAX) return false;
-  const ref = hintedRecord(shard, hash, database, view, keyStart, keyEnd, slotHint, TYPE_STRING);
+  const ref = hintedRecord(shard, hash, database, view, keyStart, keyEnd, slotHint, L.TYPE_STRING);
   if (ref === 0) return false;
   shard.slot = slotHint;
   return overwriteFound(shard, ref, valueView, valueStart, valueEnd, expiresAtMs, stamp);
@@ -178,8 +175,8 @@ export function overwriteFound(
   expiresAtMs: number,
   stamp: number,
 ): boolean {
-  const kind = shard.i32[ref * 2] & (TYPE_MASK | FLAGS_INDIRECT);
-  if (kind !== TYPE_STRING) return false;
+  const kind = shard.i32[ref * 2] & (L.TYPE_MASK | L.FLAGS_INDIRECT);
+  if (kind !== L.TYPE_STRING) return false;
   const i32 = shard.i32, oldBytes = i32[ref * 2 + 1], valueBytes = valueEnd - valueStart;
   if (oldBytes !== valueBytes) {
     const hasSoftTtl = softTtlBytesOf(shard, ref) !== 0;
@@ -739,7 +736,7 @@ function fitsInPlace(
   hasSoftTtl: boolean,
 ): boolean {
   const softTtlBytes = softTtlBytesOf(shard, ref);
-  if (hasSoftTtl !== (softTtlBytes !== 0) || (shard.i32[ref * 2] & FLAGS_CACHE_RULE) !== 0) {
+  if (hasSoftTtl !== (softTtlBytes !== 0) || (shard.i32[ref * 2] & L.FLAGS_CACHE_RULE) !== 0) {
     return false;
   }
   const expires = hasExpiry(shard, ref), oldBytes = valueBytesOf(shard, ref);

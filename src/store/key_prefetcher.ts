@@ -6,11 +6,8 @@
 // third. Prefetching takes no lock, so its results are only hints.
 import { bucketWord, nextBucketWord, positionInBucket } from "./buckets/bucket_index.ts";
 import { predictField } from "./hash/hinted_field.ts";
-import * as L from "./layout.ts";
+import { BUCKET_REFS, FLAGS_INDIRECT } from "./layout.ts";
 import type { Shard } from "./shard.ts";
-
-// Local copies are compiled as constants; an import is loaded at each use.
-const { BUCKET_REFS, FLAGS_INDIRECT } = L;
 
 /** A cache line, in words. */
 const LINE_WORDS = 16;

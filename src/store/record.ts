@@ -6,25 +6,6 @@ import { bucketWord, CHAIN_READ_MAX, nextBucketWord } from "./buckets/bucket_ind
 import * as L from "./layout.ts";
 import type { Shard } from "./shard.ts";
 
-// Local copies are compiled as constants; an import is loaded at each use.
-const {
-  BUCKET_REFS,
-  BUCKET_SLOTS,
-  DATABASE_SHIFT,
-  EXPIRY_BYTES,
-  EXPIRY_TO_BYTES,
-  EXPIRY_TO_WORDS,
-  FLAG_EXPIRY,
-  FLAG_MAX_AGE,
-  FLAG_SOFT_TTL,
-  MAX_AGE_TO_BYTES,
-  KEY_NAME_MASK,
-  KEY_SHIFT,
-  RECORD_HEADER_BYTES,
-  RECORD_HEADER_WORDS,
-  SOFT_TTL_TO_BYTES,
-} = L;
-
 /** Bit set of the types that are stored like strings. */
 const TEXT_TYPES = (1 << L.TYPE_STRING) | (1 << L.TYPE_JSON);
 
@@ -41,11 +22,11 @@ function findRecord(
   end: number,
 ): number {
   const buckets = shard.buckets;
-  const name = ((end - start) << KEY_SHIFT) | (database << DATABASE_SHIFT);
+  const name = ((end - start) << L.KEY_SHIFT) | (database << L.DATABASE_SHIFT);
   let base = bucketWord(shard, hash >>> shard.addressShift);
   for (let length = 0; length < CHAIN_READ_MAX; length++) {
-    for (let slot = base; slot < base + BUCKET_SLOTS; slot++) {
-      const ref = buckets[slot + BUCKET_REFS];
+    for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
+      const ref = buckets[slot + L.BUCKET_REFS];
       if (ref === 0) {
         shard.slot = slot;
         shard.lastBucket = base;
@@ -80,8 +61,8 @@ export function findHinted(
   slotHint: number,
 ): number {
   if (slotHint !== 0 && shard.buckets[slotHint] === hash) {
-    const ref = shard.buckets[slotHint + BUCKET_REFS] & shard.unitMask;
-    const name = ((end - start) << KEY_SHIFT) | (database << DATABASE_SHIFT);
+    const ref = shard.buckets[slotHint + L.BUCKET_REFS] & shard.unitMask;
+    const name = ((end - start) << L.KEY_SHIFT) | (database << L.DATABASE_SHIFT);
     if (ref !== 0 && hasKey(shard, ref, name, view, start, end)) {
       shard.slot = slotHint;
       return ref;
@@ -108,16 +89,16 @@ export function hintedRecord(
 ): number {
   const buckets = shard.buckets;
   if (slotHint === 0 || buckets[slotHint] !== hash) return 0;
-  const i32 = shard.i32, ref = buckets[slotHint + BUCKET_REFS] & shard.unitMask;
+  const i32 = shard.i32, ref = buckets[slotHint + L.BUCKET_REFS] & shard.unitMask;
   let word = ref * 2;
   // One comparison checks the key's length, database, type and flags.
-  const header = ((end - start) << KEY_SHIFT) | (database << DATABASE_SHIFT) | type;
+  const header = ((end - start) << L.KEY_SHIFT) | (database << L.DATABASE_SHIFT) | type;
   const found = i32[word];
   if (found !== header) {
-    if (found !== (header | FLAG_EXPIRY)) return 0;
-    word += EXPIRY_BYTES / 4;
+    if (found !== (header | L.FLAG_EXPIRY)) return 0;
+    word += L.EXPIRY_BYTES / 4;
   }
-  word += RECORD_HEADER_WORDS;
+  word += L.RECORD_HEADER_WORDS;
   const wholeWordsEnd = end - 3;
   // `| 0` removes the overflow checks from the additions.
   for (; start < wholeWordsEnd; start = (start + 4) | 0, word = (word + 1) | 0) {
@@ -143,8 +124,8 @@ function hasKey(
   const i32 = shard.i32;
   let word = (ref & shard.unitMask) * 2;
   const header = i32[word];
-  if ((header & KEY_NAME_MASK) !== name) return false;
-  word += RECORD_HEADER_WORDS + expiryWords(header);
+  if ((header & L.KEY_NAME_MASK) !== name) return false;
+  word += L.RECORD_HEADER_WORDS + expiryWords(header);
   const wholeWordsEnd = end - 3;
   for (; start < wholeWordsEnd; start += 4, word++) {
     if (i32[word] !== view.getInt32(start, true)) return false;
@@ -212,7 +193,7 @@ export function expiresAtMsOf(shard: Shard, ref: number): number {
 
 /** Returns whether the record has an expiry field. The field may still be 0. */
 export function hasExpiry(shard: Shard, ref: number): boolean {
-  return (shard.i32[ref * 2] & FLAG_EXPIRY) !== 0;
+  return (shard.i32[ref * 2] & L.FLAG_EXPIRY) !== 0;
 }
 
 export function isExpired(shard: Shard, ref: number, nowMs: number): boolean {
@@ -223,7 +204,7 @@ export function isExpired(shard: Shard, ref: number, nowMs: number): boolean {
 
 /** Returns the size of the expiry field in words, given the record's first word. */
 function expiryWords(header: number): number {
-  return (header & FLAG_EXPIRY) >> EXPIRY_TO_WORDS;
+  return (header & L.FLAG_EXPIRY) >> L.EXPIRY_TO_WORDS;
 }
 
 /** Returns the offset of the key in the record. */
@@ -238,10 +219,10 @@ export function valueBytesOf(shard: Shard, ref: number): number {
 
 /** Returns the arena offset of the inline value, in bytes. It is a multiple of 4. */
 export function valueStartOf(shard: Shard, ref: number): number {
-  const header = shard.i32[ref * 2], keyBytes = header >>> KEY_SHIFT;
-  return ref * 8 + RECORD_HEADER_BYTES + ((header & FLAG_EXPIRY) >> EXPIRY_TO_BYTES) +
-    ((keyBytes + 3) & ~3) + ((header & FLAG_SOFT_TTL) >> SOFT_TTL_TO_BYTES) +
-    ((header & FLAG_MAX_AGE) >> MAX_AGE_TO_BYTES);
+  const header = shard.i32[ref * 2], keyBytes = header >>> L.KEY_SHIFT;
+  return ref * 8 + L.RECORD_HEADER_BYTES + ((header & L.FLAG_EXPIRY) >> L.EXPIRY_TO_BYTES) +
+    ((keyBytes + 3) & ~3) + ((header & L.FLAG_SOFT_TTL) >> L.SOFT_TTL_TO_BYTES) +
+    ((header & L.FLAG_MAX_AGE) >> L.MAX_AGE_TO_BYTES);
 }
 
 /** Returns the time at which the value becomes stale, in Unix ms, or 0 for none. */
@@ -252,12 +233,12 @@ export function softEndsAtMsOf(shard: Shard, ref: number): number {
 
 /** Returns the size of the record's soft TTL field: 8 or 0. */
 export function softTtlBytesOf(shard: Shard, ref: number): number {
-  return (shard.i32[ref * 2] & FLAG_SOFT_TTL) >> SOFT_TTL_TO_BYTES;
+  return (shard.i32[ref * 2] & L.FLAG_SOFT_TTL) >> L.SOFT_TTL_TO_BYTES;
 }
 
 /** Returns the size of the fields between the key and the value. */
 export function deadlineBytesOf(shard: Shard, ref: number): number {
-  return softTtlBytesOf(shard, ref) + ((shard.i32[ref * 2] & FLAG_MAX_AGE) >> MAX_AGE_TO_BYTES);
+  return softTtlBytesOf(shard, ref) + ((shard.i32[ref * 2] & L.FLAG_MAX_AGE) >> L.MAX_AGE_TO_BYTES);
 }
 
 /** A key's deadlines as absolute times in ms. 0 means that the key has no such deadline. */
@@ -270,7 +251,7 @@ export interface Deadlines {
 }
 
 export function deadlinesOf(shard: Shard, ref: number): Deadlines {
-  const hasAge = (shard.i32[ref * 2] & FLAG_MAX_AGE) !== 0;
+  const hasAge = (shard.i32[ref * 2] & L.FLAG_MAX_AGE) !== 0;
   const ageStart = valueStartOf(shard, ref) - deadlineBytesOf(shard, ref);
   return {
     expiresAtMs: expiresAtMsOf(shard, ref),
@@ -285,7 +266,7 @@ export function deadlinesOf(shard: Shard, ref: number): Deadlines {
  */
 export function needsDeadlines(shard: Shard, ref: number): boolean {
   const header = shard.i32[ref * 2];
-  return (header & FLAG_MAX_AGE) !== 0 || (header & FLAG_SOFT_TTL) !== 0 && !isText(shard, ref);
+  return (header & L.FLAG_MAX_AGE) !== 0 || (header & L.FLAG_SOFT_TTL) !== 0 && !isText(shard, ref);
 }
 
 export function isTransient(shard: Shard, ref: number): boolean {

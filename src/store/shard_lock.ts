@@ -3,13 +3,9 @@
 // Bit 0 is the write lock. Bit 1 is the read lock, which excludes other lock holders but not
 // lock-free readers. The other 30 bits count changes. This is a seqlock (Lameter, 2005) with the
 // writers' lock merged into the sequence. The barriers for arm64 are in `runtime/seqlock.ts`.
-import * as seqlock from "../runtime/seqlock.ts";
-import * as L from "./layout.ts";
+import { afterMark, loadAcquire, loadAfterReads } from "../runtime/seqlock.ts";
+import { LOCK, LOCK_WAITS, WAITERS } from "./layout.ts";
 import { beginMutation, endMutation } from "./mutation.ts";
-
-// Local copies are compiled as constants; an import is loaded at each use.
-const { LOCK, LOCK_WAITS, WAITERS } = L;
-const { afterMark, loadAcquire, loadAfterReads } = seqlock;
 
 const WRITE_LOCKED = 1;
 const READ_LOCKED = 2;

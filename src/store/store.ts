@@ -174,8 +174,6 @@ export const TYPE_JSON = L.TYPE_JSON;
 export const TYPE_LIST = L.TYPE_LIST;
 export const TYPE_STREAM = L.TYPE_STREAM;
 
-// Local copies are compiled as constants; an import is loaded at each use.
-const { EVACUATING, LAZY_FREE_HEAD, INTERESTS } = L;
 const { beginMutation, beginUnloggedChange, endMutation, endUnloggedChange, mutating } = mutation;
 const { beginRead, validateRead, validateReadAfter, lockWrite, unlockWrite } = lock;
 
@@ -296,7 +294,7 @@ export class Store {
 
   /** Releases the write lock, after a small step of pending lazy freeing or compaction. */
   unlockWrite(shard: Shard): void {
-    if ((shard.words[EVACUATING] | shard.words[LAZY_FREE_HEAD]) !== 0) {
+    if ((shard.words[L.EVACUATING] | shard.words[L.LAZY_FREE_HEAD]) !== 0) {
       this.moveRecords(shard, MOVES_PER_CHANGE);
     }
     shard.isWriteLocked = false;
@@ -546,7 +544,7 @@ export class Store {
 
   /** Returns whether changes in the shard must be passed to `notifyChange()`. Costs one load. */
   isObserved(shard: Shard): boolean {
-    return shard.words[INTERESTS] !== 0;
+    return shard.words[L.INTERESTS] !== 0;
   }
 
   /**

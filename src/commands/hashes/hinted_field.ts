@@ -8,7 +8,6 @@ import { hashes, record } from "../../store/store.ts";
 import { SET_FIELDS } from "../../wal/effect_kinds.ts";
 import type { CommandContext } from "../context/context.ts";
 
-// Local copies, which V8 treats as constants. An imported binding is looked up on each use.
 const { hintedField, overwriteHinted, shortValueBytes } = hashes;
 const { isExpired } = record;
 

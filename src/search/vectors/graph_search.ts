@@ -9,11 +9,8 @@ import { itemsOf } from "../memory/shared_list.ts";
 import { GraphLinks } from "./graph_links.ts";
 import { NumberHeap } from "./number_heap.ts";
 import { VectorKernel } from "./vector_kernel.ts";
-import * as N from "./vector_node.ts";
+import { BIAS, DOCUMENT, GENERATION_BITS, NORM, TAG } from "./vector_node.ts";
 import type { VectorStore } from "./vector_store.ts";
-
-// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
-const { BIAS, DOCUMENT, GENERATION_BITS, NORM, TAG } = N;
 
 export interface Beam {
   /** The number of results that are kept. */

@@ -11,9 +11,6 @@ import { clearBounds, mergeBound, splitBound } from "./expiry_index.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 
-// Local copies are compiled as constants; an import is loaded at each use.
-const { BUCKETS, BUCKET_BASE, BUCKET_CLOCKS, BUCKET_OVERFLOW, BUCKET_WORDS, HIGH_MASK } = L;
-
 /** The load factors at which the table grows and shrinks, in eighths of an entry per bucket. */
 const GROW_LOAD_EIGHTHS = 36;
 const SHRINK_LOAD_EIGHTHS = 16;
@@ -33,10 +30,10 @@ const BOUND_UNITS_PER_STEP = 0.508;
 /** Returns the word index of the primary bucket for an address. */
 export function bucketWord(shard: Shard, address: number): number {
   const words = shard.words;
-  const mask = words[HIGH_MASK];
+  const mask = words[L.HIGH_MASK];
   let bucket = address & mask;
-  if (bucket >= words[BUCKETS]) bucket &= mask >>> 1;
-  return BUCKET_BASE + (bucket & shard.bucketMask) * BUCKET_WORDS;
+  if (bucket >= words[L.BUCKETS]) bucket &= mask >>> 1;
+  return L.BUCKET_BASE + (bucket & shard.bucketMask) * L.BUCKET_WORDS;
 }
 
 /** Returns the number of the primary bucket for an address. Requires the lock. */
@@ -47,8 +44,8 @@ export function bucketNumber(shard: Shard, address: number): number {
 
 /** Returns the word index of the next bucket in the chain, or 0 at its end. */
 export function nextBucketWord(shard: Shard, base: number): number {
-  const next = shard.buckets[base + BUCKET_OVERFLOW];
-  return next === 0 ? 0 : BUCKET_BASE + (next & shard.bucketMask) * BUCKET_WORDS;
+  const next = shard.buckets[base + L.BUCKET_OVERFLOW];
+  return next === 0 ? 0 : L.BUCKET_BASE + (next & shard.bucketMask) * L.BUCKET_WORDS;
 }
 
 /**
@@ -65,8 +62,8 @@ export function positionInBucket(buckets: Int32Array, base: number, hash: number
 
 /** Returns the index in `shard.clocks` for the entry at `slot`. */
 export function clockOf(slot: number): number {
-  const place = (slot - BUCKET_BASE) & (BUCKET_WORDS - 1);
-  return slot * 2 - place + BUCKET_CLOCKS;
+  const place = (slot - L.BUCKET_BASE) & (L.BUCKET_WORDS - 1);
+  return slot * 2 - place + L.BUCKET_CLOCKS;
 }
 
 /**

@@ -9,30 +9,28 @@ import { cursorAfter } from "./bucket_index.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 
-// Local copies are compiled as constants; an import is loaded at each use.
-const { DATABASE_GROUPS, GROUP_COUNT } = L;
-const GROUP_MASK = GROUP_COUNT - 1;
+const GROUP_MASK = L.GROUP_COUNT - 1;
 
 /**
  * Sets the database's bit for a new key's group. Usually the bit is already set, and the call costs
  * one load.
  */
 export function setDatabaseBit(shard: Shard, address: number, database: number): void {
-  const words = shard.words, word = DATABASE_GROUPS + (address & GROUP_MASK), bit = 1 << database;
+  const words = shard.words, word = L.DATABASE_GROUPS + (address & GROUP_MASK), bit = 1 << database;
   if ((words[word] & bit) === 0) words[word] |= bit;
 }
 
 /** Clears the database's bit in one group, or by default in all groups. */
 export function clearDatabaseBit(shard: Shard, database: number, group = -1): void {
-  const first = group < 0 ? 0 : group, end = group < 0 ? GROUP_COUNT : group + 1;
-  for (let i = first; i < end; i++) shard.words[DATABASE_GROUPS + i] &= ~(1 << database);
+  const first = group < 0 ? 0 : group, end = group < 0 ? L.GROUP_COUNT : group + 1;
+  for (let i = first; i < end; i++) shard.words[L.DATABASE_GROUPS + i] &= ~(1 << database);
 }
 
 /** Returns the groups that may have keys of the database, in ascending order. */
 export function groupsOfDatabase(shard: Shard, database: number): number[] {
   const found: number[] = [];
-  for (let group = 0; group < GROUP_COUNT; group++) {
-    if ((shard.words[DATABASE_GROUPS + group] & (1 << database)) !== 0) found.push(group);
+  for (let group = 0; group < L.GROUP_COUNT; group++) {
+    if ((shard.words[L.DATABASE_GROUPS + group] & (1 << database)) !== 0) found.push(group);
   }
   return found;
 }
@@ -42,7 +40,7 @@ export function groupsOfDatabase(shard: Shard, database: number): number[] {
  * in full.
  */
 export function hasWholeGroups(shard: Shard): boolean {
-  return shard.words[L.BUCKETS] >= GROUP_COUNT;
+  return shard.words[L.BUCKETS] >= L.GROUP_COUNT;
 }
 
 /** Returns the group of a cursor's buckets. */
@@ -56,7 +54,7 @@ export function groupOf(cursor: number): number {
  */
 export function skipToDatabase(shard: Shard, cursor: number, database: number): number {
   if (!hasWholeGroups(shard)) return cursor;
-  while ((shard.words[DATABASE_GROUPS + (cursor & GROUP_MASK)] & (1 << database)) === 0) {
+  while ((shard.words[L.DATABASE_GROUPS + (cursor & GROUP_MASK)] & (1 << database)) === 0) {
     cursor = cursorAfter(cursor, GROUP_MASK);
     if (cursor === 0) return -1;
   }

@@ -5,27 +5,23 @@
 // other case, or if the field has moved, the caller falls back to opening the hash. It may run
 // without a lock, and clamps torn offsets to the view.
 import { copyShort } from "../../bytes/short_copy.ts";
-import * as L from "../layout.ts";
+import {
+  BUCKET_REFS,
+  EXPIRY_TO_WORDS,
+  FLAG_EXPIRY,
+  FLAG_MAX_AGE,
+  FLAG_PARTS,
+  FLAG_SOFT_TTL,
+  KEY_SHIFT,
+  RECORD_HEADER_WORDS,
+  TYPE_HASH,
+  TYPE_MASK,
+} from "../layout.ts";
 import { hintedRecord } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { FieldName } from "./field_name.ts";
 import { entryWord, likelySlot, plainValueWord, shortValueBytes } from "./plain_slots.ts";
 import * as S from "./segment.ts";
-
-// Local copies are compiled as constants; an import is loaded at each use.
-const {
-  BUCKET_REFS,
-  EXPIRY_TO_WORDS,
-  FLAG_EXPIRY,
-  FLAG_MAX_AGE,
-  FLAG_SOFT_TTL,
-  FLAG_PARTS,
-  KEY_SHIFT,
-  RECORD_HEADER_WORDS,
-  TYPE_HASH,
-  TYPE_MASK,
-} = L;
-const { HEADER_WORDS, SEGMENT_WORDS_MAX, SHORT_VALUE_MAX } = S;
 
 const name = new FieldName();
 /** The slot of the last field found. Similar hashes have their fields in the same order. */
@@ -48,7 +44,7 @@ export function predictField(
   if ((header & (TYPE_MASK | FLAG_PARTS | FLAG_SOFT_TTL | FLAG_MAX_AGE)) !== TYPE_HASH) return 0;
   const base = ref * 2 + RECORD_HEADER_WORDS + ((header & FLAG_EXPIRY) >> EXPIRY_TO_WORDS) +
     (((header >>> KEY_SHIFT) + 3) >>> 2);
-  const capacity = Math.min((i32[ref * 2 + 1] & 0x7fffffff) >>> 2, SEGMENT_WORDS_MAX);
+  const capacity = Math.min((i32[ref * 2 + 1] & 0x7fffffff) >>> 2, S.SEGMENT_WORDS_MAX);
   name.set(view, start, end);
   const index = likelySlot(i32, base, capacity, name, predicted);
   if (index < 0) return 0;
@@ -76,11 +72,11 @@ export function hintedField(
   const ref = hintedRecord(shard, hash, database, view, start, end, slotHint, TYPE_HASH);
   if (ref === 0) return 0;
   const i32 = shard.i32, word = shard.valueStart >>> 2;
-  const capacity = Math.min((i32[ref * 2 + 1] & 0x7fffffff) >>> 2, SEGMENT_WORDS_MAX);
+  const capacity = Math.min((i32[ref * 2 + 1] & 0x7fffffff) >>> 2, S.SEGMENT_WORDS_MAX);
   const index = fieldHint - 1;
   const value = plainValueWord(i32, word, capacity, index, view, fieldStart, fieldEnd);
   if (value === 0) return 0;
-  shard.fieldSlot = word + HEADER_WORDS + index;
+  shard.fieldSlot = word + S.HEADER_WORDS + index;
   shard.valueStart = value * 4;
   return ref;
 }
@@ -94,7 +90,7 @@ export function overwriteHinted(shard: Shard, view: DataView, start: number, end
   const i32 = shard.i32, slot = i32[shard.fieldSlot], bytes = end - start;
   const oldBytes = shortValueBytes(slot);
   if (bytes !== oldBytes) {
-    if ((bytes + 3) >>> 2 !== (oldBytes + 3) >>> 2 || bytes > SHORT_VALUE_MAX) return false;
+    if ((bytes + 3) >>> 2 !== (oldBytes + 3) >>> 2 || bytes > S.SHORT_VALUE_MAX) return false;
     i32[shard.fieldSlot] = S.withValueBytes(slot, bytes);
   }
   copyShort(view, start, end, shard.view, shard.valueStart);

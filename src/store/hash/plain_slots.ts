@@ -5,23 +5,10 @@
 import { type FieldName, LONG, NAME_SHIFT } from "./field_name.ts";
 import * as S from "./segment.ts";
 
-// Local copies are compiled as constants; an import is loaded at each use.
-const {
-  COUNT_MASK,
-  FLAG_EXPIRES,
-  HEADER_WORDS,
-  LENGTH_MASK,
-  LONG_VALUE_SHIFT,
-  NAME_MASK,
-  PATTERN_MASK,
-  OFFSET_MASK,
-  VALUE_SHIFT,
-} = S;
-
 /** Returns the number of fields in a plain segment, and 0 for any other. */
 export function plainCount(i32: Int32Array, base: number, capacity: number): number {
-  const count = i32[base] & COUNT_MASK;
-  return count > capacity || (i32[base + 1] & FLAG_EXPIRES) !== 0 ? 0 : count;
+  const count = i32[base] & S.COUNT_MASK;
+  return count > capacity || (i32[base + 1] & S.FLAG_EXPIRES) !== 0 ? 0 : count;
 }
 
 /**
@@ -36,10 +23,10 @@ export function likelySlot(
   predicted: number,
 ): number {
   const count = plainCount(i32, base, capacity), pattern = name.pattern;
-  const slots = base + HEADER_WORDS;
-  if (predicted < count && (i32[slots + predicted] & PATTERN_MASK) === pattern) return predicted;
+  const slots = base + S.HEADER_WORDS;
+  if (predicted < count && (i32[slots + predicted] & S.PATTERN_MASK) === pattern) return predicted;
   for (let index = 0; index < count; index++) {
-    if ((i32[slots + index] & PATTERN_MASK) === pattern) return index;
+    if ((i32[slots + index] & S.PATTERN_MASK) === pattern) return index;
   }
   return -1;
 }
@@ -51,7 +38,7 @@ export function entryWord(
   capacity: number,
   index: number,
 ): number {
-  return base + ((capacity - (i32[base + HEADER_WORDS + index] & OFFSET_MASK)) & OFFSET_MASK);
+  return base + ((capacity - (i32[base + S.HEADER_WORDS + index] & S.OFFSET_MASK)) & S.OFFSET_MASK);
 }
 
 /**
@@ -68,9 +55,9 @@ export function plainValueWord(
   end: number,
 ): number {
   if (index >>> 0 >= plainCount(i32, base, capacity)) return 0;
-  const slot = i32[base + HEADER_WORDS + index], bytes = end - start;
-  if (((slot >>> NAME_SHIFT) & NAME_MASK) !== bytes || bytes >= LONG) return 0;
-  let word = base + ((capacity - (slot & OFFSET_MASK)) & OFFSET_MASK);
+  const slot = i32[base + S.HEADER_WORDS + index], bytes = end - start;
+  if (((slot >>> NAME_SHIFT) & S.NAME_MASK) !== bytes || bytes >= LONG) return 0;
+  let word = base + ((capacity - (slot & S.OFFSET_MASK)) & S.OFFSET_MASK);
   for (const wholeWordsEnd = end - 3; start < wholeWordsEnd; start += 4, word++) {
     if (i32[word] !== view.getInt32(start, true)) return 0;
   }
@@ -81,17 +68,17 @@ export function plainValueWord(
 
 /** Returns whether a slot's entry is long, that is, has its lengths in a header word. */
 export function isLong(slot: number): boolean {
-  return ((slot >>> NAME_SHIFT) & NAME_MASK) === LONG;
+  return ((slot >>> NAME_SHIFT) & S.NAME_MASK) === LONG;
 }
 
 /** Returns the name length of a short entry, given its slot. */
 export function shortNameBytes(slot: number): number {
-  return (slot >>> NAME_SHIFT) & NAME_MASK;
+  return (slot >>> NAME_SHIFT) & S.NAME_MASK;
 }
 
 /** Returns the value length of a long entry, given its header word. */
 export function longValueBytes(header: number): number {
-  return (header >>> LONG_VALUE_SHIFT) & LENGTH_MASK;
+  return (header >>> S.LONG_VALUE_SHIFT) & S.LENGTH_MASK;
 }
 
 /** Returns whether a long entry's value is stored outside the segment, given its header word. */
@@ -101,5 +88,5 @@ export function isOutside(header: number): boolean {
 
 /** Returns the value length of a short entry, given its slot. */
 export function shortValueBytes(slot: number): number {
-  return slot >>> VALUE_SHIFT;
+  return slot >>> S.VALUE_SHIFT;
 }

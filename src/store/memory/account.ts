@@ -48,9 +48,6 @@ const KEYS_SHARE_SHIFT = 1;
  */
 const KEYS_SHARE_RECEIVING_SHIFT = 2;
 
-// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
-const USED = ACCOUNT_USED, LIMIT = ACCOUNT_LIMIT, LENT = ACCOUNT_LENT;
-
 /**
  * The minimum size of the overdraft. The overdraft is the memory beyond the limit that commands may
  * use if they cannot stop halfway. Its size is the limit or this minimum, whichever is larger, but
@@ -194,8 +191,8 @@ export class Account {
    * need no new memory. Uses plain loads, because every write calls it.
    */
   get isOverdrawn(): boolean {
-    const words = this.#words, limit = words[LIMIT];
-    return words[USED] > limit + (limit >>> 5) + words[LENT];
+    const words = this.#words, limit = words[ACCOUNT_LIMIT];
+    return words[ACCOUNT_USED] > limit + (limit >>> 5) + words[ACCOUNT_LENT];
   }
 
   /** The ceiling on used memory for this thread's allocations, if clients hold no memory. */
