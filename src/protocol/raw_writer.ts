@@ -15,6 +15,9 @@ export class RawWriter implements ReplyWriter {
   errorText: string | null = null;
   #source: ValueSource | null = null;
   #markNumber = NaN;
+  #markIsNil = false;
+  #markErrorText: string | null = null;
+  #markSource: ValueSource | null = null;
 
   constructor(readonly out: ReplyBuffer) {
     // Let the buffer copy a large value while it has no segments, instead of sending it in place. A
@@ -28,12 +31,14 @@ export class RawWriter implements ReplyWriter {
     this.isNil = false;
     this.errorText = null;
     this.#source = null;
+    this.#markIsNil = false;
+    this.#markErrorText = this.#markSource = null;
   }
 
   /** Returns the value to be sent in place, or null. The caller must release it. */
   takeSource(): ValueSource | null {
     const source = this.#source;
-    this.#source = null;
+    this.#source = this.#markSource = null;
     return source;
   }
 
@@ -41,19 +46,23 @@ export class RawWriter implements ReplyWriter {
   discard(): void {
     this.out.discard();
     this.#source?.release();
-    this.#source = null;
+    this.#source = this.#markSource = null;
   }
 
   mark(): void {
     this.out.mark();
     this.#markNumber = this.number;
+    this.#markIsNil = this.isNil;
+    this.#markErrorText = this.errorText;
+    this.#markSource = this.#source;
   }
 
   rewind(): void {
     this.out.rewind();
     this.number = this.#markNumber;
-    this.isNil = false;
-    this.errorText = null;
+    this.isNil = this.#markIsNil;
+    this.errorText = this.#markErrorText;
+    if (this.#source === this.#markSource) return;
     this.#source?.release();
     this.#source = null;
   }
