@@ -71,6 +71,8 @@ export interface QueryTask {
   readonly isInfo: boolean;
   /** Returns the task's work. It is called again if the query has had to wait for memory. */
   start(context: QueryContext, timer: QueryTimer): Work<Finish>;
+  /** Called after the work. If its result is invalid, returns the reply that replaces it. */
+  readonly replacement?: (() => Promise<Finish> | null) | undefined;
 }
 
 /** Returns the requests that a shard group runs for a plan. */
@@ -85,13 +87,14 @@ export function planAndRunQuery(
   index: SearchIndex,
   planner: Planner,
   args: readonly Uint8Array[],
-  part?: ShardPart,
+  { part, replacement }: Pick<QueryTask, "replacement"> & { readonly part?: ShardPart } = {},
 ): void {
   const { services } = c;
   runTask(c, {
     index,
     heldBytes: args.reduce((sum, { length }) => sum + ARGUMENT_BYTES + length, 0),
     isInfo: INFO_PLANNERS.has(planner),
+    replacement,
     start(context, timer) {
       const plan = planner(args, index.definition, part !== undefined);
       timer.timeoutMs = plan.timeoutMs;
@@ -140,13 +143,24 @@ function* shardQuery(
 /** Runs a task in time slices, between other clients' commands. Must be the handler's last call. */
 export function runTask(c: CommandContext, task: QueryTask): void {
   const { services, session } = c, { searches } = services, { index, isInfo } = task;
-  const query = answer(clientOf(c), task);
+  const query = checkedAnswer(clientOf(c), task);
   searches.applyRemovals();
   if (!isInfo && c.isInTransaction) searches.fillNow(index, services.reportAlive);
   // Wait for the initial scan, because a result from a partly built index would look complete.
   const filling = isInfo || index.isFilled || c.isInTransaction ? undefined : searches.fill(index);
   if (filling === undefined && finishInFirstSlice(c, query, QUERY_SLICE_MS)) return;
   c.wait = Wait.forReply(QUERY, finishQuery(services, session, query, filling));
+}
+
+function* checkedAnswer(client: QueryClient, task: QueryTask): WaitingWork<Finish> {
+  const finish = yield* answer(client, task), replacing = task.replacement?.() ?? null;
+  if (replacing === null) return finish;
+  let replaced: Finish | undefined;
+  const done = replacing
+    .catch((error): Finish => (reply) => errorReply(error)(reply))
+    .then((result) => replaced = result);
+  while (replaced === undefined) yield done;
+  return replaced;
 }
 
 /** Runs a task within the memory budget for queries, and turns its errors into replies. */

@@ -68,7 +68,12 @@ export const handlers = {
       cluster = ClusterSearch.of(c);
     if (cluster === null) {
       const index = openIndex(c, c.argText(1), READS);
-      return planAndRunQuery(c, index, planner, args);
+      const slots = c.services.cluster?.slots;
+      if (slots === undefined || c.isInTransaction) return planAndRunQuery(c, index, planner, args);
+      // If the first slots leave during the query, it may miss their documents.
+      const again = new ClusterQuery(c);
+      const replacement = () => slots.isShared ? again.run(args, planner, index) : null;
+      return planAndRunQuery(c, index, planner, args, { replacement });
     }
     const index = c.services.searches.find(c.session.database, c.argText(1));
     if (index !== null) checkPermissions(c, index.definition, READS);
@@ -201,7 +206,7 @@ function runPart(
   if (index === null || fingerprintOf(index.definition) !== textOf(fingerprint)) {
     return (reply) => reply.bulkText("null");
   }
-  planAndRunQuery(c, index, PLANNERS[commandName(args)], args, part);
+  planAndRunQuery(c, index, PLANNERS[commandName(args)], args, { part });
 }
 
 /** Returns the changes that turn `indexes` into those of `list`. */

@@ -162,6 +162,16 @@ Deno.test("a cursor covers all groups, also with an older node that lacks FT._SH
   }
 });
 
+Deno.test("a local query is repeated on all groups if slots have left meanwhile", async () => {
+  const [first] = await createGroups(), { cluster, searches } = first.path.engine.services;
+  let isShared = false;
+  Object.defineProperty(cluster!.slots, "isShared", { get: () => isShared });
+  assert.deepEqual(await first.ask("FT.SEARCH i * LIMIT 0 0"), [1]);
+  // A query is counted when it ends.
+  searches.find(0, "i")!.countQuery = () => void (isShared = true);
+  assert.deepEqual(await first.ask("FT.SEARCH i * LIMIT 0 0"), [2]);
+});
+
 Deno.test("a merge is cancelled if its client has stopped sending and it keeps others waiting", async () => {
   const [first] = await createGroups(), { engine } = first.path, { services } = engine;
   using clock = new SkippingClock();
