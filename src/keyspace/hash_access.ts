@@ -15,7 +15,6 @@ import {
 import type { KeyAccess } from "./key_access.ts";
 import type { HashFields } from "../rdb/hash.ts";
 import { isStaged } from "./large_arguments.ts";
-import { leastSizeOf } from "./least_size.ts";
 import { hasLogSpaceForNames } from "./long_names.ts";
 import type { Staging } from "./staging.ts";
 import { COMPUTED, DELETED, EXPIRES, HashChanges, SET } from "./hash_changes.ts";
@@ -109,16 +108,7 @@ export class HashAccess extends HashReader {
         hasLong = true;
       }
     }
-    if (!this.exists) {
-      const size = leastSizeOf(
-        c,
-        from,
-        count,
-        PAIR_STEP,
-        (index) => hash.wordsFor(c.argLength(index), c.argLength(index + 1), expires),
-      );
-      return this.#create(keyIndex, size?.words ?? words, size?.names);
-    }
+    if (!this.exists) return this.#create(keyIndex, words);
     if (hash.hasSpace(words) && !hasLong) return true;
     words = 0;
     for (let at = first; at < end; at += 2) {
@@ -153,9 +143,9 @@ export class HashAccess extends HashReader {
   }
 
   /** Creates a hash for `commit()` to link. Returns false if out of memory. */
-  #create(keyIndex: number, words: number, fields = 0): boolean {
+  #create(keyIndex: number, words: number): boolean {
     const c = this.c, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
-    if (!this.hash.prepare(shard, key, words, c.defaultExpiry(keyIndex), c.nowMs, fields)) {
+    if (!this.hash.prepare(shard, key, words, c.defaultExpiry(keyIndex), c.nowMs)) {
       return this.c.requestMemory(words * 4);
     }
     this.isNew = true;

@@ -16,7 +16,6 @@ import {
 } from "../store/store.ts";
 import { ADD_MEMBERS, REMOVE_FIELDS } from "../wal/effect_kinds.ts";
 import type { KeyAccess } from "./key_access.ts";
-import { leastSizeOf } from "./least_size.ts";
 import { replyName } from "./long_names.ts";
 import { NameList } from "./name_list.ts";
 import { BAD_FORMAT } from "../protocol/error_replies.ts";
@@ -239,10 +238,8 @@ export class SetAccess {
     const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     const expiresAtMs = c.defaultExpiry(keyIndex);
     // The arguments may contain duplicates, so the final size is unknown.
-    const size = leastSizeOf(c, from, members, 1, (index) => set.wordsFor(c.argLength(index)));
-    const known = size?.names ?? (areIntegers ? Math.min(members, INTEGER_SET_MAX) : 1);
-    const knownWords = size?.words ?? words;
-    this.isNew = set.prepare(shard, key, known, knownWords, areIntegers, expiresAtMs, c.nowMs);
+    const known = areIntegers ? Math.min(members, INTEGER_SET_MAX) : 1;
+    this.isNew = set.prepare(shard, key, known, words, areIntegers, expiresAtMs, c.nowMs);
     return this.isNew || c.requestMemory(words * 4);
   }
 
