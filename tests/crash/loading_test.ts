@@ -5,6 +5,7 @@ import { DataDirectory } from "../support/servers/data_directory.ts";
 import { connect, plain } from "../support/clients/resp_client.ts";
 import { freePort, runMayfly, startServer } from "../support/servers/server.ts";
 import { until } from "../support/polling.ts";
+import { SNAPSHOT_FRAME_BYTES } from "../../src/limits.ts";
 
 const COUNT = 60_000;
 const PER_COMMAND = 500;
@@ -79,7 +80,11 @@ Deno.test("a parallel load reports snapshot corruption with file and offset", as
       /snapshot-\w+\.mfs is corrupt at offset (\d+): a frame is incomplete or corrupt; run mayfly/;
     const offset = Number(refused.stderr.match(expected)?.[1]);
     const at = whole.length * part;
-    assert.ok(offset <= at && at - offset < 300_000, `${offset} for ${at}: ${refused.stderr}`);
+    // A frame ends with the scan step that fills it, whose size varies.
+    assert.ok(
+      offset <= at && at - offset < 2 * SNAPSHOT_FRAME_BYTES,
+      `${offset} for ${at}: ${refused.stderr}`,
+    );
     assert.equal(refused.stderr.match(/is corrupt at/g)?.length, 1, "told once");
   }
   Deno.writeFileSync(path, whole);

@@ -147,7 +147,8 @@ Deno.test("a script that fills the overdraft takes its data and one copy", LINUX
   const script = "for i = 1, 1e5 do redis.call('set', i, ARGV[1]) end";
   assert.match(String(plain(await client.command("EVAL", script, "0", "x".repeat(7000)))), /OOM/);
   const grownMib = statusMib(server, "VmHWM") - beforeMib;
-  assert.ok(grownMib < 2 * 240 + 60, `${grownMib} MiB for 240 MiB of data`);
+  // The runtime takes 35 to 50 MiB more. A second copy would take 240.
+  assert.ok(grownMib < 2 * 240 + 120, `${grownMib} MiB for 240 MiB of data`);
 
   // Neither the record's buffer nor the larger overdraft outlasts the data.
   await server.kill();

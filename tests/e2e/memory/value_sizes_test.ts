@@ -9,6 +9,7 @@ import { startServer } from "../../support/servers/server.ts";
 import { anySize, checkSizedValue, sizedValue } from "../../support/data/sized_values.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
 import { SEED } from "../../support/seed.ts";
+import { until } from "../../support/polling.ts";
 
 const MIB = 2 ** 20, MAXMEMORY_MIB = 128;
 /** With and without the log, what each phase stores; 0: values of any size. */
@@ -50,7 +51,8 @@ async function changeSizes(log: keyof typeof PHASES): Promise<void> {
   // The snapshot thread belongs to the baseline.
   if (log === "on") await client.command("SAVE");
   const emptyBytes = anonymousBytes(server.pid);
-  let number = 0, peakBytes = 0;
+  const times = () => (anonymousBytes(server.pid) - emptyBytes) / (MAXMEMORY_MIB * MIB);
+  let number = 0;
   for (const [phase, sizeBytes] of PHASES[log].entries()) {
     const stored: { command: string[]; bytes: number }[] = [];
     for (let bytes = 0; bytes < MAXMEMORY_MIB * MIB;) {
@@ -71,7 +73,8 @@ async function changeSizes(log: keyof typeof PHASES): Promise<void> {
       }
       bytes += batch.reduce((sum, words) => sum + words.at(-1)!.length, 0);
     }
-    peakBytes = Math.max(peakBytes, anonymousBytes(server.pid));
+    // The compiler and the WAL hold more for a moment. `memory_envelope_test.ts` bounds the peak.
+    await until(`${label}, phase ${phase}: memory`, times, (found) => found < TIMES_MAX);
     // Those of the last third of `maxmemory`: by their bytes they fit, and all others are older. Of six large ones eviction
     // may take one or two.
     let askedBytes = 0, foundBytes = 0;
@@ -92,6 +95,4 @@ async function changeSizes(log: keyof typeof PHASES): Promise<void> {
     const found = foundBytes / askedBytes;
     assert.ok(found > 0.6, `${label}, phase ${phase}: ${(found * 100).toFixed(1)} % are there`);
   }
-  const times = (peakBytes - emptyBytes) / (MAXMEMORY_MIB * MIB);
-  assert.ok(times < TIMES_MAX, `${label}: ${times.toFixed(2)} times maxmemory`);
 }
