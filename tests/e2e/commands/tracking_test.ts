@@ -192,7 +192,6 @@ Deno.test("CLIENT TRACKING REDIRECT notifies a client on any worker", async () =
 });
 
 Deno.test("the invalidation for a client's own write is sent with the reply", async () => {
-  await using server = await startServer({ workers: 2 });
   const invalidation = ">2\r\n$10\r\ninvalidate\r\n", ofKey = `${invalidation}*1\r\n$1\r\nk\r\n`;
   const writes = [
     ["SET k v", `+OK\r\n${ofKey}`],
@@ -200,6 +199,8 @@ Deno.test("the invalidation for a client's own write is sent with the reply", as
     ["FLUSHALL", `+OK\r\n${invalidation}_\r\n`],
   ];
   for (const mode of ["", " BCAST"]) {
+    // A new server, because the last flush's invalidation may still be on its way to another worker.
+    await using server = await startServer({ workers: 2 });
     using conn = await Deno.connect({ hostname: "127.0.0.1", port: server.port });
     const buffer = new Uint8Array(4096);
     const readOnce = async () => decoder.decode(buffer.subarray(0, (await conn.read(buffer))!));
@@ -209,7 +210,7 @@ Deno.test("the invalidation for a client's own write is sent with the reply", as
       return await readOnce();
     };
     let greeting = await ask(`HELLO 3\r\nCLIENT TRACKING ON${mode}`);
-    while (!greeting.endsWith("+OK\r\n")) greeting += await readOnce();
+    while (!greeting.includes("+OK\r\n")) greeting += await readOnce();
     for (const [request, expected] of writes) {
       for (let i = 0; i < 50; i++) {
         assert.match(await ask("EXISTS k"), /^:[01]\r\n$/);
