@@ -27,6 +27,7 @@ const KEYS = 30_000, VALUE_BYTES_MAX = 60_000, OFFENCES_MAX = 5;
 const NOW_MS = Date.now(), LATER_MS = NOW_MS + 1e9;
 /** Eviction attempts in the key's own shard, and then across all shards. */
 const TRIES_MAX = 8, RECLAIMS_MAX = 20;
+const SPARE_BYTES = 2 ** 16, SPARE_BYTES_MAX = 2 ** 20;
 const EVICTED_MIN = 1000;
 const SIZES = [20, 200, 1000, 8000, VALUE_BYTES_MAX];
 
@@ -74,7 +75,9 @@ scope.onmessage = ({ data: { memory, seed, durationMs } }) => {
       isStored = access.putKey(key, bytes, { clock, expiresAtMs: LATER_MS + step });
       if (isStored) break;
       if (tries >= TRIES_MAX) {
-        evictor.reclaim(length, true);
+        // Each round asks for more, as the engine does, because other threads take freed pages too.
+        const spareBytes = Math.min(2 ** (tries - TRIES_MAX) * SPARE_BYTES, SPARE_BYTES_MAX);
+        evictor.reclaim(length + spareBytes, true);
         continue;
       }
       store.lockWrite(shard);
