@@ -3,9 +3,8 @@
 //
 // This is on every command's path, so it works per batch. A batch's time is divided among its
 // commands, except for those that may be slow, and calls are counted by runs of the same command.
-// One batch in eight is timed exactly. The others use the wall clock in ms, which costs half as
-// much and still shows stalls. The file is long because all of this shares the state of the running
-// batch.
+// One batch in eight is timed exactly. The others use the wall clock in ms, which still shows
+// stalls. The file is long because all of this shares the state of the running batch.
 import { toWallMs } from "../clock.ts";
 import { MISS_EVENTS } from "../config/event_classes.ts";
 import { COUNTED_ERROR, COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";

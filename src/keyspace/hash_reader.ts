@@ -17,9 +17,6 @@ export const VALUES = 2;
 /** The maximum WAL overhead of a field, in addition to its size in memory. */
 export const LOG_BYTES_PER_FIELD = 8;
 
-/** A local copy, which V8 treats as a constant. An imported binding is looked up on each use. */
-const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
-
 export class HashReader {
   /** The number of fields that `scan()` has collected for `openScanned()`. */
   scannedCount = 0;
@@ -310,7 +307,7 @@ export class HashReader {
     for (let index = 0; index < plain; index++) {
       hash.loadSlot(index);
       if ((parts & NAMES) !== 0) {
-        if (location.nameBytes > INLINE_BYTES_MAX) this.replyName();
+        if (location.nameBytes > INLINE_NAME_BYTES_MAX) this.replyName();
         else reply.bulkWords(i32, u8, location.nameWord * 4, location.nameBytes);
       }
       if ((parts & VALUES) === 0) continue;

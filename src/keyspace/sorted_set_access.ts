@@ -27,8 +27,6 @@ const SCORE_TABLE_BYTES_PER_MEMBER = 12;
 const MANY_MEMBERS = 1_000;
 /** How many members can be removed in the time it takes to add one, at most. */
 const REMOVALS_PER_INSERTION = 4;
-/** A local copy, which V8 treats as a constant. An imported binding is looked up on each use. */
-const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
 
 export class SortedSetAccess {
   /** The sorted set that the last lookup found. */
@@ -106,8 +104,9 @@ export class SortedSetAccess {
   /** Replies with the current member. */
   replyMember(): void {
     const { shard, location } = this.set;
-    if (location.bytes > INLINE_BYTES_MAX) replyName(this.c, shard, location.word, location.bytes);
-    else this.c.reply.bulkWords(shard.i32, shard.u8, location.word * 4, location.bytes);
+    if (location.bytes > INLINE_NAME_BYTES_MAX) {
+      replyName(this.c, shard, location.word, location.bytes);
+    } else this.c.reply.bulkWords(shard.i32, shard.u8, location.word * 4, location.bytes);
   }
 
   /** Returns an upper bound on the WAL size of the sorted set at `c.ref`. Needs the lock. */

@@ -54,8 +54,6 @@ const LONG_OUTSIDE = 1 << 29;
 export const VALUE_BYTES_MAX = 1024;
 /** The size of the reference to an outside value. */
 const OUTSIDE_BYTES = 8;
-/** A local copy is compiled as a constant; an import is loaded at each use. */
-const NAME_BYTES_MAX = INLINE_NAME_BYTES_MAX;
 const OUTSIDE_NAME = 0x3fff;
 const HIGH = 2 ** 32;
 
@@ -125,12 +123,12 @@ export function clearSegment(i32: Int32Array, base: number): void {
 /** Returns whether a value of this length is stored outside the segment. */
 export function isOutside(nameBytes: number, valueBytes: number): boolean {
   return valueBytes > VALUE_BYTES_MAX ||
-    (nameBytes <= NAME_BYTES_MAX && nameBytes + valueBytes > NAME_BYTES_MAX);
+    (nameBytes <= INLINE_NAME_BYTES_MAX && nameBytes + valueBytes > INLINE_NAME_BYTES_MAX);
 }
 
 /** Returns the words that a name, or its stub, takes in its entry. */
 function nameWords(nameBytes: number): number {
-  return nameBytes > NAME_BYTES_MAX ? STUB_WORDS : (nameBytes + 3) >>> 2;
+  return nameBytes > INLINE_NAME_BYTES_MAX ? STUB_WORDS : (nameBytes + 3) >>> 2;
 }
 
 /** Decodes the name of a long entry, which starts at `word`. Returns the value's word index. */
@@ -142,7 +140,7 @@ export function readLongName(
 ): number {
   const bytes = header & LENGTH_MASK;
   location.nameWord = word;
-  location.nameBytes = bytes > NAME_BYTES_MAX ? i32[word] & 0x7fffffff : bytes;
+  location.nameBytes = bytes > INLINE_NAME_BYTES_MAX ? i32[word] & 0x7fffffff : bytes;
   return word + nameWords(bytes);
 }
 
@@ -225,7 +223,7 @@ function hasName(
   } else {
     const header = i32[word];
     word += (header & LONG_EXPIRES) === 0 ? 1 : 1 + EXPIRY_WORDS;
-    if (name.bytes > NAME_BYTES_MAX) {
+    if (name.bytes > INLINE_NAME_BYTES_MAX) {
       return (header & LENGTH_MASK) === OUTSIDE_NAME && name.matchesStub(word);
     }
     if ((header & LENGTH_MASK) !== name.bytes) return false;
@@ -335,7 +333,7 @@ export function writeEntry(
   }
   location.nameWord = word;
   location.nameBytes = name.bytes;
-  if (name.bytes > NAME_BYTES_MAX) {
+  if (name.bytes > INLINE_NAME_BYTES_MAX) {
     writeStub(i32, word, name.bytes, name.reference, name.hash);
     word += STUB_WORDS;
     i32[base + 1] |= FLAG_OUTSIDE;
@@ -355,7 +353,7 @@ function longHeader(
   hasExpiry: boolean,
   isOutside: boolean,
 ): number {
-  return (nameBytes > NAME_BYTES_MAX ? OUTSIDE_NAME : nameBytes) |
+  return (nameBytes > INLINE_NAME_BYTES_MAX ? OUTSIDE_NAME : nameBytes) |
     (valueBytes << LONG_VALUE_SHIFT) | (hasExpiry ? LONG_EXPIRES : 0) |
     (isOutside ? LONG_OUTSIDE : 0);
 }

@@ -29,11 +29,8 @@ export const STUB_WORDS = 3;
 const REFERENCE_AT = 1;
 const HASH_AT = 2;
 
-// A local copy is compiled as a constant; an import is loaded at each use.
-const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
-
 export function isOutsideName(nameBytes: number): boolean {
-  return nameBytes > INLINE_BYTES_MAX;
+  return nameBytes > INLINE_NAME_BYTES_MAX;
 }
 
 /**
@@ -95,7 +92,7 @@ export function storedNameHash(
   k0: number,
   k1: number,
 ): number {
-  return nameBytes > INLINE_BYTES_MAX
+  return nameBytes > INLINE_NAME_BYTES_MAX
     ? stubHash(i32, word)
     : hashKeyWords(i32, word, nameBytes, k0, k1, 0);
 }
@@ -153,7 +150,7 @@ export class NameReader {
 
   /** Returns the memory that holds the name, valid until the next call. */
   read(shard: Shard, word: number, nameBytes: number): WordMemory {
-    if (nameBytes > INLINE_BYTES_MAX) return this.copy(outsideName(shard, word));
+    if (nameBytes > INLINE_NAME_BYTES_MAX) return this.copy(outsideName(shard, word));
     this.start = word * 4;
     this.end = word * 4 + nameBytes;
     return shard;
@@ -193,7 +190,7 @@ export class NameReservation {
 
   /** Adds the memory for a name of this length. A name that fits in its segment adds nothing. */
   add(nameBytes: number): void {
-    if (nameBytes <= INLINE_BYTES_MAX) return;
+    if (nameBytes <= INLINE_NAME_BYTES_MAX) return;
     this.#units += valueUnits(nameBytes);
     if (!isBlockLength(nameBytes)) this.#chains++;
   }

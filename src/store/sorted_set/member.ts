@@ -5,8 +5,6 @@ import { hashKey, hashKeyWords } from "../key_hash.ts";
 import { compareOutside } from "../memory/outside_name.ts";
 import type { Shard } from "../shard.ts";
 
-// A local copy is compiled as a constant; an import is loaded at each use.
-const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
 /**
  * The longest member that fits in the initial buffer. The buffer starts small, because a command
  * may have a cursor for each of many keys.
@@ -36,11 +34,11 @@ export class Member {
   /** Sets the member to `view[start..end)`. `view` must be readable for 3 bytes past `end`. */
   set(view: DataView, start: number, end: number): void {
     this.#begin(end - start);
-    if (end - start > INLINE_BYTES_MAX) {
+    if (end - start > INLINE_NAME_BYTES_MAX) {
       this.view = view;
       this.start = start;
       this.reference = 0;
-      end = start + INLINE_BYTES_MAX;
+      end = start + INLINE_NAME_BYTES_MAX;
     }
     const { words } = this, wholeWordsEnd = end - 3;
     let word = 0;
@@ -65,11 +63,11 @@ export class Member {
   }
 
   #begin(bytes: number): void {
-    if (bytes > SHORT_BYTES_MAX && this.words.length * 4 < INLINE_BYTES_MAX) {
-      this.words = new Int32Array(((INLINE_BYTES_MAX + 3) >>> 2) + 2);
+    if (bytes > SHORT_BYTES_MAX && this.words.length * 4 < INLINE_NAME_BYTES_MAX) {
+      this.words = new Int32Array(((INLINE_NAME_BYTES_MAX + 3) >>> 2) + 2);
       this.view = this.#wordsView = new DataView(this.words.buffer);
     }
-    if (this.bytes > INLINE_BYTES_MAX) {
+    if (this.bytes > INLINE_NAME_BYTES_MAX) {
       this.view = this.#wordsView;
       this.start = 0;
     }
@@ -80,7 +78,7 @@ export class Member {
   /** Returns the member's keyed hash, which is computed once. */
   keyedHash(k0: number, k1: number): number {
     if (!this.#isHashed) {
-      this.hash = this.bytes > INLINE_BYTES_MAX
+      this.hash = this.bytes > INLINE_NAME_BYTES_MAX
         ? hashKey(this.view, this.start, this.bytes, k0, k1, 0)
         : hashKeyWords(this.words, 0, this.bytes, k0, k1, 0);
       this.#isHashed = true;

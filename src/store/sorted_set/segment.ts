@@ -38,8 +38,6 @@ const LENGTH_MASK = 31;
 const LONG = 31;
 /** The longest member, in words, that shares a segment with others. A longer one gets its own. */
 const SHARED_MEMBER_WORDS_MAX = 1024;
-/** A local copy is compiled as a constant; an import is loaded at each use. */
-const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
 /** The largest segment, and thus the size of the scratch space. */
 const SEGMENT_WORDS_MAX = 4096;
 
@@ -105,7 +103,7 @@ export function beginSegment(i32: Int32Array, base: number, width: number): void
 
 /** Returns the words that a member takes in the heap. */
 export function heapWordsFor(memberBytes: number): number {
-  if (memberBytes > INLINE_BYTES_MAX) return STUB_WORDS;
+  if (memberBytes > INLINE_NAME_BYTES_MAX) return STUB_WORDS;
   return ((memberBytes + 3) >>> 2) + (memberBytes >= LONG ? 1 : 0);
 }
 
@@ -136,7 +134,7 @@ export function holdsOversized(i32: Int32Array, base: number): boolean {
 /** Returns the word index of the stub if the segment holds an outside member, and otherwise 0. */
 export function stubOf(i32: Int32Array, base: number): number {
   const word = base + HEADER_WORDS + widthOf(i32, base) + 1;
-  return holdsOversized(i32, base) && i32[word] > INLINE_BYTES_MAX ? word : 0;
+  return holdsOversized(i32, base) && i32[word] > INLINE_NAME_BYTES_MAX ? word : 0;
 }
 
 /** Returns what `usedWords()` would be if the scores had at least this width. */
@@ -162,7 +160,7 @@ export function hasRoom(
 ): boolean {
   const own = widthOf(i32, base), count = countOf(i32, base), heap = heapWords(i32, base);
   const words = heapWordsFor(memberBytes);
-  return width <= own && memberBytes <= INLINE_BYTES_MAX && heap + words <= HEAP_WORDS_MAX &&
+  return width <= own && memberBytes <= INLINE_NAME_BYTES_MAX && heap + words <= HEAP_WORDS_MAX &&
     HEADER_WORDS + (count + 1) * (own + 1) + heap + words <= capacity;
 }
 
@@ -203,7 +201,7 @@ export function readMember(
     return;
   }
   const long = i32[word] & 0x7fffffff;
-  place.word = long > INLINE_BYTES_MAX ? word : word + 1;
+  place.word = long > INLINE_NAME_BYTES_MAX ? word : word + 1;
   place.bytes = long;
 }
 
@@ -228,7 +226,7 @@ export function compareMember(
   let bytes = (slot >>> LENGTH_SHIFT) & LENGTH_MASK;
   if (bytes === LONG) {
     bytes = i32[word];
-    if (bytes > INLINE_BYTES_MAX) return member.compareStub(word);
+    if (bytes > INLINE_NAME_BYTES_MAX) return member.compareStub(word);
     word++;
   }
   const { words } = member, shorter = bytes < member.bytes ? bytes : member.bytes;
@@ -356,7 +354,9 @@ export function insertAt(
 
 function writeMember(i32: Int32Array, word: number, member: Member): void {
   const { words, bytes } = member;
-  if (bytes > INLINE_BYTES_MAX) return writeStub(i32, word, bytes, member.reference, member.hash);
+  if (bytes > INLINE_NAME_BYTES_MAX) {
+    return writeStub(i32, word, bytes, member.reference, member.hash);
+  }
   if (bytes >= LONG) i32[word++] = bytes;
   for (let i = 0; i < bytes; i += 4) i32[word++] = words[i >>> 2];
 }
