@@ -1,5 +1,7 @@
 // Number formatting like C's `%.<digits>g`.
+import { DOUBLE_BYTES_MAX, writeDouble } from "./double_format.ts";
 
+export const GENERAL_BYTES_MAX = DOUBLE_BYTES_MAX;
 /** The number of digits examined to decide whether a value is an exact tie. */
 const EXACT_DIGITS_MAX = 100;
 /** A decimal of so many digits survives conversion to a double and back. */
@@ -28,6 +30,24 @@ export function formatGeneral(value: number, digits: number): string {
   const sign = mantissa[0] === "-" ? "-" : "", all = mantissa.replace(/[-.]/g, "");
   if (exponent < 0) return trimmed(`${sign}0.${"0".repeat(-exponent - 1)}${all}`);
   return trimmed(`${sign}${all.slice(0, exponent + 1)}.${all.slice(exponent + 1)}`);
+}
+
+/** Writes `formatGeneral(value, digits)` at `position`, and returns the position after it. */
+export function writeGeneral(
+  bytes: Uint8Array,
+  position: number,
+  value: number,
+  digits: number,
+): number {
+  const magnitude = Math.abs(value);
+  if (digits <= SAFE_DIGITS && magnitude >= 1e-3 && magnitude < POWERS_OF_TEN[digits]) {
+    // A shortest form of so few digits is also the rounded form. One with an exponent is longer.
+    const end = writeDouble(bytes, position, value);
+    if (end - position <= digits) return end;
+  }
+  const text = formatGeneral(value, digits);
+  for (let i = 0; i < text.length; i++) bytes[position++] = text.charCodeAt(i);
+  return position;
 }
 
 /**

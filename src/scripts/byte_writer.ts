@@ -31,14 +31,16 @@ export class ByteWriter {
   take(count: number): number {
     const start = this.length;
     this.length += count;
-    if (this.length > this.bytes.length) {
-      if (this.length > this.lua.bytesMax) this.lua.failRaw(this.l, "not enough memory");
-      const grown = new Uint8Array(this.length * 2);
-      grown.set(this.bytes.subarray(0, start));
-      this.bytes = grown;
-      this.view = new DataView(grown.buffer);
-    }
+    if (this.length > this.bytes.length) this.#grow(start);
     return start;
+  }
+
+  #grow(usedBytes: number): void {
+    if (this.length > this.lua.bytesMax) this.lua.failRaw(this.l, "not enough memory");
+    const grown = new Uint8Array(this.length * 2);
+    grown.set(this.bytes.subarray(0, usedBytes));
+    this.bytes = grown;
+    this.view = new DataView(grown.buffer);
   }
 
   byte(value: number): void {
@@ -48,8 +50,9 @@ export class ByteWriter {
 
   add(from: Uint8Array, start: number, end: number): void {
     let at = this.take(end - start);
-    if (end - start > BYTE_LOOP_MAX) this.bytes.set(from.subarray(start, end), at);
-    else while (start < end) this.bytes[at++] = from[start++];
+    const { bytes } = this;
+    if (end - start > BYTE_LOOP_MAX) bytes.set(from.subarray(start, end), at);
+    else while (start < end) bytes[at++] = from[start++];
   }
 
   /** Appends an ASCII string. */

@@ -3,6 +3,7 @@
 //
 // The file is long because compiling, running and the time limit all work on one Lua stack with a
 // fixed layout.
+import { pushArray } from "./lua_stack.ts";
 import { releasePages } from "../bytes/mapped_bytes.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
@@ -328,13 +329,10 @@ export class Interpreter {
     this.#hasStack = false;
   }
 
-  /**
-   * Pushes a table of arguments. As in Redis it is not presized, which affects the order of
-   * `pairs()`.
-   */
+  /** Pushes a table of arguments. */
   #pushArguments({ bytes, argStart, argEnd }: RequestBatch, from: number, end: number): void {
     const lua = this.#lua, { api, main } = lua;
-    api.lua_createtable(main, 0, 0);
+    pushArray(lua, main, end - from);
     for (let at = from; at < end; at++) {
       lua.push(main, bytes, argStart[at], argEnd[at]);
       api.lua_rawseti(main, -2, at - from + 1);

@@ -3,6 +3,7 @@
 // Nearly all of the module's imports are stubs that fail, so Lua has no files, clock or
 // environment. Lua's longjmp is a JavaScript exception that passes through host frames, so a host
 // function that catches exceptions must rethrow those that it does not recognize.
+import { BASE_AT, checkLayout, TOP_AT } from "./lua_layout.ts";
 import { copyShort } from "../bytes/short_copy.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { decodeLossless, encodeLossless } from "../bytes/lossless_utf8.ts";
@@ -20,7 +21,7 @@ import { CALLS_LEFT_AT, IS_COROUTINE, LONG_CALL, MATCH_COROUTINE_AT } from "./lo
 
 const PAGE_BYTES = 65_536;
 /** The size of the buffer through which strings are passed to Lua. */
-const SCRATCH_BYTES = PAGE_BYTES;
+export const SCRATCH_BYTES = PAGE_BYTES;
 /**
  * The number of pattern matching steps or sort comparisons between calls of `onLongCall()`. They
  * typically take 10 µs in all, but one step may scan a whole string.
@@ -38,17 +39,6 @@ const BYTE_LOOP_MAX = 48;
 /** WASI's EBADF. */
 const BAD_FILE = 8;
 
-// Offsets in `lua_State`. Reading Lua's structures directly takes a nanosecond, but a call into
-// WebAssembly takes ten or more, and a short script would need thirty calls.
-const TOP_AT = 8;
-const BASE_AT = 12;
-export const VALUE_BYTES = 16;
-/** The offset of the type tag in a `TValue`. */
-export const TYPE_AT = 8;
-/** Offsets in a `TString`. */
-export const STRING_LENGTH_AT = 12;
-export const STRING_BYTES_AT = 16;
-
 const LETTER_O = 79;
 const LETTER_K = 75;
 
@@ -64,6 +54,8 @@ export class LuaMachine {
   readonly api: LuaApi;
   /** The main coroutine. */
   readonly main: LuaState;
+  /** The address of SCRATCH_BYTES bytes, which pushing a string overwrites. */
+  readonly scratch: number;
   /** Views of the memory. They are replaced when it grows, which any allocating call can cause. */
   bytes!: Uint8Array<ArrayBuffer>;
   view!: DataView<ArrayBuffer>;
@@ -76,7 +68,6 @@ export class LuaMachine {
   onLongCall: (l: LuaState) => void = () => {};
   readonly #names = new Map<string, number>();
   readonly #call: ScriptCall;
-  readonly #scratch: number;
   readonly #lengthAt: number;
   readonly #bytesMax: () => number;
 
@@ -128,25 +119,10 @@ export class LuaMachine {
     this.#refreshViews();
     this.api.__wasm_call_ctors();
     this.words[CALLS_LEFT_AT >> 2] = STEPS_PER_CALL;
-    this.#scratch = this.api.malloc(SCRATCH_BYTES);
+    this.scratch = this.api.malloc(SCRATCH_BYTES);
     this.#lengthAt = this.api.malloc(LENGTH_BYTES);
     this.main = this.api.luaL_newstate();
-    this.#checkLayout();
-  }
-
-  /** Verifies the offsets above, which another build of Lua might change. */
-  #checkLayout(): void {
-    const { api, main } = this;
-    this.pushText(main, "layout");
-    api.lua_pushnumber(main, 0.5);
-    const first = this.firstAt(main), string = this.words[first >> 2];
-    const isKnown = this.topAt(main) === first + 2 * VALUE_BYTES &&
-      this.words[(first + TYPE_AT) >> 2] === STRING &&
-      this.words[(string + STRING_LENGTH_AT) >> 2] === 6 &&
-      string + STRING_BYTES_AT === api.lua_tolstring(main, 1, 0) &&
-      this.numbers[(first + VALUE_BYTES) >> 3] === 0.5;
-    if (!isKnown) throw new Error("the structures of this build of Lua are unknown");
-    api.lua_settop(main, 0);
+    checkLayout(this.api, this.main, this.name("layout"));
   }
 
   /** The current memory limit. */
@@ -175,7 +151,7 @@ export class LuaMachine {
   }
 
   push(l: LuaState, from: Uint8Array, start = 0, end: number = from.length): void {
-    const count = end - start, at = this.#scratch;
+    const count = end - start, at = this.scratch;
     if (count > BYTE_LOOP_MAX) this.#pushLong(l, from.subarray(start, end));
     else {
       const { bytes } = this;
@@ -197,7 +173,7 @@ export class LuaMachine {
     keysBefore: number,
     othersBefore: number,
   ): number {
-    const start = this.#scratch, end = start + SCRATCH_BYTES - TEXT_OVERHEAD_BYTES, to = this.view;
+    const start = this.scratch, end = start + SCRATCH_BYTES - TEXT_OVERHEAD_BYTES, to = this.view;
     let at = start;
     for (let i = first; i < first + count; i++) {
       const length = argEnd[i] - argStart[i];
@@ -220,8 +196,8 @@ export class LuaMachine {
   #pushLong(l: LuaState, from: Uint8Array): void {
     const { api } = this;
     if (from.length <= SCRATCH_BYTES) {
-      this.bytes.set(from, this.#scratch);
-      api.lua_pushlstring(l, this.#scratch, from.length);
+      this.bytes.set(from, this.scratch);
+      api.lua_pushlstring(l, this.scratch, from.length);
       return;
     }
     const at = api.malloc(from.length);
@@ -268,7 +244,7 @@ export class LuaMachine {
 
   /** Raises a "bad argument" error, like `luaL_argerror()`. */
   failArgument(l: LuaState, argument: number, text: string): never {
-    const at = this.#scratch, end = at + SCRATCH_BYTES - 1;
+    const at = this.scratch, end = at + SCRATCH_BYTES - 1;
     const { written } = encoder.encodeInto(text, this.bytes.subarray(at, end));
     this.bytes[at + written] = 0;
     this.api.luaL_argerror(l, argument, at);

@@ -1,9 +1,11 @@
 // Conversion of a script's return value to a reply, as in Redis. Fields are read without
 // metamethods, because nothing would catch an error raised in one.
+import { mayHaveFields, stringLength, stringStart, typeAt } from "./lua_layout.ts";
+import { lastAt, pop, pushElement } from "./lua_stack.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import { truncateAtNul } from "./error_table.ts";
 import { BOOLEAN, type LuaState, NIL, NUMBER, STRING, TABLE } from "./lua_api.ts";
-import { type LuaMachine, TYPE_AT, VALUE_BYTES } from "./lua_machine.ts";
+import type { LuaMachine } from "./lua_machine.ts";
 
 /** Stack slots needed per level of nesting. */
 const STACK_SLOTS = 4;
@@ -31,19 +33,13 @@ export class LuaToReply {
   }
 
   /**
-   * Replies with the value on top of the stack and pops it. A number is left there, because the
-   * next script resets the stack anyway. `version` is the one set by `redis.setresp()`.
+   * Replies with the value on top of the stack and pops it. `version` is the one set by
+   * `redis.setresp()`.
    *
    * Returns false, with the reply incomplete, if it exceeds `bytesMax`. That is possible because a
    * table can refer to the same string many times.
    */
   reply(l: LuaState, to: ReplyWriter, version: number, bytesMax: number): boolean {
-    const lua = this.#lua, { words, numbers } = lua, at = lua.topAt(l) - VALUE_BYTES;
-    // Most scripts return a number.
-    if (words[(at + TYPE_AT) >> 2] === NUMBER) {
-      integer(to, numbers[at >> 3]);
-      return true;
-    }
     this.#depth = this.#values = 0;
     this.stopReason = null;
     this.#bytesMax = bytesMax;
@@ -55,73 +51,69 @@ export class LuaToReply {
     const lua = this.#lua, { api } = lua;
     if (++this.#values % VALUES_PER_TIME_CHECK === 0) this.stopReason ??= this.checkTime();
     if (to.out.segmentBytes > this.#bytesMax || this.stopReason !== null) {
-      return api.lua_settop(l, -2);
+      return pop(lua, l);
     }
-    if (this.#depth === DEPTH_MAX || api.lua_checkstack(l, STACK_SLOTS) === 0) {
+    const { words } = lua, at = lastAt(lua, l), type = typeAt(words, at);
+    if (this.#depth === DEPTH_MAX || (type === TABLE && api.lua_checkstack(l, STACK_SLOTS) === 0)) {
       to.error("ERR reached lua stack limit");
-    } else {
-      switch (api.lua_type(l, -1)) {
-        case STRING: {
-          const at = lua.at(l, -1);
-          to.bulk(lua.bytes, at, at + lua.length);
-          break;
-        }
-        case NUMBER:
-          integer(to, api.lua_tonumber(l, -1));
-          break;
-        case BOOLEAN: {
-          const isTrue = api.lua_toboolean(l, -1) !== 0;
-          if (version === 3) to.boolean(isTrue);
-          else if (isTrue) to.integer(1);
-          else to.nil();
-          break;
-        }
-        case TABLE:
-          this.#depth++;
-          this.#table(l, to, version);
-          this.#depth--;
-          break;
-        default:
-          to.nil();
-      }
-    }
-    api.lua_settop(l, -2);
+    } else if (type === STRING) {
+      const start = stringStart(words, at);
+      to.bulk(lua.bytes, start, start + stringLength(words, at));
+    } else if (type === NUMBER) integer(to, lua.numbers[at >> 3]);
+    else if (type === BOOLEAN) {
+      const isTrue = words[at >> 2] !== 0;
+      if (version === 3) to.boolean(isTrue);
+      else if (isTrue) to.integer(1);
+      else to.nil();
+    } else if (type === TABLE) {
+      this.#depth++;
+      this.#table(l, to, version);
+      this.#depth--;
+    } else to.nil();
+    pop(lua, l);
   }
 
   #table(l: LuaState, to: ReplyWriter, version: number): void {
-    const lua = this.#lua, { api } = lua;
+    const lua = this.#lua, { api, words } = lua;
+    if (!mayHaveFields(words, words[lastAt(lua, l) >> 2])) return this.#array(l, to, version);
     const error = this.#textField(l, "err");
     if (error !== null) return to.error(truncateAtNul(error));
     const status = this.#textField(l, "ok");
     if (status !== null) return to.status(truncateAtNul(status));
     if (this.#field(l, "double") === NUMBER) {
       to.double(api.lua_tonumber(l, -1));
-      return api.lua_settop(l, -2);
+      return pop(lua, l);
     }
-    api.lua_settop(l, -2);
+    pop(lua, l);
     const digits = this.#textField(l, "big_number");
     if (digits !== null) return to.bigNumber(digits);
     if (this.#field(l, "verbatim_string") === TABLE) {
       const text = lua.textOf(l, -1, "string");
       if (text !== null && lua.textOf(l, -1, "format") !== null) {
         to.verbatim(text);
-        return api.lua_settop(l, -2);
+        return pop(lua, l);
       }
     }
-    api.lua_settop(l, -2);
+    pop(lua, l);
     if (this.#field(l, "map") === TABLE) return this.#pairs(l, to, version, true);
-    api.lua_settop(l, -2);
+    pop(lua, l);
     if (this.#field(l, "set") === TABLE) return this.#pairs(l, to, version, false);
-    api.lua_settop(l, -2);
+    pop(lua, l);
+    this.#array(l, to, version);
+  }
+
+  /** Replies with the elements of the table on top of the stack, up to the first nil. */
+  #array(l: LuaState, to: ReplyWriter, version: number): void {
+    const lua = this.#lua;
     let count = 0;
-    for (let isMore = true; isMore; api.lua_settop(l, -2)) {
-      api.lua_rawgeti(l, -1, count + 1);
-      isMore = api.lua_type(l, -1) !== NIL;
+    for (let isMore = true; isMore; pop(lua, l)) {
+      pushElement(lua, l, count + 1);
+      isMore = typeAt(lua.words, lastAt(lua, l)) !== NIL;
       if (isMore) count++;
     }
     to.array(count);
     for (let i = 1; i <= count; i++) {
-      api.lua_rawgeti(l, -1, i);
+      pushElement(lua, l, i);
       this.#value(l, to, version);
     }
   }
@@ -130,10 +122,10 @@ export class LuaToReply {
    * Pops the table on top of the stack, and replies with it as a map, or with its keys as a set.
    */
   #pairs(l: LuaState, to: ReplyWriter, version: number, isMap: boolean): void {
-    const { api } = this.#lua;
+    const lua = this.#lua, { api } = lua;
     let count = 0;
     api.lua_pushnil(l);
-    for (; api.lua_next(l, -2) !== 0; count++) api.lua_settop(l, -2);
+    for (; api.lua_next(l, -2) !== 0; count++) pop(lua, l);
     if (isMap) to.map(count);
     else to.set(count);
     api.lua_pushnil(l);
@@ -144,12 +136,12 @@ export class LuaToReply {
         this.#value(l, to, version);
         this.#value(l, to, version);
       } else {
-        api.lua_settop(l, -2);
+        pop(lua, l);
         api.lua_pushvalue(l, -1);
         this.#value(l, to, version);
       }
     }
-    api.lua_settop(l, -2);
+    pop(lua, l);
   }
 
   /** Pushes a field of the table on top of the stack, and returns its type. */
@@ -162,7 +154,7 @@ export class LuaToReply {
 
   #textField(l: LuaState, name: string): string | null {
     const text = this.#field(l, name) === STRING ? this.#lua.text(l, -1) : null;
-    this.#lua.api.lua_settop(l, -2);
+    pop(this.#lua, l);
     return text;
   }
 }

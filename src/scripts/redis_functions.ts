@@ -1,29 +1,22 @@
 // The `redis` table of scripts: `call`, `pcall`, `error_reply` and so on, with Redis's errors.
-import { formatDouble } from "../bytes/double_format.ts";
-import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
+import { DOUBLE_BYTES_MAX, writeDouble } from "../bytes/double_format.ts";
+import { writeInteger } from "../bytes/number_format.ts";
 import { sha1Hex } from "../bytes/digest.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import { RequestBatch, STYLE_RESP } from "../protocol/request_batch.ts";
 import { failWithTable, pushErrorTable, truncateAtNul } from "./error_table.ts";
 import type { Library } from "./libraries/library.ts";
 import { type LuaState, NUMBER, STRING } from "./lua_api.ts";
-import {
-  type LuaMachine,
-  STRING_BYTES_AT,
-  STRING_LENGTH_AT,
-  TYPE_AT,
-  VALUE_BYTES,
-} from "./lua_machine.ts";
+import { stringLength, stringStart, typeAt, VALUE_BYTES } from "./lua_layout.ts";
+import { type LuaMachine, SCRATCH_BYTES } from "./lua_machine.ts";
 import { ReplyToLua } from "./reply_to_lua.ts";
 import { decodeLossless } from "../bytes/lossless_utf8.ts";
 import { SCRIPT_LOG_BYTES_MAX, WORD_PADDING_BYTES } from "../limits.ts";
 
-/** Integers below this limit are left to Lua to format. It writes larger ones with an exponent. */
-const LUA_FORMATTED_INTEGER_LIMIT = 1e14;
+/** A call with more arguments may have more numbers than the scratch buffer holds. */
+const SCRATCH_NUMBERS_MAX = Math.floor(SCRATCH_BYTES / DOUBLE_BYTES_MAX);
 const LEVEL_MAX = 3;
 const PROPAGATION_MAX = 3;
-
-const digits = new Uint8Array(INTEGER_BYTES_MAX);
 
 /** The server's interface for scripts. */
 export interface ScriptHost {
@@ -72,17 +65,21 @@ export function createRedisFunctions(
       failWithTable(lua, l, `${name} can only be called inside a script invocation`);
     }
   };
-  /** Converts the number at `index` to a string in place. Returns false if it is not a number. */
-  const convertNumber = (l: LuaState, index: number): boolean => {
-    if (api.lua_type(l, index) !== NUMBER) return false;
-    const value = api.lua_tonumber(l, index);
-    if (Number.isInteger(value) && Math.abs(value) < LUA_FORMATTED_INTEGER_LIMIT && value !== 0) {
-      return api.lua_tolstring(l, index, 0) !== 0;
+  /** Writes the number at `valueAt` as text at address `to`. Returns the end of the text. */
+  const writeNumber = (valueAt: number, to: number): number => {
+    const value = lua.numbers[valueAt >> 3];
+    return Number.isSafeInteger(value)
+      ? writeInteger(lua.bytes, to, value + 0)
+      : writeDouble(lua.bytes, to, value);
+  };
+  /** Replaces the numbers among the `count` arguments with strings. */
+  const convertNumbers = (l: LuaState, count: number): void => {
+    for (let i = 0; i < count; i++) {
+      const at = lua.firstAt(l) + i * VALUE_BYTES;
+      if (typeAt(lua.words, at) !== NUMBER) continue;
+      api.lua_pushlstring(l, lua.scratch, writeNumber(at, lua.scratch) - lua.scratch);
+      api.lua_replace(l, i + 1);
     }
-    if (Number.isSafeInteger(value)) lua.push(l, digits, 0, writeInteger(digits, 0, value + 0));
-    else lua.pushText(l, formatDouble(value));
-    api.lua_replace(l, index);
-    return true;
   };
   /**
    * Loads the arguments on the stack into `batch` as one command. Returns an error message, or
@@ -93,15 +90,18 @@ export function createRedisFunctions(
     if (count === 0) return "Please specify at least one argument for this redis lib call";
     batch.reserveArguments(count);
     const { argStart, argEnd, argSlot } = batch;
-    let end = 0;
-    for (let i = 0; i < count; i++) {
-      const at = lua.firstAt(l) + i * VALUE_BYTES;
-      if (lua.words[(at + TYPE_AT) >> 2] !== STRING && !convertNumber(l, i + 1)) {
-        return "Lua redis lib command arguments must be strings or integers";
-      }
-      const { words } = lua, string = words[at >> 2];
-      argStart[i] = string + STRING_BYTES_AT;
-      argEnd[i] = argStart[i] + words[(string + STRING_LENGTH_AT) >> 2];
+    if (count > SCRATCH_NUMBERS_MAX) convertNumbers(l, count);
+    const { words } = lua;
+    let end = 0, textAt = lua.scratch;
+    for (let i = 0, at = lua.firstAt(l); i < count; i++, at += VALUE_BYTES) {
+      const type = typeAt(words, at);
+      if (type === STRING) {
+        argStart[i] = stringStart(words, at);
+        argEnd[i] = argStart[i] + stringLength(words, at);
+      } else if (type === NUMBER) {
+        argStart[i] = textAt;
+        argEnd[i] = textAt = writeNumber(at, textAt);
+      } else return "Lua redis lib command arguments must be strings or integers";
       argSlot[i] = 0;
       if (argEnd[i] > end) end = argEnd[i];
     }
@@ -123,7 +123,7 @@ export function createRedisFunctions(
       state.isCalling = true;
       const rejection = host.call(batch);
       state.isCalling = false;
-      if (rejection === null) isError = reader.take(l, host.replies);
+      if (rejection === null) isError = reader.take(l, host.replies, state.version);
       else {
         pushErrorTable(lua, l, rejection, true);
         isError = true;

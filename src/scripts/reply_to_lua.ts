@@ -1,4 +1,5 @@
 // Conversion of a command's RESP2 or RESP3 reply to Lua values, as in Redis.
+import { pushArray, pushNumber } from "./lua_stack.ts";
 import { decodeLossless } from "../bytes/lossless_utf8.ts";
 import { ReplyCursor } from "../bytes/reply_cursor.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
@@ -27,6 +28,8 @@ const FORMAT_BYTES = 4;
 export class ReplyToLua {
   readonly #lua: LuaMachine;
   readonly #cursor = new ReplyCursor(new Uint8Array(0));
+  /** The RESP version of the reply. */
+  #version = 2;
 
   constructor(lua: LuaMachine) {
     this.#lua = lua;
@@ -36,7 +39,8 @@ export class ReplyToLua {
    * Pushes the writer's only reply onto the stack, and empties the writer. Returns true for an
    * error.
    */
-  take(l: LuaState, { out }: ReplyWriter): boolean {
+  take(l: LuaState, { out }: ReplyWriter, version: number): boolean {
+    this.#version = version;
     const cursor = this.#cursor;
     if (out.segments.length === 0) {
       cursor.bytes = out.bytes;
@@ -60,7 +64,7 @@ export class ReplyToLua {
         return lua.push(l, cursor.bytes, start, start + count);
       }
       case COLON:
-        return api.lua_pushnumber(l, cursor.number());
+        return pushNumber(lua, l, cursor.number());
     }
     if (api.lua_checkstack(l, STACK_SLOTS) === 0) lua.failRaw(l, "stack overflow");
     switch (type) {
@@ -71,7 +75,8 @@ export class ReplyToLua {
       case STAR: {
         const count = cursor.number();
         if (count < 0) return api.lua_pushboolean(l, 0);
-        api.lua_createtable(l, 0, 0);
+        // RESP3's null becomes nil, which does not make a table grow.
+        pushArray(lua, l, this.#version === 2 ? count : 0);
         for (let i = 1; i <= count; i++) {
           this.#value(l);
           api.lua_rawseti(l, -2, i);

@@ -3,6 +3,7 @@
 //
 // The analysis is conservative: when in doubt, it assumes the worst. It recognizes the few idioms
 // in which typical lock and rate limiter scripts are written.
+import { withGlobalKeys } from "./library_keys.ts";
 import { type LuaToken, luaTokens } from "./lua_tokens.ts";
 
 /** The positions of a command's keys, as in COMMAND INFO. */
@@ -47,20 +48,22 @@ const WORST_CASE: Omit<ScriptAnalysis, "mentionsSwapdb"> = {
 };
 
 /**
- * Analyses a script. `rangeOf` returns the key positions of a lower-case command name, or null if
- * the command may access other keys or needs all shards.
+ * Analyses a script or a function library. `rangeOf` returns the key positions of a lower-case
+ * command name, or null if the command may access other keys or needs all shards.
  */
 export function analyzeScript(
   text: string,
   rangeOf: (command: string) => KeyRange | null,
+  isLibrary = false,
 ): ScriptAnalysis {
   const tokens = text.length > TEXT_CHARACTERS_MAX ? null : luaTokens(text);
   const mentionsSwapdb = /swapdb/i.test(text);
   if (tokens === null) return { ...WORST_CASE, mentionsSwapdb };
-  const reader = new KeyReader(tokens, rangeOf);
+  const keyTokens = isLibrary ? withGlobalKeys(tokens) : tokens;
+  const reader = keyTokens && new KeyReader(keyTokens, rangeOf);
   return {
-    usesOnlyDeclaredKeys: reader.usesOnlyDeclaredKeys(),
-    keepsArguments: reader.keepsArguments(),
+    usesOnlyDeclaredKeys: reader !== null && reader.usesOnlyDeclaredKeys(),
+    keepsArguments: !isLibrary && reader!.keepsArguments(),
     mayWriteSharedTables: mayWriteSharedTables(tokens),
     mentionsSwapdb,
   };

@@ -115,6 +115,14 @@ const SCRIPTS: readonly string[] = [
   "return redis.call('echo', 0.95) .. redis.call('echo', 1e17) .. redis.call('echo', 1e21)",
   "cjson.decode_array_with_array_mt(true) local t = cjson.decode('{\"a\":[]}') " +
   "cjson.decode_array_with_array_mt(false) return cjson.encode(t)",
+  "local t = {1, nil, 3, x = {}, y = 0.5} t.y = nil return cjson.encode({t, {[2] = 1, [1] = 2}})",
+  `local all = cjson.decode('[{"b":1},{"b":1,"b":2},{"b":1,"d":{"a":1,"b":2}},{"a":1,"c":2,"e":3}]') ` +
+  "local before = cjson.encode(all) for _, t in ipairs(all) do t[1], t.z = 1, 2 end " +
+  "return {before, cjson.encode(all)}",
+  "return {[1] = 'a', [2] = {1, 2, nil, 4}, [3] = 'c'}",
+  "local t = redis.call('mget', 1, 2, 3, 4, 5) t[8] = 1 return #t",
+  "local t = {} for i = 1, 5000 do t[i] = i / 7 end redis.call('rpush', 'many', unpack(t)) " +
+  "return {redis.call('lindex', 'many', 4899), redis.call('del', 'many')}",
   "local r={} for k,v in pairs(math) do r[#r+1]=k end table.sort(r) return r",
   "return ('x'):rep(3)..('%s'):format('y')",
   "return {type(_G._G), tostring(_G._G==_G), _VERSION}",

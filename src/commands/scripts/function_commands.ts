@@ -82,7 +82,7 @@ function writeLibrary(
 
 /** FUNCTION STATS */
 function stats(c: CommandContext): void {
-  const { reply, store } = c, running = store.longScripts.list();
+  const { reply, store } = c, running = store.longScripts.list(c.services.config.workerCount);
   const found = running.find(({ kind }) => kind === RUNNING_FUNCTION);
   if (found === undefined && running.length > 0) return reply.error(errors.busyWith("SCRIPT"));
   const { libraries } = c.runners.scripts;

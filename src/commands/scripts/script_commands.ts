@@ -37,7 +37,7 @@ function isFlushMode(c: CommandContext): boolean {
  * written.
  */
 export function killScripts(c: CommandContext, wanted: number): void {
-  const { longScripts } = c.store, running = longScripts.list();
+  const { longScripts } = c.store, running = longScripts.list(c.services.config.workerCount);
   if (running.length === 0) return c.reply.error(errors.NOT_BUSY);
   const all = running.filter(({ kind }) => kind === wanted);
   if (all.length === 0) {

@@ -6,7 +6,11 @@ import type { Interpreter } from "../../scripts/interpreter.ts";
 import type { RegisteredFunction } from "../../scripts/function_loader.ts";
 import { type StringTable, StringTableCursor } from "../../store/store.ts";
 import { SHEBANG_BYTES_MAX } from "../../limits.ts";
-import { analyzeScript, type ScriptAnalysis } from "../../scripts/script_analysis.ts";
+import {
+  analyzeScript,
+  type KeyRange,
+  type ScriptAnalysis,
+} from "../../scripts/script_analysis.ts";
 
 const NEWLINE = 10;
 const NAME = /^\w+$/;
@@ -22,23 +26,23 @@ export interface LoadedLibrary extends FunctionLibrary {
 
 type FunctionTraits = ScriptAnalysis & { readonly isFunction: true };
 
-function analyzeLibrary(code: Uint8Array): FunctionTraits {
-  const analysis = analyzeScript(decoder.decode(code.subarray(code.indexOf(NEWLINE))), () => null);
-  // A function gets its keys and arguments as parameters, which the analysis does not follow.
-  return { ...analysis, usesOnlyDeclaredKeys: false, keepsArguments: false, isFunction: true };
+interface CatalogFunction {
+  readonly registered: RegisteredFunction;
+  readonly library: LoadedLibrary;
 }
 
 export class FunctionCatalog {
   readonly #table: StringTable;
   readonly #libraries = new Map<string, LoadedLibrary>();
-  readonly #functions = new Map<string, { registered: RegisteredFunction; library: string }>();
+  readonly #functions = new Map<string, CatalogFunction>();
   /** Libraries that could not be loaded. They are retried with the next change. */
   readonly #failed: string[] = [];
   #cursor = new StringTableCursor();
   #interpreter: Interpreter | null = null;
   #changes = 0;
 
-  constructor(table: StringTable) {
+  /** `rangeOf` returns the range of a command's key arguments, for `analyzeScript()`. */
+  constructor(table: StringTable, readonly rangeOf: (command: string) => KeyRange | null) {
     this.#table = table;
   }
 
@@ -47,14 +51,15 @@ export class FunctionCatalog {
   }
 
   /** Returns the function with this name, ignoring case as Redis does. */
-  find(name: string): RegisteredFunction | undefined {
-    return this.#functions.get(name.toLowerCase())?.registered;
+  find(name: string): CatalogFunction | undefined {
+    return this.#functions.get(name.toLowerCase());
   }
 
-  /** Returns what the text of a function's library shows. `find()` must have found the function. */
-  traitsOf(name: string): FunctionTraits {
-    const library = this.#libraries.get(this.#functions.get(name.toLowerCase())!.library)!;
-    return library.traits ??= analyzeLibrary(library.code);
+  /** Returns what the text of a library shows. */
+  traitsOf(library: LoadedLibrary): FunctionTraits {
+    if (library.traits !== undefined) return library.traits;
+    const text = decoder.decode(library.code.subarray(library.code.indexOf(NEWLINE)));
+    return library.traits = { ...analyzeScript(text, this.rangeOf, true), isFunction: true };
   }
 
   /** Reloads the libraries that have changed. Call it before a lookup. */
@@ -79,7 +84,7 @@ export class FunctionCatalog {
       }
       this.#libraries.set(name, library);
       for (const registered of library.functions) {
-        this.#functions.set(registered.name.toLowerCase(), { registered, library: name });
+        this.#functions.set(registered.name.toLowerCase(), { registered, library });
       }
     }
   }
@@ -98,7 +103,7 @@ export class FunctionCatalog {
     this.#libraries.delete(name);
     for (const each of library.functions) {
       const key = each.name.toLowerCase();
-      if (this.#functions.get(key)?.library === name) this.#functions.delete(key);
+      if (this.#functions.get(key)?.library === library) this.#functions.delete(key);
     }
     this.drop(library);
   }
@@ -140,7 +145,7 @@ export class FunctionCatalog {
     const replaced = new Set(added.map(({ name }) => name)), taken = new Set<string>();
     for (const { functions } of added) {
       for (const { name } of functions) {
-        const key = name.toLowerCase(), owner = this.#functions.get(key)?.library;
+        const key = name.toLowerCase(), owner = this.#functions.get(key)?.library.name;
         const isKept = owner !== undefined && !replacesAll && !replaced.has(owner);
         if (isKept || taken.has(key)) return name;
         taken.add(key);

@@ -1,5 +1,6 @@
 // A worker's compiled scripts, by text and by SHA-1. The sources are in a `StringTable` that all
 // workers share, so this cache can be dropped at any time.
+import { dataViewOf } from "../../bytes/pooled_arrays.ts";
 import { sha1Hex } from "../../bytes/digest.ts";
 import { SCRIPTS_COMPILED_BYTES_MAX, SCRIPTS_COMPILED_MAX } from "../../limits.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
@@ -26,6 +27,7 @@ export interface CachedScript {
   /** The SHA-1's text as 32-bit words. */
   readonly sha1Words: Int32Array;
   readonly text: Uint8Array;
+  readonly view: DataView;
   readonly flags: ScriptFlags;
   readonly analysis: ScriptAnalysis;
   /** The number of the compiled script in the interpreter. */
@@ -86,7 +88,7 @@ export class ScriptCache {
     const candidates = this.#byText.get(hashText(batch.view, start, end));
     if (candidates !== undefined) {
       for (const each of candidates) {
-        if (hasText(each.text, batch.bytes, start, end)) return this.#markUsed(each);
+        if (hasText(each.view, batch.view, start, end)) return this.#markUsed(each);
       }
     }
     const text = batch.bytes.slice(start, end), script = this.#compile(sha1Hex(text), text);
@@ -126,15 +128,14 @@ export class ScriptCache {
       sha1,
       sha1Words,
       text,
+      view: dataViewOf(text),
       flags,
       analysis,
       compiled,
       touchedAt: this.#table.changes,
     };
     add(this.#bySha1, sha1Words[0], script);
-    const view = new DataView(new ArrayBuffer(text.length + 4));
-    new Uint8Array(view.buffer).set(text);
-    add(this.#byText, hashText(view, 0, text.length), script);
+    add(this.#byText, hashText(script.view, 0, text.length), script);
     this.#count++;
     this.#textBytes += text.length;
     return script;
@@ -181,9 +182,14 @@ function hashText(view: DataView, start: number, end: number): number {
   return hash;
 }
 
-function hasText(text: Uint8Array, bytes: Uint8Array, start: number, end: number): boolean {
-  if (text.length !== end - start) return false;
-  for (let i = 0; i < text.length; i++) if (text[i] !== bytes[start + i]) return false;
+function hasText(text: DataView, view: DataView, start: number, end: number): boolean {
+  const length = end - start;
+  if (text.byteLength !== length) return false;
+  let i = 0;
+  for (; i + 4 <= length; i += 4) {
+    if (text.getInt32(i, true) !== view.getInt32(start + i, true)) return false;
+  }
+  for (; i < length; i++) if (text.getUint8(i) !== view.getUint8(start + i)) return false;
   return true;
 }
 

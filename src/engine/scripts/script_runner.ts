@@ -83,6 +83,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   #args: ScriptArguments | null = null;
   #beganAtMs = 0;
   #callCount = 0;
+  #callBytesMax = 0;
   #errorsBefore = 0;
   #isListedAsLong = false;
   #isInterrupted = false;
@@ -117,7 +118,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#silent = silent;
     this.#shards = new HeldShards(context.store);
     this.#cache = new ScriptCache(context.store.scripts, keyRangeOf);
-    this.#catalog = new FunctionCatalog(context.store.functions);
+    this.#catalog = new FunctionCatalog(context.store.functions, keyRangeOf);
     this.#libraries = new FunctionLibraries(this.#catalog, effects, reservation);
   }
 
@@ -170,27 +171,26 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   callFunction(c: CommandContext, isReadOnly: boolean): void {
-    const interpreter = this.#openFunctions(), name = c.argText(1);
-    const found = this.#catalog.find(name);
+    const interpreter = this.#openFunctions(), found = this.#catalog.find(c.argText(1));
     if (found === undefined) return c.reply.error("ERR Function not found");
     const keyCount = c.argInteger(2), count = c.argCount - 3;
     if (keyCount !== keyCount) return c.reply.error("ERR Bad number of keys provided");
     if (keyCount > count) return c.reply.error(errors.KEYS_TOO_MANY);
     if (keyCount < 0) return c.reply.error(errors.KEYS_NEGATIVE);
-    const noWrites = found.flags.includes("no-writes");
+    const { name, flags, callback } = found.registered, noWrites = flags.includes("no-writes");
     if (isReadOnly && !noWrites) return c.reply.error(WRITE_SCRIPT_IN_RO);
     this.#isReadOnly = noWrites;
-    if (!this.#admit(c, true, found.flags.includes("allow-oom"))) return;
+    if (!this.#admit(c, true, flags.includes("allow-oom"))) return;
     const args = { batch: c.batch, first: c.first + 3, keyCount, count }, { reply } = c;
-    const traits = this.#catalog.traitsOf(name);
+    const traits = this.#catalog.traitsOf(found.library);
     if (traits.mentionsSwapdb && waitsToSwap(c)) return;
-    this.#holdShards(c, -1);
+    this.#holdShards(c, traits.usesOnlyDeclaredKeys ? keyCount : -1);
     if (this.#waitsForDisk(c)) return;
     this.#begin(c, args);
     this.#kind = RUNNING_FUNCTION;
     reply.mark();
     try {
-      interpreter.run(found.callback, found.name, args, reply, traits);
+      interpreter.run(callback, name, args, reply, traits);
     } catch (error) {
       this.#abandon(c, error);
     }
@@ -201,7 +201,8 @@ export class ScriptRunner implements Scripts, ScriptHost {
     const argument = batch.bytes.slice(batch.argStart[first + 1], batch.argEnd[first + 1]);
     if (commandName === "fcall") {
       this.#openFunctions();
-      return this.#catalog.find(decoder.decode(argument))?.flags.includes("no-writes") === true;
+      const found = this.#catalog.find(decoder.decode(argument));
+      return found?.registered.flags.includes("no-writes") === true;
     }
     const text = commandName === "eval"
       ? argument
@@ -368,6 +369,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
 
   #begin(c: CommandContext, args: ScriptArguments): void {
     this.#args = args;
+    this.#callBytesMax = this.memoryBytesMax;
     this.#databaseNumber = c.session.databaseNumber;
     this.#outer.save(c);
     this.#errorsBefore = c.reply.out.errors.length;
@@ -457,14 +459,14 @@ export class ScriptRunner implements Scripts, ScriptHost {
       return errors.OUT_OF_MEMORY;
     }
     const { reply } = c, errorsBefore = reply.out.errors.length;
-    const bytesMax = this.memoryBytesMax, sinceMs = this.#accounts.beginNested(c, command);
+    const bytesMax = this.#callBytesMax, sinceMs = this.#accounts.beginNested(c, command);
     if (!this.#held.run(command, null, bytesMax)) this.#ranOutOfMemory = true;
     this.#held.end();
     this.#accounts.endNested(c, command, sinceMs, errorsBefore, true);
     if (command.isSlow) c.services.reportAlive();
     const { out } = reply, replyBytes = out.segmentBytes + out.valueBytes;
     // After a large call, make the next call check the time limit.
-    if (batch.argEnd[batch.argCount - 1] + replyBytes > LONG_CALL_BYTES) this.#callCount = -1;
+    if (argumentBytes(batch) + replyBytes > LONG_CALL_BYTES) this.#callCount = -1;
     if (replyBytes <= bytesMax) return null;
     out.discard();
     return `ERR the reply exceeds the script memory limit of ${bytesMax} bytes`;
@@ -534,6 +536,9 @@ export class ScriptRunner implements Scripts, ScriptHost {
    * uses only its declared keys.
    */
   #holdsKeys(command: Command): boolean {
+    if (command.hasOneKey && command.firstKey < this.#context.argCount) {
+      return this.#shards.has(this.#context.batch.argHash[command.firstKey]);
+    }
     if (command.keys.length === 0) return command.has("no_keyspace");
     const c = this.#context, { count, positions } = keysOf(c, command);
     for (let i = 0; i < count; i++) {
@@ -551,6 +556,12 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#ranOutOfMemory = true;
     return false;
   }
+}
+
+function argumentBytes({ argStart, argEnd, argCount }: RequestBatch): number {
+  let bytes = 0;
+  for (let at = 0; at < argCount; at++) bytes += argEnd[at] - argStart[at];
+  return bytes;
 }
 
 /** Raises the barrier that SWAPDB needs. Returns true if the command must wait for it. */

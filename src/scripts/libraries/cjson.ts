@@ -2,7 +2,19 @@
 //
 // Strings pass through whether or not they are UTF-8. An empty table encodes as an object, and null
 // decodes to the special value `cjson.null`.
-import { formatGeneral } from "../../bytes/general_format.ts";
+import {
+  arraySize,
+  elementAt,
+  hasMetatable,
+  KEY_AT,
+  nodeAt,
+  nodeCount,
+  stringLength,
+  stringStart,
+  typeAt,
+} from "../lua_layout.ts";
+import { lastAt, pop, pushCopy, pushElement, pushNumber } from "../lua_stack.ts";
+import { GENERAL_BYTES_MAX, writeGeneral } from "../../bytes/general_format.ts";
 import { ByteWriter } from "../byte_writer.ts";
 import { checkInt } from "../c_integers.ts";
 import { BOOLEAN, LIGHT_USERDATA, type LuaState, NIL, NUMBER, STRING, TABLE } from "../lua_api.ts";
@@ -42,7 +54,8 @@ type Options = { -readonly [Name in keyof typeof DEFAULTS]: number };
 const QUOTE = 34;
 const COMMA = 44;
 const COLON = 58;
-const OPEN_ARRAY = 91;
+const OPEN_ARRAY = 91, CLOSE_ARRAY = 93;
+const OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
 const BACKSLASH = 92;
 const SLASH = 47;
 const DELETE = 127;
@@ -177,46 +190,69 @@ export class CjsonLibrary {
 
   /** Appends the value on top of the stack, without popping it. */
   #value(l: LuaState, to: ByteWriter, depth: number): void {
-    const { api } = this.#lua, type = api.lua_type(l, -1);
-    if (type === STRING) this.#string(l, to, -1);
-    else if (type === NUMBER) to.text(this.#numberText(l, -1));
-    else if (type === BOOLEAN) to.text(api.lua_toboolean(l, -1) !== 0 ? "true" : "false");
-    else if (type === TABLE) this.#table(l, to, depth + 1);
-    else if (type === NIL || (type === LIGHT_USERDATA && api.lua_touserdata(l, -1) === 0)) {
+    const lua = this.#lua, { words } = lua, at = lastAt(lua, l), type = typeAt(words, at);
+    if (type === STRING) this.#string(to, at);
+    else if (type === NUMBER) this.#appendNumber(l, to, at);
+    else if (type === BOOLEAN) to.text(words[at >> 2] !== 0 ? "true" : "false");
+    else if (type === TABLE) this.#table(l, to, words[at >> 2], depth + 1);
+    else if (type === NIL || (type === LIGHT_USERDATA && words[at >> 2] === 0)) {
       to.text("null");
     } else this.#failToEncode(l, type, "type not supported");
   }
 
-  #table(l: LuaState, to: ByteWriter, depth: number): void {
+  /**
+   * Appends the table on top of the stack, whose address is `table`. Looking up ARRAY_MARK in an
+   * element can run Lua code that resizes the table, so its parts are read again in each step.
+   */
+  #table(l: LuaState, to: ByteWriter, table: number, depth: number): void {
     const lua = this.#lua, { api } = lua;
     if (depth > this.#options.encodeDepthMax || api.lua_checkstack(l, 3) === 0) {
       lua.fail(l, `Cannot serialise, excessive nesting (${depth})`);
     }
-    const isMarked = this.#isMarkedArray(l);
-    const length = isMarked ? api.lua_objlen(l, -1) : this.#arrayLength(l);
+    const isMarked = hasMetatable(lua.words, table) && this.#isMarkedArray(l);
+    const length = isMarked ? api.lua_objlen(l, -1) : this.#arrayLength(l, table);
     if (isMarked && length === 0) return to.text("[]");
     if (length > 0) {
       for (let i = 1; i <= length; i++) {
         to.byte(i === 1 ? OPEN_ARRAY : COMMA);
-        api.lua_rawgeti(l, -1, i);
+        pushElement(lua, l, i);
         this.#value(l, to, depth);
-        api.lua_settop(l, -2);
+        pop(lua, l);
       }
-      return to.text("]");
+      return to.byte(CLOSE_ARRAY);
     }
-    to.text("{");
-    api.lua_pushnil(l);
-    for (let isFirst = true; api.lua_next(l, -2) !== 0; isFirst = false) {
-      if (!isFirst) to.byte(COMMA);
-      const type = api.lua_type(l, -2);
-      if (type === NUMBER) to.text(`"${this.#numberText(l, -2)}"`);
-      else if (type === STRING) this.#string(l, to, -2);
-      else this.#failToEncode(l, type, "table key must be a number or string");
-      to.byte(COLON);
-      this.#value(l, to, depth);
-      api.lua_settop(l, -2);
+    to.byte(OPEN_OBJECT);
+    let count = 0;
+    for (let i = 1; i <= arraySize(lua.words, table); i++) {
+      const at = elementAt(lua.words, table, i);
+      if (typeAt(lua.words, at) === NIL) continue;
+      if (count++ > 0) to.byte(COMMA);
+      pushNumber(lua, l, i);
+      this.#member(l, to, at, depth);
     }
-    to.text("}");
+    for (let i = 0; i < nodeCount(lua.words, table); i++) {
+      const at = nodeAt(lua.words, table, i);
+      if (typeAt(lua.words, at) === NIL) continue;
+      if (count++ > 0) to.byte(COMMA);
+      pushCopy(lua, l, at + KEY_AT);
+      this.#member(l, to, at, depth);
+    }
+    to.byte(CLOSE_OBJECT);
+  }
+
+  /** Pops a key, and appends it with the value at `valueAt`. */
+  #member(l: LuaState, to: ByteWriter, valueAt: number, depth: number): void {
+    const lua = this.#lua, keyAt = lastAt(lua, l), type = typeAt(lua.words, keyAt);
+    if (type === STRING) this.#string(to, keyAt);
+    else if (type === NUMBER) {
+      to.byte(QUOTE);
+      this.#appendNumber(l, to, keyAt);
+      to.byte(QUOTE);
+    } else this.#failToEncode(l, type, "table key must be a number or string");
+    to.byte(COLON);
+    pushCopy(lua, l, valueAt);
+    this.#value(l, to, depth);
+    pop(lua, l, 2);
   }
 
   /** Whether `decode_array_with_array_mt` has marked the table on top of the stack as an array. */
@@ -229,27 +265,32 @@ export class CjsonLibrary {
     return isMarked;
   }
 
-  /** Returns the length of the table on top of the stack if it is an array, otherwise 0 or −1. */
-  #arrayLength(l: LuaState): number {
-    const { api } = this.#lua, { sparseRatio, sparseSafe, convertsSparse } = this.#options;
+  /** Returns the length of the table if it is an array, otherwise 0 or −1. */
+  #arrayLength(l: LuaState, table: number): number {
+    const { words, numbers } = this.#lua,
+      { sparseRatio, sparseSafe, convertsSparse } = this.#options;
     let max = 0, items = 0;
-    api.lua_pushnil(l);
-    for (; api.lua_next(l, -2) !== 0; items++) {
-      const key = api.lua_type(l, -2) === NUMBER ? api.lua_tonumber(l, -2) : 0;
-      if (key < 1 || !Number.isInteger(key)) {
-        api.lua_settop(l, -3);
-        return -1;
-      }
+    for (let i = 1, size = arraySize(words, table); i <= size; i++) {
+      if (typeAt(words, elementAt(words, table, i)) === NIL) continue;
+      max = i;
+      items++;
+    }
+    for (let i = 0, count = nodeCount(words, table); i < count; i++) {
+      const at = nodeAt(words, table, i);
+      if (typeAt(words, at) === NIL) continue;
+      const key = typeAt(words, at + KEY_AT) === NUMBER ? numbers[(at + KEY_AT) >> 3] : 0;
+      if (key < 1 || !Number.isInteger(key)) return -1;
       max = Math.max(max, key);
-      api.lua_settop(l, -2);
+      items++;
     }
     if (sparseRatio === 0 || max <= items * sparseRatio || max <= sparseSafe) return max;
     if (convertsSparse === 0) this.#failToEncode(l, TABLE, "excessively sparse array");
     return -1;
   }
 
-  #string(l: LuaState, to: ByteWriter, index: number): void {
-    const lua = this.#lua, start = lua.at(l, index), end = start + lua.length, { bytes } = lua;
+  #string(to: ByteWriter, valueAt: number): void {
+    const { words, bytes } = this.#lua;
+    const start = stringStart(words, valueAt), end = start + stringLength(words, valueAt);
     to.byte(QUOTE);
     let done = start;
     for (let at = start; at < end; at++) {
@@ -262,13 +303,14 @@ export class CjsonLibrary {
     to.byte(QUOTE);
   }
 
-  #numberText(l: LuaState, index: number): string {
-    const value = this.#lua.api.lua_tonumber(l, index),
-      { encodesInvalid, precision } = this.#options;
-    if (Number.isFinite(value)) return formatGeneral(value, precision);
-    if (encodesInvalid === 0) this.#failToEncode(l, NUMBER, "must not be NaN or Inf");
-    if (encodesInvalid === 2) return "null";
-    return value !== value ? "nan" : value > 0 ? "inf" : "-inf";
+  #appendNumber(l: LuaState, to: ByteWriter, valueAt: number): void {
+    const value = this.#lua.numbers[valueAt >> 3], { encodesInvalid, precision } = this.#options;
+    if (Number.isFinite(value)) {
+      const at = to.take(GENERAL_BYTES_MAX);
+      to.length = writeGeneral(to.bytes, at, value, precision);
+    } else if (encodesInvalid === 0) this.#failToEncode(l, NUMBER, "must not be NaN or Inf");
+    else if (encodesInvalid === 2) to.text("null");
+    else to.text(value !== value ? "nan" : value > 0 ? "inf" : "-inf");
   }
 
   #failToEncode(l: LuaState, type: number, reason: string): never {

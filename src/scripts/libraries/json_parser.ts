@@ -1,5 +1,7 @@
 // The parser behind `cjson.decode`, with the leniency and the errors of Redis's cjson. A NUL byte
 // ends the input, and numbers are whatever C's strtod() accepts.
+import { VALUE_BYTES } from "../lua_layout.ts";
+import { lastAt, pushNumber } from "../lua_stack.ts";
 import type { LuaState } from "../lua_api.ts";
 import type { LuaMachine } from "../lua_machine.ts";
 import { readNumber } from "../../bytes/double_text.ts";
@@ -43,6 +45,8 @@ const QUOTE = 34;
 const BACKSLASH = 92;
 const LETTER_U = 117;
 const MINUS = 45;
+/** The most stack slots that one level of nesting uses. */
+const STACK_SLOTS = 5;
 /** A buffer of up to this size is reused. */
 const REUSED_BYTES_MAX = 65_536;
 const encoder = new TextEncoder();
@@ -58,6 +62,8 @@ export class JsonParser {
   /** A NUL-terminated copy of the input. Escapes are decoded in place. */
   #bytes = new Uint8Array(0);
   #reusedBuffer = this.#bytes;
+  /** The address of the input in Lua's memory. */
+  #inputAt = 0;
   #at = 0;
   #depth = 0;
   #depthMax = 0;
@@ -68,14 +74,15 @@ export class JsonParser {
   #error = "";
   #textStart = 0;
   #textEnd = 0;
+  #hasEscapes = false;
 
   constructor(lua: LuaMachine) {
     this.#lua = lua;
   }
 
   /**
-   * Parses `bytes` and pushes the value. `allowsInvalidNumbers` accepts numbers such as inf, nan
-   * and 0x10.
+   * Parses `bytes`, a view of a string on Lua's stack, and pushes the value. `allowsInvalidNumbers`
+   * accepts numbers such as inf, nan and 0x10.
    */
   parse(l: LuaState, bytes: Uint8Array, depthMax: number, allowsInvalidNumbers: boolean): void {
     if (bytes.length >= 2 && (bytes[0] === 0 || bytes[1] === 0)) {
@@ -87,6 +94,7 @@ export class JsonParser {
     if (this.#bytes.length <= REUSED_BYTES_MAX) this.#reusedBuffer = this.#bytes;
     this.#bytes.set(bytes);
     this.#bytes[bytes.length] = 0;
+    this.#inputAt = bytes.byteOffset;
     this.#at = this.#depth = 0;
     this.#depthMax = depthMax;
     this.#allowsInvalidNumbers = allowsInvalidNumbers;
@@ -98,8 +106,8 @@ export class JsonParser {
 
   #value(l: LuaState, token: Token): void {
     const { api } = this.#lua;
-    if (token === "T_STRING") this.#lua.push(l, this.#bytes, this.#textStart, this.#textEnd);
-    else if (token === "T_NUMBER") api.lua_pushnumber(l, this.#number);
+    if (token === "T_STRING") this.#pushText(l);
+    else if (token === "T_NUMBER") pushNumber(this.#lua, l, this.#number);
     else if (token === "T_BOOLEAN") api.lua_pushboolean(l, this.#number);
     else if (token === "T_NULL") api.lua_pushlightuserdata(l, 0);
     else if (token === "T_OBJ_BEGIN") this.#object(l);
@@ -107,28 +115,68 @@ export class JsonParser {
     else this.#failExpected(l, "value", token);
   }
 
+  #pushText(l: LuaState): void {
+    const lua = this.#lua, start = this.#textStart, end = this.#textEnd;
+    if (this.#hasEscapes) lua.push(l, this.#bytes, start, end);
+    else lua.api.lua_pushlstring(l, this.#inputAt + start, end - start);
+  }
+
+  /**
+   * Creates the table once it is known whether there is a second key, which saves two rehashes. Any
+   * larger initial size would give `pairs()` another order than in Redis.
+   */
   #object(l: LuaState): void {
-    const { api } = this.#lua;
+    const lua = this.#lua, { api } = lua;
     this.#descend(l);
-    for (let token = this.#next(), isFirst = true;; isFirst = false) {
-      if (isFirst && token === "T_OBJ_END") break;
-      if (token !== "T_STRING") this.#failExpected(l, "object key string", token);
-      this.#lua.push(l, this.#bytes, this.#textStart, this.#textEnd);
-      token = this.#next();
-      if (token !== "T_COLON") this.#failExpected(l, "colon", token);
+    const token = this.#next();
+    if (token === "T_OBJ_END") api.lua_createtable(l, 0, 0);
+    else {
+      // A placeholder for the table.
+      pushNumber(lua, l, 0);
+      this.#key(l, token);
       this.#value(l, this.#next());
-      api.lua_rawset(l, -3);
-      token = this.#next();
-      if (token === "T_OBJ_END") break;
-      if (token !== "T_COMMA") this.#failExpected(l, "comma or object end", token);
-      token = this.#next();
+      let hasKey = this.#nextKey(l);
+      this.#createObject(l, hasKey);
+      for (; hasKey; hasKey = this.#nextKey(l)) {
+        this.#value(l, this.#next());
+        api.lua_rawset(l, -3);
+      }
     }
     this.#depth--;
+  }
+
+  /** Replaces the placeholder and the first member with a table. A second key stays above it. */
+  #createObject(l: LuaState, hasSecondKey: boolean): void {
+    const lua = this.#lua, { api, words } = lua, at = lastAt(lua, l);
+    const hasTwo = hasSecondKey && words[at >> 2] !== words[(at - 2 * VALUE_BYTES) >> 2];
+    const index = hasSecondKey ? -4 : -3;
+    if (hasSecondKey) api.lua_insert(l, -3);
+    api.lua_createtable(l, 0, hasTwo ? 2 : 1);
+    api.lua_replace(l, index - 1);
+    api.lua_rawset(l, index);
+  }
+
+  /** Pushes a key, and reads its colon. */
+  #key(l: LuaState, token: Token): void {
+    if (token !== "T_STRING") this.#failExpected(l, "object key string", token);
+    this.#pushText(l);
+    const colon = this.#next();
+    if (colon !== "T_COLON") this.#failExpected(l, "colon", colon);
+  }
+
+  /** Pushes the key after a member. Returns false at the end of the object. */
+  #nextKey(l: LuaState): boolean {
+    const token = this.#next();
+    if (token === "T_OBJ_END") return false;
+    if (token !== "T_COMMA") this.#failExpected(l, "comma or object end", token);
+    this.#key(l, this.#next());
+    return true;
   }
 
   #array(l: LuaState): void {
     const { api } = this.#lua;
     this.#descend(l);
+    api.lua_createtable(l, 0, 0);
     if (this.marksArrays) {
       api.lua_createtable(l, 0, 0);
       api.lua_pushboolean(l, 1);
@@ -147,16 +195,15 @@ export class JsonParser {
     this.#depth--;
   }
 
-  /** Enters a level of nesting and pushes a new table. */
+  /** Enters a level of nesting. */
   #descend(l: LuaState): void {
     const { api } = this.#lua;
-    if (++this.#depth > this.#depthMax || api.lua_checkstack(l, 3) === 0) {
+    if (++this.#depth > this.#depthMax || api.lua_checkstack(l, STACK_SLOTS) === 0) {
       this.#lua.fail(
         l,
         `Found too many nested data structures (${this.#depth}) at character ${this.#at}`,
       );
     }
-    api.lua_createtable(l, 0, 0);
   }
 
   #next(): Token {
@@ -215,7 +262,8 @@ export class JsonParser {
     const bytes = this.#bytes, start = ++this.#at;
     let end = start;
     while (bytes[end] !== QUOTE && bytes[end] !== BACKSLASH && bytes[end] !== 0) end++;
-    if (bytes[end] === QUOTE) {
+    this.#hasEscapes = bytes[end] !== QUOTE;
+    if (!this.#hasEscapes) {
       this.#textStart = start;
       this.#textEnd = end;
       this.#at = end + 1;

@@ -69,9 +69,9 @@ export class LongScriptTable {
     }
   }
 
-  list(): LongScript[] {
+  list(workerCount: number): LongScript[] {
     const words = this.#words, found: LongScript[] = [];
-    for (let worker = 0; worker < WORKERS_MAX; worker++) {
+    for (let worker = 0; worker < workerCount; worker++) {
       const start = worker * PAGE_BYTES, at = start / 4, kind = Atomics.load(words, at + STATE_AT);
       if (kind === NOT_RUNNING) continue;
       const from = start + CALL_BYTE_OFFSET,

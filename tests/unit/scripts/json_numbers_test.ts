@@ -1,6 +1,10 @@
 // cjson's fast paths for parsing and formatting numbers must agree with the general ones.
 import assert from "node:assert/strict";
-import { formatGeneral } from "../../../src/bytes/general_format.ts";
+import {
+  formatGeneral,
+  GENERAL_BYTES_MAX,
+  writeGeneral,
+} from "../../../src/bytes/general_format.ts";
 import { readNumber } from "../../../src/bytes/double_text.ts";
 import { SEED } from "../../support/seed.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
@@ -34,5 +38,15 @@ Deno.test("formatGeneral() writes at most the requested digits, correctly rounde
   ]];
   for (const [value, precision, text] of cases) {
     assert.equal(formatGeneral(+value, +precision), text);
+  }
+});
+
+Deno.test("writeGeneral() writes the text of formatGeneral()", () => {
+  const bytes = new Uint8Array(GENERAL_BYTES_MAX), decoder = new TextDecoder();
+  for (let i = 0; i < 20_000; i++) {
+    const sign = ["", "-"][random.below(2)], exponent = random.below(24) - 16;
+    const value = Number(`${sign}${digits(1 + random.below(16))}e${exponent}`);
+    const precision = 1 + random.below(17), end = writeGeneral(bytes, 0, value, precision);
+    assert.equal(decoder.decode(bytes.subarray(0, end)), formatGeneral(value, precision));
   }
 });

@@ -118,3 +118,32 @@ Deno.test("only a script that uses a shared table as a value can write to it", (
     assert.equal(mayWriteSharedTables(text), true, text);
   }
 });
+
+Deno.test("a library's `keys` counts as KEYS only if the server alone can set it", () => {
+  const get = `return redis.call('get', keys[1]) end`;
+  const named = `local function f(keys, args) ${get} redis.register_function('f', f)`;
+  const cases = [
+    [true, named],
+    [true, `redis.register_function('f', function(keys) if keys[2] then return end ${get})`],
+    [true, `${named} server.register_function{function_name='g', flags={'no-writes'}, callback=f}`],
+    [false, `${named} redis.register_function('g', function() return f({'x'}) end)`],
+    [false, `${named} local t = {callback=f}`],
+    [false, `${named} t.redis.register_function('g', f)`],
+    [false, `${named} redis.register_function('g', f{'x'})`],
+    [false, `local keys = {'x'} redis.register_function('f', function() ${get})`],
+    [false, `redis.register_function('f', function(_, keys) ${get})`],
+    [false, `redis.register_function('f', function(keys) keys[1] = 'x' ${get})`],
+    [false, `redis.register_function('f', function(keys, args) keys = args ${get})`],
+    [false, `local g redis.register_function('f', function(keys) g = g or function() ${get} end)`],
+    [
+      false,
+      `redis.register_function('f', function(keys, args) local key = keys[1]
+        for _, key in ipairs(args) do redis.call('get', key) end end)`,
+    ],
+    [false, `local t = {} function t.f(keys) ${get}`],
+  ] as const;
+  for (const [expected, text] of cases) {
+    const analysis = analyzeScript(text, (name) => RANGES[name] ?? null, true);
+    assert.equal(analysis.usesOnlyDeclaredKeys, expected, text);
+  }
+});
