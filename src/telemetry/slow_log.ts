@@ -59,22 +59,28 @@ export class SlowLog {
     this.#dropOldest();
   }
 
-  answer({ before, newest, resets }: SlowLogQuestion): SlowLogAnswer {
+  /** Answers a question, ignoring the entries with IDs below `from`. */
+  answer({ before, newest, resets }: SlowLogQuestion, from = 0): SlowLogAnswer {
     this.#dropOldest();
-    const groups = this.#groups.slice(this.#first) as SlowGroup[];
+    const groups = this.#groups;
+    let first = this.#first, end = groups.length, known = this.#count;
+    // A group's IDs are reserved in one step, so either all of them are in the range or none is.
+    while (end > first && groups[end - 1]!.firstNumber >= before) known -= groups[--end]!.count;
     if (resets) {
-      this.#groups = groups.filter(({ firstNumber }) => firstNumber >= before);
+      this.#groups = groups.slice(end);
       this.#first = 0;
-      this.#count = this.#groups.reduce((sum, group) => sum + group!.count, 0);
+      this.#count -= known;
+      return { count: 0, entries: [] };
     }
-    // A group's IDs are reserved in one step, so either all of them are below `before` or none is.
-    const known = resets ? [] : groups.filter(({ firstNumber }) => firstNumber < before);
-    const count = Math.min(this.entriesMax(), known.reduce((sum, group) => sum + group.count, 0));
+    while (first < end && groups[first]!.firstNumber < from) known -= groups[first++]!.count;
+    const count = Math.min(this.entriesMax(), known);
     const entries: SlowEntry[] = [], wanted = Math.min(newest, count);
-    for (let i = known.length - 1; entries.length < wanted; i--) {
-      const { firstNumber, count, argumentsOf, ...shared } = known[i];
+    while (entries.length < wanted) {
+      const { firstNumber, count, atS, durationUs, address, clientName, argumentsOf } =
+        groups[--end]!;
       for (let at = count - 1; at >= 0 && entries.length < wanted; at--) {
-        entries.push({ number: firstNumber + at, ...shared, args: argumentsOf(at) });
+        const args = argumentsOf(at);
+        entries.push({ number: firstNumber + at, atS, durationUs, address, clientName, args });
       }
     }
     return { count, entries };
@@ -109,9 +115,15 @@ export function mergeSlowLogs(
   newest: number,
   entriesMax: number,
 ): { readonly count: number; readonly entries: readonly SlowEntry[] } {
-  const count = Math.min(entriesMax, answers.reduce((sum, answer) => sum + answer.count, 0));
-  const entries = answers.flatMap((answer) => answer.entries)
-    .sort((a, b) => b.number - a.number)
-    .slice(0, Math.min(newest, entriesMax));
-  return { count, entries };
+  const entries: SlowEntry[] = [];
+  let count = 0;
+  for (const answer of answers) {
+    count += answer.count;
+    for (const entry of answer.entries) entries.push(entry);
+  }
+  if (answers.length > 1) entries.sort((a, b) => b.number - a.number);
+  return {
+    count: Math.min(count, entriesMax),
+    entries: entries.slice(0, Math.min(newest, entriesMax)),
+  };
 }

@@ -277,6 +277,20 @@ Deno.test({
 });
 
 Deno.test({
+  name: "SLOWLOG in a transaction sees the commands before it, as in redis-server",
+  ...needsReference(),
+  fn: async () => {
+    const length = ["SLOWLOG", "LEN"], reset = ["SLOWLOG", "RESET"], set = ["SET", "a", "1"];
+    const { expected, actual } = await beside(async (client) => {
+      await client.command("CONFIG", "SET", "slowlog-log-slower-than", "0");
+      const commands = [reset, ["MULTI"], length, set, length, reset, length, ["EXEC"], length];
+      return (await client.pipeline(commands)).map(plain);
+    });
+    assert.deepEqual(actual, expected);
+  },
+});
+
+Deno.test({
   name: "CLIENT INFO and INFO count a client's traffic and expired fields as redis-server does",
   ...needsReference(),
   fn: async () => {

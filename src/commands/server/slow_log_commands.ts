@@ -62,7 +62,13 @@ function queryWorkers(
   finish: (reply: ReplyWriter, answers: readonly SlowLogAnswer[]) => void,
 ): void {
   const before = c.services.metrics.nextSlowLogNumber;
-  askWorkers(c, "slow-log", { newest, resets, before }, finish);
+  askWorkers<SlowLogAnswer>(c, "slow-log", { newest, resets, before }, (reply, answers) => {
+    // EXEC asks before it runs its commands, so the answers lack what those have logged since.
+    if (c.isInTransaction) {
+      answers.push(c.services.slowLog.answer({ newest, resets, before: Infinity }, before));
+    }
+    finish(reply, answers);
+  });
 }
 
 const SLOW_LOG_SUBCOMMANDS: readonly Command[] = [
