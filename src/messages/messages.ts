@@ -1,5 +1,6 @@
 // Pub/Sub as one worker's commands see it: subscriptions across all workers, publishing, and
 // keyspace notifications.
+import { dataViewOf, pooledBytes } from "../bytes/pooled_arrays.ts";
 import { globMatches } from "../bytes/glob.ts";
 import { latin1 } from "../bytes/latin1.ts";
 import type { Settings } from "../config/settings.ts";
@@ -125,11 +126,10 @@ export class Messages {
   subscribe(session: Session, kind: NameKind, name: Uint8Array, isText: boolean): boolean {
     const text = latin1(name);
     const subscriber = session.subscriptions as Subscriber ?? new Subscriber(session, isText);
-    if (subscriber.names[kind].has(text)) return true;
-    const copy = name.slice();
-    if (!this.#count(kind, copy, 1, !this.#subscribers.has(kind, text))) return false;
-    subscriber.names[kind].add(text);
-    this.#subscribers.add(kind, text, copy, subscriber);
+    if (subscriber.names[kind]?.has(text)) return true;
+    if (!this.#count(kind, name, 1, !this.#subscribers.has(kind, text))) return false;
+    subscriber.add(kind, text);
+    this.#subscribers.add(kind, text, name, subscriber);
     if (session.subscriptions === null) this.#metrics.counters[COUNTER.clientsSubscribedNow]++;
     session.subscriptions = subscriber;
     return true;
@@ -139,7 +139,7 @@ export class Messages {
     const subscriber = session.subscriptions as Subscriber | null;
     if (subscriber === null) return;
     const text = latin1(name);
-    if (subscriber.names[kind].has(text)) this.#unsubscribe(subscriber, kind, text);
+    if (subscriber.names[kind]?.has(text)) this.#unsubscribe(subscriber, kind, text);
   }
 
   /** Returns the client's subscriptions of this kind. */
@@ -160,12 +160,14 @@ export class Messages {
     const subscriber = session.subscriptions as Subscriber | null;
     if (subscriber === null) return;
     for (const kind of [CHANNEL, SHARD_CHANNEL, PATTERN] as const) {
-      for (const text of [...subscriber.names[kind]]) this.#unsubscribe(subscriber, kind, text);
+      for (const text of [...subscriber.names[kind] ?? []]) {
+        this.#unsubscribe(subscriber, kind, text);
+      }
     }
   }
 
   #unsubscribe(subscriber: Subscriber, kind: NameKind, text: string): void {
-    subscriber.names[kind].delete(text);
+    subscriber.names[kind]!.delete(text);
     const name = this.#subscribers.delete(kind, text, subscriber);
     this.#count(kind, name, -1, !this.#subscribers.has(kind, text));
     if (!subscriber.isEmpty) return;
@@ -321,7 +323,7 @@ export class Messages {
    * node.
    */
   relay(kind: typeof CHANNEL | typeof SHARD_CHANNEL, channel: Uint8Array, data: Uint8Array): void {
-    const padded = new Uint8Array(channel.length + 4), view = new DataView(padded.buffer);
+    const padded = pooledBytes(channel.length + 4), view = dataViewOf(padded);
     padded.set(channel);
     this.#send(kind, padded, view, 0, channel.length, data, 0, data.length);
   }
@@ -351,7 +353,7 @@ export class Messages {
 
   /** Returns the channels that have subscribers, in no particular order. */
   channels(kind: typeof CHANNEL | typeof SHARD_CHANNEL): Uint8Array[] {
-    return this.#channels.list(kind).map(({ name }) => name);
+    return this.#channels.names(kind);
   }
 
   /**

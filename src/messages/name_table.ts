@@ -2,8 +2,9 @@
 //
 // It is a small store of its own, with one database per kind of name. Lookups are lock-free, and a
 // name needs no JavaScript object.
-import { dataViewOf, pooledBytes } from "../bytes/pooled_arrays.ts";
-import { pooledWordMemory } from "../bytes/word_memory.ts";
+import { paddedView } from "./padded_view.ts";
+import { pooledCopy } from "../bytes/pooled_arrays.ts";
+import { createWordMemory, type WordMemory } from "../bytes/word_memory.ts";
 import { latin1 } from "../bytes/latin1.ts";
 import {
   entries,
@@ -31,11 +32,13 @@ export interface ListedName {
 export class NameTable {
   /** The subscriber count per worker, as of the last `lookUp()`. */
   readonly counts: Int32Array;
+  readonly #newCounts: WordMemory;
   readonly #store: Store;
   readonly #key: KeyRange = { hash: 0, database: 0, view: new DataView(EMPTY), start: 0, end: 0 };
 
   constructor(memory: StoreMemory, workerCount: number) {
     this.#store = new Store(memory);
+    this.#newCounts = createWordMemory(workerCount + 1);
     this.counts = new Int32Array(workerCount);
   }
 
@@ -60,9 +63,7 @@ export class NameTable {
    * memory.
    */
   change(kind: number, name: Uint8Array, workerIndex: number, by: 1 | -1): boolean {
-    const store = this.#store, padded = pooledBytes(name.length + 4);
-    padded.set(name);
-    const shard = this.#find(kind, dataViewOf(padded), 0, name.length);
+    const store = this.#store, shard = this.#find(kind, paddedView(name), 0, name.length);
     store.lockWrite(shard);
     const isDone = this.#change(shard, workerIndex, by);
     store.unlockWrite(shard);
@@ -76,23 +77,34 @@ export class NameTable {
 
   /**
    * Returns the names of this kind, without duplicates. It includes every name that exists
-   * throughout the scan.
+   * throughout the scan. The copies are pooled, so they must not be kept.
    */
-  list(kind: number): ListedName[] {
-    const found = new Map<string, ListedName>();
+  names(kind: number): Uint8Array<ArrayBuffer>[] {
+    const found: Uint8Array<ArrayBuffer>[] = [];
     const visit = (shard: Shard, ref: number) => {
       if (record.databaseOf(shard, ref) !== kind) return;
-      const start = record.keyStartOf(shard, ref), first = record.valueStartOf(shard, ref) >>> 2;
-      const name = shard.u8.slice(start, start + record.keyBytesOf(shard, ref));
-      found.set(latin1(name), { name, counts: shard.i32.slice(first, first + this.counts.length) });
+      const start = record.keyStartOf(shard, ref);
+      found.push(pooledCopy(shard.u8, start, start + record.keyBytesOf(shard, ref)));
     };
+    let mayRepeat = false;
     for (const shard of this.#store.shards) {
       let cursor = 0;
-      do cursor = this.#store.scanDatabase(shard, cursor, CHAINS_PER_STEP, kind, visit); while (
-        cursor !== 0
-      );
+      do {
+        cursor = this.#store.scanDatabase(shard, cursor, CHAINS_PER_STEP, kind, visit);
+        // A name can be visited twice if the index shrinks between two steps.
+        mayRepeat ||= cursor !== 0;
+      } while (cursor !== 0);
     }
-    return [...found.values()];
+    return mayRepeat ? [...new Map(found.map((name) => [latin1(name), name])).values()] : found;
+  }
+
+  /** Like `names()`, with the subscriber counts, and with copies that may be kept. */
+  list(kind: number): ListedName[] {
+    return this.names(kind).flatMap((name) =>
+      this.lookUp(kind, paddedView(name), 0, name.length) === 0
+        ? []
+        : { name: name.slice(), counts: this.counts.slice() }
+    );
   }
 
   #find(kind: number, view: DataView, start: number, end: number): Shard {
@@ -125,8 +137,8 @@ export class NameTable {
     const key = this.#key, ref = entries.findKey(shard, key), count = this.counts.length;
     if (ref === 0) {
       if (by < 0) throw new Error(`no client of worker ${workerIndex} wants the name`);
-      const { i32, u8: bytes, view } = pooledWordMemory(count + 1);
-      i32[workerIndex] = 1;
+      const { i32, u8: bytes, view } = this.#newCounts;
+      for (let i = 0; i < count; i++) i32[i] = i === workerIndex ? 1 : 0;
       return entries.putString(shard, key, { bytes, view, start: 0, end: count * 4 }, 0, NO_STAMP);
     }
     const first = record.valueStartOf(shard, ref) >>> 2;

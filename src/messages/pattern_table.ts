@@ -45,19 +45,19 @@ export class PatternTable {
    */
   change(kind: number, name: Uint8Array, workerIndex: number, by: 1 | -1): boolean {
     if (!this.#table.change(kind, name, workerIndex, by)) return false;
-    const record = new Uint8Array(RECORD_HEADER_BYTES + name.length), ring = this.#ring;
-    record[0] = kind;
-    new DataView(record.buffer).setUint32(1, name.length);
-    record.set(name, RECORD_HEADER_BYTES);
+    const ring = this.#ring, { length } = name;
     this.#lock.locked(() => {
-      // Do not copy a record that is longer than the ring. It puts every reader more than a lap
-      // behind, so they copy the whole table instead.
-      if (record.length <= ring.length) {
-        const at = this.#numbers[WRITTEN_BYTES_INDEX] % ring.length;
-        ring.set(record.subarray(0, ring.length - at), at);
-        ring.set(record.subarray(ring.length - at));
-      }
-      this.#numbers[WRITTEN_BYTES_INDEX] += record.length;
+      // A record that is longer than the ring overwrites itself. It puts every reader more than a
+      // lap behind, so they copy the whole table instead.
+      let at = this.#numbers[WRITTEN_BYTES_INDEX] % ring.length;
+      const append = (byte: number): void => {
+        ring[at] = byte;
+        if (++at === ring.length) at = 0;
+      };
+      append(kind);
+      for (let shift = 24; shift >= 0; shift -= 8) append(length >>> shift);
+      for (let i = 0; i < length; i++) append(name[i]);
+      this.#numbers[WRITTEN_BYTES_INDEX] += RECORD_HEADER_BYTES + length;
       Atomics.add(this.#words, VERSION_INDEX, 1);
     });
     return true;

@@ -10,12 +10,8 @@ export const PATTERN = 2;
 export type NameKind = typeof CHANNEL | typeof SHARD_CHANNEL | typeof PATTERN;
 
 export class Subscriber implements SessionSubscriptions {
-  /** The subscribed names, indexed by kind, as Latin-1 strings. */
-  readonly names: readonly [Set<string>, Set<string>, Set<string>] = [
-    new Set(),
-    new Set(),
-    new Set(),
-  ];
+  /** The subscribed names, indexed by kind, as Latin-1 strings. Most clients use one kind. */
+  readonly names: (Set<string> | null)[] = [null, null, null];
   /** The first buffer of encoded messages that waits to be sent. Usually it is the only one. */
   #first: Uint8Array<ArrayBuffer> | null = null;
   #others: Uint8Array<ArrayBuffer>[] | null = null;
@@ -27,14 +23,18 @@ export class Subscriber implements SessionSubscriptions {
 
   constructor(readonly session: Session, readonly isText: boolean) {}
 
+  add(kind: NameKind, text: string): void {
+    (this.names[kind] ??= new Set()).add(text);
+  }
+
   get channelCount(): number {
-    return this.names[CHANNEL].size;
+    return this.names[CHANNEL]?.size ?? 0;
   }
   get shardChannelCount(): number {
-    return this.names[SHARD_CHANNEL].size;
+    return this.names[SHARD_CHANNEL]?.size ?? 0;
   }
   get patternCount(): number {
-    return this.names[PATTERN].size;
+    return this.names[PATTERN]?.size ?? 0;
   }
 
   get isEmpty(): boolean {

@@ -75,7 +75,10 @@ export class Subscribers {
   add(kind: NameKind, text: string, name: Uint8Array, subscriber: Subscriber): void {
     const names = this.#byName[kind], known = names.get(text);
     if (known !== undefined) known.subscribers.add(subscriber);
-    else names.set(text, { name, subscribers: new Set([subscriber]) });
+    else {names.set(text, {
+        name: name.slice(),
+        subscribers: new Set<Subscriber>().add(subscriber),
+      });}
   }
 
   /** Removes a subscription, and returns the name's bytes. */

@@ -41,10 +41,14 @@ export class TrackedKeys {
   add(view: DataView, start: number, end: number, client: number): boolean {
     const store = this.#store, shard = this.#find(view, start, end), key = this.#key;
     store.lockWrite(shard);
-    const numbers = this.#numbers, count = this.#read(shard, entries.findKey(shard, key));
-    let isTracked = numbers.subarray(0, count).includes(client);
+    const ref = entries.findKey(shard, key), { i32 } = shard;
+    const count = ref === 0 ? 0 : record.valueBytesOf(shard, ref) >>> 2;
+    const first = ref === 0 ? 0 : record.valueStartOf(shard, ref) >>> 2;
+    let isTracked = false;
+    for (let at = first; at < first + count && !isTracked; at++) isTracked = i32[at] === client;
     if (!isTracked && count < TRACKED_CLIENTS_MAX) {
-      numbers[count] = client;
+      this.#read(shard, ref);
+      this.#numbers[count] = client;
       const value = { bytes: this.#bytes, view: this.#view, start: 0, end: (count + 1) * 4 };
       isTracked = entries.putString(shard, key, value, 0, NO_STAMP);
     }

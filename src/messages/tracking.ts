@@ -10,6 +10,8 @@
 //
 // The file is long because reads, changes and delivery share the worker's receivers and their
 // queues.
+import { pooledCopy, pooledWords } from "../bytes/pooled_arrays.ts";
+import { paddedView } from "./padded_view.ts";
 import type { Settings } from "../config/settings.ts";
 import { TRACKED_KEYS_PER_ROUND, TRACKED_READS_PER_CHECK } from "../limits.ts";
 import type { Bus } from "../process/bus.ts";
@@ -412,9 +414,7 @@ export class Tracking implements ChangeListener {
    * skipped.
    */
   #invalidate(key: Uint8Array, writer: number, skipsWriter = false): boolean {
-    const padded = new Uint8Array(key.length + 4);
-    padded.set(key);
-    const numbers = this.#keys.take(new DataView(padded.buffer), 0, key.length);
+    const numbers = this.#keys.take(paddedView(key), 0, key.length);
     if (numbers === null) return false;
     const others = skipsWriter ? numbers.filter((number) => number !== writer) : numbers;
     if (others.length > 0) this.#send(key, writer, others);
@@ -422,7 +422,7 @@ export class Tracking implements ChangeListener {
   }
 
   #send(key: Uint8Array, writer: number, numbers: ArrayLike<number>): void {
-    const counts = this.#counts.fill(0), data = new Int32Array(numbers.length + 1);
+    const counts = this.#counts.fill(0), data = pooledWords(numbers.length + 1);
     data[0] = writer;
     for (let i = 0; i < numbers.length; i++) {
       data[i + 1] = numbers[i];
@@ -440,8 +440,14 @@ export class Tracking implements ChangeListener {
    */
   #add(kind: number, key: Uint8Array, data: Int32Array, counts: Int32Array): boolean {
     const { outgoing } = this.#host, { isFull } = outgoing;
-    if (!isFull) outgoing.add(kind, key, new Uint8Array(data.buffer), counts);
-    else if (this.#allChangedFrame < outgoing.framesSent) this.#invalidateAll();
+    if (!isFull) {
+      outgoing.add(
+        kind,
+        key,
+        new Uint8Array(data.buffer, data.byteOffset, data.byteLength),
+        counts,
+      );
+    } else if (this.#allChangedFrame < outgoing.framesSent) this.#invalidateAll();
     return !isFull;
   }
 
@@ -467,7 +473,8 @@ export class Tracking implements ChangeListener {
   take({ kind, bytes, channelStart, dataStart, dataEnd }: MessageReader): boolean {
     if (kind < CHANGED) return false;
     const key = bytes.subarray(channelStart, dataStart);
-    const [writer, ...numbers] = new Int32Array(bytes.slice(dataStart, dataEnd).buffer);
+    const data = pooledCopy(bytes, dataStart, dataEnd);
+    const [writer, ...numbers] = new Int32Array(data.buffer, data.byteOffset, data.length / 4);
     if (kind === ALL_CHANGED) {
       this.#receivers.notifyAllExcept(writer);
       Atomics.sub(this.#inTransit, ALL_KEYS_COUNTER_INDEX, 1);
