@@ -245,6 +245,21 @@ export function withRedisParameters(
  */
 const combined = new WeakMap<readonly Parameter[], { settings: Settings; list: Parameter[] }>();
 
+const indexes = new WeakMap<readonly Parameter[], ReadonlyMap<string, Parameter>>();
+
+/** Returns the first parameter with this lower-case name. */
+export function findParameter(
+  parameters: readonly Parameter[],
+  name: string,
+): Parameter | undefined {
+  let index = indexes.get(parameters);
+  if (index === undefined) {
+    index = new Map(parameters.toReversed().map((each) => [each.name, each]));
+    indexes.set(parameters, index);
+  }
+  return index.get(name);
+}
+
 /**
  * Applies all pairs or none, for CONFIG SET. Names are case-insensitive. Returns null, or Redis's
  * error text without its leading `ERR`.
@@ -255,8 +270,7 @@ export function setParameters(
 ): string | null {
   const chosen: Parameter[] = [];
   for (const [name] of pairs) {
-    const lowerName = name.toLowerCase();
-    const parameter = parameters.find((candidate) => candidate.name === lowerName);
+    const parameter = findParameter(parameters, name.toLowerCase());
     if (parameter === undefined) {
       return `Unknown option or number of arguments for CONFIG SET - '${name}'`;
     }
@@ -264,7 +278,8 @@ export function setParameters(
     if (chosen.includes(parameter)) return failed(name, "duplicate parameter");
     chosen.push(parameter);
   }
-  const earlier = chosen.map((parameter) => parameter.get());
+  // The last parameter never has to be restored.
+  const earlier = chosen.slice(0, -1).map((parameter) => parameter.get());
   for (let i = 0; i < chosen.length; i++) {
     const text = pairs[i]![1],
       reason = chosen[i]!.set!(chosen[i]!.isFree ? text : normalizeWord(text));

@@ -315,7 +315,8 @@ export class Settings {
 
   /** An atomic maximum for a float64 cell. Positive floats have the same order as their bits. */
   #raise(cell: number, value: number): void {
-    const [bits] = new BigInt64Array(Float64Array.of(value).buffer);
+    floatBits.setFloat64(0, value);
+    const bits = floatBits.getBigInt64(0);
     for (let seen = 0n; seen < bits;) {
       const found = Atomics.compareExchange(this.#int64, cell, seen, bits);
       seen = found === seen ? bits : found;
@@ -475,3 +476,6 @@ function requireInteger(cell: string, value: number): number {
   if (Number.isInteger(value)) return value;
   throw new RangeError(`Cannot set ${cell}: not an integer: received ${value}`);
 }
+
+/** Converts a float64 to its bits. */
+const floatBits = new DataView(new ArrayBuffer(8));

@@ -11,6 +11,7 @@ const IN_QUOTES = /^["'“”„‘’‚]\s*(.*?)\s*["'“”‘’]$/;
  * spaces, and removes surrounding spaces and quotes.
  */
 export function normalizeWord(text: string): string {
+  if (/^[\w-]*$/.test(text)) return text;
   return text
     .replace(FULL_WIDTH, (each) => String.fromCharCode(each.charCodeAt(0) - 0xfee0))
     .replace(DASHES, "-")

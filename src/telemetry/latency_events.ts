@@ -58,16 +58,15 @@ export class LatencyEvents {
   }
 
   answer({ resets }: LatencyQuestion): EventHistory[] {
-    const histories = [...this.#histories].map(([event, each]) => ({
-      event,
-      maxMs: each.maxMs,
-      moments: [...each.moments],
-    }));
-    if (resets === null) return histories;
-    const names = resets.map((name) => name.toLowerCase());
-    const reset = histories.filter(({ event }) => names.length === 0 || names.includes(event));
-    for (const { event } of reset) this.#histories.delete(event);
-    return reset;
+    const histories: EventHistory[] = [], names = resets?.map((name) => name.toLowerCase());
+    for (const [event, { maxMs, moments }] of this.#histories) {
+      if (names !== undefined) {
+        if (names.length > 0 && !names.includes(event)) continue;
+        this.#histories.delete(event);
+      }
+      histories.push({ event, maxMs, moments: moments.slice() });
+    }
+    return histories;
   }
 }
 
@@ -78,6 +77,8 @@ export function registerLatencyAnswers(bus: Bus, events: LatencyEvents): void {
 
 /** Merges the workers' histories, keeping the worst spike of each second. */
 export function mergeEvents(answers: readonly (readonly EventHistory[])[]): EventHistory[] {
+  // The usual case, because latency monitoring is off by default.
+  if (answers.every(({ length }) => length === 0)) return [];
   const merged = new Map<LatencyEvent, { maxMs: number; bySecond: Map<number, number> }>();
   for (const { event, maxMs, moments } of answers.flat()) {
     let each = merged.get(event);

@@ -24,6 +24,7 @@ export interface DatabaseNumbers {
 export class MetricSource {
   #totals?: ReturnType<Store["totals"]>;
   #messages?: MessageNumbers;
+  #cpuSeconds?: ReturnType<ServerFacts["cpuSeconds"]>;
   #rssBytes?: number;
   #databases?: readonly DatabaseNumbers[];
   #indexes?: readonly SearchIndexNumbers[];
@@ -47,6 +48,10 @@ export class MetricSource {
 
   get messages(): MessageNumbers {
     return this.#messages ??= this.services.messages.numbers();
+  }
+
+  get cpuSeconds(): ReturnType<ServerFacts["cpuSeconds"]> {
+    return this.#cpuSeconds ??= this.services.cpuSeconds();
   }
 
   get rssBytes(): number {

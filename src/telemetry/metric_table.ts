@@ -76,6 +76,8 @@ function named(names: Names, value: Value): [string, NonNullable<Value>][] {
 /** A row's field in INFO. A `#` in its name stands for the item's index. */
 interface InfoField {
   readonly name: string;
+  /** The start of its line. */
+  readonly label: string;
   readonly isNumbered: boolean;
   readonly format: ((value: number) => string | number) | null;
 }
@@ -91,7 +93,12 @@ const infoGroups = new Map<string, InfoGroup[]>();
 function selectInfoGroups(title: string): InfoGroup[] {
   const fieldsOf = (names: Names) =>
     (typeof names === "string" ? [[names, null] as const] : Object.entries(names))
-      .map(([name, format]) => ({ name, isNumbered: name.includes("#"), format }));
+      .map(([name, format]) => ({
+        name,
+        label: `${name}:`,
+        isNumbered: name.includes("#"),
+        format,
+      }));
   return METRIC_GROUPS.map((group) => ({
     group,
     rows: group.rows
@@ -100,12 +107,15 @@ function selectInfoGroups(title: string): InfoGroup[] {
   })).filter(({ rows }) => rows.length > 0);
 }
 
-/** Calls `visit` with each of the table's lines for one section of INFO. */
-export function forEachInfoLine(
-  source: MetricSource,
-  title: string,
-  visit: (name: string, value: string | number) => void,
-): void {
+/** Returns a value with its line breaks, as a path may have them, replaced by spaces. */
+export function infoValue(value: string | number): string | number {
+  if (typeof value !== "string" || !/[^ -~]/.test(value)) return value;
+  return value.replace(/[\p{Cc}\p{Zl}\p{Zp}]/gu, " ");
+}
+
+/** Returns the table's lines for one section of INFO. */
+export function infoLines(source: MetricSource, title: string): string {
+  let text = "";
   if (!infoGroups.has(title)) infoGroups.set(title, selectInfoGroups(title));
   for (const { group, rows } of infoGroups.get(title)!) {
     group.items(source).forEach((item, index) => {
@@ -115,15 +125,17 @@ export function forEachInfoLine(
       for (const { read, fields } of rows) {
         const value = read(item, source) as string | number | null;
         if (value === null) continue;
-        for (const { name, isNumbered, format } of fields) {
+        for (const { name, label, isNumbered, format } of fields) {
           const shown = format === null ? value : format(value as number);
           if (lineName !== undefined) joined += `${joined === "" ? "" : ","}${name}=${shown}`;
-          else visit(isNumbered ? name.replace("#", `${index}`) : name, shown);
+          else {text += (isNumbered ? label.replace("#", `${index}`) : label) +
+              `${infoValue(shown)}\r\n`;}
         }
       }
-      if (lineName !== undefined) visit(lineName, joined);
+      if (lineName !== undefined) text += `${lineName}:${infoValue(joined)}\r\n`;
     });
   }
+  return text;
 }
 
 /** Returns the values of the rows that have a name in this column. */

@@ -25,6 +25,9 @@ export const COUNTER = Object.fromEntries(COUNTERS.map((name, i) => [name, i])) 
   number
 >;
 
+/** Whether the workers' values of a counter combine to their maximum, instead of their sum. */
+const IS_MAXIMUM = COUNTERS.map((name) => name.includes("Max"));
+
 export type Labelled = keyof typeof LABELLED_ROWS;
 type LabelledTables = {
   readonly [Name in Labelled]: LabelledCounters<
@@ -211,8 +214,11 @@ export class Metrics {
   }
 
   counter(name: Counter): number {
-    if (!name.includes("Max")) return this.#sum(COUNTER[name]);
-    return Math.max(...Array.from({ length: this.workerCount }, (_, i) => this.counterOf(name, i)));
+    const cell = COUNTER[name];
+    if (!IS_MAXIMUM[cell]) return this.#sum(cell);
+    let max = -Infinity;
+    for (let i = 0; i < this.workerCount; i++) max = Math.max(max, this.counterOf(name, i));
+    return max;
   }
 
   counterOf(name: Counter, workerIndex: number): number {

@@ -26,6 +26,8 @@ export class User {
    * permits the command and all its keys and channels.
    */
   selectors: Selector[] = [new Selector()];
+  /** The cached `line`. Each change of any user writes the lines of all. */
+  #line: string | null = null;
 
   constructor(readonly name: string) {}
 
@@ -44,6 +46,7 @@ export class User {
   /** Applies a rule. Returns an error message, or null. */
   apply(rule: string, names: () => CommandNames): string | null {
     if (rule === "") return null;
+    this.#line = null;
     const word = rule.toLowerCase(), rest = rule.slice(1);
     switch (word) {
       case "on":
@@ -117,8 +120,9 @@ export class User {
 
   /** The user as in ACL LIST and ACL files: `user app on #... ~app:* resetchannels -@all +get`. */
   get line(): string {
+    if (this.#line !== null) return this.#line;
     const [own, ...more] = this.selectors;
-    return [
+    return this.#line = [
       "user",
       this.name,
       ...this.flags,

@@ -155,11 +155,11 @@ export class Users {
   isPassword(name: string, candidate: Uint8Array): boolean {
     if (this.#passwordChecks.get(name)?.(candidate) === true) return true;
     const user = this.find(name);
+    if (user?.isOn && user.isNoPass) return true;
     // Hash the password even for an unknown user, so that the timing does not reveal which users
     // exist.
     const digest = sha256Hex(candidate);
     if (user === undefined || !user.isOn) return false;
-    if (user.isNoPass) return true;
     let matches = false;
     for (const hash of user.passwords) if (isEqualInConstantTime(hash, digest)) matches = true;
     if (

@@ -3,7 +3,12 @@ import { BAD_CLIENT_NAME, NO_SUCH_CLIENT } from "../../protocol/error_replies.ts
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import { CLIENT_MODE_COMMANDS } from "./client_modes.ts";
 import { TRACKING_COMMANDS } from "./client_tracking.ts";
-import { type ClientFilter, readClientFilter, VALKEY_FILTER_SYNTAX } from "./client_filter.ts";
+import {
+  type ClientFilter,
+  readClientFilter,
+  requestedIds,
+  VALKEY_FILTER_SYNTAX,
+} from "./client_filter.ts";
 import { clientLine, isClientName } from "./client_line.ts";
 import type { ClientKillAnswer, ClientListAnswer, ClientRequest } from "./client_requests.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -56,18 +61,21 @@ function info(c: CommandContext): void {
 function list(c: CommandContext): void {
   const filter = readClientFilter(c, false);
   if (filter === null) return;
-  const ids = filter.find(({ criterion, isNegated }) => criterion === "ID" && !isNegated)?.operand;
   askWorkers<ClientListAnswer>(c, "client-list", clientRequest(c, filter), (reply, lists) => {
-    reply.verbatim(listText(lists.flat(), ids as number[] | undefined));
+    reply.verbatim(listText(lists, requestedIds(filter)));
   });
 }
 
 /** Formats the reply of CLIENT LIST, in the order of `ids` or else by ascending ID. */
-function listText(clients: ClientListAnswer, ids?: readonly number[]): string {
-  const lines = new Map(clients.map(({ id, line }) => [id, line]));
-  const order = ids ?? [...lines.keys()].sort((a, b) => a - b);
-  return order.map((id) => lines.get(id)).filter((line) => line !== undefined)
-    .map((line) => `${line}\n`).join("");
+function listText(answers: readonly ClientListAnswer[], ids?: readonly number[]): string {
+  const lines = new Map<number, string>();
+  for (const clients of answers) for (const { id, line } of clients) lines.set(id, line);
+  let text = "";
+  for (const id of ids ?? [...lines.keys()].sort((a, b) => a - b)) {
+    const line = lines.get(id);
+    if (line !== undefined) text += `${line}\n`;
+  }
+  return text;
 }
 
 /** CLIENT KILL address, CLIENT KILL filter value [filter value ...] */

@@ -1,7 +1,7 @@
 // The filters of CLIENT LIST and CLIENT KILL: those of Redis, and Valkey's additions.
 import { DATABASE_COUNT } from "../../limits.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
-import type { Session } from "../../session.ts";
+import type { Session, Sessions } from "../../session.ts";
 import type { CommandContext } from "../context/context.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { flagsOf, secondsSince } from "./client_line.ts";
@@ -113,6 +113,20 @@ export function matchesFilter(session: Session, filter: ClientFilter, nowMs: num
   return filter.every(({ criterion, operand, isNegated }) =>
     (CRITERIA[criterion] as Criterion).matches(session, operand as never, nowMs) !== isNegated
   );
+}
+
+/** Returns the clients that match. A filter by ID looks them up, instead of testing all. */
+export function findClients(sessions: Sessions, filter: ClientFilter, nowMs: number): Session[] {
+  const ids = requestedIds(filter), found: Session[] = [];
+  for (const session of ids ? new Set(ids.map((id) => sessions.get(id))) : sessions.values()) {
+    if (session !== undefined && matchesFilter(session, filter, nowMs)) found.push(session);
+  }
+  return found;
+}
+
+export function requestedIds(filter: ClientFilter): readonly number[] | undefined {
+  const condition = filter.find(({ criterion, isNegated }) => criterion === "ID" && !isNegated);
+  return condition?.operand as readonly number[] | undefined;
 }
 
 /**

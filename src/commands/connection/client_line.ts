@@ -10,54 +10,28 @@ export function clientLine(session: Session, nowMs: number, workerIndex = 0): st
   const { transaction, subscriptions, traffic, capabilities } = session;
   const readBufferBytes = Math.max(input, traffic?.readBufferBytes ?? 0);
   const queuedBytes = transaction?.queuedBytes ?? 0;
-  const fields = {
-    "id": session.id,
-    "addr": asWord(session.address),
-    "laddr": asWord(session.localAddress),
-    "fd": -1,
-    "name": asWord(session.name),
-    "age": secondsSince(session.createdAtMs, nowMs),
-    "idle": secondsSince(session.lastCommandAtMs, nowMs),
-    "flags": flagsOf(session),
-    "db": session.databaseNumber,
-    "sub": subscriptions?.channelCount ?? 0,
-    "psub": subscriptions?.patternCount ?? 0,
-    "ssub": subscriptions?.shardChannelCount ?? 0,
-    "multi": transaction?.isOpen ? transaction.commandCount : -1,
-    "watch": transaction?.watchCount ?? 0,
-    "qbuf": input,
-    "qbuf-free": readBufferBytes - input,
-    // Some memory fields are always 0, because arguments stay in the read buffer, and reply buffers
-    // belong to the worker.
-    "argv-mem": 0,
-    "multi-mem": queuedBytes,
-    "rbs": 0,
-    "rbp": 0,
-    "obl": 0,
-    "oll": 0,
-    "omem": output,
-    "tot-mem": readBufferBytes + queuedBytes + output,
-    "events": output > 0 ? "rw" : "r",
-    "cmd": session.lastCommand || "NULL",
-    "user": asWord(session.user),
-    "redir": session.tracking?.redirectId ?? -1,
-    "resp": session.protocolVersion,
-    "lib-name": asWord(session.libraryName),
-    "lib-ver": asWord(session.libraryVersion),
-    "io-thread": workerIndex,
-    "tot-net-in": traffic?.receivedBytes ?? 0,
-    "tot-net-out": traffic?.sentBytes ?? 0,
-    "tot-cmds": session.commandCount,
-    "read-events": traffic?.reads ?? 0,
-  };
-  let line = "";
-  for (const name in fields) line += ` ${name}=${fields[name as keyof typeof fields]}`;
-  return (capabilities ? `${line} capa=${capabilities}` : line).slice(1);
+  // Some memory fields are always 0, because arguments stay in the read buffer, and reply buffers
+  // belong to the worker.
+  return `id=${session.id} addr=${asWord(session.address)} laddr=${asWord(session.localAddress)}` +
+    ` fd=-1 name=${asWord(session.name)} age=${secondsSince(session.createdAtMs, nowMs)}` +
+    ` idle=${secondsSince(session.lastCommandAtMs, nowMs)} flags=${flagsOf(session)}` +
+    ` db=${session.databaseNumber} sub=${subscriptions?.channelCount ?? 0}` +
+    ` psub=${subscriptions?.patternCount ?? 0} ssub=${subscriptions?.shardChannelCount ?? 0}` +
+    ` multi=${transaction?.isOpen ? transaction.commandCount : -1}` +
+    ` watch=${transaction?.watchCount ?? 0} qbuf=${input} qbuf-free=${readBufferBytes - input}` +
+    ` argv-mem=0 multi-mem=${queuedBytes} rbs=0 rbp=0 obl=0 oll=0 omem=${output}` +
+    ` tot-mem=${readBufferBytes + queuedBytes + output} events=${output > 0 ? "rw" : "r"}` +
+    ` cmd=${session.lastCommand || "NULL"} user=${asWord(session.user)}` +
+    ` redir=${session.tracking?.redirectId ?? -1} resp=${session.protocolVersion}` +
+    ` lib-name=${asWord(session.libraryName)} lib-ver=${asWord(session.libraryVersion)}` +
+    ` io-thread=${workerIndex} tot-net-in=${traffic?.receivedBytes ?? 0}` +
+    ` tot-net-out=${traffic?.sentBytes ?? 0} tot-cmds=${session.commandCount}` +
+    ` read-events=${traffic?.reads ?? 0}${capabilities ? ` capa=${capabilities}` : ""}`;
 }
 
 /** Replaces spaces and control characters, which a socket path or a user name may contain. */
 function asWord(text: string): string {
-  return text.replace(/[\s\p{Cc}]/gu, "_");
+  return text !== "" && /[^!-~]/.test(text) ? text.replace(/[\s\p{Cc}]/gu, "_") : text;
 }
 
 /**
@@ -67,18 +41,17 @@ function asWord(text: string): string {
  */
 export function flagsOf(session: Session): string {
   const { isWaiting, isMonitor, subscriptions, transaction, tracking } = session;
-  const flags = [
-    isMonitor && "O",
-    subscriptions !== null && "P",
-    transaction?.isOpen && "x",
-    isWaiting && "b",
-    tracking !== null && "t",
-    tracking?.isBroken && "R",
-    tracking?.isBroadcast && "B",
-    session.isNoEvict && "e",
-    session.isNoTouch && "T",
-  ];
-  return flags.filter((flag) => flag).join("") || "N";
+  let flags = "";
+  if (isMonitor) flags += "O";
+  if (subscriptions !== null) flags += "P";
+  if (transaction?.isOpen) flags += "x";
+  if (isWaiting) flags += "b";
+  if (tracking !== null) flags += "t";
+  if (tracking?.isBroken) flags += "R";
+  if (tracking?.isBroadcast) flags += "B";
+  if (session.isNoEvict) flags += "e";
+  if (session.isNoTouch) flags += "T";
+  return flags || "N";
 }
 
 export function secondsSince(atMs: number, nowMs: number): number {

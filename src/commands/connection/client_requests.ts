@@ -1,7 +1,7 @@
 // The bus requests through which CLIENT LIST and CLIENT KILL reach the clients of all workers.
 import type { Bus } from "../../process/bus.ts";
 import type { Sessions } from "../../session.ts";
-import { type ClientFilter, matchesFilter } from "./client_filter.ts";
+import { type ClientFilter, findClients } from "./client_filter.ts";
 import { clientLine } from "./client_line.ts";
 import type { Services } from "../services.ts";
 
@@ -27,9 +27,7 @@ export function answerClientList(
   { filter, nowMs }: ClientRequest,
   workerIndex = 0,
 ): ClientListAnswer {
-  const matching = [...sessions.values()].filter((session) =>
-    matchesFilter(session, filter, nowMs)
-  );
+  const matching = findClients(sessions, filter, nowMs);
   return matching.map((session) => ({
     id: session.id,
     line: clientLine(session, nowMs, workerIndex),
@@ -40,9 +38,7 @@ export function answerClientKill(
   sessions: Sessions,
   { filter, callerId, nowMs }: ClientRequest,
 ): ClientKillAnswer {
-  const matching = [...sessions.values()].filter((session) =>
-    matchesFilter(session, filter, nowMs)
-  );
+  const matching = findClients(sessions, filter, nowMs);
   for (const session of matching) if (session.id !== callerId) session.kill();
   return { count: matching.length, includesCaller: matching.some((each) => each.id === callerId) };
 }

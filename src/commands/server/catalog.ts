@@ -23,6 +23,13 @@ const encoder = new TextEncoder();
  * they connect.
  */
 const ALL_INFO: Uint8Array[] = [], ALL_NAMES: Uint8Array[] = [];
+/** The same for each command that has been requested. */
+const descriptions = new Map<Command, Record<"info" | "docs", Uint8Array[]>>();
+
+function cachesOf(command: Command): Record<"info" | "docs", Uint8Array[]> {
+  if (!descriptions.has(command)) descriptions.set(command, { info: [], docs: [] });
+  return descriptions.get(command)!;
+}
 
 function replyConstant(
   { reply }: CommandContext,
@@ -91,22 +98,30 @@ function info(c: CommandContext, table: CommandTable): void {
   for (const command of namedCommands(c, table)) {
     if (isReplyTooLarge(c)) return failReplyTooLarge(c);
     if (command === null) c.reply.nil();
-    else writeInfo(c.reply, command);
+    else replyConstant(c, cachesOf(command).info, (reply) => writeInfo(reply, command));
   }
 }
 
 /** COMMAND DOCS [name ...]. Unknown names are skipped, as in Redis. */
 function docs(c: CommandContext, table: CommandTable): void {
   const named = namedCommands(c, table).filter((command) => command !== null);
-  writeDocs(c.reply, c.argCount === 2 ? table.topLevel : named, () => isReplyTooLarge(c));
+  const commands = c.argCount === 2 ? table.topLevel : named;
+  c.reply.map(commands.length);
+  for (const command of commands) {
+    if (isReplyTooLarge(c)) break;
+    c.reply.bulkText(command.name);
+    replyConstant(c, cachesOf(command).docs, (reply) => writeDocs(reply, command));
+  }
   if (isReplyTooLarge(c)) failReplyTooLarge(c);
 }
 
 function namedCommands(c: CommandContext, table: CommandTable): (Command | null)[] {
-  return Array.from({ length: c.argCount - 2 }, (_, i) => {
-    const name = c.argText(i + 2).toLowerCase();
-    return name.endsWith("|help") ? null : table.find(name);
-  });
+  const commands: (Command | null)[] = [];
+  for (let i = 2; i < c.argCount; i++) {
+    const name = c.argText(i).toLowerCase();
+    commands.push(name.endsWith("|help") ? null : table.find(name));
+  }
+  return commands;
 }
 
 /**

@@ -1,4 +1,4 @@
-// Writes the reply of COMMAND DOCS.
+// Writes a command's entry in the reply of COMMAND DOCS.
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { type CommandArgument, parseSyntax } from "../command_syntax.ts";
 import { type Command, listedSubcommands } from "../define_command.ts";
@@ -7,28 +7,27 @@ import { writeStatuses } from "./command_info.ts";
 /** A field of a map: a string, a function that writes it, or undefined to omit it. */
 type Field = string | (() => void) | undefined;
 
-export function writeDocs(
-  reply: ReplyWriter,
-  commands: readonly Command[],
-  mustStop: () => boolean = () => false,
-): void {
+export function writeDocs(reply: ReplyWriter, command: Command): void {
+  const { summary, since, group, complexity, deprecated, syntax } = command.definition;
+  const subcommands = listedSubcommands(command);
+  writeFields(reply, {
+    summary,
+    since,
+    group,
+    complexity,
+    doc_flags: deprecated && (() => writeStatuses(reply, ["deprecated"])),
+    deprecated_since: deprecated?.[0],
+    replaced_by: deprecated?.[1],
+    arguments: syntax && (() => writeArguments(reply, parseSyntax(syntax))),
+    subcommands: subcommands.length === 0 ? undefined : () => writeSubcommands(reply, subcommands),
+  });
+}
+
+function writeSubcommands(reply: ReplyWriter, commands: readonly Command[]): void {
   reply.map(commands.length);
   for (const command of commands) {
-    if (mustStop()) return;
-    const { summary, since, group, complexity, deprecated, syntax } = command.definition;
-    const subcommands = listedSubcommands(command);
     reply.bulkText(command.name);
-    writeFields(reply, {
-      summary,
-      since,
-      group,
-      complexity,
-      doc_flags: deprecated && (() => writeStatuses(reply, ["deprecated"])),
-      deprecated_since: deprecated?.[0],
-      replaced_by: deprecated?.[1],
-      arguments: syntax && (() => writeArguments(reply, parseSyntax(syntax))),
-      subcommands: subcommands.length === 0 ? undefined : () => writeDocs(reply, subcommands),
-    });
+    writeDocs(reply, command);
   }
 }
 

@@ -4,7 +4,12 @@ import { latin1Bytes } from "../../bytes/latin1.ts";
 import { CACHE_RULES_BYTES_MAX } from "../../config/cache_rules.ts";
 import { isPassword } from "../../config/flags.ts";
 import type { Parameter } from "../../config/parameter_kinds.ts";
-import { failed, setParameters, withRedisParameters } from "../../config/parameters.ts";
+import {
+  failed,
+  findParameter,
+  setParameters,
+  withRedisParameters,
+} from "../../config/parameters.ts";
 import { MAXMEMORY_WHILE_LOADING, NO_CONFIG_FILE, SYNTAX } from "../../protocol/error_replies.ts";
 import { ProcessState } from "../../config/settings.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
@@ -48,21 +53,23 @@ const ARGUMENT_BYTES_MAX = 4096;
  */
 function get(c: CommandContext): void {
   if (c.argCount - 2 > ARGUMENTS_MAX) return c.reply.error(TOO_MANY_ARGUMENTS);
-  const patterns: Uint8Array[] = [], literalNames = new Map<string, string>();
+  const patterns: Uint8Array[] = [], spellings = new Map<Parameter, string>();
+  const all = withRedisParameters(c.services.parameters, c.services.settings);
   for (let i = 2; i < c.argCount; i++) {
     if (c.argLength(i) > PATTERN_BYTES_MAX) continue;
-    const text = c.argText(i);
-    if (/[*?[]/.test(text)) patterns.push(c.argBytes(i));
-    else literalNames.set(text.toLowerCase(), text);
+    const text = c.argText(i), parameter = findParameter(all, text.toLowerCase());
+    if (parameter !== undefined) spellings.set(parameter, text);
+    else if (/[*?[]/.test(text)) patterns.push(c.argBytes(i));
   }
-  const { parameters, settings } = c.services;
-  const matching = withRedisParameters(parameters, settings).filter(({ name }) =>
-    literalNames.has(name) ||
-    patterns.length > 0 && matchesAny(patterns, latin1Bytes(name))
-  );
+  // Several parameters are listed in the order of the table.
+  const matching = patterns.length === 0 && spellings.size < 2
+    ? [...spellings.keys()]
+    : all.filter((each) =>
+      spellings.has(each) || patterns.length > 0 && matchesAny(patterns, latin1Bytes(each.name))
+    );
   c.reply.map(matching.length);
   for (const parameter of matching) {
-    c.reply.bulkText(literalNames.get(parameter.name) ?? parameter.name);
+    c.reply.bulkText(spellings.get(parameter) ?? parameter.name);
     c.reply.bulkText(parameter.get());
   }
 }

@@ -1,8 +1,13 @@
 // INFO: sections of `name:value` lines. Figures come from the metric table, and this file adds the
 // server's settings.
 import { toWallMs } from "../../clock.ts";
-import { withRedisParameters } from "../../config/parameters.ts";
-import { forEachInfoLine, type InfoLine, METRIC_GROUPS } from "../../telemetry/metric_table.ts";
+import { findParameter, withRedisParameters } from "../../config/parameters.ts";
+import {
+  type InfoLine,
+  infoLines,
+  infoValue,
+  METRIC_GROUPS,
+} from "../../telemetry/metric_table.ts";
 import { MetricSource } from "../../telemetry/metric_source.ts";
 import { quoted } from "../../telemetry/table/metric_names.ts";
 import { MODULES } from "../../version.ts";
@@ -31,7 +36,6 @@ const ON_DEMAND: ReadonlySet<string> = new Set([
   "Namespaces",
   "Search",
 ]);
-const LINE_BREAKS = /[\p{Cc}\p{Zl}\p{Zp}]/gu;
 const ALL_SECTIONS = /^(?:all|everything)$/;
 
 /** The lines that precede a section's metrics. */
@@ -52,12 +56,11 @@ export function replyInfo(c: CommandContext): void {
   for (let i = 1; i < c.argCount; i++) requested.push(c.argText(i));
   const source = currentMetrics(c);
   let text = "";
-  const add = (name: string, value: string | number) => text += infoLine(name, value);
   for (const title of wantedTitles(requested)) {
     if (title === "Disk" && c.store.disk.status === "off") continue;
     text += `${text === "" ? "" : "\r\n"}# ${title}\r\n`;
-    for (const [name, value] of LEADING_LINES[title]?.(c) ?? []) add(name, value);
-    forEachInfoLine(source, title, add);
+    for (const [name, value] of LEADING_LINES[title]?.(c) ?? []) text += infoLine(name, value);
+    text += infoLines(source, title);
   }
   c.reply.verbatim(text);
 }
@@ -84,10 +87,9 @@ export function wantedTitles(requested: readonly string[]): string[] {
   );
 }
 
-/** Formats a line of INFO. Line breaks in a value, such as a path, become spaces. */
+/** Formats a line of INFO. */
 export function infoLine(name: string, value: string | number): string {
-  const isClean = typeof value !== "string" || value.search(LINE_BREAKS) < 0;
-  return `${name}:${isClean ? value : value.replace(LINE_BREAKS, " ")}\r\n`;
+  return `${name}:${infoValue(value)}\r\n`;
 }
 
 function serverLines({ services, nowMs }: CommandContext): InfoLine[] {
@@ -146,5 +148,5 @@ function replicationLines(c: CommandContext): InfoLine[] {
 
 /** Returns a setting as CONFIG GET reports it. */
 function parameterOf({ parameters, settings }: Services, name: string): string {
-  return withRedisParameters(parameters, settings).find((each) => each.name === name)!.get();
+  return findParameter(withRedisParameters(parameters, settings), name)!.get();
 }

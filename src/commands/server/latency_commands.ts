@@ -78,9 +78,10 @@ function histogram(c: CommandContext): void {
   const { commandNames, metrics } = c.services;
   const chosen = new Set<number>();
   for (let i = 2; i < c.argCount; i++) {
-    const name = c.argText(i).toLowerCase();
+    const name = c.argText(i).toLowerCase(), { length } = name;
     commandNames.forEach((each, number) => {
-      if (each === name || each.startsWith(`${name}|`)) chosen.add(number);
+      const endsWord = each.length === length || each.length > length && each[length] === "|";
+      if (endsWord && each.startsWith(name)) chosen.add(number);
     });
   }
   const requested = c.argCount === 2 ? commandNames.map((_, number) => number) : [...chosen];

@@ -66,6 +66,10 @@ export class StringTable {
     return this.#words[CHANGES_AT];
   }
 
+  get size(): number {
+    return this.#withLock(() => this.#offsets.size);
+  }
+
   get names(): string[] {
     return this.#withLock(() => [...this.#offsets.keys()]);
   }

@@ -19,16 +19,22 @@ function runtimeBytes(s: MetricSource): number {
 }
 
 const decoder = new TextDecoder("latin1");
+/** The last count for a table of libraries, whose sources may be megabytes long. */
+const functionCounts = new WeakMap<object, { changes: number; count: number }>();
 
 /**
  * Counts the functions by searching the libraries' source, so that INFO does not load the Lua
  * interpreter.
  */
 function functionCount({ store: { functions } }: MetricSource): number {
-  return sumOf(functions.names, (name) => {
+  const { changes } = functions, known = functionCounts.get(functions);
+  if (known?.changes === changes) return known.count;
+  const count = sumOf(functions.names, (name) => {
     const text = decoder.decode(functions.find(name) ?? new Uint8Array());
     return text.match(/\bregister_function\b/g)?.length ?? 0;
   });
+  functionCounts.set(functions, { changes, count });
+  return count;
 }
 
 // deno-fmt-ignore
@@ -51,8 +57,8 @@ export const MEMORY_GROUPS: readonly MetricGroup[] = [
     { read: (s) => s.store.scripts.usedBytes + s.store.functions.usedBytes, info: withHuman("used_memory_scripts") },
     { read: (s) => s.store.scripts.usedBytes, info: "used_memory_scripts_eval" },
     { read: (s) => s.store.functions.usedBytes, info: "used_memory_functions" },
-    { read: (s) => s.store.scripts.names.length, info: "number_of_cached_scripts" },
-    { read: (s) => s.store.functions.names.length, info: "number_of_libraries" },
+    { read: (s) => s.store.scripts.size, info: "number_of_cached_scripts" },
+    { read: (s) => s.store.functions.size, info: "number_of_libraries" },
     { read: functionCount, info: "number_of_functions" },
     { help: "The maxmemory limit.", read: (s) => s.services.settings.maxmemoryBytes, info: withHuman("maxmemory"),
       stats: "maxmemory_bytes", prometheus: "mayfly_memory_limit_bytes", history: "limitBytes", dashboard: "memory.limitBytes" },

@@ -50,9 +50,9 @@ export const SERVER_GROUPS: readonly MetricGroup[] = [
     { help: "Worker threads.", read: (s) => s.services.metrics.workerCount, info: "workers", stats: "workers" },
   ]),
   section("CPU", [
-    { help: "CPU time of all threads.", read: (s) => s.services.cpuSeconds().system,
+    { help: "CPU time of all threads.", read: (s) => s.cpuSeconds.system,
       info: { used_cpu_sys: fixed(6) }, prometheus: "mayfly_cpu_seconds_total", labels: { mode: "system" } },
-    { read: (s) => s.services.cpuSeconds().user,
+    { read: (s) => s.cpuSeconds.user,
       info: { used_cpu_user: fixed(6) }, prometheus: "mayfly_cpu_seconds_total", labels: { mode: "user" } },
     { read: () => 0, info: { used_cpu_sys_children: fixed(6), used_cpu_user_children: fixed(6) } },
   ]),
