@@ -1,4 +1,8 @@
 // Large temporary buffers whose memory returns to the operating system when they are freed.
+//
+// Where possible, freeing releases a buffer's pages instead of detaching it. Once a thread has
+// detached a buffer with several views, V8 checks every access to any buffer, and all commands take
+// a tenth more CPU until the server is restarted.
 import { boundLibc } from "../runtime/libc.ts";
 import { MemoryAdvice } from "../runtime/memory_advice.ts";
 
@@ -8,16 +12,40 @@ import { MemoryAdvice } from "../runtime/memory_advice.ts";
  * retain twice that size in each thread.
  */
 export const MAPPED_BYTES_MIN = 33 * 2 ** 20;
+const SYSTEM_PAGE_BYTES_MAX = 65_536;
 
 /**
- * Allocates zeroed bytes, whose pages use memory only once written. `bytes.buffer.transfer(0)`
- * frees them immediately.
+ * Freed buffers of MAPPED_BYTES_MIN. They take only address space, but V8 counts their full size,
+ * and would collect garbage after every second one.
  */
+const reusable: ArrayBuffer[] = [];
+
+/** Allocates zeroed bytes, whose pages use memory only once written. */
 export function mappedBytes(length: number): Uint8Array<ArrayBuffer> {
-  return new Uint8Array(new ArrayBuffer(Math.max(length, MAPPED_BYTES_MIN)), 0, length);
+  if (length > MAPPED_BYTES_MIN) return new Uint8Array(length);
+  return new Uint8Array(reusable.pop() ?? new ArrayBuffer(MAPPED_BYTES_MIN), 0, length);
 }
 
-/** Shorter buffers are left to V8, which checks every buffer access once any has been detached. */
+/** Frees the buffer of `mappedBytes()`. Call it once, because the next allocation may reuse it. */
+export function freeMapped(buffer: ArrayBuffer): void {
+  // Releasing zeroes only whole pages.
+  new Uint8Array(buffer).fill(0, 0, SYSTEM_PAGE_BYTES_MAX).fill(0, -SYSTEM_PAGE_BYTES_MAX);
+  freeBuffer(buffer);
+  if (buffer.byteLength === MAPPED_BYTES_MIN) reusable.push(buffer);
+}
+
+/** Leaves half of the reusable buffers to the garbage collector. Called periodically. */
+export function trimMapped(): void {
+  reusable.length >>= 1;
+}
+
+/** Frees a buffer's memory without waiting for the garbage collector. It must not be used again. */
+export function freeBuffer(buffer: ArrayBuffer): void {
+  if (boundLibc() === null) buffer.transfer(0);
+  else releasePages(new Uint8Array(buffer));
+}
+
+/** Shorter buffers are left to the garbage collector. */
 const FREED_BYTES_MIN = 4 * 2 ** 20;
 
 /**
@@ -25,7 +53,7 @@ const FREED_BYTES_MIN = 4 * 2 ** 20;
  * command's arguments, because reused objects refer to them until a similar command runs.
  */
 export function freeIfLarge(bytes: Uint8Array): void {
-  if (bytes.length >= FREED_BYTES_MIN) (bytes.buffer as ArrayBuffer).transfer(0);
+  if (bytes.length >= FREED_BYTES_MIN) freeBuffer(bytes.buffer as ArrayBuffer);
 }
 
 /** On Linux, returns the pages of `bytes` to the system. Their contents are then undefined. */

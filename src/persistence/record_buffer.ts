@@ -1,5 +1,5 @@
 // The WAL record that a worker is building: its effects, and the pinned blocks that they refer to.
-import { drainBuffer, mappedBytes } from "../bytes/mapped_bytes.ts";
+import { drainBuffer, freeMapped, mappedBytes } from "../bytes/mapped_bytes.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import type { RingPart } from "../wal/ring.ts";
 
@@ -33,7 +33,7 @@ export class RecordBuffer extends EffectWriter {
     if (this.parts.length > 0) this.parts = [];
     this.length = this.referredBytes = 0;
     if (this.bytes.length <= KEPT_BYTES_MAX) return;
-    this.bytes.buffer.transfer(0);
+    freeMapped(this.bytes.buffer);
     this.bytes = new Uint8Array(START_BYTES);
     this.view = new DataView(this.bytes.buffer);
   }
@@ -42,7 +42,7 @@ export class RecordBuffer extends EffectWriter {
     if (capacityBytes <= KEPT_BYTES_MAX) return super.grow(capacityBytes);
     const old = this.bytes, grown = new Uint8Array(mappedBytes(capacityBytes).buffer);
     drainBuffer(old.subarray(0, this.length), (piece, offset) => grown.set(piece, offset));
-    if (old.length > KEPT_BYTES_MAX) old.buffer.transfer(0);
+    if (old.length > KEPT_BYTES_MAX) freeMapped(old.buffer);
     return grown;
   }
 }

@@ -12,6 +12,7 @@ import {
 import { isFastCopy } from "../bytes/shared_copy.ts";
 import { type Chunk, createChunk } from "../protocol/reply_buffer.ts";
 import type { QueuePool } from "./tcp/output_queue.ts";
+import { freeBuffer } from "../bytes/mapped_bytes.ts";
 
 export class ReplyChunkPool implements QueuePool {
   readonly #replyChunks: Chunk[] = [];
@@ -91,13 +92,10 @@ export class ReplyChunkPool implements QueuePool {
     this.#unusedLargeCount = this.#largeChunks.length;
   }
 
-  /**
-   * Frees a large chunk explicitly. Left as garbage, it could trigger a collection that costs more
-   * than its reply did. A fast-copy chunk cannot be freed, and returns to the pool.
-   */
+  /** Frees a large chunk. A fast-copy chunk cannot be freed, and returns to the pool. */
   #free(chunk: Chunk): void {
     if (isFastCopy(chunk.bytes)) this.#largeChunks.push(chunk);
-    else chunk.bytes.buffer.transfer(0);
+    else freeBuffer(chunk.bytes.buffer);
   }
 }
 

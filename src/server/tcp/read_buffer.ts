@@ -1,5 +1,5 @@
 // A client's input buffer, which starts small and grows with its requests.
-import { mappedBytes } from "../../bytes/mapped_bytes.ts";
+import { freeMapped, mappedBytes } from "../../bytes/mapped_bytes.ts";
 import { createFastCopyBytes, isFastCopy } from "../../bytes/shared_copy.ts";
 import {
   LONG_REQUEST_BYTES_MIN,
@@ -64,7 +64,7 @@ export class ReadBufferPool {
   /** Keeps a buffer as the spare or frees it. `usedBytes` is how much of it may be resident. */
   give(buffer: ArrayBuffer, usedBytes: number): void {
     if (this.#spare !== null || usedBytes > READ_BUFFER_BYTES_SPARE_MAX) {
-      return void buffer.transfer(0);
+      return freeMapped(buffer);
     }
     this.#spare = buffer;
     this.#isSpareNew = true;
@@ -72,8 +72,8 @@ export class ReadBufferPool {
 
   /** Frees the spare buffer unless it was returned since the last call. Called periodically. */
   trim(): void {
-    if (!this.#isSpareNew) {
-      this.#spare?.transfer(0);
+    if (!this.#isSpareNew && this.#spare !== null) {
+      freeMapped(this.#spare);
       this.#spare = null;
     }
     this.#isSpareNew = false;
@@ -186,9 +186,7 @@ export class ReadBuffer {
     this.#smallReads = 0;
     if (capacity > READ_BUFFER_BYTES_KEPT_MAX) this.#pool.largeBytes += capacity;
     if (oldCapacity > READ_BUFFER_BYTES_KEPT_MAX) this.#pool.largeBytes -= oldCapacity;
-    // Free large buffers now, or hundreds of MB would wait for the garbage collector. Do not free
-    // smaller ones explicitly: once any buffer has been detached, V8 adds a check to every buffer
-    // access.
+    // Free large buffers now, or hundreds of MB would wait for the garbage collector.
     if (oldCapacity > READ_BUFFER_BYTES_LARGE_MAX) this.#pool.give(old.buffer, oldCapacity);
     else if (oldCapacity === READ_BUFFER_BYTES_START) this.#pool.releaseInitial(old);
     else if (oldCapacity > 0 && isFastCopy(old)) this.#pool.releaseFastCopy(old);
