@@ -111,14 +111,11 @@ export class EpollPoller implements Poller {
   poll(mayWait: boolean): number {
     const reads = this.#reads, writes = this.#writes;
     this.#finishedCount = 0;
-    if (writes.length > 0) {
-      for (let i = 0; i < writes.length; i++) this.#write(writes[i]);
-      writes.length = 0;
-    }
-    if (reads.length > 0) {
-      for (let i = 0; i < reads.length; i++) this.#read(reads[i]);
-      reads.length = 0;
-    }
+    for (let i = 0; i < writes.length; i++) this.#write(writes[i]);
+    // Setting an array's length to 0 would free its storage.
+    while (writes.length > 0) writes.pop();
+    for (let i = 0; i < reads.length; i++) this.#read(reads[i]);
+    while (reads.length > 0) reads.pop();
     // Skip `epoll_wait()` after finishing operations, because the next round usually calls it
     // anyway. Never skip it twice in a row, so that other sockets are not starved.
     const hasFinished = this.#finishedCount > 0;

@@ -106,8 +106,11 @@ export class Connection extends ClientSession
   #sharedReplyBytes = 0;
   /** Whether part of a request has arrived since the last sweep. */
   #isReceiving = false;
-  /** When a sweep last found the connection receiving or writing. */
-  #busyAtMs = 0;
+  /**
+   * When a sweep last found the connection receiving or writing. Starting from an integer would
+   * make V8 change the object's layout then, and discard all code that it has optimized for it.
+   */
+  #busyAtMs = -Infinity;
   /** When the unread replies exceeded the soft limit, or 0 if they are below it. */
   #overSoftSinceMs = 0;
 
@@ -657,7 +660,7 @@ export class Connection extends ClientSession
       counters[COUNTER.connectionsDroppedIdle]++;
       this.#drop(`the upload of a large value stalled for ${writeTimeoutMs / 1000} s`);
     } else if (output.isWriting) {
-      if (output.stalledSinceMs === 0) output.stalledSinceMs = nowMs;
+      if (output.stalledSinceMs === null) output.stalledSinceMs = nowMs;
       else if (nowMs - output.stalledSinceMs >= writeTimeoutMs) {
         this.dropAsSlow(`no reply was read for ${writeTimeoutMs / 1000} s`);
       } else this.#dropOverShare();
@@ -685,7 +688,7 @@ export class Connection extends ClientSession
     const { unsentBytes: bytes, stalledSinceMs } = this.#output;
     // A client that has stopped reading always counts as over the limit. Its replies stay below the
     // limit only because its commands are being delayed.
-    const isOver = bytes >= bytesMax || (this.#onRead !== null && stalledSinceMs > 0);
+    const isOver = bytes >= bytesMax || (this.#onRead !== null && stalledSinceMs !== null);
     if (bytesMax === 0 || !isOver) {
       this.#overSoftSinceMs = 0;
       return false;

@@ -90,8 +90,8 @@ export class OutputQueue implements Sender {
   roomBytes = -1;
   /** Bytes sent since the connection last reset this count. */
   sentBytes = 0;
-  /** When a sweep first saw the current write pending, or 0 after any progress. */
-  stalledSinceMs = 0;
+  /** When a sweep first saw the current write pending, or null after any progress. */
+  stalledSinceMs: number | null = null;
   /** A write is in flight, or about to be. */
   isWriting = false;
 
@@ -359,7 +359,7 @@ export class OutputQueue implements Sender {
   #written(count: number): void {
     this.#at += count;
     this.sentBytes += count;
-    this.stalledSinceMs = 0;
+    this.stalledSinceMs = null;
     while (this.#at > this.#end) {
       const beyond = this.#at - this.#end;
       this.#releaseCurrent();
