@@ -3,18 +3,19 @@ import { median } from "../peers/report/statistics.ts";
 import type { RunningServer } from "../peers/servers/peers.ts";
 import type { Case } from "./cases.ts";
 import { ErrorReplyError, type Pipeline, repeated, ScriptClient } from "./script_client.ts";
+import { compilerCpuUs } from "../peers/servers/process_cpu.ts";
 
 const DEPTH_MAX = 500;
 /**
  * The limits on one pipeline's CPU time and size, so expensive or large calls get fewer repeats.
  */
 const PIPELINE_US_MAX = 2000, PIPELINE_BYTES_MAX = 1 << 20;
-const WARM_MS = 80, WARM_STEPS = 4, ROUND_MS = 6, ROUNDS = 5;
+const ROUND_MS = 6, ROUNDS = 7;
 /**
- * V8 may still be compiling after the warm-up, so a case above this ratio is warmed further and
- * measured again. The last measurement counts, not the best.
+ * The warm-up ends after this many consecutive steps in which V8's compiler took less than
+ * COMPILING_SHARE of the CPU time. It lasts at most WARM_STEPS_MAX steps.
  */
-const RETRY_RATIO_MIN = 1.2, RETRY_WARM_MS = [200, 400];
+const COMPILED_STEPS = 3, COMPILING_SHARE = 0.05, WARM_STEP_MS = 50, WARM_STEPS_MAX = 20;
 /** Matches the errors with which a peer rejects a command or option that it does not have. */
 const UNSUPPORTED = /unknown (?:sub)?command|syntax error/i;
 
@@ -47,9 +48,14 @@ class Contender {
     return this.callUs * depth * count / 1000;
   }
 
-  /** Warms the server up for `ms`, in steps, between which V8's compiler threads can finish. */
-  async warm(ms: number): Promise<void> {
-    for (let leftMs = ms; leftMs > 0;) leftMs -= await this.run(ms / WARM_STEPS);
+  /** Runs the pipeline in steps of `stepMs`, until V8 has compiled its code. */
+  async warm(stepMs: number): Promise<void> {
+    const { pid } = this.client.server;
+    for (let step = 0, compiled = 0; step < WARM_STEPS_MAX && compiled < COMPILED_STEPS; step++) {
+      const beforeUs = compilerCpuUs(pid), tookMs = await this.run(stepMs);
+      const isCompiling = (compilerCpuUs(pid) - beforeUs) / 1000 > tookMs * COMPILING_SHARE;
+      compiled = isCompiling ? 0 : compiled + 1;
+    }
   }
 }
 
@@ -81,13 +87,7 @@ export async function compare(
   }
   if (timeScale === 0) return { cpuUs: new Map(), ratio: NaN };
   await chooseDepth(contenders);
-  let comparison = await measure(contenders, WARM_MS, timeScale);
-  for (const warmMs of RETRY_WARM_MS) {
-    if (comparison.ratio > RETRY_RATIO_MIN) {
-      comparison = await measure(contenders, warmMs, timeScale);
-    }
-  }
-  return comparison;
+  return await measure(contenders, timeScale);
 }
 
 /**
@@ -108,11 +108,10 @@ async function chooseDepth(contenders: readonly Contender[]): Promise<void> {
 
 async function measure(
   contenders: readonly Contender[],
-  warmMs: number,
   timeScale: number,
 ): Promise<Comparison> {
   const own = contenders.filter(({ name }) => name.startsWith("mayfly"));
-  for (const each of own) await each.warm(warmMs * timeScale);
+  for (const each of own) await each.warm(WARM_STEP_MS * timeScale);
   const times = contenders.map((): number[] => []);
   for (let round = 0; round < ROUNDS; round++) {
     for (const [i, each] of contenders.entries()) {

@@ -52,11 +52,12 @@ export function processCpuUs(pid: number): number {
   return cpuUsFromStat(Deno.readTextFileSync(`/proc/${pid}/stat`));
 }
 
-/** Returns the contents of /proc/<pid>/task/<thread>/<file> for each thread of a process. */
-function threadFiles(pid: number, file: string): string[] {
+/** Returns the contents of /proc/<pid>/task/<thread>/<file> for each thread, or the named ones. */
+function threadFiles(pid: number, file: string, threadName?: RegExp): string[] {
   return [...Deno.readDirSync(`/proc/${pid}/task`)].flatMap(({ name }) => {
     try {
-      return Deno.readTextFileSync(`/proc/${pid}/task/${name}/${file}`);
+      const read = (file: string) => Deno.readTextFileSync(`/proc/${pid}/task/${name}/${file}`);
+      return threadName?.test(read("comm")) === false ? [] : read(file);
     } catch {
       // The thread has just ended.
       return [];
@@ -74,7 +75,17 @@ export async function settledCpuUs(pid: number): Promise<number> {
     if (!threadFiles(pid, "stat").some(isRunning)) break;
     await new Promise((resolve) => setTimeout(resolve, 1));
   }
-  return threadFiles(pid, "schedstat").reduce((sum, text) => sum + parseInt(text), 0) / 1000;
+  return threadCpuUs(pid);
+}
+
+/** Returns the CPU time of V8's background threads, which compile code and help to collect garbage. */
+export function compilerCpuUs(pid: number): number {
+  return threadCpuUs(pid, /^V8/);
+}
+
+function threadCpuUs(pid: number, threadName?: RegExp): number {
+  return threadFiles(pid, "schedstat", threadName).reduce((sum, text) => sum + parseInt(text), 0) /
+    1000;
 }
 
 /** Returns a process's resident memory in bytes. Throws if it has exited. */
