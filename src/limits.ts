@@ -524,6 +524,9 @@ export const SAMPLE_QUIET_TURN_MS = 2;
  * A worker's periodic tasks share a timer with this period. Its lateness is the event loop's lag.
  */
 export const TICK_MS = 100;
+/** The period after TICKS_UNTIL_IDLE ticks in which no command ran and no key was about to expire. */
+export const IDLE_TICK_MS = 250;
+export const TICKS_UNTIL_IDLE = 30;
 /** The number of namespaces whose lookups a worker counts. */
 export const NAMESPACE_SLOTS = 128;
 /** The most namespaces that are reported. */

@@ -77,6 +77,7 @@ import {
   notImportedWarning,
 } from "./cli/startup_import.ts";
 import { counted } from "./config/counted.ts";
+import { STARTUP_COMPACTION_MS, threadHeap } from "./runtime/heap_release.ts";
 
 const EXIT_USAGE = 2;
 /** The extension of the thread entry points: `.ts` in the source, `.js` in the npm package. */
@@ -170,7 +171,7 @@ async function serve(): Promise<void> {
   const clusterMemory = config.cluster === null ? null : createClusterMemory();
   const nodeInboxes = clusterMemory === null ? [] : createNodeInboxes(config.workerCount);
   logStartup(config, settings, ring, logger);
-  const diskCache = openDiskCache(config, logger);
+  const diskCache = await openDiskCache(config, logger);
   if ("error" in diskCache) refuse(diskCache.error, EXIT_ENVIRONMENT);
   const memory = reserveMemory(config, reservation, ring?.capacityBytes ?? 0, diskCache.options);
   for (const notice of config.notices) logger.info(notice);
@@ -272,6 +273,7 @@ async function serve(): Promise<void> {
   }
   await supervisor.start();
   revokeFfi();
+  setTimeout(() => settings.connectedClients === 0 && threadHeap.compact(), STARTUP_COMPACTION_MS);
   for (const line of proxyLines(config)) logger.info(line);
   logger.info(readyLine(config));
   if (config.listensBeyondLoopback && config.requirepass === "" && rules === null) {

@@ -11,7 +11,7 @@ import { EvictionLog } from "./engine/eviction_log.ts";
 import { SPARE_FILES } from "./limits.ts";
 import { EffectRecorder } from "./persistence/effect_recorder.ts";
 import { countEntries, load, type LoadProgress, reportEnd } from "./persistence/loading.ts";
-import { threadHeap } from "./runtime/heap_release.ts";
+import { STARTUP_COMPACTION_MS, threadHeap } from "./runtime/heap_release.ts";
 import { StoreParts } from "./persistence/ring_parts.ts";
 import { failureText } from "./process/thread_failure.ts";
 import type { LogThreadStart, MessageFromLog } from "./process/wal_messages.ts";
@@ -21,12 +21,13 @@ import { DirectoryDisk } from "./wal/disk/disk.ts";
 import { isProgramError } from "./wal/disk/disk_errors.ts";
 import { diskSpaceOf } from "./wal/disk/disk_space.ts";
 import { startupBound } from "./wal/disk/space_policy.ts";
-import { FSYNC_ALWAYS, ROLE_WAL_THREAD } from "./wal/wal_state.ts";
+import { ROLE_WAL_THREAD } from "./wal/wal_state.ts";
 import { LogWriter } from "./wal/writer/log_writer.ts";
 import type { RecoveryResult } from "./wal/recovery/recovery.ts";
 import { ReservingDisk } from "./wal/disk/reserving_disk.ts";
 import { Ring } from "./wal/ring.ts";
 import { WriterLoop } from "./wal/writer/writer_loop.ts";
+import { needsCompactor } from "./persistence/compactor_need.ts";
 
 interface WorkerScope {
   onmessage: ((event: MessageEvent<LogThreadStart>) => void) | null;
@@ -84,17 +85,18 @@ function run(
   ring.setSpace(ring.number("bytes") + boundBytes);
   ring.releaseRole();
   const isNew = firstSequence === 1 && ok.snapshotName === null;
-  // Under `always` the snapshot thread also fills segments ahead of the first write.
-  const isEmpty = () => isNew && ring.tail === 0 && ring.fsync !== FSYNC_ALWAYS;
   ring.setNumber("snapshotOk", 1);
-  scope.postMessage({ type: "loaded", serverId, isEmpty: isEmpty() });
+  scope.postMessage({ type: "loaded", serverId, isNew });
   // Collect now, because loading reads each record whole, and this thread may never allocate enough
   // to collect those buffers.
   if (threadHeap.usedBytes() > GARBAGE_BYTES_MAX) threadHeap.collect();
   const nowMs = () => performance.now();
   const loop = new WriterLoop({ ring, writer, waiting: ring, clock, nowMs, log });
-  while (!loop.hasEnded && isEmpty()) loop.step();
-  if (!loop.hasEnded) scope.postMessage({ type: "used" });
+  const isShort = () => isNew && !loop.hasEnded && !needsCompactor(ring, clock);
+  while (isShort() && nowMs() < STARTUP_COMPACTION_MS) loop.step();
+  if (isShort() && ring.tail === 0) threadHeap.compact();
+  while (isShort()) loop.step();
+  if (!loop.hasEnded) scope.postMessage({ type: "needsSnapshots" });
   const isWhole = loop.run();
   disk.releaseAll();
   scope.postMessage({ type: "stopped", isWhole });

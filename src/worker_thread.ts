@@ -18,9 +18,9 @@ import { ExpirySweeper } from "./engine/expiry_sweeper.ts";
 import type { Services } from "./commands/services.ts";
 import { startSampling } from "./telemetry/sampler.ts";
 import { listParameters } from "./config/parameters.ts";
-import { type CacheFile, OpenCacheFile } from "./disk_cache/cache_file.ts";
-import { ValueReader } from "./disk_cache/value_reader.ts";
-import { DISK_READS_MAX } from "./limits.ts";
+import type { CacheFile } from "./disk_cache/cache_file.ts";
+import type { ValueReader } from "./disk_cache/value_reader.ts";
+import { DISK_READS_MAX, IDLE_TICK_MS } from "./limits.ts";
 import { Engine } from "./engine/engine.ts";
 import {
   cpuSeconds,
@@ -79,6 +79,7 @@ import { bindLibc, boundLibc } from "./runtime/libc.ts";
 import { configureAllocator, HeapRelease } from "./runtime/heap_release.ts";
 import { MemoryAdvice } from "./runtime/memory_advice.ts";
 import { createLoaderClient } from "./server/loader_client.ts";
+import { trimMapped } from "./bytes/mapped_bytes.ts";
 
 const HEARTBEAT_MS = 1000;
 
@@ -141,7 +142,7 @@ async function start(message: StartMessage): Promise<void> {
     return refuse(`${flag} ${JSON.stringify(path)}: ${usersError}`);
   }
   const nodes = await linkNodes(message, parts, log.cluster);
-  const services = createServices(message, parts, log, nodes);
+  const services = createServices(message, parts, log, nodes, await openDiskReader(message, parts));
   const silent = new SilentWriter(inProcessChunks);
   const engine = new Engine(store, services, clock, metrics, log.recorder, silent, nodes?.router);
   const openClient = services.openClient = () => createLoaderClient(engine, reportError);
@@ -322,22 +323,31 @@ async function linkNodes(
   });
 }
 
+async function openDiskReader(
+  { cacheFile }: StartMessage,
+  { io, store }: Parts,
+): Promise<ValueReader | undefined> {
+  if (cacheFile === undefined) return undefined;
+  const { OpenCacheFile } = await import("./disk_cache/cache_file.ts");
+  const { ValueReader } = await import("./disk_cache/value_reader.ts");
+  const file = new OpenCacheFile(cacheFile as CacheFile, DISK_READS_MAX, io.loop);
+  return new ValueReader(file, store.disk);
+}
+
 /** Creates the services that commands use, and registers this worker's handlers on the bus. */
 function createServices(
   message: StartMessage,
   parts: Parts,
   { onDisk, cluster }: Log,
   nodes: NodeLink | null,
+  diskReader: ValueReader | undefined,
 ): Services {
   const { config } = message;
   const { settings, store, clock, turns, metrics, allMetrics, sessions, bus, messages } = parts;
   const throttle = new AuthThrottle(metrics.counters);
   const services: Services = {
     config,
-    diskReader: message.cacheFile === undefined ? undefined : new ValueReader(
-      new OpenCacheFile(message.cacheFile as CacheFile, DISK_READS_MAX, parts.io.loop),
-      store.disk,
-    ),
+    diskReader,
     relay: nodes?.relay ?? null,
     shardGroups: nodes?.forwarder ?? null,
     abort,
@@ -479,15 +489,24 @@ function startPeriodicTasks(
   sweeper: ExpirySweeper,
 ): () => void {
   const { config, workerIndex, searches, latencyEvents } = services;
-  const ticker = new Ticker();
-  // Registered first, so that its measurement excludes the other tasks of the same tick.
+  const activity = () => allMetrics.counter("commands") + store.account.usedBytes;
+  const ticker = new Ticker(() => {
+    const soonMs = clock.nowMs() + 2 * IDLE_TICK_MS;
+    const needsTicks = nodes !== null || store.shards.some((shard) => store.isDue(shard, soonMs));
+    return needsTicks ? NaN : activity();
+  });
   ticker.repeat(
-    loopLagTask(metrics.counters, (ms) => latencyEvents.note("event-loop", ms, clock.nowMs())),
+    loopLagTask(
+      ticker,
+      metrics.counters,
+      (ms) => latencyEvents.note("event-loop", ms, clock.nowMs()),
+    ),
   );
   ticker.repeat(() => {
     reportAlive();
     inPlace?.closeOldSegment();
     inProcessChunks.trim();
+    trimMapped();
     if (settings.state === ProcessState.READY) {
       searches.tend();
       if (workerIndex === 0) store.account.lowerOverdraftBase();
@@ -503,7 +522,7 @@ function startPeriodicTasks(
     workerIndex,
     workerCount: config.workerCount,
     evict: (shard) => engine.makeRoomAhead(shard),
-    activity: () => allMetrics.counter("commands") + store.account.usedBytes,
+    activity,
     onTurn: (ms) => latencyEvents.note("eviction-cycle", ms, clock.nowMs()),
   }));
   const libc = boundLibc();

@@ -2,11 +2,10 @@
 
 import type { Config } from "../config/config.ts";
 import { formatMemorySize } from "../config/memory_size.ts";
-import { type CacheFile, prepareCacheFile } from "../disk_cache/cache_file.ts";
+import type { CacheFile } from "../disk_cache/cache_file.ts";
 import type { DiskThreadStart, MessageFromDisk } from "../disk_cache/disk_messages.ts";
 import type { Logger } from "../process/logger.ts";
 import type { StoreOptions } from "../store/store_memory.ts";
-import { diskSpaceOf } from "../wal/disk/disk_space.ts";
 
 export interface OpenedDiskCache {
   /** The cache's file, or undefined if the disk cache is off or its disk cannot be used. */
@@ -18,8 +17,14 @@ export interface OpenedDiskCache {
  * Opens the disk cache. Returns an error only if another server uses the file. Without a usable
  * disk, the server runs from memory.
  */
-export function openDiskCache(config: Config, logger: Logger): OpenedDiskCache | { error: string } {
+export async function openDiskCache(
+  config: Config,
+  logger: Logger,
+): Promise<OpenedDiskCache | { error: string }> {
   if (config.diskCacheBytes === 0) return {};
+  // Imported here, because `node:fs` takes 2 MB in each thread that loads it.
+  const { prepareCacheFile } = await import("../disk_cache/cache_file.ts");
+  const { diskSpaceOf } = await import("../wal/disk/disk_space.ts");
   const directory = config.diskCacheDir ?? config.dataDir;
   const valueBytesMin = config.diskCacheValueBytesMin;
   try {

@@ -111,7 +111,7 @@ export class WalCompactor {
     return this.#snapshot();
   }
 
-  /** Does any work that is due. Call it several times per second. */
+  /** Does any work that is due. Call it several times per second once `needsCompactor()` holds. */
   check(): void {
     const { ring, nowMs } = this.#options, isPausing = nowMs() < this.#retryAfterMs;
     if (ring.state !== LOG_WORKING) {

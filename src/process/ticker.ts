@@ -1,12 +1,20 @@
 // One timer for a worker's periodic tasks. Waking a thread costs more than most of these tasks do,
-// so they share wake-ups.
-import { TICK_MS } from "../limits.ts";
+// so they share wake-ups, and an idle server has fewer of them.
+import { IDLE_TICK_MS, TICK_MS, TICKS_UNTIL_IDLE } from "../limits.ts";
 
 /** Runs a task once and returns the delay until its next run, in ms. */
 export type Task = () => number;
 
 export class Ticker {
-  readonly #timer = setInterval(() => this.#tick(), TICK_MS);
+  /** How late the current tick is. */
+  lateMs = 0;
+
+  readonly #activity: () => number;
+  #lastActivity = NaN;
+  #idleTicks = 0;
+  #tickMs: number = TICK_MS;
+  #tickedAtMs = performance.now();
+  #timer = setInterval(() => this.#tick(), TICK_MS);
   /**
    * When each task is due, or Infinity for a task that has its own timer. Times are used instead of
    * tick counts, because a busy worker misses ticks.
@@ -14,8 +22,13 @@ export class Ticker {
   readonly #dueAtMs = new Map<Task, number>();
   readonly #timeouts = new Map<Task, ReturnType<typeof setTimeout>>();
 
+  /** `activity` returns a number that stays the same while the server is idle. NaN never does. */
+  constructor(activity: () => number = () => NaN) {
+    this.#activity = activity;
+  }
+
   /**
-   * Runs `task` from the next tick on. A delay of a tick or more is rounded down to whole ticks; a
+   * Runs `task` from the next tick on. A delay of TICK_MS or more is rounded to whole ticks; a
    * shorter one is exact.
    */
   repeat(task: Task): void {
@@ -29,7 +42,20 @@ export class Ticker {
 
   #tick(): void {
     const nowMs = performance.now();
-    for (const [task, dueAtMs] of this.#dueAtMs) if (dueAtMs <= nowMs) this.#run(task, nowMs);
+    this.lateMs = Math.max(0, nowMs - this.#tickedAtMs - this.#tickMs);
+    this.#tickedAtMs = nowMs;
+    this.#adjustPeriod();
+    this.#dueAtMs.forEach((dueAtMs, task) => dueAtMs <= nowMs && this.#run(task, nowMs));
+  }
+
+  #adjustPeriod(): void {
+    const activity = this.#activity();
+    this.#idleTicks = activity === this.#lastActivity ? this.#idleTicks + 1 : 0;
+    this.#lastActivity = activity;
+    const tickMs = this.#idleTicks < TICKS_UNTIL_IDLE ? TICK_MS : IDLE_TICK_MS;
+    if (tickMs === this.#tickMs) return;
+    clearInterval(this.#timer);
+    this.#timer = setInterval(() => this.#tick(), this.#tickMs = tickMs);
   }
 
   #run(task: Task, nowMs: number): void {

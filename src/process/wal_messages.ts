@@ -38,11 +38,11 @@ export type MessageToSnapshotThread =
 
 export type MessageFromLog =
   /**
-   * The data is loaded. `isEmpty` means that nothing was ever written, so the snapshot thread is
-   * not needed until the "used" message.
+   * The data is loaded. `isNew` means that nothing was ever written, so the snapshot thread is
+   * not needed until the "needsSnapshots" message.
    */
-  | { readonly type: "loaded"; readonly serverId: Uint8Array; readonly isEmpty?: boolean }
-  | { readonly type: "used" }
+  | { readonly type: "loaded"; readonly serverId: Uint8Array; readonly isNew?: boolean }
+  | { readonly type: "needsSnapshots" }
   /** The snapshot thread has loaded its code and holds its spare file descriptors. */
   | { readonly type: "started" }
   | {

@@ -51,7 +51,7 @@ const NO_FILES = "too many open files";
 export class LogThreads {
   readonly #options: LogThreadsOptions;
   readonly #log: LogThread;
-  /** The snapshot thread. An empty server starts it with its first write or SAVE. */
+  /** The snapshot thread. With a new data directory, it starts only when it is needed. */
   #snapshotThread: LogThread | null = null;
   #isSnapshotThreadStarting = false;
   /** The ID in every file of the data directory, or null while the data is loading. */
@@ -193,10 +193,10 @@ export class LogThreads {
         if (this.#isShowingProgress) this.#options.showProgress!("");
         this.#serverId = message.serverId;
         if (this.#options.clusterMemory !== null) this.#snapshotThread = this.#log;
-        else if (message.isEmpty !== true) this.#ensureSnapshotThread();
+        else if (message.isNew !== true) this.#ensureSnapshotThread();
         onLoaded();
         return;
-      case "used":
+      case "needsSnapshots":
         this.#ensureSnapshotThread();
         return;
       case "stopped":

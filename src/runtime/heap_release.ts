@@ -12,6 +12,8 @@ export interface ThreadHeap {
   usedBytes(): number;
   /** Stops the thread for about 20 ms. Unused buffers are freed in the background. */
   collect(): void;
+  /** Like `collect()`, but takes twice as long, and also frees unused code and partly empty pages. */
+  compact(): void;
   trimAllocator(): void;
 }
 
@@ -25,6 +27,9 @@ const DEPARTED_CLIENTS_MIN = 200;
  * long enough for the buffer pools to have released their unused buffers.
  */
 const QUIET_COMMANDS_MAX = 300, QUIET_MS = 3000;
+
+/** When a thread compacts what its startup has left, unless it is in use by then. Frees 3 MB. */
+export const STARTUP_COMPACTION_MS = 2000;
 
 export class HeapRelease {
   readonly #heap: ThreadHeap;
@@ -52,6 +57,7 @@ export class HeapRelease {
   #hasCollected = false;
   /** Whether a command has run since the allocator was trimmed. */
   #hasWorked = false;
+  #isFirstPeriod = true;
 
   constructor(heap: ThreadHeap = threadHeap) {
     this.#heap = heap;
@@ -76,6 +82,7 @@ export class HeapRelease {
       if (Math.abs(commands - this.#periodCommands) < QUIET_COMMANDS_MAX) {
         this.#releaseWhileQuiet(clients, nowMs);
       }
+      this.#isFirstPeriod = false;
       this.#periodStartMs = nowMs;
       this.#periodCommands = commands;
     }
@@ -88,7 +95,10 @@ export class HeapRelease {
     const isRepeatDue = nowMs - this.#collectedAtMs >= this.#repeatAfterMs &&
       this.#heap.usedBytes() > this.#floorBytes + QUIET_GROWTH_BYTES;
     if (hasGarbage) this.#collect(clients, nowMs);
-    else if (isRepeatDue) this.#collect(clients, nowMs, 2 * this.#repeatAfterMs);
+    else if (this.#isFirstPeriod && clients === 0) {
+      this.#heap.compact();
+      this.#hasCollected = true;
+    } else if (isRepeatDue) this.#collect(clients, nowMs, 2 * this.#repeatAfterMs);
     else if (this.#hasWorked) this.#heap.trimAllocator();
     this.#hasWorked = false;
   }
@@ -109,14 +119,19 @@ export class HeapRelease {
   }
 }
 
+/** Defined by V8's `--expose-gc`. */
+const { gc } = globalThis as { gc?(options?: Record<string, string>): void };
+
 export const threadHeap: ThreadHeap = {
   usedBytes() {
     const { heapTotal, external } = Deno.memoryUsage();
     return heapTotal + external;
   },
   collect() {
-    // Defined by V8's `--expose-gc`.
-    (globalThis as { gc?(): void }).gc?.();
+    gc?.();
+  },
+  compact() {
+    gc?.({ type: "major", execution: "sync", flavor: "last-resort" });
   },
   trimAllocator() {
     boundLibc()?.malloc_trim(0);

@@ -34,6 +34,8 @@ import { runPaced } from "../runtime/pacing.ts";
 
 const ALL_DATABASES = -1;
 const NO_TIMES = new Float64Array(0);
+const NO_CALLS = FAMILIES.map(() => 0);
+const NO_LATENCIES = { p50Us: 0, p95Us: 0, p99Us: 0, heat: Array<number>(HEAT_BUCKETS).fill(0) };
 const decoder = new TextDecoder();
 
 /** Starts sampling, and returns the function that stops it. */
@@ -79,12 +81,13 @@ export class Sampler {
   #histogram: Float64Array | null = null;
   #syncTimes: Float64Array = NO_TIMES;
   #atMs = 0;
+  #commands = NaN;
 
   constructor(readonly services: ServerFacts, readonly store: Store) {}
 
   /** Returns the figures since the last call, or since the start. */
   take(nowMs: number): Sample {
-    const { metrics, commandFamilies } = this.services;
+    const { metrics } = this.services;
     const source = new MetricSource(this.services, this.store, nowMs);
     const seconds = this.#atMs === 0 ? 1 : Math.max(0.001, (nowMs - this.#atMs) / 1000);
     this.#atMs = nowMs;
@@ -100,21 +103,30 @@ export class Sampler {
       const value = values[field] ?? 0;
       return [field, field.endsWith("PerS") ? rate(field, value) : value];
     });
-    const families = FAMILIES.map(() => 0);
-    commandFamilies.forEach((family, number) => {
-      families[FAMILIES.indexOf(family)] += metrics.commands.calls(number);
-    });
+    // Adding up the calls and latencies is most of an idle server's work.
+    const commands = metrics.counter("commands"), isIdle = commands === this.#commands;
+    this.#commands = commands;
     const syncs = rate("syncs", source.wal("syncs")),
       syncMs = rate("syncMs", source.wal("syncMsTotal"));
     return {
       ...Object.fromEntries(fields),
       ...this.#inference.take(source, seconds, rate),
-      ...this.#takeLatencies(metrics.latency(), seconds),
+      ...isIdle ? NO_LATENCIES : this.#takeLatencies(metrics.latency(), seconds),
       atMs: toWallMs(nowMs),
       syncUsMean: syncs === 0 ? 0 : syncMs / syncs * 1000,
       syncUsMax: this.#takeLongestSyncUs(),
-      families: families.map((total, i) => rate(`family ${FAMILIES[i]}`, total)),
+      families: isIdle
+        ? NO_CALLS
+        : this.#familyCalls().map((total, i) => rate(`family ${FAMILIES[i]}`, total)),
     };
+  }
+
+  #familyCalls(): number[] {
+    const { metrics, commandFamilies } = this.services, calls = [...NO_CALLS];
+    commandFamilies.forEach((family, number) => {
+      calls[FAMILIES.indexOf(family)] += metrics.commands.calls(number);
+    });
+    return calls;
   }
 
   /**

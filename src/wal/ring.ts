@@ -174,6 +174,10 @@ export class Ring extends WalState {
     }
   }
 
+  get isSpaceMissing(): boolean {
+    return Atomics.load(this.words, MISSING_KIB) !== 0;
+  }
+
   /**
    * Returns and resets the most disk space, in bytes, that a command has waited for. Called by the
    * snapshot thread.

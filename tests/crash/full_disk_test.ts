@@ -177,7 +177,7 @@ Deno.test(
         assert.ok(new Deno.Command("prlimit", { args }).outputSync().success);
       };
       await readInfo(observer);
-      // The first write starts the snapshot thread, but only once there are free descriptors.
+      // The snapshot thread starts only once there are free descriptors.
       limitOpenFiles(3);
       const value = payload(VALUE_BYTES, 1), count = 400;
       const written = client.pipeline(Array.from({ length: count }, () => ["SET", "k", value]));

@@ -27,7 +27,7 @@ for (const fsync of ["always", "interval"]) {
       try {
         using client = await connect(server.port);
         assert.equal(plain(await client.command("SET", "a", "1")), "+OK");
-        // The first write has started the snapshot thread; this waits until it runs.
+        // This starts the snapshot thread.
         assert.equal(plain(await client.command("SAVE")), "+OK");
         // Lower the limit at run time, because a server that starts with a low limit accepts fewer
         // clients.

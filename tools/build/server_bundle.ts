@@ -72,7 +72,7 @@ async function bundle(root: string, output: string): Promise<void> {
   const { withFunctionScope } = await import("./function_scope.ts");
   for (const path of filesIn(root, output)) {
     const code = hideDynamicImports(Deno.readTextFileSync(root + path), root + output);
-    Deno.writeTextFileSync(root + path, withFunctionScope(code));
+    Deno.writeTextFileSync(root + path, withFunctionScope(withLazyRequire(code)));
   }
 }
 
@@ -84,6 +84,17 @@ function hideDynamicImports(code: string, folder: string): string {
   return code.replaceAll(
     /\bimport\("(\.\/[^"]+)"\)/g,
     (call, target) => existsSync(`${folder}/${target}`) ? `import(String("${target}"))` : call,
+  );
+}
+
+/**
+ * Makes the bundler's `require()` load `node:module` when it is called. Every thread imports its
+ * definition, but only some packages use it.
+ */
+function withLazyRequire(code: string): string {
+  return code.replace(
+    /import\{createRequire as (\w+)\} ?from ?"node:module";/,
+    'function $1(url){return name=>process.getBuiltinModule("node:module").createRequire(url)(name)}',
   );
 }
 

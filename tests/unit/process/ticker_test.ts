@@ -1,7 +1,13 @@
 // The shared timer of a worker's periodic tasks, and how eviction uses it while nothing happens.
 import assert from "node:assert/strict";
 import { evictionTask } from "../../../src/engine/eviction_turns.ts";
-import { EVICTION_POLL_MS, EVICTION_QUIET_MS, TICK_MS } from "../../../src/limits.ts";
+import {
+  EVICTION_POLL_MS,
+  EVICTION_QUIET_MS,
+  IDLE_TICK_MS,
+  TICK_MS,
+  TICKS_UNTIL_IDLE,
+} from "../../../src/limits.ts";
 import { Ticker } from "../../../src/process/ticker.ts";
 import { openStore } from "../../support/store/store_access.ts";
 
@@ -33,6 +39,30 @@ Deno.test("Ticker follows the clock when a busy thread misses ticks", async () =
   await done.promise;
   ticker.stop();
   assert.equal(runs, 3);
+});
+
+Deno.test("Ticker slows down while nothing happens, and speeds up with the next activity", () => {
+  const { setInterval } = globalThis, periodsMs: number[] = [];
+  let tick = () => {}, activity = 0;
+  Reflect.set(globalThis, "setInterval", (callback: () => void, ms: number) => {
+    tick = callback;
+    periodsMs.push(ms);
+  });
+  try {
+    new Ticker(() => activity);
+    const pass = (ticks: number) => Array.from({ length: ticks }, () => tick());
+    pass(TICKS_UNTIL_IDLE);
+    assert.deepEqual(periodsMs, [TICK_MS]);
+    pass(100);
+    assert.deepEqual(periodsMs, [TICK_MS, IDLE_TICK_MS]);
+    activity = NaN;
+    for (const ticks of [1, 100]) {
+      pass(ticks);
+      assert.deepEqual(periodsMs, [TICK_MS, IDLE_TICK_MS, TICK_MS]);
+    }
+  } finally {
+    globalThis.setInterval = setInterval;
+  }
 });
 
 Deno.test("evictionTask() checks rarely on a quiet server, and promptly on a busy one", () => {

@@ -8,7 +8,7 @@ import {
 } from "../../../src/process/wal_threads.ts";
 import { until } from "../../support/polling.ts";
 
-function open(isEmpty: boolean, canSpawn = () => true) {
+function open(isNew: boolean, canSpawn = () => true) {
   const threads = new Map<string, EventTarget>(), spawned: string[] = [];
   const keeperStarted = Promise.withResolvers<void>();
   const spawn = (name: string) => {
@@ -26,15 +26,15 @@ function open(isEmpty: boolean, canSpawn = () => true) {
   const log = new LogThreads(options as LogThreadsOptions);
   const say = (name: string, data: MessageFromLog) =>
     threads.get(name)!.dispatchEvent(new MessageEvent("message", { data }));
-  say("log", { type: "loaded", serverId: new Uint8Array(16), isEmpty });
+  say("log", { type: "loaded", serverId: new Uint8Array(16), isNew });
   return { log, say, spawned, keeperStarted: keeperStarted.promise };
 }
 
-Deno.test("the snapshot thread starts with existing data, or with the first write", () => {
+Deno.test("the snapshot thread starts with existing data, or when the WAL thread asks", () => {
   assert.deepEqual(open(false).spawned, ["log", "keeper"]);
   const { say, spawned } = open(true);
   assert.deepEqual(spawned, ["log"]);
-  say("log", { type: "used" });
+  say("log", { type: "needsSnapshots" });
   assert.deepEqual(spawned, ["log", "keeper"]);
 });
 
@@ -42,14 +42,14 @@ Deno.test("SAVE on an empty server starts the snapshot thread, once", async () =
   const { log, say, spawned } = open(true), saved = log.snapshot();
   say("keeper", { type: "snapshot", id: 1, error: null });
   assert.equal(await saved, null);
-  say("log", { type: "used" });
+  say("log", { type: "needsSnapshots" });
   assert.deepEqual(spawned, ["log", "keeper"]);
 });
 
 Deno.test("the snapshot thread waits for free file descriptors", async () => {
   let hasFiles = false;
   const { log, say, spawned, keeperStarted } = open(true, () => hasFiles);
-  say("log", { type: "used" });
+  say("log", { type: "needsSnapshots" });
   assert.equal(await log.snapshot(), "too many open files");
   assert.deepEqual(spawned, ["log"]);
   hasFiles = true;

@@ -9,6 +9,7 @@ function open() {
     bytes: 10 * MIB,
     liveBytes: 10 * MIB,
     collections: 0,
+    compactions: 0,
     trims: 0,
     commands: 0,
     nowMs: 0,
@@ -16,6 +17,7 @@ function open() {
   const release = new HeapRelease({
     usedBytes: () => state.bytes,
     collect: () => (state.collections++, state.bytes = state.liveBytes),
+    compact: () => state.compactions++,
     trimAllocator: () => state.trims++,
   });
   const pass = (seconds: number, commandsPerSecond: number, clients = 1) => {
@@ -61,4 +63,13 @@ Deno.test("HeapRelease collects again what was still in use, at growing interval
   state.liveBytes = 10 * MIB;
   pass(600, 0);
   assert.equal(state.bytes, 10 * MIB);
+});
+
+Deno.test("HeapRelease compacts once after startup, unless a client has connected", () => {
+  for (const [clients, compactions] of [[0, 1], [1, 0]]) {
+    const { state, pass } = open();
+    pass(10, 0, clients);
+    pass(60, 0, 0);
+    assert.equal(state.compactions, compactions);
+  }
 });

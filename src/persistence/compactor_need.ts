@@ -1,0 +1,12 @@
+// Decides when a server with a new data directory needs its snapshot thread, which takes 14 MB.
+import type { Clock } from "../clock.ts";
+import { SHORT_LOG_BYTES_MIN } from "../limits.ts";
+import { LOG_WORKING, type Ring } from "../wal/ring.ts";
+import { FSYNC_ALWAYS } from "../wal/wal_state.ts";
+
+/** Whether `WalCompactor.check()` may have any work. Each of its tasks has a condition here. */
+export function needsCompactor(ring: Ring, clock: Pick<Clock, "steppedBackMs">): boolean {
+  return ring.state !== LOG_WORKING || ring.fsync === FSYNC_ALWAYS || ring.isSpaceMissing ||
+    ring.number("segmentBytes") >= Math.min(SHORT_LOG_BYTES_MIN, ring.compactBytesMin) ||
+    ring.number("bytes") >= SHORT_LOG_BYTES_MIN || clock.steppedBackMs > 0;
+}
