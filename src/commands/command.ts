@@ -52,11 +52,15 @@ export class Command implements AclCommand {
   readonly firstKey: number;
   readonly keyStep: number;
   /**
-   * Whether the key at `firstKey` is the only one, so that the hot path can skip the key finder.
+   * The position of the last key, negative if counted from the end. 0 unless all keys form one
+   * range, with which the hot path can skip the key finder.
    */
+  readonly lastKey: number;
+  /** Whether the key at `firstKey` is the only one. */
   readonly hasOneKey: boolean;
   readonly names: readonly NameLimit[];
   readonly valueArgument: number;
+  readonly repliesPerKey: number;
 
   readonly isWrite: boolean;
   /** True for writes, and for scripts that are not read-only. */
@@ -73,6 +77,8 @@ export class Command implements AclCommand {
   readonly isQueued: boolean;
   readonly appends: boolean;
   readonly copiesValue: boolean;
+  readonly hasSmallEffects: boolean;
+  readonly asksWorkers: boolean;
 
   readonly run: (c: CommandContext) => void;
   readonly load: CommandDefinition["load"];
@@ -103,9 +109,11 @@ export class Command implements AclCommand {
     const [spec] = this.keys, search = spec?.search;
     this.firstKey = search === RANGE ? spec.first : search === COUNTED ? spec.first + 1 : 0;
     this.keyStep = spec?.step ?? 0;
+    this.lastKey = endOfRange(this.keys);
     this.hasOneKey = this.keys.length === 1 && search === RANGE && spec.first === spec.last;
     this.names = definition.names ?? NONE;
     this.valueArgument = definition.valueArgument ?? 0;
+    this.repliesPerKey = definition.repliesPerKey ?? 1;
 
     this.#flags = effectiveFlags(definition);
     this.isWrite = this.has("write");
@@ -121,6 +129,8 @@ export class Command implements AclCommand {
     this.isQueued = !this.has("not_queued");
     this.appends = this.has("appends");
     this.copiesValue = this.has("copies_value");
+    this.hasSmallEffects = this.has("small_effects");
+    this.asksWorkers = this.has("asks_workers");
 
     this.run = definition.run ?? ((c) => c.reply.error(wrongArity(name)));
     this.load = definition.load;
@@ -139,6 +149,16 @@ export class Command implements AclCommand {
   /** Whether the command accepts `argCount` arguments, counting its name. */
   hasArity(argCount: number): boolean {
     return this.arity > 0 ? argCount === this.arity : argCount >= -this.arity;
+  }
+
+  /** Returns the last position that may hold a key in a call. `lastKey` must not be 0. */
+  lastKeyIn(argCount: number): number {
+    return this.lastKey < 0 ? argCount + this.lastKey : Math.min(this.lastKey, argCount - 1);
+  }
+
+  /** Returns how a call is locked. A DEL of one key runs in a group with other single-key writes. */
+  kindFor(argCount: number): Kind {
+    return this.kind === CHANGE_EACH && argCount === 2 ? CHANGE : this.kind;
   }
 
   /** The flags that COMMAND lists. */
@@ -168,6 +188,15 @@ export class Command implements AclCommand {
 
 function isKeySpec({ target }: KeySpec): boolean {
   return target === "key";
+}
+
+/** Returns the end of the one range that the specifications form together, or 0. */
+function endOfRange(keys: readonly KeySpec[]): number {
+  const isRange = keys.every(({ search, first, step }, i) =>
+    search === RANGE && (keys.length === 1 || step === 1) &&
+    (i === 0 || first === keys[i - 1].last + 1)
+  );
+  return isRange ? keys.at(-1)?.last ?? 0 : 0;
 }
 
 function effectiveFlags(definition: CommandDefinition): CommandFlag[] {

@@ -153,7 +153,7 @@ export class Admission {
       const error = this.#checkState(command);
       if (error !== null) return error;
     }
-    if (!this.#isShortKey(command, c.first)) {
+    if (!this.#isShortKey(command, c.first, c.argCount)) {
       const error = this.#checkLengths(command);
       if (error !== null) return error;
     }
@@ -246,11 +246,12 @@ export class Admission {
     if (number !== numbers[index - 1] || argCount !== c.argCount) {
       if (number < 0 || argCount >= ALONE_FROM[number]) return null;
       command = TABLE[number];
-      if (command.kind !== running.kind || !command.hasArity(argCount)) return null;
+      if (command.kindFor(argCount) !== running.kindFor(c.argCount)) return null;
+      if (!command.hasArity(argCount) || this.#logState === LOG_NEARLY_FULL) return null;
       if (command.load !== undefined && command.load(c) !== null) return null;
     }
     if (commandStyle[index] !== commandStyle[index - 1]) return null;
-    if (!this.#isShortKey(command, first)) return null;
+    if (!this.#isShortKey(command, first, argCount)) return null;
     if (command.deniesOom && c.store.account.isOverdrawn) return null;
     const permissions = c.session.permissions, router = this.#router;
     if (permissions !== null && permissions.denial(command, batch, first, argCount) !== null) {
@@ -264,17 +265,18 @@ export class Admission {
    * Whether the command has one key, which is within the length limit, and no other argument with a
    * length limit. This is the common case.
    */
-  #isShortKey(command: Command, first: number): boolean {
-    if (!command.hasOneKey || command.names.length > 0) return false;
+  #isShortKey(command: Command, first: number, argCount: number): boolean {
+    const hasOneKey = command.hasOneKey || argCount === 2 && command.firstKey === 1;
+    if (!hasOneKey || command.names.length > 0) return false;
     const { argStart, argEnd } = this.#context.batch, at = first + command.firstKey;
     return argEnd[at] - argStart[at] <= this.#keyBytesMax;
   }
 
   #checkLengths({ keys, names }: Command): string | null {
+    if (keys.length === 0 && names.length === 0) return null;
     const c = this.#context, { batch, first, argCount } = c;
     // Finding the keys and names costs more than seeing that no argument is long.
-    let longestBytes = 0;
-    for (let i = 1; i < argCount; i++) longestBytes = Math.max(longestBytes, c.argLength(i));
+    const longestBytes = c.longestArgument();
     if (longestBytes > this.#keyBytesMax) {
       const { count, positions } = findArguments(keys, batch, first, argCount);
       for (let i = 0; i < count; i++) {
@@ -282,7 +284,8 @@ export class Admission {
         if (bytes > this.#keyBytesMax) return errors.keyTooLong(bytes, this.#keyBytesMax);
       }
     }
-    for (const { label, at, bytesMax } of names) {
+    for (let n = 0; n < names.length; n++) {
+      const { label, at, bytesMax } = names[n];
       if (longestBytes <= bytesMax) continue;
       const found = findArguments([at], batch, first, argCount);
       for (let i = 0; i < found.count; i++) {

@@ -4,7 +4,7 @@
 // is met under the lock if possible. Otherwise the lock is released first, except in EXEC and
 // scripts.
 import type { Command } from "../commands/command.ts";
-import { CHANGE } from "../commands/command_definition.ts";
+import { CHANGE, CHANGE_EACH } from "../commands/command_definition.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { set } from "../commands/strings/strings.ts";
 import {
@@ -24,7 +24,7 @@ import {
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import type { Admission } from "./admission.ts";
-import { keyHashesOf, keysOf } from "./command_keys.ts";
+import { keyHashesOf } from "./command_keys.ts";
 import { type MemoryReservation, waitForLogSpace } from "./memory_reservation.ts";
 import type { DiskTier } from "./disk/disk_tier.ts";
 import { effectBytes } from "./effect_bytes.ts";
@@ -175,16 +175,16 @@ export class ChangeRunner {
     if (this.#waitsForLogSpace()) return;
     if (command.valueArgument !== 0 && !this.#reservation.stageArguments(command)) return;
     if (command.prepare !== undefined && !command.prepare(c)) return;
-    this.#shards.setKeys(c, command);
+    const keyCount = this.#shards.setKeys(c, command);
     if (c.targetIndex !== 0) this.#shards.add(c.targetHash);
     c.reply.mark();
     c.retry.clear();
     this.#allowOverdraft(command);
     this.#runLocked(command);
-    this.#retry(command);
+    if (c.retry.isRequested) this.#retry(command);
     this.#releaseMemory(command);
     if (c.retry.needsDisk) this.#waitForDisk(command);
-    else this.#countGroup(keysOf(c, command).count);
+    else this.#countGroup(keyCount);
     this.#endRetries();
     this.#end();
     c.targetIndex = 0;
@@ -199,7 +199,7 @@ export class ChangeRunner {
     c.reply.mark();
     this.#allowOverdraft(command);
     this.#runHandler(command);
-    this.#retry(command);
+    if (c.retry.isRequested) this.#retry(command);
     this.#releaseMemory(command);
     account.overdraft = overdraft;
     return this.#endRetries();
@@ -363,7 +363,8 @@ export class ChangeRunner {
   }
 
   #runHandler(command: Command): void {
-    if (this.rules.isActive) this.rules.run(command);
+    if (command.kind === CHANGE_EACH) runForOneKey(this.#context, command);
+    else if (this.rules.isActive) this.rules.run(command);
     // A direct call, so that V8 can inline it.
     else if (command.run === set) set(this.#context);
     else command.run(this.#context);
@@ -388,6 +389,12 @@ export class ChangeRunner {
     this.#effects?.publish();
     this.#shards.unlockWrite();
   }
+}
+
+function runForOneKey(c: CommandContext, command: Command): void {
+  if (command.begin!(c, 1) === false) return;
+  command.each!(c, command.firstKey);
+  command.run(c);
 }
 
 /** Whether the value can be stored in about a microsecond. A longer one does not join a group. */

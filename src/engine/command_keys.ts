@@ -8,18 +8,14 @@ export function keysOf({ batch, first, argCount }: CommandContext, command: Comm
   return findArguments(command.keys, batch, first, argCount);
 }
 
-/** Returns the position of the last key of a READ_EACH or CHANGE_EACH command. */
-export function lastKeyOf(c: CommandContext, command: Command): number {
-  const { count, positions } = keysOf(c, command);
-  return positions[count - 1];
-}
-
 /** Hashes the command's keys as keys of `database`, into the batch's `argHash`. */
 export function hashKeys(c: CommandContext, command: Command, database: number): void {
   const { store, first, batch: { view, argStart, argEnd, argHash } } = c;
-  if (command.hasOneKey && command.firstKey < c.argCount) {
-    const at = first + command.firstKey;
-    argHash[at] = store.hash(view, argStart[at], argEnd[at], database);
+  if (command.lastKey !== 0) {
+    const last = first + command.lastKeyIn(c.argCount);
+    for (let at = first + command.firstKey; at <= last; at += command.keyStep) {
+      argHash[at] = store.hash(view, argStart[at], argEnd[at], database);
+    }
     return;
   }
   const { count, positions } = keysOf(c, command);

@@ -11,7 +11,6 @@ import { ALONE_FROM, QUEUED } from "./command_numbers.ts";
 import { ChangeRunner } from "./change_runner.ts";
 import { Admission } from "./admission.ts";
 import { CommandFailures } from "./command_failures.ts";
-import { lastKeyOf } from "./command_keys.ts";
 import { MemoryReservation } from "./memory_reservation.ts";
 import { FROM_CLIENT, QUEUEING } from "./entry_path.ts";
 import type { Decision, ReadDependencies, Router } from "./router.ts";
@@ -311,7 +310,7 @@ export class Engine implements Runners {
     c.isText = left.isText;
     c.first = 0;
     this.#accounts.notesLookups = false;
-    reply.continueArray?.(left.count * (left.command.definition.repliesPerKey ?? 1));
+    reply.continueArray?.(left.count * left.command.repliesPerKey);
     try {
       while (left.count > 0 && !out.isFull && wait === null) {
         const count = left.load(batch, this.store, session.database);
@@ -470,7 +469,8 @@ export class Engine implements Runners {
     isSameLevel: boolean,
   ): number {
     const c = this.#context, accounts = this.#accounts, { session, reply, misses } = c;
-    const isAlone = accounts.isEach || c.argCount >= ALONE_FROM[command.number], { kind } = command;
+    const isAlone = accounts.isEach || c.argCount >= ALONE_FROM[command.number];
+    const kind = command.kindFor(c.argCount);
     const aloneAtMs = isAlone ? accounts.beginAlone(c, this.#numberOf, from, index) : 0;
     if (session.tracking !== null) noteReads(c, command);
     // CLIENT REPLY SKIP and tracking work per command, so such commands are not grouped.
@@ -489,7 +489,9 @@ export class Engine implements Runners {
       this.#replyStart = reply.out.markedAt;
       this.#repliesOwed = 0;
       if (kind === UNLOCKED) this.#runUnlocked(command, index);
-      else this.#runSeveralKeys(command);
+      else if (kind === CHANGE_ALL) this.#changes.runAll(command);
+      else if (kind === READ_ALL) this.#reads.runAll(command);
+      else this.#runEachKey(command);
       if (session.isClosing && kind === UNLOCKED) this.#result.outcome = CLOSE;
     }
     const { wait } = c;
@@ -560,7 +562,8 @@ export class Engine implements Runners {
       : resp;
     this.#failures.clearContext();
     if (command === EXEC) this.transactions.queue.end(session);
-    const isSingle = command?.kind === READ || command?.kind === CHANGE;
+    const kind = command?.kindFor(batch.commandArg[index + 1] - c.first);
+    const isSingle = kind === READ || kind === CHANGE;
     if (c.wait?.isRetry) c.wait = null;
     if (c.wait !== null) this.#startWait(c.wait, command!);
     else if (isSingle || reply.out.markedAt === this.#replyStart) reply.error(INTERNAL_ERROR);
@@ -747,17 +750,10 @@ export class Engine implements Runners {
     return c.wait !== null;
   }
 
-  #runSeveralKeys(command: Command): void {
+  /** Runs a READ_EACH or CHANGE_EACH command. */
+  #runEachKey(command: Command): void {
     const c = this.#context;
-    if (command.kind === CHANGE_ALL) {
-      this.#changes.runAll(command);
-      return;
-    }
-    if (command.kind === READ_ALL) {
-      this.#reads.runAll(command);
-      return;
-    }
-    const last = lastKeyOf(c, command), { repliesPerKey = 1 } = command.definition;
+    const last = command.lastKeyIn(c.argCount), { repliesPerKey } = command;
     c.count = 0;
     const readsDisk = this.disk !== null && command.kind === READ_EACH &&
       command.definition.group === "string";

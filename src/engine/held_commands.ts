@@ -7,7 +7,7 @@ import { INTERNAL_ERROR, OUT_OF_MEMORY } from "../protocol/error_replies.ts";
 import type { KeyRange } from "../store/store.ts";
 import type { ChangeRunner } from "./change_runner.ts";
 import type { CommandFailures } from "./command_failures.ts";
-import { keysOf, lastKeyOf } from "./command_keys.ts";
+import { keysOf } from "./command_keys.ts";
 import type { DiskTier } from "./disk/disk_tier.ts";
 import type { HeldShards } from "./held_shards.ts";
 import { notifyMisses } from "./miss_events.ts";
@@ -125,7 +125,7 @@ export class HeldCommands {
   }
 
   #runEach(command: Command, outputBytesMax: number): void {
-    const c = this.#context, last = lastKeyOf(c, command), { firstKey, keyStep } = command;
+    const c = this.#context, last = command.lastKeyIn(c.argCount), { firstKey, keyStep } = command;
     c.count = 0;
     if (command.begin!(c, Math.floor((last - firstKey) / keyStep) + 1) === false) return;
     for (let key = firstKey; key <= last; key += keyStep) {

@@ -41,25 +41,31 @@ export class HeldShards {
   }
 
   /** Replaces the set with the shards of keys `from` to `to` of the loaded command. */
-  setRange(
-    { batch: { argHash }, first }: CommandContext,
-    command: Command,
-    from: number,
-    to: number,
-  ): void {
+  setRange(c: CommandContext, command: Command, from: number, to: number): void {
     this.clear();
-    for (let key = from; key <= to; key += command.keyStep) this.add(argHash[first + key]);
+    this.#addRange(c, from, to, command.keyStep);
   }
 
-  /** Replaces the set with the shards of all keys of the loaded command. */
-  setKeys(c: CommandContext, command: Command): void {
+  /** Replaces the set with the shards of the loaded command's keys. Returns the number of keys. */
+  setKeys(c: CommandContext, command: Command): number {
     this.clear();
-    this.addKeys(c, command);
+    return this.addKeys(c, command);
   }
 
-  addKeys(c: CommandContext, command: Command): void {
+  addKeys(c: CommandContext, command: Command): number {
+    if (command.lastKey !== 0) {
+      return this.#addRange(c, command.firstKey, command.lastKeyIn(c.argCount), command.keyStep);
+    }
     const { count, positions } = keysOf(c, command), { batch: { argHash }, first } = c;
     for (let i = 0; i < count; i++) this.add(argHash[first + positions[i]]);
+    return count;
+  }
+
+  #addRange(c: CommandContext, from: number, to: number, step: number): number {
+    const { batch: { argHash }, first } = c;
+    let count = 0;
+    for (let key = from; key <= to; key += step, count++) this.add(argHash[first + key]);
+    return count;
   }
 
   /** Whether the shard of the key with this hash is in the set. */

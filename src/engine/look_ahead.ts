@@ -11,10 +11,16 @@ import { findArguments } from "../protocol/key_spec.ts";
 const TABLE = COMMANDS.all, LOOKUP = COMMANDS.lookup;
 const SELECT = COMMANDS.get("select").number, SWAPDB = COMMANDS.get("swapdb").number;
 /** Special values in KEY_AT, which otherwise has the position of each command's only key. */
-const NO_KEYS = 0, SEVERAL_KEYS = -1, CONTAINER = -2;
-const KEY_AT = Int8Array.from(TABLE, ({ subcommands, hasOneKey, firstKey, keys }) => {
+const NO_KEYS = 0, KEY_RANGE = -1, OTHER_KEYS = -2, CONTAINER = -3;
+const KEY_AT = Int8Array.from(TABLE, ({ subcommands, hasOneKey, firstKey, lastKey, keys }) => {
   if (subcommands !== null) return CONTAINER;
-  return hasOneKey ? firstKey : keys.length === 0 ? NO_KEYS : SEVERAL_KEYS;
+  return hasOneKey
+    ? firstKey
+    : keys.length === 0
+    ? NO_KEYS
+    : lastKey !== 0
+    ? KEY_RANGE
+    : OTHER_KEYS;
 });
 const PREFETCH = Int8Array.from(TABLE, ({ definition }) => definition.prefetch ?? 0);
 
@@ -81,7 +87,14 @@ export class LookAhead {
         // A read of one field (`prefetch` 1) needs three arguments, and a read of a whole hash
         // (`prefetch` 2) needs two.
         if (prefetch !== 0 && argCount > 3 - prefetch) hashArg[hashes++] = at * 4 + prefetch;
-      } else if (keyAt === SEVERAL_KEYS) {
+      } else if (keyAt === KEY_RANGE) {
+        const command = TABLE[number], last = first + command.lastKeyIn(argCount);
+        for (let at = first + command.firstKey; at <= last; at += command.keyStep) {
+          argHash[at] = store.hash(view, argStart[at], argEnd[at], database);
+          argSlot[at] = 0;
+          if (keys < keyArg.length) keyArg[keys++] = at;
+        }
+      } else if (keyAt === OTHER_KEYS) {
         const { count, positions } = findArguments(TABLE[number].keys, batch, first, argCount);
         for (let key = 0; key < count; key++) {
           const at = first + positions[key];

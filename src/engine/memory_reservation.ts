@@ -120,7 +120,7 @@ export class MemoryReservation {
    */
   stageArguments(command: Command): boolean {
     const c = this.#context;
-    if (this.tryToStage(command)) return true;
+    if (!c.hasLargeArgument || this.tryToStage(command)) return true;
     c.reply.mark();
     this.refuse();
     return false;

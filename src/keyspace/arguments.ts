@@ -5,6 +5,7 @@ import { parseBigInteger, parseInteger } from "../bytes/number_format.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { isWord } from "../protocol/key_spec.ts";
 import { QUOTED_ARGUMENT_BYTES_MAX } from "../limits.ts";
+import { LONG_VALUE_BYTES_MAX } from "../store/store.ts";
 
 export class CommandArguments {
   batch!: RequestBatch;
@@ -42,6 +43,26 @@ export class CommandArguments {
     const at = this.first + index;
     if (this.batch.stagedArg === at) return this.batch.stagedValue!.lengthBytes;
     return this.batch.argEnd[at] - this.batch.argStart[at];
+  }
+
+  /** Whether one of the arguments was received into a block. */
+  get hasReceivedBlock(): boolean {
+    return this.batch.stagedArg >= this.first && this.batch.stagedArg < this.first + this.argCount;
+  }
+
+  /** Returns the greatest `argLength()` after the command name. */
+  longestArgument(): number {
+    const { argStart, argEnd, stagedValue } = this.batch, end = this.first + this.argCount;
+    let bytes = this.hasReceivedBlock ? stagedValue!.lengthBytes : 0;
+    for (let at = this.first + 1; at < end; at++) {
+      bytes = Math.max(bytes, argEnd[at] - argStart[at]);
+    }
+    return bytes;
+  }
+
+  /** Whether any argument may have to be stored through a block. */
+  get hasLargeArgument(): boolean {
+    return this.hasReceivedBlock || this.longestArgument() > LONG_VALUE_BYTES_MAX;
   }
 
   /** Decodes an argument as UTF-8. Invalid bytes become U+FFFD. */

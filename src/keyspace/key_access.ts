@@ -68,10 +68,10 @@ export class KeyAccess extends KeyReader {
 
   /** Like `find()`, but deletes an expired key and counts no hit or miss. */
   findForWrite(index: number): number {
-    if (this.targetIndex === 0) {
+    if (index !== this.targetIndex) {
       const at = this.first + index, shard = this.store.shardOf(this.batch.argHash[at]);
       const ref = this.findHinted(shard, at);
-      if (ref === 0 || !record.hasExpiry(shard, ref)) {
+      if (ref === 0 || !record.isExpired(shard, ref, this.nowMs)) {
         this.shard = shard;
         return this.ref = ref;
       }

@@ -86,20 +86,22 @@ function prepareCopy(c: CommandContext): boolean {
       return false;
     }
   }
-  if (number === c.session.databaseNumber && isSameKey(c, 1, 2)) {
+  if (number !== c.session.databaseNumber) {
+    c.setTarget(TARGET, 2, c.services.settings.databaseAt(number));
+  } else if (isSameKey(c, 1, 2)) {
     c.reply.error(SAME_OBJECTS);
     return false;
   }
-  c.setTarget(TARGET, 2, c.services.settings.databaseAt(number));
   return true;
 }
 
 function copy(c: CommandContext): void {
   if (c.findForWrite(1) === 0) return c.reply.integer(0);
-  if (c.findForWrite(TARGET) !== 0 && !replaces) return c.reply.integer(0);
+  const toIndex = c.targetIndex === 0 ? 2 : TARGET;
+  if (c.findForWrite(toIndex) !== 0 && !replaces) return c.reply.integer(0);
   c.findForWrite(1);
-  if (!kindOf(c).copy(c, 1, TARGET, c.expiresAtMs)) return;
-  c.notify("copy_to", TARGET);
+  if (!kindOf(c).copy(c, 1, toIndex, c.expiresAtMs)) return;
+  c.notify("copy_to", toIndex);
   c.reply.integer(1);
 }
 

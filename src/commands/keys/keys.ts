@@ -1,6 +1,7 @@
 // Generic key commands: DEL, EXISTS, TYPE, and setting and reading TTLs.
 import { toWallMs } from "../../clock.ts";
 import { invalidExpire, NOT_AN_INTEGER } from "../../protocol/error_replies.ts";
+import { TYPE_STRING } from "../../store/store.ts";
 import {
   CHANGE,
   CHANGE_EACH,
@@ -52,7 +53,7 @@ function existsOne(c: CommandContext, index: number): void {
  */
 function exists(c: CommandContext, index: number): boolean {
   if (c.find(index) === 0) return false;
-  if (kindOf(c).exists(c)) return true;
+  if (c.type === TYPE_STRING || kindOf(c).exists(c)) return true;
   c.hits--;
   c.misses++;
   return false;

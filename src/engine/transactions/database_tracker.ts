@@ -3,6 +3,7 @@ import { DATABASE_COUNT } from "../../limits.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import type { Command } from "../../commands/command.ts";
 import { COMMANDS } from "../../commands/table.ts";
+import type { Settings } from "../../config/settings.ts";
 
 const SELECT = COMMANDS.get("select");
 const SWAPDB = COMMANDS.get("swapdb");
@@ -10,15 +11,17 @@ const SWAPDB = COMMANDS.get("swapdb");
 /** Tracks the database in which each queued command will run. */
 export class DatabaseTracker {
   #number: number;
-  readonly #table: Uint8Array;
+  readonly #settings: Settings;
+  /** A copy of the database table, from the first SWAPDB on. */
+  #table: Uint8Array | null = null;
 
   constructor({ session, services }: CommandContext) {
     this.#number = session.databaseNumber;
-    this.#table = services.settings.databaseTable();
+    this.#settings = services.settings;
   }
 
   get database(): number {
-    return this.#table[this.#number];
+    return this.#table?.[this.#number] ?? this.#settings.databaseAt(this.#number);
   }
 
   /** Advances past the loaded command. */
@@ -27,8 +30,9 @@ export class DatabaseTracker {
       const number = c.argInteger(1);
       if (isDatabase(number)) this.#number = number;
     } else if (command === SWAPDB) {
-      const first = c.argInteger(1), second = c.argInteger(2), table = this.#table;
+      const first = c.argInteger(1), second = c.argInteger(2);
       if (!isDatabase(first) || !isDatabase(second)) return;
+      const table = this.#table ??= this.#settings.databaseTable();
       [table[first], table[second]] = [table[second], table[first]];
     }
   }

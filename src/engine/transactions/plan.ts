@@ -14,7 +14,9 @@ import { hashKeys } from "../command_keys.ts";
 import { NestedCall } from "../nested_call.ts";
 import { HeldShards } from "../held_shards.ts";
 import { DatabaseTracker } from "./database_tracker.ts";
-import { type QueuedCommand, tenureOf, type Transaction, type WatchedKey } from "./transaction.ts";
+import type { QueuedCommand, Transaction } from "./transaction.ts";
+import { tenureOf, type WatchedKey } from "./watched_keys.ts";
+import { COMMANDS } from "../../commands/table.ts";
 import type { Admission } from "../admission.ts";
 import { IN_EXEC } from "../entry_path.ts";
 
@@ -23,6 +25,7 @@ import { IN_EXEC } from "../entry_path.ts";
  * transactions evict as they run.
  */
 const LONG_BYTES_MIN = 2 ** 17;
+const USES_UNDECLARED_KEYS = COMMANDS.all.map(usesUndeclaredKeys);
 
 /** Prepares and locks the running transaction. Each worker has one instance. */
 export class TransactionPlan {
@@ -52,7 +55,7 @@ export class TransactionPlan {
 
   // ---- queued commands --------------------------------------------------------------------------
 
-  /** Loads a queued command into the context. */
+  /** Loads a queued command into the context. Its keys are hashed for `queued.database`. */
   load(c: CommandContext, transaction: Transaction, queued: QueuedCommand): void {
     transaction.load(queued, this.#batch);
     c.batch = this.#batch;
@@ -72,7 +75,7 @@ export class TransactionPlan {
     const asked: Promise<void>[] = [];
     c.reply = this.#silent;
     for (const queued of transaction.commands) {
-      if (!queued.command.has("asks_workers")) continue;
+      if (!queued.command.asksWorkers) continue;
       this.load(c, transaction, queued);
       // The command takes effect now, so it must be admitted now. If it is rejected, EXEC reports
       // that later.
@@ -119,6 +122,17 @@ export class TransactionPlan {
   stage(c: CommandContext, transaction: Transaction): boolean {
     if (transaction.referredBytes > 0 && !this.#canFitBlocks(c, transaction)) return false;
     this.#stagedVersion = c.services.settings.databaseVersion;
+    if (transaction.hasLargeArguments && !this.#stageAll(c, transaction)) return false;
+    // Evicting with the shards held would stall other clients. Values that were read from disk
+    // count as used memory, so evicting ahead would then remove the transaction's own keys.
+    const bytes = transaction.effectBytes;
+    if (bytes > LONG_BYTES_MIN && !c.diskValues.copies.has(c.session)) {
+      this.#reservation.evictor.ensureFree(this.#store.shards.length, bytes);
+    }
+    return true;
+  }
+
+  #stageAll(c: CommandContext, transaction: Transaction): boolean {
     const databases = new DatabaseTracker(c);
     for (const queued of transaction.commands) {
       const command = queued.command;
@@ -139,12 +153,6 @@ export class TransactionPlan {
         queued.blocks = c.staging.take();
       }
       databases.pass(c, queued.command);
-    }
-    // Evicting with the shards held would stall other clients. Values that were read from disk
-    // count as used memory, so evicting ahead would then remove the transaction's own keys.
-    const bytes = transaction.effectBytes;
-    if (bytes > LONG_BYTES_MIN && !c.diskValues.copies.has(c.session)) {
-      this.#reservation.evictor.ensureFree(this.#store.shards.length, bytes);
     }
     return true;
   }
@@ -238,9 +246,14 @@ export class TransactionPlan {
     const databases = new DatabaseTracker(c);
     for (const queued of transaction.commands) {
       const command = queued.command;
-      if (usesUndeclaredKeys(command)) return false;
+      if (USES_UNDECLARED_KEYS[command.number]) return false;
+      const { database } = databases;
+      if (command.hasOneKey && database === queued.database) {
+        shards.add(queued.endsAndHashes[command.firstKey * 2 + 1]);
+        continue;
+      }
       this.load(c, transaction, queued);
-      hashKeys(c, command, databases.database);
+      if (database !== queued.database) hashKeys(c, command, database);
       shards.addKeys(c, command);
       databases.pass(c, queued.command);
     }

@@ -1,13 +1,14 @@
 // A transaction before EXEC: MULTI, queueing, WATCH and DISCARD.
 import * as errors from "../../protocol/error_replies.ts";
-import { TRANSACTION_BYTES_MAX, WATCH_BYTES, WORD_PADDING_BYTES } from "../../limits.ts";
+import { TRANSACTION_BYTES_MAX, WATCH_BYTES } from "../../limits.ts";
 import type { Session } from "../../session.ts";
-import type { KeyRange, Store } from "../../store/store.ts";
+import type { Store } from "../../store/store.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { queuedEffectBytes, referredBytes } from "../effect_bytes.ts";
-import { tenureOf, Transaction } from "./transaction.ts";
+import { Transaction } from "./transaction.ts";
+import { WatchedKeys } from "./watched_keys.ts";
 
 /** The transactions of one worker's sessions, with a common memory limit. */
 export class TransactionQueue {
@@ -47,36 +48,39 @@ export class TransactionQueue {
   add(c: CommandContext, index: number, command: Command): boolean {
     const transaction = c.session.transaction!, { batch } = c;
     const before = transaction.queuedBytes, after = transaction.bytesWith(batch, index);
-    const { settings, config } = c.services;
-    const bytesMax = Math.max(
-      TRANSACTION_BYTES_MAX,
-      settings.allClientsOutputBytesMax / config.workerCount,
-    );
-    if (after > TRANSACTION_BYTES_MAX || this.#queuedBytes + after - before > bytesMax) {
-      c.reply.error(
-        after > TRANSACTION_BYTES_MAX
-          ? errors.transactionTooLarge(TRANSACTION_BYTES_MAX)
-          : `${errors.transactionTooLarge(Math.floor(bytesMax))} by all clients of this worker`,
-      );
+    const error = this.#sizeError(c, after, this.#queuedBytes + after - before);
+    if (error !== null) {
+      c.reply.error(error);
       return false;
     }
-    const writes = command.mayWrite, hasSmallEffects = command.has("small_effects");
+    const { mayWrite: writes, hasSmallEffects } = command;
     const effectBytes = writes ? queuedEffectBytes(batch, c.first, c.argCount, hasSmallEffects) : 0;
     if (writes) {
       transaction.hasWrites = true;
       transaction.effectBytes += effectBytes;
       transaction.referredBytes += referredBytes(batch, c.first, c.argCount);
       if (!hasSmallEffects) transaction.mayGrow = true;
+      if (c.hasLargeArgument) transaction.hasLargeArguments = true;
     }
-    transaction.add(batch, index, command, effectBytes);
+    transaction.add(batch, index, command, effectBytes, c.session.database);
     this.#queuedBytes += transaction.queuedBytes - before;
     for (let i = 0; command.deniesOom && i < c.argCount; i++) {
       transaction.storedBytes += c.argLength(i);
     }
-    if (command.has("asks_workers")) transaction.hasAsks = true;
+    if (command.asksWorkers) transaction.hasAsks = true;
     if (command.name === "swapdb") transaction.hasSwap = true;
     c.reply.status("QUEUED");
     return true;
+  }
+
+  /** Returns the error for a queue of `bytes`, with `totalBytes` in all queues, or null. */
+  #sizeError({ services }: CommandContext, bytes: number, totalBytes: number): string | null {
+    if (bytes > TRANSACTION_BYTES_MAX) return errors.transactionTooLarge(TRANSACTION_BYTES_MAX);
+    if (totalBytes <= TRANSACTION_BYTES_MAX) return null;
+    const shareBytes = services.settings.allClientsOutputBytesMax / services.config.workerCount;
+    if (totalBytes <= shareBytes) return null;
+    const bytesMax = Math.floor(Math.max(TRANSACTION_BYTES_MAX, shareBytes));
+    return `${errors.transactionTooLarge(bytesMax)} by all clients of this worker`;
   }
 
   /**
@@ -88,19 +92,11 @@ export class TransactionQueue {
     let bytesAfter = this.#watchedBytes;
     for (let i = 1; i < c.argCount; i++) bytesAfter += c.argLength(i) + WATCH_BYTES;
     if (bytesAfter > settings.clientStateBytesMax(config.workerCount)) return false;
-    const transaction = this.#transactionOf(c.session), { batch } = c;
+    const transaction = this.#transactionOf(c.session);
+    if (transaction.watched === null) this.#counters[COUNTER.clientsWatchingNow]++;
+    const watched = transaction.watched ??= new WatchedKeys();
     for (let i = 1; i < c.argCount; i++) {
-      const at = c.first + i, start = batch.argStart[at], end = batch.argEnd[at];
-      const bytes = new Uint8Array(end - start + WORD_PADDING_BYTES);
-      bytes.set(batch.bytes.subarray(start, end));
-      const { databaseNumber, database } = c.session;
-      const hash = batch.argHash[at];
-      if (transaction.isWatched(hash, databaseNumber, bytes)) continue;
-      const key = keyOf(bytes, hash, database);
-      const watch = this.#store.watch(this.#store.shardOf(key.hash), key, c.nowMs);
-      if (transaction.watchCount === 0) this.#counters[COUNTER.clientsWatchingNow]++;
-      transaction.addWatch({ bytes, databaseNumber, key, watch, tenure: tenureOf(c, key) });
-      this.#watchedBytes += key.end + WATCH_BYTES;
+      if (watched.add(c, i)) this.#watchedBytes += c.argLength(i) + WATCH_BYTES;
     }
     return true;
   }
@@ -108,12 +104,15 @@ export class TransactionQueue {
   unwatch(session: Session): void {
     const transaction = session.transaction;
     if (transaction === null) return;
-    for (const { key, watch } of transaction.watches) {
-      this.#store.unwatch(watch);
-      this.#watchedBytes -= key.end + WATCH_BYTES;
+    if (transaction.watched !== null) {
+      for (const { key, watch } of transaction.watched.all) {
+        this.#store.unwatch(watch);
+        this.#watchedBytes -= key.end - key.start + WATCH_BYTES;
+      }
+      this.#counters[COUNTER.clientsWatchingNow]--;
+      transaction.watched.release();
+      transaction.watched = null;
     }
-    if (transaction.watchCount > 0) this.#counters[COUNTER.clientsWatchingNow]--;
-    transaction.forgetWatches();
     if (!transaction.isOpen) session.transaction = null;
   }
 
@@ -129,9 +128,4 @@ export class TransactionQueue {
   #transactionOf(session: Session): Transaction {
     return session.transaction ??= new Transaction();
   }
-}
-
-function keyOf(bytes: Uint8Array, hash: number, database: number): KeyRange {
-  const view = new DataView(bytes.buffer);
-  return { hash, database, view, start: 0, end: bytes.length - WORD_PADDING_BYTES };
 }

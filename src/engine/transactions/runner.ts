@@ -183,7 +183,7 @@ export class TransactionRunner implements Transactions {
       const isRecordFull = this.effects?.beginAtomic(keptBytes) === false;
       keptBytes -= queued.effectBytes;
       this.#plan.load(c, transaction, queued);
-      hashKeys(c, queued.command, c.session.database);
+      if (c.session.database !== queued.database) hashKeys(c, queued.command, c.session.database);
       if (queued.blocks.length > 0) c.staging.restore(queued.blocks.splice(0));
       const errorsBefore = reply.out.errors.length, { command, finish } = queued;
       reply.mark();

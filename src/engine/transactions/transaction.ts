@@ -1,6 +1,5 @@
 // A session's transaction state: the queued commands and the watched keys.
-import { slotOf } from "../../bytes/slots.ts";
-import type { KeyRange, KeyWatch, StagedBlock } from "../../store/store.ts";
+import type { StagedBlock } from "../../store/store.ts";
 import {
   QUEUED_BYTES_PER_ARGUMENT,
   QUEUED_BYTES_PER_COMMAND,
@@ -9,11 +8,13 @@ import {
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
 import type { Command } from "../../commands/command.ts";
-import type { CommandContext, Finish } from "../../commands/context/context.ts";
+import type { Finish } from "../../commands/context/context.ts";
 import type { Staged } from "../../keyspace/staging.ts";
+import type { WatchedKey, WatchedKeys } from "./watched_keys.ts";
 
 const BYTES_START = 256;
 const NO_BUFFER = new DataView(new ArrayBuffer(0)), NO_BYTES = new Uint8Array(0);
+const NO_WATCHES: readonly WatchedKey[] = [], NO_BLOCKS: Staged[] = [];
 /** A released buffer of size BYTES_START, for reuse. Allocating one costs as much as a few GETs. */
 let spare: { bytes: Uint8Array<ArrayBuffer>; view: DataView<ArrayBuffer> } | null = null;
 
@@ -23,8 +24,12 @@ export interface QueuedCommand {
   readonly style: number;
   /** This command's share of the transaction's `effectBytes`. */
   readonly effectBytes: number;
-  /** The start and end offset of each argument, alternating. */
-  readonly ranges: readonly number[];
+  /** The offset of the first argument. */
+  readonly start: number;
+  /** For each argument its end offset, and then its hash if it is a key. */
+  readonly endsAndHashes: readonly number[];
+  /** The database for which the keys were hashed. */
+  readonly database: number;
   /** A value that was received directly into the store, and its argument index or -1. */
   readonly staged: StagedBlock | null;
   readonly stagedArgument: number;
@@ -32,26 +37,6 @@ export interface QueuedCommand {
   blocks: Staged[];
   /** The reply of a command that queries other threads, once they have answered. */
   finish: Finish | null;
-}
-
-/** A watched key. `databaseNumber` is the number that the client selected. */
-export interface WatchedKey {
-  readonly bytes: Uint8Array;
-  readonly databaseNumber: number;
-  readonly key: KeyRange;
-  readonly watch: KeyWatch;
-  /** The result of `tenureOf()` when the watch began. */
-  readonly tenure: number;
-}
-
-/**
- * Returns the tenure of the key's slot: a number that changes if this node may have missed a change
- * to the slot's keys, as when the slot moves. Always 0 without a cluster.
- */
-export function tenureOf({ services }: CommandContext, { view, start, end }: KeyRange): number {
-  if (services.cluster === null) return 0;
-  const bytes = new Uint8Array(view.buffer, view.byteOffset);
-  return services.cluster.slots.tenureOf(slotOf(bytes, start, end));
 }
 
 export class Transaction {
@@ -72,10 +57,11 @@ export class Transaction {
   referredBytes = 0;
   /** The size of the queued `denyoom` commands, as an estimate of what they store. */
   storedBytes = 0;
-  readonly commands: QueuedCommand[] = [];
-  readonly watches: WatchedKey[] = [];
-  /** The watches by key hash, so that WATCH finds duplicates quickly. */
-  #watchesByHash: Map<number, WatchedKey[]> | null = null;
+  /** Whether any write has an argument that may need a block. */
+  hasLargeArguments = false;
+  commands: QueuedCommand[] = [];
+  /** Null while no key is watched. */
+  watched: WatchedKeys | null = null;
   /** All arguments back to back, followed by padding. */
   bytes = NO_BYTES;
   view = NO_BUFFER;
@@ -90,26 +76,8 @@ export class Transaction {
     return this.watches.length;
   }
 
-  /** Returns whether the key is already watched. `bytes` must be padded as for `addWatch()`. */
-  isWatched(hash: number, databaseNumber: number, bytes: Uint8Array): boolean {
-    const candidates = this.#watchesByHash?.get(hash);
-    return candidates !== undefined &&
-      candidates.some((each) =>
-        each.databaseNumber === databaseNumber && isSame(each.bytes, bytes)
-      );
-  }
-
-  addWatch(watched: WatchedKey): void {
-    const { hash } = watched.key, byHash = this.#watchesByHash ??= new Map();
-    const candidates = byHash.get(hash);
-    this.watches.push(watched);
-    if (candidates === undefined) byHash.set(hash, [watched]);
-    else candidates.push(watched);
-  }
-
-  forgetWatches(): void {
-    this.watches.length = 0;
-    this.#watchesByHash = null;
+  get watches(): readonly WatchedKey[] {
+    return this.watched?.all ?? NO_WATCHES;
   }
 
   /** The memory of the queue, without values in the store's blocks. */
@@ -133,17 +101,17 @@ export class Transaction {
     index: number,
     command: Command,
     effectBytes: number,
+    database: number,
   ): void {
     const first = batch.commandArg[index], end = batch.commandArg[index + 1];
     this.#reserve(lengthOf(batch, first, end));
-    const ranges = new Array<number>((end - first) * 2);
+    const endsAndHashes = new Array<number>((end - first) * 2), start = this.#filled;
     for (let at = first; at < end; at++) {
-      const start = this.#filled, from = batch.argStart[at], to = batch.argEnd[at];
-      if (to - from <= SHORT_COPY_BYTES_MAX) copyShort(batch.view, from, to, this.view, start);
-      else this.bytes.set(batch.bytes.subarray(from, to), start);
-      this.#filled += to - from;
-      ranges[(at - first) * 2] = start;
-      ranges[(at - first) * 2 + 1] = this.#filled;
+      const filled = this.#filled, from = batch.argStart[at], to = batch.argEnd[at];
+      if (to - from <= SHORT_COPY_BYTES_MAX) copyShort(batch.view, from, to, this.view, filled);
+      else this.bytes.set(batch.bytes.subarray(from, to), filled);
+      endsAndHashes[(at - first) * 2] = this.#filled += to - from;
+      endsAndHashes[(at - first) * 2 + 1] = batch.argHash[at];
     }
     const isStaged = batch.stagedArg >= first && batch.stagedArg < end;
     this.#overheadBytes += overheadOf(end - first);
@@ -151,23 +119,27 @@ export class Transaction {
       command,
       style: batch.commandStyle[index],
       effectBytes,
-      ranges,
+      start,
+      endsAndHashes,
+      database,
       staged: isStaged ? (batch.stagedValue as StagedBlock).handOver() : null,
       stagedArgument: isStaged ? batch.stagedArg - first : -1,
-      blocks: [],
+      blocks: NO_BLOCKS,
       finish: null,
     });
   }
 
   /** Makes a queued command the only command of `batch`, as if it had just been parsed. */
   load(queued: QueuedCommand, batch: RequestBatch): void {
-    const { ranges, staged, stagedArgument } = queued, count = ranges.length / 2;
+    const { endsAndHashes, staged, stagedArgument } = queued, count = endsAndHashes.length >> 1;
     batch.reset(this.bytes, this.view);
     batch.reserveArguments(count);
-    for (let i = 0; i < count; i++) {
-      batch.argStart[i] = ranges[i * 2];
-      batch.argEnd[i] = ranges[i * 2 + 1];
-      batch.argSlot[i] = 0;
+    const { argStart, argEnd, argHash, argSlot } = batch;
+    for (let i = 0, at = queued.start; i < count; i++) {
+      argStart[i] = at;
+      argEnd[i] = at = endsAndHashes[i * 2];
+      argHash[i] = endsAndHashes[i * 2 + 1];
+      argSlot[i] = 0;
     }
     batch.argCount = count;
     batch.commandArg[0] = 0;
@@ -182,9 +154,9 @@ export class Transaction {
   clear(): void {
     for (const { staged, blocks } of this.commands) {
       staged?.discard();
-      for (const { block } of blocks) block.discard();
+      for (let i = 0; i < blocks.length; i++) blocks[i].block.discard();
     }
-    this.commands.length = 0;
+    this.commands = [];
     if (this.bytes.length === BYTES_START) spare = { bytes: this.bytes, view: this.view };
     this.bytes = NO_BYTES;
     this.view = NO_BUFFER;
@@ -196,7 +168,7 @@ export class Transaction {
     this.isOpen = false;
     this.isAborted = false;
     this.hasWrites = false;
-    this.hasAsks = this.hasSwap = false;
+    this.hasAsks = this.hasSwap = this.hasLargeArguments = false;
   }
 
   #reserve(count: number): void {
@@ -222,10 +194,6 @@ function lengthOf(batch: RequestBatch, first: number, end: number): number {
 
 function overheadOf(argCount: number): number {
   return QUEUED_BYTES_PER_COMMAND + QUEUED_BYTES_PER_ARGUMENT * argCount;
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }
 
 declare module "../../session.ts" {

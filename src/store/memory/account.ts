@@ -98,8 +98,12 @@ export class Account {
 
   /** Whether `units` more would be within the limit. */
   hasRoom(units: number): boolean {
-    return loadAcquire(this.#words, ACCOUNT_USED) - this.#reservedUnits + units <=
-      this.#threadLimit();
+    return this.#allows(loadAcquire(this.#words, ACCOUNT_USED) - this.#reservedUnits + units);
+  }
+
+  /** Whether `usedUnits` is within this thread's limit, which is never below `#limit()`. */
+  #allows(usedUnits: number): boolean {
+    return usedUnits <= this.#limit() || usedUnits <= this.#threadLimit();
   }
 
   /** Returns the bytes to free before `units` more are within the limit. */
@@ -117,7 +121,7 @@ export class Account {
     if (more <= 0) return true;
     // Check before adding, because a failed addition briefly denies memory to other threads.
     if (!this.hasRoom(units)) return false;
-    if (Atomics.add(words, ACCOUNT_USED, more) + more > this.#threadLimit()) {
+    if (!this.#allows(Atomics.add(words, ACCOUNT_USED, more) + more)) {
       Atomics.sub(words, ACCOUNT_USED, more);
       return false;
     }
@@ -202,7 +206,8 @@ export class Account {
   }
 
   get overdraftBytes(): number {
-    return Math.max(0, this.usedBytes - this.limitBytes);
+    const units = loadAcquire(this.#words, ACCOUNT_USED) - loadAcquire(this.#words, ACCOUNT_LIMIT);
+    return Math.max(0, units) * ACCOUNT_UNIT_BYTES;
   }
 
   /** The ceiling on used memory for a script or transaction. */

@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { type CommandArgument, parseSyntax } from "../../../src/commands/command_syntax.ts";
 import * as D from "../../../src/commands/define_command.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
+import { findArguments } from "../../../src/protocol/key_spec.ts";
+import { RequestBatch } from "../../../src/protocol/request_batch.ts";
 import { isForeignCommand } from "../../../src/users/foreign_commands.ts";
 
 function flatten(all: readonly CommandArgument[]): CommandArgument[] {
@@ -41,6 +43,19 @@ Deno.test("every key in the syntax of a definition refers to one of its key spec
   for (const { name, keySpecs, definition } of COMMANDS.all) {
     for (const { keySpec } of flatten(parseSyntax(definition.syntax ?? ""))) {
       assert.ok(keySpec === undefined || keySpec < keySpecs.length, name);
+    }
+  }
+});
+
+Deno.test("a command's key range has the same keys as its specifications", () => {
+  const batch = new RequestBatch();
+  for (const command of COMMANDS.all) {
+    const { name, kind, keys, firstKey, lastKey, keyStep } = command;
+    if (kind === D.READ_EACH || kind === D.CHANGE_EACH) assert.notEqual(lastKey, 0, name);
+    for (let argCount = 1; lastKey !== 0 && argCount < 9; argCount++) {
+      const { count, positions } = findArguments(keys, batch, 0, argCount), range: number[] = [];
+      for (let at = firstKey; at <= command.lastKeyIn(argCount); at += keyStep) range.push(at);
+      assert.deepEqual(range, [...positions.subarray(0, count)], `${name} ${argCount}`);
     }
   }
 });

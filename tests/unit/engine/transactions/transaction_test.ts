@@ -265,3 +265,14 @@ Deno.test("a transaction that is too large is refused and forgotten", () => {
 function watches(path: EnginePath): number {
   return path.engine.store.watchCount();
 }
+
+Deno.test("WATCH keeps short and long names apart, and counts a repeated one once", () => {
+  const path = new EnginePath();
+  const names = Array.from({ length: 30 }, (_, i) => "k".repeat(1 + i * 11));
+  path.replies(`MSET ${names.join(" v ")} v\r\n`);
+  for (const changed of [...names, "other"]) {
+    path.replies(`WATCH ${names.join(" ")} ${names[3]}\r\nSET ${changed} w\r\n`);
+    assert.equal(path.session.transaction!.watchCount, names.length);
+    assert.equal(path.replies("MULTI\r\nEXEC\r\n"), `+OK\r\n*${changed === "other" ? 0 : -1}\r\n`);
+  }
+});
