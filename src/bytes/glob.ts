@@ -29,13 +29,25 @@ export function globMatches(
   let at = 0, position = start, afterStar = -1, starPosition = start;
   while (position < end) {
     if (at < pattern.length) {
-      if (pattern[at] === STAR) {
+      const element = pattern[at];
+      if (element === STAR) {
         afterStar = ++at;
         starPosition = position;
         if (at === pattern.length) return true;
         continue;
       }
-      const next = matchOne(pattern, at, text[position], ignoreCase);
+      const isLiteral = !ignoreCase && element !== QUESTION && element !== OPEN &&
+        element !== BACKSLASH;
+      if (isLiteral && at === afterStar) {
+        // The star takes everything up to the next occurrence of this byte.
+        while (text[position] !== element) if (++position === end) return false;
+        starPosition = position;
+      }
+      const next = !isLiteral
+        ? matchOne(pattern, at, text[position], ignoreCase)
+        : element === text[position]
+        ? at + 1
+        : -1;
       if (next > 0) {
         at = next;
         position++;

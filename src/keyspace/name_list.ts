@@ -40,10 +40,7 @@ export class NameList {
 
   readonly #store: Store;
   readonly #chunks: Chunk[] = [];
-  /**
-   * A hash table of the names added since `resetDuplicates()`. Each entry is a hash and a position
-   * + 1.
-   */
+  /** A hash table of the names from `add()`. Each entry is a hash and a position + 1. */
   #table = NO_TABLE;
   #tableCount = 0;
   /** The position of the iterator. */
@@ -52,15 +49,6 @@ export class NameList {
 
   constructor(store: Store) {
     this.#store = store;
-  }
-
-  /**
-   * Forgets the names seen so far for duplicate detection. A scan can do so between shards, because
-   * keys of different shards cannot be equal.
-   */
-  resetDuplicates(): void {
-    this.#table.fill(0);
-    this.#tableCount = 0;
   }
 
   /**

@@ -3,7 +3,13 @@
 //
 // The functions are documented in `store.ts`, through which they are called.
 import { pooledCopy } from "../bytes/pooled_arrays.ts";
-import { nextCursor, visitChain, visitCursor } from "./buckets/bucket_index.ts";
+import {
+  hasPassed,
+  isEmptyAt,
+  nextCursor,
+  visitChain,
+  visitCursor,
+} from "./buckets/bucket_index.ts";
 import {
   clearDatabaseBit,
   groupOf,
@@ -22,6 +28,8 @@ import { valueTypeOf } from "./value_types.ts";
 
 /** Random buckets to try before falling back to a scan. */
 const RANDOM_TRIES_MAX = 10;
+/** Empty chains that one of those tries may skip. A nearly empty shard has many. */
+const EMPTY_CHAINS_MAX = 64;
 /** Chains that the fallback scan examines per lock acquisition: about 300 keys. */
 const RANDOM_CHAINS_PER_LOCK = 64;
 
@@ -80,28 +88,36 @@ export function scanDatabase(
   database: number,
   visit: (shard: Shard, ref: number) => void,
 ): number {
+  const { words, buckets, addressShift } = shard, begun = lock.beginRead(words);
+  if (words[L.DB_ENTRIES + database] === 0 && lock.validateRead(words, begun)) return 0;
+  lock.lockRead(words);
+  // The scan of the shard ends early if this call has seen all keys of the database.
+  let keysLeft = words[L.DB_ENTRIES + database];
   // Whether the current group of buckets (see `database_groups.ts`) was scanned from its start, and
   // no key of the database was found in it.
   let isEmpty = false;
+  const start = cursor, hasGroups = hasWholeGroups(shard);
   const visitSlot = (slot: number) => {
-    const ref = shard.buckets[slot + L.BUCKET_REFS];
-    if (record.databaseOf(shard, ref) === database) isEmpty = false;
+    if (hasPassed(start, buckets[slot] >>> addressShift)) return;
+    const ref = buckets[slot + L.BUCKET_REFS];
+    if (record.databaseOf(shard, ref) === database) {
+      isEmpty = false;
+      keysLeft--;
+    }
     visit(shard, ref);
   };
-  lock.lockRead(shard.words);
-  let isDone = shard.words[L.DB_ENTRIES + database] === 0;
-  for (let i = 0; i < chains && !isDone; i++) {
-    cursor = skipToDatabase(shard, cursor, database);
+  for (let i = 0; i < chains && keysLeft > 0; i++) {
+    if (hasGroups) cursor = skipToDatabase(shard, cursor, database);
     if (cursor < 0) break;
     const group = groupOf(cursor);
-    if (cursor === group) isEmpty = hasWholeGroups(shard);
-    visitCursor(shard, cursor, visitSlot);
+    if (cursor === group) isEmpty = hasGroups;
+    if (!isEmptyAt(shard, cursor)) visitCursor(shard, cursor, visitSlot);
     cursor = nextCursor(shard, cursor);
-    isDone = cursor === 0;
-    if (isEmpty && (isDone || groupOf(cursor) !== group)) clearDatabaseBit(shard, database, group);
+    if (isEmpty && groupOf(cursor) !== group) clearDatabaseBit(shard, database, group);
+    if (cursor === 0) break;
   }
-  lock.unlockRead(shard.words);
-  return isDone ? 0 : Math.max(0, cursor);
+  lock.unlockRead(words);
+  return keysLeft === 0 ? 0 : Math.max(0, cursor);
 }
 
 export function scanExpiring(
@@ -162,13 +178,13 @@ export function randomKey(
   nowMs: number,
   slots: SlotMask,
 ): Uint8Array<ArrayBuffer> | null {
-  if (entryCounts(shards, database, slots).entries === 0) return null;
   const { entries: count } = entryCounts(shards, database);
+  if (count === 0 || slots !== null && entryCounts(shards, database, slots).entries === 0) {
+    return null;
+  }
   const choice = new KeyChoice(database, nowMs, slots);
   for (let tries = 0; tries < RANDOM_TRIES_MAX; tries++) {
-    const shard = randomShard(shards, database, count);
-    const bucket = Math.floor(Math.random() * Atomics.load(shard.words, L.BUCKETS));
-    scanShard(shard, bucket, 1, choice.visit);
+    choice.sample(randomShard(shards, database, count));
     if (choice.key !== null) return choice.key;
   }
   // The random buckets had no key of the database, so its keys are rare. Scan each shard from a
@@ -179,7 +195,9 @@ export function randomKey(
     for (const from of [groups[Math.floor(Math.random() * groups.length)] ?? 0, 0]) {
       let cursor = from;
       do {
-        cursor = scanDatabase(shard, cursor, RANDOM_CHAINS_PER_LOCK, database, choice.visit);
+        cursor = scanDatabase(shard, cursor, RANDOM_CHAINS_PER_LOCK, database, (_, ref) => {
+          if (choice.prefers(shard, ref)) choice.take(shard, ref);
+        });
         if (choice.key !== null) return choice.key;
       } while (cursor !== 0);
     }
@@ -194,14 +212,33 @@ class KeyChoice {
 
   constructor(readonly database: number, readonly nowMs: number, readonly slots: SlotMask) {}
 
-  readonly visit = (shard: Shard, ref: number): void => {
-    if (record.databaseOf(shard, ref) !== this.database || !isInSlots(shard, ref, this.slots)) {
-      return;
-    }
-    if (record.isExpired(shard, ref, this.nowMs) || Math.random() * ++this.#seenCount >= 1) return;
+  /** Picks among the keys of one random chain. Takes the shard's lock. */
+  sample(shard: Shard): void {
+    const { words, buckets } = shard;
+    let cursor = Math.random() * 2 ** 30 | 0, chosen = 0;
+    // An odd stride reaches every chain, and a random one does not favour those after a gap.
+    const stride = cursor >> 15 | 1;
+    lock.lockRead(words);
+    for (let i = 0; i < EMPTY_CHAINS_MAX && isEmptyAt(shard, cursor); i++) cursor += stride;
+    visitCursor(shard, cursor, (slot) => {
+      const ref = buckets[slot + L.BUCKET_REFS];
+      if (this.prefers(shard, ref)) chosen = ref;
+    });
+    if (chosen !== 0) this.take(shard, chosen);
+    lock.unlockRead(words);
+  }
+
+  /** Visits a key, and returns whether it replaces the choice so far. */
+  prefers(shard: Shard, ref: number): boolean {
+    return record.databaseOf(shard, ref) === this.database && isInSlots(shard, ref, this.slots) &&
+      !record.isExpired(shard, ref, this.nowMs) &&
+      (++this.#seenCount === 1 || Math.random() * this.#seenCount < 1);
+  }
+
+  take(shard: Shard, ref: number): void {
     const start = record.keyStartOf(shard, ref);
     this.key = pooledCopy(shard.u8, start, start + record.keyBytesOf(shard, ref));
-  };
+  }
 }
 
 /** Picks a shard, weighted by its share of the database's `count` keys. */

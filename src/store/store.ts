@@ -73,6 +73,7 @@ import * as scans from "./scans.ts";
 import { blockIdOf, slotValue, type StringValue, stringValue } from "./string/string_value.ts";
 import { type LeasedKey, LeaseTable } from "./tables/lease_table.ts";
 import { entryBytes, lazyFreeStep } from "./memory/value_memory.ts";
+import { clearWords } from "./memory/word_ranges.ts";
 import { EvictionState } from "./policy/eviction_state.ts";
 import { Evictor, NONE_SPARED, type VictimSink } from "./policy/evictor.ts";
 import { type AwaitedKey, type WaitEntry, WaitTable } from "./tables/wait_table.ts";
@@ -852,7 +853,7 @@ export class Store {
 
   /**
    * Like `scanShard()`, but skips parts of the index that have no key of `database`. Keys of other
-   * databases may still be visited.
+   * databases may still be visited. No key is visited twice, even if the index shrinks.
    */
   scanDatabase(
     shard: Shard,
@@ -985,20 +986,16 @@ export class Store {
 
   #flushShard(shard: Shard, database: number): void {
     const words = shard.words;
-    let otherKeys = 0;
-    for (let each = 0; each < DATABASE_COUNT; each++) {
-      if (each !== database && database >= 0) otherKeys += words[L.DB_ENTRIES + each];
-    }
-    if (otherKeys > 0) {
+    if (database >= 0 && words[L.ENTRIES] > words[L.DB_ENTRIES + database]) {
       entries.removeDatabase(shard, database);
       return;
     }
     clearIndex(shard);
     clearArena(shard);
-    words.fill(0, L.DB_ENTRIES, L.DB_EXPIRING + DATABASE_COUNT);
-    words.fill(0, L.DATABASE_GROUPS, L.DATABASE_GROUPS + L.GROUP_COUNT);
-    words.fill(0, L.COMPRESSED, L.COMPRESSED_UNITS + 1);
-    words.fill(0, L.DISK_VALUES, L.DISK_KEY_UNITS + 1);
+    clearWords(words, L.DB_ENTRIES, L.DB_EXPIRING + DATABASE_COUNT);
+    clearWords(words, L.DATABASE_GROUPS, L.DATABASE_GROUPS + L.GROUP_COUNT);
+    clearWords(words, L.COMPRESSED, L.COMPRESSED_UNITS + 1);
+    clearWords(words, L.DISK_VALUES, L.DISK_KEY_UNITS + 1);
     words[L.PROTECTED_KEYS] = words[L.PROTECTED_EXPIRING] = 0;
   }
 }

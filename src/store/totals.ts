@@ -65,9 +65,10 @@ export function entryCounts(
   slots: SlotMask = null,
 ): { entries: number; expiring: number } {
   let count = 0, expiring = 0;
-  for (const shard of shards) {
-    count += loadAcquire(shard.words, L.DB_ENTRIES + database);
-    expiring += loadAcquire(shard.words, L.DB_EXPIRING + database);
+  for (let i = 0; i < shards.length; i++) {
+    const { words } = shards[i];
+    count += loadAcquire(words, L.DB_ENTRIES + database);
+    expiring += loadAcquire(words, L.DB_EXPIRING + database);
   }
   const { slotCounts } = shards[0];
   if (slots === null || slotCounts === null || count === 0) return { entries: count, expiring };

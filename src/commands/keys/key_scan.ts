@@ -1,7 +1,7 @@
-// The incremental keyspace scan behind KEYS and SCAN. Each step briefly locks one shard.
+// The incremental keyspace scan behind KEYS and SCAN. It briefly locks one shard at a time.
 //
 // A cursor encodes a shard number and the hash index's cursor within that shard, so any worker can
-// resume it. A key that exists for the whole scan is returned at least once, even if the index is
+// resume it. A key that exists for the whole scan is returned exactly once, even if the index is
 // resized meanwhile.
 import { isInSlots, record, type Shard, type SlotMask, type Store } from "../../store/store.ts";
 import { globMatches } from "../../bytes/glob.ts";
@@ -55,13 +55,15 @@ export class KeyScan {
 
   /** Examines up to about `keysMax` keys. */
   step(keysMax: number): void {
-    const { shards } = this.#store, shard = shards[this.#shard], database = this.#database;
-    const chains = Math.min(CHAINS_PER_STEP, Math.ceil(keysMax / KEYS_PER_CHAIN));
-    this.#bucket = this.#store.scanDatabase(shard, this.#bucket, chains, database, this.#visit);
-    this.chains += chains;
-    if (this.#bucket !== 0) return;
-    this.found.resetDuplicates();
-    this.isOver = ++this.#shard === shards.length;
+    const store = this.#store, { shards } = store;
+    const end = this.examined + Math.min(keysMax, CHAINS_PER_STEP * KEYS_PER_CHAIN);
+    do {
+      const shard = shards[this.#shard], chains = Math.ceil((end - this.examined) / KEYS_PER_CHAIN);
+      this.#bucket = store.scanDatabase(shard, this.#bucket, chains, this.#database, this.#visit);
+      this.chains += chains;
+      if (this.#bucket !== 0) return;
+      this.isOver = ++this.#shard === shards.length;
+    } while (!this.isOver && this.examined < end);
   }
 
   readonly #visit = shortLived((shard: Shard, ref: number): void => {
@@ -72,6 +74,6 @@ export class KeyScan {
     if (type !== 0 && record.typeOf(shard, ref) !== type) return;
     const start = record.keyStartOf(shard, ref), keyBytes = record.keyBytesOf(shard, ref);
     if (pattern !== null && !globMatches(pattern, shard.u8, false, start, start + keyBytes)) return;
-    if (isInSlots(shard, ref, slots)) this.found.add(shard, start, keyBytes);
+    if (isInSlots(shard, ref, slots)) this.found.push(shard, start, keyBytes);
   });
 }

@@ -4,6 +4,7 @@ import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
+import { pooledCopy } from "../../bytes/pooled_arrays.ts";
 import type { NameList } from "../../keyspace/name_list.ts";
 import { KeyScan } from "./key_scan.ts";
 import { listedSlots } from "../context/listed_slots.ts";
@@ -47,7 +48,7 @@ function scan(c: CommandContext): void {
       if (pattern.length > PATTERN_BYTES_MAX) {
         return c.reply.error(PATTERN_TOO_LONG);
       }
-      pattern = matchesAll(pattern) ? null : pattern.slice();
+      pattern = matchesAll(pattern) ? null : pooledCopy(pattern, 0, pattern.length);
     } else if (c.argIs(i, "TYPE")) type = typeNamed(c.argText(i + 1).toLowerCase());
     else return c.reply.error(SYNTAX);
   }
@@ -79,6 +80,7 @@ function* scanPage(keyScan: KeyScan, count: number): Work<Finish> {
     }
     if (found.count > 0 && work >= Math.max(count * 10, SHORT_PAGE_WORK_MIN)) break;
     keyScan.step(Math.max(1, count - keyScan.examined));
+    if (keyScan.isOver) break;
   }
   return (reply) => {
     reply.array(2);
@@ -93,7 +95,7 @@ function keys(c: CommandContext): void {
   if (pattern.length > PATTERN_BYTES_MAX) return c.reply.error(PATTERN_TOO_LONG);
   const { clientOutputBytesMax } = c.services.settings;
   const filter = {
-    pattern: matchesAll(pattern) ? null : pattern.slice(),
+    pattern: matchesAll(pattern) ? null : pooledCopy(pattern, 0, pattern.length),
     type: 0,
     slots: listedSlots(c),
   };

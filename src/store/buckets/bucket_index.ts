@@ -8,6 +8,7 @@
 import { ADDED_PER_REPORT } from "../policy/access_clock.ts";
 import { enterWindow } from "../policy/admission_window.ts";
 import { clearBounds, mergeBound, splitBound } from "./expiry_index.ts";
+import { clearWords } from "../memory/word_ranges.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 
@@ -150,8 +151,8 @@ export function slotOfHash(shard: Shard, hash: number): number {
 export function clearIndex(shard: Shard): void {
   const words = shard.words, buckets = shard.buckets;
   clearBounds(shard);
-  buckets.fill(0, L.BUCKET_BASE, L.BUCKET_BASE + words[L.BUCKETS] * L.BUCKET_WORDS);
-  buckets.fill(0, L.BUCKET_BASE + words[L.OVERFLOW_LOW] * L.BUCKET_WORDS);
+  clearWords(buckets, L.BUCKET_BASE, L.BUCKET_BASE + words[L.BUCKETS] * L.BUCKET_WORDS);
+  clearWords(buckets, L.BUCKET_BASE + words[L.OVERFLOW_LOW] * L.BUCKET_WORDS, buckets.length);
   words[L.BUCKETS] = L.INITIAL_BUCKETS;
   words[L.HIGH_MASK] = L.INITIAL_BUCKETS * 2 - 1;
   words[L.OVERFLOW_LOW] = shard.bucketMask + 1;
@@ -193,7 +194,27 @@ export function nextCursor(shard: Shard, cursor: number): number {
  * not exceed its number of buckets.
  */
 export function cursorAfter(cursor: number, mask: number): number {
-  return reverseBits((reverseBits(cursor | ~mask) + 1) | 0);
+  const zeros = ~cursor & mask;
+  if (zeros === 0) return 0;
+  const highestZero = 1 << (31 - Math.clz32(zeros));
+  return (cursor & (highestZero - 1)) | highestZero;
+}
+
+/**
+ * Returns whether a scan that has reached `cursor` has passed `address`. The cursor's bucket holds
+ * such addresses if the table has shrunk.
+ */
+export function hasPassed(cursor: number, address: number): boolean {
+  const difference = cursor ^ address;
+  return (cursor & difference & -difference) !== 0;
+}
+
+/** Returns whether `visitCursor()` would visit nothing. Requires the lock. */
+export function isEmptyAt({ words, buckets }: Shard, cursor: number): boolean {
+  const low = words[L.HIGH_MASK] >>> 1, bucket = cursor & low, upper = bucket + low + 1;
+  const firstRef = L.BUCKET_BASE + L.BUCKET_REFS;
+  return buckets[firstRef + bucket * L.BUCKET_WORDS] === 0 &&
+    (upper >= words[L.BUCKETS] || buckets[firstRef + upper * L.BUCKET_WORDS] === 0);
 }
 
 /**
@@ -219,14 +240,6 @@ export function visitChain(shard: Shard, bucket: number, visit: (slot: number) =
     }
     base = next;
   }
-}
-
-function reverseBits(value: number): number {
-  value = ((value >>> 1) & 0x55555555) | ((value & 0x55555555) << 1);
-  value = ((value >>> 2) & 0x33333333) | ((value & 0x33333333) << 2);
-  value = ((value >>> 4) & 0x0f0f0f0f) | ((value & 0x0f0f0f0f) << 4);
-  value = ((value >>> 8) & 0x00ff00ff) | ((value & 0x00ff00ff) << 8);
-  return (value >>> 16) | (value << 16);
 }
 
 function writeSlot(shard: Shard, slot: number, hash: number, ref: number, clock: number): void {
@@ -284,7 +297,7 @@ function drainChain(shard: Shard, bucket: number): number {
       movedClock[count] = shard.clocks[clockOf(slot)];
       count++;
     }
-    buckets.fill(0, base, base + L.BUCKET_WORDS);
+    clearWords(buckets, base, base + L.BUCKET_WORDS);
     if (base !== first) freeOverflow(shard, base);
     base = next;
   }

@@ -166,6 +166,7 @@ export function mergeBound(shard: Shard, removed: number, into: number): void {
 export function clearBounds(shard: Shard): void {
   const { bounds, boundsFirst, boundsSecond, boundsThird } = shard;
   const used = shard.words[L.BOUNDS_USED];
+  if (used === 0) return;
   bounds.fill(0, 0, used);
   bounds.fill(0, boundsFirst, boundsFirst + nodesAbove(used, 1));
   bounds.fill(0, boundsSecond, boundsSecond + nodesAbove(used, 2));

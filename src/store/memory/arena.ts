@@ -8,6 +8,7 @@ import * as L from "../layout.ts";
 import { addToList, dropBlock, freeSlabPage, removeFromList, takeSlabPage } from "./page.ts";
 import type { Shard } from "../shard.ts";
 import { beginMutation, endMutation } from "../mutation.ts";
+import { clearWords } from "./word_ranges.ts";
 
 /**
  * Slot sizes in 8-byte units. They are 8 bytes apart up to 128 bytes, then 8 to 13 % apart. The
@@ -265,7 +266,7 @@ export function oldestPages({ words, pages }: Shard, count: number): number[] {
 /** Frees all slab pages and linked blocks. Pinned and staged blocks stay with their holders. */
 export function clearArena(shard: Shard): void {
   const { words, pages } = shard;
-  words.fill(0, L.CLASS_HEADS, L.CLASS_HEADS + CLASS_UNITS.length);
+  clearWords(words, L.CLASS_HEADS, L.CLASS_HEADS + CLASS_UNITS.length);
   words[L.FREE_SLOT_UNITS] = 0;
   words[L.SLAB_PAGES] = 0;
   words[L.EVACUATING] = 0;

@@ -127,3 +127,21 @@ Deno.test("removeDatabase() deletes most of a shard while its index shrinks, and
   assert.ok(store.shards.every((shard) => store.bucketCount(shard) < 100));
   checkInvariants(store);
 });
+
+Deno.test("scanDatabase() visits each lasting key exactly once while the index shrinks and grows", () => {
+  const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 26, maxValueBytes: 1000 });
+  const { store } = access, [shard] = store.shards, value = new Uint8Array(8), seen: string[] = [];
+  const names = Array.from({ length: 100 }, (_, i) => `kept:${i}`);
+  for (const name of names) access.put(name, value, { database: 1 });
+  let cursor = 0, isLarge = false;
+  do {
+    isLarge = !isLarge;
+    for (let i = 0; i < 600; i++) isLarge ? access.put(`${i}`, value) : access.remove(`${i}`);
+    cursor = store.scanDatabase(shard, cursor, 3, 1, (_, ref) => {
+      if (record.databaseOf(shard, ref) !== 1) return;
+      const start = record.keyStartOf(shard, ref), end = start + record.keyBytesOf(shard, ref);
+      seen.push(new TextDecoder().decode(shard.u8.slice(start, end)));
+    });
+  } while (cursor !== 0);
+  assert.deepEqual(seen.sort(), names.sort());
+});
