@@ -1,6 +1,6 @@
 // Copying and comparison of values that are stored in several pieces of shared memory.
 import { Buffer } from "node:buffer";
-import { copyFromShared, copyIn, copyOut, copyToShared } from "./shared_copy.ts";
+import { copyIn, copyOut } from "./shared_copy.ts";
 import { VECTORED_IO_BUFFERS_MAX } from "../limits.ts";
 
 /** Up to this length, a loop compares faster than a native call. */
@@ -11,16 +11,43 @@ export interface PiecewiseBytes {
    * Returns up to `bytesMax` contiguous bytes at `offset`. Never empty for an offset in the value.
    */
   piece(offset: number, bytesMax: number): Uint8Array;
-  /** If all pieces are in one memory, this locates them without allocating a view for each. */
+  /** Locates the pieces without allocating a view for each. */
   readonly locator?: PieceLocator;
 }
 
 export interface PieceLocator {
+  /** The piece that `seek()` found last is at offset `start` of `memory`. */
   readonly memory: Uint8Array;
-  /** The offset in `memory` of the piece that `seek()` found last. */
   readonly start: number;
   /** Locates the piece that `piece()` would return, and returns its length. */
   seek(offset: number, bytesMax: number): number;
+}
+
+/** The locator of a value that has none of its own. */
+class ViewLocator implements PieceLocator {
+  memory!: Uint8Array;
+  readonly start = 0;
+
+  constructor(readonly value: PiecewiseBytes) {}
+
+  seek(offset: number, bytesMax: number): number {
+    this.memory = this.value.piece(offset, bytesMax);
+    return this.memory.length;
+  }
+}
+
+export function locatorOf(value: PiecewiseBytes): PieceLocator {
+  return value.locator ?? new ViewLocator(value);
+}
+
+/** Returns the byte at `offset`, which must be within the value. */
+export function byteAt(value: PieceLocator, offset: number): number {
+  // Only a torn read finds nothing.
+  return value.seek(offset, 1) > 0 ? value.memory[value.start] : 0;
+}
+
+export function setByte(value: PieceLocator, offset: number, byte: number): void {
+  if (value.seek(offset, 1) > 0) value.memory[value.start] = byte;
 }
 
 /** A value in one contiguous array. */
@@ -44,30 +71,24 @@ export function copyPiece(
   to: Uint8Array,
   at: number,
 ): number {
-  const { locator } = from;
-  if (locator !== undefined) {
-    const count = locator.seek(offset, bytesMax);
-    copyOut(locator.memory, locator.start, count, to, at);
-    return count;
-  }
-  const piece = from.piece(offset, bytesMax);
-  copyFromShared(piece, to, at);
-  return piece.length;
+  const locator = locatorOf(from), count = locator.seek(offset, bytesMax);
+  copyOut(locator.memory, locator.start, count, to, at);
+  return count;
 }
 
-/** Writes `bytes` into the value at `offset`. */
-export function fillPieces(to: PiecewiseBytes, offset: number, bytes: Uint8Array): void {
-  const { locator } = to;
-  for (let done = 0; done < bytes.length;) {
-    if (locator !== undefined) {
-      const count = locator.seek(offset + done, bytes.length - done);
-      copyIn(bytes, done, count, locator.memory, locator.start);
-      done += count;
-      continue;
-    }
-    const piece = to.piece(offset + done, bytes.length - done);
-    copyToShared(bytes.subarray(done, done + piece.length), piece);
-    done += piece.length;
+/** Writes `bytes[start..end)` into the value at `offset`. */
+export function fillPieces(
+  to: PiecewiseBytes,
+  offset: number,
+  bytes: Uint8Array,
+  start = 0,
+  end: number = bytes.length,
+): void {
+  const locator = locatorOf(to);
+  for (let at = start; at < end;) {
+    const count = locator.seek(offset + at - start, end - at);
+    copyIn(bytes, at, count, locator.memory, locator.start);
+    at += count;
   }
 }
 
@@ -99,10 +120,11 @@ export function copyPieces(
   offset: number,
   count: number,
 ): void {
+  const locator = locatorOf(from);
   for (let at = offset, end = offset + count; at < end;) {
-    const piece = from.piece(at, end - at);
-    fillPieces(to, at, piece);
-    at += piece.length;
+    const pieceBytes = locator.seek(at, end - at);
+    fillPieces(to, at, locator.memory, locator.start, locator.start + pieceBytes);
+    at += pieceBytes;
   }
 }
 

@@ -16,6 +16,8 @@ const STEP_BYTES = 16_384;
 const DIRECT_BYTES_MAX = 256;
 /** Up to this many words, a loop moves them faster than a call. */
 const LOOP_WORDS_MAX = 32;
+/** Likewise for bytes. */
+const LOOP_BYTES_MAX = 80;
 const LINE_BYTES = 64;
 
 /** Memory that can be posted to other threads. */
@@ -171,12 +173,13 @@ export function copyOut(
   to: Uint8Array,
   at: number,
 ): void {
-  const copies = copiesOf(from.buffer);
-  if (copies === null) return to.set(from.subarray(start, start + count), at);
   if (start < 0 || start + count > from.length) return;
   // WebAssembly checks only the end of its memory, so an overrun could reach another client's
   // buffer.
   if (at + count > to.length) throw new RangeError("a copy is longer than what it goes to");
+  if (count <= LOOP_BYTES_MAX) return copyEach(from, start, count, to, at);
+  const copies = count > DIRECT_BYTES_MAX ? copiesOf(from.buffer) : null;
+  if (copies === null) return to.set(from.subarray(start, start + count), at);
   start += from.byteOffset;
   if (to.buffer === localBuffer) return copies.take(start, to.byteOffset + at, count);
   for (let done = 0; done < count; done += STEP_BYTES) {
@@ -186,13 +189,7 @@ export function copyOut(
   }
 }
 
-/** Copies `from` into shared bytes of the same length. */
-export function copyToShared(from: Uint8Array, to: Uint8Array): void {
-  if (from.length <= DIRECT_BYTES_MAX) to.set(from);
-  else copyIn(from, 0, from.length, to, 0);
-}
-
-/** Like `copyToShared()`, for `count` bytes from offset `start` to offset `at`. */
+/** Copies `count` bytes at `start` into shared bytes at `at`. The ranges must not overlap. */
 export function copyIn(
   from: Uint8Array,
   start: number,
@@ -200,16 +197,29 @@ export function copyIn(
   to: Uint8Array,
   at: number,
 ): void {
-  const copies = copiesOf(to.buffer);
-  if (copies === null) return to.set(from.subarray(start, start + count), at);
   if (at + count > to.length) throw new RangeError("a copy is longer than what it goes to");
+  if (count <= LOOP_BYTES_MAX) return copyEach(from, start, count, to, at);
+  const copies = count > DIRECT_BYTES_MAX ? copiesOf(to.buffer) : null;
+  if (copies === null) return to.set(from.subarray(start, start + count), at);
   at += to.byteOffset;
-  if (from.buffer === localBuffer) return copies.put(from.byteOffset + start, at, count);
+  const { buffer } = from;
+  if (buffer === localBuffer) return copies.put(from.byteOffset + start, at, count);
+  if (buffer === copies.buffer) return copies.move(from.byteOffset + start, at, count);
   for (let done = 0; done < count; done += STEP_BYTES) {
     const step = Math.min(STEP_BYTES, count - done);
-    bounce.set(from.subarray(start + done, start + done + step));
+    copyOut(from, start + done, step, bounce, 0);
     copies.put(0, at + done, step);
   }
+}
+
+function copyEach(
+  from: Uint8Array,
+  start: number,
+  count: number,
+  to: Uint8Array,
+  at: number,
+): void {
+  for (let i = 0; i < count; i++) to[at + i] = from[start + i];
 }
 
 /**

@@ -156,7 +156,7 @@ function accumulate(sums: BigUint64Array, stripes: number, secretAt: number): vo
       sums[lane ^ 1] = BigInt.asUintN(64, sums[lane ^ 1] + data);
       sums[lane] = BigInt.asUintN(
         64,
-        sums[lane] + (keyed & 0xffffffffn) * BigInt.asUintN(64, keyed >> 32n),
+        sums[lane] + BigInt.asUintN(32, keyed) * BigInt.asUintN(32, keyed >> 32n),
       );
     }
   }
@@ -164,6 +164,7 @@ function accumulate(sums: BigUint64Array, stripes: number, secretAt: number): vo
 
 /** The hash of the first `length` bytes of `scratch`. */
 function shortHash(length: number): bigint {
+  if (length > 16) return mediumHash(length);
   const count = BigInt(length);
   if (length === 0) return avalanche64(long(SECRET, 56) ^ long(SECRET, 64));
   if (length <= 3) {
@@ -178,13 +179,14 @@ function shortHash(length: number): bigint {
     hash = wrap((hash ^ (hash >> 35n) + count) * MIX[1]);
     return hash ^ hash >> 28n;
   }
-  if (length <= 16) {
-    const lowKey = long(SECRET, 24) ^ long(SECRET, 32), low = long(input, 0) ^ lowKey;
-    const high = long(input, length - 8) ^ long(SECRET, 40) ^ long(SECRET, 48);
-    input.setBigUint64(0, low, true);
-    return avalanche(count + input.getBigUint64(0, false) + high + fold(low, high));
-  }
-  mixSum[0] = wrap(count * P64[0]);
+  const lowKey = long(SECRET, 24) ^ long(SECRET, 32), low = long(input, 0) ^ lowKey;
+  const high = long(input, length - 8) ^ long(SECRET, 40) ^ long(SECRET, 48);
+  input.setBigUint64(0, low, true);
+  return avalanche(count + input.getBigUint64(0, false) + high + fold(low, high));
+}
+
+function mediumHash(length: number): bigint {
+  mixSum[0] = BigInt.asUintN(64, BigInt(length) * P64[0]);
   if (length <= 128) {
     for (let i = 0; i * 32 < length; i++) {
       addMix(i * 16, i * 32);
@@ -228,8 +230,9 @@ function rotate(value: bigint, bits: bigint): bigint {
 }
 
 function avalanche(sum: bigint): bigint {
-  const value = wrap(sum), mixed = wrap((value ^ value >> 37n) * MIX[0]);
-  return wrap(mixed ^ mixed >> 32n);
+  const value = BigInt.asUintN(64, sum);
+  const mixed = BigInt.asUintN(64, (value ^ value >> 37n) * MIX[0]);
+  return BigInt.asUintN(64, mixed ^ mixed >> 32n);
 }
 
 /** The final mix of XXH64. */

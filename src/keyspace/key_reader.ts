@@ -11,7 +11,13 @@ import {
   WRONG_TYPE,
 } from "../protocol/error_replies.ts";
 import { INTEGER_BYTES_MAX, parseInteger } from "../bytes/number_format.ts";
-import { FlatBytes, joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
+import {
+  FlatBytes,
+  joinPieces,
+  locatorOf,
+  type PieceLocator,
+  startsWith,
+} from "../bytes/piecewise_bytes.ts";
 import { pooledCopy } from "../bytes/pooled_arrays.ts";
 import { COPIED_RANGE_BYTES_MAX } from "../limits.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
@@ -121,11 +127,7 @@ export class KeyReader extends CommandArguments {
   protected findHinted(shard: Shard, at: number): number {
     const { argHash, argStart, argEnd, argSlot, view } = this.batch;
     const hash = argHash[at], start = argStart[at], end = argEnd[at], slot = argSlot[at];
-    const database = this.session.database;
-    const ref = hintedRecord(shard, hash, database, view, start, end, slot, TYPE_STRING);
-    if (ref === 0) return record.findHinted(shard, hash, database, view, start, end, slot);
-    shard.slot = slot;
-    return ref;
+    return record.findHinted(shard, hash, this.session.database, view, start, end, slot);
   }
 
   /** Like `find()`, but records neither an access nor a hit. */
@@ -367,13 +369,16 @@ export class KeyReader extends CommandArguments {
   openRead(): number {
     const { shard, ref } = this;
     if (record.isEncoded(shard, ref)) return this.#decoded()?.lengthBytes ?? -1;
+    if (!record.isIndirect(shard, ref)) {
+      return Math.min(valueBytesOf(shard, ref), INLINE_VALUE_BYTES_MAX);
+    }
     if (this.isLocked || !record.isBlock(shard, ref)) return this.value.lengthBytes;
     this.needsLock = true;
     return -1;
   }
 
   /**
-   * Like `openRead()`, but only for `byteAt()` and `replyRange()`, which can read a block without
+   * Like `openRead()`, but only for `cursor()` and `replyRange()`, which can read a block without
    * the lock.
    */
   openPart(): number {
@@ -386,16 +391,13 @@ export class KeyReader extends CommandArguments {
     return this.value.piece(offset, bytesMax);
   }
 
-  /** Returns one byte of the value found. `offset` must be less than the value's length. */
-  byteAt(offset: number): number {
+  /**
+   * Returns a cursor over the value found, after `openPart()`. After `openString()`, the bytes that
+   * it locates may be changed.
+   */
+  cursor(): PieceLocator {
     const { shard, ref } = this;
-    if (record.isBlock(shard, ref)) {
-      const page = record.blockPageOf(shard, ref);
-      return this.store.blockAt(shard, page, offset + 1).piece(offset, 1)[0];
-    }
-    if (record.isIndirect(shard, ref)) return this.piece(offset, 1)[0];
-    // The offset is clamped, because the record may be torn.
-    return shard.u8[record.valueStartOf(shard, ref) + Math.min(offset, INLINE_VALUE_BYTES_MAX)];
+    return locatorOf(record.isEncoded(shard, ref) ? this.value : stringValue(shard, ref));
   }
 
   /** Whether the value found equals argument `index`. Needs the lock. */

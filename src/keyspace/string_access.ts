@@ -1,7 +1,6 @@
 // Write access to strings (`c.string`). The file is long because all writes share one reused value
 // buffer and the same retry logic.
 import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
-import { readPieces } from "../bytes/piecewise_bytes.ts";
 import { createFastCopyBytes } from "../bytes/shared_copy.ts";
 import { APPEND_LOCKED_BYTES_MAX, COMPRESS_BYTES_MIN, WORD_PADDING_BYTES } from "../limits.ts";
 import {
@@ -50,13 +49,6 @@ export class StringAccess {
   readonly #digitsView = new DataView(this.#digits.buffer);
 
   constructor(readonly c: KeyAccess) {}
-
-  /** Changes a byte of the value that `openString()` opened. */
-  setByte(offset: number, byte: number): void {
-    const { shard, ref } = this.c;
-    if (record.isIndirect(shard, ref)) this.c.value.piece(offset, 1)[0] = byte;
-    else shard.u8[record.valueStartOf(shard, ref) + offset] = byte;
-  }
 
   /**
    * Stages a block for the key at argument `index`, from a command's `prepare()`. The pins are
@@ -261,7 +253,7 @@ export class StringAccess {
   }
 
   /**
-   * Opens the string that `findForWrite()` found for modification in place through `piece()`. It
+   * Opens the string that `findForWrite()` found for modification in place through `cursor()`. It
    * is created or padded with zeros to at least `bytesMin`, which is positive. Call `changed()`
    * afterwards.
    */
@@ -272,8 +264,9 @@ export class StringAccess {
     this.#isNew = c.ref === 0;
     const shard = c.shard, oldBytes = c.ref === 0 ? 0 : c.valueBytes;
     const growth = Math.max(0, bytesMin - oldBytes);
-    // The common case: a short value that is already long enough.
+    // The common cases: a value that is already long enough.
     if (growth === 0 && !record.isBlock(shard, c.ref)) return true;
+    if (growth === 0 && c.staging.isEmpty && !c.store.isPinned(shard, c.ref)) return true;
     const key = c.key(keyIndex), staged = c.staging.of(keyIndex);
     let isOpen = true;
     if (staged !== null) {
@@ -368,7 +361,17 @@ export class StringAccess {
     softEndsAtMs = 0,
   ): boolean {
     this.#paddedValue(bytes.length).set(bytes);
-    return this.#putValue(keyIndex, expiresAtMs, type, softEndsAtMs);
+    return this.#putValue(keyIndex, this.#value, expiresAtMs, type, softEndsAtMs);
+  }
+
+  /** Returns a buffer of at most LONG_VALUE_BYTES_MAX, which is not zeroed, for `putComputed()`. */
+  computed(length: number): Uint8Array {
+    return this.#paddedValue(length).subarray(0, length);
+  }
+
+  /** Like `putBytes()`, for the buffer that `computed()` has just returned. */
+  putComputed(keyIndex: number, expiresAtMs: number): boolean {
+    return this.#putValue(keyIndex, this.#value, expiresAtMs, TYPE_STRING, 0);
   }
 
   /** Points `#value` at a buffer for `length` bytes, which is padded for copies by words. */
@@ -380,11 +383,17 @@ export class StringAccess {
     return value.bytes = bytes;
   }
 
-  #putValue(keyIndex: number, expiresAtMs: number, type: number, softEndsAtMs: number): boolean {
+  #putValue(
+    keyIndex: number,
+    value: ValueRange,
+    expiresAtMs: number,
+    type: number,
+    softEndsAtMs: number,
+  ): boolean {
     const { c } = this;
     c.store.beginUnloggedChange();
-    const key = c.key(keyIndex), value = this.#value, shard = c.store.shardOf(key.hash);
-    const length = value.end;
+    const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
+    const length = value.end - value.start;
     if (isCopiedToLog(length) && !c.hasLogSpace(length)) return false;
     if (!entries.putString(shard, key, value, expiresAtMs, c.accessClock, softEndsAtMs)) {
       return this.#requestMemory(length);
@@ -441,9 +450,7 @@ export class StringAccess {
     if (!this.isPlain(fromIndex)) return false;
     const type = c.type, softEndsAtMs = record.softEndsAtMsOf(c.shard, c.ref);
     if (!record.isBlock(c.shard, c.ref)) {
-      const { value } = c;
-      readPieces(value, 0, value.lengthBytes, this.#paddedValue(value.lengthBytes));
-      return this.#putValue(toIndex, expiresAtMs, type, softEndsAtMs);
+      return this.#putValue(toIndex, this.#foundValue(), expiresAtMs, type, softEndsAtMs);
     }
     const staged = c.staging.of(toIndex);
     if (staged !== null && c.staging.isCopy(staged, c.shard, c.ref)) {
@@ -453,6 +460,13 @@ export class StringAccess {
       const from = c.key(fromIndex), fromShard = c.store.shardOf(from.hash);
       return c.staging.stageCopy(fromShard, from, shard, toIndex, c.nowMs);
     });
+  }
+
+  /** Returns the plain string that was found last, in place. It must not be a block. */
+  #foundValue(): ValueRange {
+    const { shard, ref, valueBytes } = this.c, start = record.valueStartOf(shard, ref);
+    const range = { bytes: shard.u8, view: shard.view, start, end: start + valueBytes };
+    return record.isLong(shard, ref) ? { ...range, parts: this.c.value } : range;
   }
 
   /** Stores the disk reference of the key found last in the key at `toIndex`. */

@@ -100,6 +100,8 @@ export interface ValueRange {
   view: DataView;
   start: number;
   end: number;
+  /** Another key's string in parts, for `putString()`. Only the length of the range then applies. */
+  parts?: StringValue;
 }
 
 /**
@@ -384,8 +386,9 @@ export function appendString(
     linkRecord(shard, key, ref, created, NO_STAMP);
     return true;
   }
-  const newBytes = oldBytes + addedBytes, added = value.bytes.subarray(value.start, value.end);
+  const newBytes = oldBytes + addedBytes, { bytes, start, end } = value;
   if (isBlock(shard, ref)) {
+    const added = bytes.subarray(start, end);
     if (!appendToBlock(shard, blockPageOf(shard, ref), oldBytes, added)) return false;
     shard.i32[ref * 2 + 1] = newBytes;
     return true;
@@ -395,20 +398,20 @@ export function appendString(
     if (part === 0) return false;
     shard.i32[valueStartOf(shard, ref) >>> 2] = part;
     shard.i32[ref * 2 + 1] = newBytes;
-    fillPieces(stringValue(shard, ref), oldBytes, added);
+    fillPieces(stringValue(shard, ref), oldBytes, bytes, start, end);
     return true;
   }
   const expiresAtMs = expiresAtMsOf(shard, ref);
   if (fitsInPlace(shard, ref, expiresAtMs, newBytes, softEndsAtMs !== 0)) {
     shard.i32[ref * 2 + 1] = newBytes;
-    shard.u8.set(added, valueStartOf(shard, ref) + oldBytes);
+    copyIn(bytes, start, addedBytes, shard.u8, valueStartOf(shard, ref) + oldBytes);
     return true;
   }
   const created = allocateString(shard, key, newBytes, expiresAtMs, softEndsAtMs);
   if (created === 0) return false;
   const to = stringValue(shard, created);
   copyPieces(stringValue(shard, ref), to, 0, oldBytes);
-  fillPieces(to, oldBytes, added);
+  fillPieces(to, oldBytes, bytes, start, end);
   linkRecord(shard, key, ref, created, NO_STAMP);
   return true;
 }
@@ -758,11 +761,8 @@ function fitsInPlace(
 function copyValueIn(shard: Shard, ref: number, value: ValueRange): void {
   const count = value.end - value.start, to = valueStartOf(shard, ref);
   if (count > WORD_COPY_BYTES_MAX) {
-    if (!isLong(shard, ref)) copyIn(value.bytes, value.start, count, shard.u8, to);
-    else fillPieces(stringValue(shard, ref), 0, value.bytes.subarray(value.start, value.end));
-    return;
-  }
-  const i32 = shard.i32, view = value.view, end = value.end;
-  let word = to >>> 2;
-  for (let at = value.start; at < end; at += 4) i32[word++] = view.getInt32(at, true);
+    if (value.parts !== undefined) copyPieces(value.parts, stringValue(shard, ref), 0, count);
+    else if (!isLong(shard, ref)) copyIn(value.bytes, value.start, count, shard.u8, to);
+    else fillPieces(stringValue(shard, ref), 0, value.bytes, value.start, value.end);
+  } else copyShort(value.view, value.start, value.end, shard.view, to);
 }

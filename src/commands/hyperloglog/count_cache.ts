@@ -10,10 +10,10 @@ const cache = new Array<{ readonly sketch: Uint8Array; readonly count: number } 
   CACHE_ENTRIES,
 );
 
-/** Returns the cached count for exactly this sketch, or −1. `keyHash` selects the cache entry. */
-export function findCachedCount(keyHash: number, sketch: Uint8Array): number {
+/** Returns the cached count for the sketch `bytes[0..length)`, or −1. `keyHash` selects the entry. */
+export function findCachedCount(keyHash: number, bytes: Uint8Array, length: number): number {
   const entry = cache[(keyHash >>> 8) % CACHE_ENTRIES];
-  return entry !== undefined && isEqual(entry.sketch, sketch) ? entry.count : -1;
+  return entry !== undefined && isEqual(entry.sketch, bytes, length) ? entry.count : -1;
 }
 
 /**
@@ -23,9 +23,9 @@ export function cacheCount(keyHash: number, sketch: Uint8Array, count: number): 
   cache[(keyHash >>> 8) % CACHE_ENTRIES] = { sketch, count };
 }
 
-function isEqual(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.length !== b.length) return false;
-  if (a.length > BYTE_LOOP_MAX) return Buffer.compare(a, b) === 0;
+function isEqual(a: Uint8Array, b: Uint8Array, length: number): boolean {
+  if (a.length !== length) return false;
+  if (a.length > BYTE_LOOP_MAX) return Buffer.compare(a, b.subarray(0, length)) === 0;
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
   return true;
 }

@@ -1,6 +1,6 @@
 // PFADD, PFCOUNT and PFMERGE: approximate counting of distinct elements, in 12 KiB per key.
-import { CORRUPTED_SKETCH, NO_SKETCH } from "../../protocol/error_replies.ts";
-import { fillPieces, readPieces } from "../../bytes/piecewise_bytes.ts";
+import { CORRUPTED_SKETCH } from "../../protocol/error_replies.ts";
+import { byteAt, fillPieces, setByte } from "../../bytes/piecewise_bytes.ts";
 import { createFastCopyBytes } from "../../bytes/shared_copy.ts";
 import { record } from "../../store/store.ts";
 import {
@@ -17,46 +17,42 @@ import { cardinalityOf } from "./cardinality.ts";
 import { cacheCount, findCachedCount } from "./count_cache.ts";
 import { ElementHash } from "./element_hash.ts";
 import {
-  BYTES_MAX,
   cachedCount,
   DENSE_BYTES,
-  HEADER_BYTES,
+  denseOffset,
   isDense,
-  isSketch,
   mergeRegisters,
   REGISTERS,
   Sketch,
   STALE_AT,
 } from "./sketch.ts";
+import { SketchCopy } from "./sketch_copy.ts";
 
 const hash = new ElementHash();
-/**
- * Scratch buffers, created on first use. They are reused, because allocating them takes several
- * times as long as a PFADD.
- */
-let sketchBuffer: Uint8Array | null = null, registerBuffer: Uint8Array | null = null;
+/** Scratch buffers, created on first use. */
+let sketchCopy: SketchCopy | null = null, registerBuffer: Uint8Array | null = null;
 
 function emptyRegisters(): Uint8Array {
   return (registerBuffer ??= createFastCopyBytes(REGISTERS)).fill(0);
 }
 
-/**
- * Returns a copy of the sketch at the current key, valid until the next call. Returns null after
- * replying with an error, or if the handler will be retried.
- */
-function readSketch(c: CommandContext): Uint8Array | null {
-  if (!c.requireString()) return null;
-  const length = c.valueBytes <= BYTES_MAX ? c.openRead() : 0;
-  if (length < 0) return null;
-  if (length >= HEADER_BYTES && length <= BYTES_MAX) {
-    const buffer = sketchBuffer ??= createFastCopyBytes(BYTES_MAX), { value } = c;
-    // Without the lock, the value may have changed since its length was read.
-    const count = Math.min(length, value.lengthBytes);
-    readPieces(value, 0, count, buffer);
-    if (isSketch(buffer, count)) return buffer.subarray(0, count);
-  }
-  c.reply.error(NO_SKETCH);
-  return null;
+/** Calls `SketchCopy.open()`. Returns the copy, which is valid until the next call, or null. */
+function openCopy(c: CommandContext): SketchCopy | null {
+  const copy = sketchCopy ??= new SketchCopy();
+  return copy.open(c) ? copy : null;
+}
+
+/** Merges the opened sketch into `registers`. Returns false after replying with an error. */
+function merge(c: CommandContext, copy: SketchCopy, registers: Uint8Array): boolean {
+  copy.load(c);
+  if (mergeRegisters(registers, copy.bytes, copy.length)) return true;
+  c.reply.error(CORRUPTED_SKETCH);
+  return false;
+}
+
+function sketchOf(c: CommandContext, copy: SketchCopy | null): Sketch {
+  const { sparseSketchBytesMax } = c.services.settings;
+  return new Sketch(copy?.bytes ?? null, copy?.length ?? 0, sparseSketchBytesMax);
 }
 
 /**
@@ -75,16 +71,17 @@ function store(c: CommandContext, sketch: Sketch): boolean {
 
 /** Stores a sketch that was already dense. Writes and logs only the changed bytes. */
 function storeRegisters(c: CommandContext, sketch: Sketch): boolean {
-  const { changedFrom, changedTo } = sketch;
+  const { changedFrom, changedTo, bytes } = sketch;
   if (changedTo > 0 && !c.hasLogSpace(changedTo - changedFrom)) return false;
   if (!c.string.openString(1, DENSE_BYTES)) return false;
   sketch.invalidateCount();
-  if (c.byteAt(STALE_AT) !== sketch.bytes[STALE_AT]) {
-    c.string.setByte(STALE_AT, sketch.bytes[STALE_AT]);
+  const stored = c.cursor();
+  if (byteAt(stored, STALE_AT) !== bytes[STALE_AT]) {
+    setByte(stored, STALE_AT, bytes[STALE_AT]);
     c.string.changed(1, STALE_AT, STALE_AT + 1);
   }
   if (changedTo > 0) {
-    fillPieces(c, changedFrom, sketch.bytes.subarray(changedFrom, changedTo));
+    fillPieces(c.value, changedFrom, bytes, changedFrom, changedTo);
     c.string.changed(1, changedFrom, changedTo);
   }
   c.notify("pfadd", 1);
@@ -94,12 +91,16 @@ function storeRegisters(c: CommandContext, sketch: Sketch): boolean {
 /** PFADD key [element ...] */
 function pfadd(c: CommandContext): void {
   const { batch: { view, argStart, argEnd }, first } = c, exists = c.findForWrite(1) !== 0;
-  const before = exists ? readSketch(c) : null;
+  const before = exists ? openCopy(c) : null;
   if (exists && before === null) return;
-  const sketch = new Sketch(before, c.services.settings.sparseSketchBytesMax);
+  // One element needs only its own register of a dense sketch.
+  const isPartial = before !== null && c.argCount === 3 && isDense(before.bytes);
+  if (!isPartial) before?.load(c);
+  const sketch = sketchOf(c, before);
   let isChanged = !exists;
   for (let i = 2; i < c.argCount; i++) {
     hash.of(view, argStart[first + i], argEnd[first + i]);
+    if (isPartial) before.load(c, denseOffset(hash.index), denseOffset(hash.index) + 2);
     const result = sketch.set(hash.index, hash.run);
     if (result < 0) return c.reply.error(CORRUPTED_SKETCH);
     if (result > 0) isChanged = true;
@@ -114,9 +115,8 @@ function pfcount(c: CommandContext): void {
   let isAny = false;
   for (let i = 1; i < c.argCount; i++) {
     if (c.find(i) === 0) continue;
-    const bytes = readSketch(c);
-    if (bytes === null) return;
-    if (!mergeRegisters(registers, bytes)) return c.reply.error(CORRUPTED_SKETCH);
+    const copy = openCopy(c);
+    if (copy === null || !merge(c, copy, registers)) return;
     isAny = true;
   }
   c.reply.integer(isAny ? cardinalityOf(registers) : 0);
@@ -124,14 +124,17 @@ function pfcount(c: CommandContext): void {
 
 function countOne(c: CommandContext): void {
   if (c.find(1) === 0) return c.reply.integer(0);
-  const bytes = readSketch(c), { hash: keyHash } = c.key(1);
-  if (bytes === null) return;
+  const copy = openCopy(c), { hash: keyHash } = c.key(1);
+  if (copy === null) return;
+  const { bytes, length } = copy;
   let count = cachedCount(bytes);
-  if (count < 0) count = findCachedCount(keyHash, bytes);
+  if (count >= 0) return c.reply.integer(count);
+  copy.load(c);
+  count = findCachedCount(keyHash, bytes, length);
   if (count < 0) {
     const registers = emptyRegisters();
-    if (!mergeRegisters(registers, bytes)) return c.reply.error(CORRUPTED_SKETCH);
-    cacheCount(keyHash, bytes.slice(), count = cardinalityOf(registers));
+    if (!mergeRegisters(registers, bytes, length)) return c.reply.error(CORRUPTED_SKETCH);
+    cacheCount(keyHash, bytes.slice(0, length), count = cardinalityOf(registers));
   }
   c.reply.integer(count);
 }
@@ -142,14 +145,14 @@ function pfmerge(c: CommandContext): void {
   let isAnyDense = false;
   for (let i = 1; i < c.argCount; i++) {
     if (c.find(i) === 0) continue;
-    const bytes = readSketch(c);
-    if (bytes === null) return;
-    if (isDense(bytes)) isAnyDense = true;
-    if (!mergeRegisters(registers, bytes)) return c.reply.error(CORRUPTED_SKETCH);
+    const copy = openCopy(c);
+    if (copy === null || !merge(c, copy, registers)) return;
+    if (isDense(copy.bytes)) isAnyDense = true;
   }
-  const exists = c.findForWrite(1) !== 0, before = exists ? readSketch(c) : null;
+  const exists = c.findForWrite(1) !== 0, before = exists ? openCopy(c) : null;
   if (exists && before === null) return;
-  const sketch = new Sketch(before, c.services.settings.sparseSketchBytesMax);
+  before?.load(c);
+  const sketch = sketchOf(c, before);
   if (isAnyDense) sketch.toDense();
   sketch.setAll(registers);
   if (store(c, sketch)) c.reply.ok();

@@ -6,18 +6,23 @@
   ;; Raises each of `registers` to its value in `packed`.
   (func (export "merge") (param $registers i32) (param $packed i32)
     (local $end i32) (local $bits v128)
+    (local $order v128) (local $factors v128) (local $first v128) (local $second v128)
+    ;; V8 would build a constant inside the loop again in each iteration.
+    (local.set $order (v128.const i8x16 0 1 1 2 3 4 4 5 6 7 7 8 9 10 10 11))
+    (local.set $factors (v128.const i16x8 16 1 16 1 16 1 16 1))
+    (local.set $first (i16x8.splat (i32.const 0x003f)))
+    (local.set $second (i16x8.splat (i32.const 0x3f00)))
     (local.set $end (i32.add (local.get $registers) (i32.const 16384)))
     (loop $next
-      ;; Each lane of 32 bits gets three bytes, which are four registers.
-      (local.set $bits (i8x16.swizzle (v128.load (local.get $packed))
-        (v128.const i8x16 0 1 2 -1 3 4 5 -1 6 7 8 -1 9 10 11 -1)))
-      (local.set $bits (v128.bitselect (local.get $bits) (i32x4.shl (local.get $bits) (i32.const 4))
-        (i32x4.splat (i32.const 0xffff))))
-      (local.set $bits (v128.bitselect (local.get $bits) (i16x8.shl (local.get $bits) (i32.const 2))
-        (i16x8.splat (i32.const 0xff))))
+      ;; Each lane of 16 bits gets the two bytes that hold two registers. The multiplication moves
+      ;; these to its upper 12 bits.
+      (local.set $bits (i16x8.mul (local.get $factors)
+        (i8x16.swizzle (v128.load (local.get $packed)) (local.get $order))))
       (v128.store (local.get $registers)
         (i8x16.max_u (v128.load (local.get $registers))
-          (v128.and (local.get $bits) (i8x16.splat (i32.const 63)))))
+          (v128.or
+            (v128.and (i16x8.shr_u (local.get $bits) (i32.const 4)) (local.get $first))
+            (v128.and (i16x8.shr_u (local.get $bits) (i32.const 2)) (local.get $second)))))
       (local.set $packed (i32.add (local.get $packed) (i32.const 12)))
       (br_if $next (i32.lt_u
         (local.tee $registers (i32.add (local.get $registers) (i32.const 16))) (local.get $end)))))
@@ -25,13 +30,16 @@
   ;; Writes `registers` to `packed`. Returns the range of bytes that changed, as start << 16 | end.
   (func (export "pack") (param $registers i32) (param $packed i32) (result i32)
     (local $offset i32) (local $at i32) (local $start i32) (local $end i32) (local $bits v128)
+    (local $sixBits v128) (local $factors v128) (local $order v128)
+    (local.set $sixBits (i16x8.splat (i32.const 63)))
+    (local.set $factors (v128.const i16x8 1 4096 1 4096 1 4096 1 4096))
+    (local.set $order (v128.const i8x16 0 1 2 4 5 6 8 9 10 12 13 14 -1 -1 -1 -1))
     (loop $next
       (local.set $bits (v128.load (local.get $registers)))
       (local.set $bits (v128.bitselect (local.get $bits) (i16x8.shr_u (local.get $bits) (i32.const 2))
-        (i16x8.splat (i32.const 63))))
+        (local.get $sixBits)))
       (local.set $bits (i8x16.swizzle
-        (i32x4.dot_i16x8_s (local.get $bits) (v128.const i16x8 1 4096 1 4096 1 4096 1 4096))
-        (v128.const i8x16 0 1 2 4 5 6 8 9 10 12 13 14 -1 -1 -1 -1)))
+        (i32x4.dot_i16x8_s (local.get $bits) (local.get $factors)) (local.get $order)))
       (local.set $at (i32.add (local.get $packed) (local.get $offset)))
       (if (i32.and (i8x16.bitmask (i8x16.ne (local.get $bits) (v128.load (local.get $at))))
           (i32.const 0xfff))

@@ -42,6 +42,8 @@ const SHORT_RUN_LENGTHS = Uint8Array.from(
 );
 /** Up to this length a byte loop is faster than a native call. */
 export const BYTE_LOOP_MAX = 64;
+/** The up to three runs that replace one. */
+const newRuns = new Uint8Array(5);
 
 /** Whether `bytes` starts with a valid header for a HyperLogLog of `lengthBytes`. */
 export function isSketch(bytes: Uint8Array, lengthBytes: number): boolean {
@@ -64,7 +66,7 @@ export function cachedCount(bytes: Uint8Array): number {
 /**
  * Merges the sketch into `registers` by taking the maximum of each. Returns false if it is corrupt.
  */
-export function mergeRegisters(registers: Uint8Array, bytes: Uint8Array): boolean {
+export function mergeRegisters(registers: Uint8Array, bytes: Uint8Array, length: number): boolean {
   if (isDense(bytes)) {
     const kernel = kernelFor(registers, bytes);
     if (kernel !== null) {
@@ -85,7 +87,7 @@ export function mergeRegisters(registers: Uint8Array, bytes: Uint8Array): boolea
     return true;
   }
   let index = 0;
-  for (let at = HEADER_BYTES; at < bytes.length; at += runBytes(bytes, at)) {
+  for (let at = HEADER_BYTES; at < length; at += runBytes(bytes, at)) {
     const end = index + runLength(bytes, at), value = runValue(bytes, at);
     if (end > REGISTERS) return false;
     if (value === 0) index = end;
@@ -109,8 +111,13 @@ function skipZeros(words: Int32Array, at: number): number {
   return at;
 }
 
+/** Returns the offset of the first of the two bytes that may hold a register of a dense sketch. */
+export function denseOffset(index: number): number {
+  return HEADER_BYTES + ((index * 6) >>> 3);
+}
+
 function denseValue(bytes: Uint8Array, index: number): number {
-  const at = HEADER_BYTES + ((index * 6) >>> 3), shift = (index * 6) & 7;
+  const at = denseOffset(index), shift = (index * 6) & 7;
   // For the last register the second byte is out of bounds, but none of its bits are used.
   return ((bytes[at] | (bytes[at + 1] << 8)) >>> shift) & 63;
 }
@@ -140,23 +147,27 @@ export class Sketch {
   #length: number;
   readonly #sparseBytesMax: number;
   /** The byte range of the changed registers in a dense sketch. */
-  changedFrom = Infinity;
+  changedFrom = DENSE_BYTES;
   changedTo = 0;
   readonly wasDense: boolean;
+  /** The offset and first register of a run, from which searches for later registers start. */
+  #knownAt = HEADER_BYTES;
+  #knownFirst = 0;
 
   /**
-   * Takes over `bytes`, or creates an empty sketch if it is null. A sparse sketch that grows beyond
-   * `sparseBytesMax` becomes dense.
+   * Takes over `bytes`, whose first `length` are a sketch, or creates an empty sketch if it is null.
+   * A sparse sketch that grows beyond `sparseBytesMax` becomes dense.
    */
-  constructor(bytes: Uint8Array | null, sparseBytesMax: number) {
+  constructor(bytes: Uint8Array | null, length: number, sparseBytesMax: number) {
     this.#sparseBytesMax = sparseBytesMax;
-    this.#length = bytes?.length ?? HEADER_BYTES + 2;
+    this.#length = bytes === null ? HEADER_BYTES + 2 : length;
     this.wasDense = bytes !== null && isDense(bytes);
     this.#bytes = bytes ?? pooledBytes(this.#length + SPARE_BYTES);
     if (bytes !== null) return;
-    this.#bytes.set(MAGIC);
+    for (let i = 0; i < MAGIC.length; i++) this.#bytes[i] = MAGIC[i];
     this.#bytes[ENCODING] = SPARSE;
-    this.#bytes.set([WIDE | ((REGISTERS - 1) >>> 8), (REGISTERS - 1) & 0xff], HEADER_BYTES);
+    this.#bytes[HEADER_BYTES] = WIDE | ((REGISTERS - 1) >>> 8);
+    this.#bytes[HEADER_BYTES + 1] = (REGISTERS - 1) & 0xff;
   }
 
   get bytes(): Uint8Array {
@@ -214,7 +225,7 @@ export class Sketch {
   #setDense(index: number, value: number): number {
     const bytes = this.#bytes;
     if (denseValue(bytes, index) >= value) return 0;
-    const at = HEADER_BYTES + ((index * 6) >>> 3), shift = (index * 6) & 7;
+    const at = denseOffset(index), shift = (index * 6) & 7;
     this.#noteChanged(at, Math.min(at + 2, DENSE_BYTES));
     bytes[at] = (bytes[at] & ~(63 << shift)) | (value << shift);
     if (shift > 2) {
@@ -227,7 +238,7 @@ export class Sketch {
   toDense(): boolean {
     if (isDense(this.#bytes)) return true;
     const registers = new Uint8Array(REGISTERS);
-    if (!mergeRegisters(registers, this.bytes)) return false;
+    if (!mergeRegisters(registers, this.#bytes, this.#length)) return false;
     const header = this.#bytes.subarray(0, HEADER_BYTES);
     this.#bytes = new Uint8Array(DENSE_BYTES + 1);
     this.#bytes.set(header);
@@ -239,7 +250,9 @@ export class Sketch {
 
   #setSparse(index: number, value: number): number {
     const bytes = this.#bytes, end = this.#length;
-    let at = HEADER_BYTES, first = 0, before = HEADER_BYTES;
+    let at = this.#knownAt, first = this.#knownFirst;
+    if (at >= end || index < first + runLength(bytes, at)) at = HEADER_BYTES, first = 0;
+    let before = at;
     while (at < end) {
       const short = SHORT_RUN_LENGTHS[bytes[at]];
       const next = first + (short === 0 ? runLength(bytes, at) : short) | 0;
@@ -249,33 +262,38 @@ export class Sketch {
       if (short === 0) at++;
     }
     if (at >= end) return -1;
+    // A change never moves the start of the run before it.
+    this.#knownAt = before;
+    this.#knownFirst = before === at ? first : first - runLength(bytes, before);
     const length = runLength(bytes, at), old = runValue(bytes, at);
     if (old >= value) return 0;
-    const run: number[] = [];
-    addRun(run, old, index - first);
-    run.push(valueRun(value, 1));
-    addRun(run, old, first + length - 1 - index);
-    const growth = run.length - runBytes(bytes, at);
+    const count = addRun(
+      addRun(addRun(0, old, index - first), value, 1),
+      old,
+      first + length - 1 - index,
+    );
+    const growth = count - runBytes(bytes, at);
     if (growth > 0 && end + growth > this.#sparseBytesMax) {
       return this.toDense() ? this.#setDense(index, value) : -1;
     }
-    this.#splice(at, run.length - growth, run);
+    this.#splice(at, count - growth, count);
     this.#mergeRuns(before);
     return 1;
   }
 
-  #splice(at: number, removed: number, run: readonly number[]): void {
-    const length = this.#length + run.length - removed;
+  /** Replaces `removed` bytes at offset `at` with the first `count` bytes of `newRuns`. */
+  #splice(at: number, removed: number, count: number): void {
+    const length = this.#length + count - removed;
     if (length > this.#bytes.length) {
       const longer = pooledBytes(length * 2);
       longer.set(this.#bytes);
       this.#bytes = longer;
     }
-    const bytes = this.#bytes, rest = at + removed, growth = run.length - removed;
+    const bytes = this.#bytes, rest = at + removed, growth = count - removed;
     if (growth > 0 && this.#length - rest <= BYTE_LOOP_MAX) {
       for (let i = this.#length - 1; i >= rest; i--) bytes[i + growth] = bytes[i];
     } else if (growth !== 0) bytes.copyWithin(rest + growth, rest, this.#length);
-    for (let i = 0; i < run.length; i++) bytes[at + i] = run[i];
+    for (let i = 0; i < count; i++) bytes[at + i] = newRuns[i];
     this.#length = length;
   }
 
@@ -284,17 +302,20 @@ export class Sketch {
     for (let left = RUNS_MERGED_MAX; left > 0 && at < this.#length; left--) {
       const bytes = this.#bytes, next = at + 1, value = runValue(bytes, at);
       const isPair = value !== 0 && next < this.#length && runValue(bytes, next) === value;
-      const length = isPair ? runLength(bytes, at) + runLength(bytes, next) : Infinity;
-      if (length <= VALUES_MAX) this.#splice(at, 2, [valueRun(value, length)]);
+      const length = isPair ? runLength(bytes, at) + runLength(bytes, next) : REGISTERS;
+      if (length <= VALUES_MAX) this.#splice(at, 2, addRun(0, value, length));
       else at += runBytes(bytes, at);
     }
   }
 }
 
-/** Appends the encoding of `length` registers of `value`. A nonzero run must be at most 4 long. */
-function addRun(run: number[], value: number, length: number): void {
-  if (length === 0) return;
-  if (value !== 0) run.push(valueRun(value, length));
-  else if (length <= ZEROS_MAX) run.push(length - 1);
-  else run.push(WIDE | ((length - 1) >>> 8), (length - 1) & 0xff);
+/**
+ * Encodes `length` registers of `value` at offset `at` of `newRuns`, and returns the end. A nonzero
+ * run must be at most 4 long.
+ */
+function addRun(at: number, value: number, length: number): number {
+  if (length === 0) return at;
+  if (value === 0 && length > ZEROS_MAX) newRuns[at++] = WIDE | ((length - 1) >>> 8);
+  newRuns[at] = value === 0 ? length - 1 : valueRun(value, length);
+  return at + 1;
 }

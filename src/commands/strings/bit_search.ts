@@ -1,65 +1,54 @@
 // Bit counting and bit search over string values.
 import { KERNEL_BYTES_MIN, kernelsOf } from "../../bytes/bulk_kernels.ts";
-import type { StringValue } from "../../store/store.ts";
+import {
+  byteAt,
+  locatorOf,
+  type PieceLocator,
+  type PiecewiseBytes,
+} from "../../bytes/piecewise_bytes.ts";
 
-const PIECE_BYTES = 1_048_576;
-
-/** Counts the set bits in the bit range `[from, to)`. Throws if the value ends before `to`. */
-export function countOnes(value: StringValue, from: number, to: number): number {
-  let ones = 0;
-  forEachPiece(value, from, to, (bytes, start, firstMask, lastMask) => {
-    const last = bytes.length - 1;
-    if (last === 0) ones += popcount(bytes[0] & firstMask & lastMask);
-    else {
-      ones += popcount(bytes[0] & firstMask) + popcount(bytes[last] & lastMask);
-      ones += popcountBytes(bytes, 1, last);
-    }
-    return start < to;
-  });
-  return ones;
+/** Counts the set bits in the bit range `[from, to)`. Throws if the value ends earlier. */
+export function countOnes(bytes: PiecewiseBytes, from: number, to: number): number {
+  if (from >= to) return 0;
+  const value = locatorOf(bytes), first = Math.floor(from / 8), end = Math.ceil(to / 8);
+  let ones = 0 - popcount(byteAt(value, first) & ~maskFrom(from));
+  for (let at = first; at < end;) {
+    const count = seek(value, at, end);
+    ones += popcountBytes(value.memory, value.start, value.start + count);
+    at += count;
+  }
+  return (to & 7) === 0 ? ones : ones - popcount(byteAt(value, end - 1) & maskFrom(to));
 }
 
 /** Returns the offset of the first bit in `[from, to)` that equals `wanted`, or −1. */
-export function findBit(value: StringValue, wanted: number, from: number, to: number): number {
+export function findBit(bytes: PiecewiseBytes, wanted: number, from: number, to: number): number {
+  if (from >= to) return -1;
+  const value = locatorOf(bytes);
   // Invert the bytes when looking for a 0, so that the search is always for a set bit.
-  const invert = wanted === 1 ? 0 : 0xff;
-  let found = -1;
-  forEachPiece(value, from, to, (bytes, start, firstMask, lastMask) => {
-    const last = bytes.length - 1;
-    let i = 0, byte = (bytes[0] ^ invert) & firstMask & (last === 0 ? lastMask : 0xff);
-    if (byte === 0 && last > 0) {
-      i = runEnd(bytes, 1, last, invert);
-      byte = (bytes[i] ^ invert) & (i === last ? lastMask : 0xff);
-    }
-    if (byte !== 0) found = start + i * 8 + Math.clz32(byte) - 24;
-    return byte === 0;
-  });
-  return found;
+  const invert = wanted === 1 ? 0 : 0xff, end = Math.ceil(to / 8);
+  let at = Math.floor(from / 8);
+  seek(value, at, at + 1);
+  let byte = (value.memory[value.start] ^ invert) & maskFrom(from);
+  while (byte === 0 && ++at < end) {
+    const count = seek(value, at, end), { memory, start } = value;
+    const index = runEnd(memory, start, start + count - 1, invert);
+    byte = memory[index] ^ invert;
+    at += index - start;
+  }
+  const found = at * 8 + Math.clz32(byte) - 24;
+  return found < to ? found : -1;
 }
 
-/**
- * Calls `use` for each contiguous piece of the bit range `[from, to)` until it returns false.
- * `start` is the piece's bit offset. The masks select the bits of its first and last byte that are
- * in range.
- */
-function forEachPiece(
-  value: StringValue,
-  from: number,
-  to: number,
-  use: (bytes: Uint8Array, start: number, firstMask: number, lastMask: number) => boolean,
-): void {
-  const end = Math.ceil(to / 8);
-  for (let at = Math.floor(from / 8); at < end;) {
-    const bytes = value.piece(at, Math.min(PIECE_BYTES, end - at));
-    if (bytes.length === 0) {
-      throw new RangeError(`bits ${from} to ${to} of ${value.lengthBytes} bytes`);
-    }
-    const start = at * 8;
-    const firstMask = start < from ? 0xff >>> (from - start) : 0xff;
-    const excessBits = (at + bytes.length) * 8 - to;
-    if (!use(bytes, start, firstMask, excessBits > 0 ? (0xff << excessBits) & 0xff : 0xff)) return;
-    at += bytes.length;
-  }
+/** Returns the mask of the bit at `offset` and the later bits of its byte. */
+function maskFrom(offset: number): number {
+  return 0xff >>> (offset & 7);
+}
+
+/** Locates the first piece of the bytes `[at, end)`, and returns its length. */
+function seek(value: PieceLocator, at: number, end: number): number {
+  const count = value.seek(at, end - at);
+  if (count <= 0) throw new RangeError(`Cannot scan bits: the value ends at byte ${at} of ${end}`);
+  return count;
 }
 
 /** Returns the index of the first byte in `[from, to)` that is not `same` (0 or 255), or `to`. */

@@ -8,6 +8,13 @@ import {
   SYNTAX,
 } from "../../protocol/error_replies.ts";
 import { parseBigInteger, parseInteger } from "../../bytes/number_format.ts";
+import {
+  byteAt,
+  FlatBytes,
+  locatorOf,
+  type PieceLocator,
+  setByte,
+} from "../../bytes/piecewise_bytes.ts";
 import { INLINE_VALUE_BYTES_MAX, LONG_VALUE_BYTES_MAX } from "../../store/store.ts";
 import {
   CHANGE,
@@ -32,14 +39,20 @@ interface Operation {
   readonly overflow: Overflow;
 }
 
+interface Bitmap {
+  readonly cursor: PieceLocator;
+  readonly lengthBytes: number;
+}
+
 const OVERFLOWS: readonly Overflow[] = ["WRAP", "SAT", "FAIL"];
 const NAMES = ["GET", "SET", "INCRBY"] as const;
 /** As in Redis, any offset within 512 MiB may be read, regardless of the value size limit. */
 const BIT_OFFSETS_MAX = 2 ** 32;
 /** The characters `i`, `u` and `#`. */
 const SIGNED = 105, UNSIGNED = 117, FIELD_INDEX = 35;
-/** An unaligned 64-bit field spans 9 bytes. */
-const FIELD_BYTES_MAX = 9;
+/** A wider field is read and written in two parts. */
+const WORD_BITS = 32;
+const NO_VALUE = locatorOf(new FlatBytes(new Uint8Array(0)));
 
 /**
  * BITFIELD key [GET type offset | [OVERFLOW WRAP | SAT | FAIL] SET type offset value | INCRBY type
@@ -65,9 +78,10 @@ function bitfield(c: CommandContext): void {
   }
   if (bytesMin > 0 ? !c.string.openString(1, bytesMin) : exists && c.openRead() < 0) return;
   c.reply.array(operations.length);
+  const bitmap = bitmapOf(c);
   let hasChanged = false;
   for (const operation of operations) {
-    const old = readField(c, operation);
+    const old = readField(bitmap, operation);
     if (operation.name === "GET") {
       c.reply.bigInteger(old);
       continue;
@@ -83,7 +97,7 @@ function bitfield(c: CommandContext): void {
       c.reply.nil();
       continue;
     }
-    writeField(c, operation, value);
+    writeField(bitmap, operation, value);
     if (grows || value !== old) hasChanged = true;
     c.reply.bigInteger(operation.name === "SET" ? old : value);
   }
@@ -98,7 +112,8 @@ function bitfieldRo(c: CommandContext): void {
   if (operations === null) return;
   if (c.find(1) !== 0 && (!c.requireString() || c.openPart() < 0)) return;
   c.reply.array(operations.length);
-  for (const operation of operations) c.reply.bigInteger(readField(c, operation));
+  const bitmap = bitmapOf(c);
+  for (const operation of operations) c.reply.bigInteger(readField(bitmap, operation));
 }
 
 /** Parses the operations. Returns null after replying with an error. */
@@ -153,55 +168,52 @@ function readOffset(c: CommandContext, index: number, bits: number): number {
   return offset >= 0 && offset < BIT_OFFSETS_MAX ? offset : -1;
 }
 
-/** Reads `count` bytes as a big-endian integer. Bytes past the end of the value are zero. */
-function readBytes(c: CommandContext, first: number, count: number): bigint {
-  let value = 0n;
-  const length = c.ref === 0 ? 0 : c.valueBytes;
-  for (let at = first; at < first + count; at++) {
-    value = (value << 8n) | BigInt(at < length ? c.byteAt(at) ?? 0 : 0);
+function bitmapOf(c: CommandContext): Bitmap {
+  const exists = c.ref !== 0;
+  return { cursor: exists ? c.cursor() : NO_VALUE, lengthBytes: exists ? c.valueBytes : 0 };
+}
+
+/** Returns up to WORD_BITS bits as an int32. Bits past the end of the value are zero. */
+function readBits({ cursor, lengthBytes }: Bitmap, offset: number, bits: number): number {
+  let word = 0;
+  for (let at = Math.floor(offset / 8), left = 8 - (offset & 7); bits > 0; at++, left = 8) {
+    const byte = at < lengthBytes ? byteAt(cursor, at) : 0, count = Math.min(left, bits);
+    word = word << count | byte >> (left - count) & ((1 << count) - 1);
+    bits -= count;
   }
-  return value;
+  return word;
 }
 
-function readField(c: CommandContext, { offset, bits, isSigned }: Operation): bigint {
-  const { first, count, trailingBits } = byteSpanOf(offset, bits);
-  const field = (readBytes(c, first, count) >> BigInt(trailingBits)) & mask(bits);
-  return isSigned ? BigInt.asIntN(bits, field) : field;
-}
-
-function writeField(c: CommandContext, { offset, bits }: Operation, value: bigint): void {
-  const { first, count, trailingBits } = byteSpanOf(offset, bits);
-  const otherBits = readBytes(c, first, count) & ~(mask(bits) << BigInt(trailingBits));
-  let rest = otherBits | ((value & mask(bits)) << BigInt(trailingBits));
-  for (let at = first + count - 1; at >= first; at--, rest >>= 8n) {
-    c.string.setByte(at, Number(rest & 255n));
+/** Writes the lowest `bits` bits of `word`. */
+function writeBits({ cursor }: Bitmap, offset: number, bits: number, word: number): void {
+  for (let at = Math.floor(offset / 8), left = 8 - (offset & 7); bits > 0; at++, left = 8) {
+    const count = Math.min(left, bits), shift = left - count, mask = ((1 << count) - 1) << shift;
+    bits -= count;
+    setByte(cursor, at, byteAt(cursor, at) & ~mask | word >> bits << shift & mask);
   }
 }
 
-/**
- * Returns the byte range that holds a field, and how many bits of the last byte follow the field.
- */
-function byteSpanOf(
-  offset: number,
-  bits: number,
-): { first: number; count: number; trailingBits: number } {
-  const first = Math.floor(offset / 8), last = Math.floor((offset + bits - 1) / 8);
-  const count = Math.min(FIELD_BYTES_MAX, last - first + 1);
-  return { first, count, trailingBits: 7 - (offset + bits - 1) % 8 };
+function readField(bitmap: Bitmap, { offset, bits, isSigned }: Operation): bigint {
+  const highBits = bits > WORD_BITS ? bits - WORD_BITS : bits, unused = WORD_BITS - highBits;
+  const word = readBits(bitmap, offset, highBits);
+  const high = BigInt(isSigned ? word << unused >> unused : word >>> 0);
+  if (bits <= WORD_BITS) return high;
+  return high << 32n | BigInt(readBits(bitmap, offset + highBits, WORD_BITS) >>> 0);
 }
 
-function mask(bits: number): bigint {
-  return (1n << BigInt(bits)) - 1n;
+function writeField(bitmap: Bitmap, { offset, bits }: Operation, value: bigint): void {
+  const highBits = Math.max(0, bits - WORD_BITS);
+  if (highBits > 0) writeBits(bitmap, offset, highBits, Number(value >> 32n));
+  writeBits(bitmap, offset + highBits, bits - highBits, Number(BigInt.asIntN(32, value)));
 }
 
 /** Applies the overflow policy to `wanted`. Returns null if it overflows under FAIL. */
 function applyOverflow(wanted: bigint, { bits, isSigned, overflow }: Operation): bigint | null {
-  const min = isSigned ? -(1n << BigInt(bits - 1)) : 0n;
-  const max = isSigned ? (1n << BigInt(bits - 1)) - 1n : mask(bits);
-  if (wanted >= min && wanted <= max) return wanted;
+  const wrapped = isSigned ? BigInt.asIntN(bits, wanted) : BigInt.asUintN(bits, wanted);
+  if (overflow === "WRAP" || wrapped === wanted) return wrapped;
   if (overflow === "FAIL") return null;
-  if (overflow === "SAT") return wanted < min ? min : max;
-  return isSigned ? BigInt.asIntN(bits, wanted) : wanted & mask(bits);
+  const limit = 1n << BigInt(isSigned ? bits - 1 : bits);
+  return wanted > 0n ? limit - 1n : isSigned ? -limit : 0n;
 }
 
 /** Returns BITFIELD's key flags. The key is read-only if all operations are GET or OVERFLOW. */

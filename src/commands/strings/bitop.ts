@@ -5,9 +5,8 @@
 // the result is recomputed under the locks.
 import { BITOP_NOT_KEYS, SYNTAX } from "../../protocol/error_replies.ts";
 import { KERNEL_BYTES_MIN, kernelsOf } from "../../bytes/bulk_kernels.ts";
-import { pooledBytes } from "../../bytes/pooled_arrays.ts";
-import { copyToShared } from "../../bytes/shared_copy.ts";
-import { FlatBytes, startsWith } from "../../bytes/piecewise_bytes.ts";
+import { copyIn } from "../../bytes/shared_copy.ts";
+import { FlatBytes, locatorOf, startsWith } from "../../bytes/piecewise_bytes.ts";
 import { type Block, blockIdOf, type PinnedBlock, type StringValue } from "../../store/store.ts";
 import { CHANGE_ALL, type Command, defineCommand, keyAt, keyRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -18,22 +17,14 @@ import { REPEATED_BYTES_MAX } from "../../limits.ts";
 const OPERATIONS = ["AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"] as const;
 type Operation = typeof OPERATIONS[number];
 /** The truth table of each step. Bit number `2 * resultBit + sourceBit` is the new result bit. */
-const TRUTH_TABLES = {
-  SET: 0b1010,
-  NOT: 0b0101,
-  AND: 0b1000,
-  OR: 0b1110,
-  XOR: 0b0110,
-  AND_NOT: 0b0100,
-  NOT_AND: 0b0010,
-} as const;
-type Step = keyof typeof TRUTH_TABLES;
+const SET = 0b1010, NOT = 0b0101, AND = 0b1000, OR = 0b1110, XOR = 0b0110;
+const AND_NOT = 0b0100, NOT_AND = 0b0010;
 /** The last step of the operations that combine the first source with the union of all others. */
-const LAST_STEPS: Readonly<Partial<Record<Operation, Step>>> = {
-  DIFF: "NOT_AND",
-  DIFF1: "AND_NOT",
-  ANDOR: "AND",
-};
+const LAST_STEPS: ReadonlyMap<Operation, number> = new Map([
+  ["DIFF", NOT_AND],
+  ["DIFF1", AND_NOT],
+  ["ANDOR", AND],
+]);
 const DESTINATION = 2;
 const FIRST_SOURCE = 3;
 const CHUNK_BYTES = 65_536;
@@ -59,13 +50,13 @@ function bitop(c: CommandContext): void {
   const operation = OPERATIONS.find((each) => c.argIs(1, each));
   if (operation === undefined) return c.reply.error(SYNTAX);
   if (operation === "NOT" && c.argCount !== 4) return c.reply.error(BITOP_NOT_KEYS);
-  if (operation in LAST_STEPS && c.argCount === 4) {
+  if (c.argCount === 4 && LAST_STEPS.has(operation)) {
     return c.reply.error(`ERR BITOP ${operation} must be called with at least two source keys.`);
   }
-  const sources: Source[] = [];
+  const sources = new Array<Source>(c.argCount - FIRST_SOURCE);
   for (let index = FIRST_SOURCE; index < c.argCount; index++) {
     if (c.findForWrite(index) !== 0 && (!c.requireString() || c.openRead() < 0)) return;
-    sources.push(currentSource(c));
+    sources[index - FIRST_SOURCE] = currentSource(c);
   }
   const totalBytes = sources.reduce((sum, { value }) => sum + value.lengthBytes, 0);
   // Distinct keys cannot total more than the used memory, so any excess comes from repeated keys.
@@ -79,9 +70,8 @@ function bitop(c: CommandContext): void {
   if (lengthBytes === 0) {
     if (c.ref !== 0) c.remove(DESTINATION);
   } else if (totalBytes <= LOCKED_BYTES_MAX) {
-    const result = pooledBytes(lengthBytes);
-    combine(c, operation, sources, 0, result);
-    if (!c.string.putBytes(DESTINATION, result, c.defaultExpiry(DESTINATION))) return;
+    combine(c, operation, sources, 0, c.string.computed(lengthBytes));
+    if (!c.string.putComputed(DESTINATION, c.defaultExpiry(DESTINATION))) return;
     c.notify("set", DESTINATION);
   } else if (staged !== null && staged.block.lengthBytes === lengthBytes) {
     // If a source has changed, recompute under the locks. Retrying might never end for a hot key.
@@ -157,17 +147,8 @@ function combine(
   offset: number,
   into: Uint8Array,
 ): void {
-  const apply = (step: Step, value: StringValue, target = into): void => {
-    let end = 0;
-    eachPiece(value, offset, target.length, (bytes, at) => {
-      end = at + bytes.length;
-      merge(step, target, at, bytes);
-    });
-    if (step === "NOT") target.fill(0xff, end);
-    else if (step === "SET" || step === "AND" || step === "NOT_AND") target.fill(0, end);
-  };
-  const lastStep = LAST_STEPS[operation], first = lastStep === undefined ? 0 : 1;
-  apply(operation === "NOT" ? "NOT" : "SET", sources[first].value);
+  const lastStep = LAST_STEPS.get(operation), first = lastStep === undefined ? 0 : 1;
+  apply(operation === "NOT" ? NOT : SET, sources[first].value, offset, into);
   // For ONE: `repeated` has the bits set in more than one source, and `shared` the bits that the
   // current source has in common with earlier ones.
   const repeated = operation === "ONE" ? new Uint8Array(into.length) : into;
@@ -175,65 +156,62 @@ function combine(
   for (let n = first + 1; n < sources.length; n++) {
     const { value } = sources[n];
     // Send a heartbeat, because combining a thousand sources of 64 MiB takes a minute.
-    c.services.reportAlive();
+    if (into.length >= KERNEL_BYTES_MIN) c.services.reportAlive();
     if (operation === "ONE") {
       shared.set(into);
-      apply("AND", value, shared);
-      merge("OR", repeated, 0, shared);
+      apply(AND, value, offset, shared);
+      merge(OR, repeated, 0, shared, 0, into.length);
     }
-    apply(operation === "AND" || operation === "XOR" ? operation : "OR", value);
+    apply(operation === "AND" ? AND : operation === "XOR" ? XOR : OR, value, offset, into);
   }
-  if (operation === "ONE") merge("AND_NOT", into, 0, repeated);
-  if (lastStep !== undefined) apply(lastStep, sources[0].value);
+  if (operation === "ONE") merge(AND_NOT, into, 0, repeated, 0, into.length);
+  if (lastStep !== undefined) apply(lastStep, sources[0].value, offset, into);
 }
 
-/** Merges `bytes` into `into` at index `at`. */
-function merge(step: Step, into: Uint8Array, at: number, bytes: Uint8Array): void {
-  const count = bytes.length, table = TRUTH_TABLES[step];
-  if (step === "SET") return copyToShared(bytes, into.subarray(at, at + count));
+/** Merges the value's bytes from `offset` on, padded with zeros, into all of `into`. */
+function apply(table: number, value: StringValue, offset: number, into: Uint8Array): void {
+  const locator = locatorOf(value), end = Math.min(value.lengthBytes - offset, into.length);
+  let at = 0;
+  while (at < end) {
+    const count = locator.seek(offset + at, end - at);
+    merge(table, into, at, locator.memory, locator.start, count);
+    at += count;
+  }
+  if (at === into.length) return;
+  if (table === NOT) into.fill(0xff, at);
+  else if (table === SET || table === AND || table === NOT_AND) into.fill(0, at);
+}
+
+/** Merges `count` of `bytes`, from index `start` on, into `into` at index `at`. */
+function merge(
+  table: number,
+  into: Uint8Array,
+  at: number,
+  bytes: Uint8Array,
+  start: number,
+  count: number,
+): void {
+  if (table === SET) return copyIn(bytes, start, count, into, at);
   let done = 0;
   if (count >= KERNEL_BYTES_MIN) {
-    const start = into.byteOffset + at;
+    const to = into.byteOffset + at, from = bytes.byteOffset + start;
     const kernels = into.buffer === bytes.buffer ? kernelsOf(bytes.buffer) : null;
-    if (kernels !== null) kernels.merge(table, start, bytes.byteOffset, done = count & ~15);
-    else if (((start | bytes.byteOffset) & 3) === 0) {
-      const from = new Int32Array(bytes.buffer, bytes.byteOffset, count >> 2);
-      mergeEach(table, new Int32Array(into.buffer, start, from.length), 0, from, 0);
-      done = from.length * 4;
+    if (kernels !== null) kernels.merge(table, to, from, done = count & ~15);
+    else if (((to | from) & 3) === 0) {
+      const source = new Int32Array(bytes.buffer, from, count >> 2);
+      const target = new Int32Array(into.buffer, to, source.length);
+      for (let i = 0; i < source.length; i++) target[i] = merged(table, target[i], source[i]);
+      done = source.length * 4;
     }
   }
-  mergeEach(table, into, at, bytes, done);
+  for (let i = done; i < count; i++) into[at + i] = merged(table, into[at + i], bytes[start + i]);
 }
 
-/** Merges `from[i]` into `into[at + i]` for every i from `first` on. */
-function mergeEach(
-  table: number,
-  into: Uint8Array | Int32Array,
-  at: number,
-  from: Uint8Array | Int32Array,
-  first: number,
-): void {
-  const neither = -(table & 1), onlyFrom = -(table >> 1 & 1);
-  const onlyInto = -(table >> 2 & 1), both = -(table >> 3 & 1);
-  for (let i = first; i < from.length; i++) {
-    const old = into[at + i], bits = from[i];
-    into[at + i] = old & (bits & both | ~bits & onlyInto) |
-      ~old & (bits & onlyFrom | ~bits & neither);
-  }
-}
-
-function eachPiece(
-  value: StringValue,
-  offset: number,
-  count: number,
-  use: (bytes: Uint8Array, at: number) => void,
-): void {
-  const end = Math.min(value.lengthBytes, offset + count);
-  for (let at = offset; at < end;) {
-    const bytes = value.piece(at, end - at);
-    use(bytes, at - offset);
-    at += bytes.length;
-  }
+function merged(table: number, old: number, bits: number): number {
+  if (table === AND) return old & bits;
+  if (table === OR) return old | bits;
+  if (table === XOR) return old ^ bits;
+  return table === NOT ? ~bits : table === AND_NOT ? old & ~bits : ~old & bits;
 }
 
 function longest(sources: readonly Source[]): number {

@@ -2,8 +2,9 @@
 import { BIT_ARGUMENT, BIT_OFFSET, BIT_VALUE, SYNTAX } from "../../protocol/error_replies.ts";
 import { countOnes, findBit } from "./bit_search.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
-import type { CommandContext, Finish } from "../context/context.ts";
-import type { StringValue } from "../../store/store.ts";
+import type { CommandContext } from "../context/context.ts";
+import { byteAt, type PiecewiseBytes, setByte } from "../../bytes/piecewise_bytes.ts";
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { argPosition } from "./string_ranges.ts";
 import { scanString, type StringScan } from "./string_scan.ts";
 
@@ -32,10 +33,10 @@ function setbit(c: CommandContext): void {
   const at = Math.floor(offset / 8), mask = 128 >> offset % 8;
   const grows = !exists || at >= c.valueBytes;
   if (!c.string.openString(1, at + 1)) return;
-  const old = c.byteAt(at), byte = bit === 1 ? old | mask : old & ~mask;
+  const value = c.cursor(), old = byteAt(value, at), byte = bit === 1 ? old | mask : old & ~mask;
   // As in Redis, setting a bit to its current value is not logged and does not trigger WATCH.
   if (grows || byte !== old) {
-    c.string.setByte(at, byte);
+    setByte(value, at, byte);
     c.string.changed(1, at, at + 1);
     c.notify("setbit", 1);
   }
@@ -51,7 +52,7 @@ function getbit(c: CommandContext): void {
   const length = c.openPart(), at = Math.floor(offset / 8);
   if (length < 0) return;
   if (at >= length) return c.reply.integer(0);
-  c.reply.integer((c.byteAt(at) & (128 >> offset % 8)) === 0 ? 0 : 1);
+  c.reply.integer((byteAt(c.cursor(), at) & (128 >> offset % 8)) === 0 ? 0 : 1);
 }
 
 /** An inclusive range. It is empty if `first > last`. */
@@ -73,32 +74,44 @@ function bitsPerUnit(c: CommandContext, index: number): number {
   return c.argIs(index, "BIT") ? 1 : c.argIs(index, "BYTE") ? 8 : 0;
 }
 
-/**
- * Creates a scan that calls `isFound` for successive parts of the bits `[from, to)`, until it
- * returns true.
- */
-function createBitScan(
-  from: number,
-  to: number,
-  isFound: (from: number, to: number) => boolean,
-  finish: Finish,
-): StringScan {
-  let at = from;
-  const step = () => {
-    if (at >= to) return true;
-    const start = at;
-    at = Math.min(to, at + BITS_PER_STEP);
-    return isFound(start, at) || at >= to;
-  };
-  return { step, finish };
+/** Counts the set bits in `[at, to)`. */
+class BitCount implements StringScan {
+  #ones = 0;
+
+  constructor(readonly value: PiecewiseBytes, public at: number, readonly to: number) {}
+
+  step(): boolean {
+    const { at, to } = this, end = this.at = Math.min(to, at + BITS_PER_STEP);
+    this.#ones += countOnes(this.value, at, end);
+    return end === to;
+  }
+
+  finish(reply: ReplyWriter): void {
+    reply.integer(this.#ones);
+  }
 }
 
-function createBitCount(value: StringValue, from: number, to: number): StringScan {
-  let ones = 0;
-  return createBitScan(from, to, (start, end) => {
-    ones += countOnes(value, start, end);
-    return false;
-  }, (reply) => reply.integer(ones));
+/** Finds the first bit in `[at, to)` that equals `wanted`. Replies `fallback` if there is none. */
+class BitSearch implements StringScan {
+  #found = -1;
+
+  constructor(
+    readonly value: PiecewiseBytes,
+    public at: number,
+    readonly to: number,
+    readonly wanted: number,
+    readonly fallback: number,
+  ) {}
+
+  step(): boolean {
+    const { at, to } = this, end = this.at = Math.min(to, at + BITS_PER_STEP);
+    this.#found = findBit(this.value, this.wanted, at, end);
+    return end === to || this.#found >= 0;
+  }
+
+  finish(reply: ReplyWriter): void {
+    reply.integer(this.#found >= 0 ? this.#found : this.fallback);
+  }
 }
 
 /** BITCOUNT key [start [end [BYTE | BIT]]]. As in Valkey, `end` may be omitted. */
@@ -114,7 +127,7 @@ function bitcount(c: CommandContext): void {
   if (start < 0 && end < 0 && start > end) return c.reply.integer(0);
   scanString(c, (value) => {
     const { first, last } = clampRange(start, end, value.lengthBytes * 8 / unit);
-    return createBitCount(value, first * unit, (last + 1) * unit);
+    return new BitCount(value, first * unit, (last + 1) * unit);
   });
 }
 
@@ -136,12 +149,8 @@ function bitpos(c: CommandContext): void {
     const { first, last } = clampRange(start, end, value.lengthBytes * 8 / unit);
     const to = (last + 1) * unit;
     // Without an explicit end, the string counts as padded with zeros.
-    let found = first <= last && wanted === 0 && !hasEnd ? to : -1;
-    return createBitScan(first * unit, to, (from, until) => {
-      const at = findBit(value, wanted, from, until);
-      if (at >= 0) found = at;
-      return at >= 0;
-    }, (reply) => reply.integer(found));
+    const fallback = first <= last && wanted === 0 && !hasEnd ? to : -1;
+    return new BitSearch(value, first * unit, to, wanted, fallback);
   });
 }
 

@@ -4,6 +4,7 @@ import { FlatBytes } from "../../bytes/piecewise_bytes.ts";
 import { INLINE_VALUE_BYTES_MAX, type StringValue } from "../../store/store.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { runInTimeSlices } from "../context/turns.ts";
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
 
@@ -11,7 +12,7 @@ import { shortLived } from "../../runtime/short_lived.ts";
 export interface StringScan {
   /** Scans the next part, in well under a millisecond. Returns true once the result is known. */
   step(): boolean;
-  readonly finish: Finish;
+  finish(reply: ReplyWriter): void;
 }
 
 /**
@@ -37,7 +38,7 @@ export function scanString(c: CommandContext, begin: (value: StringValue) => Str
 function* scanPinned(search: StringScan, pinned: { release(): void }): Work<Finish> {
   try {
     while (!search.step()) yield null;
-    return search.finish;
+    return (reply) => search.finish(reply);
   } finally {
     pinned.release();
   }

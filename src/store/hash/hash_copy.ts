@@ -13,6 +13,7 @@ import {
   partWords,
   setNextPart,
 } from "../memory/part.ts";
+import { copyWords } from "../memory/word_ranges.ts";
 import { copyOrder } from "./field_order.ts";
 import { dropParts } from "./hash_parts.ts";
 import { copyValues } from "./outside_fields.ts";
@@ -44,7 +45,7 @@ function copySmall(
   if (created === 0) return 0;
   const to = valueStartOf(target, created) >>> 2;
   const toCapacity = valueBytesOf(target, created) >>> 2;
-  copySegment(shard.i32, base, capacity, target.i32, to, toCapacity);
+  copySegment(shard, base, capacity, target, to, toCapacity);
   if (copyValues(shard, target, key.hash, to, toCapacity)) return created;
   freeSlot(target, created);
   return 0;
@@ -99,7 +100,7 @@ function copyChain(
       return false;
     }
     const to = partBase(target, created), toCapacity = partWords(target, created);
-    copySegment(shard.i32, base, partWords(shard, part), target.i32, to, toCapacity);
+    copySegment(shard, base, partWords(shard, part), target, to, toCapacity);
     setNextPart(target, created, head);
     head = created;
     if (!copyValues(shard, target, ownerHash, to, toCapacity)) {
@@ -121,15 +122,15 @@ function usedWords(i32: Int32Array, base: number): number {
  * end, so they stay valid.
  */
 function copySegment(
-  i32: Int32Array,
+  shard: Shard,
   base: number,
   capacity: number,
-  to: Int32Array,
+  to: Shard,
   toBase: number,
   toCapacity: number,
 ): void {
+  const { i32 } = shard;
   const front = S.slotsAt(i32, base) - base + S.countOf(i32, base), heap = S.heapWords(i32, base);
-  const end = base + capacity;
-  to.set(i32.subarray(base, base + front), toBase);
-  to.set(i32.subarray(end - heap, end), toBase + toCapacity - heap);
+  copyWords(shard, base, front, to, toBase);
+  copyWords(shard, base + capacity - heap, heap, to, toBase + toCapacity - heap);
 }

@@ -16,7 +16,14 @@ import * as L from "../layout.ts";
 import { isValuePart } from "../memory/long_value.ts";
 import * as T from "../ordered/tree_parts.ts";
 import { freeNodeDescendants, freeOrQueueTree } from "../ordered/tree_lazy_free.ts";
-import { ownerHashOf, partBase, partNumber, partWords, setPartNumber } from "../memory/part.ts";
+import {
+  copyPayload,
+  ownerHashOf,
+  partBase,
+  partNumber,
+  partWords,
+  setPartNumber,
+} from "../memory/part.ts";
 import { hasParts, typeOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { ListSegment } from "./segment.ts";
@@ -171,8 +178,9 @@ export function isEmpty(shard: Shard, ref: number): boolean {
 /** Copies a leaf and its outside elements to the part `created`. Returns false if out of memory. */
 export function copyLeaf(shard: Shard, leaf: number, target: Shard, created: number): boolean {
   openLeaf(segment, shard, leaf);
+  const isCopied = copyPayload(shard, leaf, target, created);
   openLeaf(copyTarget, target, created);
-  copyTarget.copyFrom(segment, 0, segment.count, segment.isNumbered);
+  if (!isCopied) copyTarget.copyFrom(segment, 0, segment.count, segment.isNumbered);
   if (!segment.hasOutside) return true;
   for (let index = 0; index < segment.count; index++) {
     if (!segment.isOutside(index)) continue;

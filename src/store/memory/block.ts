@@ -7,7 +7,7 @@
 //
 // Bytes are changed in place only under the lock, and only if the block is not pinned. Appending is
 // always allowed, because each pin remembers its own length.
-import { fillPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
+import { fillPieces, type PieceLocator, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { evacuateIfFragmented } from "./arena.ts";
 import * as L from "../layout.ts";
 import { addOwnPage, freeBlockPages, takeBlockPage, takeUnkeyedPage } from "./page.ts";
@@ -22,7 +22,8 @@ const PAGES_PER_LOCK = 256;
  * data may be torn. Each piece (contiguous byte range) is then still nonempty and within the view,
  * and the caller validates the seqlock.
  */
-export class Block implements PiecewiseBytes {
+export class Block implements PiecewiseBytes, PieceLocator {
+  start = 0;
   #page: number;
   #pageStart = 0;
   /**
@@ -36,22 +37,35 @@ export class Block implements PiecewiseBytes {
     this.#page = this.#rewindPage = firstPage;
   }
 
+  get locator(): PieceLocator {
+    return this;
+  }
+
+  get memory(): Uint8Array<SharedArrayBuffer> {
+    const { banks } = this.shard;
+    return banks.u8[this.#page >>> banks.pageShift];
+  }
+
   /**
    * Returns the contiguous bytes at `offset`, up to `bytesMax` of them. `offset` must be within the
    * block.
    */
   piece(offset: number, bytesMax: number): Uint8Array<SharedArrayBuffer> {
+    const count = this.seek(offset, bytesMax);
+    return this.memory.subarray(this.start, this.start + count);
+  }
+
+  seek(offset: number, bytesMax: number): number {
     if (offset < this.#pageStart) this.#rewind(offset);
-    while (offset >= this.#pageStart + L.PAGE_BYTES) this.#next();
-    const { banks } = this.shard;
-    const start = pageStart(banks.pageMask, this.#page) + offset - this.#pageStart;
+    else this.#advance(offset);
+    this.start = pageStart(this.shard.banks.pageMask, this.#page) + offset - this.#pageStart;
     const wanted = Math.min(bytesMax, this.lengthBytes - offset);
     let count = Math.min(wanted, this.#pageStart + L.PAGE_BYTES - offset);
     for (let page = this.#page; count < wanted; page++) {
       if (nextPage(this.shard, page) !== page + 1) break;
       count = Math.min(wanted, count + L.PAGE_BYTES);
     }
-    return banks.u8[this.#page >>> banks.pageShift].subarray(start, start + count);
+    return count;
   }
 
   /** Moves back to the page of `offset`, starting from the last rewind's page if possible. */
@@ -59,14 +73,21 @@ export class Block implements PiecewiseBytes {
     if (offset < this.#rewindStart) this.#rewindPage = this.firstPage, this.#rewindStart = 0;
     this.#page = this.#rewindPage;
     this.#pageStart = this.#rewindStart;
-    while (offset >= this.#pageStart + L.PAGE_BYTES) this.#next();
+    this.#advance(offset);
     this.#rewindPage = this.#page;
     this.#rewindStart = this.#pageStart;
   }
 
-  #next(): void {
-    this.#page = nextPage(this.shard, this.#page);
-    this.#pageStart += L.PAGE_BYTES;
+  #advance(offset: number): void {
+    const { shard } = this;
+    let page = this.#page, start = this.#pageStart;
+    for (; offset >= start + L.PAGE_BYTES; start += L.PAGE_BYTES) {
+      // Most pages are consecutive. A predicted branch lets the loads of their links overlap.
+      const next = nextPage(shard, page++);
+      if (next !== page) page = next;
+    }
+    this.#page = page;
+    this.#pageStart = start;
   }
 }
 

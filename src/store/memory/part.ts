@@ -11,6 +11,7 @@ import { allocateSlot, countFreeSlots, reuseSlot, slotUnits } from "./arena.ts";
 import * as L from "../layout.ts";
 import { recordUnits, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
+import { copyWords } from "./word_ranges.ts";
 
 const OWNER_HASH_AT = 0;
 const NUMBER_AT = 1;
@@ -74,6 +75,14 @@ function headerOf(ref: number): number {
 export function partWords(shard: Shard, ref: number): number {
   const words = (valueBytesOf(shard, ref) >>> 2) - PART_HEADER_WORDS;
   return words > PART_WORDS_MAX || words < 0 ? PART_WORDS_MAX : words;
+}
+
+/** Copies a part's payload to the part `created`. Returns false instead if their sizes differ. */
+export function copyPayload(shard: Shard, part: number, target: Shard, created: number): boolean {
+  const words = partWords(shard, part);
+  if (words !== partWords(target, created)) return false;
+  copyWords(shard, partBase(shard, part), words, target, partBase(target, created));
+  return true;
 }
 
 /** Returns the next part, or 0. Safe without a lock. */

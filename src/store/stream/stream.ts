@@ -14,6 +14,7 @@ import { StreamId } from "../../bytes/stream_id.ts";
 import { slotOfRef } from "../buckets/bucket_index.ts";
 import * as entries from "../entries.ts";
 import type { KeyRange } from "../entries.ts";
+import { copyWords } from "../memory/word_ranges.ts";
 import * as L from "../layout.ts";
 import { clearTree, copyTree, TREE_WORDS, treeBytes } from "../ordered/tree_parts.ts";
 import type { Shard } from "../shard.ts";
@@ -113,8 +114,13 @@ export class Stream {
   ): boolean {
     if (!this.prepare(shard, key, expiresAtMs)) return false;
     const header = headerOf(source, ref);
-    const metadata = source.i32.subarray(header + TREE_WORDS, header + RECORD_WORDS);
-    shard.i32.set(metadata, this.#header + TREE_WORDS);
+    copyWords(
+      source,
+      header + TREE_WORDS,
+      RECORD_WORDS - TREE_WORDS,
+      shard,
+      this.#header + TREE_WORDS,
+    );
     const isComplete = copyTree(source, header, shard, this.#header, key.hash, copyLeaf);
     if (isComplete) this.#open(shard, this.ref, key.hash);
     else this.discard();

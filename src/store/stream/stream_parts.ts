@@ -5,7 +5,7 @@
 import * as L from "../layout.ts";
 import * as T from "../ordered/tree_parts.ts";
 import { freeNodeDescendants, freeOrQueueTree } from "../ordered/tree_lazy_free.ts";
-import { partBase, partWords } from "../memory/part.ts";
+import { copyPayload, partBase, partWords } from "../memory/part.ts";
 import { valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { RowSegment } from "./row_segment.ts";
@@ -41,6 +41,7 @@ export function relinkPart(shard: Shard, ref: number, from: number, to: number):
 }
 
 export function copyLeaf(shard: Shard, leaf: number, target: Shard, created: number): boolean {
+  if (copyPayload(shard, leaf, target, created)) return true;
   segment.open(shard.i32, partBase(shard, leaf), partWords(shard, leaf));
   copied.open(target.i32, partBase(target, created), partWords(target, created));
   copied.copyFrom(segment, 0, segment.count);

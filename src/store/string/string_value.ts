@@ -2,7 +2,7 @@
 //
 // A lock-free read may be torn. Each piece is still nonempty and within the view, and the caller
 // validates the seqlock.
-import type { PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
+import type { PieceLocator, PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { Block } from "../memory/block.ts";
 import * as L from "../layout.ts";
 import { LongValue } from "../memory/long_value.ts";
@@ -35,14 +35,25 @@ export function slotValue(shard: Shard, ref: number): StringValue {
     return new LongValue(shard, longPartOf(shard, ref), bytes);
   }
   const bytes = Math.min(valueBytes, L.INLINE_VALUE_BYTES_MAX);
-  return new RecordValue(shard, valueStartOf(shard, ref), bytes);
+  return new RecordValue(shard.u8, valueStartOf(shard, ref), bytes);
 }
 
-class RecordValue implements StringValue {
-  constructor(readonly shard: Shard, readonly start: number, readonly lengthBytes: number) {}
+class RecordValue implements StringValue, PieceLocator {
+  start = 0;
 
-  piece(offset: number, bytesMax: number): Uint8Array<SharedArrayBuffer> {
-    const from = this.start + offset;
-    return this.shard.u8.subarray(from, from + Math.min(bytesMax, this.lengthBytes - offset));
+  constructor(readonly memory: Uint8Array, readonly base: number, readonly lengthBytes: number) {}
+
+  get locator(): PieceLocator {
+    return this;
+  }
+
+  seek(offset: number, bytesMax: number): number {
+    this.start = this.base + offset;
+    return Math.max(0, Math.min(bytesMax, this.lengthBytes - offset));
+  }
+
+  piece(offset: number, bytesMax: number): Uint8Array {
+    const count = this.seek(offset, bytesMax);
+    return this.memory.subarray(this.start, this.start + count);
   }
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import {
   copyFromShared,
-  copyToShared,
+  copyIn,
   createFastCopyBytes,
   createSharedBytes,
   isFastCopy,
@@ -32,7 +32,7 @@ for (const isQuick of [true, false]) {
         shared.fill(REST);
         own.fill(0);
         own.set(value, at);
-        copyToShared(own.subarray(at, at + length), shared.subarray(start, start + length));
+        copyIn(own, at, length, shared, start);
         assert.deepEqual(shared.slice(start - 8, start + length + 8), expected);
 
         own.fill(REST);
@@ -49,7 +49,7 @@ Deno.test("a copy that is too long is rejected, and the bytes after its buffer a
   const first = createFastCopyBytes(1024), behind = createFastCopyBytes(1024);
   assert.throws(() => copyFromShared(shared.subarray(0, 1000), first, 100), RangeError);
   assert.ok(behind.every((byte) => byte === 0));
-  assert.throws(() => copyToShared(first, shared.subarray(0, 1000)), RangeError);
+  assert.throws(() => copyIn(first, 0, first.length, shared.subarray(0, 1000), 0), RangeError);
   assert.ok(shared.every((byte) => byte === 1));
 });
 
@@ -59,4 +59,18 @@ Deno.test("createFastCopyBytes() returns an ordinary buffer once its memory is f
   assert.ok(count > 50 && count < 200, `${count}`);
   for (const [i, each] of buffers.entries()) each.fill(i);
   for (const [i, each] of buffers.entries()) assert.ok(each.every((byte) => byte === i));
+});
+
+Deno.test("copyIn() copies within one shared memory and between two", () => {
+  const [from, ...targets] = [2, 1].flatMap((count) => createSharedBytes(count, ROOM_BYTES, true))
+    .map(({ memory, start, length }) => new Uint8Array(openSharedMemory(memory), start, length));
+  from.forEach((_, i) => from[i] = i % 251);
+  for (const to of targets) {
+    for (const length of LENGTHS) {
+      const expected = new Uint8Array(length + 16).fill(REST);
+      expected.set(from.subarray(3, 3 + length), 8);
+      copyIn(from, 3, length, to.fill(REST), 8);
+      assert.deepEqual(to.slice(0, length + 16), expected);
+    }
+  }
 });

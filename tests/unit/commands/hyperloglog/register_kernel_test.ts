@@ -21,16 +21,16 @@ Deno.test("the register kernel merges, counts and packs like the plain loops", (
   for (
     const [from, end] of [[0, 0], [0, 1], [777, 999], [REGISTERS - 1, REGISTERS], [0, REGISTERS]]
   ) {
-    const plain = new Sketch(null, 0), expected = new Uint8Array(REGISTERS).fill(40, from, end);
+    const plain = new Sketch(null, 0, 0), expected = new Uint8Array(REGISTERS).fill(40, from, end);
     for (let i = 0; i < REGISTERS; i++) plain.set(i, i * 31 % 67 & 63);
     const stored = plain.bytes.slice();
     packed.set(stored);
     registers.set(expected);
-    mergeRegisters(expected, stored);
-    mergeRegisters(registers, packed);
+    mergeRegisters(expected, stored, stored.length);
+    mergeRegisters(registers, packed, packed.length);
     assert.deepEqual(registers, expected);
     assert.equal(cardinalityOf(registers), cardinalityOf(expected));
-    const fast = new Sketch(packed, 0);
+    const fast = new Sketch(packed, packed.length, 0);
     plain.setAll(expected);
     fast.setAll(registers);
     for (let at = fast.changedFrom; at < fast.changedTo; at++) stored[at] = packed[at];
