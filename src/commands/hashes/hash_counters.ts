@@ -1,5 +1,5 @@
 // HINCRBY and HINCRBYFLOAT, with the same range and precision as in Redis.
-import { ExactSum } from "../../bytes/exact_sum.ts";
+import { FloatSum } from "../../bytes/float_sum.ts";
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import {
   FIELD_NOT_A_FLOAT,
@@ -27,6 +27,8 @@ import {
 } from "../../bytes/number_format.ts";
 import { CHANGE, type Command, defineCommand, keyAt, ONE_FIELD } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
+
+const floatSum = new FloatSum();
 
 /** HINCRBY key field increment. Uses BigInt only if the sum is outside ±2^53. */
 function hincrby(c: CommandContext): void {
@@ -58,19 +60,19 @@ function addBig(c: CommandContext, exists: boolean, increment: bigint): void {
 
 /** HINCRBYFLOAT key field increment */
 function hincrbyfloat(c: CommandContext): void {
-  const exact = new ExactSum(), isExact = exact.add(c.bytes, c.argStart(3), c.argEnd(3));
-  const increment = isExact ? undefined : parseLongDoubleBytes(c.argBytes(3));
+  const isPlain = floatSum.begin(c.bytes, c.argStart(3), c.argEnd(3));
+  const increment = isPlain ? undefined : parseLongDoubleBytes(c.argBytes(3));
   if (increment === null) return c.reply.error(NOT_A_FLOAT);
   if (increment === INFINITE) return c.reply.error(INFINITE_INCREMENT);
   const { hash } = c, found = hash.findForWrite(1);
   if (found < 0) return;
   const text = found !== 0 && hash.findField(2) ? hash.valueCopy() : null;
-  if (isExact && (text === null || exact.add(text))) {
-    return storeFloat(c, exact.write(hash.computed.bytes));
+  if (isPlain && (text === null || floatSum.add(text))) {
+    return storeFloat(c, floatSum.write(hash.computed.bytes));
   }
   const old = text === null ? LONG_DOUBLE_ZERO : parseLongDoubleBytes(text);
   if (old === null) return c.reply.error(FIELD_NOT_A_FLOAT);
-  // An exact increment is a valid, finite number.
+  // A plain increment is a valid, finite number.
   const addend = increment ?? parseLongDoubleBytes(c.argBytes(3)) as LongDouble;
   const sum = old === INFINITE ? INFINITE : addLongDoubles(old, addend);
   if (sum === INFINITE) return c.reply.error(NOT_FINITE);

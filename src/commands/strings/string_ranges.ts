@@ -1,5 +1,5 @@
 // GETRANGE, SUBSTR, SETRANGE and INCRBYFLOAT.
-import { EXACT_SUM_BYTES_MAX, ExactSum } from "../../bytes/exact_sum.ts";
+import { FLOAT_SUM_BYTES_MAX, FloatSum } from "../../bytes/float_sum.ts";
 import { pooledCopy } from "../../bytes/pooled_arrays.ts";
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import {
@@ -19,7 +19,7 @@ import { fillPieces } from "../../bytes/piecewise_bytes.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 
-const sumDigits = new Uint8Array(EXACT_SUM_BYTES_MAX);
+const floatSum = new FloatSum(), sumDigits = new Uint8Array(FLOAT_SUM_BYTES_MAX);
 const EMPTY = new Uint8Array(0);
 /** Values of this length or more are not parsed as floats. */
 const FLOAT_BYTES_MAX = 5_120;
@@ -56,7 +56,7 @@ function setrange(c: CommandContext): void {
   if (added === 0) return c.reply.integer(exists ? c.valueBytes : 0);
   if (offset + added > c.services.settings.valueBytesMax) return c.reply.error(STRING_TOO_LONG);
   if (!c.string.openString(1, offset + added)) return;
-  fillPieces(c, offset, c.argBytes(3));
+  fillPieces(c.value, offset, c.bytes, c.argStart(3), c.argEnd(3));
   c.string.changed(1, offset, offset + added);
   c.notify("setrange", 1);
   c.reply.integer(c.valueBytes);
@@ -71,9 +71,10 @@ function incrbyfloat(c: CommandContext): void {
     text = c.valueCopy();
     expiresAtMs = c.expiresAtMs;
   } else expiresAtMs = c.defaultExpiry(1);
-  const exact = new ExactSum();
-  if (exact.add(c.bytes, c.argStart(2), c.argEnd(2)) && (text === null || exact.add(text))) {
-    return storeFloat(c, pooledCopy(sumDigits, 0, exact.write(sumDigits)), expiresAtMs);
+  if (
+    floatSum.begin(c.bytes, c.argStart(2), c.argEnd(2)) && (text === null || floatSum.add(text))
+  ) {
+    return storeFloat(c, pooledCopy(sumDigits, 0, floatSum.write(sumDigits)), expiresAtMs);
   }
   const old = text === null ? LONG_DOUBLE_ZERO : parseLongDoubleBytes(text);
   if (old === null) return c.reply.error(NOT_A_FLOAT);
