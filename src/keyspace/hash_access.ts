@@ -110,6 +110,8 @@ export class HashAccess extends HashReader {
     }
     if (!this.exists) return this.#create(keyIndex, words);
     if (hash.hasSpace(words) && !hasLong) return true;
+    // If there is memory for all pairs, they need not be looked up to see which are new.
+    if (!hasLong && hash.reserveAmply(words)) return this.#hasReservation = true;
     words = 0;
     for (let at = first; at < end; at += 2) {
       const valueBytes = argEnd[at + 1] - argStart[at + 1];

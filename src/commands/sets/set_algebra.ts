@@ -20,6 +20,7 @@ import {
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { MemberRefs } from "../../keyspace/member_refs.ts";
+import { sortShort } from "../../keyspace/short_sort.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 
 type Sources = readonly (MemberSet | null)[];
@@ -35,21 +36,26 @@ function forEachCommonMember(
   sources: Sources,
   use: (set: MemberSet) => boolean,
 ): boolean {
-  const sets = sources.filter((set) => set !== null);
-  if (sets.length < sources.length) return true;
-  sets.sort((a, b) => a.count - b.count);
-  const [smallest, ...others] = sets;
+  if (sources.includes(null)) return true;
+  const sets = sortShort(sources.slice() as MemberSet[], (a, b) => a.count - b.count);
+  const smallest = sets[0];
   if (!c.members.mayIterate(smallest)) return false;
   for (smallest.rewind(); smallest.next();) {
-    if (isInAll(smallest, others) && !use(smallest)) break;
+    if (isInAll(sets) && !use(smallest)) break;
   }
   return true;
 }
 
-/** Whether the current member of the first set is in all of `others`. */
-function isInAll({ bytes, view, start, end }: MemberSet, others: readonly MemberSet[]): boolean {
-  for (const other of others) if (!other.has(bytes, view, start, end)) return false;
+/** Whether the current member of the first set is in all others. */
+function isInAll(sets: readonly MemberSet[]): boolean {
+  for (let i = 1; i < sets.length; i++) if (!sets[i].hasMemberOf(sets[0])) return false;
   return true;
+}
+
+/** Whether the current member of the first set is in any other. */
+function isInAny(sets: Sources): boolean {
+  for (let i = 1; i < sets.length; i++) if (sets[i]?.hasMemberOf(sets[0]!)) return true;
+  return false;
 }
 
 function intersection(c: CommandContext, sources: Sources): MemberRefs | null {
@@ -75,15 +81,12 @@ function union(c: CommandContext, sources: Sources): MemberRefs | null {
   return found;
 }
 
-function difference(c: CommandContext, [first, ...others]: Sources): MemberRefs | null {
+function difference(c: CommandContext, sources: Sources): MemberRefs | null {
+  const first = sources[0];
   if (first === null) return new MemberRefs(c.store, 0);
   if (!c.members.mayIterate(first)) return null;
   const found = new MemberRefs(c.store, first.count);
-  for (first.rewind(); first.next();) {
-    const { bytes, view, start, end } = first;
-    if (others.some((other) => other !== null && other.has(bytes, view, start, end))) continue;
-    found.addMember(first);
-  }
+  for (first.rewind(); first.next();) if (!isInAny(sources)) found.addMember(first);
   return found;
 }
 
@@ -104,10 +107,9 @@ function replyResult(operation: Operation): (c: CommandContext) => void {
  * space can be reserved.
  */
 function storeLargeUnion(c: CommandContext, sources: Sources, event: ChangeEvent): boolean {
+  if (c.isInTransaction || !sources.some((set) => set?.isLarge)) return false;
   const sets = sources.filter((set) => set !== null).sort((a, b) => b.count - a.count);
-  if (c.isInTransaction || sets.length === 0 || !sets[0].isLarge || sets[0].hasExpiring) {
-    return false;
-  }
+  if (!sets[0].isLarge || sets[0].hasExpiring) return false;
   c.findForWrite(1);
   if (c.members.putUnion(1, sets)) {
     c.notify(event, 1);

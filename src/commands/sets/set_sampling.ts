@@ -71,8 +71,8 @@ function spop(c: CommandContext): void {
 
 /** Parses SPOP's count. Returns NaN after replying with an error. */
 function readPopCount(c: CommandContext): number {
-  const count = parseBigInteger(c.bytes, c.argStart(2), c.argEnd(2));
-  if (count !== null && count >= 0n) return Number(count);
+  const count = c.argInteger(2);
+  if (count >= 0) return count;
   c.reply.error(OUT_OF_RANGE_POSITIVE);
   return NaN;
 }
@@ -85,9 +85,9 @@ function srandmember(c: CommandContext): void {
   const found = members.find(1);
   if (found < 0) return;
   if (found === 0 || count === 0) return hasCount ? reply.array(0) : reply.nil();
+  if (!hasCount && members.set.draw()) return replyMember(c, members.set);
   if (!members.mayIterate()) return;
   if (count < 0) return replyWithRepeats(c, -count);
-  if (!hasCount && members.set.random()) return replyMember(c, members.set);
   const chosen = sample(c, count);
   if (hasCount) reply.array(chosen.count);
   members.replyList(chosen);
@@ -95,13 +95,10 @@ function srandmember(c: CommandContext): void {
 
 /** Parses SRANDMEMBER's count. Returns NaN after replying with an error. */
 function readCount(c: CommandContext): number {
-  const count = parseBigInteger(c.bytes, c.argStart(2), c.argEnd(2));
-  let error = "";
-  if (count === null) error = NOT_AN_INTEGER;
-  else if (count === INT64_MIN) error = OUT_OF_LONG_RANGE;
-  else if (count < -RANDOM_FIELDS_MAX) error = OUT_OF_RANGE;
-  else return Number(count);
-  c.reply.error(error);
+  const count = c.argInteger(2);
+  if (count >= -RANDOM_FIELDS_MAX) return count;
+  const isLeast = parseBigInteger(c.bytes, c.argStart(2), c.argEnd(2)) === INT64_MIN;
+  c.reply.error(count !== count ? NOT_AN_INTEGER : isLeast ? OUT_OF_LONG_RANGE : OUT_OF_RANGE);
   return NaN;
 }
 

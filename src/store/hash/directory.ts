@@ -79,14 +79,20 @@ export function initDirectory(
 /** Returns the number of the segment for a name with this hash. */
 export function segmentNumber(hash: number, segments: number): number {
   const high = (2 << (31 - Math.clz32(segments))) - 1, number = hash & high;
-  return number < segments ? number : number & (high >>> 1);
+  // Drop the top bit if that segment does not exist yet. A branch would often be mispredicted.
+  return number & (high >>> ((segments - 1 - number) >>> 31));
 }
 
 /** Returns the part of `words` that falls to a segment. A split segment gets half as much. */
 export function segmentShare(words: number, number: number, segments: number): number {
+  return words >>> segmentBits(number, segments);
+}
+
+/** Returns how many low bits of their hashes the names in a segment have in common. */
+export function segmentBits(number: number, segments: number): number {
   const level = 31 - Math.clz32(segments), low = 1 << level;
   const isSplit = number >= low || number < segments - low;
-  return words >>> (isSplit ? level + 1 : level);
+  return isSplit ? level + 1 : level;
 }
 
 /**

@@ -3,7 +3,7 @@ import { compareOutside, referenceOf, stubHash } from "../memory/outside_name.ts
 import type { Shard } from "../shard.ts";
 
 /** The bit positions of the name's tag and length in a slot. */
-const TAG_SHIFT = 12;
+export const TAG_SHIFT = 12;
 const NAME_LENGTH_SHIFT = 20;
 /** The name length in a slot that marks a long entry, whose real lengths are in its header. */
 const LONG_ENTRY_MARKER = 31;

@@ -492,11 +492,16 @@ export class Hash extends HashReader {
         return this.#resize(wanted, -1);
       }
     }
-    const pages = Math.ceil(words * 4 * RESERVE_FACTOR / L.PAGE_BYTES) + 1 + namePages;
+    const pages = reservedPages(words) + namePages;
     if (grantPages(shard, pages + RESERVE_EXTRA_PAGES) || grantPages(shard, pages)) return true;
     if (namePages > 0) return false;
     const slots = fields + (fields >>> 2) + RESERVE_EXTRA_SLOTS;
     return hasFreeParts(shard, wordsEach + S.HEADER_WORDS + S.EXPIRY_WORDS, slots);
+  }
+
+  /** Like `reserve()`, but only for a large hash, and only if memory is plentiful. */
+  reserveAmply(words: number): boolean {
+    return this.isInParts && grantPages(this.shard, reservedPages(words) + RESERVE_EXTRA_PAGES);
   }
 
   /** Releases what is left of the reservation of `reserve()`. */
@@ -546,27 +551,36 @@ export class Hash extends HashReader {
         if (!this.#convertToLarge()) return false;
       } else if (!this.#ensureSmallSpace(need, -1)) return false;
     }
-    if (this.isInParts) {
-      if (!isInParts) name.hash = hashKey(name.view, name.start, name.bytes, this.k0, this.k1, 0);
-      const number = isInParts
-        ? this.number
-        : D.segmentNumber(name.hash, i32[this.header + D.SEGMENTS]);
-      const part = large.partWithSpace(
-        shard,
-        this.header,
-        this.#ownerHash,
-        number,
-        words,
-        expires,
-        D.segmentShare(this.#expectedWords, number, i32[this.header + D.SEGMENTS]),
-      );
-      if (part === 0) return false;
-      this.enter(number, part);
-    } else if (expires) S.addExpiryWords(i32, this.base);
+    if (!this.isInParts) {
+      if (expires) S.addExpiryWords(i32, this.base);
+    } else if (!isInParts) {
+      name.hash = hashKey(name.view, name.start, name.bytes, this.k0, this.k1, 0);
+      if (!this.#enterPartWithSpace(words, expires)) return false;
+    } else if (this.part === 0 || expires || S.freeWords(i32, this.base, this.capacity) < words) {
+      if (!this.#enterPartWithSpace(words, expires)) return false;
+    }
     S.addField(i32, this.base, this.capacity, name, valueBytes, expiresAtMs, location);
     this.index = S.countOf(i32, this.base) - 1;
     this.predicted = this.index + 1;
     return true;
+  }
+
+  /** Moves to a part of the name's segment with `words` free. Returns false if out of memory. */
+  #enterPartWithSpace(words: number, expires: boolean): boolean {
+    const { shard, header, segmentCount } = this,
+      number = D.segmentNumber(this.name.hash, segmentCount);
+    const firstWords = D.segmentShare(this.#expectedWords, number, segmentCount);
+    const part = large.partWithSpace(
+      shard,
+      header,
+      this.#ownerHash,
+      number,
+      words,
+      expires,
+      firstWords,
+    );
+    this.enter(number, part);
+    return part !== 0;
   }
 
   /** Replaces the current field's entry with a new one. */
@@ -742,6 +756,10 @@ export class Hash extends HashReader {
     if (this.isInParts) D.lowerExpiryBound(shard, this.header, expiresAtMs);
     if (this.isLinked) entries.noteExpiry(shard, this.#ownerHash, expiresAtMs);
   }
+}
+
+function reservedPages(words: number): number {
+  return Math.ceil(words * 4 * RESERVE_FACTOR / L.PAGE_BYTES) + 1;
 }
 
 const NO_VALUE = new Uint8Array(0);

@@ -27,6 +27,7 @@ import { isOutsideName, storedNameHash } from "../memory/outside_name.ts";
 import { unitsOutside } from "./outside_fields.ts";
 import * as plain from "./plain_slots.ts";
 import * as S from "./segment.ts";
+import { TagFilter } from "./tag_filter.ts";
 
 /**
  * A random field is drawn from this many slots of a segment, and redrawn if the slot is unused.
@@ -73,6 +74,9 @@ export class HashReader {
   #orderedFields = new Int32Array(0);
   #orderedAt = 0;
   #orderedEnd = -1;
+  /** The filter of `mayHaveFieldOf()`, and the segment that it is loaded for, or −1. */
+  #filter: TagFilter | null = null;
+  #filteredNumber = -1;
 
   /** `k0` and `k1` are the key of the store's hash function, which also hashes field names. */
   constructor(protected readonly k0: number, protected readonly k1: number) {}
@@ -81,6 +85,7 @@ export class HashReader {
     this.shard = shard;
     this.ref = ref;
     this.nowMs = nowMs;
+    this.#filteredNumber = -1;
     this.openRecord();
   }
 
@@ -213,6 +218,20 @@ export class HashReader {
   }
 
   /**
+   * Returns false if this hash certainly lacks the field that `other.next()` has moved to. Until
+   * the next `open()`, `other` must be the same hash, and neither may change.
+   */
+  mayHaveFieldOf(other: HashReader): boolean {
+    if (!this.isInParts || !other.isInParts || other.#orderedEnd >= 0) return true;
+    const filter = this.#filter ??= new TagFilter();
+    if (this.#filteredNumber !== other.number) {
+      this.#filteredNumber = other.number;
+      filter.load(this.shard, this.header, other.number, other.segmentCount);
+    }
+    return filter.passes(S.tagAt(other.shard.i32, other.base, other.index));
+  }
+
+  /**
    * The fast path of `find()`, three times as fast: checks whether the next field in order has this
    * name and a short entry. If so, sets only the value's position in `location`. If it returns
    * false, the caller must use `find()`.
@@ -272,8 +291,8 @@ export class HashReader {
   }
 
   /**
-   * Like `locate()`, but does not update `location`. In a large hash it sets `number` even if the
-   * field is missing.
+   * Like `locate()`, but does not update `location`. If a large hash lacks the field, it moves to
+   * the last part of the field's segment, or sets `part` to 0 if there is none.
    */
   protected seek(): boolean {
     const { shard, name } = this, i32 = shard.i32;
@@ -294,18 +313,17 @@ export class HashReader {
     } else {
       const number = D.segmentNumber(name.hash, i32[this.header + D.SEGMENTS]);
       this.number = number;
-      let part = D.firstPart(shard, this.header, number), base = 0, capacity = 0;
+      this.part = 0;
+      let part = D.firstPart(shard, this.header, number);
       for (let parts = 0; part !== 0 && D.isWithinChainLimit(parts); parts++) {
-        base = partBase(shard, part);
-        capacity = partWords(shard, part);
+        const base = this.base = partBase(shard, part),
+          capacity = this.capacity = partWords(shard, part);
+        this.part = part;
         index = S.findSlot(i32, base, capacity, name, 0);
         if (index >= 0) break;
         part = nextPart(shard, part);
       }
       if (index < 0) return false;
-      this.part = part;
-      this.base = base;
-      this.capacity = capacity;
     }
     this.index = index;
     return true;
@@ -464,26 +482,34 @@ export class HashReader {
    * lock.
    */
   random(): boolean {
+    if (this.draw(RANDOM_TRIES_MAX)) return true;
+    // Almost all fields have expired, or the read is torn.
+    this.rewind();
+    return this.next();
+  }
+
+  /** Like `random()`, but safe without a lock. It gives up after trying `triesMax` slots. */
+  draw(triesMax: number): boolean {
     const { shard, location } = this, i32 = shard.i32, count = this.fieldCount;
     this.openRecord();
-    for (let tries = 0; count > 0 && tries < RANDOM_TRIES_MAX; tries++) {
-      let index = Math.floor(Math.random() * (this.isInParts ? RANDOM_SLOTS : count));
+    const slots = this.isInParts ? this.segmentCount * RANDOM_SLOTS : count;
+    for (let tries = 0; count > 0 && tries < triesMax; tries++) {
+      let index = Math.random() * slots & 0x7fffffff;
       if (this.isInParts) {
-        const number = Math.floor(Math.random() * i32[this.header + D.SEGMENTS]);
-        let part = D.firstPart(shard, this.header, number);
+        const number = index / RANDOM_SLOTS | 0;
+        let part = D.firstPart(shard, this.header, number), parts = 0;
+        index %= RANDOM_SLOTS;
         while (part !== 0 && index >= S.countOf(i32, partBase(shard, part))) {
           index -= S.countOf(i32, partBase(shard, part));
-          part = nextPart(shard, part);
+          part = D.isWithinChainLimit(++parts) ? nextPart(shard, part) : 0;
         }
         if (part === 0) continue;
         this.enter(number, part);
-      }
+      } else if (index >= this.capacity) return false;
       this.index = index;
       S.readEntry(i32, this.base, this.capacity, index, location);
       if (location.expiresAtMs === 0 || location.expiresAtMs > this.nowMs) return true;
     }
-    // Almost all fields have expired, or the read is torn.
-    this.rewind();
-    return this.next();
+    return false;
   }
 }

@@ -32,6 +32,8 @@ const CHAIN_PARTS_MAX = 512;
 const location = new S.FieldLocation();
 const keptChain = new ChainBuilder();
 const movedChain = new ChainBuilder();
+/** Indexed by a bit of the hash, because a branch on it would be mispredicted half the time. */
+const splitChains = [keptChain, movedChain];
 
 /** Returns the initial number of segments for a hash of this size. */
 export function segmentsFor(fields: number, words: number): number {
@@ -174,7 +176,7 @@ export function split(
     const count = S.countOf(i32, base);
     for (let index = 0; index < count && isComplete; index++) {
       S.readEntry(i32, base, capacity, index, location);
-      const chain = isMoving[at++] !== 0 ? movedChain : keptChain;
+      const chain = splitChains[isMoving[at++]];
       isComplete = chain.add(shard, ownerHash, S.slotBits(i32, base, index), location);
     }
   }
@@ -198,7 +200,7 @@ let keptWords = 0;
 let movedWords = 0;
 
 function partitionFields(shard: Shard, first: number, added: number, k0: number, k1: number): void {
-  const i32 = shard.i32;
+  const i32 = shard.i32, level = 31 - Math.clz32(added);
   let at = 0;
   keptWords = movedWords = 0;
   for (let part = first; part !== 0; part = nextPart(shard, part)) {
@@ -212,10 +214,9 @@ function partitionFields(shard: Shard, first: number, added: number, k0: number,
     for (let index = 0; index < count; index++) {
       S.readEntry(i32, base, capacity, index, location);
       const hash = storedNameHash(i32, location.nameWord, location.nameBytes, k0, k1);
-      const isMoved = D.segmentNumber(hash, added + 1) === added;
-      isMoving[at++] = isMoved ? 1 : 0;
-      if (isMoved) movedWords += location.entryWords + 1;
-      else keptWords += location.entryWords + 1;
+      const bit = isMoving[at++] = hash >>> level & 1;
+      movedWords += (location.entryWords + 1) & (0 - bit);
+      keptWords += (location.entryWords + 1) & (bit - 1);
     }
   }
 }

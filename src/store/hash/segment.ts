@@ -28,7 +28,7 @@
 import { moveWords } from "../../bytes/shared_copy.ts";
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { STUB_WORDS, writeStub } from "../memory/outside_name.ts";
-import { type FieldName, LONG, NAME_SHIFT } from "./field_name.ts";
+import { type FieldName, LONG, NAME_SHIFT, TAG_SHIFT } from "./field_name.ts";
 
 export const SEGMENT_WORDS_MAX = 4096;
 export const HEADER_WORDS = 2;
@@ -187,15 +187,26 @@ export function findSlot(
   return at < end ? at - slots : -1;
 }
 
-/**
- * Returns the first slot from `at` on with this tag, or `end`. The mask is copied to a local,
- * because V8 loads and checks a module's constant at each use. A loop that uses the constant and
- * also compares lengths takes three times as long.
- */
+/** Returns the first slot from `at` on with this tag, or at least `end` if there is none. */
 function nextSlotWithTag(i32: Int32Array, at: number, end: number, tag: number): number {
-  const mask = TAG_MASK;
-  while (at < end && (i32[at] & mask) !== tag) at++;
-  return at;
+  // The loop's own checks cost more than a comparison, so it is unrolled. `| 0` removes the
+  // overflow checks. A match past `end` is harmless, and those words are within the view.
+  for (; at < end; at = (at + 8) | 0) {
+    if ((i32[at] & TAG_MASK) === tag) return at;
+    if ((i32[(at + 1) | 0] & TAG_MASK) === tag) return at + 1;
+    if ((i32[(at + 2) | 0] & TAG_MASK) === tag) return at + 2;
+    if ((i32[(at + 3) | 0] & TAG_MASK) === tag) return at + 3;
+    if ((i32[(at + 4) | 0] & TAG_MASK) === tag) return at + 4;
+    if ((i32[(at + 5) | 0] & TAG_MASK) === tag) return at + 5;
+    if ((i32[(at + 6) | 0] & TAG_MASK) === tag) return at + 6;
+    if ((i32[(at + 7) | 0] & TAG_MASK) === tag) return at + 7;
+  }
+  return end;
+}
+
+/** Returns the 8-bit tag of the name in slot `index`. */
+export function tagAt(i32: Int32Array, base: number, index: number): number {
+  return (i32[slotsAt(i32, base) + index] & TAG_MASK) >>> TAG_SHIFT;
 }
 
 /** Returns whether slot `index` has a short entry, which cannot have an expiry time. */

@@ -30,6 +30,8 @@ const CONVERTED_WORDS_MAX = 2048;
  */
 const SHRINK_SHIFT = 2;
 const SHRINK_WORDS_MIN = 32;
+/** About one random slot in four holds a member, so this many tries almost always suffice. */
+const UNLOCKED_TRIES_MAX = 32;
 
 export class MemberSet {
   /**
@@ -239,6 +241,16 @@ export class MemberSet {
     return this.#number.parse(bytes, start, end) && this.#find() >= 0;
   }
 
+  /**
+   * Returns whether the member that `other.next()` has moved to is in this set. Until the next
+   * `open()`, `other` must be the same set, and neither may change.
+   */
+  hasMemberOf(other: MemberSet): boolean {
+    if (!this.#hash.mayHaveFieldOf(other.#hash)) return false;
+    const { u8, view } = other.memory;
+    return this.has(u8, view, other.start, other.end);
+  }
+
   #find(): number {
     return N.findInteger(this.shard.i32, this.#base, this.#capacity, this.#number);
   }
@@ -274,6 +286,14 @@ export class MemberSet {
     const count = N.countIntegers(this.shard.i32, this.#base, this.#capacity);
     if (count > 0) this.#loadInteger(Math.floor(Math.random() * count));
     return count > 0;
+  }
+
+  /** Like `random()`, but safe without a lock. It may fail although the set has members. */
+  draw(): boolean {
+    if (this.isIntegerSet) return this.random();
+    if (!this.#hash.draw(UNLOCKED_TRIES_MAX)) return false;
+    this.#loadName();
+    return true;
   }
 
   /**
