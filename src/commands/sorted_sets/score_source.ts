@@ -27,7 +27,8 @@ export interface ScoreSource {
   readonly count: number;
   /** The approximate size of its members in the WAL. */
   readonly logBytes: number;
-  forEach(visit: Visit): void;
+  /** Visits each member. It may skip those that `required` lacks. */
+  forEach(visit: Visit, required?: ScoreSource | null): void;
   /** Appends the current member to `members`. */
   addTo(members: MemberRefs, score: number): void;
   /** Returns the current member's score in `other`, or NaN if it is absent. */
@@ -35,6 +36,9 @@ export interface ScoreSource {
   /** Returns a member's score, or NaN if it is absent. */
   scoreOf(memory: Memory, start: number, end: number): number;
 }
+
+/** A filter of a set that is more than this many times as large costs too much to create. */
+const FILTERED_SIZE_RATIO_MAX = 8;
 
 class SortedSource implements ScoreSource {
   readonly #names = new NameReader();
@@ -49,11 +53,14 @@ class SortedSource implements ScoreSource {
     return this.set.bytesBound(LOG_BYTES_PER_MEMBER);
   }
 
-  forEach(visit: Visit): void {
+  forEach(visit: Visit, required?: ScoreSource | null): void {
     const { set } = this;
     if (set.count === 0) return;
+    const isFiltered = required instanceof SortedSource && required.set.isLarge &&
+      required.count <= set.count * FILTERED_SIZE_RATIO_MAX;
+    const filter = isFiltered ? required.set.createFilter() : null;
     set.seekRank(0);
-    while (visit(set.score) && set.next());
+    while (visit(set.score) && (filter === null ? set.next() : set.nextPassing(filter)));
   }
 
   addTo(members: MemberRefs, score: number): void {

@@ -146,6 +146,8 @@ function forEachCommonMember(
 ): void {
   const weighted = sourcesBySize(request),
     { source: smallest, weight: smallestWeight } = weighted[0];
+  // Filtering reads the whole of the next source, which does not pay if LIMIT ends the scan early.
+  const required = request.limit === 0 ? weighted.at(1)?.source : null;
   smallest?.forEach((score) => {
     let sum = weightedScore(request, smallestWeight, score);
     for (let i = 1; i < weighted.length; i++) {
@@ -154,7 +156,7 @@ function forEachCommonMember(
       sum = request.aggregate(sum, weightedScore(request, weight, other));
     }
     return use(smallest, sum);
-  });
+  }, required);
 }
 
 function intersection(store: Store, request: Request): MemberRefs {

@@ -88,6 +88,27 @@ export function lastChildAtMost(shard: Shard, node: number, key: number, isBelow
   return low - 1;
 }
 
+/** Returns whether child `index` exists, and is the last one that starts at or before `key`. */
+export function coversKey(shard: Shard, node: number, index: number, key: number): boolean {
+  const count = childCount(shard, node), word = childWord(shard, node, index);
+  return index < count && keyAt(shard, word) <= key &&
+    (index + 1 === count || keyAt(shard, word + CHILD_WORDS) > key);
+}
+
+/**
+ * Returns the index of the last child whose first key is at most `key`, or 0 if there is none. The
+ * keys must be uniformly distributed, so that interpolation misses by only a few children.
+ */
+export function interpolateChild(shard: Shard, node: number, key: number): number {
+  const first = childWord(shard, node, 0), last = childCount(shard, node) - 1;
+  if (last <= 0) return 0;
+  const low = keyAt(shard, first), high = keyAt(shard, first + last * CHILD_WORDS);
+  let index = Math.max(0, Math.min(last, (key - low) * last / (high - low) | 0));
+  while (index < last && keyAt(shard, first + (index + 1) * CHILD_WORDS) <= key) index++;
+  while (index > 0 && keyAt(shard, first + index * CHILD_WORDS) > key) index--;
+  return index;
+}
+
 /** Returns the number of elements below the children `[index, end)`. */
 export function elementsOf(shard: Shard, node: number, index: number, end: number): number {
   let word = childWord(shard, node, index), children = end - index, sum = 0;

@@ -69,18 +69,35 @@ export class OrderedTree {
   /**
    * Moves to the leaf where `key` belongs: the last one that starts at or before it. `ties` decides
    * among leaves that start with the same key. Returns false if the tree is empty.
+   *
+   * Successive keys are often close, so the child indexes in `hints` are tried first, and updated.
+   * They are verified, so they may come from another tree.
    */
-  seek(key: number, ties: TieBreaker): boolean {
+  seek(key: number, ties: TieBreaker, hints: Int32Array = this.#indexes): boolean {
     const { shard } = this, isBelow = ties === BEFORE;
     let part = this.#root();
     for (let level = this.#height - 1; level >= 0; level--) {
-      let index = N.lastChildAtMost(shard, part, key, isBelow);
+      let index = hints[level];
+      if (isBelow || !N.coversKey(shard, part, index, key)) {
+        index = N.lastChildAtMost(shard, part, key, isBelow);
+        hints[level] = Math.max(0, index);
+      }
       if (index >= 0 && !isBelow && ties !== AFTER) {
         if (N.keyAt(shard, N.childWord(shard, part, index)) === key) {
           index = this.#breakTie(part, key, index, level, ties);
         }
       }
       part = this.#enter(level, part, index < 0 ? 0 : index);
+    }
+    this.leaf = part;
+    return part !== 0;
+  }
+
+  /** Like `seek()` with AFTER, in a tree whose keys are hashes, as unsigned integers. */
+  seekHash(hash: number): boolean {
+    let part = this.#root();
+    for (let level = this.#height - 1; level >= 0; level--) {
+      part = this.#enter(level, part, N.interpolateChild(this.shard, part, hash >>> 0));
     }
     this.leaf = part;
     return part !== 0;
@@ -107,13 +124,11 @@ export class OrderedTree {
    * preceding child.
    */
   #breakTie(node: number, key: number, last: number, level: number, ties: TieBreaker): number {
-    return this.#lastChildAtOrBefore(
-      node,
-      N.lastChildAtMost(this.shard, node, key, true),
-      last,
-      level,
-      ties,
-    );
+    if (ties.isReached(this.#firstLeaf(node, last, level))) return last;
+    const { shard } = this;
+    if (last === 0 || N.keyAt(shard, N.childWord(shard, node, last - 1)) !== key) return last - 1;
+    const below = N.lastChildAtMost(shard, node, key, true);
+    return this.#lastChildAtOrBefore(node, below, last - 1, level, ties);
   }
 
   /**

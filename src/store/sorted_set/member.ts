@@ -2,7 +2,7 @@
 import { SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { hashKey, hashKeyWords } from "../key_hash.ts";
-import { compareOutside } from "../memory/outside_name.ts";
+import { compareOutside, referenceOf } from "../memory/outside_name.ts";
 import type { Shard } from "../shard.ts";
 
 /**
@@ -26,6 +26,8 @@ export class Member {
   start = 0;
   #wordsView = new DataView(this.words.buffer);
   #isHashed = false;
+  /** The reference of the outside member that has compared equal to this one, or 0. */
+  #equalReference = 0;
 
   constructor() {
     this.view = this.#wordsView;
@@ -73,6 +75,7 @@ export class Member {
     }
     this.bytes = bytes;
     this.#isHashed = false;
+    this.#equalReference = 0;
   }
 
   /** Returns the member's keyed hash, which is computed once. */
@@ -90,6 +93,10 @@ export class Member {
    * Compares the outside member at `stub` with this one. Negative if the stored one sorts first.
    */
   compareStub(stub: number): number {
-    return compareOutside(this.shard!, stub, this.view, this.start, this.start + this.bytes);
+    const shard = this.shard!, reference = referenceOf(shard.i32, stub);
+    if (reference === this.#equalReference) return 0;
+    const order = compareOutside(shard, stub, this.view, this.start, this.start + this.bytes);
+    if (order === 0) this.#equalReference = reference;
+    return order;
   }
 }

@@ -9,9 +9,10 @@
 // Entries with the same hash are always in one leaf. Reading is safe without a lock, because torn
 // counts are clamped.
 import { moveWords } from "../../bytes/shared_copy.ts";
-import { AFTER, OrderedTree } from "../ordered/tree.ts";
+import { OrderedTree } from "../ordered/tree.ts";
 import { PART_WORDS_MAX, partBase, partWords } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
+import { HashFilter } from "./hash_filter.ts";
 import { FLOAT_WIDTH, type OrderedMembers, storedScoreOf, widthFor } from "./segment.ts";
 
 /** A leaf is split when it has this many entries. */
@@ -50,7 +51,7 @@ export class ScoreTable {
   /** Moves to the first entry with this hash. Returns false if there is none. */
   find(hash: number): boolean {
     this.#hash = hash;
-    this.#isAtHash = this.#tree.seek(hash >>> 0, AFTER);
+    this.#isAtHash = this.#tree.seekHash(hash);
     if (!this.#isAtHash) return false;
     this.#base = partBase(this.#shard, this.#tree.leaf);
     this.#index = this.#indexOf(hash) - 1;
@@ -74,7 +75,7 @@ export class ScoreTable {
   walk(from: number, countMin: number, visit: (hash: number, score: number) => void): number {
     const tree = this.#tree, shard = this.#shard;
     this.#isAtHash = false;
-    if (!tree.seek(from, AFTER)) return 0;
+    if (!tree.seekHash(from)) return 0;
     let seen = 0, last = from - 1;
     do {
       this.#base = partBase(shard, tree.leaf);
@@ -88,6 +89,21 @@ export class ScoreTable {
       }
     } while (tree.next());
     return 0;
+  }
+
+  /** Returns a filter of all hashes. Requires the lock. */
+  createFilter(): HashFilter {
+    const tree = this.#tree,
+      shard = this.#shard,
+      { i32 } = shard,
+      filter = new HashFilter(tree.count);
+    this.#isAtHash = false;
+    for (let exists = tree.seekEnd(false); exists; exists = tree.next()) {
+      this.#base = partBase(shard, tree.leaf);
+      const step = this.#entryWords(), end = this.#base + 1 + this.#count() * step;
+      for (let word = this.#base + 1; word < end; word += step) filter.add(i32[word]);
+    }
+    return filter;
   }
 
   #count(): number {
@@ -108,36 +124,43 @@ export class ScoreTable {
     return float[0];
   }
 
-  /** Returns how many of the leaf's entries have a lower hash. */
+  /**
+   * Returns how many of the leaf's entries have a lower hash. Hashes are uniform, so interpolation
+   * misses by only a few entries, and mispredicts fewer branches than a binary search.
+   */
   #indexOf(hash: number): number {
     const { i32 } = this.#shard, first = this.#base + 1, step = this.#entryWords();
-    let low = 0, high = this.#count();
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (i32[first + middle * step] >>> 0 < hash >>> 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    const last = this.#count() - 1, key = hash >>> 0, low = i32[first] >>> 0;
+    if (last < 0 || key <= low) return 0;
+    const high = i32[first + last * step] >>> 0;
+    if (key > high) return last + 1;
+    let index = (key - low) / (high - low) * last | 0;
+    while (index < last && i32[first + index * step] >>> 0 < key) index++;
+    while (index > 0 && i32[first + (index - 1) * step] >>> 0 >= key) index--;
+    return index;
   }
 
   /** Adds an entry. Returns false if out of memory. */
   add(hash: number, score: number): boolean {
     const tree = this.#tree, shard = this.#shard, key = hash >>> 0;
-    const isFloat = widthFor(score) === FLOAT_WIDTH,
-      exists = this.#isAtHash && this.#hash === hash;
+    const isFloat = widthFor(score) === FLOAT_WIDTH;
+    let isPositioned = this.#isAtHash && this.#hash === hash;
     this.#isAtHash = false;
-    if (!exists && !tree.seek(key, AFTER)) {
+    if (!isPositioned && !tree.seekHash(hash)) {
       const created = tree.allocateLeaf(4, 4);
       if (created === 0) return false;
       shard.i32[partBase(shard, created)] = isFloat ? FLAG_FLOAT_SCORES : 0;
       if (!tree.addLeaf(created, key, 0)) return false;
     }
     this.#base = partBase(shard, tree.leaf);
-    if (this.#count() >= SPLIT_ENTRIES && this.#split() && !tree.seek(key, AFTER)) return false;
-    this.#base = partBase(shard, tree.leaf);
+    if (this.#count() >= SPLIT_ENTRIES && this.#split()) {
+      tree.seekHash(hash);
+      this.#base = partBase(shard, tree.leaf);
+      isPositioned = false;
+    }
     if (!this.#ensureSpace(isFloat)) return false;
     const { i32 } = shard, base = this.#base, step = this.#entryWords(), count = this.#count();
-    const index = this.#indexOf(hash), word = base + 1 + index * step;
+    const index = isPositioned ? this.#index : this.#indexOf(hash), word = base + 1 + index * step;
     moveWords(i32, word + step, word, base + 1 + count * step);
     i32[base]++;
     i32[word] = hash;

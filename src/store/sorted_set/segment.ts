@@ -258,14 +258,32 @@ export function rankOf(
     const middle = (low + high) >>> 1, each = scoreAt(i32, base, middle);
     let isBefore = each < score;
     if (each === score) {
-      isBefore = typeof member === "number"
-        ? member > 0
-        : compareMember(i32, base, capacity, middle, member) < 0;
+      const order = typeof member === "number"
+        ? -member
+        : compareMember(i32, base, capacity, middle, member);
+      if (order === 0) return middle;
+      isBefore = order < 0;
     }
     if (isBefore) low = middle + 1;
     else high = middle;
   }
   return low;
+}
+
+/** Returns whether `rankOf()` is `index`. Always false after a member with the same score. */
+export function isRank(
+  i32: Int32Array,
+  base: number,
+  capacity: number,
+  index: number,
+  score: number,
+  member: Member,
+): boolean {
+  const count = countOf(i32, base);
+  if (index > count || index > 0 && scoreAt(i32, base, index - 1) >= score) return false;
+  if (index === count) return true;
+  const next = scoreAt(i32, base, index);
+  return next > score || next === score && compareMember(i32, base, capacity, index, member) >= 0;
 }
 
 /** Returns how many members sort before `member`, or equal it if `isInclusive`, ignoring scores. */

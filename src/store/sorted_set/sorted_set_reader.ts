@@ -10,6 +10,7 @@ import { partBase, partWords } from "../memory/part.ts";
 import { AFTER, BEFORE, OrderedTree, type TieBreaker } from "../ordered/tree.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
+import type { HashFilter } from "./hash_filter.ts";
 import { Member } from "./member.ts";
 import { ScoreTable } from "./score_table.ts";
 import * as S from "./segment.ts";
@@ -127,7 +128,11 @@ export class SortedSetReader implements TieBreaker {
       if (!this.tree.seek(score, this)) return false;
       this.enterLeaf();
     }
-    this.index = S.rankOf(shard.i32, this.base, this.capacity, score, this.member);
+    // The members of one command are often in order, so try the next position first.
+    const { base, capacity, member } = this, next = Math.max(0, this.index + 1);
+    this.index = S.isRank(shard.i32, base, capacity, next, score, member)
+      ? next
+      : S.rankOf(shard.i32, base, capacity, score, member);
     return true;
   }
 
@@ -216,6 +221,12 @@ export class SortedSetReader implements TieBreaker {
 
   /** Moves to the next member. Returns false at the end. */
   next(): boolean {
+    if (!this.#advance()) return false;
+    this.#read();
+    return true;
+  }
+
+  #advance(): boolean {
     const { i32 } = this.shard;
     if (this.index + 1 < S.countOf(i32, this.base)) this.index++;
     else {
@@ -223,8 +234,24 @@ export class SortedSetReader implements TieBreaker {
       this.enterLeaf();
       this.index = 0;
     }
-    this.#read();
     return true;
+  }
+
+  /** Returns a filter of the members of a large set, for `nextPassing()`. Requires the lock. */
+  createFilter(): HashFilter {
+    return this.table.createFilter();
+  }
+
+  /** Like `next()`, but skips the members that the filter rules out. Requires the lock. */
+  nextPassing(filter: HashFilter): boolean {
+    const { shard: { i32 }, location, k0, k1 } = this;
+    while (this.#advance()) {
+      S.readMember(i32, this.base, this.capacity, this.index, location);
+      if (!filter.passes(storedNameHash(i32, location.word, location.bytes, k0, k1))) continue;
+      this.score = S.scoreAt(i32, this.base, this.index);
+      return true;
+    }
+    return false;
   }
 
   /** Moves to the previous member. Returns false at the start. */
