@@ -14,21 +14,39 @@ const PLUS = 43;
 
 /** A mutable stream ID. Each of its words is from 0 to 2^32 − 1. */
 export class StreamId {
-  msHigh = 0;
-  msLow = 0;
-  seqHigh = 0;
-  seqLow = 0;
+  // The words are stored as int32. V8 would allocate a heap number for each unsigned field.
+  msHighBits = 0;
+  msLowBits = 0;
+  seqHighBits = 0;
+  seqLowBits = 0;
 
+  get msHigh(): number {
+    return this.msHighBits >>> 0;
+  }
+
+  get msLow(): number {
+    return this.msLowBits >>> 0;
+  }
+
+  get seqHigh(): number {
+    return this.seqHighBits >>> 0;
+  }
+
+  get seqLow(): number {
+    return this.seqLowBits >>> 0;
+  }
+
+  /** Sets the words, which may be signed or unsigned. */
   set(msHigh: number, msLow: number, seqHigh: number, seqLow: number): this {
-    this.msHigh = msHigh;
-    this.msLow = msLow;
-    this.seqHigh = seqHigh;
-    this.seqLow = seqLow;
+    this.msHighBits = msHigh | 0;
+    this.msLowBits = msLow | 0;
+    this.seqHighBits = seqHigh | 0;
+    this.seqLowBits = seqLow | 0;
     return this;
   }
 
   copy(of: StreamId): this {
-    return this.set(of.msHigh, of.msLow, of.seqHigh, of.seqLow);
+    return this.set(of.msHighBits, of.msLowBits, of.seqHighBits, of.seqLowBits);
   }
 
   clone(): StreamId {
@@ -51,7 +69,7 @@ export class StreamId {
 
   /** Sets the last ID of the same millisecond. */
   setLastOfMs(): this {
-    this.seqHigh = this.seqLow = WORD_MAX;
+    this.seqHighBits = this.seqLowBits = WORD_MAX | 0;
     return this;
   }
 
@@ -61,19 +79,17 @@ export class StreamId {
 
   /** Returns a negative number, 0 or a positive number if this ID is less, equal or greater. */
   compare(other: StreamId): number {
-    return this.msHigh - other.msHigh || this.msLow - other.msLow ||
-      this.seqHigh - other.seqHigh || this.seqLow - other.seqLow;
+    return compareWords(this.msHighBits, other.msHighBits) ||
+      compareWords(this.msLowBits, other.msLowBits) ||
+      compareWords(this.seqHighBits, other.seqHighBits) ||
+      compareWords(this.seqLowBits, other.seqLowBits);
   }
 
   /** Advances to the next ID. Returns false, leaving it unchanged, at the maximum. */
   increment(): boolean {
     if (this.incrementSeq()) return true;
     if (this.msLow === WORD_MAX && this.msHigh === WORD_MAX) return false;
-    this.seqHigh = this.seqLow = 0;
-    if (this.msLow++ === WORD_MAX) {
-      this.msLow = 0;
-      this.msHigh++;
-    }
+    this.set(this.msHigh + (this.msLow === WORD_MAX ? 1 : 0), this.msLow + 1, 0, 0);
     return true;
   }
 
@@ -82,24 +98,19 @@ export class StreamId {
    * is none.
    */
   incrementSeq(): boolean {
-    if (this.seqLow < WORD_MAX) this.seqLow++;
-    else if (this.seqHigh < WORD_MAX) {
-      this.seqLow = 0;
-      this.seqHigh++;
-    } else return false;
+    const { seqHigh, seqLow } = this;
+    if (seqLow === WORD_MAX && seqHigh === WORD_MAX) return false;
+    this.set(this.msHigh, this.msLow, seqHigh + (seqLow === WORD_MAX ? 1 : 0), seqLow + 1);
     return true;
   }
 
   /** Steps back to the previous ID. Returns false, leaving it unchanged, at 0-0. */
   decrement(): boolean {
     if (this.isZero) return false;
-    if (this.seqLow-- > 0) return true;
-    this.seqLow = WORD_MAX;
-    if (this.seqHigh-- > 0) return true;
-    this.seqHigh = WORD_MAX;
-    if (this.msLow-- > 0) return true;
-    this.msLow = WORD_MAX;
-    this.msHigh--;
+    const { msHigh, msLow, seqHigh, seqLow } = this;
+    if (seqLow > 0) this.set(msHigh, msLow, seqHigh, seqLow - 1);
+    else if (seqHigh > 0) this.set(msHigh, msLow, seqHigh - 1, WORD_MAX);
+    else this.set(msHigh - (msLow === 0 ? 1 : 0), msLow - 1, WORD_MAX, WORD_MAX);
     return true;
   }
 
@@ -107,6 +118,11 @@ export class StreamId {
   get text(): string {
     return `${uint64Text(this.msHigh, this.msLow)}-${uint64Text(this.seqHigh, this.seqLow)}`;
   }
+}
+
+/** Compares two int32 values as unsigned. Returns −1, 0 or 1. */
+export function compareWords(a: number, b: number): number {
+  return a === b ? 0 : a >>> 0 < b >>> 0 ? -1 : 1;
 }
 
 /** The maximum length of an ID's text. */
@@ -181,8 +197,7 @@ export function readStreamId(into: StreamId, bytes: Uint8Array, start: number, e
   if (dash === end) return WITHOUT_SEQ;
   if (dash + 2 === end && bytes[dash + 1] === 42) return ANY_SEQ;
   if (!readUint64(bytes, dash + 1, end)) return 0;
-  into.seqHigh = high;
-  into.seqLow = low;
+  into.set(into.msHigh, into.msLow, high, low);
   return -1;
 }
 
@@ -196,8 +211,8 @@ function readUint64(bytes: Uint8Array, start: number, end: number): boolean {
   if (end - start <= EXACT_DIGITS_MAX) {
     const number = parseInteger(bytes, start, end);
     if (number >= 0) {
-      high = Math.floor(number / WORD_RANGE);
-      low = number >>> 0;
+      high = number / WORD_RANGE | 0;
+      low = number | 0;
       return true;
     }
   }

@@ -19,7 +19,8 @@ export function findOrAddConsumer(
   const { stream: access, nowMs } = c, { groups } = access.stream;
   const found = groups.findConsumer(group.number, c.bytes, c.argStart(index), c.argEnd(index));
   if (found === null) return addConsumer(c, keyIndex, group, index, isActive);
-  const seen = { ...found, seenAtMs: nowMs, activeAtMs: isActive ? nowMs : found.activeAtMs };
+  const activeAtMs = isActive ? nowMs : found.activeAtMs;
+  const seen = { number: found.number, name: found.name, seenAtMs: nowMs, activeAtMs };
   groups.setTimes(seen);
   access.noteConsumer(group, seen);
   return seen;

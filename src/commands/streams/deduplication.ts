@@ -41,13 +41,17 @@ export type MessageName = Pick<DedupRecord, "producer" | "message">;
 /** Returns the open stream's deduplication state, with the server's defaults for unset options. */
 export function effectiveState(
   { stream: { stream }, services: { settings } }: CommandContext,
+  state: DedupState = stream.dedup.state,
 ): DedupState {
-  const { state } = stream.dedup;
-  const durationS = state.durationS || settings.dedupDurationS;
-  return { ...state, durationS, recordsMax: state.recordsMax || settings.dedupRecordsMax };
+  return {
+    durationS: state.durationS || settings.dedupDurationS,
+    recordsMax: state.recordsMax || settings.dedupRecordsMax,
+    added: state.added,
+    duplicates: state.duplicates,
+  };
 }
 
-function isLive({ nowMs }: CommandContext, { id }: DedupRecord, durationS: number): boolean {
+function isLive({ nowMs }: CommandContext, id: StreamId, durationS: number): boolean {
   return id.msHigh * 2 ** 32 + id.msLow > toWallMs(nowMs) - durationS * 1000;
 }
 
@@ -56,7 +60,7 @@ export function liveCounts(c: CommandContext): { records: number; producers: num
   const { durationS, added } = effectiveState(c);
   if (added === 0) return { records: 0, producers: 0 };
   if (added > SCANNED_RECORDS_MAX) {
-    return c.stream.stream.dedup.countLive((record) => isLive(c, record, durationS));
+    return c.stream.stream.dedup.countLive((record) => isLive(c, record.id, durationS));
   }
   const live = liveRecords(c);
   return {
@@ -67,7 +71,7 @@ export function liveCounts(c: CommandContext): { records: number; producers: num
 
 function liveRecords(c: CommandContext): DedupRecord[] {
   const { durationS } = effectiveState(c);
-  return c.stream.stream.dedup.oldest().filter((record) => isLive(c, record, durationS));
+  return c.stream.stream.dedup.oldest(Infinity, (id) => isLive(c, id, durationS));
 }
 
 /**
@@ -98,7 +102,7 @@ export function findMessage(
   { producer, message }: MessageName,
 ): DedupRecord | null {
   const record = c.stream.stream.dedup.find(producer, message);
-  return record !== null && isLive(c, record, effectiveState(c).durationS) ? record : null;
+  return record !== null && isLive(c, record.id, effectiveState(c).durationS) ? record : null;
 }
 
 /** An upper bound on the WAL bytes of `recordMessage()`. */
@@ -120,11 +124,14 @@ function putState({ stream: access }: CommandContext, state: DedupState): boolea
 /** Records that the message was added as entry `id`. Returns false if memory is short. */
 export function recordMessage(c: CommandContext, name: MessageName, id: StreamId): boolean {
   const { stream: access } = c, { dedup } = access.stream, { state } = dedup;
-  const { durationS, recordsMax } = effectiveState(c);
-  const record = { sequence: state.added + 1, id, producer: name.producer, message: name.message };
+  const { durationS, recordsMax } = effectiveState(c, state);
+  const counted = { ...state, added: state.added + 1 };
+  // The records in an imported log have usually expired, and each would be deleted again below.
+  if (!isLive(c, id, durationS) && !dedup.hasRecords) return putState(c, counted);
+  const record = { sequence: counted.added, id, producer: name.producer, message: name.message };
   const expired = dedup.find(name.producer, name.message);
   if (!dedup.put(record)) return false;
-  if (!putState(c, { ...state, added: record.sequence })) {
+  if (!putState(c, counted)) {
     dedup.remove(record);
     return false;
   }
@@ -135,7 +142,7 @@ export function recordMessage(c: CommandContext, name: MessageName, id: StreamId
     access.noteRemoved(streamRows.dedupRecordName(old.sequence));
   };
   forget(expired);
-  for (const old of dedup.oldest(EXPIRED_PER_ADD_MAX)) if (!isLive(c, old, durationS)) forget(old);
+  dedup.oldest(EXPIRED_PER_ADD_MAX, (oldId) => !isLive(c, oldId, durationS)).forEach(forget);
   forget(dedup.excess(name.producer, recordsMax));
   return true;
 }

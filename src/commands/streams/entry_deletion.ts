@@ -106,17 +106,17 @@ function deleteCommand(acknowledges: boolean): (c: CommandContext) => void {
     }
     const ids = readIds(c, first, end);
     if (ids === null) return;
-    const groups = policy === "KEEPREF" ? [] : stream.groups.all();
-    const rowsPerId = 2 + (policy === "DELREF" ? groups.length : 0);
+    let groups = policy === "DELREF" ? stream.groups.all() : null;
+    const rowsPerId = 2 + (groups?.length ?? 0);
     if (!c.hasLogSpace(ROW_LOG_BYTES * (ids.length * rowsPerId + 1))) return;
     let deleted = 0;
     reply.array(ids.length);
     for (const id of ids) {
       if (group !== null && !acknowledge(c, group, id)) reply.integer(NOT_FOUND);
-      else if (policy === "ACKED" && isReferenced(stream, groups, id)) {
+      else if (policy === "ACKED" && isReferenced(stream, groups ??= stream.groups.all(), id)) {
         reply.integer(STILL_REFERENCED);
       } else {
-        if (policy === "DELREF") { for (const each of groups) acknowledge(c, each, id); }
+        if (policy === "DELREF") { for (const each of groups!) acknowledge(c, each, id); }
         const existed = deleteEntry(c, id);
         if (existed) deleted++;
         reply.integer(existed || acknowledges ? DELETED : NOT_FOUND);

@@ -101,11 +101,8 @@ function setId(c: CommandContext): void {
   if (c.argCount > SETID_ARGUMENTS_MAX) return reply.error(wrongSubcommand("XGROUP", c.argText(1)));
   if (isCharacter(c, ID_ARGUMENT, "$")) stream.readLastId(lastId);
   else if (!readRangeBound(c, ID_ARGUMENT, lastId, false)) return;
-  const changed = {
-    ...group,
-    lastId,
-    entriesRead: Math.min(options.entriesRead, stream.entriesAdded),
-  };
+  const entriesRead = Math.min(options.entriesRead, stream.entriesAdded);
+  const changed = { number: group.number, name: group.name, lastId, entriesRead };
   stream.groups.put(changed);
   access.noteGroup(changed);
   access.end(KEY_ARGUMENT);
@@ -148,8 +145,7 @@ function deleteConsumer(c: CommandContext): void {
     { groups } = access.stream;
   const consumer = groups.findConsumer(group.number, c.bytes, start, end);
   if (consumer === null) return reply.integer(0);
-  const pending = groups.pendingCount(consumer.number);
-  groups.removeConsumer(group.number, consumer);
+  const pending = groups.removeConsumer(group.number, consumer);
   access.noteRemoved(streamRows.consumerName(group.number, consumer.number));
   access.end(KEY_ARGUMENT);
   c.notify("xgroup-delconsumer", KEY_ARGUMENT);

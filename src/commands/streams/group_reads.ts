@@ -58,6 +58,10 @@ interface StreamRead {
   readonly repeatsMax: number;
 }
 
+function isServed({ seen, idle, ids }: StreamRead): boolean {
+  return seen !== null || idle.length + ids.length > 0;
+}
+
 /** Opens the stream and returns the group. Returns null after replying with an error. */
 function findGroup(c: CommandContext, keyIndex: number, groupIndex: number): Group | null {
   if (c.stream.findForWrite(keyIndex) < 0) return null;
@@ -127,8 +131,9 @@ function newIds(
   lastId: StreamId,
   countMax: number,
 ): StreamId[] {
-  const ids: StreamId[] = [], first = lastId.clone();
-  if (countMax === 0 || stream.length === 0 || !first.increment()) return ids;
+  const ids: StreamId[] = [], first = stream.readLastId(new StreamId());
+  if (countMax === 0 || stream.length === 0 || lastId.compare(first) >= 0) return ids;
+  first.copy(lastId).increment();
   for (
     let hasEntry = stream.seek(first);
     hasEntry && ids.length < countMax;
@@ -154,10 +159,8 @@ function xreadgroup(c: CommandContext): void {
     logBytes += names + ROW_LOG_BYTES * (3 + repeatsMax + (noAck ? 0 : ids.length));
   }
   if (!c.hasLogSpace(logBytes)) return;
-  const isServed = ({ seen, idle, ids }: StreamRead) =>
-    seen !== null || idle.length + ids.length > 0;
-  const served = all.filter(isServed).length;
-  let hasChanged = false;
+  let served = 0, hasChanged = false;
+  for (const read of all) if (isServed(read)) served++;
   if (served > 0) replyStreams(c, served);
   for (const read of all) {
     const { keyIndex, seen, idle, ids } = read;
@@ -217,7 +220,8 @@ function deliver(
   }
   while (delivered < ids.length && (noAck || markPending(ids[delivered], 1))) delivered++;
   reply.array(claimed + delivered);
-  for (const { id, consumer: owner, deliveries, deliveredAtMs } of idle.slice(0, claimed)) {
+  for (let i = 0; i < claimed; i++) {
+    const { id, consumer: owner, deliveries, deliveredAtMs } = idle[i];
     stream.has(id);
     // Redis counts a released entry's idle time from the Unix epoch.
     replyClaimed(c, owner === NO_CONSUMER ? toWallMs(nowMs) : nowMs - deliveredAtMs, deliveries);
@@ -225,7 +229,8 @@ function deliver(
   if (delivered === 0) return claimed;
   const counter = new ReadCounter(stream, group);
   for (let i = 0; i < delivered; i++) counter.advance(ids[i]);
-  const changed = { ...group, lastId: ids[delivered - 1], entriesRead: counter.entriesRead };
+  const { number, name } = group;
+  const changed = { number, name, lastId: ids[delivered - 1], entriesRead: counter.entriesRead };
   stream.groups.put(changed);
   access.noteGroup(changed);
   let hasEntry = stream.seek(ids[0]);
@@ -274,7 +279,13 @@ function replyPending(
       continue;
     }
     replyEntry(c.reply, stream);
-    const again = { ...pending, deliveries: pending.deliveries + 1, deliveredAtMs: nowMs };
+    const { id, deliveries } = pending;
+    const again = {
+      id,
+      consumer: pending.consumer,
+      deliveries: deliveries + 1,
+      deliveredAtMs: nowMs,
+    };
     stream.groups.putPending(group.number, again);
     access.notePending(group, again);
   }

@@ -21,7 +21,8 @@ function xack(c: CommandContext): void {
   if (group === null) return reply.integer(0);
   const ids = readIds(c, 3);
   if (ids === null) return;
-  const acknowledged = ids.filter((id) => acknowledge(c, group, id)).length;
+  let acknowledged = 0;
+  for (const id of ids) if (acknowledge(c, group, id)) acknowledged++;
   // As in Redis, this raises no event and does not trigger WATCH.
   if (acknowledged > 0) access.end(1);
   reply.integer(acknowledged);
@@ -79,11 +80,13 @@ function replySummary({ stream: { stream }, reply }: CommandContext, { number }:
     reply.nil();
     return reply.nilArray();
   }
-  replyId(reply, groups.pending(number, 0, { countMax: 1 })[0].id);
+  replyId(reply, groups.firstPending(number)!);
   replyId(reply, groups.lastPending(number)!);
-  const consumers = groups.consumers(number)
-    .map((each) => ({ name: each.name, pending: groups.pendingCount(each.number) }))
-    .filter(({ pending }) => pending > 0);
+  const consumers: { name: Uint8Array; pending: number }[] = [];
+  for (const consumer of groups.consumers(number)) {
+    const pending = groups.pendingCount(consumer.number);
+    if (pending > 0) consumers.push({ name: consumer.name, pending });
+  }
   reply.array(consumers.length);
   for (const { name, pending } of consumers) {
     reply.array(2);

@@ -89,7 +89,8 @@ function recordOf(c: CommandContext, stream: Stream): RestoredStream {
       seenAtMs: toWallMs(seenAtMs),
       activeAtMs: activeAtMs === NEVER_ACTIVE ? -1 : toWallMs(activeAtMs),
     }));
-    return { ...group, consumers: seen, pending };
+    const { name, lastId, entriesRead } = group;
+    return { name, lastId, entriesRead, consumers: seen, pending };
   });
   const lastId = stream.readLastId(new StreamId());
   const deletedId = stream.readMaxDeletedId(new StreamId());
@@ -109,9 +110,9 @@ function recordOf(c: CommandContext, stream: Stream): RestoredStream {
  */
 function restore(c: CommandContext, value: RestoredStream, expiresAtMs: number): boolean {
   const { stream: access } = c, { stream, content } = access;
-  const tooLong = value.groups.flatMap((group) => [group, ...group.consumers])
-    .find(({ name }) => name.length > STREAM_NAME_BYTES_MAX);
-  if (tooLong !== undefined) {
+  for (const group of value.groups) {
+    const tooLong = hasLongName(group) ? group : group.consumers.find(hasLongName);
+    if (tooLong === undefined) continue;
     c.reply.error(
       nameTooLong("group or consumer name", tooLong.name.length, STREAM_NAME_BYTES_MAX),
     );
@@ -162,4 +163,8 @@ function restore(c: CommandContext, value: RestoredStream, expiresAtMs: number):
   }
   access.end(1);
   return true;
+}
+
+function hasLongName({ name }: { readonly name: Uint8Array }): boolean {
+  return name.length > STREAM_NAME_BYTES_MAX;
 }

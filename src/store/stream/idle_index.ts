@@ -66,22 +66,18 @@ export class IdleIndex {
   }
 
   /**
-   * Yields the IDs of the released entries, and then of those delivered up to `untilMs`. The caller
-   * may move the cursor in between.
+   * Visits the IDs of the released entries, and then of those delivered up to `untilMs`, until
+   * `visit` returns false. It may move the cursor.
    */
-  *ids(group: number, untilMs: number): Generator<StreamId> {
-    const { rows } = this, { key } = rows, next = new RowKey().at(spaceOf(group), FIRST_ID);
+  forEach(group: number, untilMs: number, visit: (id: StreamId) => boolean): void {
+    const { rows } = this, { key } = rows, next = to.at(spaceOf(group), FIRST_ID);
     while (next.increment() && rows.seek(next) && key.space === next.space) {
       if (
         key.msHigh >= FLAG_OWNED && (key.msHigh - FLAG_OWNED) * WORD_RANGE + key.msLow - 1 > untilMs
       ) return;
       const { seqHigh, seqLow } = next.copy(key);
-      yield new StreamId().set(
-        seqHigh >>> 16,
-        (seqHigh << 16 | seqLow >>> 16) >>> 0,
-        0,
-        seqLow & 0xffff,
-      );
+      const msLow = seqHigh << 16 | seqLow >>> 16;
+      if (!visit(new StreamId().set(seqHigh >>> 16, msLow, 0, seqLow & 0xffff))) return;
     }
   }
 }

@@ -2,6 +2,8 @@
 import { StreamId } from "../../bytes/stream_id.ts";
 
 const WORD_RANGE = 2 ** 32;
+/** The time in an ID that was generated before the year 2109 is below this. */
+const CLOCK_MS_END = 2 ** 42;
 
 /** Rows are ordered by space, then ID, then piece. */
 export class RowKey extends StreamId {
@@ -32,17 +34,20 @@ export class RowKey extends StreamId {
   }
 
   /**
-   * The float64 by which the tree sorts this row. It never decreases in row order, but adjacent
-   * rows often have the same value.
+   * The float64 by which the tree sorts this row: the space, plus a fraction for the time. It never
+   * decreases in row order. Equal values make a search slower, so times from the clock get half of
+   * the fraction's range, which keeps them distinct in the first 1,024 spaces.
    */
   get order(): number {
-    return (this.space * WORD_RANGE + this.msHigh) * WORD_RANGE + this.msLow;
+    const ms = this.msHigh * WORD_RANGE + this.msLow;
+    if (this.space === 0) return ms / 2 ** 64;
+    return this.space + (ms < CLOCK_MS_END ? ms / CLOCK_MS_END : 1 + ms / 2 ** 64) / 2;
   }
 }
 
 /** Reads an ID from four words of a record or row. */
 export function readId(into: StreamId, i32: Int32Array, word: number): StreamId {
-  return into.set(i32[word] >>> 0, i32[word + 1] >>> 0, i32[word + 2] >>> 0, i32[word + 3] >>> 0);
+  return into.set(i32[word], i32[word + 1], i32[word + 2], i32[word + 3]);
 }
 
 export function writeId(id: StreamId, i32: Int32Array, word: number): void {

@@ -11,6 +11,7 @@
 // A row thus has 12 bytes of overhead. Rows with a different prefix go in another leaf. Lock-free
 // readers may see torn words, so counts and offsets are clamped.
 import { moveWords } from "../../bytes/shared_copy.ts";
+import { compareWords } from "../../bytes/stream_id.ts";
 import type { RowKey } from "./row_key.ts";
 
 const ROWS = 0;
@@ -87,41 +88,49 @@ export class RowSegment {
   /** Compares the row at `index` with `key`. Negative if the row sorts first. */
   compare(index: number, key: RowKey): number {
     const { i32, base } = this, slot = this.#slot(index);
-    return (i32[base + SPACE] >>> 0) - key.space || (i32[base + MS_HIGH] >>> 0) - key.msHigh ||
-      (i32[slot] >>> 0) - key.msLow || (i32[base + SEQ_HIGH] >>> 0) - key.seqHigh ||
-      (i32[slot + 1] >>> 0) - key.seqLow || (i32[base + PIECE] >>> 0) - key.piece;
+    return compareWords(i32[base + SPACE], key.space | 0) ||
+      compareWords(i32[base + MS_HIGH], key.msHighBits) || this.#compareRest(slot, key);
+  }
+
+  /** Like `compare()`, if the space and the high word of the time are equal. */
+  #compareRest(slot: number, key: RowKey): number {
+    const { i32, base } = this;
+    return compareWords(i32[slot], key.msLowBits) ||
+      compareWords(i32[base + SEQ_HIGH], key.seqHighBits) ||
+      compareWords(i32[slot + 1], key.seqLowBits) || compareWords(i32[base + PIECE], key.piece | 0);
+  }
+
+  /**
+   * Returns the index of the row `key`, or else the complement (`~`) of the index at which it
+   * belongs. The search starts at row `hint`, which need not exist, and at its neighbour.
+   */
+  search(key: RowKey, hint: number): number {
+    const { i32, base } = this;
+    const prefixOrder = compareWords(i32[base + SPACE], key.space | 0) ||
+      compareWords(i32[base + MS_HIGH], key.msHighBits);
+    let low = 0, high = this.count;
+    if (prefixOrder !== 0) return prefixOrder < 0 ? ~high : ~0;
+    for (let index = Math.min(hint, high - 1), isFirst = true; low < high; isFirst = false) {
+      const order = this.#compareRest(this.#slot(index), key);
+      if (order === 0) return index;
+      if (order < 0) low = index + 1;
+      else high = index;
+      index = isFirst ? index - order : (low + high) >> 1;
+    }
+    return ~low;
   }
 
   /** Returns how many rows sort before `key`, or equal it if `isInclusive`. */
   countRowsTo(key: RowKey, isInclusive: boolean): number {
-    const { i32, base } = this, msLow = key.msLow >>> 0;
-    const prefixOrder = (i32[base + SPACE] >>> 0) - key.space ||
-      (i32[base + MS_HIGH] >>> 0) - key.msHigh;
-    if (prefixOrder !== 0) return prefixOrder < 0 ? this.count : 0;
-    let low = 0, high = this.count;
-    while (low < high) {
-      const middle = (low + high) >>> 1, ms = i32[this.#slot(middle)] >>> 0;
-      if (ms === msLow) {
-        const order = this.compare(middle, key);
-        if (order === 0) return isInclusive ? middle + 1 : middle;
-        if (order < 0) low = middle + 1;
-        else high = middle;
-      } else if (ms < msLow) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    const index = this.search(key, 0);
+    return index < 0 ? ~index : isInclusive ? index + 1 : index;
   }
 
   readKey(index: number, into: RowKey): void {
     const { i32, base } = this, slot = this.#slot(index);
     into.space = i32[base + SPACE] >>> 0;
     into.piece = i32[base + PIECE] >>> 0;
-    into.set(
-      i32[base + MS_HIGH] >>> 0,
-      i32[slot] >>> 0,
-      i32[base + SEQ_HIGH] >>> 0,
-      i32[slot + 1] >>> 0,
-    );
+    into.set(i32[base + MS_HIGH], i32[slot], i32[base + SEQ_HIGH], i32[slot + 1]);
   }
 
   /** Returns the word index of a row's content. */

@@ -6,6 +6,7 @@
 // changes nothing.
 import * as L from "../layout.ts";
 import { OrderedTree, type TieBreaker } from "../ordered/tree.ts";
+import { HEIGHT_MAX } from "../ordered/tree_parts.ts";
 import { PART_HEADER_BYTES, partBase, partWords } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 import { RowKey } from "./row_key.ts";
@@ -28,6 +29,13 @@ const MANY_ROWS = 1_000;
 /** The most attempts to place one row. Each repacks a leaf, splits it or adds one. */
 const STEPS_MAX = 6;
 
+/**
+ * Where the last search in a space ended: the child index at each level of the tree, and then the
+ * row. A command alternates between a few spaces, but usually advances row by row in each.
+ */
+const HINTED_SPACES = 16, ROW_HINT = HEIGHT_MAX + 1;
+const hintsBySpace = Array.from({ length: HINTED_SPACES }, () => new Int32Array(ROW_HINT + 1));
+
 const scratch = new Int32Array(L.INLINE_VALUE_BYTES_MAX / 4);
 const sourceLeaf = new RowSegment();
 const target = new RowSegment();
@@ -48,6 +56,8 @@ export class RowTree implements TieBreaker {
   readonly #segment = new RowSegment();
   #index = 0;
   #sought = this.key;
+  /** Whether `#locate()` has found a row with its key. */
+  #isFound = false;
 
   get shard(): Shard {
     return this.#tree.shard;
@@ -65,12 +75,19 @@ export class RowTree implements TieBreaker {
     return first.compare(0, this.#sought) <= 0;
   }
 
-  /** Moves to the leaf where `key` belongs. Returns false if the tree is empty. */
-  #seekLeaf(key: RowKey): boolean {
+  /**
+   * Moves to the leaf where `key` belongs, and returns how many of its rows sort before the key.
+   * Returns −1 if the tree is empty.
+   */
+  #locate(key: RowKey): number {
+    const hints = hintsBySpace[key.space & (HINTED_SPACES - 1)];
     this.#sought = key;
-    if (!this.#tree.seek(key.order, this)) return false;
+    this.#isFound = false;
+    if (!this.#tree.seek(key.order, this, hints)) return -1;
     this.#enterLeaf();
-    return true;
+    const index = this.#segment.search(key, hints[ROW_HINT]);
+    this.#isFound = index >= 0;
+    return hints[ROW_HINT] = index < 0 ? ~index : index;
   }
 
   #enterLeaf(): void {
@@ -90,8 +107,8 @@ export class RowTree implements TieBreaker {
    * false if there is none.
    */
   seek(key: RowKey): boolean {
-    if (!this.#seekLeaf(key)) return false;
-    const index = this.#segment.countRowsTo(key, false);
+    const index = this.#locate(key);
+    if (index < 0) return false;
     if (index < this.#segment.count) {
       this.#loadRow(index);
       return true;
@@ -102,8 +119,7 @@ export class RowTree implements TieBreaker {
 
   /** Moves to the last row at or before `key`. Returns false if there is none. */
   seekLast(key: RowKey): boolean {
-    if (!this.#seekLeaf(key)) return false;
-    const index = this.#segment.countRowsTo(key, true) - 1;
+    const before = this.#locate(key), index = this.#isFound ? before : before - 1;
     if (index < 0) return false;
     this.#loadRow(index);
     return true;
@@ -111,9 +127,8 @@ export class RowTree implements TieBreaker {
 
   /** Moves to the row with this key. Returns false if there is none. */
   find(key: RowKey): boolean {
-    if (!this.#seekLeaf(key)) return false;
-    const index = this.#segment.countRowsTo(key, false);
-    if (index >= this.#segment.count || this.#segment.compare(index, key) !== 0) return false;
+    const index = this.#locate(key);
+    if (!this.#isFound) return false;
     this.#loadRow(index);
     return true;
   }
@@ -144,8 +159,8 @@ export class RowTree implements TieBreaker {
 
   /** Returns the number of rows before `key`. */
   countTo(key: RowKey): number {
-    if (!this.#seekLeaf(key)) return 0;
-    return this.#tree.before + this.#segment.countRowsTo(key, false);
+    const index = this.#locate(key);
+    return index < 0 ? 0 : this.#tree.before + index;
   }
 
   /** Returns the number of rows from `from` up to, but not including, `end`. */
@@ -177,10 +192,9 @@ export class RowTree implements TieBreaker {
   put(key: RowKey, bytes: number): boolean {
     const words = (bytes + 3) >>> 2, segment = this.#segment;
     for (let steps = 0; steps < STEPS_MAX; steps++) {
-      const isLast = this.#seekPastLast(key);
-      if (!isLast && !this.#seekLeaf(key)) return this.#addLeaf(key, bytes, 0, true);
-      const { count } = segment, index = isLast ? count : segment.countRowsTo(key, false);
-      if (index < count && segment.compare(index, key) === 0) {
+      const index = this.#locate(key), { count } = segment;
+      if (index < 0) return this.#addLeaf(key, bytes, 0, true);
+      if (this.#isFound) {
         if (segment.replace(index, bytes)) {
           this.#loadRow(index);
           return true;
@@ -204,15 +218,6 @@ export class RowTree implements TieBreaker {
       if (!this.#split(hasPrefix && !isLong ? count >>> 1 : index)) return false;
     }
     return false;
-  }
-
-  /**
-   * Moves to the last leaf, and returns whether `key` sorts after all rows, as most new entries do.
-   */
-  #seekPastLast(key: RowKey): boolean {
-    if (!this.#tree.seekEnd(true)) return false;
-    this.#enterLeaf();
-    return this.#segment.compare(this.#segment.count - 1, key) < 0;
   }
 
   #insert(index: number, key: RowKey, bytes: number): void {

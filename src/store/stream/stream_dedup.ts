@@ -29,6 +29,7 @@ const RECORD_WORDS = 5;
 /** The longest producer ID or message ID. Both must fit in one row together. */
 export const DEDUP_NAME_BYTES_MAX = (ROW_BYTES_MAX - RECORD_WORDS * 4) >> 1;
 
+const STATE_KEY = keyOf(STATE, 0, 0), FIRST_RECORD = keyOf(RECORDS, 0, 0);
 const UNUSED: DedupState = { durationS: 0, recordsMax: 0, added: 0, duplicates: 0 };
 
 /**
@@ -49,7 +50,7 @@ export class StreamDedup {
   }
 
   get state(): DedupState {
-    return this.rows.find(keyOf(STATE, 0, 0)) ? this.#readState() : UNUSED;
+    return this.rows.find(STATE_KEY) ? this.#readState() : UNUSED;
   }
 
   /**
@@ -57,7 +58,7 @@ export class StreamDedup {
    * first time.
    */
   putState({ durationS, recordsMax, added, duplicates }: DedupState): boolean {
-    if (!this.rows.put(keyOf(STATE, 0, 0), STATE_BYTES)) return false;
+    if (!this.rows.put(STATE_KEY, STATE_BYTES)) return false;
     const { i32, view } = this.#shard, { word } = this.rows;
     i32[word] = durationS;
     i32[word + 1] = recordsMax;
@@ -73,9 +74,14 @@ export class StreamDedup {
     return { durationS: i32[word], recordsMax: i32[word + 1], added, duplicates };
   }
 
+  get hasRecords(): boolean {
+    const { rows } = this;
+    return rows.seek(FIRST_RECORD) && rows.key.space === SPACE && rows.key.msHigh === RECORDS;
+  }
+
   /** Returns the record of a message, however old it is, or null. */
   find(producer: Uint8Array, message: Uint8Array): DedupRecord | null {
-    return this.rows.find(this.#messageKey(producer, message))
+    return this.hasRecords && this.rows.find(this.#messageKey(producer, message))
       ? this.at(this.#readSequence())
       : null;
   }
@@ -84,16 +90,15 @@ export class StreamDedup {
     return this.rows.find(keyOf(RECORDS, 0, sequence)) ? this.#readRecord() : null;
   }
 
-  /** Returns up to `countMax` records, oldest first. */
-  oldest(countMax: number = Infinity): DedupRecord[] {
-    const { rows } = this, found: DedupRecord[] = [];
-    for (
-      let exists = rows.seek(keyOf(RECORDS, 0, 0));
-      exists && found.length < countMax;
-      exists = rows.next()
-    ) {
+  /** Returns those of the oldest `countMax` records whose entry ID `accepts` selects, in order. */
+  oldest(
+    countMax: number = Infinity,
+    accepts: (id: StreamId) => boolean = () => true,
+  ): DedupRecord[] {
+    const { rows } = this, found: DedupRecord[] = [], id = new StreamId();
+    for (let exists = rows.seek(FIRST_RECORD); exists && countMax-- > 0; exists = rows.next()) {
       if (rows.key.space !== SPACE || rows.key.msHigh !== RECORDS) break;
-      found.push(this.#readRecord());
+      if (accepts(readId(id, this.#shard.i32, rows.word))) found.push(this.#readRecord());
     }
     return found;
   }
@@ -104,7 +109,7 @@ export class StreamDedup {
    */
   countLive(isLive: (record: DedupRecord) => boolean): { records: number; producers: number } {
     const { rows } = this, end = rows.countTo(keyOf(RECORDS + 1, 0, 0));
-    let low = rows.countTo(keyOf(RECORDS, 0, 0)), firstLive = Infinity, producers = 0;
+    let low = rows.countTo(FIRST_RECORD), firstLive = Infinity, producers = 0;
     for (let high = end; low < high;) {
       const middle = low + high >>> 1;
       rows.seekRank(middle);
@@ -211,7 +216,7 @@ export class StreamDedup {
 }
 
 function keyOf(first: number, second: number, sequence: number): RowKey {
-  const key = new RowKey().set(first, second, Math.floor(sequence / WORD), sequence >>> 0);
+  const key = new RowKey().set(first, second, sequence / WORD, sequence);
   key.space = SPACE;
   return key;
 }

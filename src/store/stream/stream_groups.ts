@@ -177,7 +177,7 @@ export class StreamGroups {
     for (; exists && key.space === space && key.msHigh === group; exists = rows.next()) {
       found.push(read());
     }
-    return found.sort((a, b) => compareNames(a.name, b.name));
+    return found.length < 2 ? found : found.sort((a, b) => compareNames(a.name, b.name));
   }
 
   get count(): number {
@@ -237,10 +237,12 @@ export class StreamGroups {
     this.#remove(GROUPS, 0, group);
   }
 
-  /** Removes a consumer with its pending entries. */
-  removeConsumer(group: number, consumer: Named): void {
-    if (this.pendingCount(consumer.number) > 0) this.#removePendingOfAll(group, [consumer]);
+  /** Removes a consumer with its pending entries, and returns how many it had. */
+  removeConsumer(group: number, consumer: Named): number {
+    const count = this.pendingCount(consumer.number);
+    if (count > 0) this.#removePendingOfAll(group, [consumer]);
     this.#remove(CONSUMERS, group, consumer);
+    return count;
   }
 
   /** Removes the pending entries of these consumers, which may be all or some of the group's. */
@@ -292,6 +294,12 @@ export class StreamGroups {
   pendingCount(number: number): number {
     to.at(PENDING + number + 1, FIRST);
     return this.rows.countBetween(from.at(PENDING + number, FIRST), to);
+  }
+
+  /** Returns a group's least pending ID, or null. */
+  firstPending(group: number): StreamId | null {
+    const { rows } = this, exists = rows.seek(from.at(PENDING + group, FIRST));
+    return exists && rows.key.space === PENDING + group ? rows.key.clone() : null;
   }
 
   /** Returns a group's greatest pending ID, or null. */
@@ -360,9 +368,11 @@ export class StreamGroups {
   ): Pending[] {
     const found: Pending[] = [];
     if (this.#mayHaveIndex && this.#idle.exists(group)) {
-      for (const id of this.#idle.ids(group, untilMs)) {
-        if (accepts(id) && found.push(this.findPending(group, id)!) >= countMax) break;
-      }
+      this.#idle.forEach(
+        group,
+        untilMs,
+        (id) => !accepts(id) || found.push(this.findPending(group, id)!) < countMax,
+      );
       return found;
     }
     for (const pending of this.pending(group, 0, { untilMs }).sort(compareIdle)) {

@@ -1,8 +1,10 @@
 // The invariants of a stream in shared memory: its rows, their tree and its record's metadata.
 import { fail } from "node:assert/strict";
+import { StreamId } from "../../../src/bytes/stream_id.ts";
 import * as L from "../../../src/store/layout.ts";
 import { partBase, partWords } from "../../../src/store/memory/part.ts";
 import type { Shard, Store } from "../../../src/store/store.ts";
+import { RowKey } from "../../../src/store/stream/row_key.ts";
 import type { HashCensus } from "./hash_invariants.ts";
 import { checkTree } from "./tree_invariants.ts";
 
@@ -68,8 +70,8 @@ export function checkStream(
     const found = readRows(shard, partBase(shard, leaf), partWords(shard, leaf), where);
     const [space, ms] = found[0].key;
     rows.push(...found);
-    const high = Number(space) * 2 ** 32 + Number(ms >> 32n);
-    return { elements: found.length, firstKey: high * 2 ** 32 + Number(ms & 0xffffffffn) };
+    const id = new StreamId().set(Number(ms >> 32n), Number(ms & 0xffffffffn), 0, 0);
+    return { elements: found.length, firstKey: new RowKey().at(Number(space), id).order };
   });
   rows.forEach((row, i) => {
     if (i > 0 && !isBefore(rows[i - 1], row)) fail(`${where}: row ${i} is out of order`);

@@ -15,8 +15,7 @@ const bytes = (text: string) => encoder.encode(text);
 
 function id(ms: number, seq: number): StreamId {
   const made = new StreamId().setMs(ms);
-  made.seqHigh = Math.floor(seq / 2 ** 32);
-  made.seqLow = seq % 2 ** 32;
+  made.set(made.msHigh, made.msLow, Math.floor(seq / 2 ** 32), seq % 2 ** 32);
   return made;
 }
 
