@@ -141,7 +141,12 @@ export class ListAccess {
       return this.c.requestMemory(bytes);
     }
     let pushed = 0;
-    do this.#setPendingElement(from + pushed); while (list.push(isFirst) && ++pushed < count);
+    for (const { batch } = c; pushed < count; pushed++) {
+      const start = c.argStart(from + pushed), end = start + c.argLength(from + pushed);
+      if (pushed > 0 && list.appendNext(isFirst, batch.bytes, batch.view, start, end)) continue;
+      this.#setPendingElement(from + pushed);
+      if (!list.push(isFirst)) break;
+    }
     if (count > 1) list.endReservation();
     return this.#endPush(keyIndex, pushed, count, isFirst) || this.c.requestMemory(bytes);
   }
@@ -333,7 +338,7 @@ export class ListAccess {
     return this.putEach(keyIndex, restored.count, restored.bytes, expiresAtMs, (index) => {
       restored.next();
       const { bytes, view, start, end } = restored.element;
-      if (index > 0 && this.list.append(false, bytes, view, start, end)) return true;
+      if (index > 0 && this.list.appendNext(false, bytes, view, start, end)) return true;
       this.list.setElement(bytes, view, start, end);
       return this.list.push(false);
     });

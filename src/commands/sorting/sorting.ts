@@ -122,7 +122,7 @@ function storeSorted(c: CommandContext): void {
     const isStored = list.putEach(storeIndex, count, lengthBytesOf(sorted), expiresAtMs, (i) => {
       const index = sorted.indexAt(i), start = texts.startOf(index), end = texts.endOf(index);
       const { bytes, view } = texts;
-      if (i > 0 && list.list.append(false, bytes, view, start, end)) return true;
+      if (i > 0 && list.list.appendNext(false, bytes, view, start, end)) return true;
       list.list.setElement(bytes, view, start, end);
       return list.list.push(false);
     });

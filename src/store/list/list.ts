@@ -135,13 +135,23 @@ export class List extends ListLayout {
    * changes nothing unless the element fits in the segment as it is.
    */
   append(isFirst: boolean, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
-    const segment = this.segment, tree = this.tree, count = end - start;
-    if (count > INLINE_BYTES_MAX) return false;
     if (this.isLarge) {
-      if (!tree.seekEnd(!isFirst)) return false;
+      if (!this.tree.seekEnd(!isFirst)) return false;
       this.enterLeaf();
     }
-    if (!segment.mayAppend(isFirst, count)) return false;
+    return this.appendNext(isFirst, bytes, view, start, end);
+  }
+
+  /** Like `append()`, directly after a push at the same end, which has left the cursor there. */
+  appendNext(
+    isFirst: boolean,
+    bytes: Uint8Array,
+    view: DataView,
+    start: number,
+    end: number,
+  ): boolean {
+    const segment = this.segment, tree = this.tree, count = end - start;
+    if (count > INLINE_BYTES_MAX || !segment.mayAppend(isFirst, count)) return false;
     writeElement(this.shard, segment.append(count), bytes, view, start, end);
     if (this.isLarge) tree.changeCount(1);
     return true;
