@@ -12,11 +12,16 @@ const KEPT_BYTES_MAX = 1_048_576;
 
 export class PackedStrings {
   count = 0;
-  /** The concatenated strings. `view` covers the same bytes. */
+  /** The concatenated strings. */
   bytes: Uint8Array<ArrayBuffer> = pooledBytes(INITIAL_BYTES);
-  view: DataView<ArrayBuffer> = dataViewOf(this.bytes);
+  #view: DataView<ArrayBuffer> | null = null;
   /** The end offset of each string. */
   #ends: Float64Array = pooledFloats(STRINGS_START);
+
+  /** A view of `bytes`. It is slow to create, and many lists never need it. */
+  get view(): DataView<ArrayBuffer> {
+    return this.#view ??= dataViewOf(this.bytes);
+  }
 
   get lengthBytes(): number {
     return this.startOf(this.count);
@@ -46,7 +51,7 @@ export class PackedStrings {
   /** Allocates space for more strings, for example before a lock is taken. */
   reserve(count: number, lengthBytes: number): void {
     if (this.count + count > this.#ends.length) {
-      const ends = pooledFloats((this.count + count) * 2);
+      const ends = pooledFloats(this.count * 2 + count);
       ends.set(this.#ends);
       this.#ends = ends;
     }
@@ -67,6 +72,6 @@ export class PackedStrings {
     const bytes = pooledBytes(capacityBytes);
     bytes.set(this.bytes.subarray(0, this.lengthBytes));
     this.bytes = bytes;
-    this.view = dataViewOf(bytes);
+    this.#view = null;
   }
 }

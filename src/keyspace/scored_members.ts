@@ -1,6 +1,6 @@
 // A packed list of members and scores outside the store, for intermediate results.
-import { pooledFloats } from "../bytes/pooled_arrays.ts";
-import { NameReader, type SortedSet } from "../store/store.ts";
+import { pooledFloats, pooledWords } from "../bytes/pooled_arrays.ts";
+import { NameReader, type SortedSet, type Store } from "../store/store.ts";
 import { PackedStrings } from "./packed_strings.ts";
 
 const INITIAL_MEMBERS = 16;
@@ -37,6 +37,21 @@ export class ScoredMembers extends PackedStrings {
   compare(a: number, b: number): number {
     const score = this.#scores[a], other = this.#scores[b];
     return score === other ? this.compareBytes(a, b) : score < other ? -1 : 1;
+  }
+
+  /** Whether no member occurs twice. `store` provides the hash function. */
+  areDistinct(store: Store): boolean {
+    // An open-addressing table of indexes + 1, at most half full.
+    const { view, count } = this, mask = -1 >>> Math.clz32(count | 1) - 1;
+    const table = pooledWords(mask + 1);
+    for (let i = 0; i < count; i++) {
+      let slot = store.hash(view, this.startOf(i), this.endOf(i), 0) & mask;
+      for (; table[slot] !== 0; slot = (slot + 1) & mask) {
+        if (this.compareBytes(table[slot] - 1, i) === 0) return false;
+      }
+      table[slot] = i + 1;
+    }
+    return true;
   }
 
   areInOrder(): boolean {

@@ -334,13 +334,13 @@ export class SortedSetAccess {
 
   /**
    * Replaces the key's value with these members, logged as one effect. The handler raises the
-   * event. Pass false for `areDistinct` if there may be duplicates.
+   * event. Pass `areDistinct` if there may be duplicates.
    */
   putAll(
     keyIndex: number,
     members: ScoredMembers | MemberRefs,
     expiresAtMs: number,
-    areDistinct = true,
+    areDistinct: () => boolean = () => true,
   ): boolean {
     this.c.store.beginUnloggedChange();
     const c = this.c, { set } = this, { count } = members, key = c.key(keyIndex);
@@ -357,7 +357,7 @@ export class SortedSetAccess {
       return this.c.requestMemory(bytes);
     }
     let isBuilt = true;
-    if (areDistinct && count >= MANY_MEMBERS && members.areInOrder()) isBuilt = set.fill(members);
+    if (count >= MANY_MEMBERS && members.areInOrder() && areDistinct()) isBuilt = set.fill(members);
     else {
       for (let i = 0; i < count && isBuilt; i++) {
         isBuilt = set.find(members.viewOf(i), members.startOf(i), members.endOf(i)) ||

@@ -33,8 +33,11 @@ export class ByteRange {
 
   /** Refers to bytes without copying them. `bytes` and `view` must start at the same address. */
   refer(bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    this.bytes = bytes;
-    this.view = view;
+    // The buffer is usually the same, and storing a reference costs a write barrier.
+    if (this.bytes !== bytes) {
+      this.bytes = bytes;
+      this.view = view;
+    }
     this.start = start;
     this.end = end;
   }

@@ -2,6 +2,7 @@
 // two 32-bit halves, because numbers have only 53 bits.
 //
 // Slicing-by-8 (Kounavis and Berry, 2005) takes a third of the time of a bytewise loop.
+import { dataViewOf } from "../bytes/pooled_arrays.ts";
 
 const POLYNOMIAL = 0x95ac9329ac4bc9b5n; // 0xad93d23594c935a9 with its bits reversed
 const SLICE_BYTES = 8;
@@ -24,7 +25,11 @@ for (let i = 256; i < low.length; i++) {
 }
 
 /** For fewer bytes, creating a DataView costs more than it saves. */
-const DATA_VIEW_BYTES_MIN = 64;
+const DATA_VIEW_BYTES_MIN = 512;
+
+function int32At(bytes: Uint8Array, at: number): number {
+  return bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16 | bytes[at + 3] << 24;
+}
 
 /** A running checksum, in two 32-bit halves. */
 export class Crc64 {
@@ -33,18 +38,16 @@ export class Crc64 {
 
   add(bytes: Uint8Array, start: number, end: number): void {
     let l = this.low, h = this.high, i = start;
-    if (end - start >= DATA_VIEW_BYTES_MIN) {
-      const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-      for (; i + SLICE_BYTES <= end; i += SLICE_BYTES) {
-        l ^= view.getInt32(i, true);
-        h ^= view.getInt32(i + 4, true);
-        const a = 1792 + (l & 0xff), b = 1536 + ((l >>> 8) & 0xff);
-        const c = 1280 + ((l >>> 16) & 0xff), d = 1024 + (l >>> 24);
-        const e = 768 + (h & 0xff), f = 512 + ((h >>> 8) & 0xff);
-        const g = 256 + ((h >>> 16) & 0xff), last = h >>> 24;
-        l = low[a] ^ low[b] ^ low[c] ^ low[d] ^ low[e] ^ low[f] ^ low[g] ^ low[last];
-        h = high[a] ^ high[b] ^ high[c] ^ high[d] ^ high[e] ^ high[f] ^ high[g] ^ high[last];
-      }
+    const view = end - start < DATA_VIEW_BYTES_MIN ? null : dataViewOf(bytes);
+    for (; i + SLICE_BYTES <= end; i += SLICE_BYTES) {
+      l ^= view === null ? int32At(bytes, i) : view.getInt32(i, true);
+      h ^= view === null ? int32At(bytes, i + 4) : view.getInt32(i + 4, true);
+      const a = 1792 + (l & 0xff), b = 1536 + ((l >>> 8) & 0xff);
+      const c = 1280 + ((l >>> 16) & 0xff), d = 1024 + (l >>> 24);
+      const e = 768 + (h & 0xff), f = 512 + ((h >>> 8) & 0xff);
+      const g = 256 + ((h >>> 16) & 0xff), last = h >>> 24;
+      l = low[a] ^ low[b] ^ low[c] ^ low[d] ^ low[e] ^ low[f] ^ low[g] ^ low[last];
+      h = high[a] ^ high[b] ^ high[c] ^ high[d] ^ high[e] ^ high[f] ^ high[g] ^ high[last];
     }
     for (; i < end; i++) {
       const entry = (l ^ bytes[i]) & 0xff;

@@ -57,6 +57,8 @@ export function isHashType(type: number): boolean {
  */
 export interface HashFields {
   readonly length: number;
+  /** Whether the encoding has expiry times. */
+  readonly hasTimes: boolean;
   rewind(): void;
   /** Advances to the next field, which the properties below describe. Returns false at the end. */
   next(): boolean;
@@ -156,6 +158,10 @@ class UnpackedFields implements HashFields {
     this.#left = length;
   }
 
+  get hasTimes(): boolean {
+    return this.type !== TYPE_HASH;
+  }
+
   rewind(): void {
     this.reader.rewindTo(this.#start);
     this.#left = this.length;
@@ -211,6 +217,10 @@ class PackedFields implements HashFields {
     readonly step: number,
   ) {
     this.length = elements.length / step;
+  }
+
+  get hasTimes(): boolean {
+    return this.times.length > 0;
   }
 
   rewind(): void {

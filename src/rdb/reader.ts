@@ -115,7 +115,17 @@ export class RdbReader {
    * be followed by readable padding.
    */
   stringInto(into: ByteRange): boolean {
-    const first = this.at < this.end ? this.view.getUint8(this.at) : 0;
+    const { at } = this;
+    if (at >= this.end) return false;
+    const first = this.#all[at], end = at + 1 + first;
+    if (first >> 6 !== LENGTH_6_BITS || end > this.end) return this.#otherStringInto(first, into);
+    into.refer(this.#all, this.view, at + 1, end);
+    this.at = end;
+    return true;
+  }
+
+  /** Reads a string whose first byte is not simply its length. */
+  #otherStringInto(first: number, into: ByteRange): boolean {
     if (first === ENCODED_LZF) {
       const unpacked = this.string();
       if (unpacked !== null) into.copy(unpacked);

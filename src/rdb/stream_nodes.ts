@@ -216,8 +216,8 @@ export class PackedEntries extends EntryCursor {
     const change = this.#readInteger(), exact = high * WORD_RANGE + low + change;
     if (change !== change) return false;
     if (high < 2 ** 20 && isSafe(change) && isSafe(exact) && exact >= 0) {
-      this.#high = Math.floor(exact / WORD_RANGE);
-      this.#low = exact >>> 0;
+      this.#high = exact / WORD_RANGE | 0;
+      this.#low = exact | 0;
     } else {
       const text = decoder.decode(textOf(this.#listpack.value));
       const whole = (BigInt(high) << 32n) + BigInt(low) + BigInt(text);

@@ -1,5 +1,5 @@
 // A writer for the primitives of DUMP payloads: lengths, strings, times and floats.
-import { dataViewOf, pooledBytes } from "../bytes/pooled_arrays.ts";
+import { pooledBytes } from "../bytes/pooled_arrays.ts";
 import { parseInteger } from "../bytes/number_format.ts";
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { copyFromShared } from "../bytes/shared_copy.ts";
@@ -15,21 +15,21 @@ import {
 /** Redis never integer-encodes a longer string. */
 const INTEGER_BYTES_MAX = 11;
 const DIGIT_NINE = 57;
-const LENGTH_BYTES_MAX = 9;
 const INITIAL_BYTES = 256;
 /** Up to this length a byte loop is faster than a native copy. The length takes one byte. */
 const BYTE_LOOP_MAX = 48;
 
+/** Encodes numbers. A DataView for each writer would take a tenth of a short DUMP. */
+const encoded = new DataView(new ArrayBuffer(8));
+
 /** Writes into a buffer that grows without a limit, because it holds one value of limited size. */
 export class RdbWriter {
   #bytes: Uint8Array<ArrayBuffer>;
-  #view: DataView;
   #filled = 0;
 
   /** `initialBytes` is the expected size, if known. */
   constructor(initialBytes = INITIAL_BYTES) {
     this.#bytes = pooledBytes(initialBytes);
-    this.#view = dataViewOf(this.#bytes);
   }
 
   /** Empties the writer, and reuses its buffer. */
@@ -50,22 +50,14 @@ export class RdbWriter {
 
   /** Writes a length, or a number in the same encoding. */
   length(value: number): void {
-    this.#reserve(LENGTH_BYTES_MAX);
-    const view = this.#view, at = this.#filled;
-    if (value < 64) {
-      view.setUint8(at, value);
-      this.#filled += 1;
-    } else if (value < 16_384) {
-      view.setUint16(at, (LENGTH_14_BITS << 14) | value);
-      this.#filled += 2;
-    } else if (value < 2 ** 32) {
-      view.setUint8(at, LENGTH_32_BITS);
-      view.setUint32(at + 1, value);
-      this.#filled += 5;
+    if (value < 64) this.byte(value);
+    else if (value < 16_384) {
+      this.byte(LENGTH_14_BITS << 6 | value >> 8);
+      this.byte(value);
     } else {
-      view.setUint8(at, LENGTH_64_BITS);
-      view.setBigUint64(at + 1, BigInt(value));
-      this.#filled += 9;
+      this.byte(value < 2 ** 32 ? LENGTH_32_BITS : LENGTH_64_BITS);
+      if (value >= 2 ** 32) this.word(value / 2 ** 32);
+      this.word(value);
     }
   }
 
@@ -95,9 +87,8 @@ export class RdbWriter {
 
   /** Writes a big-endian 32-bit word. */
   word(value: number): void {
-    this.#reserve(4);
-    this.#view.setUint32(this.#filled, value);
-    this.#filled += 4;
+    encoded.setUint32(0, value);
+    this.#littleEndian(encoded.getInt32(0, true), 4);
   }
 
   /** Writes a string of `count` bytes verbatim, from several pieces. */
@@ -119,34 +110,36 @@ export class RdbWriter {
 
   /** Writes an 8-byte time in Unix milliseconds. */
   time(ms: number): void {
-    this.#reserve(8);
-    this.#view.setBigInt64(this.#filled, BigInt(ms), true);
-    this.#filled += 8;
+    this.#littleEndian(ms | 0, 4);
+    this.#littleEndian(Math.floor(ms / 2 ** 32) | 0, 4);
   }
 
   /** Writes an 8-byte double. */
   float(value: number): void {
-    this.#reserve(8);
-    this.#view.setFloat64(this.#filled, value, true);
-    this.#filled += 8;
+    encoded.setFloat64(0, value, true);
+    this.#littleEndian(encoded.getInt32(0, true), 4);
+    this.#littleEndian(encoded.getInt32(4, true), 4);
   }
 
   #integer(number: number): void {
-    this.#reserve(LENGTH_BYTES_MAX);
-    const view = this.#view, at = this.#filled;
-    if (number >= -128 && number < 128) {
-      view.setUint8(at, ENCODED_INT8);
-      view.setInt8(at + 1, number);
-      this.#filled += 2;
-    } else if (number >= -32_768 && number < 32_768) {
-      view.setUint8(at, ENCODED_INT16);
-      view.setInt16(at + 1, number, true);
-      this.#filled += 3;
+    if (number >= -128 && number < 128) this.#littleEndian(ENCODED_INT8 | number << 8, 2);
+    else if (number >= -32_768 && number < 32_768) {
+      this.#littleEndian(ENCODED_INT16 | number << 8, 3);
     } else {
-      view.setUint8(at, ENCODED_INT32);
-      view.setInt32(at + 1, number, true);
-      this.#filled += 5;
+      this.byte(ENCODED_INT32);
+      this.#littleEndian(number, 4);
     }
+  }
+
+  /** Writes the low `count` bytes of an int32. */
+  #littleEndian(value: number, count: number): void {
+    this.#reserve(4);
+    const bytes = this.#bytes, at = this.#filled;
+    bytes[at] = value;
+    bytes[at + 1] = value >> 8;
+    bytes[at + 2] = value >> 16;
+    bytes[at + 3] = value >> 24;
+    this.#filled = at + count;
   }
 
   #reserve(count: number): void {
@@ -158,6 +151,5 @@ export class RdbWriter {
     const grown = pooledBytes(needed * 2);
     grown.set(this.#bytes.subarray(0, this.#filled));
     this.#bytes = grown;
-    this.#view = dataViewOf(grown);
   }
 }

@@ -92,6 +92,7 @@ function restore(
 
 function countLive({ nowMs }: CommandContext, value: RestoredValue): number {
   const fields = value as HashFields;
+  if (!fields.hasTimes) return fields.length;
   let live = 0;
   for (fields.rewind(); fields.next();) {
     if (fields.expiresAtMs === 0 || fields.expiresAtMs > nowMs) live++;

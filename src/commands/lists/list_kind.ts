@@ -32,7 +32,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   // Elements of a large list may be stored in blocks, which can only be read under the lock.
   if (!c.mayIterate(c.isLocked || !list.isLarge ? count : Infinity)) return undefined;
   if (count > LONG_READ_ELEMENTS && c.isLocked) {
-    dumpElements(c, access.logBytes(), count, (writer, from, end) => {
+    dumpElements(c, list.bytesBound(0), count, (writer, from, end) => {
       if (from > 0) access.openFound();
       writeElements(writer, list, from, end);
     });

@@ -46,7 +46,12 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   if (!members.mayIterate()) return undefined;
   const { pieces } = members;
   if (pieces === 0) return setPayload(members.set, members.set.count);
-  dumpLong(c, members.logBytes(), pieces, (writer, from, end) => writePieces(c, writer, from, end));
+  dumpLong(
+    c,
+    members.set.bytesBound(0),
+    pieces,
+    (writer, from, end) => writePieces(c, writer, from, end),
+  );
   return undefined;
 }
 

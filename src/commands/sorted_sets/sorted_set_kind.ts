@@ -7,7 +7,7 @@ import { NameReader, type SortedSet } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { dumpElements } from "../context/long_dump.ts";
 import type { ValueKind } from "../value_kind.ts";
-import { ScoredMembers } from "../../keyspace/scored_members.ts";
+import { reuseScoredMembers, takeScoredMembers } from "../../keyspace/scored_members.ts";
 
 const names = new NameReader();
 
@@ -45,7 +45,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   const { set } = sortedSet, { count } = set;
   if (!c.mayIterate(count)) return undefined;
   if (count > LONG_READ_ELEMENTS) {
-    dumpElements(c, sortedSet.logBytes(), count, (writer, from, end) => {
+    dumpElements(c, set.bytesBound(0), count, (writer, from, end) => {
       if (from > 0) sortedSet.openFound();
       writeMembers(writer, set, from, end);
     });
@@ -68,14 +68,16 @@ function writeMembers(writer: RdbWriter, set: SortedSet, from: number, end: numb
 }
 
 function restore(
-  { sortedSet }: CommandContext,
+  { sortedSet, store }: CommandContext,
   value: RestoredValue,
   _live: number,
   expiresAtMs: number,
 ): boolean {
-  const scores = value as RestoredScores, { member } = scores, members = new ScoredMembers();
+  const scores = value as RestoredScores, { member } = scores, members = takeScoredMembers();
   for (scores.rewind(); scores.next();) {
     members.add(member.bytes, member.start, member.end, scores.score);
   }
-  return sortedSet.putAll(1, members, expiresAtMs, false);
+  const isStored = sortedSet.putAll(1, members, expiresAtMs, () => members.areDistinct(store));
+  reuseScoredMembers(members);
+  return isStored;
 }
