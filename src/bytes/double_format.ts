@@ -45,6 +45,10 @@ export function writeDouble(bytes: Uint8Array, position: number, value: number):
     if (value < 0) bytes[position++] = MINUS;
     return writeDecimal(bytes, position, scaled, scale);
   }
+  if (size >= 4 && size < 10_000) {
+    if (value < 0) bytes[position++] = MINUS;
+    return writeShortest(bytes, position, size);
+  }
   const text = formatDouble(value);
   for (let i = 0; i < text.length; i++) bytes[position++] = text.charCodeAt(i);
   return position;
@@ -58,4 +62,24 @@ function writeDecimal(bytes: Uint8Array, position: number, scaled: number, scale
   bytes[point] = POINT;
   while (bytes[end - 1] === ZERO) end--;
   return end;
+}
+
+/**
+ * Writes the shortest digits of a number with a fraction, such as a coordinate (Steele and White,
+ * 1990). It must be at least 4, so that its fraction has at most 50 bits and every step is exact.
+ */
+function writeShortest(bytes: Uint8Array, position: number, size: number): number {
+  const whole = size | 0;
+  // `margin` is half the distance to the neighbouring doubles.
+  let rest = size - whole, margin = (1 << 31 - Math.clz32(whole)) * Number.EPSILON / 2, digit = 0;
+  position = writeInteger(bytes, position, whole);
+  bytes[position++] = POINT;
+  do {
+    digit = Math.floor(rest * 10);
+    rest = rest * 10 - digit;
+    margin *= 10;
+    bytes[position++] = ZERO + digit;
+  } while (rest > margin && 1 - rest > margin);
+  if (rest > 0.5 || rest === 0.5 && digit % 2 === 1) bytes[position - 1]++;
+  return position;
 }

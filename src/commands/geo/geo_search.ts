@@ -12,7 +12,8 @@ import type { CommandContext, Finish } from "../context/context.ts";
 import { runInTimeSlices } from "../context/turns.ts";
 import { replyTooLarge } from "../../protocol/error_replies.ts";
 import { withReadLock } from "../context/locked_read.ts";
-import { ScoredMembers } from "../../keyspace/scored_members.ts";
+import { reuseScoredMembers, ScoredMembers } from "../../keyspace/scored_members.ts";
+import { sortShort } from "../../keyspace/short_sort.ts";
 import { type Cell, scoreEndOf, scoreOf } from "./geohash.ts";
 import { GeoResults } from "./geo_results.ts";
 import { readSearch, type SearchForm, type SearchRequest } from "./geo_request.ts";
@@ -29,30 +30,38 @@ function cellsToRead(area: SearchArea, { storeIndex, count }: SearchRequest): Ce
     i < 2 || x !== all[i - 1].x || y !== all[i - 1].y
   );
   // Members are stored fastest in score order. Their order affects the result only with COUNT.
-  return storeIndex > 0 && count === 0 ? cells.sort((a, b) => scoreOf(a) - scoreOf(b)) : cells;
+  return storeIndex > 0 && count === 0
+    ? sortShort(cells, (a, b) => scoreOf(a) - scoreOf(b))
+    : cells;
 }
 
 /**
- * Copies the members of the cells that cover the area. Returns null if the handler must be retried
- * under the lock.
+ * Copies the candidates in the cells that cover the area. Returns null if the handler must be
+ * retried under the lock.
  */
 function collectCandidates(
   c: CommandContext,
   area: SearchArea,
   request: SearchRequest,
 ): GeoResults | null {
-  const { sortedSet: { set } } = c, found = new GeoResults(area, request);
-  let left = request.isAny ? request.count : Infinity;
+  const { sortedSet: { set } } = c, ranges: { from: number; count: number }[] = [];
+  let candidateCount = 0;
   for (const cell of cellsToRead(area, request)) {
     const from = set.countTo(scoreOf(cell), false);
     const count = set.countTo(scoreEndOf(cell), false) - from;
     if (!c.mayIterate(count)) return null;
     if (count <= 0) continue;
+    ranges.push({ from, count });
+    candidateCount += count;
+  }
+  const found = new GeoResults(area, request, candidateCount);
+  const enough = request.isAny ? request.count : Infinity;
+  for (const { from, count } of ranges) {
     set.seekRank(from);
     for (let more = count; more > 0; more--) {
-      found.members.addFound(set);
+      found.add(set);
       // With ANY, stop as soon as there are enough matches.
-      if (request.isAny && found.testNext() && --left === 0) return found;
+      if (found.members.count === enough) return found;
       if (more > 1 && !set.next()) break;
     }
   }
@@ -66,13 +75,14 @@ function search(c: CommandContext, request: SearchRequest): void {
   if (area !== null && found === null) return;
   if (storeIndex > 0) return store(c, storeIndex, found);
   if (found === null) return reply.array(0);
-  if (found.members.count > UNSLICED_MEMBERS_MAX && c.isLocked) {
+  if (found.candidateCount > UNSLICED_MEMBERS_MAX && c.isLocked) {
     const { clientOutputBytesMax } = c.services.settings;
     c.afterUnlock = shortLived(() => runInTimeSlices(c, sortAndReply(found, clientOutputBytesMax)));
     return;
   }
   runNow(found.filterAndSort());
   found.replyTo(reply);
+  reuseScoredMembers(found.members);
 }
 
 function* sortAndReply(found: GeoResults, bytesMax: number): Work<Finish> {
@@ -91,6 +101,7 @@ function store(c: CommandContext, storeIndex: number, found: GeoResults | null):
   if (found !== null) runNow(found.filterAndSort(), c.services.reportAlive);
   const stored = found?.chosen() ?? new ScoredMembers();
   if (c.sortedSet.storeResult(storeIndex, stored, event)) c.reply.integer(stored.count);
+  reuseScoredMembers(stored);
 }
 
 function isSearchStore(c: CommandContext): boolean {

@@ -78,12 +78,15 @@ export function positionOf(score: number): Position {
 
 /** Returns the cell's bounds in degrees. */
 export function boundsOf({ x, y, steps }: Cell) {
-  const scale = POWERS_OF_TWO[steps], width = LONGITUDE_MAX * 2, height = LATITUDE_MAX * 2;
+  // Multiplying by this power of two is exact, and faster than dividing by its inverse.
+  const scale = POWERS_OF_TWO[SCORE_BITS - steps] * Number.EPSILON,
+    width = LONGITUDE_MAX * 2,
+    height = LATITUDE_MAX * 2;
   return {
-    west: -LONGITUDE_MAX + x / scale * width,
-    east: -LONGITUDE_MAX + (x + 1) / scale * width,
-    south: -LATITUDE_MAX + y / scale * height,
-    north: -LATITUDE_MAX + (y + 1) / scale * height,
+    west: -LONGITUDE_MAX + x * scale * width,
+    east: -LONGITUDE_MAX + (x + 1) * scale * width,
+    south: -LATITUDE_MAX + y * scale * height,
+    north: -LATITUDE_MAX + (y + 1) * scale * height,
   };
 }
 

@@ -15,6 +15,8 @@ const NEIGHBOURS = [[0, 0], [0, 1], [0, -1], [1, 0], [-1, 0], [1, 1], [-1, 1], [
   .map(([east, north]) => ({ east, north }));
 /** The factor by which an estimate must clear a limit, which far exceeds any rounding error. */
 const MARGIN = 1 + 1e-9;
+/** Up to this distance in metres, the estimates are accurate to a few percent. */
+const ESTIMATED_RADIUS_MAX = 1_000_000;
 
 /** Returns the great-circle distance in metres, by the haversine formula. */
 export function distanceBetween(
@@ -99,6 +101,13 @@ export class SearchArea {
   readonly #eastLimit: number;
   readonly #northLimit: number;
 
+  /**
+   * Bounds on the haversine of the distance from the centre to the position that `contains()` has
+   * last accepted. They are not set for a polygon.
+   */
+  haversineMin = NaN;
+  haversineMax = NaN;
+
   /** `width` and `height` are given in units of `unit` metres. */
   constructor(
     readonly center: Position,
@@ -117,6 +126,11 @@ export class SearchArea {
     this.#cosine = Math.cos(center.latitude * DEGREE);
     this.#eastLimit = haversineOf(isCircle ? this.width : this.width / 2);
     this.#northLimit = isCircle ? this.#eastLimit : haversineOf(this.height / 2);
+  }
+
+  /** Whether `contains()` takes constant time, and rarely needs trigonometry. */
+  get isQuickToTest(): boolean {
+    return this.vertices === null && this.#radius <= ESTIMATED_RADIUS_MAX;
   }
 
   /** Returns a position's distance from the centre in metres. */
@@ -138,9 +152,11 @@ export class SearchArea {
     const cosineMax = cosine + 2 * northMax, cosineMin = Math.max(0, cosine - 2 * northMax);
     const eastLimit = this.#eastLimit, northLimit = this.#northLimit;
     if (northMin > northLimit * MARGIN) return false;
+    this.haversineMin = northMin + this.#cosine * cosineMin * eastMin;
+    this.haversineMax = (northMax + this.#cosine * cosineMax * eastMax) * MARGIN;
     if (this.isCircle) {
-      if (northMin + this.#cosine * cosineMin * eastMin > eastLimit * MARGIN) return false;
-      if ((northMax + this.#cosine * cosineMax * eastMax) * MARGIN < eastLimit) return true;
+      if (this.haversineMin > eastLimit * MARGIN) return false;
+      if (this.haversineMax < eastLimit) return true;
     } else {
       if (cosineMin * cosineMin * eastMin > eastLimit * MARGIN) return false;
       const isWithinWidth = cosineMax * cosineMax * eastMax * MARGIN < eastLimit;

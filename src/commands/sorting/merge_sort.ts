@@ -11,20 +11,25 @@ const MERGED_PER_STEP = 2048;
 type Comparison = (a: number, b: number) => number;
 
 /**
- * Sorts the indexes 0 to `count` − 1 with `compare`. Only the first `wanted` elements of the
- * result are valid.
+ * Sorts the indexes of `keys`, none of which may be NaN, by key and then with `breakTie`. Only the
+ * first `wanted` elements of the result are valid.
  */
 export function* sortedIndexes(
-  count: number,
+  keys: Float64Array,
   wanted: number,
-  compare: Comparison,
+  breakTie: Comparison = () => 0,
 ): Work<Int32Array> {
-  const sort = new MergeSort(count, wanted, compare);
+  const sort = new MergeSort(keys, wanted, breakTie);
   while (!sort.step()) yield null;
   return sort.order;
 }
 
+function isAfter(keys: Float64Array, breakTie: Comparison, a: number, b: number): boolean {
+  return keys[a] === keys[b] ? breakTie(a, b) > 0 : keys[a] > keys[b];
+}
+
 class MergeSort {
+  readonly count: number;
   /** Sorted runs of `#width` indexes. Only the first `wanted` of each run are valid. */
   order: Int32Array;
   #merged: Int32Array;
@@ -35,7 +40,8 @@ class MergeSort {
   #leftTaken = 0;
   #rightTaken = 0;
 
-  constructor(readonly count: number, readonly wanted: number, readonly compare: Comparison) {
+  constructor(readonly keys: Float64Array, readonly wanted: number, readonly breakTie: Comparison) {
+    const count = this.count = keys.length;
     this.order = pooledWords(count);
     this.#merged = count > RUN_ITEMS ? pooledWords(count) : this.order;
   }
@@ -59,10 +65,10 @@ class MergeSort {
   }
 
   #insertUpTo(end: number): void {
-    const { order, compare } = this;
+    const { order, keys, breakTie } = this;
     for (let index = this.#inserted; index < end; index++) {
       let at = index;
-      for (; at % RUN_ITEMS > 0 && compare(order[at - 1], index) > 0; at--) {
+      for (; at % RUN_ITEMS > 0 && isAfter(keys, breakTie, order[at - 1], index); at--) {
         order[at] = order[at - 1];
       }
       order[at] = index;
@@ -72,7 +78,9 @@ class MergeSort {
 
   /** Merges up to `itemsMax` items of the current two runs, and returns how many. */
   #merge(itemsMax: number): number {
-    const { order, count, wanted, compare } = this, merged = this.#merged, start = this.#start;
+    const { order, count, wanted, keys, breakTie } = this,
+      merged = this.#merged,
+      start = this.#start;
     const middle = Math.min(start + this.#width, count),
       end = Math.min(middle + this.#width, count);
     const first = start + this.#leftTaken + this.#rightTaken;
@@ -80,7 +88,8 @@ class MergeSort {
       stepEnd = Math.min(wantedEnd, first + itemsMax);
     let left = start + this.#leftTaken, right = middle + this.#rightTaken;
     for (let at = first; at < stepEnd; at++) {
-      const isRight = left === middle || right < end && compare(order[left], order[right]) > 0;
+      const isRight = left === middle ||
+        right < end && isAfter(keys, breakTie, order[left], order[right]);
       merged[at] = isRight ? order[right++] : order[left++];
     }
     const isDone = stepEnd === wantedEnd;

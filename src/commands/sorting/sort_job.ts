@@ -25,8 +25,6 @@ export interface Sorted {
   readonly indexAt: (i: number) => number;
 }
 
-type Comparison = (a: number, b: number) => number;
-
 export class SortJob {
   /** The result or an error reply, once `work` has ended. */
   result: Sorted | string = "";
@@ -58,22 +56,30 @@ export class SortJob {
   }
 
   *#sort(source: SortSource): WaitingWork<Sorted | string> {
-    const { elements, from, to } = source, { gets, isDescending } = this.request;
+    const { elements, from, to, isAlphabetic } = source, { gets, isDescending } = this.request;
     let indexAt = (i: number) => from + i;
     if (source.isSorted) {
-      const by = this.request.isSorted ? this.request.by : null;
-      const compare = yield* source.isAlphabetic
-        ? this.#byText(elements, by)
-        : this.#byNumber(elements, by);
-      if (typeof compare === "string") return compare;
-      const order = yield* sortedIndexes(
-        elements.count,
-        to,
-        isDescending ? (a, b) => compare(b, a) : compare,
-      );
+      const by = this.request.isSorted ? this.request.by : null, { count } = elements;
+      // Equal weights are ordered by the bytes of these texts.
+      const texts = by !== null && isAlphabetic
+        ? yield* this.#lookUp([by], elements, count, (i) => i)
+        : elements;
+      if (texts === null) return sortTooLarge(this.#valuesBytesMax);
+      const weights = pooledFloats(count), sign = isDescending ? -1 : 1;
+      for (let start = 0; start < count; start += LOOKUPS_PER_STEP) {
+        if (start > 0) yield null;
+        const end = Math.min(count, start + LOOKUPS_PER_STEP);
+        const isValid = by === null || isAlphabetic
+          ? readWeights(texts, isAlphabetic, sign, weights, start, end)
+          : yield* this.#lookUpWeights(by, elements, sign, weights, start, end);
+        if (!isValid) return NOT_SORTABLE;
+      }
+      const order = yield* sortedIndexes(weights, to, (a, b) => sign * texts.compareBytes(a, b));
       indexAt = (i) => order[from + i];
     }
-    if (gets.length === 0) return { count: to - from, texts: elements, indexAt };
+    if (gets.length === 0) {
+      return { count: to - from, texts: elements, indexAt };
+    }
     const texts = yield* this.#lookUp(gets, elements, to - from, indexAt);
     return texts === null
       ? sortTooLarge(this.#valuesBytesMax)
@@ -101,42 +107,50 @@ export class SortJob {
     return texts;
   }
 
-  /** Returns the comparison for ALPHA, or an error reply. A missing value sorts first. */
-  *#byText(elements: ValueTexts, by: KeyPattern | null): WaitingWork<Comparison | string> {
-    if (by === null) return (a, b) => elements.compareBytes(a, b);
-    const texts = yield* this.#lookUp([by], elements, elements.count, (i) => i);
-    if (texts === null) return sortTooLarge(this.#valuesBytesMax);
-    return (a, b) =>
-      Number(texts.isAbsent(b)) - Number(texts.isAbsent(a)) || texts.compareBytes(a, b);
-  }
-
-  /**
-   * Returns the numeric comparison, or an error reply. A missing value counts as 0. Equal weights
-   * are ordered by the elements' bytes.
-   */
-  *#byNumber(elements: ValueTexts, by: KeyPattern | null): WaitingWork<Comparison | string> {
-    const weights = pooledFloats(elements.count),
-      values = by === null ? elements : new ValueTexts();
-    for (let i = 0; i < elements.count; i++) {
-      if (by !== null) {
-        values.clear();
-        this.lookup.add(by, elements, i, values);
-        if (this.lookup.isOnDisk) yield* this.lookup.addFromDisk(values);
-      }
-      const at = by === null ? i : 0;
-      if (!values.isAbsent(at)) {
-        weights[i] = parseDouble(values.bytes, values.startOf(at), values.endOf(at));
-      }
-      if (Number.isNaN(weights[i])) return NOT_SORTABLE;
-      if ((i + 1) % LOOKUPS_PER_STEP === 0) yield null;
+  /** Like `readWeights()`, for the numbers that `by` refers to. A missing one counts as 0. */
+  *#lookUpWeights(
+    by: KeyPattern,
+    elements: ValueTexts,
+    sign: number,
+    weights: Float64Array,
+    start: number,
+    end: number,
+  ): WaitingWork<boolean> {
+    const values = new ValueTexts();
+    for (let i = start; i < end; i++) {
+      values.clear();
+      this.lookup.add(by, elements, i, values);
+      if (this.lookup.isOnDisk) yield* this.lookup.addFromDisk(values);
+      if (!values.isAbsent(0)) weights[i] = sign * numberAt(values, 0);
+      if (Number.isNaN(weights[i])) return false;
     }
-    return (a, b) =>
-      weights[a] === weights[b] ? elements.compareBytes(a, b) : weights[a] < weights[b] ? -1 : 1;
+    return true;
   }
+}
+
+/** Sets the weights `[start, end)`, multiplied by `sign`. Returns false at an invalid number. */
+function readWeights(
+  texts: ValueTexts,
+  isAlphabetic: boolean,
+  sign: number,
+  weights: Float64Array,
+  start: number,
+  end: number,
+): boolean {
+  for (let i = start; i < end; i++) {
+    weights[i] = sign * (isAlphabetic ? texts.prefixOf(i) : numberAt(texts, i));
+    if (Number.isNaN(weights[i])) return false;
+  }
+  return true;
+}
+
+function numberAt(texts: ValueTexts, index: number): number {
+  return parseDouble(texts.bytes, texts.startOf(index), texts.endOf(index));
 }
 
 /** Returns the total length of the result's items. */
 export function lengthBytesOf({ count, texts, indexAt }: Sorted): number {
+  if (count === texts.count) return texts.lengthBytes;
   let bytes = 0;
   for (let i = 0; i < count; i++) bytes += texts.endOf(indexAt(i)) - texts.startOf(indexAt(i));
   return bytes;

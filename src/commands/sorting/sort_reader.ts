@@ -186,6 +186,9 @@ export class SortReader {
     const [from, to] = isSorted ? [0, count] : this.#limitRange(count), wanted = to - from;
     const isBackwards = !isSorted && isDescending, next = from + elements.count;
     const end = Math.min(wanted, elements.count + elementsMax);
+    // `read()` starts again once the key is watched, so a partial copy would be wasted.
+    if (end < wanted && this.#watch === null) return null;
+    if (elements.count === 0 && end < wanted) elements.reserve(wanted + ELEMENTS_PER_SLICE, 0);
     if (elements.count < end) {
       const at = isBackwards ? count - 1 - next : next;
       if ("seekRank" in value) this.#copyMembers(value, at, end, isBackwards);

@@ -3,6 +3,8 @@ import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { joinPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { PackedStrings } from "../../keyspace/packed_strings.ts";
 
+/** The most bytes that a double holds exactly. */
+const PREFIX_BYTES = 6;
 const NONE_ABSENT = new Uint8Array(0);
 
 export class ValueTexts extends PackedStrings {
@@ -25,6 +27,17 @@ export class ValueTexts extends PackedStrings {
 
   isAbsent(index: number): boolean {
     return index < this.#absent.length && this.#absent[index] === 1;
+  }
+
+  /** Returns a number that is ordered like the value's first bytes, or −1 if it is missing. */
+  prefixOf(index: number): number {
+    if (this.isAbsent(index)) return -1;
+    const { bytes } = this, start = this.startOf(index), end = this.endOf(index);
+    let prefix = 0;
+    for (let at = start; at < start + PREFIX_BYTES; at++) {
+      prefix = prefix * 256 + (at < end ? bytes[at] : 0);
+    }
+    return prefix;
   }
 
   override clear(): void {

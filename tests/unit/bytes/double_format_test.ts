@@ -45,3 +45,14 @@ Deno.test("writeDouble() writes the text of formatDouble()", () => {
     assert.equal(text, formatDouble(value), `MAYFLY_TEST_SEED=${SEED}`);
   }
 });
+
+Deno.test("writeDouble() writes the shortest digits of coordinates and binary fractions", () => {
+  const random = randomFrom(SEED), bytes = new Uint8Array(DOUBLE_BYTES_MAX);
+  for (let i = 0; i < 50_000; i++) {
+    const fraction = (random.below(2 ** 26) + random.below(2 ** 26) / 2 ** 26) / 2 ** 26;
+    const scale = (i % 3 === 0 ? 10 : 2) ** random.below(i % 3 === 0 ? 17 : 53);
+    const size = random.below(2 << random.below(14)) + Math.floor(fraction * scale) / scale;
+    const value = i % 2 === 0 ? size : -size, end = writeDouble(bytes, 0, value);
+    assert.equal(String.fromCharCode(...bytes.subarray(0, end)), formatDouble(value));
+  }
+});

@@ -4,7 +4,8 @@ import { sortedIndexes } from "../../../../src/commands/sorting/merge_sort.ts";
 import { runNow } from "../../../../src/runtime/pacing.ts";
 
 function sorted(values: readonly number[], wanted: number): number[] {
-  const order = runNow(sortedIndexes(values.length, wanted, (a, b) => values[a] - values[b]));
+  const keys = Float64Array.from(values, (value) => value >> 1);
+  const order = runNow(sortedIndexes(keys, wanted, (a, b) => values[a] - values[b]));
   return [...order.subarray(0, wanted)];
 }
 
@@ -24,7 +25,7 @@ Deno.test("sortedIndexes() is a stable sort that agrees with the built-in one", 
 Deno.test("sortedIndexes() compares a few thousand times at most in one step", () => {
   const values = Array.from({ length: 30_000 }, (_, i) => (i * 7919) % 30_011);
   let compared = 0, most = 0;
-  const sort = sortedIndexes(values.length, values.length, (a, b) => {
+  const sort = sortedIndexes(new Float64Array(values.length), values.length, (a, b) => {
     compared++;
     return values[a] - values[b];
   });
