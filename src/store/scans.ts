@@ -4,8 +4,10 @@
 // The functions are documented in `store.ts`, through which they are called.
 import { pooledCopy } from "../bytes/pooled_arrays.ts";
 import {
+  cursorAfter,
   hasPassed,
   isEmptyAt,
+  nextBucketWord,
   nextCursor,
   visitChain,
   visitCursor,
@@ -88,7 +90,7 @@ export function scanDatabase(
   database: number,
   visit: (shard: Shard, ref: number) => void,
 ): number {
-  const { words, buckets, addressShift } = shard, begun = lock.beginRead(words);
+  const { words, buckets } = shard, begun = lock.beginRead(words);
   if (words[L.DB_ENTRIES + database] === 0 && lock.validateRead(words, begun)) return 0;
   lock.lockRead(words);
   // The scan of the shard ends early if this call has seen all keys of the database.
@@ -97,27 +99,50 @@ export function scanDatabase(
   // no key of the database was found in it.
   let isEmpty = false;
   const start = cursor, hasGroups = hasWholeGroups(shard);
-  const visitSlot = (slot: number) => {
-    if (hasPassed(start, buckets[slot] >>> addressShift)) return;
-    const ref = buckets[slot + L.BUCKET_REFS];
-    if (record.databaseOf(shard, ref) === database) {
-      isEmpty = false;
-      keysLeft--;
-    }
-    visit(shard, ref);
-  };
+  const cursorCount = (words[L.HIGH_MASK] >>> 1) + 1, bucketCount = words[L.BUCKETS];
   for (let i = 0; i < chains && keysLeft > 0; i++) {
     if (hasGroups) cursor = skipToDatabase(shard, cursor, database);
     if (cursor < 0) break;
     const group = groupOf(cursor);
     if (cursor === group) isEmpty = hasGroups;
-    if (!isEmptyAt(shard, cursor)) visitCursor(shard, cursor, visitSlot);
-    cursor = nextCursor(shard, cursor);
+    for (let bucket = cursor & (cursorCount - 1); bucket < bucketCount; bucket += cursorCount) {
+      const base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
+      if (buckets[base + L.BUCKET_REFS] === 0) continue;
+      const found = visitUnpassed(shard, base, start, database, visit);
+      if (found > 0) isEmpty = false;
+      keysLeft -= found;
+    }
+    cursor = cursorAfter(cursor, cursorCount - 1);
     if (isEmpty && groupOf(cursor) !== group) clearDatabaseBit(shard, database, group);
     if (cursor === 0) break;
   }
   lock.unlockRead(words);
   return keysLeft === 0 ? 0 : Math.max(0, cursor);
+}
+
+/**
+ * Visits the records of the chain at `base` that `cursor` has not passed. Returns how many of them
+ * are in `database`.
+ */
+function visitUnpassed(
+  shard: Shard,
+  base: number,
+  cursor: number,
+  database: number,
+  visit: (shard: Shard, ref: number) => void,
+): number {
+  const { buckets, addressShift } = shard;
+  let found = 0;
+  for (; base !== 0; base = nextBucketWord(shard, base)) {
+    for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
+      const ref = buckets[slot + L.BUCKET_REFS];
+      if (ref === 0) return found;
+      if (hasPassed(cursor, buckets[slot] >>> addressShift)) continue;
+      if (record.databaseOf(shard, ref) === database) found++;
+      visit(shard, ref);
+    }
+  }
+  return found;
 }
 
 export function scanExpiring(

@@ -64,6 +64,10 @@ function runEnd(bytes: Uint8Array, from: number, to: number, same: number): numb
       at += countEqualLongs(longs, same === 0 ? 0n : -1n) * 8;
     }
   }
+  while (
+    at + 4 <= to &&
+    (bytes[at] ^ same | bytes[at + 1] ^ same | bytes[at + 2] ^ same | bytes[at + 3] ^ same) === 0
+  ) at += 4;
   while (at < to && bytes[at] === same) at++;
   return at;
 }

@@ -1,7 +1,7 @@
 // Scans of strings that are too long to process under a lock. The value is copied or pinned under
 // the lock, and scanned after the lock is released.
 import { FlatBytes } from "../../bytes/piecewise_bytes.ts";
-import { INLINE_VALUE_BYTES_MAX, type StringValue } from "../../store/store.ts";
+import { INLINE_VALUE_BYTES_MAX, type PinnedBlock, type StringValue } from "../../store/store.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { runInTimeSlices } from "../context/turns.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
@@ -26,13 +26,20 @@ export function scanString(c: CommandContext, begin: (value: StringValue) => Str
   const length = c.openRead();
   if (length < 0) return;
   const pinned = c.pinFound();
+  if (pinned === null && (!c.isLocked || length <= INLINE_VALUE_BYTES_MAX)) {
+    scanNow(c, begin(c.value));
+  } else scanAfterUnlock(c, begin, pinned);
+}
+
+function scanAfterUnlock(
+  c: CommandContext,
+  begin: (value: StringValue) => StringScan,
+  pinned: PinnedBlock | null,
+): void {
   if (pinned === null) {
-    if (!c.isLocked || length <= INLINE_VALUE_BYTES_MAX) return scanNow(c, begin(c.value));
     const copy = new FlatBytes(c.valueCopy());
     c.afterUnlock = shortLived(() => scanNow(c, begin(copy)));
-    return;
-  }
-  c.afterUnlock = shortLived(() => runInTimeSlices(c, scanPinned(begin(pinned), pinned)));
+  } else c.afterUnlock = shortLived(() => runInTimeSlices(c, scanPinned(begin(pinned), pinned)));
 }
 
 function* scanPinned(search: StringScan, pinned: { release(): void }): Work<Finish> {
