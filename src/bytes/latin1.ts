@@ -10,6 +10,7 @@ const FLAT_CHARACTERS_MAX = 8;
 
 /** Returns one character, from 0 to 255, per byte. */
 export function latin1(bytes: Uint8Array): string {
+  if (bytes.length <= FLAT_CHARACTERS_MAX) return flatText(bytes, 0, bytes.length);
   if (bytes.length <= CALL_BYTES_MAX) return String.fromCharCode.apply(null, bytes as never);
   let text = "";
   for (let at = 0; at < bytes.length; at += CALL_BYTES_MAX) {
@@ -26,6 +27,10 @@ export function shortAscii(bytes: Uint8Array, start: number, end: number): strin
   if (end - start > SHORT_BYTES_MAX) return null;
   for (let at = start; at < end; at++) if (bytes[at] > 127) return null;
   if (end - start > FLAT_CHARACTERS_MAX) return asciiText(bytes, start, end);
+  return flatText(bytes, start, end);
+}
+
+function flatText(bytes: Uint8Array, start: number, end: number): string {
   let text = "";
   for (let at = start; at < end; at++) text += String.fromCharCode(bytes[at]);
   return text;

@@ -2,7 +2,7 @@
 // keyspace notifications.
 import { dataViewOf, pooledBytes } from "../bytes/pooled_arrays.ts";
 import { globMatches } from "../bytes/glob.ts";
-import { latin1 } from "../bytes/latin1.ts";
+import { latin1, latin1Bytes } from "../bytes/latin1.ts";
 import type { Settings } from "../config/settings.ts";
 import type { Bus } from "../process/bus.ts";
 import { TOPIC } from "../process/topics.ts";
@@ -145,7 +145,7 @@ export class Messages {
   /** Returns the client's subscriptions of this kind. */
   namesOf({ subscriptions }: Session, kind: NameKind): Uint8Array[] {
     const texts = [...(subscriptions as Subscriber | null)?.names[kind] ?? []];
-    return texts.map((text) => Uint8Array.from(text, (character) => character.charCodeAt(0)));
+    return texts.map(latin1Bytes);
   }
 
   /** Cleans up after a client that has disconnected. */
@@ -167,7 +167,7 @@ export class Messages {
   }
 
   #unsubscribe(subscriber: Subscriber, kind: NameKind, text: string): void {
-    subscriber.names[kind]!.delete(text);
+    subscriber.delete(kind, text);
     const name = this.#subscribers.delete(kind, text, subscriber);
     this.#count(kind, name, -1, !this.#subscribers.has(kind, text));
     if (!subscriber.isEmpty) return;

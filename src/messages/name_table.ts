@@ -88,6 +88,7 @@ export class NameTable {
     };
     let mayRepeat = false;
     for (const shard of this.#store.shards) {
+      if (!this.#store.hasKeys(shard, kind)) continue;
       let cursor = 0;
       do {
         cursor = this.#store.scanDatabase(shard, cursor, CHAINS_PER_STEP, kind, visit);

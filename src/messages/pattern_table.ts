@@ -50,13 +50,9 @@ export class PatternTable {
       // A record that is longer than the ring overwrites itself. It puts every reader more than a
       // lap behind, so they copy the whole table instead.
       let at = this.#numbers[WRITTEN_BYTES_INDEX] % ring.length;
-      const append = (byte: number): void => {
-        ring[at] = byte;
-        if (++at === ring.length) at = 0;
-      };
-      append(kind);
-      for (let shift = 24; shift >= 0; shift -= 8) append(length >>> shift);
-      for (let i = 0; i < length; i++) append(name[i]);
+      at = append(ring, at, kind);
+      for (let shift = 24; shift >= 0; shift -= 8) at = append(ring, at, length >>> shift);
+      for (let i = 0; i < length; i++) at = append(ring, at, name[i]);
       this.#numbers[WRITTEN_BYTES_INDEX] += RECORD_HEADER_BYTES + length;
       Atomics.add(this.#words, VERSION_INDEX, 1);
     });
@@ -116,4 +112,10 @@ export class PatternTable {
       for (const listed of this.#table.list(kind)) copy.set(latin1(listed.name), listed);
     }
   }
+}
+
+/** Writes one byte to the ring, and returns the next offset. */
+function append(ring: Uint8Array, at: number, byte: number): number {
+  ring[at] = byte;
+  return at + 1 === ring.length ? 0 : at + 1;
 }

@@ -1,6 +1,10 @@
 // A mutex in shared memory, for critical sections of a few microseconds.
 const SPINS_MAX = 1000;
 const WAIT_MS = 100;
+const FREE = 0;
+const HELD = 1;
+/** Held, and a thread may be asleep. Only then does unlocking pay for `Atomics.notify()`. */
+const CONTENDED = 2;
 
 export class SharedLock {
   readonly #words: Int32Array;
@@ -14,14 +18,17 @@ export class SharedLock {
   locked(use: () => void): void {
     const words = this.#words, index = this.#index;
     // Spin first, because sleeping and being woken takes longer than the lock is held.
-    for (let spins = 0; Atomics.compareExchange(words, index, 0, 1) !== 0; spins++) {
-      if (spins > SPINS_MAX) Atomics.wait(words, index, 1, WAIT_MS);
+    let spins = 0;
+    while (spins < SPINS_MAX && Atomics.compareExchange(words, index, FREE, HELD) !== FREE) spins++;
+    if (spins === SPINS_MAX) {
+      while (Atomics.exchange(words, index, CONTENDED) !== FREE) {
+        Atomics.wait(words, index, CONTENDED, WAIT_MS);
+      }
     }
     try {
       use();
     } finally {
-      Atomics.store(words, index, 0);
-      Atomics.notify(words, index, 1);
+      if (Atomics.exchange(words, index, FREE) === CONTENDED) Atomics.notify(words, index, 1);
     }
   }
 }

@@ -27,6 +27,13 @@ export class Subscriber implements SessionSubscriptions {
     (this.names[kind] ??= new Set()).add(text);
   }
 
+  /** Removes a name that the client subscribes to. */
+  delete(kind: NameKind, text: string): void {
+    // Emptying a Set reallocates its table, which takes longer than creating another.
+    if (this.names[kind]!.size === 1) this.names[kind] = null;
+    else this.names[kind]!.delete(text);
+  }
+
   get channelCount(): number {
     return this.names[CHANNEL]?.size ?? 0;
   }

@@ -76,7 +76,7 @@ export class Subscribers {
     const names = this.#byName[kind], known = names.get(text);
     if (known !== undefined) known.subscribers.add(subscriber);
     else {names.set(text, {
-        name: name.slice(),
+        name: new Uint8Array(name),
         subscribers: new Set<Subscriber>().add(subscriber),
       });}
   }
@@ -84,8 +84,8 @@ export class Subscribers {
   /** Removes a subscription, and returns the name's bytes. */
   delete(kind: NameKind, text: string, subscriber: Subscriber): Uint8Array {
     const names = this.#byName[kind], { name, subscribers } = names.get(text)!;
-    subscribers.delete(subscriber);
-    if (subscribers.size === 0) {
+    if (subscribers.size > 1) subscribers.delete(subscriber);
+    else {
       names.delete(text);
       this.#last = null;
     }
