@@ -62,8 +62,11 @@ export class FunctionCatalog {
     return library.traits = { ...analyzeScript(text, this.rangeOf, true), isFunction: true };
   }
 
-  /** Reloads the libraries that have changed. Call it before a lookup. */
-  begin(interpreter: Interpreter): void {
+  /**
+   * Reloads the libraries that have changed. Call it before a lookup. A library in `loaded` whose
+   * code is in the table is moved from there, instead of being compiled again.
+   */
+  begin(interpreter: Interpreter, loaded?: LoadedLibrary[]): void {
     const { changes } = this.#table;
     if (this.#interpreter === interpreter && this.#changes === changes) return;
     if (this.#interpreter !== interpreter) this.reset(interpreter);
@@ -75,7 +78,11 @@ export class FunctionCatalog {
     for (const name of names) {
       const code = this.#table.find(name);
       if (code === null) continue;
-      const library = this.load(code);
+      const at = loaded?.findIndex((each) => each.name === name && isSameCode(each.code, code)) ??
+        -1;
+      const library = at < 0
+        ? this.load(code)
+        : { name, code, functions: loaded!.splice(at, 1)[0].functions };
       // A stored library has loaded successfully before, so this failure means out of memory. Calls
       // will not find the library's functions.
       if (typeof library === "string") {
@@ -157,6 +164,12 @@ export class FunctionCatalog {
   has(name: string): boolean {
     return this.#libraries.has(name);
   }
+}
+
+function isSameCode(one: Uint8Array, other: Uint8Array): boolean {
+  if (one.length !== other.length) return false;
+  for (let i = 0; i < one.length; i++) if (one[i] !== other[i]) return false;
+  return true;
 }
 
 const decoder = new TextDecoder();

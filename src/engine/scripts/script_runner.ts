@@ -259,10 +259,13 @@ export class ScriptRunner implements Scripts, ScriptHost {
       added.push(library);
     }
     problem ??= this.#libraries.add(c, interpreter, added, policy);
+    const lastName = added.at(-1)?.name ?? "";
+    this.#beganAtMs = 0;
+    if (problem === null) this.#catalog.begin(interpreter, added);
     this.#isLoading = false;
     for (const each of added) this.#catalog.drop(each);
     this.#releaseLargeInterpreter();
-    if (problem === null) return added.at(-1)?.name ?? "";
+    if (problem === null) return lastName;
     c.reply.error(problem);
     return null;
   }

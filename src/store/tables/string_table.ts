@@ -50,6 +50,7 @@ export class StringTable {
   readonly #offsets = new Map<string, number>();
   #knownEnd = HEADER_BYTES;
   #knownCompactions = 0;
+  #knownChanges = 0;
 
   constructor(memory: SharedArrayBuffer) {
     this.#words = new Int32Array(memory);
@@ -67,7 +68,7 @@ export class StringTable {
   }
 
   get size(): number {
-    return this.#withLock(() => this.#offsets.size);
+    return this.#currentOffsets().size;
   }
 
   get names(): string[] {
@@ -113,7 +114,7 @@ export class StringTable {
   }
 
   has(name: string): boolean {
-    return this.#withLock(() => this.#offsets.has(name));
+    return this.#currentOffsets().has(name);
   }
 
   /** Returns a copy of the text, or null if it does not exist. */
@@ -268,6 +269,13 @@ export class StringTable {
       else this.#offsets.set(this.#nameAt(at), at);
     }
     this.#knownEnd = words[END_AT];
+    this.#knownChanges = words[CHANGES_AT];
+  }
+
+  /** Returns the index, for its names only. Takes the lock only if the table has changed. */
+  #currentOffsets(): ReadonlyMap<string, number> {
+    const isCurrent = Atomics.load(this.#words, CHANGES_AT) === this.#knownChanges;
+    return isCurrent ? this.#offsets : this.#withLock(() => this.#offsets);
   }
 
   #nameAt(at: number): string {

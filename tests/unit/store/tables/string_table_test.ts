@@ -90,3 +90,16 @@ Deno.test("put() reuses the space of removed texts when the table is full", () =
   }
   assert.equal(table.names.length, count);
 });
+
+Deno.test("has() and size follow each change, in the writer's view and in another", () => {
+  const memory = createStringTableMemory(4096), model = new Set<string>();
+  const views = [new StringTable(memory), new StringTable(memory)];
+  for (let i = 0; i < 100; i++) {
+    const name = `n${i * i % 7}`, writer = views[i % 2];
+    if (model.delete(name)) writer.remove(name);
+    else if (writer.put(name, new Uint8Array(i))) model.add(name);
+    for (const view of views) {
+      assert.deepEqual([view.has(name), view.size], [model.has(name), model.size]);
+    }
+  }
+});
