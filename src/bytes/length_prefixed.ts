@@ -12,16 +12,14 @@ export function joinLengthPrefixed(parts: readonly Uint8Array[]): Uint8Array<Arr
   return list;
 }
 
-/** Iterates over the strings in `bytes[start..end)`, as views without copying. */
-export function* splitLengthPrefixed(
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-): Generator<Uint8Array> {
-  const view = new DataView(bytes.buffer, bytes.byteOffset);
+/** Returns the strings in `bytes[start..end)`, as views without copying. */
+export function splitLengthPrefixed(bytes: Uint8Array, start: number, end: number): Uint8Array[] {
+  const parts: Uint8Array[] = [];
   for (let at = start; at < end;) {
     const from = at + 4;
-    at = from + view.getUint32(at);
-    yield bytes.subarray(from, at);
+    at = from +
+      ((bytes[at] << 24 | bytes[at + 1] << 16 | bytes[at + 2] << 8 | bytes[at + 3]) >>> 0);
+    parts.push(bytes.subarray(from, at));
   }
+  return parts;
 }

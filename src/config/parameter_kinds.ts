@@ -31,22 +31,31 @@ export function changeable(
   get: () => number,
   apply: (value: number) => string | void,
 ): Parameter {
-  return exactlyChangeable(name, live, get, (value) => apply(Number(value)));
+  return numeric(name, live, get, (value) => apply(Number(value)));
 }
 
 /** Creates a numeric parameter whose value is a bigint, so that it is exact above 2^53. */
 export function exactlyChangeable(
   name: string,
-  { read, write }: LiveValue,
+  live: LiveValue,
   get: () => number | bigint,
   apply: (value: bigint) => string | void,
+): Parameter {
+  return numeric(name, live, get, (value) => apply(BigInt(value)));
+}
+
+function numeric(
+  name: string,
+  { read, write }: LiveValue,
+  get: () => number | bigint,
+  apply: (value: number | bigint) => string | void,
 ): Parameter {
   return {
     name,
     get: () => write(get()),
     set: (text) => {
       const value = read(text);
-      return typeof value === "string" ? value : apply(BigInt(value)) ?? null;
+      return typeof value === "string" ? value : apply(value) ?? null;
     },
   };
 }

@@ -33,16 +33,23 @@ function ranged(
   parse: (text: string) => bigint | null,
   malformed: string,
 ): LiveValue {
+  const roundedMax = Number(max);
   return {
     isWide: max > INT_MAX,
     read: (text) => {
+      // Most values are short, and each operation on a bigint is a call into the runtime.
+      const short = /^[1-9]\d{0,14}$/.test(text) ? Number(text) : NaN;
+      if (short >= min && short <= roundedMax) return short;
       const value = parse(text);
       if (value === null) return malformed;
       if (value < min || value > max) return `argument must be between ${min} and ${max} inclusive`;
       return value > Number.MAX_SAFE_INTEGER ? value : Number(value);
     },
     // A float64 rounds LONG_MAX up by one.
-    write: (value) => String(value > LONG_MAX ? LONG_MAX : BigInt(value)),
+    write: (value) =>
+      Number.isSafeInteger(value)
+        ? `${value}`
+        : String(value > LONG_MAX ? LONG_MAX : BigInt(value)),
   };
 }
 

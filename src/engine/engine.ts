@@ -100,6 +100,8 @@ export class Engine implements Runners {
   /** The number of array elements that this reply still lacks, for `#recover()`. */
   #repliesOwed = 0;
   #followedRules: CacheRules;
+  /** Whether a call of `#followSettings()` is queued. */
+  #isFollowDue = false;
   /** Whether the running batch has stopped between two commands, with all their replies written. */
   #hasYielded = false;
 
@@ -243,9 +245,16 @@ export class Engine implements Runners {
   announceSettings(): void {
     const { outbox } = this.services.bus;
     this.#admission.readPause();
-    void outbox.send(outbox.others, TOPIC.settings, NO_BYTES, Infinity);
+    if (outbox.others.length > 0) {
+      void outbox.send(outbox.others, TOPIC.settings, NO_BYTES, Infinity);
+    }
+    if (this.#isFollowDue) return;
+    this.#isFollowDue = true;
     // Deferred, because a transaction may hold locks now.
-    queueMicrotask(() => this.#followSettings());
+    queueMicrotask(() => {
+      this.#isFollowDue = false;
+      this.#followSettings();
+    });
   }
 
   whenWritable(): Promise<void> {

@@ -69,7 +69,9 @@ interface PendingRequest {
   left: number;
   readonly resolve: (answers: unknown[]) => void;
   readonly reject: (reason: Error) => void;
-  readonly timer: ReturnType<typeof setTimeout>;
+  readonly timeoutMs: number;
+  /** Started only if an answer can be late, because a timer costs more than a local request. */
+  timer: ReturnType<typeof setTimeout> | undefined;
 }
 
 export class Bus {
@@ -125,12 +127,17 @@ export class Bus {
     const askId = ++this.#lastAskId;
     return new Promise<unknown[]>((resolve, reject) => {
       const isForMain = isMainQuestion(kind);
-      const timer = setTimeout(() => {
-        if (!isForMain) this.#finish(askId);
-        else this.#fail(askId, `Cannot request ${kind}: no answer within ${timeoutMs} ms`);
-      }, timeoutMs);
       const left = isForMain ? 1 : this.outbox.others.length + 1;
-      this.#waiting.set(askId, { kind, answers: [], left, resolve, reject, timer });
+      this.#waiting.set(askId, {
+        kind,
+        answers: [],
+        left,
+        resolve,
+        reject,
+        timeoutMs,
+        timer: undefined,
+      });
+      if (isForMain || left > 1) this.#startTimer(askId);
       try {
         if (isForMain) this.#post({ type: "bus-ask", askId, kind, payload });
         else this.#askWorkers({ askId, kind, payload }, timeoutMs);
@@ -178,13 +185,23 @@ export class Bus {
         (isSent) => isSent || this.#recordAnswer(askId, worker, null),
       );
     }
-    void this.#answerOf(question).then((answer) =>
+    void this.#answerOf(question, true).then((answer) =>
       this.#recordAnswer(askId, this.#workerIndex, answer)
     );
   }
 
+  #startTimer(askId: number): void {
+    const waiting = this.#waiting.get(askId);
+    if (waiting === undefined) return;
+    const { kind, timeoutMs } = waiting;
+    waiting.timer ??= setTimeout(() => {
+      if (!isMainQuestion(kind)) this.#finish(askId);
+      else this.#fail(askId, `Cannot request ${kind}: no answer within ${timeoutMs} ms`);
+    }, timeoutMs);
+  }
+
   async #answerTo(asker: number, question: Question): Promise<void> {
-    const answer = await this.#answerOf(question), { askId } = question;
+    const answer = await this.#answerOf(question, false), { askId } = question;
     try {
       const bytes = serialize([askId, answer]);
       await this.outbox.send([asker], TOPIC.answer, bytes, BUS_TIMEOUT_MS);
@@ -193,12 +210,16 @@ export class Bus {
     }
   }
 
-  async #answerOf({ kind, payload }: Question): Promise<Answer> {
+  async #answerOf({ askId, kind, payload }: Question, isOwn: boolean): Promise<Answer> {
     // Do not run the handler inside the requesting command.
     await Promise.resolve();
     try {
       const answerer = this.#answerers.get(kind);
-      return answerer === undefined ? null : { value: await answerer(payload) };
+      if (answerer === undefined) return null;
+      const value = answerer(payload);
+      if (!(value instanceof Promise)) return { value };
+      if (isOwn) this.#startTimer(askId);
+      return { value: await value };
     } catch {
       return null;
     }
@@ -214,7 +235,7 @@ export class Bus {
 
   #finish(askId: number): void {
     const { answers, resolve } = this.#remove(askId)!;
-    resolve(answers.flatMap((answer) => answer ? [answer.value] : []));
+    resolve(answers.filter((answer) => answer !== null).map(({ value }) => value));
   }
 
   #fail(askId: number, text: string): void {

@@ -50,5 +50,5 @@ export function keepCommands(
 /** Joins each command's arguments, because an array takes some hundred bytes however short it is. */
 function keepTruncated(commands: Uint8Array[][]): (index: number) => Uint8Array[] {
   const lists = commands.map(joinLengthPrefixed);
-  return (index) => [...splitLengthPrefixed(lists[index], 0, lists[index].length)];
+  return (index) => splitLengthPrefixed(lists[index], 0, lists[index].length);
 }

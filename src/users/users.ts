@@ -50,7 +50,7 @@ export class Users {
 
   #install(lines: ReadonlyMap<string, User>, version: number): void {
     this.#lines = lines;
-    this.#users = new Map([...lines.values()].map((user) => [user.name, user]));
+    this.#users = byName(lines);
     this.#version = version;
     this.#passwordChecks.clear();
   }
@@ -230,24 +230,31 @@ export class Users {
   }
 
   #change(edit: (users: Map<string, User>) => string | null): string | null {
-    let problem: string | null = null, lines = this.#lines;
+    let problem: string | null = null, lines = this.#lines, version = 0;
     const fits = this.#shared.change((text) => {
-      const users = new Map(
-        [...(this.#read(text) as ReadonlyMap<string, User>).values()].map((
-          user,
-        ) => [user.name, user]),
+      version = this.#shared.version;
+      const users = byName(
+        version === this.#version ? this.#lines : this.#read(text) as ReadonlyMap<string, User>,
       );
       problem = edit(users);
       if (problem !== null) return null;
-      lines = new Map(Array.from(users.values(), (user) => [user.line, user]));
+      const edited = new Map<string, User>();
+      for (const user of users.values()) edited.set(user.line, user);
+      lines = edited;
       return [...lines.keys()].join("\n");
     });
     if (!fits) return "OOM not enough memory for more users";
     // Keep the users that were just built, so that `refresh()` need not parse them again.
-    this.#lines = lines;
+    if (problem === null) this.#install(lines, (version + 1) | 0);
     this.refresh();
     return problem;
   }
+}
+
+function byName(lines: ReadonlyMap<string, User>): Map<string, User> {
+  const users = new Map<string, User>();
+  for (const user of lines.values()) users.set(user.name, user);
+  return users;
 }
 
 /** Creates a user with no permissions, except for all channels if `hasChannels`. */

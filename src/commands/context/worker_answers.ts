@@ -3,8 +3,17 @@ import type { BusKind } from "../../process/bus.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "./context.ts";
 
-/** The requests that touch only a worker's logs, and so may be answered during a command. */
-const LOG_REQUESTS: readonly BusKind[] = ["slow-log", "latency-events", "denials"];
+/**
+ * The requests that may be answered during a command. The others close connections, or change
+ * permissions or counters that the running batch uses.
+ */
+const IMMEDIATE_REQUESTS: readonly BusKind[] = [
+  "slow-log",
+  "latency-events",
+  "denials",
+  "client-list",
+  "client-unblock",
+];
 
 /** Sends a request to every worker, and lets `finish` reply once they have answered. */
 export function askWorkers<Answer>(
@@ -16,7 +25,7 @@ export function askWorkers<Answer>(
   const { bus } = c.services;
   // EXEC starts such commands ahead of the others, and takes their replies from their waits.
   const mayReplyNow = bus.outbox.others.length === 0 && c.session.transaction === null;
-  if (mayReplyNow && LOG_REQUESTS.includes(kind)) {
+  if (mayReplyNow && IMMEDIATE_REQUESTS.includes(kind)) {
     return finish(c.reply, bus.askSelf(kind, request));
   }
   c.park(

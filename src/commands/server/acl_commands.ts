@@ -1,4 +1,5 @@
 // ACL and its subcommands.
+import { shortAscii } from "../../bytes/latin1.ts";
 import { argumentsFrom, type Command, defineCommand, defineContainer } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { NOT_AN_INTEGER, wrongArity, wrongSubcommand } from "../../protocol/error_replies.ts";
@@ -31,7 +32,9 @@ function decodeArguments(c: CommandContext, from: number): string[] | null {
   const texts: string[] = [];
   for (let i = from; i < c.argCount; i++) {
     try {
-      texts.push(strictDecoder.decode(c.argBytes(i)));
+      texts.push(
+        shortAscii(c.bytes, c.argStart(i), c.argEnd(i)) ?? strictDecoder.decode(c.argBytes(i)),
+      );
     } catch {
       c.reply.error("ERR user names and ACL rules must be valid UTF-8");
       return null;

@@ -53,23 +53,26 @@ const ARGUMENT_BYTES_MAX = 4096;
  */
 function get(c: CommandContext): void {
   if (c.argCount - 2 > ARGUMENTS_MAX) return c.reply.error(TOO_MANY_ARGUMENTS);
-  const patterns: Uint8Array[] = [], spellings = new Map<Parameter, string>();
+  const patterns: Uint8Array[] = [], named: Parameter[] = [], spellings: string[] = [];
   const all = withRedisParameters(c.services.parameters, c.services.settings);
   for (let i = 2; i < c.argCount; i++) {
     if (c.argLength(i) > PATTERN_BYTES_MAX) continue;
     const text = c.argText(i), parameter = findParameter(all, text.toLowerCase());
-    if (parameter !== undefined) spellings.set(parameter, text);
-    else if (/[*?[]/.test(text)) patterns.push(c.argBytes(i));
+    if (parameter !== undefined) {
+      if (!named.includes(parameter)) named.push(parameter);
+      spellings[named.indexOf(parameter)] = text;
+    } else if (/[*?[]/.test(text)) patterns.push(c.argBytes(i));
   }
   // Several parameters are listed in the order of the table.
-  const matching = patterns.length === 0 && spellings.size < 2
-    ? [...spellings.keys()]
+  const matching = patterns.length === 0 && named.length < 2
+    ? named
     : all.filter((each) =>
-      spellings.has(each) || patterns.length > 0 && matchesAny(patterns, latin1Bytes(each.name))
+      named.includes(each) || patterns.length > 0 && matchesAny(patterns, latin1Bytes(each.name))
     );
   c.reply.map(matching.length);
   for (const parameter of matching) {
-    c.reply.bulkText(spellings.get(parameter) ?? parameter.name);
+    const at = named.indexOf(parameter);
+    c.reply.bulkText(at < 0 ? parameter.name : spellings[at]);
     c.reply.bulkText(parameter.get());
   }
 }
@@ -151,10 +154,10 @@ function sizeError(c: CommandContext): string | null {
     if (c.argLength(i) > ARGUMENT_BYTES_MAX) {
       return `ERR CONFIG SET failed - a parameter's name is longer than ${ARGUMENT_BYTES_MAX} bytes`;
     }
-    const name = c.argText(i), isRules = name.toLowerCase() === "cache-rule";
+    const isRules = c.argIs(i, "CACHE-RULE");
     const bytesMax = isRules ? rulesBytesMax : ARGUMENT_BYTES_MAX;
     if (c.argLength(i + 1) > bytesMax) {
-      return `ERR ${failed(name, `the value is longer than ${bytesMax} bytes`)}`;
+      return `ERR ${failed(c.argText(i), `the value is longer than ${bytesMax} bytes`)}`;
     }
     // Only the first `cache-rule` may be large, because a second one is rejected anyway.
     if (isRules) rulesBytesMax = ARGUMENT_BYTES_MAX;

@@ -112,3 +112,10 @@ Deno.test("Bus.close() rejects pending requests", async () => {
   bus.close();
   await assert.rejects(asked, /the worker is stopping/);
 });
+
+Deno.test("Bus.ask() times out on a single worker whose handler never resolves", async () => {
+  const bus = new Bus(() => {});
+  bus.answer("client-list", () => new Promise(() => {}));
+  assert.deepEqual(await bus.ask("client-list", null, 1), []);
+  bus.close();
+});
