@@ -19,8 +19,17 @@ export function systemName(): string {
   return `${name}${release} ${Deno.build.arch}`;
 }
 
+/** How long a reading of resident memory is reused. It takes 10 µs. Redis reuses it for 100 ms. */
+const RESIDENT_AGE_MS_MAX = 10;
+const resident = { bytes: 0, readAtMs: -Infinity };
+
 export function residentBytes(): number {
-  return Deno.memoryUsage().rss;
+  const nowMs = performance.now();
+  if (nowMs - resident.readAtMs > RESIDENT_AGE_MS_MAX) {
+    resident.bytes = Deno.memoryUsage().rss;
+    resident.readAtMs = nowMs;
+  }
+  return resident.bytes;
 }
 
 /** Returns the CPU time of all threads. */

@@ -2,6 +2,7 @@
 // same instant.
 //
 // The functions are documented in `store.ts`, through which they are called.
+import { DATABASE_COUNT } from "../limits.ts";
 import { loadAcquire } from "../runtime/seqlock.ts";
 import type { Account } from "./memory/account.ts";
 import { sketchBytes } from "./policy/frequency_sketch.ts";
@@ -54,6 +55,9 @@ export interface StoreTotals {
   admissionBytes: number;
   recordsMoved: number;
   longChains: number;
+  lockWaits: number;
+  /** One bit for each database that has keys. */
+  usedDatabases: number;
   /** The number of compressed values, and the bytes that compression saves. */
   compressedValues: number;
   compressedSavedBytes: number;
@@ -92,37 +96,66 @@ export function totals(
   const { banks } = shards[0];
   let residentPages = 0;
   for (let bank = 0; bank < banks.count; bank++) residentPages += banks.residentOf(bank);
-  const sum = (word: number) => shards.reduce((total, s) => total + loadAcquire(s.words, word), 0);
-  const lazyFreed = shards.reduce(
-    (total, { words }) =>
-      total + words[words[L.LAZY_FREE_HEAD] === 0 ? L.LAZY_VALUES : L.LAZY_VALUES_FREED],
-    0,
-  );
-  return {
+  const sums: StoreTotals = {
     usedBytes: account.usedBytes,
     limitBytes: account.limitBytes,
-    indexBytes: sum(L.INDEX_UNITS) * L.ACCOUNT_UNIT_BYTES,
-    pageBytes: sum(L.PAGES_USED) * L.PAGE_BYTES,
-    freePageBytes: (residentPages - sum(L.PAGES_USED) - sum(L.PAGES_UNKEYED)) * L.PAGE_BYTES,
+    freePageBytes: residentPages * L.PAGE_BYTES,
     logWaitingBytes: account.logBytes,
     logWaitingBytesMax: account.logBytesMax,
     clientValueBytes: account.clientBytes,
-    freeSlotBytes: sum(L.FREE_SLOT_UNITS) * 8,
-    pinnedBlocks: sum(L.PINNED),
-    expired: sum(L.EXPIRED_COUNT),
-    expiredActively: sum(L.EXPIRED_ACTIVELY),
-    expiredFields: sum(L.EXPIRED_FIELDS),
-    expiredFieldsActively: sum(L.EXPIRED_FIELDS_ACTIVELY),
-    watchedKeys: sum(L.WATCHED_KEYS),
-    lazyFreePending: sum(L.LAZY_VALUES) - lazyFreed,
-    lazyFreed,
-    evicted: eviction.reduce((total, { evicted }) => total + evicted, 0),
-    rejected: eviction.reduce((total, { rejected }) => total + rejected, 0),
-    admitted: eviction.reduce((total, { admitted }) => total + admitted, 0),
-    admissionBytes: shards.reduce((total, { sketch }) => total + sketchBytes(sketch), 0),
-    recordsMoved: sum(L.RECORDS_MOVED),
-    longChains: sum(L.LONG_CHAINS),
-    compressedValues: sum(L.COMPRESSED),
-    compressedSavedBytes: sum(L.COMPRESSED_UNITS) * 8,
+    indexBytes: 0,
+    pageBytes: 0,
+    freeSlotBytes: 0,
+    pinnedBlocks: 0,
+    expired: 0,
+    expiredActively: 0,
+    expiredFields: 0,
+    expiredFieldsActively: 0,
+    watchedKeys: 0,
+    recordsMoved: 0,
+    longChains: 0,
+    compressedValues: 0,
+    compressedSavedBytes: 0,
+    lazyFreePending: 0,
+    lazyFreed: 0,
+    evicted: 0,
+    rejected: 0,
+    admitted: 0,
+    admissionBytes: 0,
+    lockWaits: 0,
+    usedDatabases: 0,
   };
+  for (const shard of shards) addShard(sums, shard);
+  sums.freePageBytes -= sums.pageBytes;
+  for (const { evicted, rejected, admitted } of eviction) {
+    sums.evicted += evicted;
+    sums.rejected += rejected;
+    sums.admitted += admitted;
+  }
+  return sums;
+}
+
+function addShard(sums: StoreTotals, { words, sketch }: Shard): void {
+  sums.indexBytes += loadAcquire(words, L.INDEX_UNITS) * L.ACCOUNT_UNIT_BYTES;
+  sums.pageBytes += loadAcquire(words, L.PAGES_USED) * L.PAGE_BYTES;
+  sums.freeSlotBytes += loadAcquire(words, L.FREE_SLOT_UNITS) * 8;
+  sums.pinnedBlocks += loadAcquire(words, L.PINNED);
+  sums.expired += loadAcquire(words, L.EXPIRED_COUNT);
+  sums.expiredActively += loadAcquire(words, L.EXPIRED_ACTIVELY);
+  sums.expiredFields += loadAcquire(words, L.EXPIRED_FIELDS);
+  sums.expiredFieldsActively += loadAcquire(words, L.EXPIRED_FIELDS_ACTIVELY);
+  sums.watchedKeys += loadAcquire(words, L.WATCHED_KEYS);
+  sums.recordsMoved += loadAcquire(words, L.RECORDS_MOVED);
+  sums.longChains += loadAcquire(words, L.LONG_CHAINS);
+  sums.compressedValues += loadAcquire(words, L.COMPRESSED);
+  sums.compressedSavedBytes += loadAcquire(words, L.COMPRESSED_UNITS) * 8;
+  sums.freePageBytes -= loadAcquire(words, L.PAGES_UNKEYED) * L.PAGE_BYTES;
+  sums.lockWaits += loadAcquire(words, L.LOCK_WAITS) >>> 0;
+  sums.admissionBytes += sketchBytes(sketch);
+  const lazyFreed = words[words[L.LAZY_FREE_HEAD] === 0 ? L.LAZY_VALUES : L.LAZY_VALUES_FREED];
+  sums.lazyFreed += lazyFreed;
+  sums.lazyFreePending += loadAcquire(words, L.LAZY_VALUES) - lazyFreed;
+  for (let database = 0; database < DATABASE_COUNT; database++) {
+    if (loadAcquire(words, L.DB_ENTRIES + database) !== 0) sums.usedDatabases |= 1 << database;
+  }
 }

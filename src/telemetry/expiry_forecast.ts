@@ -28,13 +28,17 @@ export class ForecastCounts {
   }
 
   byHorizon(): HorizonForecast[] {
-    return HORIZONS_S.map((seconds, i) => ({
-      horizon: HORIZON_NAMES[i],
-      seconds,
-      keys: Math.round(this.keys[i]),
-      bytes: Math.round(this.bytes[i]),
-    }));
+    return byHorizon(this.keys, this.bytes);
   }
+}
+
+function byHorizon(keys: Float64Array, bytes: Float64Array): HorizonForecast[] {
+  return HORIZONS_S.map((seconds, i) => ({
+    horizon: HORIZON_NAMES[i],
+    seconds,
+    keys: Math.round(keys[i]),
+    bytes: Math.round(bytes[i]),
+  }));
 }
 
 /** Allocates the forecast: the keys for each horizon, and then the bytes, as float64s. */
@@ -44,21 +48,20 @@ export function createForecastMemory(): SharedArrayBuffer {
 
 /** The latest estimate. It has one writer, and a reader may see parts of two estimates. */
 export class SharedForecast {
-  readonly #cells: Float64Array;
+  readonly #keys: Float64Array;
+  readonly #bytes: Float64Array;
 
   constructor(memory: SharedArrayBuffer) {
-    this.#cells = new Float64Array(memory);
+    this.#keys = new Float64Array(memory, 0, HORIZONS_S.length);
+    this.#bytes = new Float64Array(memory, this.#keys.byteLength);
   }
 
   write({ keys, bytes }: ForecastCounts): void {
-    this.#cells.set(keys);
-    this.#cells.set(bytes, HORIZONS_S.length);
+    this.#keys.set(keys);
+    this.#bytes.set(bytes);
   }
 
   read(): HorizonForecast[] {
-    const counts = new ForecastCounts();
-    counts.keys.set(this.#cells.subarray(0, HORIZONS_S.length));
-    counts.bytes.set(this.#cells.subarray(HORIZONS_S.length));
-    return counts.byHorizon();
+    return byHorizon(this.#keys, this.#bytes);
   }
 }

@@ -111,10 +111,12 @@ export class History {
     return samples;
   }
 
-  /** Returns the last sample after `afterMs`. */
-  latest(afterMs: number): Sample | undefined {
+  /** Returns a field of the last sample, or 0 if there is none after `afterMs`. */
+  latest(field: SampleField, afterMs: number): number {
     const written = Atomics.load(this.#written, 0), at = ((written - 1) % RING_SLOTS) * CELLS;
-    return written > 0 && this.#cells[at] > afterMs ? this.#sampleAt(at) : undefined;
+    return written > 0 && this.#cells[at] > afterMs
+      ? this.#cells[at + SAMPLE_FIELDS.indexOf(field)]
+      : 0;
   }
 
   #sampleAt(at: number): Sample {

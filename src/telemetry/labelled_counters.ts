@@ -4,6 +4,8 @@
 // Each worker appends values to its own table, under a seqlock. Readers merge the tables by value.
 // A table consists of the sequence, the number of values, their lengths, their UTF-8 bytes, and
 // their counters.
+import { shortAscii } from "../bytes/latin1.ts";
+import { pooledCopy } from "../bytes/pooled_arrays.ts";
 import { readSequenced, writeSequenced } from "../runtime/seqlock.ts";
 import type { LabelledRows } from "./table/counters.ts";
 
@@ -46,6 +48,7 @@ export class LabelledCounters<Name extends string = string> {
   }
 
   reset(): void {
+    if (this.#words[USED_SLOTS] === 0) return;
     this.#slots.clear();
     writeSequenced(this.#words, SEQUENCE, () => {
       this.#words[USED_SLOTS] = 0;
@@ -55,20 +58,27 @@ export class LabelledCounters<Name extends string = string> {
 
   /** Adds this table's counters to `sums`, by value. */
   addTo(sums: Map<string, Record<Name, number>>): void {
-    const names = this.#names, { valueBytesMax } = this.#rows;
-    const copy = () =>
-      Array.from({ length: this.#words[USED_SLOTS] }, (_, slot) => {
-        const start = slot * valueBytesMax, at = slot * names.length;
-        const text = this.#texts.slice(start, start + this.#words[LENGTHS_AT + slot]);
-        return [decoder.decode(text), this.#cells.slice(at, at + names.length)] as const;
-      });
+    const names = this.#names, copy = () => this.#copyCounted();
     const slots = readSequenced(this.#words, SEQUENCE, READ_TRIES_MAX, copy)?.value ?? [];
-    for (const [value, cells] of slots) {
-      if (cells.every((cell) => cell === 0)) continue;
+    for (const { value, cells } of slots) {
       const sum = sums.get(value) ?? {} as Record<Name, number>;
       names.forEach((name, i) => sum[name] = (sum[name] ?? 0) + cells[i]);
       sums.set(value, sum);
     }
+  }
+
+  /** Copies the values that have a counter other than 0. The caller must validate the read. */
+  #copyCounted(): { value: string; cells: number[] }[] {
+    const count = this.#names.length, counted = [];
+    for (let slot = 0; slot < this.#words[USED_SLOTS]; slot++) {
+      const cells: number[] = [];
+      for (let i = 0; i < count; i++) cells.push(this.#cells[slot * count + i]);
+      if (cells.every((cell) => cell === 0)) continue;
+      const start = slot * this.#rows.valueBytesMax;
+      const text = pooledCopy(this.#texts, start, start + this.#words[LENGTHS_AT + slot]);
+      counted.push({ value: shortAscii(text, 0, text.length) ?? decoder.decode(text), cells });
+    }
+    return counted;
   }
 
   #allocate(value: string): number {

@@ -4,7 +4,7 @@ import { toWallMs } from "../clock.ts";
 import { DATABASE_COUNT } from "../limits.ts";
 import type { Store } from "../store/store.ts";
 import type { LogNumber } from "../wal/wal_state.ts";
-import { History, type Sample } from "./history.ts";
+import type { SampleField } from "./history.ts";
 import type { Counter } from "./metrics.ts";
 import type { MessageNumbers, SearchIndexNumbers, ServerFacts } from "./server_facts.ts";
 
@@ -28,7 +28,6 @@ export class MetricSource {
   #rssBytes?: number;
   #databases?: readonly DatabaseNumbers[];
   #indexes?: readonly SearchIndexNumbers[];
-  #sample?: Sample | undefined;
 
   constructor(readonly services: ServerFacts, readonly store: Store, readonly nowMs: number) {}
 
@@ -58,22 +57,26 @@ export class MetricSource {
     return this.#rssBytes ??= this.services.residentBytes();
   }
 
+  /** Database 0, and the others that have keys. */
   get databases(): readonly DatabaseNumbers[] {
-    return this.#databases ??= Array.from({ length: DATABASE_COUNT }, (_, number) => {
-      const stored = this.services.settings.databaseAt(number);
-      const slots = this.services.cluster?.slots.listedSlots;
-      const { entries, expiring } = this.store.entryCounts(stored, slots);
-      return { number, stored, entries, expiring };
-    });
+    if (this.#databases !== undefined) return this.#databases;
+    const { settings, cluster } = this.services, databases: DatabaseNumbers[] = [];
+    const { usedDatabases } = this.totals;
+    for (let number = 0; number < DATABASE_COUNT; number++) {
+      const stored = settings.databaseAt(number);
+      if (number !== 0 && (usedDatabases & 1 << stored) === 0) continue;
+      const { entries, expiring } = this.store.entryCounts(stored, cluster?.slots.listedSlots);
+      if (number === 0 || entries > 0) databases.push({ number, stored, entries, expiring });
+    }
+    return this.#databases = databases;
   }
 
   get indexes(): readonly SearchIndexNumbers[] {
     return this.#indexes ??= this.services.searches.numbers();
   }
 
-  /** The rates of the last full second. */
-  get lastSample(): Sample | undefined {
-    return this.#sample ??= new History(this.services.metrics.memory.history)
-      .latest(toWallMs(this.nowMs) - SAMPLE_AGE_MS_MAX);
+  /** Returns a rate of the last full second. */
+  lastRate(field: SampleField): number {
+    return this.services.metrics.history.latest(field, toWallMs(this.nowMs) - SAMPLE_AGE_MS_MAX);
   }
 }

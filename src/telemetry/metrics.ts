@@ -3,9 +3,9 @@
 // A worker writes only its own cells, with plain stores. A float64 is never torn.
 import { ERROR_CODE_BYTES_MAX } from "../limits.ts";
 import { CommandMetrics, createCommandMemory, WorkerCommandMetrics } from "./command_metrics.ts";
-import { createForecastMemory } from "./expiry_forecast.ts";
+import { createForecastMemory, SharedForecast } from "./expiry_forecast.ts";
 import { bucketOf, BUCKETS, Latency } from "./histogram.ts";
-import { createHistoryMemory } from "./history.ts";
+import { createHistoryMemory, History } from "./history.ts";
 import { createCensusMemory } from "./namespace_census.ts";
 import {
   createNamespaceMemory,
@@ -14,7 +14,7 @@ import {
 } from "./namespace_metrics.ts";
 import { createLabelledMemory, LabelledCounters } from "./labelled_counters.ts";
 import { COUNTER_ROWS, LABELLED_ROWS, type LabelledRows } from "./table/counters.ts";
-import { createTtlMemory } from "./ttl_census.ts";
+import { createTtlMemory, TtlCensus } from "./ttl_census.ts";
 
 export type Counter = keyof typeof COUNTER_ROWS;
 export const COUNTERS = Object.keys(COUNTER_ROWS) as readonly Counter[];
@@ -27,6 +27,7 @@ export const COUNTER = Object.fromEntries(COUNTERS.map((name, i) => [name, i])) 
 
 /** Whether the workers' values of a counter combine to their maximum, instead of their sum. */
 const IS_MAXIMUM = COUNTERS.map((name) => name.includes("Max"));
+const IS_GAUGE = COUNTERS.map((name) => name.endsWith("Now"));
 
 export type Labelled = keyof typeof LABELLED_ROWS;
 type LabelledTables = {
@@ -157,9 +158,7 @@ export class WorkerMetrics {
 
   /** Clears everything except gauges. */
   reset(): void {
-    COUNTERS.forEach((name, i) => {
-      if (!name.endsWith("Now")) this.counters[i] = 0;
-    });
+    for (let i = 0; i < IS_GAUGE.length; i++) if (!IS_GAUGE[i]) this.counters[i] = 0;
     for (const table of Object.values(this.labelled)) table.reset();
     this.#histogram.fill(0);
     this.commands.reset();
@@ -199,6 +198,11 @@ export class WorkerMetrics {
 export class Metrics {
   readonly commands: CommandMetrics;
   readonly namespaces: NamespaceMetrics;
+  readonly history: History;
+  readonly forecast: SharedForecast;
+  readonly ttls: TtlCensus;
+  /** The workers' tables for each label, opened on first use. */
+  readonly #labelled: Partial<Record<Labelled, readonly LabelledCounters[]>> = {};
   readonly #cells: Float64Array;
   readonly #process: Int32Array;
   readonly #atReset: Float64Array;
@@ -206,6 +210,9 @@ export class Metrics {
 
   constructor(readonly memory: MetricsMemory) {
     this.#cells = new Float64Array(memory.counters);
+    this.history = new History(memory.history);
+    this.forecast = new SharedForecast(memory.forecast);
+    this.ttls = new TtlCensus(memory.ttls);
     this.#atReset = new Float64Array(memory.atReset);
     this.workerCount = this.#cells.length / CELLS_PER_WORKER;
     this.commands = new CommandMetrics(memory.commands, this.workerCount);
@@ -214,10 +221,16 @@ export class Metrics {
   }
 
   counter(name: Counter): number {
-    const cell = COUNTER[name];
+    return this.counterAt(COUNTER[name]);
+  }
+
+  /** Like `counter()`, for an index from `COUNTER`. */
+  counterAt(cell: number): number {
     if (!IS_MAXIMUM[cell]) return this.#sum(cell);
     let max = -Infinity;
-    for (let i = 0; i < this.workerCount; i++) max = Math.max(max, this.counterOf(name, i));
+    for (let i = 0; i < this.workerCount; i++) {
+      max = Math.max(max, this.#cells[i * CELLS_PER_WORKER + cell]);
+    }
     return max;
   }
 
@@ -251,7 +264,9 @@ export class Metrics {
   labelled(name: Labelled): Map<string, Record<string, number>> {
     const sums = new Map<string, Record<string, number>>(),
       rows: LabelledRows = LABELLED_ROWS[name];
-    for (const memory of this.memory.labelled[name]) new LabelledCounters(memory, rows).addTo(sums);
+    const tables = this.#labelled[name] ??= this.memory.labelled[name]
+      .map((memory) => new LabelledCounters(memory, rows));
+    for (const table of tables) table.addTo(sums);
     return sums;
   }
 
@@ -263,9 +278,12 @@ export class Metrics {
   /** Subtracts the values at the last reset from `totals`, and returns it. */
   sinceReset<Totals extends StoreCounters>(totals: Totals): Totals {
     const counters: StoreCounters = totals;
-    STORE_COUNTERS.forEach((name, i) =>
-      counters[name] = Math.max(0, counters[name] - this.#atReset[i])
-    );
+    for (let i = 0; i < STORE_COUNTERS.length; i++) {
+      const name = STORE_COUNTERS[i], atReset = this.#atReset[i];
+      if (atReset !== 0 || counters[name] < 0) {
+        counters[name] = Math.max(0, counters[name] - atReset);
+      }
+    }
     return totals;
   }
 
@@ -279,7 +297,7 @@ export class Metrics {
 
   #sum(cell: number): number {
     let total = 0;
-    for (let at = cell; at < this.#cells.length; at += CELLS_PER_WORKER) total += this.#cells[at];
+    for (let i = 0; i < this.workerCount; i++) total += this.#cells[i * CELLS_PER_WORKER + cell];
     return total;
   }
 }

@@ -1,13 +1,11 @@
 // Takes a sample for the history every second, and estimates namespace sizes and TTLs from a sample
 // of keys. One worker does this for all, in short time slices.
 import { toWallMs } from "../clock.ts";
-import { SharedForecast } from "./expiry_forecast.ts";
 import { firstBucketFromPowerOfTwo, Latency } from "./histogram.ts";
 import {
   FAMILIES,
   HEAT_BUCKETS,
   HEAT_EXPONENT_FIRST,
-  History,
   type Sample,
   SAMPLE_FIELDS,
 } from "./history.ts";
@@ -24,7 +22,6 @@ import { SYNC_TIME_EXPONENT_MIN } from "../wal/wal_state.ts";
 import { InferenceRates } from "./inference_rates.ts";
 import { MetricSource } from "./metric_source.ts";
 import { valuesByName } from "./metric_table.ts";
-import { TtlCensus } from "./ttl_census.ts";
 import { NamespaceEstimate, SharedCensus } from "./namespace_census.ts";
 import { namespaceBytes } from "./namespace_metrics.ts";
 import { isInSlots, type SlotMask, type Store } from "../store/store.ts";
@@ -44,15 +41,14 @@ export function startSampling(
   store: Store,
   nowMs: () => number,
 ): () => void {
-  const history = new History(services.metrics.memory.history);
+  const { history, forecast, ttls } = services.metrics;
   const sampler = new Sampler(services, store);
   const census = new Census(services, store);
-  const forecast = new SharedForecast(services.metrics.memory.forecast);
   sampler.take(nowMs());
   function* estimate(): Generator<void> {
     yield* census.inSteps(nowMs());
     forecast.write(yield* forecastInSteps(store, nowMs(), Math.random()));
-    yield* new TtlCensus(services.metrics.memory.ttls).update(store, nowMs(), Math.random());
+    yield* ttls.update(store, nowMs(), Math.random());
   }
   let lastCommands = 0;
   let isEstimating = false, pauseTimer: ReturnType<typeof setTimeout> | undefined;

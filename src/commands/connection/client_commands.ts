@@ -1,4 +1,5 @@
 // CLIENT and its subcommands. The clients of other workers are queried over the bus.
+import type { TextBuffer } from "../../bytes/text_buffer.ts";
 import { BAD_CLIENT_NAME, NO_SUCH_CLIENT } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import { CLIENT_MODE_COMMANDS } from "./client_modes.ts";
@@ -9,10 +10,11 @@ import {
   requestedIds,
   VALKEY_FILTER_SYNTAX,
 } from "./client_filter.ts";
-import { clientLine, isClientName } from "./client_line.ts";
+import { isClientName, writeClientLine } from "./client_line.ts";
 import type { ClientKillAnswer, ClientListAnswer, ClientRequest } from "./client_requests.ts";
 import type { CommandContext } from "../context/context.ts";
 import { isNameTooLong } from "./client_name.ts";
+import { beginReport, replyReport } from "../context/report_reply.ts";
 import { askWorkers } from "../context/worker_answers.ts";
 
 export { registerClientAnswers } from "./client_requests.ts";
@@ -54,26 +56,31 @@ function setInfo(c: CommandContext): void {
 
 /** CLIENT INFO */
 function info(c: CommandContext): void {
-  c.reply.verbatim(`${clientLine(c.session, c.nowMs, c.services.workerIndex)}\n`);
+  const line = writeClientLine(beginReport(), c.session, c.nowMs, c.services.workerIndex);
+  replyReport(c.reply, line.text("\n"));
 }
 
 /** CLIENT LIST [filter value ...] */
 function list(c: CommandContext): void {
   const filter = readClientFilter(c, false);
   if (filter === null) return;
+  c.runners.flushCounts();
   askWorkers<ClientListAnswer>(c, "client-list", clientRequest(c, filter), (reply, lists) => {
-    reply.verbatim(listText(lists, requestedIds(filter)));
+    replyReport(reply, listText(lists, requestedIds(filter)));
   });
 }
 
 /** Formats the reply of CLIENT LIST, in the order of `ids` or else by ascending ID. */
-function listText(answers: readonly ClientListAnswer[], ids?: readonly number[]): string {
-  const lines = new Map<number, string>();
-  for (const clients of answers) for (const { id, line } of clients) lines.set(id, line);
-  let text = "";
-  for (const id of ids ?? [...lines.keys()].sort((a, b) => a - b)) {
-    const line = lines.get(id);
-    if (line !== undefined) text += `${line}\n`;
+function listText(answers: readonly ClientListAnswer[], ids?: readonly number[]): TextBuffer {
+  const all: { id: number; line: Uint8Array }[] = [], text = beginReport();
+  for (const { bytes, lines } of answers) {
+    for (const { id, start, end } of lines) all.push({ id, line: bytes.subarray(start, end) });
+  }
+  if (ids === undefined) {
+    for (const { line } of all.sort((a, b) => a.id - b.id)) text.append(line);
+  } else {
+    const byId = new Map(all.map(({ id, line }) => [id, line]));
+    for (const id of ids) if (byId.has(id)) text.append(byId.get(id)!);
   }
   return text;
 }

@@ -1,8 +1,10 @@
 // The bus requests through which CLIENT LIST and CLIENT KILL reach the clients of all workers.
+import { pooledCopy } from "../../bytes/pooled_arrays.ts";
 import type { Bus } from "../../process/bus.ts";
 import type { Sessions } from "../../session.ts";
 import { type ClientFilter, findClients } from "./client_filter.ts";
-import { clientLine } from "./client_line.ts";
+import { beginReport } from "../context/report_reply.ts";
+import { writeClientLine } from "./client_line.ts";
 import type { Services } from "../services.ts";
 
 /** The payload of `client-list` and `client-kill`. */
@@ -14,7 +16,11 @@ export interface ClientRequest {
   readonly nowMs: number;
 }
 
-export type ClientListAnswer = readonly { readonly id: number; readonly line: string }[];
+export interface ClientListAnswer {
+  readonly bytes: Uint8Array;
+  /** The range of each client's line in `bytes`, including its terminator. */
+  readonly lines: readonly { readonly id: number; readonly start: number; readonly end: number }[];
+}
 
 export interface ClientKillAnswer {
   /** The number of matching clients, including the caller. */
@@ -27,11 +33,15 @@ export function answerClientList(
   { filter, nowMs }: ClientRequest,
   workerIndex = 0,
 ): ClientListAnswer {
-  const matching = findClients(sessions, filter, nowMs);
-  return matching.map((session) => ({
-    id: session.id,
-    line: clientLine(session, nowMs, workerIndex),
-  }));
+  const text = beginReport();
+  const lines = findClients(sessions, filter, nowMs).map((session) => {
+    const start = text.length;
+    writeClientLine(text, session, nowMs, workerIndex).text("\n");
+    return { id: session.id, start, end: text.length };
+  });
+  const bytes = pooledCopy(text.bytes, 0, text.length);
+  text.clear();
+  return { bytes, lines };
 }
 
 export function answerClientKill(

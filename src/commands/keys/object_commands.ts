@@ -85,7 +85,9 @@ function stats(c: CommandContext): void {
   let keys = 0;
   const rows: [string, number, "double"?][] = [];
   for (let number = 0; number < 16; number++) {
-    keys += store.entryCounts(services.settings.databaseAt(number), listedSlots(c)).entries;
+    if (totals.usedDatabases & 1 << number) {
+      keys += store.entryCounts(number, listedSlots(c)).entries;
+    }
   }
   const dataset = Math.max(0, totals.usedBytes - totals.indexBytes);
   const { metrics } = services;

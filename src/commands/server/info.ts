@@ -2,17 +2,14 @@
 // server's settings.
 import { toWallMs } from "../../clock.ts";
 import { findParameter, withRedisParameters } from "../../config/parameters.ts";
-import {
-  type InfoLine,
-  infoLines,
-  infoValue,
-  METRIC_GROUPS,
-} from "../../telemetry/metric_table.ts";
+import { type InfoLine, writeInfoLine, writeInfoSection } from "../../telemetry/info_lines.ts";
+import { METRIC_GROUPS } from "../../telemetry/metric_table.ts";
 import { MetricSource } from "../../telemetry/metric_source.ts";
 import { quoted } from "../../telemetry/table/metric_names.ts";
 import { MODULES } from "../../version.ts";
 import { nodeReplicationLines } from "../cluster/replication_info.ts";
 import type { CommandContext } from "../context/context.ts";
+import { beginReport, replyReport } from "../context/report_reply.ts";
 import type { Services } from "../services.ts";
 
 /**
@@ -36,7 +33,15 @@ const ON_DEMAND: ReadonlySet<string> = new Set([
   "Namespaces",
   "Search",
 ]);
-const ALL_SECTIONS = /^(?:all|everything)$/;
+const DEFAULT_TITLES = SECTION_TITLES.filter((title) => !ON_DEMAND.has(title));
+/** The sections that each lower-case argument selects. */
+const SELECTIONS: ReadonlyMap<string, readonly string[]> = new Map<string, readonly string[]>([
+  ...SECTION_TITLES.map((title) => [title.toLowerCase(), [title]] as const),
+  ["default", DEFAULT_TITLES],
+  ["all", SECTION_TITLES],
+  ["everything", SECTION_TITLES],
+]);
+const NO_REPLICATION_ID = "0".repeat(40);
 
 /** The lines that precede a section's metrics. */
 const LEADING_LINES: Readonly<Record<string, (c: CommandContext) => InfoLine[]>> = {
@@ -54,15 +59,14 @@ const LEADING_LINES: Readonly<Record<string, (c: CommandContext) => InfoLine[]>>
 export function replyInfo(c: CommandContext): void {
   const requested: string[] = [];
   for (let i = 1; i < c.argCount; i++) requested.push(c.argText(i));
-  const source = currentMetrics(c);
-  let text = "";
+  const source = currentMetrics(c), text = beginReport();
   for (const title of wantedTitles(requested)) {
     if (title === "Disk" && c.store.disk.status === "off") continue;
-    text += `${text === "" ? "" : "\r\n"}# ${title}\r\n`;
-    for (const [name, value] of LEADING_LINES[title]?.(c) ?? []) text += infoLine(name, value);
-    text += infoLines(source, title);
+    text.text(text.length === 0 ? "# " : "\r\n# ").text(title).text("\r\n");
+    for (const line of LEADING_LINES[title]?.(c) ?? []) writeInfoLine(text, line[0], line[1]);
+    writeInfoSection(text, source, title);
   }
-  c.reply.verbatim(text);
+  replyReport(c.reply, text);
 }
 
 /**
@@ -78,22 +82,15 @@ export function currentMetrics(c: CommandContext): MetricSource {
  * Returns the sections that the arguments select, ignoring case. No argument selects the default
  * sections.
  */
-export function wantedTitles(requested: readonly string[]): string[] {
-  const words = requested.map((word) => word.toLowerCase());
-  if (words.some((word) => ALL_SECTIONS.test(word))) return [...SECTION_TITLES];
-  const wantsDefault = words.length === 0 || words.includes("default");
-  return SECTION_TITLES.filter((title) =>
-    words.includes(title.toLowerCase()) || (wantsDefault && !ON_DEMAND.has(title))
+export function wantedTitles(requested: readonly string[]): readonly string[] {
+  if (requested.length === 0) return DEFAULT_TITLES;
+  return requested.map((word) => SELECTIONS.get(word.toLowerCase()) ?? []).reduce((some, others) =>
+    SECTION_TITLES.filter((title) => some.includes(title) || others.includes(title))
   );
 }
 
-/** Formats a line of INFO. */
-export function infoLine(name: string, value: string | number): string {
-  return `${name}:${infoValue(value)}\r\n`;
-}
-
 function serverLines({ services, nowMs }: CommandContext): InfoLine[] {
-  const { config, settings } = services;
+  const { config, settings } = services, hz = parameterOf(services, "hz");
   return [
     ["redis_version", config.redisVersion],
     ["redis_mode", services.cluster === null ? "standalone" : "cluster"],
@@ -104,8 +101,8 @@ function serverLines({ services, nowMs }: CommandContext): InfoLine[] {
     ["run_id", services.runId],
     ["tcp_port", config.port ?? config.tlsPort ?? 0],
     ["server_time_usec", Math.floor(toWallMs(nowMs)) * 1000],
-    ["hz", parameterOf(services, "hz")],
-    ["configured_hz", parameterOf(services, "hz")],
+    ["hz", hz],
+    ["configured_hz", hz],
     // The time in seconds, truncated to 24 bits like Redis's LRU clock.
     ["lru_clock", Math.floor(toWallMs(nowMs) / 1000) & 0xffffff],
     ["config_file", config.configPath ?? ""],
@@ -136,7 +133,7 @@ function replicationLines(c: CommandContext): InfoLine[] {
     ["connected_slaves", 0],
     ["master_failover_state", "no-failover"],
     ["master_replid", c.services.runId],
-    ["master_replid2", "0".repeat(40)],
+    ["master_replid2", NO_REPLICATION_ID],
     ["master_repl_offset", 0],
     ["second_repl_offset", -1],
     ["repl_backlog_active", 0],

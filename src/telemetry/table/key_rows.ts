@@ -1,13 +1,11 @@
 // The metrics of keys: databases, expiry, namespaces and search indexes.
-import { SharedForecast } from "../expiry_forecast.ts";
 import type { MetricSource } from "../metric_source.ts";
 import { namespaceNumbers } from "../namespace_numbers.ts";
-import { TtlCensus } from "../ttl_census.ts";
 import { group, type MetricGroup, section, sumOf } from "./metric_group.ts";
 import { fixed, quoted } from "./metric_names.ts";
 
-const forecast = (s: MetricSource) => new SharedForecast(s.services.metrics.memory.forecast).read();
-const ttls = (s: MetricSource) => new TtlCensus(s.services.metrics.memory.ttls);
+const forecast = (s: MetricSource) => s.services.metrics.forecast.read();
+const ttls = (s: MetricSource) => s.services.metrics.ttls;
 
 /**
  * Returns how late expiry is: the longest delay of a deletion in the last second, or the time that
@@ -24,7 +22,7 @@ function expiryLagMs(s: MetricSource): number {
 
 // deno-fmt-ignore
 export const KEY_GROUPS: readonly MetricGroup[] = [
-  group({ section: "Keyspace", items: (s) => s.databases.filter((db) => db.number === 0 || db.entries > 0),
+  group({ section: "Keyspace", items: (s) => s.databases,
     labels: { db: (db) => db.number }, line: (db) => db.entries > 0 ? `db${db.number}` : null, rows: [
     { help: "Keys by database.", read: (db) => db.entries, info: "keys", prometheus: "mayfly_keys" },
     { help: "Keys with a TTL.", read: (db) => db.expiring, info: "expires", prometheus: "mayfly_expiring_keys" },

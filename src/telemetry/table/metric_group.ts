@@ -61,7 +61,7 @@ export function section(title: string, rows: readonly Metric<MetricSource>[]): M
 export function zeros(names: string): Metric[] {
   return names.split(/\s+/).map((info) => ({
     info,
-    read: () => info.endsWith("kbps") ? "0.00" : 0,
+    read: info.endsWith("kbps") ? () => "0.00" : () => 0,
   }));
 }
 

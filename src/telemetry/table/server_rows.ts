@@ -2,13 +2,13 @@
 import { VERSION } from "../../version.ts";
 import { DURATION_EDGES_S } from "../histogram.ts";
 import type { MetricSource } from "../metric_source.ts";
-import { group, type MetricGroup, ratio, section, sumOf, zeros } from "./metric_group.ts";
+import { group, type MetricGroup, ratio, section, zeros } from "./metric_group.ts";
 import { fixed } from "./metric_names.ts";
 
 const kibPerS = (bytes: number) => (bytes / 1024).toFixed(2);
 
 function workers({ services: { metrics } }: MetricSource) {
-  return Array.from({ length: metrics.workerCount }, (_, worker) => ({
+  return Array(metrics.workerCount).fill(0).map((_, worker) => ({
     commands: metrics.counterOf("commands", worker),
     connections: metrics.counterOf("connectionsNow", worker),
     loopLagMsMax: metrics.counterOf("loopLagMsMaxNow", worker),
@@ -81,10 +81,10 @@ export const SERVER_GROUPS: readonly MetricGroup[] = [
       read: (s) => ratio(s.counter("writesGrouped"), s.counter("writeGroups")), stats: "batch_avg_size" },
     { help: "Mean number of commands that arrived together.", read: (s) => ratio(s.counter("batchedCommands"), s.counter("batches")),
       info: { avg_pipeline_length: fixed(2) }, stats: "pipeline_avg_size" },
-    { help: "Commands in the last full second.", read: (s) => s.lastSample?.commandsPerS ?? 0,
+    { help: "Commands in the last full second.", read: (s) => s.lastRate("commandsPerS"),
       info: { instantaneous_ops_per_sec: Math.round } },
-    { read: (s) => s.lastSample?.bytesInPerS ?? 0, info: { instantaneous_input_kbps: kibPerS } },
-    { read: (s) => s.lastSample?.bytesOutPerS ?? 0, info: { instantaneous_output_kbps: kibPerS } },
+    { read: (s) => s.lastRate("bytesInPerS"), info: { instantaneous_input_kbps: kibPerS } },
+    { read: (s) => s.lastRate("bytesOutPerS"), info: { instantaneous_output_kbps: kibPerS } },
     { read: (s) => s.messages.channels, info: "pubsub_channels", history: "channels" },
     { read: (s) => s.messages.patterns, info: "pubsub_patterns" },
     { read: (s) => s.messages.shardChannels, info: "pubsubshard_channels" },
@@ -92,7 +92,7 @@ export const SERVER_GROUPS: readonly MetricGroup[] = [
     { read: (s) => s.store.scripts.evictedCount, info: "evicted_scripts" },
     { read: (s) => s.messages.trackedPrefixes, info: "tracking_total_prefixes" },
     { help: "Connections in MONITOR mode.", read: (s) => s.services.metrics.monitors, info: "monitors", prometheus: "mayfly_monitors" },
-    { help: "Contended lock acquisitions.", read: (s) => sumOf(s.store.shardStats(), (shard) => shard.lockWaits), info: "lock_waits" },
+    { help: "Contended lock acquisitions.", read: (s) => s.totals.lockWaits, info: "lock_waits" },
     ...zeros(`total_net_repl_input_bytes total_net_repl_output_bytes instantaneous_input_repl_kbps
       instantaneous_output_repl_kbps sync_full sync_partial_ok sync_partial_err
       total_eviction_exceeded_time current_eviction_exceeded_time latest_fork_usec total_forks migrate_cached_sockets

@@ -5,7 +5,9 @@ import {
   answerClientKill,
   answerClientList,
 } from "../../../src/commands/connection/client_requests.ts";
-import { infoLine, SECTION_TITLES, wantedTitles } from "../../../src/commands/server/info.ts";
+import { TextBuffer } from "../../../src/bytes/text_buffer.ts";
+import { writeInfoLine } from "../../../src/telemetry/info_lines.ts";
+import { SECTION_TITLES, wantedTitles } from "../../../src/commands/server/info.ts";
 import { humanBytes } from "../../../src/telemetry/table/metric_names.ts";
 import { latencyStats } from "../../../src/telemetry/stats.ts";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/telemetry/metrics.ts";
@@ -15,7 +17,13 @@ import {
   matchesFilter,
 } from "../../../src/commands/connection/client_filter.ts";
 
-Deno.test("infoLine() ends in CRLF, and replaces line breaks in a value", () => {
+function infoLine(name: string, value: string | number): string {
+  const text = new TextBuffer();
+  writeInfoLine(text, name, value);
+  return text.toString();
+}
+
+Deno.test("writeInfoLine() ends in CRLF, and replaces line breaks in a value", () => {
   assert.equal(infoLine("a", 1), "a:1\r\n");
   for (const _ of [1, 2]) assert.equal(infoLine("b", "x\r\ny\u2028z"), "b:x  y z\r\n");
 });
@@ -202,5 +210,5 @@ Deno.test("answerClientKill() kills and counts all matching clients except the c
   const skipping = { filter: by("ID", [2], true), callerId: 2, nowMs: 0 };
   assert.deepEqual(answerClientKill(sessions, skipping), { count: 2, includesCaller: false });
   assert.deepEqual(all.map((each) => each.killed), [2, 0, 1]);
-  assert.deepEqual(answerClientList(sessions, skipping).map(({ id }) => id), [1, 3]);
+  assert.deepEqual(answerClientList(sessions, skipping).lines.map(({ id }) => id), [1, 3]);
 });
