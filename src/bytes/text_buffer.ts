@@ -10,7 +10,9 @@ import { copyShort } from "./short_copy.ts";
 const KEPT_BYTES_MAX = 131_072;
 /** The space after the text that `copyShort()` may access. */
 const SLACK_BYTES = 4;
+const CRLF = 0x0d0a;
 const SPACE = 32;
+const ZERO = 48;
 const TILDE = 126;
 
 /** A constant text that `createLabel()` has encoded. */
@@ -43,7 +45,8 @@ export class TextBuffer {
   number(value: number): this {
     if ((value | 0) !== value && !Number.isSafeInteger(value)) return this.text(`${value}`);
     this.#ensure(INTEGER_BYTES_MAX);
-    this.length = writeInteger(this.bytes, this.length, value);
+    if (value >= 0 && value < 10) this.bytes[this.length++] = ZERO + value;
+    else this.length = writeInteger(this.bytes, this.length, value);
     return this;
   }
 
@@ -64,6 +67,13 @@ export class TextBuffer {
       bytes[length + i] = code;
     }
     this.length = length + count;
+    return this;
+  }
+
+  crlf(): this {
+    this.#ensure(2);
+    this.#view.setUint16(this.length, CRLF);
+    this.length += 2;
     return this;
   }
 

@@ -23,14 +23,16 @@ interface InfoGroup {
   readonly fields: readonly InfoField[];
 }
 
-const CRLF = createLabel("\r\n");
 const COLON = createLabel(":");
 const COMMA = createLabel(",");
 const sections = new Map<string, readonly InfoGroup[]>();
+const lineLabels = new Map<string, Label>();
 
-/** Writes a line that is not in the table. */
+/** Writes a line that is not in the table. Its name is kept, so clients must not choose it. */
 export function writeInfoLine(text: TextBuffer, name: string, value: string | number): void {
-  writeValue(text.text(name).label(COLON), value).label(CRLF);
+  let label = lineLabels.get(name);
+  if (label === undefined) lineLabels.set(name, label = createLabel(`${name}:`));
+  writeValue(text.label(label), value).crlf();
 }
 
 /** Writes the table's lines for one section. */
@@ -64,9 +66,9 @@ function writeItem(
     if (isOneLine && text.length > start) text.label(COMMA);
     if (beforeIndex !== null) text.label(beforeIndex).number(index);
     writeValue(text.label(label), format === null ? value : format(value as number));
-    if (!isOneLine) text.label(CRLF);
+    if (!isOneLine) text.crlf();
   }
-  if (isOneLine) text.label(CRLF);
+  if (isOneLine) text.crlf();
 }
 
 function writeValue(text: TextBuffer, value: string | number): TextBuffer {

@@ -1,7 +1,7 @@
 // The metrics of keys: databases, expiry, namespaces and search indexes.
 import type { MetricSource } from "../metric_source.ts";
 import { namespaceNumbers } from "../namespace_numbers.ts";
-import { group, type MetricGroup, section, sumOf } from "./metric_group.ts";
+import { group, type MetricGroup, section, sumOf, total } from "./metric_group.ts";
 import { fixed, quoted } from "./metric_names.ts";
 
 const forecast = (s: MetricSource) => s.services.metrics.forecast.read();
@@ -34,12 +34,12 @@ export const KEY_GROUPS: readonly MetricGroup[] = [
   section("Stats", [
     { help: "Keys in all databases.", read: (s) => sumOf(s.databases, (db) => db.entries), stats: "keys", history: "keys" },
     { read: (s) => sumOf(s.databases, (db) => db.expiring), stats: "keys_with_expiry" },
-    { help: "Expired keys that were deleted.", read: (s) => s.totals.expired,
+    { help: "Expired keys that were deleted.", read: total("expired"),
       info: "expired_keys", stats: "expired_keys", prometheus: "mayfly_expired_keys_total", history: "expiredPerS" },
-    { read: (s) => s.totals.expiredActively, info: "expired_keys_active" },
-    { help: "Expired hash fields that were deleted.", read: (s) => s.totals.expiredFields,
+    { read: total("expiredActively"), info: "expired_keys_active" },
+    { help: "Expired hash fields that were deleted.", read: total("expiredFields"),
       info: "expired_subkeys", prometheus: "mayfly_expired_fields_total" },
-    { read: (s) => s.totals.expiredFieldsActively, info: "expired_subkeys_active" },
+    { read: total("expiredFieldsActively"), info: "expired_subkeys_active" },
     { help: "Longest delay between a key's expiry and its deletion.", read: expiryLagMs,
       info: { expiry_lag_ms: Math.round }, stats: "expiry_lag_ms", prometheus: "mayfly_expiry_lag_seconds", unit: "ms" },
     { help: "Fraction of keys that have expired and await deletion.", read: (s) => s.store.dueFraction(s.nowMs),

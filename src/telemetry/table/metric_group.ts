@@ -65,6 +65,11 @@ export function zeros(names: string): Metric[] {
   }));
 }
 
+/** Returns a reader of one of the store's totals. V8 compiles all such readers only once. */
+export function total(name: keyof MetricSource["totals"]): (source: MetricSource) => number {
+  return (source) => source.totals[name];
+}
+
 export function ratio(part: number, whole: number): number {
   return whole === 0 ? 0 : part / whole;
 }

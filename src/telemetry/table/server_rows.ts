@@ -2,7 +2,7 @@
 import { VERSION } from "../../version.ts";
 import { DURATION_EDGES_S } from "../histogram.ts";
 import type { MetricSource } from "../metric_source.ts";
-import { group, type MetricGroup, ratio, section, zeros } from "./metric_group.ts";
+import { group, type MetricGroup, ratio, section, total, zeros } from "./metric_group.ts";
 import { fixed } from "./metric_names.ts";
 
 const kibPerS = (bytes: number) => (bytes / 1024).toFixed(2);
@@ -63,7 +63,7 @@ export const SERVER_GROUPS: readonly MetricGroup[] = [
       info: "maxclients", prometheus: "mayfly_connections_limit", dashboard: "clientsMax" },
     { read: (s) => workers(s).map((worker) => worker.connections), stats: "connections_per_worker" },
     { read: (s) => s.messages.trackers, info: "tracking_clients" },
-    { read: (s) => s.totals.watchedKeys, info: "total_watched_keys" },
+    { read: total("watchedKeys"), info: "total_watched_keys" },
     ...zeros("cluster_connections"),
   ]),
   group({ section: "Clients", items: workers, labels: { worker: (_, i) => i }, dashboard: "workers", rows: [
@@ -92,7 +92,7 @@ export const SERVER_GROUPS: readonly MetricGroup[] = [
     { read: (s) => s.store.scripts.evictedCount, info: "evicted_scripts" },
     { read: (s) => s.messages.trackedPrefixes, info: "tracking_total_prefixes" },
     { help: "Connections in MONITOR mode.", read: (s) => s.services.metrics.monitors, info: "monitors", prometheus: "mayfly_monitors" },
-    { help: "Contended lock acquisitions.", read: (s) => s.totals.lockWaits, info: "lock_waits" },
+    { help: "Contended lock acquisitions.", read: total("lockWaits"), info: "lock_waits" },
     ...zeros(`total_net_repl_input_bytes total_net_repl_output_bytes instantaneous_input_repl_kbps
       instantaneous_output_repl_kbps sync_full sync_partial_ok sync_partial_err
       total_eviction_exceeded_time current_eviction_exceeded_time latest_fork_usec total_forks migrate_cached_sockets
