@@ -12,6 +12,8 @@ export const V8_FLAGS: readonly string[] = [
   "--max-semi-space-size=1",
   // Waking helper threads costs more than they save on so small a generation.
   "--no-parallel-scavenge",
+  // After a hundred lasting connections, V8 would allocate all later ones in the old generation.
+  "--no-allocation-site-pretenuring",
   // Without this flag, each large memory reservation causes a full collection in every thread.
   "--incremental-marking-soft-trigger=90",
   // Lets a quiet worker collect its garbage and release the memory; see
