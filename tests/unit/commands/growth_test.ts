@@ -83,8 +83,8 @@ Deno.test("FUNCTION LOAD and DELETE compile no other library", async () => {
     assert.equal(await run(client, load("x"), ["FCALL", "x", "0"]), 1);
     assert.equal(await run(client, ["FUNCTION", "DELETE", "x"], ["FCALL", "f1", "0"]), 2);
   });
-  // Each FUNCTION LOAD compiles once to validate, and once to install.
-  assert.equal(compiled, 4);
+  // Each FUNCTION LOAD compiles its own library, once.
+  assert.equal(compiled, 2);
   assert.equal(errorOf(await client.command("FCALL", "x", "0")), "ERR Function not found");
 });
 
