@@ -108,8 +108,8 @@ function keys(c: CommandContext): void {
 function* listKeys(keyScan: KeyScan, bytesMax: number): Work<Finish> {
   for (;; yield null) {
     keyScan.step(KEYS_PER_STEP);
-    if (keyScan.isOver) return (reply) => replyKeys(reply, keyScan.found);
     if (keyScan.found.usedBytes > bytesMax) return (reply) => reply.error(keysTooLarge(bytesMax));
+    if (keyScan.isOver) return (reply) => replyKeys(reply, keyScan.found);
   }
 }
 
