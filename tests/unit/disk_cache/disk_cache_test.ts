@@ -204,7 +204,8 @@ test("corrupt values and read errors are misses, with one log line", async () =>
   const server = new Server(), warnings: string[] = [];
   server.path.engine.services.log = (_, text) => warnings.push(text);
   await server.putOnDisk(names(5));
-  server.file.bytes.forEach((byte, i, bytes) => i < 100_000 && byte === 59 && (bytes[i] = 58));
+  const file = Buffer.from(server.file.bytes.buffer);
+  for (const key of names(5)) file[file.indexOf(valueOf(key))] ^= 1;
   assert.equal(await server.ask("GET", "k0"), null);
   assert.equal(await server.ask("APPEND", "k1", "x"), 1);
   server.file.before = () => Promise.reject(new Error("EIO"));
