@@ -70,9 +70,10 @@ async function bundle(root: string, output: string): Promise<void> {
   if (!success) throw new Error(new TextDecoder().decode(stderr).trim());
   // Imported here, so that a start with an existing bundle does not load the parser.
   const { withFunctionScope } = await import("./function_scope.ts");
+  const { withPlainMembers } = await import("./plain_members.ts");
   for (const path of filesIn(root, output)) {
     const code = hideDynamicImports(Deno.readTextFileSync(root + path), root + output);
-    Deno.writeTextFileSync(root + path, withFunctionScope(withLazyRequire(code)));
+    Deno.writeTextFileSync(root + path, withFunctionScope(withPlainMembers(withLazyRequire(code))));
   }
 }
 
