@@ -402,8 +402,6 @@ export const MESSAGES_WAITING_BYTES_MAX = 16_777_216;
 export const SENDING_BYTES_KEPT_MAX = 262_144;
 /** The size limit of the table of tracked keys. A key takes about 40 bytes plus its name. */
 export const TRACKED_BYTES_MAX = 268_435_456;
-/** The most clients that track one key. A further client gets an invalidation immediately. */
-export const TRACKED_CLIENTS_MAX = 3_000;
 /** The tracking table's size is checked after this many reads. */
 export const TRACKED_READS_PER_CHECK = 64;
 /** The number of keys that are sampled for eviction when the table is too large. */

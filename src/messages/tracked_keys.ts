@@ -6,13 +6,15 @@
 import {
   entries,
   type KeyRange,
+  PLAIN_VALUE_BYTES_MAX,
   record,
   type Shard,
   Store,
   type StoreMemory,
 } from "../store/store.ts";
-import { TRACKED_CLIENTS_MAX } from "../limits.ts";
 
+/** The most clients that track one key. Their list is read in place, so it must fit in a record. */
+const CLIENTS_MAX = PLAIN_VALUE_BYTES_MAX / 4;
 const NO_STAMP = -1;
 const EMPTY = new ArrayBuffer(0);
 
@@ -21,7 +23,7 @@ export class TrackedKeys {
   readonly #store: Store;
   readonly #key: KeyRange = { hash: 0, database: 0, view: new DataView(EMPTY), start: 0, end: 0 };
   /** A scratch buffer for a key's client numbers. */
-  readonly #numbers = new Int32Array(TRACKED_CLIENTS_MAX + 1);
+  readonly #numbers = new Int32Array(CLIENTS_MAX + 1);
   readonly #bytes = new Uint8Array(this.#numbers.buffer);
   readonly #view = new DataView(this.#numbers.buffer);
   #cursor = 0;
@@ -36,24 +38,32 @@ export class TrackedKeys {
 
   /**
    * Records that a client is about to read the key. `view` must be readable up to 3 bytes past
-   * `end`. Returns false if there is no space, in which case the client must not cache the key.
+   * `end`. Returns a client that must stop caching the key for lack of space, or 0.
+   *
+   * Clients stay listed after they disconnect, so a full list drops its oldest client.
    */
-  add(view: DataView, start: number, end: number, client: number): boolean {
+  add(view: DataView, start: number, end: number, client: number): number {
     const store = this.#store, shard = this.#find(view, start, end), key = this.#key;
     store.lockWrite(shard);
     const ref = entries.findKey(shard, key), { i32 } = shard;
     const count = ref === 0 ? 0 : record.valueBytesOf(shard, ref) >>> 2;
     const first = ref === 0 ? 0 : record.valueStartOf(shard, ref) >>> 2;
-    let isTracked = false;
-    for (let at = first; at < first + count && !isTracked; at++) isTracked = i32[at] === client;
-    if (!isTracked && count < TRACKED_CLIENTS_MAX) {
-      this.#read(shard, ref);
+    let isListed = false, dropped = 0;
+    for (let at = first; at < first + count && !isListed; at++) isListed = i32[at] === client;
+    if (!isListed) {
+      const isFull = this.#read(shard, ref) === CLIENTS_MAX;
       this.#numbers[count] = client;
-      const value = { bytes: this.#bytes, view: this.#view, start: 0, end: (count + 1) * 4 };
-      isTracked = entries.putString(shard, key, value, 0, NO_STAMP);
+      const value = {
+        bytes: this.#bytes,
+        view: this.#view,
+        start: isFull ? 4 : 0,
+        end: (count + 1) * 4,
+      };
+      if (!entries.putString(shard, key, value, 0, NO_STAMP)) dropped = client;
+      else if (isFull) dropped = this.#numbers[0];
     }
     store.unlockWrite(shard);
-    return isTracked;
+    return dropped;
   }
 
   /**

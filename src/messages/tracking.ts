@@ -278,9 +278,9 @@ export class Tracking implements ChangeListener {
    */
   noteRead(session: Session, view: DataView, start: number, end: number): void {
     const { number } = session.tracking as Tracker;
-    if (!this.#keys.add(view, start, end, number)) {
-      // The key cannot be tracked, so invalidate it right after the reply.
-      this.#send(new Uint8Array(view.buffer, view.byteOffset + start, end - start), 0, [number]);
+    const dropped = this.#keys.add(view, start, end, number);
+    if (dropped !== 0) {
+      this.#send(new Uint8Array(view.buffer, view.byteOffset + start, end - start), 0, [dropped]);
     }
     if (this.#readCount++ % TRACKED_READS_PER_CHECK === 0) this.#evictIfFull();
   }

@@ -1,6 +1,7 @@
 // suite: test
-// CLIENT TRACKING with many prefixes, none of which may overlap.
+// CLIENT TRACKING with many prefixes or many clients.
 import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { ParkingClient } from "../../../support/engine/parking_client.ts";
 
@@ -16,4 +17,33 @@ Deno.test("CLIENT TRACKING compares each of many prefixes only with its neighbou
     /'user:7:' overlaps with another provided prefix 'user:7:b'/,
   );
   assert.doesNotMatch(await ask(names), /overlaps/);
+});
+
+/** Lets tracking clients read one key in turn, and records which of them get an invalidation. */
+async function readByMany(count: number, departedCount: number) {
+  const path = new EnginePath(), notified: number[] = [];
+  for (let i = 0; i < count; i++) {
+    const client = new ParkingClient(path.engine, i + 2), { session } = client;
+    path.engine.services.sessions.set(session.id, session);
+    session.protocolVersion = 3;
+    session.push = () => void notified.push(i);
+    await client.run("CLIENT TRACKING ON");
+    await client.run("GET key");
+    if (i < departedCount) client.leave();
+  }
+  await setImmediate();
+  const early = notified.splice(0);
+  path.replies("SET key value\r\n");
+  await setImmediate();
+  return { early, onChange: notified };
+}
+
+Deno.test("each of thousands of clients that track one key gets its invalidation", async () => {
+  const { early, onChange } = await readByMany(2_100, 0);
+  assert.deepEqual([early.length, onChange.length], [100, 2_000]);
+  assert.equal(new Set([...early, ...onChange]).size, 2_100);
+});
+
+Deno.test("a key can be tracked after thousands of its readers have left", async () => {
+  assert.deepEqual(await readByMany(3_101, 3_100), { early: [], onChange: [3_100] });
 });
