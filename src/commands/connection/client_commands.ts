@@ -64,7 +64,8 @@ function info(c: CommandContext): void {
 function list(c: CommandContext): void {
   const filter = readClientFilter(c, false);
   if (filter === null) return;
-  c.runners.flushCounts();
+  // In a transaction this runs before EXEC has started, which `flushCounts()` does not allow.
+  if (!c.session.transaction?.isOpen) c.runners.flushCounts();
   askWorkers<ClientListAnswer>(c, "client-list", clientRequest(c, filter), (reply, lists) => {
     replyReport(reply, listText(lists, requestedIds(filter)));
   });

@@ -178,7 +178,10 @@ export interface Runners {
   readonly isReplica: boolean;
   /** Counts the hits and misses of a command that replies later. */
   countLookups(hits: number, misses: number): void;
-  /** Adds the batch's earlier commands to the metrics now, instead of at the end of the batch. */
+  /**
+   * Adds the batch's earlier commands to the metrics now, instead of at the end of the batch. The
+   * batch's running command must be one that is timed alone.
+   */
   flushCounts(): void;
   /**
    * Makes every worker check its waiting commands again. Call this after changing the client pause
