@@ -54,7 +54,7 @@ interface Question {
 /** A thread's answer, or null if it could not answer. */
 type Answer = { readonly value: unknown } | null;
 
-const BUS_TIMEOUT_MS = 2000;
+export const BUS_TIMEOUT_MS = 2000;
 /** The maximum number of pending requests per worker. */
 export const BUS_QUESTIONS_MAX = 64;
 
@@ -113,11 +113,14 @@ export class Bus {
    * Resolves to the main thread's answer, or to the answers of all workers in index order,
    * including this one. Workers that do not answer within `timeoutMs` are omitted. Rejects if
    * `BUS_QUESTIONS_MAX` requests are pending, or if the main thread does not answer.
+   *
+   * This worker answers after the running batch, or during the call if `isImmediate`.
    */
   ask<Value = unknown>(
     kind: BusKind,
     payload: unknown,
     timeoutMs: number = BUS_TIMEOUT_MS,
+    isImmediate = false,
   ): Promise<Value[]> {
     if (this.#waiting.size >= BUS_QUESTIONS_MAX) {
       return Promise.reject(
@@ -140,7 +143,7 @@ export class Bus {
       if (isForMain || left > 1) this.#startTimer(askId);
       try {
         if (isForMain) this.#post({ type: "bus-ask", askId, kind, payload });
-        else this.#askWorkers({ askId, kind, payload }, timeoutMs);
+        else this.#askWorkers({ askId, kind, payload }, timeoutMs, isImmediate);
       } catch (error) { // A payload that cannot be sent.
         this.#fail(askId, errorText(error));
       }
@@ -176,7 +179,7 @@ export class Bus {
   }
 
   /** Sends to each worker separately, so that a busy one does not delay the others. */
-  #askWorkers(question: Question, timeoutMs: number): void {
+  #askWorkers(question: Question, timeoutMs: number, isImmediate: boolean): void {
     const { askId } = question;
     let bytes: Uint8Array | undefined;
     for (const worker of this.outbox.others) {
@@ -185,7 +188,7 @@ export class Bus {
         (isSent) => isSent || this.#recordAnswer(askId, worker, null),
       );
     }
-    void this.#answerOf(question, true).then((answer) =>
+    void this.#answerOf(question, true, isImmediate).then((answer) =>
       this.#recordAnswer(askId, this.#workerIndex, answer)
     );
   }
@@ -210,9 +213,12 @@ export class Bus {
     }
   }
 
-  async #answerOf({ askId, kind, payload }: Question, isOwn: boolean): Promise<Answer> {
-    // Do not run the handler inside the requesting command.
-    await Promise.resolve();
+  async #answerOf(
+    { askId, kind, payload }: Question,
+    isOwn: boolean,
+    isImmediate = false,
+  ): Promise<Answer> {
+    if (!isImmediate) await Promise.resolve();
     try {
       const answerer = this.#answerers.get(kind);
       if (answerer === undefined) return null;

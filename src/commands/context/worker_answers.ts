@@ -1,5 +1,5 @@
 // Commands whose reply combines the answers of all workers.
-import type { BusKind } from "../../process/bus.ts";
+import { BUS_TIMEOUT_MS, type BusKind } from "../../process/bus.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "./context.ts";
 
@@ -24,12 +24,12 @@ export function askWorkers<Answer>(
 ): void {
   const { bus } = c.services;
   // EXEC starts such commands ahead of the others, and takes their replies from their waits.
-  const mayReplyNow = bus.outbox.others.length === 0 && c.session.transaction === null;
-  if (mayReplyNow && IMMEDIATE_REQUESTS.includes(kind)) {
+  const isImmediate = !c.session.transaction?.isOpen && IMMEDIATE_REQUESTS.includes(kind);
+  if (isImmediate && bus.outbox.others.length === 0) {
     return finish(c.reply, bus.askSelf(kind, request));
   }
   c.park(
-    bus.ask<Answer>(kind, request).then(
+    bus.ask<Answer>(kind, request, BUS_TIMEOUT_MS, isImmediate).then(
       (answers) => (reply) => finish(reply, answers),
       (error: Error) => (reply) => reply.error(`ERR ${error.message}`),
     ),

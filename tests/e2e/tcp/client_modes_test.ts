@@ -169,3 +169,13 @@ Deno.test("DEBUG SET-ACTIVE-EXPIRE 0 leaves expired keys where they are", async 
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 });
+
+Deno.test("CLIENT LIST shows its caller during the command, with any number of workers", async () => {
+  for (const workers of [1, 2]) {
+    await using server = await startServer({ workers });
+    using client = await connect(server.port);
+    await client.command("CLIENT", "SETNAME", "caller");
+    const list = String(plain(await client.command("CLIENT", "LIST")));
+    assert.match(list, / name=caller .* flags=N .* qbuf=26 .* tot-cmds=1 /);
+  }
+});
