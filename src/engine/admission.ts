@@ -247,6 +247,7 @@ export class Admission {
       if (number < 0 || argCount >= ALONE_FROM[number]) return null;
       command = TABLE[number];
       if (command.kindFor(argCount) !== running.kindFor(c.argCount)) return null;
+      // A nearly full replication log admits some writes, such as DEL, and rejects others.
       if (!command.hasArity(argCount) || this.#logState === LOG_NEARLY_FULL) return null;
       if (command.load !== undefined && command.load(c) !== null) return null;
     }

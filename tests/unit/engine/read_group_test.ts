@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { COUNTER, type Counter } from "../../../src/telemetry/metrics.ts";
+import { createInboxMemory } from "../../../src/process/inbox.ts";
 import type { Shard } from "../../../src/store/store.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 
@@ -105,5 +106,35 @@ Deno.test("Engine answers a read whose shard becomes locked in the middle of its
       path.replies("GET a\r\nGET b\r\nGET nobody\r\n"),
       "$1\r\n1\r\n$3\r\ntwo\r\n$-1\r\n",
     );
+  }
+});
+
+Deno.test("SRANDMEMBER returns a current member if its set is replaced during the draw", () => {
+  const reader = new EnginePath(), { random } = Math;
+  const writer = new EnginePath(null, [], {
+    store: reader.memory,
+    inboxes: [createInboxMemory()],
+    workerIndex: 0,
+  });
+  writer.engine.services.bus.close();
+  const replace = (prefix: string, count: number) => {
+    const members = Array.from({ length: count }, (_, i) => `${prefix}${i}`);
+    writer.replies(`DEL set\r\nSADD set ${members.join(" ")}\r\n`);
+  };
+  // An integer array, a small set and a large set.
+  for (const [prefix, count] of [["", 100], ["old", 100], ["old", 2_000]] as const) {
+    for (const newCount of [1, 100, 2_000]) {
+      replace(prefix, count);
+      Math.random = () => {
+        Math.random = random;
+        replace("new", newCount);
+        return 0;
+      };
+      try {
+        assert.match(reader.replies("SRANDMEMBER set\r\n"), /^\$\d\r\nnew\d+\r\n$/);
+      } finally {
+        Math.random = random;
+      }
+    }
   }
 });

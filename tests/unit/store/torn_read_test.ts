@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { StreamId } from "../../../src/bytes/stream_id.ts";
 import { COPIED_RANGE_BYTES_MAX } from "../../../src/limits.ts";
 import * as L from "../../../src/store/layout.ts";
+import { isOutsideName } from "../../../src/store/memory/outside_name.ts";
 import {
   hashes,
   INLINE_VALUE_BYTES_MAX,
@@ -265,6 +266,10 @@ Deno.test("reading a torn hash terminates, stays in bounds and writes nothing", 
         const { nameWord, nameBytes, valueWord, valueBytes } = hash.location;
         assert.ok(nameWord >= 0 && nameWord * 4 + nameBytes <= shard.u8.length);
         assert.ok(valueWord >= 0 && valueWord * 4 + valueBytes <= shard.u8.length);
+      }
+      for (let draws = 0; draws < 50 && hash.draw(32); draws++) {
+        const { nameWord, nameBytes } = hash.location;
+        assert.ok(isOutsideName(nameBytes) || nameWord * 4 + nameBytes <= shard.u8.length);
       }
       if (hash.isLarge) continue;
       for (let index = 0; index < hash.plainCount; index++) hash.loadSlot(index);
