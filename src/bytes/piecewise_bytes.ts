@@ -137,7 +137,7 @@ export function clearPieces(of: PiecewiseBytes, offset: number, end: number): vo
 export function startsWith(from: PiecewiseBytes, bytes: Uint8Array): boolean {
   for (let at = 0; at < bytes.length;) {
     const piece = from.piece(at, bytes.length - at);
-    if (!areEqual(piece, bytes.subarray(at, at + piece.length))) return false;
+    if (!isPrefix(piece, bytes.subarray(at, at + piece.length))) return false;
     at += piece.length;
   }
   return true;
@@ -147,7 +147,7 @@ export function startsWith(from: PiecewiseBytes, bytes: Uint8Array): boolean {
 export function comparePieces(a: PiecewiseBytes, b: PiecewiseBytes, count: number): number {
   for (let at = 0; at < count;) {
     const first = a.piece(at, count - at), second = b.piece(at, first.length);
-    if (!areEqual(second, first)) {
+    if (!isPrefix(second, first)) {
       const i = second.findIndex((byte, i) => byte !== first[i]);
       return first[i] - second[i];
     }
@@ -157,7 +157,7 @@ export function comparePieces(a: PiecewiseBytes, b: PiecewiseBytes, count: numbe
 }
 
 /** Whether the first `a.length` bytes of `b` equal `a`. */
-function areEqual(a: Uint8Array, b: Uint8Array): boolean {
+export function isPrefix(a: Uint8Array, b: Uint8Array): boolean {
   const count = a.length;
   if (count > BYTE_LOOP_MAX) {
     return Buffer.compare(a, b.length > count ? b.subarray(0, count) : b) === 0;

@@ -5,7 +5,6 @@
 import { paddedView } from "./padded_view.ts";
 import { pooledCopy } from "../bytes/pooled_arrays.ts";
 import { createWordMemory, type WordMemory } from "../bytes/word_memory.ts";
-import { latin1 } from "../bytes/latin1.ts";
 import {
   entries,
   type KeyRange,
@@ -86,17 +85,13 @@ export class NameTable {
       const start = record.keyStartOf(shard, ref);
       found.push(pooledCopy(shard.u8, start, start + record.keyBytesOf(shard, ref)));
     };
-    let mayRepeat = false;
     for (const shard of this.#store.shards) {
-      if (!this.#store.hasKeys(shard, kind)) continue;
       let cursor = 0;
       do {
         cursor = this.#store.scanDatabase(shard, cursor, CHAINS_PER_STEP, kind, visit);
-        // A name can be visited twice if the index shrinks between two steps.
-        mayRepeat ||= cursor !== 0;
       } while (cursor !== 0);
     }
-    return mayRepeat ? [...new Map(found.map((name) => [latin1(name), name])).values()] : found;
+    return found;
   }
 
   /** Like `names()`, with the subscriber counts, and with copies that may be kept. */

@@ -75,10 +75,10 @@ export class Subscribers {
   add(kind: NameKind, text: string, name: Uint8Array, subscriber: Subscriber): void {
     const names = this.#byName[kind], known = names.get(text);
     if (known !== undefined) known.subscribers.add(subscriber);
-    else {names.set(text, {
-        name: new Uint8Array(name),
-        subscribers: new Set<Subscriber>().add(subscriber),
-      });}
+    else {
+      const subscribers = new Set<Subscriber>().add(subscriber);
+      names.set(text, { name: new Uint8Array(name), subscribers });
+    }
   }
 
   /** Removes a subscription, and returns the name's bytes. */

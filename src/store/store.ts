@@ -583,11 +583,6 @@ export class Store {
     for (const shard of this.shards) countListener(shard, count);
   }
 
-  /** Returns whether the shard has keys of the database. Takes no lock. */
-  hasKeys({ words }: Shard, database: number): boolean {
-    return Atomics.load(words, L.DB_ENTRIES + database) !== 0;
-  }
-
   /** Returns the number of watches and listeners, over all shards and workers. */
   watchCount(): number {
     return this.shards.reduce((sum, { words }) => sum + Atomics.load(words, L.INTERESTS), 0);

@@ -1,8 +1,7 @@
 // A per-worker cache of recent PFCOUNT results. Redis caches the count in the value, but in mayfly
 // a read must not write. Comparing a sketch with a cached copy is many times faster than computing
 // its count.
-import { Buffer } from "node:buffer";
-import { BYTE_LOOP_MAX } from "./sketch.ts";
+import { isPrefix } from "../../bytes/piecewise_bytes.ts";
 
 /** The number of cache entries, which together hold at most 1 MiB of sketches. */
 const CACHE_ENTRIES = 64;
@@ -13,7 +12,7 @@ const cache = new Array<{ readonly sketch: Uint8Array; readonly count: number } 
 /** Returns the cached count for the sketch `bytes[0..length)`, or −1. `keyHash` selects the entry. */
 export function findCachedCount(keyHash: number, bytes: Uint8Array, length: number): number {
   const entry = cache[(keyHash >>> 8) % CACHE_ENTRIES];
-  return entry !== undefined && isEqual(entry.sketch, bytes, length) ? entry.count : -1;
+  return entry?.sketch.length === length && isPrefix(entry.sketch, bytes) ? entry.count : -1;
 }
 
 /**
@@ -21,11 +20,4 @@ export function findCachedCount(keyHash: number, bytes: Uint8Array, length: numb
  */
 export function cacheCount(keyHash: number, sketch: Uint8Array, count: number): void {
   cache[(keyHash >>> 8) % CACHE_ENTRIES] = { sketch, count };
-}
-
-function isEqual(a: Uint8Array, b: Uint8Array, length: number): boolean {
-  if (a.length !== length) return false;
-  if (a.length > BYTE_LOOP_MAX) return Buffer.compare(a, b.subarray(0, length)) === 0;
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
-  return true;
 }

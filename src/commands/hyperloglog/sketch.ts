@@ -41,7 +41,7 @@ const SHORT_RUN_LENGTHS = Uint8Array.from(
   (_, header) => header >= VALUE ? (header & 3) + 1 : header >= WIDE ? 0 : header + 1,
 );
 /** Up to this length a byte loop is faster than a native call. */
-export const BYTE_LOOP_MAX = 64;
+const BYTE_LOOP_MAX = 64;
 /** The up to three runs that replace one. */
 const newRuns = new Uint8Array(5);
 

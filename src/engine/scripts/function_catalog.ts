@@ -1,5 +1,6 @@
 // A worker's loaded function libraries. Their code is in a `StringTable` that all workers share. A
 // worker reloads the libraries that have changed there, or all of them after a compaction.
+import { isPrefix } from "../../bytes/piecewise_bytes.ts";
 import { splitWords } from "../../config/quoted_words.ts";
 import type { FunctionLibrary } from "../../commands/context/context.ts";
 import type { Interpreter } from "../../scripts/interpreter.ts";
@@ -167,9 +168,7 @@ export class FunctionCatalog {
 }
 
 function isSameCode(one: Uint8Array, other: Uint8Array): boolean {
-  if (one.length !== other.length) return false;
-  for (let i = 0; i < one.length; i++) if (one[i] !== other[i]) return false;
-  return true;
+  return one.length === other.length && isPrefix(one, other);
 }
 
 const decoder = new TextDecoder();
