@@ -4,7 +4,10 @@ import { SHORT_LOG_BYTES_MIN } from "../limits.ts";
 import { LOG_WORKING, type Ring } from "../wal/ring.ts";
 import { FSYNC_ALWAYS } from "../wal/wal_state.ts";
 
-/** Whether `WalCompactor.check()` may have any work. Each of its tasks has a condition here. */
+/**
+ * Whether `WalCompactor.check()` may have any work. Each of its tasks has a weaker condition here,
+ * because the exact ones need the compactor's state and access to the disk.
+ */
 export function needsCompactor(ring: Ring, clock: Pick<Clock, "steppedBackMs">): boolean {
   return ring.state !== LOG_WORKING || ring.fsync === FSYNC_ALWAYS || ring.isSpaceMissing ||
     ring.number("segmentBytes") >= Math.min(SHORT_LOG_BYTES_MIN, ring.compactBytesMin) ||

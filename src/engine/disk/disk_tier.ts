@@ -101,6 +101,9 @@ export class DiskTier implements DiskActions {
   /**
    * Call after commands have stopped running. Frees the values that the session has read from disk,
    * unless the command that needs them will soon run again.
+   *
+   * A batch that yields also frees its read-ahead values, because its client may stop reading while
+   * they hold the shared budget. That repeats at most READ_AHEAD_BYTES per time slice.
    */
   end(session: Session, wait: Wait | null, hasProgressed: boolean): void {
     const { diskValues } = this.#context;

@@ -13,7 +13,7 @@ export interface StringValue extends PiecewiseBytes {
   readonly lengthBytes: number;
 }
 
-/** Returns the bytes of an uncompressed string. Requires the lock. */
+/** Returns the bytes of an uncompressed string. Without the lock, its length may be gigabytes. */
 export function stringValue(shard: Shard, ref: number): StringValue {
   if (!isBlock(shard, ref)) return slotValue(shard, ref);
   return new Block(shard, blockPageOf(shard, ref), valueBytesOf(shard, ref));
