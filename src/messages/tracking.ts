@@ -163,7 +163,11 @@ export class Tracking implements ChangeListener {
     });
     if (number === 0) return false;
     this.end(session);
-    session.tracking = new Tracker(number, { ...options, prefixes: prefixes ?? [] }, 0);
+    session.tracking = new Tracker(
+      number,
+      prefixes === null ? options : { ...options, prefixes },
+      0,
+    );
     return true;
   }
 
@@ -223,7 +227,7 @@ export class Tracking implements ChangeListener {
   #addReceiver({ readerId, targetId, isNoLoop, prefixes, hasCachedKeys }: Redirection): number {
     const { sessions, workerIndex, workerCount } = this.#host, session = sessions.get(targetId);
     if (session === undefined) return 0;
-    if (!this.#registerPrefixes(prefixes ?? [])) return 0;
+    if (prefixes !== null && !this.#registerPrefixes(prefixes)) return 0;
     const number = ++this.#lastNumber * workerCount + workerIndex;
     this.#receivers.add({ number, session, readerId, isNoLoop, prefixes });
     this.#host.countTracker(1);

@@ -22,8 +22,14 @@ function trackerOf({ tracking }: Session): Tracker | null {
 /** CLIENT TRACKING ON | OFF [REDIRECT id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP] */
 function tracking(c: CommandContext): void {
   const { services: { messages }, session, reply } = c;
-  const requested = { isBroadcast: false, isOptIn: false, isOptOut: false, isNoLoop: false };
   const prefixes: Uint8Array[] = [];
+  const options = {
+    isBroadcast: false,
+    isOptIn: false,
+    isOptOut: false,
+    isNoLoop: false,
+    prefixes,
+  };
   let redirectId = 0;
   for (let i = 3; i < c.argCount; i++) {
     const hasMore = i + 1 < c.argCount;
@@ -35,10 +41,10 @@ function tracking(c: CommandContext): void {
       if (redirectId !== redirectId) return c.failNotInteger();
       if (redirectId <= 0) return reply.error(NO_SUCH_TARGET);
     } else if (c.argIs(i, "PREFIX") && hasMore) prefixes.push(c.argBytes(++i).slice());
-    else if (c.argIs(i, "BCAST")) requested.isBroadcast = true;
-    else if (c.argIs(i, "OPTIN")) requested.isOptIn = true;
-    else if (c.argIs(i, "OPTOUT")) requested.isOptOut = true;
-    else if (c.argIs(i, "NOLOOP")) requested.isNoLoop = true;
+    else if (c.argIs(i, "BCAST")) options.isBroadcast = true;
+    else if (c.argIs(i, "OPTIN")) options.isOptIn = true;
+    else if (c.argIs(i, "OPTOUT")) options.isOptOut = true;
+    else if (c.argIs(i, "NOLOOP")) options.isNoLoop = true;
     else return reply.error(SYNTAX);
   }
   if (c.argIs(2, "OFF")) {
@@ -49,7 +55,7 @@ function tracking(c: CommandContext): void {
   const tooLong = prefixes.find(({ length }) => length > keyBytesMax);
   if (tooLong !== undefined) return reply.error(nameTooLong("prefix", tooLong.length, keyBytesMax));
   if (!c.argIs(2, "ON")) return reply.error(SYNTAX);
-  const options = { ...requested, prefixes }, conflict = optionsError(options, trackerOf(session));
+  const conflict = optionsError(options, trackerOf(session));
   if (conflict !== null) return reply.error(`ERR ${conflict}`);
   if (redirectId === 0 && session.isOneRequest) {
     reply.error("ERR CLIENT TRACKING needs a connection that stays open: use TCP or WebSocket");
@@ -83,7 +89,7 @@ function optionsError(requested: TrackingOptions, existing: Tracker | null): str
   ) {
     return `You can't switch OPTIN/OPTOUT mode ${MODE_SWITCH_HINT}`;
   }
-  return overlapError(prefixes, oldOptions?.prefixes ?? []);
+  return prefixes.length === 0 ? null : overlapError(prefixes, oldOptions?.prefixes ?? []);
 }
 
 /** Returns the error for overlapping prefixes, which would invalidate a key twice, or null. */
