@@ -6,6 +6,7 @@ import { CLIENT_MODE_COMMANDS } from "./client_modes.ts";
 import { TRACKING_COMMANDS } from "./client_tracking.ts";
 import {
   type ClientFilter,
+  findClients,
   readClientFilter,
   requestedIds,
   VALKEY_FILTER_SYNTAX,
@@ -15,7 +16,7 @@ import type { ClientKillAnswer, ClientListAnswer, ClientRequest } from "./client
 import type { CommandContext } from "../context/context.ts";
 import { isNameTooLong } from "./client_name.ts";
 import { beginReport, replyReport } from "../context/report_reply.ts";
-import { askWorkers } from "../context/worker_answers.ts";
+import { askWorkers, mayAnswerAlone } from "../context/worker_answers.ts";
 
 export { registerClientAnswers } from "./client_requests.ts";
 
@@ -93,6 +94,9 @@ function kill(c: CommandContext): void {
     ? [{ criterion: "ADDR", operand: c.argText(2), isNegated: false }]
     : readClientFilter(c, true);
   if (filter === null) return;
+  if (mayAnswerAlone(c) && findClients(c.services.sessions, filter, c.nowMs).length === 0) {
+    return isOldForm ? c.reply.error(NO_SUCH_CLIENT) : c.reply.integer(0);
+  }
   const session = c.session;
   askWorkers<ClientKillAnswer>(c, "client-kill", clientRequest(c, filter), (reply, all) => {
     const count = all.reduce((total, each) => total + each.count, 0);

@@ -99,6 +99,13 @@ const CRITERIA = {
   },
 } as const satisfies Record<string, Criterion>;
 
+/** The word of each filter. All except the two times also have a negated form. */
+const FILTER_WORDS = (Object.keys(CRITERIA) as (keyof typeof CRITERIA)[]).flatMap((criterion) => {
+  const plain = { word: criterion as string, criterion, isNegated: false };
+  if (criterion === "MAXAGE" || criterion === "IDLE") return [plain];
+  return [plain, { word: `NOT-${criterion}`, criterion, isNegated: true }];
+});
+
 /**
  * The conditions that a client must all meet. They are plain data, because they are sent to the
  * other workers.
@@ -118,9 +125,12 @@ export function matchesFilter(session: Session, filter: ClientFilter, nowMs: num
 /** Returns the clients that match. A filter by ID looks them up, instead of testing all. */
 export function findClients(sessions: Sessions, filter: ClientFilter, nowMs: number): Session[] {
   const ids = requestedIds(filter), found: Session[] = [];
-  for (const session of ids ? new Set(ids.map((id) => sessions.get(id))) : sessions.values()) {
+  const test = (session: Session | undefined) => {
     if (session !== undefined && matchesFilter(session, filter, nowMs)) found.push(session);
-  }
+  };
+  if (ids === undefined) { for (const session of sessions.values()) test(session); }
+  else if (ids.length === 1) test(sessions.get(ids[0]));
+  else for (const id of new Set(ids)) test(sessions.get(id));
   return found;
 }
 
@@ -135,26 +145,28 @@ export function requestedIds(filter: ClientFilter): readonly number[] | undefine
  */
 export function readClientFilter(c: CommandContext, isKill: boolean): ClientFilter | null {
   const fail = (error: string): null => (c.reply.error(error), null);
-  const conditions = new Map<string, ClientFilter[number]>();
+  const conditions: ClientFilter[number][] = [];
   let skipsCaller = isKill;
   for (let i = 2; i < c.argCount; i++) {
-    const word = c.argText(i).toUpperCase(), name = word.replace(/^NOT-(?!MAXAGE|IDLE)/, "");
-    if (++i === c.argCount) return fail(SYNTAX);
-    if (word === "SKIPME" && (c.argIs(i, "YES") || c.argIs(i, "NO"))) {
+    const wordIndex = i++;
+    if (i === c.argCount) return fail(SYNTAX);
+    if (c.argIs(wordIndex, "SKIPME") && (c.argIs(i, "YES") || c.argIs(i, "NO"))) {
       skipsCaller = c.argIs(i, "YES");
       continue;
     }
-    if (!Object.hasOwn(CRITERIA, name)) return fail(SYNTAX);
-    const criterion = name as keyof typeof CRITERIA, { read }: Criterion = CRITERIA[criterion];
+    const named = FILTER_WORDS.find(({ word }) => c.argIs(wordIndex, word));
+    if (named === undefined) return fail(SYNTAX);
+    const { criterion, isNegated } = named, { read }: Criterion = CRITERIA[criterion];
     const operand = criterion === "ID" ? readIds(c, i, isKill) : read?.(c, i) ?? c.argText(i);
     if (operand instanceof Error) return fail(operand.message);
     if (Array.isArray(operand)) i += operand.length - 1;
-    conditions.set(word, { criterion, operand, isNegated: name !== word });
+    const earlier = conditions.findIndex((each) =>
+      each.criterion === criterion && each.isNegated === isNegated
+    );
+    conditions[earlier < 0 ? conditions.length : earlier] = { criterion, operand, isNegated };
   }
-  if (skipsCaller) {
-    conditions.set("SKIPME", { criterion: "ID", operand: [c.session.id], isNegated: true });
-  }
-  return [...conditions.values()];
+  if (skipsCaller) conditions.push({ criterion: "ID", operand: [c.session.id], isNegated: true });
+  return conditions;
 }
 
 /** Parses consecutive client IDs, starting at argument `from`. */
@@ -174,7 +186,5 @@ function readIds(c: CommandContext, from: number, isKill: boolean): number[] | E
 /** The filters of Valkey that Redis lacks, for COMMAND DOCS. */
 export const VALKEY_FILTER_SYNTAX: readonly string[] = [
   ..."NAME IDLE FLAGS LIB-NAME LIB-VER DB CAPA IP".split(" "),
-  ...Object.keys(CRITERIA).filter((name) => name !== "MAXAGE" && name !== "IDLE").map((name) =>
-    `NOT-${name}`
-  ),
+  ...FILTER_WORDS.filter(({ isNegated }) => isNegated).map(({ word }) => word),
 ].map((word) => `[${word}=${word.toLowerCase()}]`);

@@ -35,3 +35,8 @@ export function askWorkers<Answer>(
     ),
   );
 }
+
+/** Whether this is the only worker, and a command that asks workers may reply without waiting. */
+export function mayAnswerAlone({ services, session }: CommandContext): boolean {
+  return services.bus.outbox.others.length === 0 && !session.transaction?.isOpen;
+}

@@ -9,7 +9,7 @@ import { denialMessage } from "../../users/denial_text.ts";
 import type { Selector } from "../../users/selector.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
 import { ACL_RULES_BYTES_MAX } from "../../limits.ts";
-import { askWorkers } from "../context/worker_answers.ts";
+import { askWorkers, mayAnswerAlone } from "../context/worker_answers.ts";
 
 const DEFAULT_ENTRY_COUNT = 10;
 const PASSWORD_BITS = 256;
@@ -45,18 +45,26 @@ function decodeArguments(c: CommandContext, from: number): string[] | null {
 
 /**
  * Replies once every worker has applied the change of users. Then closes the connection if its own
- * user was deleted.
+ * user was deleted. `name` is given if only that user has changed.
  */
 export function replyAfterUsersChange(
   c: CommandContext,
   reply: (reply: ReplyWriter) => void,
+  name?: string,
 ): void {
   const { services, session } = c;
   services.cluster?.noteCatalogChange();
+  if (name !== undefined && mayAnswerAlone(c) && !hasClient(c, name)) return reply(c.reply);
   askWorkers<boolean>(c, "users-changed", session.id, (writer, answers) => {
     reply(writer);
     if (answers.includes(true)) session.isClosing = true;
   });
+}
+
+/** Whether any client of this worker is logged in as the user. */
+function hasClient({ services }: CommandContext, name: string): boolean {
+  for (const { user } of services.sessions.values()) if (user === name) return true;
+  return false;
 }
 
 /** Whether acl-pubsub-default gives new users all channels. */
@@ -75,7 +83,7 @@ function setUser(c: CommandContext): void {
   if (texts === null) return;
   const problem = c.services.users.set(texts[0], texts.slice(1), hasChannels(c));
   if (problem !== null) c.reply.error(problem);
-  else replyAfterUsersChange(c, (reply) => reply.ok());
+  else replyAfterUsersChange(c, (reply) => reply.ok(), texts[0]);
 }
 
 /** ACL DELUSER username [username ...] */
@@ -87,7 +95,8 @@ function deleteUsers(c: CommandContext): void {
   }
   const count = c.services.users.delete(names);
   if (typeof count === "string") c.reply.error(count);
-  else replyAfterUsersChange(c, (reply) => reply.integer(count));
+  else {replyAfterUsersChange(c, (reply) =>
+      reply.integer(count), names.length === 1 ? names[0] : undefined);}
 }
 
 /** ACL GETUSER username */
