@@ -13,7 +13,7 @@ import type { MessageNumbers } from "../telemetry/server_facts.ts";
 import { KeyEvents } from "./key_events.ts";
 import { PatternTable } from "./pattern_table.ts";
 import { type MessagesMemory, TRACKERS } from "./messages_memory.ts";
-import { NameTable } from "./name_table.ts";
+import { NameTable, type NameVisitor } from "./name_table.ts";
 import { Outgoing } from "./outgoing.ts";
 import { SharedLock } from "./shared_lock.ts";
 import { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL, Subscriber } from "./subscriber.ts";
@@ -129,7 +129,7 @@ export class Messages {
     if (subscriber.names[kind]?.has(text)) return true;
     if (!this.#count(kind, name, 1, !this.#subscribers.has(kind, text))) return false;
     subscriber.add(kind, text);
-    this.#subscribers.add(kind, text, name, subscriber);
+    this.#subscribers.add(kind, text, subscriber);
     if (session.subscriptions === null) this.#metrics.counters[COUNTER.clientsSubscribedNow]++;
     session.subscriptions = subscriber;
     return true;
@@ -139,7 +139,7 @@ export class Messages {
     const subscriber = session.subscriptions as Subscriber | null;
     if (subscriber === null) return;
     const text = latin1(name);
-    if (subscriber.names[kind]?.has(text)) this.#unsubscribe(subscriber, kind, text);
+    if (subscriber.names[kind]?.has(text)) this.#unsubscribe(subscriber, kind, text, name);
   }
 
   /** Returns the client's subscriptions of this kind. */
@@ -161,15 +161,14 @@ export class Messages {
     if (subscriber === null) return;
     for (const kind of [CHANNEL, SHARD_CHANNEL, PATTERN] as const) {
       for (const text of [...subscriber.names[kind] ?? []]) {
-        this.#unsubscribe(subscriber, kind, text);
+        this.#unsubscribe(subscriber, kind, text, latin1Bytes(text));
       }
     }
   }
 
-  #unsubscribe(subscriber: Subscriber, kind: NameKind, text: string): void {
+  #unsubscribe(subscriber: Subscriber, kind: NameKind, text: string, name: Uint8Array): void {
     subscriber.delete(kind, text);
-    const name = this.#subscribers.delete(kind, text, subscriber);
-    this.#count(kind, name, -1, !this.#subscribers.has(kind, text));
+    this.#count(kind, name, -1, this.#subscribers.delete(kind, text, subscriber));
     if (!subscriber.isEmpty) return;
     subscriber.session.subscriptions = null;
     this.#metrics.counters[COUNTER.clientsSubscribedNow]--;
@@ -351,9 +350,9 @@ export class Messages {
     return (kind === PATTERN ? this.#patternNames : this.#channels).size(kind);
   }
 
-  /** Returns the channels that have subscribers, in no particular order. */
-  channels(kind: typeof CHANNEL | typeof SHARD_CHANNEL): Uint8Array[] {
-    return this.#channels.names(kind);
+  /** Visits the channels that have subscribers, in no particular order. */
+  forEachChannel(kind: typeof CHANNEL | typeof SHARD_CHANNEL, visit: NameVisitor): void {
+    this.#channels.forEach(kind, visit);
   }
 
   /**

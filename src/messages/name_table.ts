@@ -3,7 +3,6 @@
 // It is a small store of its own, with one database per kind of name. Lookups are lock-free, and a
 // name needs no JavaScript object.
 import { paddedView } from "./padded_view.ts";
-import { pooledCopy } from "../bytes/pooled_arrays.ts";
 import { createWordMemory, type WordMemory } from "../bytes/word_memory.ts";
 import {
   entries,
@@ -26,6 +25,9 @@ export interface ListedName {
   readonly name: Uint8Array<ArrayBuffer>;
   readonly counts: Int32Array;
 }
+
+/** Receives a name in place, while its shard is locked. `start` is a multiple of 4. */
+export type NameVisitor = (memory: WordMemory, start: number, nameBytes: number) => void;
 
 /** One thread's view of a table. */
 export class NameTable {
@@ -74,32 +76,28 @@ export class NameTable {
     return this.#store.entryCounts(kind).entries;
   }
 
-  /**
-   * Returns the names of this kind, without duplicates. It includes every name that exists
-   * throughout the scan. The copies are pooled, so they must not be kept.
-   */
-  names(kind: number): Uint8Array<ArrayBuffer>[] {
-    const found: Uint8Array<ArrayBuffer>[] = [];
-    const visit = (shard: Shard, ref: number) => {
+  /** Visits the names of this kind. A name that exists throughout is visited exactly once. */
+  forEach(kind: number, visit: NameVisitor): void {
+    const visitRecord = (shard: Shard, ref: number) => {
       if (record.databaseOf(shard, ref) !== kind) return;
-      const start = record.keyStartOf(shard, ref);
-      found.push(pooledCopy(shard.u8, start, start + record.keyBytesOf(shard, ref)));
+      visit(shard, record.keyStartOf(shard, ref), record.keyBytesOf(shard, ref));
     };
     for (const shard of this.#store.shards) {
       let cursor = 0;
       do {
-        cursor = this.#store.scanDatabase(shard, cursor, CHAINS_PER_STEP, kind, visit);
+        cursor = this.#store.scanDatabase(shard, cursor, CHAINS_PER_STEP, kind, visitRecord);
       } while (cursor !== 0);
     }
-    return found;
   }
 
-  /** Like `names()`, with the subscriber counts, and with copies that may be kept. */
+  /** Returns copies of the names of this kind, with their subscriber counts. */
   list(kind: number): ListedName[] {
-    return this.names(kind).flatMap((name) =>
+    const names: Uint8Array<ArrayBuffer>[] = [];
+    this.forEach(kind, ({ u8 }, start, bytes) => names.push(u8.slice(start, start + bytes)));
+    return names.flatMap((name) =>
       this.lookUp(kind, paddedView(name), 0, name.length) === 0
         ? []
-        : { name: name.slice(), counts: this.counts.slice() }
+        : { name, counts: this.counts.slice() }
     );
   }
 

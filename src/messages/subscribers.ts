@@ -1,6 +1,6 @@
 // One worker's subscribers, indexed by channel and pattern, and the delivery of messages to them.
 import { globMatches } from "../bytes/glob.ts";
-import { latin1 } from "../bytes/latin1.ts";
+import { latin1, latin1Bytes } from "../bytes/latin1.ts";
 import { DELIVERY_BYTES_MAX, SENDING_BYTES_KEPT_MAX } from "../limits.ts";
 import {
   encodeMessages,
@@ -12,9 +12,16 @@ import {
 import { MessageReader } from "./message_frame.ts";
 import { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL, type Subscriber } from "./subscriber.ts";
 
-interface Subscription {
-  readonly name: Uint8Array;
-  readonly subscribers: Set<Subscriber>;
+class Subscription {
+  readonly subscribers = new Set<Subscriber>();
+  #name: Uint8Array | null = null;
+
+  constructor(readonly text: string) {}
+
+  /** The name's bytes. They are allocated on first use, which takes as long as a SUBSCRIBE. */
+  get name(): Uint8Array {
+    return this.#name ??= new Uint8Array(latin1Bytes(this.text));
+  }
 }
 
 /**
@@ -72,24 +79,23 @@ export class Subscribers {
     return dropped;
   }
 
-  add(kind: NameKind, text: string, name: Uint8Array, subscriber: Subscriber): void {
-    const names = this.#byName[kind], known = names.get(text);
-    if (known !== undefined) known.subscribers.add(subscriber);
-    else {
-      const subscribers = new Set<Subscriber>().add(subscriber);
-      names.set(text, { name: new Uint8Array(name), subscribers });
-    }
+  add(kind: NameKind, text: string, subscriber: Subscriber): void {
+    const names = this.#byName[kind];
+    let subscription = names.get(text);
+    if (subscription === undefined) names.set(text, subscription = new Subscription(text));
+    subscription.subscribers.add(subscriber);
   }
 
-  /** Removes a subscription, and returns the name's bytes. */
-  delete(kind: NameKind, text: string, subscriber: Subscriber): Uint8Array {
-    const names = this.#byName[kind], { name, subscribers } = names.get(text)!;
-    if (subscribers.size > 1) subscribers.delete(subscriber);
+  /** Removes a subscription. Returns true if it was the last one to the name. */
+  delete(kind: NameKind, text: string, subscriber: Subscriber): boolean {
+    const names = this.#byName[kind], { subscribers } = names.get(text)!;
+    const isLast = subscribers.size === 1;
+    if (!isLast) subscribers.delete(subscriber);
     else {
       names.delete(text);
       this.#last = null;
     }
-    return name;
+    return isLast;
   }
 
   /**

@@ -85,7 +85,7 @@ function* scanPage(keyScan: KeyScan, count: number): Work<Finish> {
   return (reply) => {
     reply.array(2);
     reply.bulkText(String(keyScan.cursor));
-    replyKeys(reply, found);
+    replyNames(reply, found);
   };
 }
 
@@ -109,7 +109,7 @@ function* listKeys(keyScan: KeyScan, bytesMax: number): Work<Finish> {
   for (;; yield null) {
     keyScan.step(KEYS_PER_STEP);
     if (keyScan.found.usedBytes > bytesMax) return (reply) => reply.error(keysTooLarge(bytesMax));
-    if (keyScan.isOver) return (reply) => replyKeys(reply, keyScan.found);
+    if (keyScan.isOver) return (reply) => replyNames(reply, keyScan.found);
   }
 }
 
@@ -124,7 +124,7 @@ function matchesAll(pattern: Uint8Array): boolean {
   return pattern.length === 1 && pattern[0] === STAR;
 }
 
-function replyKeys(reply: ReplyWriter, found: NameList): void {
+export function replyNames(reply: ReplyWriter, found: NameList): void {
   reply.array(found.count);
   for (found.rewind(); found.next();) {
     const { memory: { i32, u8 }, start, end } = found;

@@ -10,6 +10,8 @@ import {
   shardChannels,
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
+import { NameList } from "../../keyspace/name_list.ts";
+import { replyNames } from "../keys/scan.ts";
 
 type ChannelKind = typeof CHANNEL | typeof SHARD_CHANNEL;
 
@@ -32,17 +34,36 @@ function publish(kind: ChannelKind): (c: CommandContext) => void {
   };
 }
 
+/** Reused, because creating a list takes a third of the time of a short reply. */
+let listed: NameList | null = null;
+
 /** PUBSUB CHANNELS [pattern], PUBSUB SHARDCHANNELS [pattern] */
 function channels(kind: ChannelKind): (c: CommandContext) => void {
   return (c) => {
     if (c.argCount > 3) return c.reply.error(wrongSubcommand("PUBSUB", c.argText(1)));
     const pattern = c.argCount === 3 ? c.argBytes(2) : null;
     if (pattern !== null && pattern.length > PATTERN_BYTES_MAX) return c.reply.error(SYNTAX);
-    const all = c.services.messages.channels(kind);
-    const found = pattern === null ? all : all.filter((name) => globMatches(pattern, name));
-    c.reply.array(found.length);
-    for (const name of found) c.reply.bulk(name, 0, name.length);
+    const all = listed ??= new NameList(c.store);
+    try {
+      c.services.messages.forEachChannel(
+        kind,
+        (from, start, bytes) => all.push(from, start, bytes),
+      );
+      // A match may be slow, so it is not done while the table is locked.
+      replyNames(c.reply, pattern === null ? all : matching(c, all, pattern));
+    } finally {
+      all.clear();
+    }
   };
+}
+
+function matching(c: CommandContext, names: NameList, pattern: Uint8Array): NameList {
+  const found = new NameList(c.store);
+  for (names.rewind(); names.next();) {
+    const { memory, start, end } = names;
+    if (globMatches(pattern, memory.u8, false, start, end)) found.push(memory, start, end - start);
+  }
+  return found;
 }
 
 /** PUBSUB NUMSUB [channel [channel ...]], PUBSUB SHARDNUMSUB [channel [channel ...]] */

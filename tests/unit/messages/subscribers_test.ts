@@ -25,8 +25,7 @@ function start() {
       const subscriber = new Subscriber(session, isText);
       return {
         pushes,
-        listen: (name: string, kind: NameKind = CHANNEL) =>
-          subscribers.add(kind, name, encoder.encode(name), subscriber),
+        listen: (name: string, kind: NameKind = CHANNEL) => subscribers.add(kind, name, subscriber),
         leave: (name: string, kind: NameKind = CHANNEL) =>
           void subscribers.delete(kind, name, subscriber),
       };
@@ -126,7 +125,7 @@ Deno.test("Subscribers disconnects a client whose patterns multiply a message be
       kill: () => void events.push(`${name} is disconnected`),
     } as unknown as Session;
     const subscriber = new Subscriber(session, true);
-    for (const each of patterns) subscribers.add(PATTERN, each, encoder.encode(each), subscriber);
+    for (const each of patterns) subscribers.add(PATTERN, each, subscriber);
   };
   listen("greedy", Array.from({ length: 20_000 }, (_, i) => `[n${i}]*`));
   listen("modest", ["n*"]);
