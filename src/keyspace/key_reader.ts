@@ -4,6 +4,7 @@
 // again.
 //
 // The file is long because every method works on the record that was found last.
+import { copyShort, SHORT_COPY_BYTES_MAX } from "../bytes/short_copy.ts";
 import {
   DISK_VALUES_TOO_LARGE,
   OUT_OF_MEMORY,
@@ -375,6 +376,19 @@ export class KeyReader extends CommandArguments {
     if (this.isLocked || !record.isBlock(shard, ref)) return this.value.lengthBytes;
     this.needsLock = true;
     return -1;
+  }
+
+  /**
+   * Copies the string to the start of `to` if it is short and in its record, and returns whether it
+   * did. `length` is the result of `openRead()`, and `to` needs 3 bytes of slack.
+   */
+  copyShortValue(length: number, to: DataView): boolean {
+    const { shard, ref } = this;
+    if (length > SHORT_COPY_BYTES_MAX) return false;
+    if (record.isEncoded(shard, ref) || record.isIndirect(shard, ref)) return false;
+    const start = record.valueStartOf(shard, ref);
+    copyShort(shard.view, start, start + length, to, 0);
+    return true;
   }
 
   /**

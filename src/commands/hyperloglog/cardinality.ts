@@ -38,8 +38,16 @@ function histogramOf(registers: Uint8Array): Int32Array {
   return counts;
 }
 
-export function cardinalityOf(registers: Uint8Array): number {
-  const counts = histogramOf(registers);
+/** Returns the histogram of registers that are all zero. */
+export function emptyHistogram(): Int32Array {
+  const counts = pooledWords(64);
+  counts[0] = REGISTERS;
+  return counts;
+}
+
+/** Estimates the cardinality. The registers are scanned only if their histogram is not given. */
+export function cardinalityOf(registers: Uint8Array, histogram: Int32Array | null = null): number {
+  const counts = histogram ?? histogramOf(registers);
   let sum = REGISTERS * tau((REGISTERS - counts[RUNS + 1]) / REGISTERS);
   for (let run = RUNS; run >= 1; run--) sum = (sum + counts[run]) * 0.5;
   sum += REGISTERS * sigma(counts[0] / REGISTERS);

@@ -13,7 +13,7 @@ import {
   READ_ALL,
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { cardinalityOf } from "./cardinality.ts";
+import { cardinalityOf, emptyHistogram } from "./cardinality.ts";
 import { cacheCount, findCachedCount } from "./count_cache.ts";
 import { ElementHash } from "./element_hash.ts";
 import {
@@ -43,9 +43,14 @@ function openCopy(c: CommandContext): SketchCopy | null {
 }
 
 /** Merges the opened sketch into `registers`. Returns false after replying with an error. */
-function merge(c: CommandContext, copy: SketchCopy, registers: Uint8Array): boolean {
+function merge(
+  c: CommandContext,
+  copy: SketchCopy,
+  registers: Uint8Array,
+  histogram: Int32Array | null = null,
+): boolean {
   copy.load(c);
-  if (mergeRegisters(registers, copy.bytes, copy.length)) return true;
+  if (mergeRegisters(registers, copy.bytes, copy.length, histogram)) return true;
   c.reply.error(CORRUPTED_SKETCH);
   return false;
 }
@@ -112,14 +117,14 @@ function pfadd(c: CommandContext): void {
 function pfcount(c: CommandContext): void {
   if (c.argCount === 2) return countOne(c);
   const registers = emptyRegisters();
-  let isAny = false;
+  let histogram: Int32Array | null = emptyHistogram();
   for (let i = 1; i < c.argCount; i++) {
     if (c.find(i) === 0) continue;
     const copy = openCopy(c);
-    if (copy === null || !merge(c, copy, registers)) return;
-    isAny = true;
+    if (copy === null || !merge(c, copy, registers, histogram)) return;
+    if (isDense(copy.bytes)) histogram = null;
   }
-  c.reply.integer(isAny ? cardinalityOf(registers) : 0);
+  c.reply.integer(cardinalityOf(registers, histogram));
 }
 
 function countOne(c: CommandContext): void {
@@ -132,9 +137,11 @@ function countOne(c: CommandContext): void {
   copy.load(c);
   count = findCachedCount(keyHash, bytes, length);
   if (count < 0) {
-    const registers = emptyRegisters();
-    if (!mergeRegisters(registers, bytes, length)) return c.reply.error(CORRUPTED_SKETCH);
-    cacheCount(keyHash, bytes.slice(0, length), count = cardinalityOf(registers));
+    const registers = emptyRegisters(), histogram = isDense(bytes) ? null : emptyHistogram();
+    if (!mergeRegisters(registers, bytes, length, histogram)) {
+      return c.reply.error(CORRUPTED_SKETCH);
+    }
+    cacheCount(keyHash, bytes.slice(0, length), count = cardinalityOf(registers, histogram));
   }
   c.reply.integer(count);
 }

@@ -65,8 +65,14 @@ export function cachedCount(bytes: Uint8Array): number {
 
 /**
  * Merges the sketch into `registers` by taking the maximum of each. Returns false if it is corrupt.
+ * A sparse sketch also updates `histogram`, the number of registers with each value.
  */
-export function mergeRegisters(registers: Uint8Array, bytes: Uint8Array, length: number): boolean {
+export function mergeRegisters(
+  registers: Uint8Array,
+  bytes: Uint8Array,
+  length: number,
+  histogram: Int32Array | null = null,
+): boolean {
   if (isDense(bytes)) {
     const kernel = kernelFor(registers, bytes);
     if (kernel !== null) {
@@ -91,7 +97,14 @@ export function mergeRegisters(registers: Uint8Array, bytes: Uint8Array, length:
     const end = index + runLength(bytes, at), value = runValue(bytes, at);
     if (end > REGISTERS) return false;
     if (value === 0) index = end;
-    for (; index < end; index++) if (value > registers[index]) registers[index] = value;
+    for (; index < end; index++) {
+      const old = registers[index];
+      if (value <= old) continue;
+      registers[index] = value;
+      if (histogram === null) continue;
+      histogram[old]--;
+      histogram[value]++;
+    }
   }
   return index === REGISTERS;
 }

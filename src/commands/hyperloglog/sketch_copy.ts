@@ -1,6 +1,7 @@
 // The working copy of a stored HyperLogLog.
 import { copyPiece } from "../../bytes/piecewise_bytes.ts";
 import { createFastCopyBytes } from "../../bytes/shared_copy.ts";
+import { dataViewOf } from "../../bytes/pooled_arrays.ts";
 import { NO_SKETCH } from "../../protocol/error_replies.ts";
 import type { CommandContext } from "../context/context.ts";
 import { BYTES_MAX, HEADER_BYTES, isSketch } from "./sketch.ts";
@@ -10,6 +11,9 @@ export class SketchCopy {
   readonly bytes: Uint8Array = createFastCopyBytes(BYTES_MAX + 1);
   /** The length of the stored sketch. Only the ranges that have been loaded are valid. */
   length = 0;
+  readonly #view = dataViewOf(this.bytes);
+  /** Whether `open()` has loaded the whole sketch. */
+  #isComplete = false;
 
   /**
    * Loads the header of the key found last. Returns false after replying with an error, or if the
@@ -20,6 +24,7 @@ export class SketchCopy {
     const length = this.length = c.valueBytes <= BYTES_MAX ? c.openRead() : 0;
     if (length < 0) return false;
     if (length >= HEADER_BYTES && length <= BYTES_MAX) {
+      this.#isComplete = c.copyShortValue(length, this.#view);
       this.load(c, 0, HEADER_BYTES);
       // The last run of a corrupt sketch may lack its second byte.
       this.bytes[length] = 0;
@@ -30,9 +35,10 @@ export class SketchCopy {
   }
 
   /** Loads the bytes `[from, to)`, by default all registers. */
-  load({ value }: CommandContext, from: number = HEADER_BYTES, to: number = this.length): void {
+  load(c: CommandContext, from: number = HEADER_BYTES, to: number = this.length): void {
+    if (this.#isComplete) return;
     // Without the lock, the value may have changed since its length was read.
-    const end = Math.min(to, value.lengthBytes);
+    const { value } = c, end = Math.min(to, value.lengthBytes);
     for (let at = from; at < end;) at += copyPiece(value, at, end - at, this.bytes, at);
   }
 }

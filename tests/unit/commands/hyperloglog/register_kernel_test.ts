@@ -5,7 +5,7 @@ import {
   createSharedBytes,
   openSharedMemory,
 } from "../../../../src/bytes/shared_copy.ts";
-import { cardinalityOf } from "../../../../src/commands/hyperloglog/cardinality.ts";
+import { cardinalityOf, emptyHistogram } from "../../../../src/commands/hyperloglog/cardinality.ts";
 import { kernelFor } from "../../../../src/commands/hyperloglog/register_kernel.ts";
 import {
   DENSE_BYTES,
@@ -36,5 +36,18 @@ Deno.test("the register kernel merges, counts and packs like the plain loops", (
     for (let at = fast.changedFrom; at < fast.changedTo; at++) stored[at] = packed[at];
     assert.deepEqual(stored, plain.bytes);
     assert.deepEqual(packed, plain.bytes);
+  }
+});
+
+Deno.test("mergeRegisters() keeps the histogram of overlapping sparse sketches", () => {
+  const registers = new Uint8Array(REGISTERS), histogram = emptyHistogram();
+  assert.equal(cardinalityOf(registers, histogram), 0);
+  for (const step of [1, 2, 3]) {
+    const sketch = new Sketch(null, 0, Infinity);
+    for (let i = 0; i < 300; i++) sketch.set(i * step, 1 + (i >> 2) % 32);
+    assert.ok(mergeRegisters(registers, sketch.bytes, sketch.bytes.length, histogram));
+    const expected = new Int32Array(histogram.length);
+    for (const value of registers) expected[value]++;
+    assert.deepEqual(histogram, expected);
   }
 });
