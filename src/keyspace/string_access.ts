@@ -365,8 +365,9 @@ export class StringAccess {
   }
 
   /** Returns a buffer of at most LONG_VALUE_BYTES_MAX, which is not zeroed, for `putComputed()`. */
-  computed(length: number): Uint8Array {
-    return this.#paddedValue(length).subarray(0, length);
+  computed(length: number): ValueRange {
+    this.#paddedValue(length);
+    return this.#value;
   }
 
   /** Like `putBytes()`, for the buffer that `computed()` has just returned. */
@@ -465,8 +466,8 @@ export class StringAccess {
   /** Returns the plain string that was found last, in place. It must not be a block. */
   #foundValue(): ValueRange {
     const { shard, ref, valueBytes } = this.c, start = record.valueStartOf(shard, ref);
-    const range = { bytes: shard.u8, view: shard.view, start, end: start + valueBytes };
-    return record.isLong(shard, ref) ? { ...range, parts: this.c.value } : range;
+    const parts = record.isLong(shard, ref) ? this.c.value : undefined;
+    return { bytes: shard.u8, view: shard.view, start, end: start + valueBytes, parts };
   }
 
   /** Stores the disk reference of the key found last in the key at `toIndex`. */

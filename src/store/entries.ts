@@ -101,7 +101,7 @@ export interface ValueRange {
   start: number;
   end: number;
   /** Another key's string in parts, for `putString()`. Only the length of the range then applies. */
-  parts?: StringValue;
+  parts?: StringValue | undefined;
 }
 
 /**

@@ -5,9 +5,16 @@
 // the result is recomputed under the locks.
 import { BITOP_NOT_KEYS, SYNTAX } from "../../protocol/error_replies.ts";
 import { KERNEL_BYTES_MIN, kernelsOf } from "../../bytes/bulk_kernels.ts";
+import { dataViewOf, pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { copyIn } from "../../bytes/shared_copy.ts";
 import { FlatBytes, locatorOf, startsWith } from "../../bytes/piecewise_bytes.ts";
-import { type Block, blockIdOf, type PinnedBlock, type StringValue } from "../../store/store.ts";
+import {
+  type Block,
+  blockIdOf,
+  type PinnedBlock,
+  type Shard,
+  type StringValue,
+} from "../../store/store.ts";
 import { CHANGE_ALL, type Command, defineCommand, keyAt, keyRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 
@@ -35,9 +42,22 @@ const LOCKED_BYTES_MAX = 131_072;
 interface Source {
   readonly value: StringValue;
   readonly page: number;
+  /** The shard in which the value is read in place, or null. */
+  readonly shard: Shard | null;
 }
 
-const ABSENT: Source = { value: new FlatBytes(new Uint8Array(0)), page: -1 };
+/** The first `end` bytes of a buffer. */
+interface Chunk {
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+  readonly end: number;
+}
+
+function chunkOf(bytes: Uint8Array): Chunk {
+  return { bytes, view: dataViewOf(bytes), end: bytes.length };
+}
+
+const ABSENT: Source = { value: new FlatBytes(new Uint8Array(0)), page: -1, shard: null };
 
 /**
  * The sources from which `stageResult()` computed its result. One variable suffices, because a
@@ -89,7 +109,7 @@ function bitop(c: CommandContext): void {
 /** Returns the string that `findForWrite()` found. It is valid only while the lock is held. */
 function currentSource(c: CommandContext): Source {
   if (c.ref === 0) return ABSENT;
-  return { value: c.value, page: blockIdOf(c.shard, c.ref) };
+  return { value: c.value, page: blockIdOf(c.shard, c.ref), shard: c.shard };
 }
 
 /**
@@ -108,9 +128,11 @@ function stageResult(c: CommandContext, operation: Operation): boolean {
     const shard = c.lockRead(index), pin = c.pinFound();
     if (pin !== null) {
       pins.push(pin);
-      sources.push({ value: pin, page: pin.firstPage });
+      sources.push({ value: pin, page: pin.firstPage, shard });
     } else {
-      sources.push(c.ref === 0 ? ABSENT : { value: new FlatBytes(c.valueCopy()), page: -1 });
+      sources.push(
+        c.ref === 0 ? ABSENT : { value: new FlatBytes(c.valueCopy()), page: -1, shard: null },
+      );
     }
     c.unlockRead(shard);
     byKey.set(key, sources.at(-1)!);
@@ -134,7 +156,7 @@ function fillResult(
 ): void {
   for (let at = 0; at < block.lengthBytes;) {
     const part = block.piece(at, CHUNK_BYTES);
-    combine(c, operation, sources, at, part);
+    combine(c, operation, sources, at, chunkOf(part));
     at += part.length;
   }
 }
@@ -145,72 +167,74 @@ function combine(
   operation: Operation,
   sources: readonly Source[],
   offset: number,
-  into: Uint8Array,
+  into: Chunk,
 ): void {
   const lastStep = LAST_STEPS.get(operation), first = lastStep === undefined ? 0 : 1;
-  apply(operation === "NOT" ? NOT : SET, sources[first].value, offset, into);
+  apply(operation === "NOT" ? NOT : SET, sources[first], offset, into);
   // For ONE: `repeated` has the bits set in more than one source, and `shared` the bits that the
   // current source has in common with earlier ones.
-  const repeated = operation === "ONE" ? new Uint8Array(into.length) : into;
-  const shared = operation === "ONE" ? new Uint8Array(into.length) : into;
+  const repeated = operation === "ONE" ? chunkOf(pooledBytes(into.end)) : into;
+  const shared = operation === "ONE" ? chunkOf(pooledBytes(into.end)) : into;
   for (let n = first + 1; n < sources.length; n++) {
-    const { value } = sources[n];
+    const source = sources[n];
     // Send a heartbeat, because combining a thousand sources of 64 MiB takes a minute.
-    if (into.length >= KERNEL_BYTES_MIN) c.services.reportAlive();
+    if (into.end >= KERNEL_BYTES_MIN) c.services.reportAlive();
     if (operation === "ONE") {
-      shared.set(into);
-      apply(AND, value, offset, shared);
-      merge(OR, repeated, 0, shared, 0, into.length);
+      merge(SET, shared, 0, into.bytes, into.view, 0, into.end);
+      apply(AND, source, offset, shared);
+      merge(OR, repeated, 0, shared.bytes, shared.view, 0, into.end);
     }
-    apply(operation === "AND" ? AND : operation === "XOR" ? XOR : OR, value, offset, into);
+    apply(operation === "AND" ? AND : operation === "XOR" ? XOR : OR, source, offset, into);
   }
-  if (operation === "ONE") merge(AND_NOT, into, 0, repeated, 0, into.length);
-  if (lastStep !== undefined) apply(lastStep, sources[0].value, offset, into);
+  if (operation === "ONE") merge(AND_NOT, into, 0, repeated.bytes, repeated.view, 0, into.end);
+  if (lastStep !== undefined) apply(lastStep, sources[0], offset, into);
 }
 
 /** Merges the value's bytes from `offset` on, padded with zeros, into all of `into`. */
-function apply(table: number, value: StringValue, offset: number, into: Uint8Array): void {
-  const locator = locatorOf(value), end = Math.min(value.lengthBytes - offset, into.length);
+function apply(table: number, { value, shard }: Source, offset: number, into: Chunk): void {
+  const locator = locatorOf(value), end = Math.min(value.lengthBytes - offset, into.end);
   let at = 0;
   while (at < end) {
     const count = locator.seek(offset + at, end - at);
-    merge(table, into, at, locator.memory, locator.start, count);
+    const { memory } = locator, view = memory === shard?.u8 ? shard.view : dataViewOf(memory);
+    merge(table, into, at, memory, view, locator.start, count);
     at += count;
   }
-  if (at === into.length) return;
-  if (table === NOT) into.fill(0xff, at);
-  else if (table === SET || table === AND || table === NOT_AND) into.fill(0, at);
+  if (at === into.end) return;
+  if (table === NOT) into.bytes.fill(0xff, at, into.end);
+  else if (table === SET || table === AND || table === NOT_AND) into.bytes.fill(0, at, into.end);
 }
 
-/** Merges `count` of `bytes`, from index `start` on, into `into` at index `at`. */
+/** Merges `count` of `bytes`, from index `start` on, into a chunk at index `at`. */
 function merge(
   table: number,
-  into: Uint8Array,
+  { bytes: into, view: intoView }: Chunk,
   at: number,
   bytes: Uint8Array,
+  view: DataView,
   start: number,
   count: number,
 ): void {
-  if (table === SET) return copyIn(bytes, start, count, into, at);
-  let done = 0;
+  let i = 0;
   if (count >= KERNEL_BYTES_MIN) {
-    const to = into.byteOffset + at, from = bytes.byteOffset + start;
+    if (table === SET) return copyIn(bytes, start, count, into, at);
     const kernels = into.buffer === bytes.buffer ? kernelsOf(bytes.buffer) : null;
-    if (kernels !== null) kernels.merge(table, to, from, done = count & ~15);
-    else if (((to | from) & 3) === 0) {
-      const source = new Int32Array(bytes.buffer, from, count >> 2);
-      const target = new Int32Array(into.buffer, to, source.length);
-      for (let i = 0; i < source.length; i++) target[i] = merged(table, target[i], source[i]);
-      done = source.length * 4;
+    if (kernels !== null) {
+      kernels.merge(table, into.byteOffset + at, bytes.byteOffset + start, i = count & ~15);
     }
   }
-  for (let i = done; i < count; i++) into[at + i] = merged(table, into[at + i], bytes[start + i]);
+  for (; i + 4 <= count; i += 4) {
+    const word = merged(table, intoView.getInt32(at + i, true), view.getInt32(start + i, true));
+    intoView.setInt32(at + i, word, true);
+  }
+  for (; i < count; i++) into[at + i] = merged(table, into[at + i], bytes[start + i]);
 }
 
 function merged(table: number, old: number, bits: number): number {
   if (table === AND) return old & bits;
   if (table === OR) return old | bits;
   if (table === XOR) return old ^ bits;
+  if (table === SET) return bits;
   return table === NOT ? ~bits : table === AND_NOT ? old & ~bits : ~old & bits;
 }
 
