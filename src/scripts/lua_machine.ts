@@ -6,6 +6,7 @@
 import { BASE_AT, checkLayout, TOP_AT } from "./lua_layout.ts";
 import { copyShort } from "../bytes/short_copy.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
+import { shortAscii } from "../bytes/latin1.ts";
 import { decodeLossless, encodeLossless } from "../bytes/lossless_utf8.ts";
 import {
   ALL_RESULTS,
@@ -301,7 +302,7 @@ export class LuaMachine {
     if (at === 0) return null;
     // Most status replies are "OK", which needs no decoding.
     if (length === 2 && bytes[at] === LETTER_O && bytes[at + 1] === LETTER_K) return "OK";
-    return decodeLossless(bytes.subarray(at, at + length));
+    return shortAscii(bytes, at, at + length) ?? decodeLossless(bytes.subarray(at, at + length));
   }
 
   /** Returns field `name` of the table at `index`, or null if it is not a string. */

@@ -76,7 +76,7 @@ export interface Scripts {
   readonly libraries: readonly FunctionLibrary[];
   /**
    * Adds all libraries or none. Returns the name of the last one, or null after replying with an
-   * error.
+   * error. `codes` are copied.
    */
   addLibraries(
     c: CommandContext,

@@ -16,7 +16,7 @@ function load(c: CommandContext): void {
     }
   }
   const policy = c.argCount > 3 ? "replaces" : "keeps";
-  const name = c.runners.scripts.addLibraries(c, [c.argBytes(c.argCount - 1).slice()], policy);
+  const name = c.runners.scripts.addLibraries(c, [c.argBytes(c.argCount - 1)], policy);
   if (name !== null) c.reply.bulkText(name);
 }
 

@@ -14,7 +14,7 @@ function exists(c: CommandContext): void {
 
 /** SCRIPT SHOW sha1 */
 function show(c: CommandContext): void {
-  const code = c.store.scripts.find(c.argText(2).toLowerCase());
+  const code = c.store.scripts.findPooled(c.argText(2).toLowerCase());
   if (code === null) c.reply.error("NOSCRIPT No matching script.");
   else c.reply.bulk(code, 0, code.length);
 }

@@ -6,6 +6,7 @@ import type { FunctionLibrary } from "../../commands/context/context.ts";
 import type { Interpreter } from "../../scripts/interpreter.ts";
 import type { RegisteredFunction } from "../../scripts/function_loader.ts";
 import { type StringTable, StringTableCursor } from "../../store/store.ts";
+import { shortAscii } from "../../bytes/latin1.ts";
 import { SHEBANG_BYTES_MAX } from "../../limits.ts";
 import {
   analyzeScript,
@@ -122,7 +123,8 @@ export class FunctionCatalog {
     if (code[0] !== 35 || code[1] !== 33) return "Missing library metadata";
     if (headEnd < 0) return "Invalid library metadata";
     if (headEnd > SHEBANG_BYTES_MAX) return `The shebang is longer than ${SHEBANG_BYTES_MAX} bytes`;
-    const words = splitWords(decoder.decode(code.subarray(0, headEnd)));
+    const shebang = shortAscii(code, 0, headEnd) ?? decoder.decode(code.subarray(0, headEnd));
+    const words = splitWords(shebang);
     if (words === null) return "Invalid library metadata";
     const engine = words[0].slice(2), options = words.slice(1);
     let name: string | null = null;

@@ -7,6 +7,8 @@
 // Texts are appended at multiples of 4 bytes, so each thread updates its index from where it last
 // stopped. A removal appends a tombstone. The table is compacted when half of it is dead or space
 // runs out, and every thread then rereads it. The lock is held for one copy or one compaction.
+import { shortAscii } from "../../bytes/latin1.ts";
+import { pooledCopy } from "../../bytes/pooled_arrays.ts";
 
 const LOCK_AT = 0;
 const END_AT = 1;
@@ -119,11 +121,20 @@ export class StringTable {
 
   /** Returns a copy of the text, or null if it does not exist. */
   find(name: string): Uint8Array<ArrayBuffer> | null {
+    return this.#copy(name, (bytes, start, end) => new Uint8Array(bytes.subarray(start, end)));
+  }
+
+  /** Like `find()`, but faster, for a copy that is not kept. See `pooled_arrays.ts`. */
+  findPooled(name: string): Uint8Array | null {
+    return this.#copy(name, pooledCopy);
+  }
+
+  #copy(name: string, copy: typeof pooledCopy): Uint8Array<ArrayBuffer> | null {
     return this.#withLock(() => {
       const at = this.#offsets.get(name);
       if (at === undefined) return null;
       const start = at + TEXT_HEADER_BYTES + this.#words[at / 4 + 1];
-      return new Uint8Array(this.#bytes.subarray(start, start + this.#words[at / 4 + 2]));
+      return copy(this.#bytes, start, start + this.#words[at / 4 + 2]);
     });
   }
 
@@ -279,8 +290,9 @@ export class StringTable {
   }
 
   #nameAt(at: number): string {
-    const start = at + TEXT_HEADER_BYTES;
-    return decoder.decode(this.#bytes.slice(start, start + this.#words[at / 4 + 1]));
+    const start = at + TEXT_HEADER_BYTES, end = start + this.#words[at / 4 + 1];
+    const name = pooledCopy(this.#bytes, start, end);
+    return shortAscii(name, 0, name.length) ?? decoder.decode(name);
   }
 
   #withLock<Result>(use: () => Result): Result {
