@@ -25,6 +25,7 @@ export const CHANGES_PER_GROUP = 32;
 export const READ_TRIES_MAX = 64;
 /**
  * Reads of a batch that are validated together. All are repeated if one of their shards changed.
+ * At most 32, because each has a bit in one word.
  */
 export const READS_PER_GROUP = 32;
 /**

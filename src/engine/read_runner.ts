@@ -74,7 +74,7 @@ export class ReadRunner {
     const { out } = c.reply;
     c.reply.mark();
     c.needsLock = false;
-    let group = 0;
+    let group = 0, lockedReads = 0;
     for (;;) {
       const shard = store.shardOf(batch.argHash[c.first + command.firstKey]);
       const sequence = store.beginRead(shard);
@@ -93,6 +93,10 @@ export class ReadRunner {
         // Torn data can make a handler throw, so run it again under the lock.
         c.needsLock = true;
       }
+      if (c.needsLock) {
+        lockedReads |= 1 << (group - 1);
+        c.needsLock = false;
+      }
       if (notesLookups) this.#lookups.note(group - 1, c);
       if (group === READS_PER_GROUP || next === count || out.isFull) break;
       const following = this.#admission.admitNext(command, numberOf, next);
@@ -102,7 +106,8 @@ export class ReadRunner {
       c.argCount = batch.commandArg[++next] - c.first;
     }
     if (
-      group > 0 && !c.needsLock && !this.#isTooLarge() && store.validateReads(shards, begun, group)
+      group > 0 && lockedReads === 0 && !this.#isTooLarge() &&
+      store.validateReads(shards, begun, group)
     ) {
       if (notesLookups) this.#lookups.countCommands(batch, numberOf, first, next, hits, misses);
       return next;
@@ -110,6 +115,8 @@ export class ReadRunner {
     c.reply.rewind();
     c.hits = hits;
     c.misses = misses;
+    // A read that has requested values may not need the lock once it has them.
+    if (c.diskValues.isRequested || c.decompressedValues.isRequested) lockedReads = 0;
     if (c.diskValues.isRequested) {
       const requests = c.diskValues.takeRequests();
       if (group > 0 && store.validateReads(shards, begun, group)) c.diskValues.upcoming = requests;
@@ -118,23 +125,25 @@ export class ReadRunner {
       if (group > 0 && store.validateReads(shards, begun, group)) c.decompressedValues.decompress();
       else c.decompressedValues.clear();
     }
-    const end = this.#runOneByOne(first, next);
+    const end = this.#runOneByOne(first, next, lockedReads);
     if (notesLookups) this.#lookups.countCommands(batch, numberOf, first, end, hits, misses);
     return end;
   }
 
   /**
    * Runs commands `[first, next)` separately after their group failed validation. Stops after one
-   * that waits, and returns the index at which to continue.
+   * that waits, and returns the index at which to continue. `lockedReads` has one bit for each
+   * command, which is set if it has already asked for the lock.
    */
-  #runOneByOne(first: number, next: number): number {
+  #runOneByOne(first: number, next: number, lockedReads: number): number {
     const c = this.#context, { batch } = c;
     let index = first;
     while (index < next && c.wait === null) {
       c.first = batch.commandArg[index];
       c.argCount = batch.commandArg[index + 1] - c.first;
       const command = COMMANDS.all[this.#ahead.numberOf[index]];
-      if (!this.#readDecompressing(command, 0, 0)) {
+      const needsLock = (lockedReads & 1 << (index - first)) !== 0;
+      if (!this.#readDecompressing(command, 0, 0, needsLock)) {
         c.wait = this.disk!.waitForAll(command);
         break;
       }
@@ -151,10 +160,10 @@ export class ReadRunner {
    * `from` and `to` are the keys of a READ_EACH command. Returns false, without a reply, if the
    * handler has requested values on disk.
    */
-  #readDecompressing(command: Command, from: number, to: number): boolean {
+  #readDecompressing(command: Command, from: number, to: number, needsLock = false): boolean {
     const c = this.#context, values = c.decompressedValues, { hits, misses, count } = c;
     for (let rounds = 1;; rounds++) {
-      if (command.kind === READ) this.#readOnce(command);
+      if (command.kind === READ) this.#readOnce(command, needsLock ? 0 : READ_TRIES_MAX);
       else this.#readShards(command, from, to);
       if (!values.isRequested && !c.diskValues.isRequested) break;
       c.reply.rewind();
@@ -200,13 +209,14 @@ export class ReadRunner {
     return out.isFull && out.bytesSinceMark > c.services.settings.atomicReplyBytesMax;
   }
 
-  #readOnce(command: Command): void {
+  /** Runs a read up to `triesMax` times without the lock, and then with it. */
+  #readOnce(command: Command, triesMax: number): void {
     const c = this.#context, store = this.#store, values = c.decompressedValues;
     const shard = store.shardOf(c.batch.argHash[c.first + command.firstKey]);
     const hits = c.hits, misses = c.misses;
     c.reply.mark();
     c.needsLock = false;
-    for (let tries = 0; tries < READ_TRIES_MAX; tries++) {
+    for (let tries = 0; tries < triesMax; tries++) {
       const begun = store.beginRead(shard);
       if ((begun & 1) === 0) {
         this.#runUnlocked(command);

@@ -138,3 +138,15 @@ Deno.test("SRANDMEMBER returns a current member if its set is replaced during th
     }
   }
 });
+
+Deno.test("Engine locks only those reads of a group that ask for it, without another attempt", () => {
+  const path = new EnginePath(), { store, metrics: { counters } } = path.engine;
+  path.replies("SET a 1\r\nXADD x 1-0 f v\r\n");
+  const validateRead = store.validateRead.bind(store), locks = counters[COUNTER.readLocks];
+  let attempts = 0;
+  store.validateRead = (shard, begun) => (attempts++, validateRead(shard, begun));
+  const replies = path.replies("GET a\r\nXINFO GROUPS x\r\n".repeat(40));
+  assert.equal(replies, "$1\r\n1\r\n*0\r\n".repeat(40));
+  assert.equal(counters[COUNTER.readLocks] - locks, 40);
+  assert.ok(attempts <= 40, `${attempts} attempts`);
+});
