@@ -88,10 +88,9 @@ function planReads(c: CommandContext, options: ReadArguments): StreamRead[] | nu
     }
     if (isCharacter(c, at, ">")) {
       const key = streams === 1 ? "" : latin1(c.argBytes(keyIndex));
-      if (claimIdleMs >= 0) c.stream.stream.groups.indexIdle(group.number);
       const idle = claimIdleMs < 0 || claimedKeys?.has(key)
         ? []
-        : idleEntries(c, group, claimIdleMs, countMax);
+        : idleEntries(c, group, claimIdleMs, countMax, true);
       const ids = newIds(c, lastIds?.get(key) ?? group.lastId, countMax - idle.length);
       if (ids.length > 0) lastIds?.set(key, ids.at(-1)!);
       if (idle.length > 0) claimedKeys?.add(key);
@@ -120,9 +119,10 @@ function idleEntries(
   group: Group,
   minIdleMs: number,
   countMax: number,
+  mayIndex = false,
 ): Pending[] {
   const untilMs = minIdleMs === 0 ? Infinity : nowMs - minIdleMs;
-  return stream.groups.idle(group.number, untilMs, countMax, (id) => stream.has(id));
+  return stream.groups.idle(group.number, untilMs, countMax, (id) => stream.has(id), mayIndex);
 }
 
 /** Returns the IDs of up to `countMax` entries after `lastId`. */

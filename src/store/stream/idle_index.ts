@@ -67,17 +67,20 @@ export class IdleIndex {
 
   /**
    * Visits the IDs of the released entries, and then of those delivered up to `untilMs`, until
-   * `visit` returns false. It may move the cursor.
+   * `visit` returns false. It may move the cursor. Returns false if the group has no index.
    */
-  forEach(group: number, untilMs: number, visit: (id: StreamId) => boolean): void {
+  forEach(group: number, untilMs: number, visit: (id: StreamId) => boolean): boolean {
     const { rows } = this, { key } = rows, next = to.at(spaceOf(group), FIRST_ID);
-    while (next.increment() && rows.seek(next) && key.space === next.space) {
+    if (!this.exists(group)) return false;
+    let exists = rows.next();
+    for (; exists && key.space === next.space; exists = next.increment() && rows.seek(next)) {
       if (
         key.msHigh >= FLAG_OWNED && (key.msHigh - FLAG_OWNED) * WORD_RANGE + key.msLow - 1 > untilMs
-      ) return;
+      ) break;
       const { seqHigh, seqLow } = next.copy(key);
       const msLow = seqHigh << 16 | seqLow >>> 16;
-      if (!visit(new StreamId().set(seqHigh >>> 16, msLow, 0, seqLow & 0xffff))) return;
+      if (!visit(new StreamId().set(seqHigh >>> 16, msLow, 0, seqLow & 0xffff))) break;
     }
+    return true;
   }
 }

@@ -345,37 +345,33 @@ export class StreamGroups {
     return found;
   }
 
-  /**
-   * Creates an `IdleIndex` for a group with many pending entries, which makes `idle()` fast.
-   * Requires the write lock.
-   */
-  indexIdle(group: number): void {
-    if (this.#mayHaveIndex && this.#idle.exists(group)) return;
-    if (this.pendingCount(group) <= SCANNED_PENDING_MAX) return;
+  /** Creates an `IdleIndex` for a group with many pending entries. Returns false if it has few. */
+  #indexIdle(group: number): boolean {
+    if (this.pendingCount(group) <= SCANNED_PENDING_MAX) return false;
     this.#shard.i32[this.#header + this.indexedWord] = 1;
     this.#idle.create(group, this.pending(group));
+    return true;
   }
 
   /**
    * Returns up to `countMax` entries that `accepts` selects: the released ones, and then those
    * delivered up to `untilMs`. Both are ordered by delivery time. `accepts` may move the cursor.
+   * With `mayIndex`, which requires the write lock, an index is created if that is worthwhile.
    */
   idle(
     group: number,
     untilMs: number,
     countMax: number,
     accepts: (id: StreamId) => boolean,
+    mayIndex = false,
   ): Pending[] {
-    const found: Pending[] = [];
-    if (this.#mayHaveIndex && this.#idle.exists(group)) {
-      this.#idle.forEach(
-        group,
-        untilMs,
-        (id) => !accepts(id) || found.push(this.findPending(group, id)!) < countMax,
-      );
-      return found;
-    }
-    for (const pending of this.pending(group, 0, { untilMs }).sort(compareIdle)) {
+    const found: Pending[] = [], index = this.#idle;
+    const visit = (id: StreamId) =>
+      !accepts(id) || found.push(this.findPending(group, id)!) < countMax;
+    if (this.#mayHaveIndex && index.forEach(group, untilMs, visit)) return found;
+    if (mayIndex && this.#indexIdle(group) && index.forEach(group, untilMs, visit)) return found;
+    const due = this.pending(group, 0, { untilMs });
+    for (const pending of due.length < 2 ? due : due.sort(compareIdle)) {
       if (accepts(pending.id) && found.push(pending) >= countMax) break;
     }
     return found;
