@@ -363,9 +363,10 @@ export class Settings {
 
   /** Swaps two databases. The caller must hold all shard locks, so that swaps cannot interleave. */
   swapDatabases(first: number, second: number): void {
-    const table = this.databaseTable();
-    [table[first], table[second]] = [table[second]!, table[first]!];
-    this.setDatabaseTable(table);
+    const table = this.#table, database = table[first]!;
+    table[first] = table[second]!;
+    table[second] = database;
+    Atomics.add(this.#int32, DATABASE_VERSION, 1);
   }
 
   /** Whether a worker has raised the barrier of `swap_barrier.ts`. */

@@ -50,6 +50,7 @@ export class SwapBarrier {
 
   #drainBatches(): boolean {
     const { settings, workerIndex, config } = this.services;
+    if (config.workerCount === 1) return true;
     const endsAtMs = performance.now() + DRAIN_MS_MAX;
     for (let worker = 0; worker < config.workerCount; worker++) {
       while (worker !== workerIndex && settings.isRunning(worker)) {

@@ -104,6 +104,7 @@ export class Unblocker implements ChangeListener, Waits {
   /** Resolves when the resource that the postponed clients last lacked may be available. */
   #missingResource: Promise<unknown> | null = null;
   #isServingPostponed = false;
+  #isWakeDue = false;
   #pollTimer: ReturnType<typeof setTimeout> | undefined;
   readonly #allShards: HeldShards;
   #served: ServedReplies | null = null;
@@ -207,7 +208,10 @@ export class Unblocker implements ChangeListener, Waits {
     const { others } = this.#context.services.bus.outbox;
     const { settings } = this.#context.services;
     for (const worker of others) void this.#send(worker, TOPIC.databases, new Uint8Array(0));
+    if (this.#isWakeDue) return;
+    this.#isWakeDue = true;
     queueMicrotask(() => {
+      this.#isWakeDue = false;
       this.#serveLater(this.clients.moveDatabases((number) => settings.databaseAt(number)));
     });
   }
