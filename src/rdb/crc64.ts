@@ -36,9 +36,10 @@ export class Crc64 {
   low = 0;
   high = 0;
 
-  add(bytes: Uint8Array, start: number, end: number): void {
+  /** Adds `bytes[start..end)`. This is faster with a `view` of the same bytes. */
+  add(bytes: Uint8Array, start: number, end: number, view: DataView | null = null): void {
     let l = this.low, h = this.high, i = start;
-    const view = end - start < DATA_VIEW_BYTES_MIN ? null : dataViewOf(bytes);
+    if (end - start >= DATA_VIEW_BYTES_MIN) view ??= dataViewOf(bytes);
     for (; i + SLICE_BYTES <= end; i += SLICE_BYTES) {
       l ^= view === null ? int32At(bytes, i) : view.getInt32(i, true);
       h ^= view === null ? int32At(bytes, i + 4) : view.getInt32(i + 4, true);
@@ -68,11 +69,7 @@ export class Crc64 {
 
   /** Whether the 8 bytes at `at` equal the checksum. */
   isAt(bytes: Uint8Array, at: number): boolean {
-    for (let i = 0; i < 4; i++) {
-      if (bytes[at + i] !== (this.low >>> (8 * i) & 0xff)) return false;
-      if (bytes[at + 4 + i] !== (this.high >>> (8 * i) & 0xff)) return false;
-    }
-    return true;
+    return int32At(bytes, at) === this.low && int32At(bytes, at + 4) === this.high;
   }
 }
 

@@ -43,13 +43,18 @@ export function versionAt(bytes: Uint8Array, end: number): number {
   return bytes[end] | bytes[end + 1] << 8;
 }
 
-/** Verifies the checksum in the footer that starts at `end`. */
-export function isFooterValid(bytes: Uint8Array, end: number): boolean {
-  computeChecksum(bytes, 0, end);
+/** Verifies the checksum in the footer after `bytes[start..end)`. */
+export function isFooterValid(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  view?: DataView,
+): boolean {
+  computeChecksum(bytes, start, end, view);
   return checksum.isAt(bytes, end + 2);
 }
 
-function computeChecksum(bytes: Uint8Array, start: number, end: number): void {
+function computeChecksum(bytes: Uint8Array, start: number, end: number, view?: DataView): void {
   checksum.low = checksum.high = 0;
-  checksum.add(bytes, start, end + 2);
+  checksum.add(bytes, start, end + 2, view);
 }

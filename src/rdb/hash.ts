@@ -134,6 +134,7 @@ function readUnpacked(reader: RdbReader, type: number): HashFields | null {
   // Each string takes at least one byte.
   if (earliestMs === null || length === null || length * 2 > reader.end - reader.at) return null;
   const fields = new UnpackedFields(reader, type, earliestMs, length);
+  if (type === TYPE_HASH) return reader.skipStrings(length * 2, fields.name) < 0 ? null : fields;
   while (fields.next());
   return fields.isComplete ? fields : null;
 }

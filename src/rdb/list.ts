@@ -48,13 +48,19 @@ export class RestoredElements {
 
   /** Advances to the next element. Returns false at the end, or if it is malformed. */
   next(): boolean {
+    if (this.type !== TYPE_LIST || this.#nodesRead === this.nodeCount) return this.#nextInNodes();
+    this.#nodesRead++;
+    return this.reader.stringInto(this.element);
+  }
+
+  #nextInNodes(): boolean {
     const { reader, type, element } = this;
     for (;;) {
       if (this.#listpack?.isAtEnd === false) return this.#listpack.nextInto(element);
       if (this.#ziplist.length > 0) return this.#refer(this.#ziplist.pop()!);
       if (this.#nodesRead === this.nodeCount) break;
       this.#nodesRead++;
-      const container = type === TYPE_NODES ? reader.length() : type === TYPE_LIST ? PLAIN : PACKED;
+      const container = type === TYPE_NODES ? reader.length() : PACKED;
       if (container === PLAIN && !reader.isCompressed) return reader.stringInto(element);
       const bytes = reader.string();
       if (bytes === null) return false;
@@ -99,6 +105,11 @@ export function readList(reader: RdbReader, type: number): RestoredElements | nu
   const nodeCount = type === TYPE_ZIPLIST ? 1 : reader.length();
   if (nodeCount === null) return null;
   const list = new RestoredElements(reader, type, nodeCount);
+  if (type === TYPE_LIST) {
+    list.count = nodeCount;
+    list.bytes = reader.skipStrings(nodeCount, list.element);
+    return list.bytes >= 0 && nodeCount > 0 ? list : null;
+  }
   for (; list.next(); list.count++) list.bytes += list.element.length;
   return list.isComplete && list.count > 0 ? list : null;
 }

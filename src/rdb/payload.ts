@@ -1,6 +1,7 @@
 // The payload of DUMP and RESTORE: a value in Redis's RDB encoding, followed by a footer.
 //
 //   type (1 byte) | value | RDB version (2 bytes) | CRC-64 (8 bytes)
+import { dataViewOf } from "../bytes/pooled_arrays.ts";
 import { FOOTER_BYTES, isFooterValid, writeFooter } from "./footer.ts";
 import { type FieldCursor, type HashFields, isHashType, readHash, writeHash } from "./hash.ts";
 import { isListType, readList, RestoredElements } from "./list.ts";
@@ -48,17 +49,27 @@ export type RestoredValue =
   | RestoredScores
   | RestoredStream;
 
-/** A shared writer for short strings, because allocating a buffer takes half the time of a DUMP. */
-const sharedWriter = new RdbWriter(REUSED_BYTES_MAX + STRING_OVERHEAD_BYTES);
+type PayloadResult =
+  | RestoredValue
+  | UnknownType
+  | PayloadOverLimit
+  | typeof WRONG_PAYLOAD
+  | typeof WRONG_FORMAT
+  | typeof TOO_LONG;
+
+const reusedBytes = new Uint8Array(REUSED_BYTES_MAX + STRING_OVERHEAD_BYTES);
 
 /**
- * Returns the payload of a string. For a string of up to REUSED_BYTES_MAX, it is valid only until
- * the next call.
+ * Returns a writer for a payload of about `expectedBytes`. A short payload is valid only until the
+ * next call, because allocating a buffer takes half the time of a DUMP.
  */
+export function payloadWriter(expectedBytes = 0): RdbWriter {
+  return new RdbWriter(expectedBytes <= reusedBytes.length ? reusedBytes : expectedBytes);
+}
+
+/** Returns the payload of a string, which is valid until the next `payloadWriter()`. */
 export function stringPayload(value: Uint8Array): Uint8Array {
-  const isShort = value.length <= REUSED_BYTES_MAX;
-  const writer = isShort ? sharedWriter : new RdbWriter(value.length + STRING_OVERHEAD_BYTES);
-  if (isShort) writer.clear();
+  const writer = payloadWriter(value.length + STRING_OVERHEAD_BYTES);
   writer.byte(TYPE_STRING);
   writer.string(value, 0, value.length);
   return withFooter(writer, RDB_VERSION);
@@ -79,17 +90,17 @@ export function jsonPayload(text: Uint8Array): Uint8Array {
 
 /**
  * Returns the payload of a hash, or null if it has no fields. `initialBytes` is the estimated size,
- * if known.
+ * if known. The payload is valid until the next `payloadWriter()`.
  */
 export function hashPayload(fields: FieldCursor, initialBytes?: number): Uint8Array | null {
-  const writer = new RdbWriter(initialBytes), written = writeHash(writer, fields);
+  const writer = payloadWriter(initialBytes), written = writeHash(writer, fields);
   if (written.count === 0) return null;
   return withFooter(writer, written.earliestMs === 0 ? RDB_VERSION : RDB_VERSION_FIELD_TIMES);
 }
 
-/** Returns the payload of a set. `count` is its number of members, and must be positive. */
+/** Like `hashPayload()`, for a set. `count` is its number of members, and must be positive. */
 export function setPayload(members: MemberCursor, count: number): Uint8Array {
-  const writer = new RdbWriter();
+  const writer = payloadWriter();
   writeSet(writer, members, count);
   return withFooter(writer, RDB_VERSION);
 }
@@ -99,25 +110,26 @@ export function setPayload(members: MemberCursor, count: number): Uint8Array {
  * bytes. The version is ignored, because the known encodings have never changed. Compressed strings
  * may expand to `unpackedBytesMax` in total.
  */
-export function readPayload(
-  payload: Uint8Array,
+export function readPayload(payload: Uint8Array, unpackedBytesMax: number): PayloadResult {
+  return readPayloadAt(payload, dataViewOf(payload), 0, payload.length, unpackedBytesMax);
+}
+
+/** Like `readPayload()`, for `bytes[start..payloadEnd)`. `view` covers the same bytes. */
+export function readPayloadAt(
+  bytes: Uint8Array,
+  view: DataView,
+  start: number,
+  payloadEnd: number,
   unpackedBytesMax: number,
-):
-  | RestoredValue
-  | UnknownType
-  | PayloadOverLimit
-  | typeof WRONG_PAYLOAD
-  | typeof WRONG_FORMAT
-  | typeof TOO_LONG {
-  const opened = openPayload(payload);
-  if (opened === null) return WRONG_PAYLOAD;
-  const { view, end } = opened;
-  if (end < 2) return WRONG_FORMAT;
-  const reader = new RdbReader(view, 1, end, unpackedBytesMax);
-  let type = payload[0];
+): PayloadResult {
+  const end = payloadEnd - FOOTER_BYTES;
+  if (end < start || !isFooterValid(bytes, start, end, view)) return WRONG_PAYLOAD;
+  if (end - start < 2) return WRONG_FORMAT;
+  const reader = new RdbReader(view, start + 1, end, unpackedBytesMax, bytes);
+  let type = bytes[start];
   if (type === KEY_METADATA) {
     if (!skipKeyMetadata(reader)) return WRONG_FORMAT;
-    type = payload[reader.at++];
+    type = bytes[reader.at++];
   }
   try {
     const value = readValue(reader, type);
@@ -151,7 +163,7 @@ function readValue(reader: RdbReader, type: number): RestoredValue | UnknownType
 /** Verifies the checksum, and returns the offset of the footer. Returns null on a mismatch. */
 export function openPayload(payload: Uint8Array): { view: DataView; end: number } | null {
   const end = payload.length - FOOTER_BYTES;
-  if (end < 0 || !isFooterValid(payload, end)) return null;
+  if (end < 0 || !isFooterValid(payload, 0, end)) return null;
   return { view: new DataView(payload.buffer, payload.byteOffset, payload.length), end };
 }
 

@@ -54,8 +54,9 @@ export class RdbReader {
     public at: number,
     readonly end: number,
     private unpackedBytesMax: number,
+    bytes: Uint8Array = new Uint8Array(view.buffer, view.byteOffset, view.byteLength),
   ) {
-    this.#all = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
+    this.#all = bytes;
     this.#objectsMax = Math.max(OBJECTS_MIN, Math.floor(unpackedBytesMax / LIMIT_BYTES_PER_OBJECT));
   }
 
@@ -64,7 +65,7 @@ export class RdbReader {
    * because those strings have already been counted.
    */
   from(at: number): RdbReader {
-    return new RdbReader(this.view, at, this.end, Infinity);
+    return new RdbReader(this.view, at, this.end, Infinity, this.#all);
   }
 
   /**
@@ -122,6 +123,29 @@ export class RdbReader {
     into.refer(this.#all, this.view, at + 1, end);
     this.at = end;
     return true;
+  }
+
+  /**
+   * Validates `count` strings and returns their total length, or −1 if one is malformed. It may
+   * overwrite `scratch`.
+   */
+  skipStrings(count: number, scratch: ByteRange): number {
+    const all = this.#all, { end } = this;
+    let { at } = this, bytes = 0;
+    for (; count > 0 && at < end; count--) {
+      const first = all[at];
+      if (first >> 6 === LENGTH_6_BITS) {
+        at += 1 + first;
+        bytes += first;
+        continue;
+      }
+      this.at = at;
+      if (!this.#otherStringInto(first, scratch)) return -1;
+      at = this.at;
+      bytes += scratch.length;
+    }
+    this.at = at;
+    return count === 0 && at <= end ? bytes : -1;
   }
 
   /** Reads a string whose first byte is not simply its length. */

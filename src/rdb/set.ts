@@ -45,8 +45,7 @@ export function readSet(reader: RdbReader, type: number): SetMembers | null {
     // Each string takes at least one byte.
     if (count === null || count === 0 || count > reader.end - reader.at) return null;
     const members = new SetMembers(count, reader, []);
-    while (members.next());
-    return members.isComplete ? members : null;
+    return reader.skipStrings(count, new ByteRange()) < 0 ? null : members;
   }
   const packed = reader.string();
   if (packed === null) return null;
@@ -76,8 +75,6 @@ export function writeMembers(writer: RdbWriter, members: MemberCursor): void {
 
 /** Members that are encoded as separate strings, or were unpacked from an intset or listpack. */
 export class SetMembers implements RestoredMembers {
-  /** Whether all the announced members were read. */
-  isComplete = false;
   readonly #name = new ByteRange();
   readonly #start: number;
   #at = 0;
@@ -96,10 +93,7 @@ export class SetMembers implements RestoredMembers {
   }
 
   next(): boolean {
-    if (this.#at === this.count) {
-      this.isComplete = true;
-      return false;
-    }
+    if (this.#at === this.count) return false;
     if (this.reader === null) this.#name.copy(this.listed[this.#at]);
     else if (!this.reader.stringInto(this.#name)) return false;
     this.#at++;

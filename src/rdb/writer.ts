@@ -27,9 +27,9 @@ export class RdbWriter {
   #bytes: Uint8Array<ArrayBuffer>;
   #filled = 0;
 
-  /** `initialBytes` is the expected size, if known. */
-  constructor(initialBytes = INITIAL_BYTES) {
-    this.#bytes = pooledBytes(initialBytes);
+  /** `initial` is the expected size, if known, or a buffer to use until it is full. */
+  constructor(initial: number | Uint8Array<ArrayBuffer> = INITIAL_BYTES) {
+    this.#bytes = typeof initial === "number" ? pooledBytes(initial) : initial;
   }
 
   /** Empties the writer, and reuses its buffer. */

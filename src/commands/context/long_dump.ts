@@ -1,5 +1,6 @@
 // The reply of DUMP. The payload of a large value is built in pieces, between which other clients
 // can run.
+import { LARGE_CHUNK_BYTES } from "../../limits.ts";
 import { LongFooter } from "../../rdb/footer.ts";
 import { RDB_VERSION, withFooterSpace } from "../../rdb/payload.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
@@ -27,11 +28,21 @@ export function dumpLong(
   write: (writer: RdbWriter, from: number, end: number) => boolean | void,
 ): void {
   let writer: RdbWriter | null = null, footer: LongFooter | null = null;
-  const read = (from: number, end: number) => write(writer ??= new RdbWriter(bytes), from, end);
+  // Collecting a buffer of its own would take as long as writing the payload.
+  const { pool } = c.reply.out;
+  let chunk: ReturnType<typeof pool.take> | null = null;
+  const read = (from: number, end: number) => {
+    if (bytes <= LARGE_CHUNK_BYTES) chunk ??= pool.take(LARGE_CHUNK_BYTES);
+    return write(writer ??= new RdbWriter(chunk?.bytes ?? bytes), from, end);
+  };
   const end = (reply: ReplyWriter) => {
     footer ??= new LongFooter(withFooterSpace(writer!), RDB_VERSION);
     if (!footer.step()) return false;
-    replyPayload(reply, footer.payload);
+    if (chunk === null) replyPayload(reply, footer.payload);
+    else {
+      reply.bulk(footer.payload, 0, footer.payload.length);
+      pool.release(chunk);
+    }
     return true;
   };
   c.runners.longReads.run(c, { pieces, read, end });

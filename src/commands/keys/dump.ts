@@ -8,7 +8,7 @@ import {
   SYNTAX,
 } from "../../protocol/error_replies.ts";
 import { UnknownType } from "../../rdb/module.ts";
-import { readPayload, TOO_LONG, WRONG_FORMAT, WRONG_PAYLOAD } from "../../rdb/payload.ts";
+import { readPayloadAt, TOO_LONG, WRONG_FORMAT, WRONG_PAYLOAD } from "../../rdb/payload.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { replyPayload } from "../context/long_dump.ts";
@@ -55,7 +55,7 @@ function restore(c: CommandContext): void {
   if (ttlMs < 0) return c.reply.error("ERR Invalid TTL value, must be >= 0");
   const { settings, config } = c.services;
   const valueBytesMax = settings.gatheredValueBytesMax(config.workerCount);
-  const value = readPayload(c.argBytes(3), valueBytesMax);
+  const value = readPayloadAt(c.bytes, c.batch.view, c.argStart(3), c.argEnd(3), valueBytesMax);
   if (value === WRONG_PAYLOAD) return c.reply.error(BAD_PAYLOAD);
   if (value === WRONG_FORMAT) return c.reply.error(BAD_FORMAT);
   if (value === TOO_LONG) {

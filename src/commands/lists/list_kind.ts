@@ -1,8 +1,8 @@
 // The list type's implementation of generic key commands such as DUMP, RESTORE and COPY.
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
 import { RestoredElements, TYPE_LIST } from "../../rdb/list.ts";
-import { RDB_VERSION, withFooter } from "../../rdb/payload.ts";
-import { RdbWriter } from "../../rdb/writer.ts";
+import { payloadWriter, RDB_VERSION, withFooter } from "../../rdb/payload.ts";
+import type { RdbWriter } from "../../rdb/writer.ts";
 import type { List } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { dumpElements } from "../context/long_dump.ts";
@@ -38,7 +38,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
     });
     return undefined;
   }
-  const writer = new RdbWriter();
+  const writer = payloadWriter();
   writeElements(writer, list, 0, count);
   return withFooter(writer, RDB_VERSION);
 }

@@ -1,8 +1,8 @@
 // The sorted set type's implementation of generic key commands such as DUMP, RESTORE and COPY.
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
-import { RDB_VERSION, type RestoredValue, withFooter } from "../../rdb/payload.ts";
+import { payloadWriter, RDB_VERSION, type RestoredValue, withFooter } from "../../rdb/payload.ts";
 import { beginSortedSet, RestoredScores, writeScored } from "../../rdb/sorted_set.ts";
-import { RdbWriter } from "../../rdb/writer.ts";
+import type { RdbWriter } from "../../rdb/writer.ts";
 import { NameReader, type SortedSet } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { dumpElements } from "../context/long_dump.ts";
@@ -51,7 +51,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
     });
     return undefined;
   }
-  const writer = new RdbWriter();
+  const writer = payloadWriter();
   writeMembers(writer, set, 0, count);
   return withFooter(writer, RDB_VERSION);
 }
