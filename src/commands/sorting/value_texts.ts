@@ -42,6 +42,6 @@ export class ValueTexts extends PackedStrings {
 
   override clear(): void {
     super.clear();
-    this.#absent.fill(0);
+    if (this.#absent !== NONE_ABSENT) this.#absent.fill(0);
   }
 }
