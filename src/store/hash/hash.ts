@@ -237,7 +237,7 @@ export class Hash extends HashReader {
     } else {
       const isAdded = isOutsideName(this.name.bytes)
         ? this.#addOutsideName(valueBytes, expiresAtMs)
-        : this.#add(valueBytes, expiresAtMs);
+        : expiresAtMs === 0 && this.#addShort(valueBytes) || this.#add(valueBytes, expiresAtMs);
       if (!isAdded) return false;
       if (this.isInParts) {
         i32[this.header + D.FIELDS]++;
@@ -538,6 +538,18 @@ export class Hash extends HashReader {
       return false;
     }
     this.#addOutsideUnits(valueUnits(name.bytes));
+    return true;
+  }
+
+  /** The fast path of `#add()`, for a short entry that fits in the current segment as it is. */
+  #addShort(valueBytes: number): boolean {
+    const { shard: { i32 }, base } = this, count = S.countOf(i32, base);
+    if (this.isInParts ? this.part === 0 : count >= SMALL_FIELDS_MAX) return false;
+    if (!S.addShortField(i32, base, this.capacity, this.name, valueBytes, this.location)) {
+      return false;
+    }
+    this.index = count;
+    this.predicted = count + 1;
     return true;
   }
 

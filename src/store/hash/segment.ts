@@ -307,6 +307,38 @@ export function addField(
   writeEntry(i32, base, capacity, index, name, valueBytes, expiresAtMs, location);
 }
 
+/**
+ * The fast path of `addField()` for a field without a TTL. Returns false and changes nothing unless
+ * its entry is short and fits. Sets only `valueWord`, `entryWords` and `expiresAtMs` in `location`.
+ */
+export function addShortField(
+  i32: Int32Array,
+  base: number,
+  capacity: number,
+  name: FieldName,
+  valueBytes: number,
+  location: FieldLocation,
+): boolean {
+  if (name.bytes >= LONG || valueBytes > SHORT_VALUE_MAX) return false;
+  const words = ((name.bytes + 3) >> 2) + ((valueBytes + 3) >> 2), count = countOf(i32, base);
+  const heap = heapWords(i32, base) + words, slot = slotsAt(i32, base) + count;
+  if (slot >= base + capacity - heap) return false;
+  i32[base] = (count + 1) | (heap << HEAP_SHIFT);
+  i32[slot] = heap | name.pattern | (valueBytes << VALUE_SHIFT);
+  location.valueWord = writeName(i32, base + capacity - heap, name);
+  location.entryWords = words;
+  location.expiresAtMs = 0;
+  return true;
+}
+
+/** Writes an inline name, padded with zeros, and returns the word after it. */
+function writeName(i32: Int32Array, word: number, { view, start, end }: FieldName): number {
+  let at = start;
+  for (; at < end - 3; at += 4) i32[word++] = view.getInt32(at, true);
+  if (at < end) i32[word++] = view.getInt32(at, true) & ((1 << ((end - at) << 3)) - 1);
+  return word;
+}
+
 /** Like `addField()`, for the existing slot `index`, whose old entry has been dropped. */
 export function writeEntry(
   i32: Int32Array,
@@ -348,12 +380,7 @@ export function writeEntry(
     writeStub(i32, word, name.bytes, name.reference, name.hash);
     word += STUB_WORDS;
     i32[base + 1] |= FLAG_OUTSIDE;
-  } else {
-    const view = name.view, end = name.end, wholeWordsEnd = end - 3;
-    let at = name.start;
-    for (; at < wholeWordsEnd; at += 4) i32[word++] = view.getInt32(at, true);
-    if (at < end) i32[word++] = view.getInt32(at, true) & ((1 << ((end - at) << 3)) - 1);
-  }
+  } else word = writeName(i32, word, name);
   location.valueWord = word;
   location.valueBytes = valueBytes;
 }
