@@ -2,7 +2,7 @@
 //
 // A member takes 24 bytes here, whatever its length. The references are valid until a source
 // changes or its lock is released. Storing the result leaves the sources in place until the new
-// value is complete.
+// value is complete. Only a thread's newest result is valid, because short ones share their arrays.
 import { pooledFloats, pooledWords } from "../bytes/pooled_arrays.ts";
 import { comparePieces, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { createWordMemory, pooledWordMemory, type WordMemory } from "../bytes/word_memory.ts";
@@ -24,7 +24,7 @@ import { replyName } from "./long_names.ts";
  * `#memories`, and HASH is set by `dropDuplicate()`.
  */
 const MEMORY = 0, WORD = 1, BYTES = 2, HASH = 3, REF_WORDS = 4;
-const CAPACITY_MIN = 16;
+const CAPACITY_MIN = 64;
 /** Integer sets store no text, so their members are copied into chunks of this size. */
 const TEXT_CHUNK_WORDS = 256;
 /**
@@ -34,6 +34,10 @@ const TEXT_CHUNK_WORDS = 256;
 const SCATTER = 0x9e3779b1;
 const EMPTY_MEMORY = createWordMemory(0);
 const NO_TABLE = new Int32Array(0);
+/** The arrays of a short result. Allocating them would take a fifth of its command's time. */
+const sharedScores = new Float64Array(CAPACITY_MIN);
+const sharedRefs = new Int32Array(CAPACITY_MIN * REF_WORDS);
+const sharedTable = new Int32Array(CAPACITY_MIN * 2);
 
 export class MemberRefs {
   count = 0;
@@ -64,8 +68,9 @@ export class MemberRefs {
    */
   constructor(store: Store, expected: number) {
     this.#store = store;
-    this.#scores = pooledFloats(Math.max(CAPACITY_MIN, expected + 1));
-    this.#refs = pooledWords(this.#scores.length * REF_WORDS);
+    const isShort = expected < CAPACITY_MIN;
+    this.#scores = isShort ? sharedScores : pooledFloats(expected + 1);
+    this.#refs = isShort ? sharedRefs : pooledWords((expected + 1) * REF_WORDS);
   }
 
   // ---- building ---------------------------------------------------------------------------------
@@ -138,7 +143,9 @@ export class MemberRefs {
 
   /** Indexes the first `count` members. The table is sized to be at most two thirds full. */
   #buildTable(count: number): void {
-    const table = pooledWords(1 << 32 - Math.clz32(Math.ceil(this.#scores.length * 1.5) - 1));
+    const table = this.#refs === sharedRefs
+      ? sharedTable.fill(0)
+      : pooledWords(1 << 32 - Math.clz32(Math.ceil(this.#scores.length * 1.5) - 1));
     const mask = table.length - 1;
     for (let number = 0; number < count; number++) {
       let slot = slotOf(this.#refs[number * REF_WORDS + HASH], mask);

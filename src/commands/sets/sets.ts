@@ -32,10 +32,11 @@ function smove(c: CommandContext): void {
   if (found < 0) return;
   if (found === 0) return c.reply.integer(0);
   const isMember = members.has(3);
-  if (c.peek(2) !== 0 && c.type !== TYPE_SET) return c.reply.error(WRONG_TYPE);
-  if (!isMember || isSameKey(c, 1, 2)) return c.reply.integer(isMember ? 1 : 0);
-  if (!hasLogSpaceForMove(c, 3)) return;
-  members.findForWrite(2);
+  if (!isMember || isSameKey(c, 1, 2)) {
+    if (c.peek(2) !== 0 && c.type !== TYPE_SET) return c.reply.error(WRONG_TYPE);
+    return c.reply.integer(isMember ? 1 : 0);
+  }
+  if (members.findForWrite(2) < 0 || !hasLogSpaceForMove(c, 3)) return;
   // Add before removing, because only adding can run out of memory.
   const added = members.add(2, 3, 4);
   members.commit(null, 2);
