@@ -25,6 +25,8 @@ const SCORE_TABLE_BYTES_PER_MEMBER = 12;
  * one takes a second.
  */
 const MANY_MEMBERS = 1_000;
+/** The largest new sorted set whose members `addAscending()` copies. */
+const COPIED_BYTES_MAX = 16 * 2 ** 20;
 /** How many members can be removed in the time it takes to add one, at most. */
 const REMOVALS_PER_INSERTION = 4;
 
@@ -164,6 +166,27 @@ export class SortedSetAccess {
     }
     this.#isNew = true;
     return true;
+  }
+
+  /**
+   * Bulk-loads the members that `admit()` was given, if the sorted set is new and they are many,
+   * distinct and in order. Returns their number, 0 if they must be added one by one, or −1 on
+   * failure. The handler must call `commit()` even after a failure.
+   */
+  addAscending(from: number, step: number, scores: readonly number[]): number {
+    const { c, set } = this, count = scores.length;
+    if (count < MANY_MEMBERS || !this.#isNew || this.#admittedBytes > COPIED_BYTES_MAX) return 0;
+    const members = new ScoredMembers();
+    for (let i = 0, index = from; i < count; i++, index += step) {
+      members.add(c.bytes, c.argStart(index), c.argEnd(index), scores[i]);
+      if (i > 0 && members.compare(i - 1, i) >= 0) return 0;
+    }
+    if (!members.areDistinct(c.store)) return 0;
+    if (set.fill(members)) return count;
+    set.discard();
+    this.#isNew = false;
+    c.requestMemory(this.#admittedBytes);
+    return -1;
   }
 
   /**
@@ -340,25 +363,30 @@ export class SortedSetAccess {
     keyIndex: number,
     members: ScoredMembers | MemberRefs,
     expiresAtMs: number,
-    areDistinct: () => boolean = () => true,
+    areDistinct?: () => boolean,
   ): boolean {
     this.c.store.beginUnloggedChange();
     const c = this.c, { set } = this, { count } = members, key = c.key(keyIndex);
     const bytes = members.lengthBytes + count * LOG_BYTES_PER_MEMBER;
     if (!c.hasLogSpace(bytes)) return false;
     const shard = c.store.shardOf(key.hash);
-    let words = 0, width = 0;
+    let words = 0, width = 0, hasOutside = false;
     for (let i = 0; i < count; i++) {
       const memberBytes = members.endOf(i) - members.startOf(i);
+      hasOutside ||= isOutsideName(memberBytes);
       words += set.wordsFor(memberBytes, 0);
       width = Math.max(width, set.widthFor(members.scoreOf(i)));
     }
-    if (!set.prepare(shard, key, words + count * width, count, expiresAtMs)) {
+    words += count * width;
+    if (!set.prepare(shard, key, words, count, expiresAtMs)) {
       return this.c.requestMemory(bytes);
     }
     let isBuilt = true;
-    if (count >= MANY_MEMBERS && members.areInOrder() && areDistinct()) isBuilt = set.fill(members);
-    else {
+    if (!hasOutside && set.fitsSmall(words, count) && members.areInOrder()) {
+      set.fillSmall(members, width, areDistinct !== undefined);
+    } else if (count >= MANY_MEMBERS && members.areInOrder() && (areDistinct?.() ?? true)) {
+      isBuilt = set.fill(members);
+    } else {
       for (let i = 0; i < count && isBuilt; i++) {
         isBuilt = set.find(members.viewOf(i), members.startOf(i), members.endOf(i)) ||
           set.add(members.scoreOf(i));

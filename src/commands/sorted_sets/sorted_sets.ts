@@ -88,8 +88,9 @@ export function changeScores(
     return increments ? c.reply.nil() : c.reply.integer(0);
   }
   if (!sortedSet.admit(1, first, step, scores)) return;
-  let added = 0, updated = 0, score = NaN, isDone = true;
-  for (let i = 0, index = first; i < scores.length && isDone; i++, index += step) {
+  let added = found === 0 ? sortedSet.addAscending(first, step, scores) : 0;
+  let updated = 0, score = NaN, isDone = added >= 0;
+  for (let i = added, index = first; i < scores.length && isDone; i++, index += step) {
     if (!sortedSet.findMember(index)) {
       if ((options & XX) !== 0) continue;
       score = scores[i];

@@ -117,11 +117,9 @@ export class ScoreTable {
   }
 
   #scoreAt(word: number): number {
-    const { i32 } = this.#shard;
+    const { i32, view } = this.#shard;
     if ((i32[this.#base] & FLAG_FLOAT_SCORES) === 0) return i32[word + 1];
-    floatWords[0] = i32[word + 1];
-    floatWords[1] = i32[word + 2];
-    return float[0];
+    return view.getFloat64((word + 1) * 4, true);
   }
 
   /**
@@ -291,6 +289,39 @@ export class ScoreTable {
     tree.changeCount(-1);
     if (index === 0) tree.changeKey(i32[base + 1] >>> 0);
     if (count <= MERGED_ENTRIES_MAX >>> 1) this.#merge();
+  }
+
+  /** Removes all entries whose score is above `low` and below `high`, in one pass. */
+  removeBetween(low: number, high: number): void {
+    const tree = this.#tree, shard = this.#shard;
+    this.#isAtHash = false;
+    // Removals move the cursor, so each leaf is found by its first hash.
+    for (let hash = 0, hasNext = true; hasNext && tree.seekHash(hash);) {
+      hasNext = tree.next();
+      if (hasNext) {
+        hash = shard.i32[partBase(shard, tree.leaf) + 1];
+        tree.previous();
+      }
+      this.#base = partBase(shard, tree.leaf);
+      this.#removeFromLeaf(low, high);
+    }
+  }
+
+  #removeFromLeaf(low: number, high: number): void {
+    const tree = this.#tree, { i32 } = this.#shard, first = this.#base + 1;
+    const step = this.#entryWords(), count = this.#count();
+    let kept = 0;
+    for (let word = first; word < first + count * step; word += step) {
+      const score = this.#scoreAt(word);
+      if (score > low && score < high) continue;
+      for (let i = 0; i < step; i++) i32[first + kept * step + i] = i32[word + i];
+      kept++;
+    }
+    if (kept === 0) return tree.removeLeaf();
+    i32[this.#base] -= count - kept;
+    tree.changeCount(kept - count);
+    tree.changeKey(i32[first] >>> 0);
+    if (kept < MERGED_ENTRIES_MAX >>> 1) this.#merge();
   }
 
   #findScore(hash: number, score: number): boolean {

@@ -20,6 +20,8 @@
 import { moveWords } from "../../bytes/shared_copy.ts";
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { STUB_WORDS, writeStub } from "../memory/outside_name.ts";
+import { copyWords as copyWordRange } from "../memory/word_ranges.ts";
+import type { Shard } from "../shard.ts";
 import type { Member } from "./member.ts";
 
 /** The most members in one segment. */
@@ -45,7 +47,7 @@ const INT16_WIDTH = 0;
 const INT32_WIDTH = 1;
 export const FLOAT_WIDTH = 2;
 
-/** Converts between a float64 and its two words. */
+/** Splits a float64 into its two words. */
 const float = new Float64Array(1);
 const floatWords = new Int32Array(float.buffer);
 
@@ -166,13 +168,11 @@ export function hasRoom(
 
 // ---- reading ------------------------------------------------------------------------------------
 
-export function scoreAt(i32: Int32Array, base: number, index: number): number {
+export function scoreAt({ i32, view }: Shard, base: number, index: number): number {
   const width = widthOf(i32, base), word = base + HEADER_WORDS + index * (width + 1);
   if (width === INT16_WIDTH) return i32[word] >> 16;
   if (width === INT32_WIDTH) return i32[word + 1];
-  floatWords[0] = i32[word + 1];
-  floatWords[1] = i32[word + 2];
-  return float[0];
+  return view.getFloat64((word + 1) * 4, true);
 }
 
 /** A member's location, as filled in by `readMember()`. */
@@ -247,15 +247,16 @@ function toBigEndian(word: number): number {
  * none of the members with that score, or 1 to count all of them.
  */
 export function rankOf(
-  i32: Int32Array,
+  shard: Shard,
   base: number,
   capacity: number,
   score: number,
   member: Member | -1 | 1,
 ): number {
+  const { i32 } = shard;
   let low = 0, high = Math.min(countOf(i32, base), MEMBERS_MAX);
   while (low < high) {
-    const middle = (low + high) >>> 1, each = scoreAt(i32, base, middle);
+    const middle = (low + high) >>> 1, each = scoreAt(shard, base, middle);
     let isBefore = each < score;
     if (each === score) {
       const order = typeof member === "number"
@@ -272,17 +273,18 @@ export function rankOf(
 
 /** Returns whether `rankOf()` is `index`. Always false after a member with the same score. */
 export function isRank(
-  i32: Int32Array,
+  shard: Shard,
   base: number,
   capacity: number,
   index: number,
   score: number,
   member: Member,
 ): boolean {
+  const { i32 } = shard;
   const count = countOf(i32, base);
-  if (index > count || index > 0 && scoreAt(i32, base, index - 1) >= score) return false;
+  if (index > count || index > 0 && scoreAt(shard, base, index - 1) >= score) return false;
   if (index === count) return true;
-  const next = scoreAt(i32, base, index);
+  const next = scoreAt(shard, base, index);
   return next > score || next === score && compareMember(i32, base, capacity, index, member) >= 0;
 }
 
@@ -471,25 +473,26 @@ const scratch = new Int32Array(SEGMENT_WORDS_MAX);
  * same one. Scores get the narrowest width that holds them all, but at least `widthMin`.
  */
 export function copyMembers(
-  i32: Int32Array,
+  shard: Shard,
   base: number,
   capacity: number,
   from: number,
   end: number,
-  into: Int32Array,
+  target: Shard,
   to: number,
   toCapacity: number,
   widthMin: number,
 ): void {
+  const { i32 } = shard, into = target.i32;
   const width = widthOf(i32, base), step = width + 1;
   let newWidth = widthMin;
   for (let index = from; index < end && newWidth < width; index++) {
-    newWidth = Math.max(newWidth, widthFor(scoreAt(i32, base, index)));
+    newWidth = Math.max(newWidth, widthFor(scoreAt(shard, base, index)));
   }
-  if (holdsOversized(i32, base)) return copyOversized(i32, base, into, to, newWidth);
+  if (holdsOversized(i32, base)) return copyOversized(shard, base, into, to, newWidth);
   const toStep = newWidth + 1, count = end - from;
   const isPacked = newWidth === width && count === countOf(i32, base) && deadWords(i32, base) === 0;
-  if (isPacked && copyWords(i32, base, capacity, into, to, toCapacity)) return;
+  if (isPacked && copyWords(shard, base, capacity, target, to, toCapacity)) return;
   let heap = 0;
   for (let index = from; index < end; index++) {
     const slot = i32[base + HEADER_WORDS + index * step], length = (slot >>> LENGTH_SHIFT) & 31;
@@ -497,7 +500,7 @@ export function copyMembers(
     const words = heapWordsFor(length === LONG ? i32[word] : length);
     heap += words;
     for (let i = 0, at = SEGMENT_WORDS_MAX - heap; i < words; i++) scratch[at + i] = i32[word + i];
-    const score = scoreAt(i32, base, index), at = HEADER_WORDS + (index - from) * toStep;
+    const score = scoreAt(shard, base, index), at = HEADER_WORDS + (index - from) * toStep;
     writeScore(scratch, at, newWidth, heap | (length << LENGTH_SHIFT), score);
   }
   const slots = count * toStep, shift = to + toCapacity - SEGMENT_WORDS_MAX;
@@ -511,20 +514,21 @@ export function copyMembers(
  * Returns false and does nothing if it does not fit, or if its member needs a segment of its own.
  */
 export function copyWords(
-  i32: Int32Array,
+  shard: Shard,
   base: number,
   capacity: number,
-  into: Int32Array,
+  target: Shard,
   to: number,
   toCapacity: number,
 ): boolean {
+  const { i32 } = shard, into = target.i32;
   const front = HEADER_WORDS + countOf(i32, base) * (widthOf(i32, base) + 1);
   const heap = heapWords(i32, base);
   if (front + heap > toCapacity || holdsOversized(i32, base)) return false;
   const heapEnd = base + capacity, toHeap = to + toCapacity - heap;
   if (into !== i32) {
-    into.set(i32.subarray(base, base + front), to);
-    into.set(i32.subarray(heapEnd - heap, heapEnd), toHeap);
+    copyWordRange(shard, base, front, target, to);
+    copyWordRange(shard, heapEnd - heap, heap, target, toHeap);
   } else if (to !== base || toCapacity !== capacity) {
     moveWords(i32, to, base, base + front);
     moveWords(i32, toHeap, heapEnd - heap, heapEnd);
@@ -533,13 +537,14 @@ export function copyWords(
 }
 
 function copyOversized(
-  i32: Int32Array,
+  shard: Shard,
   base: number,
   into: Int32Array,
   to: number,
   width: number,
 ): void {
-  const score = scoreAt(i32, base, 0), from = base + HEADER_WORDS + widthOf(i32, base) + 1;
+  const { i32 } = shard;
+  const score = scoreAt(shard, base, 0), from = base + HEADER_WORDS + widthOf(i32, base) + 1;
   const words = heapWordsFor(i32[from]);
   for (let i = 0; i < words; i++) scratch[i] = i32[from + i];
   into[to] = headerOf(1, width, 0, 0);

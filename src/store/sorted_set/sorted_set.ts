@@ -17,6 +17,11 @@ import { fillTable, fillTree } from "./sorted_set_fill.ts";
 import { MERGED_MEMBERS_MAX, SMALL_WORDS_MAX, SortedSetLayout } from "./sorted_set_layout.ts";
 import * as P from "./sorted_set_parts.ts";
 
+/** Looking up one entry of the score table takes about as long as scanning this many. */
+const SCANNED_PER_LOOKUP = 8;
+/** A set of up to this size has no inline member that needs a segment of its own. */
+const FILLED_SMALL_WORDS_MAX = 1024;
+
 export class SortedSet extends SortedSetLayout {
   /** A second cursor in the member tree, for moving a member. */
   #otherTree = new OrderedTree(0);
@@ -109,6 +114,25 @@ export class SortedSet extends SortedSetLayout {
       fillTable(this.table, members, this.k0, this.k1);
   }
 
+  /** Returns whether `fillSmall()` accepts `members` members, of `words` in all. */
+  fitsSmall(words: number, members: number): boolean {
+    return members <= S.MEMBERS_MAX && words <= FILLED_SMALL_WORDS_MAX;
+  }
+
+  /**
+   * Like `fill()`, for a small set that was prepared for these members with scores of this width.
+   * If `mayRepeat`, it skips a member that has occurred before.
+   */
+  fillSmall(members: S.OrderedMembers, width: number, mayRepeat: boolean): void {
+    const { shard: { i32 }, base, capacity, member } = this;
+    S.beginSegment(i32, base, width);
+    for (let index = 0, count = 0; index < members.count; index++) {
+      member.set(members.viewOf(index), members.startOf(index), members.endOf(index));
+      if (mayRepeat && S.indexOf(i32, base, capacity, member) >= 0) continue;
+      S.insertAt(i32, base, capacity, count++, member, S.storedScoreOf(members, index));
+    }
+  }
+
   #insert(score: number): void {
     const { i32 } = this.shard;
     S.insertAt(i32, this.base, this.capacity, this.index, this.member, score);
@@ -169,7 +193,7 @@ export class SortedSet extends SortedSetLayout {
     this.seekScore(score);
     if (this.tree.leaf === leaf && width <= S.widthOf(i32, this.base)) {
       this.#moveWithin(index, score);
-      this.tree.changeKey(S.scoreAt(i32, this.base, 0));
+      this.tree.changeKey(S.scoreAt(this.shard, this.base, 0));
       return true;
     }
     // The cursor at the old position stays valid if the member fits in another leaf as it is.
@@ -215,6 +239,15 @@ export class SortedSet extends SortedSetLayout {
   /** Removes `count` existing members, starting at rank `from`. */
   removeRange(from: number, count: number): void {
     const { i32 } = this.shard;
+    // The entries between these scores are removed from the score table without lookups.
+    let low = 0, high = 0;
+    if (this.isLarge && count * SCANNED_PER_LOOKUP > this.count) {
+      this.seekRank(from);
+      low = this.score;
+      this.seekRank(from + count - 1);
+      high = this.score;
+      if (low < high) this.table.removeBetween(low, high);
+    }
     while (count > 0) {
       let index = from;
       if (this.isLarge) {
@@ -222,20 +255,25 @@ export class SortedSet extends SortedSetLayout {
         this.enterLeaf();
       }
       const end = Math.min(index + count, S.countOf(i32, this.base));
-      if (this.isLarge) this.#removeScores(index, end);
+      if (this.isLarge) this.#removeScores(index, end, low, high);
       this.#removeFromLeaf(index, end);
       count -= end - index;
     }
     this.shrink();
   }
 
-  /** Removes the leaf's members `[from, end)` from the score table, and frees an outside member. */
-  #removeScores(from: number, end: number): void {
+  /**
+   * Removes the leaf's members `[from, end)` from the score table, except those with scores between
+   * `low` and `high`, and frees an outside member.
+   */
+  #removeScores(from: number, end: number, low: number, high: number): void {
     const { i32 } = this.shard, { location } = this;
     for (let index = from; index < end; index++) {
+      const score = S.scoreAt(this.shard, this.base, index);
+      if (score > low && score < high) continue;
       S.readMember(i32, this.base, this.capacity, index, location);
       const hash = storedNameHash(i32, location.word, location.bytes, this.k0, this.k1);
-      this.table.remove(hash, S.scoreAt(i32, this.base, index));
+      this.table.remove(hash, score);
     }
     this.#dropOutside();
   }
@@ -255,7 +293,7 @@ export class SortedSet extends SortedSetLayout {
     S.removeRange(i32, base, this.capacity, from, end);
     if (!this.isLarge) return;
     tree.changeCount(from - end);
-    if (from === 0) tree.changeKey(S.scoreAt(i32, base, 0));
+    if (from === 0) tree.changeKey(S.scoreAt(this.shard, base, 0));
     this.shrinkLeaf();
     if (S.countOf(i32, this.base) < MERGED_MEMBERS_MAX >>> 1) this.merge();
   }

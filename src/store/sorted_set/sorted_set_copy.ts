@@ -67,9 +67,8 @@ function copySegment(
   to: number,
   toCapacity: number,
 ): void {
-  const { i32 } = shard;
-  if (S.copyWords(i32, base, capacity, target.i32, to, toCapacity)) return;
-  S.copyMembers(i32, base, capacity, 0, S.countOf(i32, base), target.i32, to, toCapacity, 0);
+  if (S.copyWords(shard, base, capacity, target, to, toCapacity)) return;
+  S.copyMembers(shard, base, capacity, 0, S.countOf(shard.i32, base), target, to, toCapacity, 0);
 }
 
 function copyScores(shard: Shard, leaf: number, target: Shard, created: number): boolean {

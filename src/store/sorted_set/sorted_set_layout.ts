@@ -79,13 +79,13 @@ export class SortedSetLayout extends SortedSetReader {
     const { shard, ref } = this, { i32 } = shard, base = this.base, capacity = this.capacity;
     const count = S.countOf(i32, base);
     if (words <= capacity && words > capacity * SHRINK_FRACTION) {
-      S.copyMembers(i32, base, capacity, 0, count, i32, base, capacity, width);
+      S.copyMembers(shard, base, capacity, 0, count, shard, base, capacity, width);
       return true;
     }
     const created = entries.reallocateRecord(shard, ref, 0, words * 4);
     if (created === 0) return false;
     const to = valueStartOf(shard, created) >>> 2, toCapacity = valueBytesOf(shard, created) >>> 2;
-    S.copyMembers(i32, base, capacity, 0, count, i32, to, toCapacity, width);
+    S.copyMembers(shard, base, capacity, 0, count, shard, to, toCapacity, width);
     this.#replaceRecord(created);
     return true;
   }
@@ -139,8 +139,8 @@ export class SortedSetLayout extends SortedSetReader {
     const created = tree.allocateLeaf(words + (words >>> SLACK_SHIFT), words);
     if (created === 0) return false;
     const to = partBase(shard, created), toCapacity = partWords(shard, created);
-    S.copyMembers(i32, base, capacity, cut, count, i32, to, toCapacity, 0);
-    const key = S.scoreAt(i32, base, cut);
+    S.copyMembers(shard, base, capacity, cut, count, shard, to, toCapacity, 0);
+    const key = S.scoreAt(shard, base, cut);
     tree.changeCount(cut - count);
     if (!tree.addLeaf(created, key, count - cut)) {
       tree.changeCount(count - cut);
@@ -172,13 +172,13 @@ export class SortedSetLayout extends SortedSetReader {
     const { shard } = this, { i32 } = shard, base = this.base, capacity = this.capacity;
     const count = S.countOf(i32, base);
     if (least <= capacity && wanted > capacity * SHRINK_FRACTION) {
-      S.copyMembers(i32, base, capacity, 0, count, i32, base, capacity, width);
+      S.copyMembers(shard, base, capacity, 0, count, shard, base, capacity, width);
       return true;
     }
     const created = this.tree.allocateLeaf(wanted, least);
     if (created === 0) return false;
     const to = partBase(shard, created), toCapacity = partWords(shard, created);
-    S.copyMembers(i32, base, capacity, 0, count, i32, to, toCapacity, width);
+    S.copyMembers(shard, base, capacity, 0, count, shard, to, toCapacity, width);
     this.tree.replaceLeaf(created);
     this.enterLeaf();
     return true;
@@ -209,7 +209,7 @@ export class SortedSetLayout extends SortedSetReader {
     for (let index = 0; index < count; index++) {
       S.readMember(i32, right, rightWords, index, this.location);
       movedMember.copy(i32, this.location.word, this.location.bytes);
-      const score = S.scoreAt(i32, right, index), at = S.countOf(i32, this.base);
+      const score = S.scoreAt(shard, right, index), at = S.countOf(i32, this.base);
       S.insertAt(i32, this.base, this.capacity, at, movedMember, score);
     }
     tree.mergeNeighbour();
@@ -244,14 +244,14 @@ export class SortedSetLayout extends SortedSetReader {
       isComplete = leaf !== 0;
       if (isComplete) {
         const to = partBase(shard, leaf), toCapacity = partWords(shard, leaf);
-        S.copyMembers(i32, base, capacity, 0, count, i32, to, toCapacity, 0);
-        tree.addLeaf(leaf, S.scoreAt(i32, base, 0), count);
+        S.copyMembers(shard, base, capacity, 0, count, shard, to, toCapacity, 0);
+        tree.addLeaf(leaf, S.scoreAt(shard, base, 0), count);
       }
       for (let index = 0; index < count && isComplete; index++) {
         S.readMember(i32, base, capacity, index, this.location);
         const { word, bytes } = this.location;
         const hash = hashKeyWords(i32, word, bytes, this.k0, this.k1, 0);
-        isComplete = table.add(hash, S.scoreAt(i32, base, index));
+        isComplete = table.add(hash, S.scoreAt(shard, base, index));
       }
     }
     if (isComplete) this.#replaceRecord(created);
@@ -274,14 +274,14 @@ export class SortedSetLayout extends SortedSetReader {
     if (created === 0) return;
     const to = valueStartOf(shard, created) >>> 2, toCapacity = valueBytesOf(shard, created) >>> 2;
     S.clearSegment(i32, to);
-    S.copyMembers(i32, to, toCapacity, 0, 0, i32, to, toCapacity, width);
+    S.copyMembers(shard, to, toCapacity, 0, 0, shard, to, toCapacity, width);
     let count = 0;
     for (let exists = tree.seekEnd(false); exists; exists = tree.next()) {
       this.enterLeaf();
       for (let index = 0; index < S.countOf(i32, this.base); index++) {
         S.readMember(i32, this.base, this.capacity, index, this.location);
         movedMember.copy(i32, this.location.word, this.location.bytes);
-        const score = S.scoreAt(i32, this.base, index);
+        const score = S.scoreAt(shard, this.base, index);
         S.insertAt(i32, to, toCapacity, count++, movedMember, score);
       }
     }

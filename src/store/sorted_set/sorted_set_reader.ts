@@ -103,7 +103,7 @@ export class SortedSetReader implements TieBreaker {
       const index = S.indexOf(shard.i32, this.base, this.capacity, member);
       if (index < 0) return false;
       this.index = index;
-      this.score = S.scoreAt(shard.i32, this.base, index);
+      this.score = S.scoreAt(shard, this.base, index);
       return true;
     }
     const table = this.table;
@@ -130,15 +130,15 @@ export class SortedSetReader implements TieBreaker {
     }
     // The members of one command are often in order, so try the next position first.
     const { base, capacity, member } = this, next = Math.max(0, this.index + 1);
-    this.index = S.isRank(shard.i32, base, capacity, next, score, member)
+    this.index = S.isRank(shard, base, capacity, next, score, member)
       ? next
-      : S.rankOf(shard.i32, base, capacity, score, member);
+      : S.rankOf(shard, base, capacity, score, member);
     return true;
   }
 
   #isAtMember(score: number): boolean {
     const { i32 } = this.shard, base = this.base, index = this.index;
-    return index < S.countOf(i32, base) && S.scoreAt(i32, base, index) === score &&
+    return index < S.countOf(i32, base) && S.scoreAt(this.shard, base, index) === score &&
       S.compareMember(i32, base, this.capacity, index, this.member) === 0;
   }
 
@@ -155,7 +155,7 @@ export class SortedSetReader implements TieBreaker {
   isReached(leaf: number): boolean {
     const { shard } = this, { i32 } = shard, base = partBase(shard, leaf);
     if (!this.#isByName) {
-      const first = S.scoreAt(i32, base, 0), sought = this.#soughtScore;
+      const first = S.scoreAt(shard, base, 0), sought = this.#soughtScore;
       if (first !== sought) return first < sought;
     }
     return S.compareMember(i32, base, partWords(shard, leaf), 0, this.member) <= 0;
@@ -168,12 +168,11 @@ export class SortedSetReader implements TieBreaker {
 
   /** Returns how many members have a score below `score`, or equal to it if `isInclusive`. */
   countTo(score: number, isInclusive: boolean): number {
-    const { i32 } = this.shard;
     if (this.isLarge) {
       if (!this.tree.seek(score, isInclusive ? AFTER : BEFORE)) return 0;
       this.enterLeaf();
     }
-    this.index = S.rankOf(i32, this.base, this.capacity, score, isInclusive ? 1 : -1);
+    this.index = S.rankOf(this.shard, this.base, this.capacity, score, isInclusive ? 1 : -1);
     return this.rank;
   }
 
@@ -248,7 +247,7 @@ export class SortedSetReader implements TieBreaker {
     while (this.#advance()) {
       S.readMember(i32, this.base, this.capacity, this.index, location);
       if (!filter.passes(storedNameHash(i32, location.word, location.bytes, k0, k1))) continue;
-      this.score = S.scoreAt(i32, this.base, this.index);
+      this.score = S.scoreAt(this.shard, this.base, this.index);
       return true;
     }
     return false;
@@ -269,7 +268,7 @@ export class SortedSetReader implements TieBreaker {
   #read(): void {
     const { i32 } = this.shard;
     S.readMember(i32, this.base, this.capacity, this.index, this.location);
-    this.score = S.scoreAt(i32, this.base, this.index);
+    this.score = S.scoreAt(this.shard, this.base, this.index);
   }
 
   /**
