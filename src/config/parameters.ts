@@ -279,8 +279,7 @@ export function setParameters(
     chosen.push(parameter);
   }
   // The last parameter never has to be restored.
-  const earlier: string[] = [];
-  for (let i = 0; i < chosen.length - 1; i++) earlier.push(chosen[i]!.get());
+  const earlier = chosen.slice(0, -1).map((parameter) => parameter.get());
   for (let i = 0; i < chosen.length; i++) {
     const text = pairs[i]![1],
       reason = chosen[i]!.set!(chosen[i]!.isFree ? text : normalizeWord(text));

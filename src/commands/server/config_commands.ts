@@ -87,13 +87,10 @@ function set(c: CommandContext): void {
   const sizeProblem = sizeError(c);
   if (sizeProblem !== null) return c.reply.error(sizeProblem);
   const pairs: [string, string][] = [];
-  let setsPassword = false;
-  for (let i = 2; i < c.argCount; i += 2) {
-    pairs.push([c.argText(i), c.argText(i + 1)]);
-    setsPassword ||= c.argIs(i, "REQUIREPASS");
-  }
+  for (let i = 2; i < c.argCount; i += 2) pairs.push([c.argText(i), c.argText(i + 1)]);
   // The password is set last, because it could not be restored if a later pair were rejected.
   const isPasswordPair = ([name]: [string, string]) => name.toLowerCase() === PASSWORD_PARAMETER;
+  const setsPassword = pairs.some(isPasswordPair);
   if (setsPassword) pairs.sort((a, b) => Number(isPasswordPair(a)) - Number(isPasswordPair(b)));
   const { parameters, settings } = c.services;
   // Reject a change of maxmemory during loading. The store has no limit then, because the data may
