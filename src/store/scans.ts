@@ -100,6 +100,15 @@ export function scanDatabase(
   let isEmpty = false;
   const start = cursor, hasGroups = hasWholeGroups(shard);
   const cursorCount = (words[L.HIGH_MASK] >>> 1) + 1, bucketCount = words[L.BUCKETS];
+  if (cursor === 0 && chains >= cursorCount && !hasGroups) {
+    // A small index that is scanned in one call needs no cursors.
+    for (let bucket = 0; bucket < bucketCount && keysLeft > 0; bucket++) {
+      const base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
+      if (buckets[base + L.BUCKET_REFS] === 0) continue;
+      keysLeft -= visitUnpassed(shard, base, 0, database, visit);
+    }
+    keysLeft = 0;
+  }
   for (let i = 0; i < chains && keysLeft > 0; i++) {
     if (hasGroups) cursor = skipToDatabase(shard, cursor, database);
     if (cursor < 0) break;
