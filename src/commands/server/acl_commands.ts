@@ -94,9 +94,9 @@ function deleteUsers(c: CommandContext): void {
     return c.reply.error("ERR The 'default' user cannot be removed");
   }
   const count = c.services.users.delete(names);
-  if (typeof count === "string") c.reply.error(count);
-  else {replyAfterUsersChange(c, (reply) =>
-      reply.integer(count), names.length === 1 ? names[0] : undefined);}
+  if (typeof count === "string") return c.reply.error(count);
+  const onlyName = names.length === 1 ? names[0] : undefined;
+  replyAfterUsersChange(c, (reply) => reply.integer(count), onlyName);
 }
 
 /** ACL GETUSER username */
