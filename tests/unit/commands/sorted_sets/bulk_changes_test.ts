@@ -5,7 +5,7 @@ import { RDB_VERSION, withFooter } from "../../../../src/rdb/payload.ts";
 import { beginSortedSet, writeScored } from "../../../../src/rdb/sorted_set.ts";
 import { RdbWriter } from "../../../../src/rdb/writer.ts";
 import { Store } from "../../../../src/store/store.ts";
-import { EngineClient } from "../../../support/engine/engine_client.ts";
+import { EngineClient, errorOf } from "../../../support/engine/engine_client.ts";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
 import { checkInvariants } from "../../../support/store/store_invariants.ts";
 
@@ -70,4 +70,27 @@ Deno.test("RESTORE keeps the first score of a repeated member", async () => {
     String.fromCharCode(...withFooter(writer, RDB_VERSION)),
   );
   await expectPairs([["0", "a"], ["1", "b"], ["3", "c"]]);
+});
+
+Deno.test("a bulk insertion that runs out of memory leaves no key", async () => {
+  const pairs = ascendingPairs(3_000).flat();
+  for (
+    const [add, count, size] of [["ZADD", "ZCARD", 3_000], ["HSET", "HLEN", 2_250], [
+      "SADD",
+      "SCARD",
+      5_250,
+    ]] as const
+  ) {
+    const full = new EnginePath(), writer = new EngineClient(full.engine);
+    await writer.command("CONFIG", "SET", "maxmemory", "8mb", "maxmemory-policy", "noeviction");
+    for (let i = 0, failures = 0; failures < 10; i++) {
+      const error = errorOf(await writer.command(add, `k${i}`, ...pairs));
+      if (error !== null) {
+        assert.match(error, /^OOM/);
+        failures++;
+      }
+      assert.equal(await writer.command(count, `k${i}`), error === null ? size : 0, add);
+    }
+    checkInvariants(new Store(full.memory));
+  }
 });
