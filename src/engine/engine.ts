@@ -177,7 +177,6 @@ export class Engine implements Runners {
     this.longReads = new LongReader(
       this.#context,
       this.#accounts,
-      silent,
       () => this.#prepareBetweenBatches(),
     );
     this.disk =

@@ -9,7 +9,7 @@ import { continueInTimeSlices } from "../commands/context/turns.ts";
 import { atomicReplyTooLarge } from "../protocol/error_replies.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { LONG_READ_TRIES_MAX, LONG_READ_TURN_MS } from "../limits.ts";
-import type { DroppingWriter, ReplyWriter } from "../protocol/reply_writer.ts";
+import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import { RequestBatch } from "../protocol/request_batch.ts";
 import type { Session } from "../session.ts";
 import type { KeyWatch, Shard } from "../store/store.ts";
@@ -46,11 +46,10 @@ export class LongReader implements LongReads {
   disk: DiskTier | null = null;
   readonly #context: CommandContext;
   readonly #accounts: BatchAccounts;
-  readonly #silent: DroppingWriter;
   readonly #prepare: () => void;
   readonly #batch = new RequestBatch();
-  /** The buffer for the reply. Allocated lazily. */
-  #reply: ReplyWriter | null = null;
+  /** A buffer for each pool, because a client releases the reply's chunks into its own pool. */
+  readonly #replies = new WeakMap<ReplyWriter["out"]["pool"], ReplyWriter>();
   /** Resolves when all queued reads have ended, without keeping their replies alive. */
   #last: Promise<void> = Promise.resolve();
   /**
@@ -64,12 +63,10 @@ export class LongReader implements LongReads {
   constructor(
     context: CommandContext,
     accounts: BatchAccounts,
-    silent: DroppingWriter,
     prepare: () => void,
   ) {
     this.#context = context;
     this.#accounts = accounts;
-    this.#silent = silent;
     this.#prepare = prepare;
   }
 
@@ -87,14 +84,15 @@ export class LongReader implements LongReads {
       args.push(bytes.slice(argStart[at], argEnd[at]));
     }
     const reader = { session, command, args, ms: 0 };
-    const gathered = this.#last.then(() => this.#buildReply(reader));
+    const { pool } = c.reply.out, reply = this.#replies.get(pool) ?? c.reply.createBuffered();
+    this.#replies.set(pool, reply);
+    const gathered = this.#last.then(() => this.#buildReply(reader, reply));
     this.#last = gathered.then(() => {}, () => {});
     c.park(gathered);
   }
 
-  async #buildReply(reader: Reader): Promise<Finish> {
-    const { session } = reader, { services } = this.#context;
-    const reply = this.#reply ??= this.#silent.createBuffered(), { out } = reply;
+  async #buildReply(reader: Reader, reply: ReplyWriter): Promise<Finish> {
+    const { session } = reader, { services } = this.#context, { out } = reply;
     let read: LongRead | null | undefined;
     for (let tries = 1; read === undefined && !session.isClosing; tries++) {
       out.discard();

@@ -16,9 +16,6 @@ import {
  */
 const COPIED_PREFIX_BYTES_MAX = 1024;
 
-/** The most segments from another pool that `append()` copies, which takes well under 1 ms. */
-const COPIED_SEGMENTS_MAX = 8;
-
 /** A reusable buffer with its view. */
 export interface Chunk {
   readonly bytes: Uint8Array<ArrayBuffer>;
@@ -61,12 +58,7 @@ export interface ValueSource extends PiecewiseBytes {
 
 /** One link in the chain: a filled chunk, or a value to send in place. */
 export type Segment =
-  | {
-    readonly chunk: Chunk;
-    readonly endBytes: number;
-    readonly source: null;
-    readonly pool: ChunkPool;
-  }
+  | { readonly chunk: Chunk; readonly endBytes: number; readonly source: null }
   | { readonly chunk: null; readonly endBytes: 0; readonly source: ValueSource };
 
 /** The texts of error replies, each with the command that caused it. */
@@ -212,7 +204,7 @@ export class ReplyBuffer {
       if (this.position > 0) {
         const chunk = createChunk(this.position);
         chunk.bytes.set(this.bytes.subarray(0, this.position));
-        this.segments.push({ chunk, endBytes: this.position, source: null, pool: this.pool });
+        this.segments.push({ chunk, endBytes: this.position, source: null });
         this.segmentBytes += chunk.bytes.length;
         this.position = 0;
       }
@@ -282,22 +274,8 @@ export class ReplyBuffer {
     this.#use(this.pool.take(this.position > REPLY_CHUNK_BYTES ? LARGE_CHUNK_BYTES : 0));
   }
 
-  /**
-   * Appends segments taken from another buffer. A few chunks of another pool are copied and
-   * released, because replacing them would cost that pool several times as much as the reply.
-   */
+  /** Appends segments taken from another buffer. */
   append(segments: readonly Segment[]): void {
-    const filled = segments.filter((each) => each.chunk !== null);
-    const isShort = filled.length === segments.length && filled.length <= COPIED_SEGMENTS_MAX;
-    if (!isShort || filled[0]?.pool === this.pool) return this.#link(segments);
-    for (const { chunk, endBytes, pool } of filled) {
-      this.ensure(Math.min(endBytes, LARGE_CHUNK_BYTES));
-      this.write(chunk.bytes, 0, endBytes);
-      pool.release(chunk);
-    }
-  }
-
-  #link(segments: readonly Segment[]): void {
     if (this.position > 0) {
       this.#close();
       this.#use(this.pool.take(0));
@@ -359,12 +337,7 @@ export class ReplyBuffer {
   }
 
   #close(): void {
-    this.segments.push({
-      chunk: this.chunk,
-      endBytes: this.position,
-      source: null,
-      pool: this.pool,
-    });
+    this.segments.push({ chunk: this.chunk, endBytes: this.position, source: null });
     this.segmentBytes += this.chunk.bytes.length;
   }
 

@@ -11,6 +11,9 @@ import { elementOf, piecesOf } from "./long_read.ts";
 /** Payloads from this size are sent without being copied into the reply buffer. */
 const UNCOPIED_BYTES_MIN = 65_536;
 
+/** A free payload buffer. Collecting one for each DUMP would take as long as filling it. */
+let spare: Uint8Array<ArrayBuffer> | null = null;
+
 export function replyPayload(reply: ReplyWriter, payload: Uint8Array): void {
   if (payload.length < UNCOPIED_BYTES_MIN) return reply.bulk(payload, 0, payload.length);
   const piece = (at: number, bytesMax: number) => payload.subarray(at, at + bytesMax);
@@ -28,20 +31,21 @@ export function dumpLong(
   write: (writer: RdbWriter, from: number, end: number) => boolean | void,
 ): void {
   let writer: RdbWriter | null = null, footer: LongFooter | null = null;
-  // Collecting a buffer of its own would take as long as writing the payload.
-  const { pool } = c.reply.out;
-  let chunk: ReturnType<typeof pool.take> | null = null;
+  let buffer: typeof spare = null;
   const read = (from: number, end: number) => {
-    if (bytes <= LARGE_CHUNK_BYTES) chunk ??= pool.take(LARGE_CHUNK_BYTES);
-    return write(writer ??= new RdbWriter(chunk?.bytes ?? bytes), from, end);
+    if (writer === null && bytes <= LARGE_CHUNK_BYTES) {
+      buffer = spare ?? new Uint8Array(LARGE_CHUNK_BYTES);
+      spare = null;
+    }
+    return write(writer ??= new RdbWriter(buffer ?? bytes), from, end);
   };
   const end = (reply: ReplyWriter) => {
     footer ??= new LongFooter(withFooterSpace(writer!), RDB_VERSION);
     if (!footer.step()) return false;
-    if (chunk === null) replyPayload(reply, footer.payload);
+    if (buffer === null) replyPayload(reply, footer.payload);
     else {
       reply.bulk(footer.payload, 0, footer.payload.length);
-      pool.release(chunk);
+      spare = buffer;
     }
     return true;
   };

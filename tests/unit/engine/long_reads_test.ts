@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import type { CommandContext } from "../../../src/commands/context/context.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
 import { LOCK } from "../../../src/store/layout.ts";
+import { ReplyChunkPool } from "../../../src/server/chunk_pool.ts";
+import { EngineClient } from "../../support/engine/engine_client.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 import { ParkingClient } from "../../support/engine/parking_client.ts";
 
@@ -160,4 +162,18 @@ Deno.test("SLOWLOG records a long read with its total time", async () => {
   engine.services.settings.slowLogSlowerThanUs = 2_000;
   await client.run("HGETALL h");
   assert.match(await client.run("SLOWLOG GET 1"), /hgetall h/i);
+});
+
+Deno.test("repeated long reads reuse their reply buffers", async () => {
+  const { engine } = await workerWithHash(() => Promise.resolve());
+  const client = new EngineClient(engine), { take } = ReplyChunkPool.prototype, chunks = new Set();
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => ReplyChunkPool.prototype.take = take);
+  ReplyChunkPool.prototype.take = function (sizeBytesMin) {
+    const chunk = take.call(this, sizeBytesMin);
+    chunks.add(chunk);
+    return chunk;
+  };
+  for (let i = 0; i < 20; i++) await client.command("HKEYS", "h");
+  assert.ok(chunks.size < 10, `${chunks.size} chunks`);
 });

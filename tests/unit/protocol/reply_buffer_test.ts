@@ -73,19 +73,3 @@ Deno.test("short replies are sent in a small chunk, even after long ones", () =>
   assert.ok(second.bytes.length < first.bytes.length);
   assert.deepEqual(second.bytes.subarray(0, 50), long.subarray(0, 50));
 });
-
-Deno.test("append() keeps the order of replies, and returns a few chunks to their own pool", () => {
-  for (const length of [0, 100, 100_000, 2 * LARGE_CHUNK_BYTES, 10 * LARGE_CHUNK_BYTES]) {
-    const out = new ReplyBuffer(new ReplyChunkPool()),
-      other = new ReplyBuffer(new ReplyChunkPool());
-    const all = value(length + 20, 5), released: unknown[] = [];
-    other.write(all, 10, 10 + length);
-    const segments = other.takeSegments();
-    other.pool.release = (chunk) => void released.push(chunk);
-    out.write(all, 0, 10);
-    out.append(segments);
-    out.write(all, 10 + length, all.length);
-    assert.deepEqual(out.takeBytes(), all);
-    assert.equal(released.length, segments.length < 10 ? segments.length : 0);
-  }
-});
