@@ -81,9 +81,10 @@ Deno.test("a bulk insertion that runs out of memory leaves no key", async () => 
       5_250,
     ]] as const
   ) {
-    const full = new EnginePath(), writer = new EngineClient(full.engine);
-    await writer.command("CONFIG", "SET", "maxmemory", "8mb", "maxmemory-policy", "noeviction");
+    const full = new EnginePath(null, ["--maxmemory", "8mb", "--maxmemory-policy", "noeviction"]);
+    const writer = new EngineClient(full.engine);
     for (let i = 0, failures = 0; failures < 10; i++) {
+      assert.ok(i < 500, "memory never ran out");
       const error = errorOf(await writer.command(add, `k${i}`, ...pairs));
       if (error !== null) {
         assert.match(error, /^OOM/);
