@@ -1,5 +1,6 @@
 // Validation of UTF-8 JSON text (RFC 8259). It builds no values, because a document of several
 // megabytes would create a great many objects.
+import { hexDigit } from "./hexadecimal.ts";
 
 /** The maximum nesting depth, as in RedisJSON. */
 export const JSON_DEPTH_MAX = 128;
@@ -80,7 +81,7 @@ function afterString(bytes: Uint8Array, at: number): number {
       const escaped = bytes[at + 1];
       if (escaped === LETTER_U) {
         for (let i = at + 2; i < at + 6; i++) {
-          if (!isHexadecimal(bytes[i])) return ~Math.min(i, end);
+          if (hexDigit(bytes[i]) < 0) return ~Math.min(i, end);
         }
         at += 6;
       } else if (ESCAPE_CHARACTERS.includes(escaped)) at += 2;
@@ -138,11 +139,6 @@ function afterLiteral(bytes: Uint8Array, at: number): number {
 
 function isDigit(byte: number): boolean {
   return byte >= ZERO && byte <= NINE;
-}
-
-function isHexadecimal(byte: number): boolean {
-  const letter = byte | 32;
-  return isDigit(byte) || (letter >= 97 && letter <= 102);
 }
 
 function isContinuation(byte: number): boolean {

@@ -1,4 +1,5 @@
 // The tokenizer for inline commands, with the quoting and escapes of redis-cli.
+import { hexDigit } from "../bytes/hexadecimal.ts";
 import type { RequestBatch } from "./request_batch.ts";
 
 const DOUBLE_QUOTE = 34;
@@ -100,10 +101,4 @@ function hexByte(high: number, low: number): number {
   const a = hexDigit(high);
   const b = hexDigit(low);
   return a < 0 || b < 0 ? -1 : a * 16 + b;
-}
-
-function hexDigit(byte: number): number {
-  if (byte >= 48 && byte <= 57) return byte - 48;
-  const lower = byte | 32;
-  return lower >= 97 && lower <= 102 ? lower - 87 : -1;
 }

@@ -5,6 +5,7 @@ import { lastAt, pushNumber } from "../lua_stack.ts";
 import type { LuaState } from "../lua_api.ts";
 import type { LuaMachine } from "../lua_machine.ts";
 import { readNumber } from "../../bytes/double_text.ts";
+import { hexDigit } from "../../bytes/hexadecimal.ts";
 
 type Token =
   | "T_OBJ_BEGIN"
@@ -49,7 +50,6 @@ const MINUS = 45;
 const STACK_SLOTS = 5;
 /** A buffer of up to this size is reused. */
 const REUSED_BYTES_MAX = 65_536;
-const encoder = new TextEncoder();
 
 /**
  * The metatable field that marks a decoded array, so that an empty one is encoded as `[]` again.
@@ -287,11 +287,9 @@ export class JsonParser {
       }
       const letter = bytes[this.#at + 1];
       if (letter === LETTER_U) {
-        const character = this.#unicode();
-        if (character === null) return this.#fail("invalid unicode escape code");
-        const encoded = encoder.encode(character);
-        bytes.set(encoded, end);
-        end += encoded.length;
+        const codePoint = this.#codePoint();
+        if (codePoint < 0) return this.#fail("invalid unicode escape code");
+        end = writeUtf8(bytes, end, codePoint);
       } else if (ESCAPED[letter] === undefined) return this.#fail("invalid escape code");
       else {
         bytes[end++] = ESCAPED[letter];
@@ -303,23 +301,27 @@ export class JsonParser {
     return "T_STRING";
   }
 
-  /** Decodes `\uXXXX` or a surrogate pair of them. Returns null if it is invalid. */
-  #unicode(): string | null {
+  /** Decodes `\uXXXX` or a surrogate pair of them. Returns −1 if it is invalid. */
+  #codePoint(): number {
     const unit = this.#codeUnitAt(this.#at);
-    if (unit < 0) return null;
+    if (unit < 0) return -1;
     if ((unit & 0xf800) !== 0xd800) {
       this.#at += 6;
-      return String.fromCharCode(unit);
+      return unit;
     }
     const second = this.#codeUnitAt(this.#at + 6);
-    if ((unit & 0x400) !== 0 || (second & 0xfc00) !== 0xdc00 || second < 0) return null;
+    if ((unit & 0x400) !== 0 || (second & 0xfc00) !== 0xdc00 || second < 0) return -1;
     this.#at += 12;
-    return String.fromCharCode(unit, second);
+    return 0x10000 + ((unit & 0x3ff) << 10 | second & 0x3ff);
   }
 
   #codeUnitAt(at: number): number {
-    const text = String.fromCharCode(...this.#bytes.slice(at, at + 6));
-    return /^\\u[\da-f]{4}$/i.test(text) ? parseInt(text.slice(2), 16) : -1;
+    const bytes = this.#bytes;
+    if (bytes[at] !== BACKSLASH || bytes[at + 1] !== LETTER_U) return -1;
+    let unit = 0;
+    // An invalid digit sets all bits.
+    for (let i = at + 2; i < at + 6 && unit >= 0; i++) unit = unit << 4 | hexDigit(bytes[i]);
+    return unit;
   }
 
   #fail(error: string): Token {
@@ -335,4 +337,12 @@ export class JsonParser {
         `at character ${this.#tokenAt + 1}`,
     );
   }
+}
+
+/** Writes a code point at `at`, and returns the position after it. */
+function writeUtf8(bytes: Uint8Array, at: number, codePoint: number): number {
+  const following = codePoint < 0x80 ? 0 : codePoint < 0x800 ? 1 : codePoint < 0x10000 ? 2 : 3;
+  bytes[at++] = following === 0 ? codePoint : 0xff80 >> following | codePoint >> 6 * following;
+  for (let i = following - 1; i >= 0; i--) bytes[at++] = 0x80 | codePoint >> 6 * i & 0x3f;
+  return at;
 }
