@@ -2,7 +2,8 @@
 // channels, and those to hash fields on its `__subkey` channels.
 // Each change that this worker makes is reported here while its shard is locked, and the
 // message is sent afterwards.
-import { latin1 } from "../bytes/latin1.ts";
+import { latin1, latin1Bytes } from "../bytes/latin1.ts";
+import { pooledBytes } from "../bytes/pooled_arrays.ts";
 import {
   BY_EVENT,
   BY_KEY,
@@ -115,14 +116,13 @@ const SENT_BEFORE_OVERWRITTEN = /^(?:rename_to|copy_to|restore)$/;
 const OVERWRITE_CLASSES = OVERWRITE_EVENTS | TYPE_CHANGE_EVENTS;
 const FIELD_CHANNELS = FIELDS_BY_KEY | FIELDS_BY_EVENT | FIELDS_BY_NAME | FIELDS_BY_EVENT_AND_KEY;
 const NEWLINE = 10;
-const encoder = new TextEncoder();
 
 /** Queues a message. It must not block, and must copy both arguments before it returns. */
 export type EventSender = (channel: Uint8Array, data: Uint8Array) => void;
 
 function joined(parts: readonly (string | Uint8Array)[]): Uint8Array {
-  const pieces = parts.map((part) => typeof part === "string" ? encoder.encode(part) : part);
-  const all = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
+  const pieces = parts.map((part) => typeof part === "string" ? latin1Bytes(part) : part);
+  const all = pooledBytes(pieces.reduce((sum, { length }) => sum + length, 0));
   pieces.reduce((at, piece) => (all.set(piece, at), at + piece.length), 0);
   return all;
 }
@@ -230,10 +230,10 @@ export class KeyEvents implements ChangeListener {
   #send(event: string, database: number, key: Uint8Array): void {
     const classes = this.settings.eventClasses, number = this.#numberOf(database);
     if ((classes & BY_KEY) !== 0) {
-      this.send(joined([`__keyspace@${number}__:`, key]), encoder.encode(event));
+      this.send(joined([`__keyspace@${number}__:`, key]), latin1Bytes(event));
     }
     if ((classes & BY_EVENT) !== 0) {
-      this.send(encoder.encode(`__keyevent@${number}__:${event}`), key);
+      this.send(latin1Bytes(`__keyevent@${number}__:${event}`), key);
     }
   }
 

@@ -1,4 +1,5 @@
 // The encoding of Pub/Sub messages for subscribers, in each protocol.
+import { latin1Bytes } from "../bytes/latin1.ts";
 import { quotedBytes } from "../bytes/json_text.ts";
 import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
@@ -117,16 +118,16 @@ function respPrefix(
   channel: Uint8Array,
 ): Uint8Array {
   const first = `${type}${pattern === null ? 3 : 4}\r\n$${word.length}\r\n${word}\r\n`;
-  const named = (name: Uint8Array) => [encoder.encode(`$${name.length}\r\n`), name, CRLF];
+  const named = (name: Uint8Array) => [latin1Bytes(`$${name.length}\r\n`), name, CRLF];
   return joinBytes([
-    encoder.encode(first),
+    latin1Bytes(first),
     ...pattern === null ? [] : named(pattern),
     ...named(channel),
   ]);
 }
 
 function textPrefix(word: string, pattern: Uint8Array | null, channel: Uint8Array): Uint8Array {
-  const first = encoder.encode(`${word} `);
+  const first = latin1Bytes(`${word} `);
   return joinBytes([first, ...pattern === null ? [] : [pattern, SPACE], channel, SPACE]);
 }
 

@@ -1,13 +1,14 @@
 // The clients of one worker that receive invalidations for client-side caching, and the encoding of
 // those messages.
 import { quotedBytes } from "../bytes/json_text.ts";
-import { joinBytes } from "../bytes/piecewise_bytes.ts";
+import { TextBuffer } from "../bytes/text_buffer.ts";
 import type { Session } from "../session.ts";
 
 /** The channel on which RESP2 clients receive invalidations. */
 const CHANNEL = "__redis__:invalidate";
-const encoder = new TextEncoder();
-const CRLF = encoder.encode("\r\n");
+const PUSH_PREFIX = ">2\r\n$10\r\ninvalidate\r\n";
+const MESSAGE_PREFIX = `*3\r\n$7\r\nmessage\r\n$${CHANNEL.length}\r\n${CHANNEL}\r\n`;
+const output = new TextBuffer();
 /**
  * A client that changes more keys than this in one batch gets an invalidation of all keys instead.
  */
@@ -106,9 +107,9 @@ export class Receivers {
     const { session, prefixes } = receiver, isRedirected = session.id !== receiver.readerId;
     // In BCAST mode many keys may have changed, so they share one message.
     const groups = prefixes !== null && !keys.includes(null) ? [keys] : keys.map((key) => [key]);
-    const bytes = joinBytes(
-      groups.map((each) => encodeInvalidation(session, isRedirected, each)),
-    );
+    for (const each of groups) writeInvalidation(session, isRedirected, each);
+    const bytes = output.bytes.slice(0, output.length);
+    output.clear();
     return bytes.length > 0 ? bytes : null;
   }
 
@@ -127,27 +128,28 @@ function matchesPrefix({ prefixes, session }: Receiver, key: Uint8Array): boolea
 }
 
 /**
- * Encodes an invalidation in the client's protocol. The result is empty for a RESP2 client that
+ * Appends an invalidation in the client's protocol to `output`, except for a RESP2 client that
  * could not distinguish it from a reply.
  */
-function encodeInvalidation(
+function writeInvalidation(
   session: Session,
   isRedirected: boolean,
   keys: readonly (Uint8Array | null)[],
-): Uint8Array {
+): void {
   const isAll = keys[0] === null;
   if (session.speaksJson) {
     const names = isAll ? "null" : `[${keys.map((key) => quotedBytes(key!, false)).join()}]`;
-    return encoder.encode(`{"invalidate":${names}}\n`);
+    output.text(`{"invalidate":${names}}\n`);
+    return;
   }
   const isResp3 = session.protocolVersion === 3;
-  if (!isResp3 && (!isRedirected || session.subscriptions === null)) return new Uint8Array(0);
-  const prefix = isResp3
-    ? ">2\r\n$10\r\ninvalidate\r\n"
-    : `*3\r\n$7\r\nmessage\r\n$${CHANNEL.length}\r\n${CHANNEL}\r\n`;
-  if (isAll) return encoder.encode(`${prefix}${isResp3 ? "_" : "$-1"}\r\n`);
-  const parts = keys.flatMap((key) => [encoder.encode(`$${key!.length}\r\n`), key!, CRLF]);
-  return joinBytes([encoder.encode(`${prefix}*${keys.length}\r\n`), ...parts]);
+  if (!isResp3 && (!isRedirected || session.subscriptions === null)) return;
+  output.text(isResp3 ? PUSH_PREFIX : MESSAGE_PREFIX);
+  if (isAll) output.text(isResp3 ? "_" : "$-1").crlf();
+  else {
+    output.text("*").number(keys.length).crlf();
+    for (const key of keys) output.text("$").number(key!.length).crlf().append(key!).crlf();
+  }
 }
 
 export function beginsWith(key: Uint8Array, prefix: Uint8Array): boolean {
