@@ -169,6 +169,7 @@ function combine(
   offset: number,
   into: Chunk,
 ): void {
+  if (operation === "ONE" && sources.length <= 2) operation = "XOR";
   const lastStep = LAST_STEPS.get(operation), first = lastStep === undefined ? 0 : 1;
   apply(operation === "NOT" ? NOT : SET, sources[first], offset, into);
   // For ONE: `repeated` has the bits set in more than one source, and `shared` the bits that the
