@@ -98,7 +98,7 @@ Deno.test({
     const { code, stdout, stderr } = await redisCli(["--bigkeys"]);
     assert.equal(code, 0, stderr);
     assert.match(stdout, /Sampled 201 keys/);
-    assert.match(stdout, /Biggest string found '"largest"' has 20000 bytes/);
+    assert.match(stdout, /Biggest string found '?"largest"'? has 20000 bytes/);
   },
 });
 
