@@ -10,6 +10,8 @@ const DEPTH_MAX = 500;
  * The limits on one pipeline's CPU time and size, so expensive or large calls get fewer repeats.
  */
 const PIPELINE_US_MAX = 2000, PIPELINE_BYTES_MAX = 1 << 20;
+/** Bounds the number of repeats. On a virtual machine, a short run can read as no CPU time. */
+const PIPELINE_US_MIN = 20;
 const ROUND_MS = 6, ROUNDS = 7;
 /**
  * The warm-up ends after this many consecutive steps in which V8's compiler took less than
@@ -42,8 +44,8 @@ class Contender {
 
   /** Runs the pipeline for about `ms`, and at least once. Returns the CPU time that this took. */
   async run(ms: number): Promise<number> {
-    const { depth } = this.pipeline,
-      count = Math.max(1, Math.round(ms * 1000 / this.callUs / depth));
+    const { depth } = this.pipeline, pipelineUs = Math.max(PIPELINE_US_MIN, this.callUs * depth);
+    const count = Math.max(1, Math.round(ms * 1000 / pipelineUs));
     this.callUs = await this.client.cpuUs(this.pipeline, count);
     return this.callUs * depth * count / 1000;
   }
