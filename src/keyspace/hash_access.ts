@@ -14,7 +14,6 @@ import {
 } from "../store/store.ts";
 import type { KeyAccess } from "./key_access.ts";
 import type { HashFields } from "../rdb/hash.ts";
-import { COUNTED_NAMES_MIN, DistinctNames } from "./distinct_names.ts";
 import { isStaged } from "./large_arguments.ts";
 import { hasLogSpaceForNames } from "./long_names.ts";
 import type { Staging } from "./staging.ts";
@@ -97,21 +96,18 @@ export class HashAccess extends HashReader {
     const c = this.c, { argStart, argEnd, view } = c.batch, hash = this.hash;
     const first = c.first + from, end = first + count * 2;
     let words = 0, wordsEach = 0, hasLong = false;
-    const distinct = this.exists || count < COUNTED_NAMES_MIN ? null : new DistinctNames(count);
     for (let at = first; at < end; at += 2) {
       const nameBytes = argEnd[at] - argStart[at], valueBytes = argEnd[at + 1] - argStart[at + 1];
       if (!isStaged(c, this.staging, at + 1 - c.first, PAIR_STEP)) return false;
       const each = hash.wordsFor(nameBytes, valueBytes, expires);
       words += each;
       if (each > wordsEach) wordsEach = each;
-      distinct?.add(view, argStart[at], argEnd[at], each);
       if (hash.isLong(nameBytes, valueBytes)) hasLong = true;
       if (isOutsideName(nameBytes) && !this.findField(at - c.first)) {
         this.#names.add(nameBytes);
         hasLong = true;
       }
     }
-    if (distinct?.areMany) return this.#create(keyIndex, distinct.words, distinct.count);
     if (!this.exists) return this.#create(keyIndex, words);
     if (hash.hasSpace(words) && !hasLong) return true;
     // If there is memory for all pairs, they need not be looked up to see which are new.
@@ -149,9 +145,9 @@ export class HashAccess extends HashReader {
   }
 
   /** Creates a hash for `commit()` to link. Returns false if out of memory. */
-  #create(keyIndex: number, words: number, fields = 0): boolean {
+  #create(keyIndex: number, words: number): boolean {
     const c = this.c, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
-    if (!this.hash.prepare(shard, key, words, c.defaultExpiry(keyIndex), c.nowMs, fields)) {
+    if (!this.hash.prepare(shard, key, words, c.defaultExpiry(keyIndex), c.nowMs)) {
       return this.c.requestMemory(words * 4);
     }
     this.isNew = true;

@@ -15,7 +15,6 @@ import {
   TYPE_SET,
 } from "../store/store.ts";
 import { ADD_MEMBERS, REMOVE_FIELDS } from "../wal/effect_kinds.ts";
-import { COUNTED_NAMES_MIN, DistinctNames } from "./distinct_names.ts";
 import type { KeyAccess } from "./key_access.ts";
 import { replyName } from "./long_names.ts";
 import { NameList } from "./name_list.ts";
@@ -215,14 +214,11 @@ export class SetAccess {
   #admit(keyIndex: number, from: number, end: number): boolean {
     const c = this.c, { bytes, view, argStart, argEnd } = c.batch, { first } = c, { set } = this;
     let members = 0, words = 0, wordsEach = 0, areIntegers = true;
-    const count = end - from;
-    const distinct = this.exists || count < COUNTED_NAMES_MIN ? null : new DistinctNames(count);
     for (let i = from; i < end; i++) {
       const start = argStart[first + i], nameEnd = argEnd[first + i];
       if (this.exists && set.has(bytes, view, start, nameEnd)) continue;
       const each = set.wordsFor(nameEnd - start);
       this.#names.add(nameEnd - start);
-      distinct?.add(view, start, nameEnd, each);
       members++;
       words += each;
       if (each > wordsEach) wordsEach = each;
@@ -242,11 +238,7 @@ export class SetAccess {
     const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     const expiresAtMs = c.defaultExpiry(keyIndex);
     // The arguments may contain duplicates, so the final size is unknown.
-    let known = areIntegers ? Math.min(members, INTEGER_SET_MAX) : 1;
-    if (distinct?.areMany) {
-      known = distinct.count;
-      words = distinct.words;
-    }
+    const known = areIntegers ? Math.min(members, INTEGER_SET_MAX) : 1;
     this.isNew = set.prepare(shard, key, known, words, areIntegers, expiresAtMs, c.nowMs);
     return this.isNew || c.requestMemory(words * 4);
   }
