@@ -19,6 +19,11 @@ const LOOP_WORDS_MAX = 32;
 /** Likewise for bytes. */
 const LOOP_BYTES_MAX = 80;
 const LINE_BYTES = 64;
+/**
+ * How far past a page boundary the C library places a large SharedArrayBuffer. Regions of
+ * WebAssembly memory start there too, so that one layout aligns data to cache lines in both.
+ */
+const START_BYTES = 16;
 
 /** Memory that can be posted to other threads. */
 type SharedMemory = WebAssembly.Memory | SharedArrayBuffer;
@@ -72,7 +77,7 @@ export function createSharedBytes(count: number, length: number, isWasm: boolean
 }
 
 function createWasmBytes(count: number, length: number): SharedBytes[] {
-  const pagesEach = Math.ceil(length / WASM_PAGE_BYTES), pieces: SharedBytes[] = [];
+  const pagesEach = Math.ceil((START_BYTES + length) / WASM_PAGE_BYTES), pieces: SharedBytes[] = [];
   const countEach = Math.max(1, Math.floor(SHARED_PAGES_MAX / pagesEach));
   while (pieces.length < count) {
     const countHere = Math.min(countEach, count - pieces.length);
@@ -84,7 +89,7 @@ function createWasmBytes(count: number, length: number): SharedBytes[] {
       shared: true,
     } as unknown as WebAssembly.MemoryDescriptor);
     for (let i = 0; i < countHere; i++) {
-      pieces.push({ memory, start: i * pagesEach * WASM_PAGE_BYTES, length });
+      pieces.push({ memory, start: i * pagesEach * WASM_PAGE_BYTES + START_BYTES, length });
     }
   }
   return pieces;

@@ -11,6 +11,8 @@ import type { Shard } from "./shard.ts";
 
 /** A cache line, in words. */
 const LINE_WORDS = 16;
+/** How much of a record is prefetched. Records are not aligned, so this may span three lines. */
+const RECORD_WORDS = 24;
 /**
  * The most cache lines to prefetch when a command reads a whole value. The hardware prefetches the
  * rest.
@@ -29,6 +31,8 @@ export class KeyPrefetcher {
   readonly #arenas: readonly Int32Array[];
   /** The arena offsets to load, in words. */
   readonly #words: Int32Array;
+  /** The keys that are not in their primary bucket. */
+  readonly #unmatched: Int32Array;
 
   constructor(shards: readonly Shard[], keysMax: number) {
     this.#shards = shards;
@@ -36,10 +40,11 @@ export class KeyPrefetcher {
     this.#indexes = shards.map(({ buckets }) => buckets);
     this.#arenas = shards.map(({ i32 }) => i32);
     this.#words = new Int32Array(keysMax);
+    this.#unmatched = new Int32Array(keysMax);
   }
 
   /**
-   * Prefetches the bucket and the record's first two cache lines for `keys` keys, whose hashes are
+   * Prefetches the bucket and the start of the record for `keys` keys, whose hashes are
    * `hashes[at[i]]`. Sets `slots[at[i]]` to the index slot with that hash, or 0, for use as
    * `KeyRange.slotHint`.
    */
@@ -49,17 +54,35 @@ export class KeyPrefetcher {
       const hash = hashes[at[i]], shard = shards[hash & mask];
       slots[at[i]] = bucketWord(shard, hash >>> shard.addressShift);
     }
-    const indexes = this.#indexes, arenas = this.#arenas;
+    const indexes = this.#indexes, arenas = this.#arenas, unmatched = this.#unmatched;
     let loaded = 0;
     for (let i = 0; i < keys; i++) loaded ^= indexes[hashes[at[i]] & mask][slots[at[i]]];
+    let unmatchedCount = 0;
     for (let i = 0; i < keys; i++) {
-      const hash = hashes[at[i]], shard = shards[hash & mask];
-      const slot = slots[at[i]] = slotOf(shard, hash, slots[at[i]]);
-      words[i] = slot === 0 ? 0 : (shard.buckets[slot + BUCKET_REFS] & shard.unitMask) * 2;
+      const hash = hashes[at[i]], shard = shards[hash & mask], base = slots[at[i]];
+      const position = positionInBucket(shard.buckets, base, hash);
+      if (position === 0) {
+        unmatched[unmatchedCount++] = i;
+        slots[at[i]] = nextBucketWord(shard, base);
+      } else {
+        words[i] = recordWord(shard, slots[at[i]] = base + position - 1);
+      }
+    }
+    // About a tenth of the keys are in an overflow bucket. Those are loaded together too.
+    for (let n = 0; n < unmatchedCount; n++) {
+      const key = at[unmatched[n]];
+      loaded ^= indexes[hashes[key] & mask][slots[key]];
+    }
+    for (let n = 0; n < unmatchedCount; n++) {
+      const i = unmatched[n], hash = hashes[at[i]], shard = shards[hash & mask];
+      const base = slots[at[i]];
+      const position = base === 0 ? 0 : positionInBucket(shard.buckets, base, hash);
+      slots[at[i]] = position === 0 ? 0 : base + position - 1;
+      words[i] = position === 0 ? 0 : recordWord(shard, slots[at[i]]);
     }
     for (let i = 0; i < keys; i++) {
       const arena = arenas[hashes[at[i]] & mask], word = words[i];
-      loaded ^= arena[word] ^ arena[word + LINE_WORDS];
+      loaded ^= arena[word] ^ arena[word + LINE_WORDS] ^ arena[word + RECORD_WORDS - 1];
     }
     this.loaded = loaded;
   }
@@ -97,7 +120,7 @@ export class KeyPrefetcher {
   prefetchValue(hash: number, slot: number): void {
     if (slot === 0) return;
     const shard = this.#shards[hash & this.#shardMask], i32 = shard.i32;
-    const word = (shard.buckets[slot + BUCKET_REFS] & shard.unitMask) * 2;
+    const word = recordWord(shard, slot);
     if ((i32[word] & FLAGS_INDIRECT) !== 0) return;
     const lines = ((i32[word + 1] & 0x7fffffff) >>> 6) + 2;
     const end = word + Math.min(lines, VALUE_LINES_MAX) * LINE_WORDS;
@@ -107,17 +130,7 @@ export class KeyPrefetcher {
   }
 }
 
-/**
- * Returns the slot with this hash in the first two buckets of the chain at `base`, or 0. Slots are
- * compared without branches, because the matching one is unpredictable.
- */
-function slotOf(shard: Shard, hash: number, base: number): number {
-  let position = positionInBucket(shard.buckets, base, hash);
-  if (position === 0) {
-    base = nextBucketWord(shard, base);
-    if (base === 0) return 0;
-    position = positionInBucket(shard.buckets, base, hash);
-    if (position === 0) return 0;
-  }
-  return base + position - 1;
+/** Returns the arena offset, in words, of the record that an index slot refers to. */
+function recordWord(shard: Shard, slot: number): number {
+  return (shard.buckets[slot + BUCKET_REFS] & shard.unitMask) * 2;
 }

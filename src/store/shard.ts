@@ -11,8 +11,13 @@ import * as L from "./layout.ts";
 /** Arena bytes per bucket. With this ratio, the index can hold as many keys as fit in the arena. */
 const BYTES_PER_BUCKET = 128;
 
-/** Regions start at a multiple of this, which preserves the alignment that `layout.ts` assumes. */
+/** A region's offset is a multiple of this, which keeps the alignment that `layout.ts` assumes. */
 const REGION_ALIGN_BYTES = 4096;
+/**
+ * The gap between shards: an odd number of cache lines. Without it all headers would have the same
+ * offset in their pages, and compete for one set of the CPU's first-level cache.
+ */
+const GAP_BYTES = 3 * 64;
 /**
  * Shards share a buffer up to this size. Linux refuses a single mapping that is larger than RAM and
  * swap.
@@ -42,7 +47,7 @@ function regionsOf(bucketCount: number) {
 
 /** Returns the address space of one shard whose index is sized for `reachBytes` of records. */
 export function shardBytes(reachBytes: number): number {
-  return regionsOf(reachBytes / BYTES_PER_BUCKET).end;
+  return regionsOf(reachBytes / BYTES_PER_BUCKET).end + GAP_BYTES;
 }
 
 /**
