@@ -423,6 +423,7 @@ export class Connection extends ClientSession
       await turns.wait();
       if (this.#isClosed) return false;
     }
+    this.#socket.setLowWater?.(1);
     this.#stagedAt = this.#openAt;
     this.#neededBytes = this.#openAt + 2;
     return true;
@@ -434,7 +435,9 @@ export class Connection extends ClientSession
       return this.#read(block.piece(from, VECTORED_IO_BYTES_MAX));
     }
     const pieces: Uint8Array[] = [];
-    gatherPieces(block, from, Math.min(block.lengthBytes, from + VECTORED_IO_BYTES_MAX), pieces);
+    const bytes = Math.min(block.lengthBytes - from, VECTORED_IO_BYTES_MAX);
+    gatherPieces(block, from, from + bytes, pieces);
+    socket.setLowWater?.(bytes);
     return socket.readv(pieces);
   }
 
@@ -654,6 +657,8 @@ export class Connection extends ClientSession
     if (this.#isClosed || this.#dropOverSoft(nowMs)) return;
     // Resume reading ahead, in case it has stopped at a memory limit that is no longer reached.
     this.#ahead?.resume();
+    // Take what a slow upload has sent, so that it does not seem stalled.
+    this.#socket.setLowWater?.(1);
     if (output.isWriting || this.#isReceiving) this.#busyAtMs = nowMs;
     this.#isReceiving = false;
     if (this.#isLargeValuePending && nowMs - this.#busyAtMs >= writeTimeoutMs) {

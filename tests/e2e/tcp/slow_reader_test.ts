@@ -220,6 +220,20 @@ Deno.test("server drops a client that stalls in a large value, and frees the rec
   assert.equal(plain(await other.command("EXISTS", "k")), 0);
 });
 
+Deno.test("server keeps a client that sends a large value a byte at a time", async () => {
+  await using server = await startServer({ workers: 1, flags: ["--write-timeout", "3"] });
+  using slow = await connect(server.port);
+  const slowBytes = 50;
+  await slow.send(`*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$${2 * MIB}\r\n`);
+  for (let i = 0; i < slowBytes; i++) {
+    await slow.send("x");
+    await new Promise((resolve) => setTimeout(resolve, 100));
+  }
+  await slow.send(`${"x".repeat(2 * MIB - slowBytes)}\r\n`);
+  assert.equal(plain(await slow.reply()), "+OK");
+  assert.equal(plain(await slow.command("STRLEN", "k")), 2 * MIB);
+});
+
 Deno.test("server closes idle clients after --idle-timeout and no others", async () => {
   await using server = await startServer({
     workers: 1,
