@@ -10,13 +10,7 @@ import {
 } from "../load/load_generator.ts";
 import type { Peer, RunningServer } from "../servers/peers.ts";
 import { KEY_BYTES } from "../load/requests.ts";
-import {
-  type Bench,
-  measured,
-  settledRssBytes,
-  withServer,
-  type WorkloadGroup,
-} from "./workload.ts";
+import { type Bench, measured, quietRssBytes, withServer, type WorkloadGroup } from "./workload.ts";
 
 const VALUE_BYTES = 64;
 /** The keys expire after this multiple of the expected load time, plus a fixed margin. */
@@ -162,9 +156,9 @@ async function measureMemory(
   workload: string,
   ttlMs: number,
 ): Promise<void> {
-  const { manyKeys, settleMs } = bench.sizes;
+  const { manyKeys } = bench.sizes;
   await withServer(bench, peer, workload, { workers: 1 }, async (server) => {
-    const empty = await settledRssBytes(server, settleMs);
+    const empty = await quietRssBytes(server, bench.sizes);
     await loadKeys({ port: server.port, protocol: peer.protocol }, {
       first: 0,
       count: manyKeys,
@@ -172,7 +166,7 @@ async function measureMemory(
       valueBytes: VALUE_BYTES,
       ...ttlMs === 0 ? {} : { expiresAtMs: Date.now() + ttlMs },
     });
-    const bytesPerKey = (await settledRssBytes(server, settleMs) - empty) / manyKeys;
+    const bytesPerKey = (await quietRssBytes(server, bench.sizes) - empty) / manyKeys;
     bench.record({
       run,
       group: "expiry",

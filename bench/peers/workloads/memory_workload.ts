@@ -2,7 +2,7 @@
 import { deleteKeys, type KeyRange, loadKeys } from "../load/key_loader.ts";
 import type { Peer, RunningServer } from "../servers/peers.ts";
 import { KEY_BYTES, keyPicker } from "../load/requests.ts";
-import { type Bench, settledRssBytes, withServer, type WorkloadGroup } from "./workload.ts";
+import { type Bench, quietRssBytes, withServer, type WorkloadGroup } from "./workload.ts";
 
 const VALUE_BYTES = 64;
 const REFILL_VALUE_BYTES = 100;
@@ -42,20 +42,20 @@ async function measurePeer(bench: Bench, peer: Peer, run: number): Promise<void>
   let emptyRssBytes = NaN, bytesPerKey = NaN, refilledBytes = NaN, freshBytes = NaN;
 
   await withServer(bench, peer, "memory", options, async (server) => {
-    const empty = await settledRssBytes(server, bench.sizes.settleMs);
+    const empty = await quietRssBytes(server, bench.sizes);
     emptyRssBytes = empty;
     await loadKeys(target(server), original);
-    bytesPerKey = (await settledRssBytes(server, bench.sizes.settleMs) - empty) / keys;
+    bytesPerKey = (await quietRssBytes(server, bench.sizes) - empty) / keys;
     await deleteKeys(target(server), { ...original, only: (index) => deleted[index] === 1 });
     await loadKeys(target(server), refill);
-    refilledBytes = await settledRssBytes(server, bench.sizes.settleMs) - empty;
+    refilledBytes = await quietRssBytes(server, bench.sizes) - empty;
   });
   if (Number.isNaN(refilledBytes)) return;
   await withServer(bench, peer, "memory", options, async (server) => {
-    const empty = await settledRssBytes(server, bench.sizes.settleMs);
+    const empty = await quietRssBytes(server, bench.sizes);
     await loadKeys(target(server), survivors);
     await loadKeys(target(server), refill);
-    freshBytes = await settledRssBytes(server, bench.sizes.settleMs) - empty;
+    freshBytes = await quietRssBytes(server, bench.sizes) - empty;
   });
   if (Number.isNaN(freshBytes)) return;
   bench.record({

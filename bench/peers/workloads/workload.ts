@@ -107,6 +107,14 @@ export async function settledRssBytes(server: RunningServer, settleMs: number): 
   return processRssBytes(server.pid);
 }
 
+/** A quiet worker returns its compiler's memory within this multiple of `Sizes.settleMs`. */
+const QUIET_FACTOR = 8;
+
+/** Returns the resident memory that remains once the server has become quiet. */
+export function quietRssBytes(server: RunningServer, { settleMs }: Sizes): Promise<number> {
+  return settledRssBytes(server, settleMs * QUIET_FACTOR);
+}
+
 /** Starts a server, runs `work` and always stops the server. Failures are recorded, not thrown. */
 export async function withServer(
   bench: Bench,
