@@ -24,11 +24,6 @@ export const CHANGES_PER_GROUP = 32;
 /** Lock-free read attempts, about 20 µs, before the reader takes the lock. */
 export const READ_TRIES_MAX = 64;
 /**
- * Reads of a batch that are validated together. All are repeated if one of their shards changed.
- * At most 32, because each has a bit in one word.
- */
-export const READS_PER_GROUP = 32;
-/**
  * The lock-free attempts to read a group of keys. There are fewer than for one key, because each
  * attempt takes longer.
  */

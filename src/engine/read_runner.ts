@@ -8,12 +8,7 @@ import type { CommandContext } from "../commands/context/context.ts";
 import { atomicReplyTooLarge } from "../protocol/error_replies.ts";
 import { get } from "../commands/strings/strings.ts";
 import { COMMANDS } from "../commands/table.ts";
-import {
-  PLAIN_ROUNDS_MAX,
-  READ_GROUP_TRIES_MAX,
-  READ_TRIES_MAX,
-  READS_PER_GROUP,
-} from "../limits.ts";
+import { PLAIN_ROUNDS_MAX, READ_GROUP_TRIES_MAX, READ_TRIES_MAX } from "../limits.ts";
 import type { Store } from "../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { BatchAccounts } from "./batch_accounts.ts";
@@ -23,6 +18,12 @@ import { GroupLookups } from "./group_lookups.ts";
 import type { HeldShards } from "./held_shards.ts";
 import type { LookAhead } from "./look_ahead.ts";
 import { keysOf } from "./command_keys.ts";
+
+/**
+ * Reads of a batch that are validated together. All are repeated if one of their shards changed.
+ * Each has one bit in an int32.
+ */
+const READS_PER_GROUP = Int32Array.BYTES_PER_ELEMENT * 8;
 
 const pause: () => void = (Atomics as { pause?: () => void }).pause ?? (() => {});
 
