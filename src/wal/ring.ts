@@ -15,6 +15,7 @@
 //
 // The file is long because the producer's and the consumer's side of each word are best read
 // together.
+import { SHORT_COPY_BYTES_MAX } from "../bytes/short_copy.ts";
 import { CONTROL_BYTES, WAKE, WalState } from "./wal_state.ts";
 import { hasParts, recordBytes, recordFirstWord, recordSecondWord } from "./record.ts";
 
@@ -104,6 +105,8 @@ export class Ring extends WalState {
   readonly data: Int32Array;
   readonly bytes: Uint8Array<SharedArrayBuffer>;
   readonly view: DataView<SharedArrayBuffer>;
+  /** For zeroing, because V8 fills shared memory one element at a time. */
+  readonly #units: Float64Array;
   readonly #mask: number;
 
   constructor(memory: SharedArrayBuffer) {
@@ -111,7 +114,8 @@ export class Ring extends WalState {
     this.data = new Int32Array(memory, CONTROL_BYTES);
     this.bytes = new Uint8Array(memory, CONTROL_BYTES);
     this.view = new DataView(memory, CONTROL_BYTES);
-    this.capacityUnits = this.bytes.length / UNIT_BYTES;
+    this.#units = new Float64Array(memory, CONTROL_BYTES);
+    this.capacityUnits = this.#units.length;
     this.#mask = this.capacityUnits - 1;
   }
 
@@ -268,11 +272,15 @@ export class Ring extends WalState {
     let word = first + 2;
     const wordsEnd = lengthBytes & ~3;
     let at = 0;
-    if ((first & mask) + units * 2 <= data.length) {
+    if ((first & mask) + units * 2 > data.length) {
+      for (; at < wordsEnd; at += 4) data[word++ & mask] = view.getInt32(at, true);
+    } else if (wordsEnd <= SHORT_COPY_BYTES_MAX) {
       word &= mask;
       for (; at < wordsEnd; at += 4) data[word++] = view.getInt32(at, true);
     } else {
-      for (; at < wordsEnd; at += 4) data[word++ & mask] = view.getInt32(at, true);
+      // Both sides are aligned to 8 bytes, so V8 copies whole units.
+      this.bytes.set(from.subarray(0, wordsEnd), (word & mask) * 4);
+      word += wordsEnd >>> 2;
     }
     // The last partial word, and the padding of nils.
     let rest = 0xc0c0c0c0 | 0;
@@ -405,10 +413,9 @@ export class Ring extends WalState {
   /** Frees everything before `cursor`: zeroes it, advances the head, and returns the credit. */
   consume(cursor: number): void {
     const from = this.words[HEAD], units = (cursor - from) | 0;
-    const start = (from & this.#mask) << 1, count = units * 2;
-    const contiguous = Math.min(count, this.data.length - start);
-    this.data.fill(0, start, start + contiguous);
-    if (contiguous < count) this.data.fill(0, 0, count - contiguous);
+    const start = from & this.#mask, contiguous = Math.min(units, this.capacityUnits - start);
+    this.#units.fill(0, start, start + contiguous);
+    if (contiguous < units) this.#units.fill(0, 0, units - contiguous);
     Atomics.store(this.words, HEAD, cursor);
     this.returnCredit(units);
   }

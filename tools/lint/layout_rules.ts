@@ -116,7 +116,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   protocol: ["bytes"],
   rdb: ["bytes"],
   bytes: ["runtime"],
-  wal: [],
+  wal: ["bytes"],
   config: [],
   runtime: [],
 };

@@ -92,6 +92,14 @@ export const SCENARIOS: readonly Scenario[] = [
   ...getAndSet("-32mb", { valueBytes: 32 * MIB, clients: 2 }),
   { name: "get-everysec", words: GET, server: { fsync: "everysec" }, p99Target: 1 },
   { name: "set-everysec", words: SET, server: { fsync: "everysec" }, cpuTarget: 1, p99Target: 1 },
+  { name: "set-4kb-everysec", words: SET, valueBytes: 4 * KIB, server: { fsync: "everysec" } },
+  {
+    name: "set-100kb-everysec",
+    words: SET,
+    valueBytes: 100 * KIB,
+    clients: 8,
+    server: { fsync: "everysec" },
+  },
   { name: "set-always", words: SET, server: { fsync: "always" }, cpuTarget: 1 },
   ...getAndSet("-two-threads", { server: { workers: 2 } }),
 ];

@@ -2,6 +2,8 @@
 // effect.
 //
 // The file is long because it has a method for each kind of effect and element.
+import { copyFromShared } from "../../bytes/shared_copy.ts";
+import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import { toWallMs } from "../../clock.ts";
 import type { EffectDeadlines, KeyBytes } from "../effects.ts";
 import {
@@ -259,11 +261,18 @@ export class EffectWriter {
 
   /** Copies `count` bytes from word-aligned shared memory, without a header. */
   words(from: Int32Array, word: number, count: number): void {
+    if (count > SHORT_COPY_BYTES_MAX) return this.#copyLong(from, word * 4, count);
     const view = this.view;
     let at = this.length;
     const end = at + count;
     for (; at < end; at += 4) view.setInt32(at, from[word++], true);
     this.length = end;
+  }
+
+  /** Copies `count` bytes at the byte offset `start`, from shared or thread-local memory. */
+  #copyLong({ buffer, byteOffset }: ArrayBufferView, start: number, count: number): void {
+    copyFromShared(new Uint8Array(buffer, byteOffset + start, count), this.bytes, this.length);
+    this.length += count;
   }
 
   binWords(from: Int32Array, word: number, count: number): void {
@@ -345,11 +354,8 @@ export class EffectWriter {
   /** Writes a `bin` from a view, which must be readable up to 3 bytes past `end`. */
   bin(from: DataView, start: number, end: number): void {
     this.binHeader(end - start);
-    const view = this.view;
-    let at = this.length;
-    for (let from4 = start; from4 < end; from4 += 4, at += 4) {
-      view.setInt32(at, from.getInt32(from4, true), true);
-    }
+    if (end - start > SHORT_COPY_BYTES_MAX) return this.#copyLong(from, start, end - start);
+    copyShort(from, start, end, this.view, this.length);
     this.length += end - start;
   }
 

@@ -19,8 +19,8 @@ for (const cursorStart of [0, 2 ** 31 - 64, 2 ** 32 - 64]) {
     // including wrapped ones.
     for (
       let round = 0, lengthBytes = 1;
-      round < 2000;
-      round++, lengthBytes = lengthBytes % 97 + 1
+      round < 4000;
+      round++, lengthBytes = lengthBytes % (round < 2000 ? 97 : 997) + 1
     ) {
       const bytes = group(lengthBytes, round), units = unitsOf(lengthBytes);
       assert.ok(ring.takeCredit(units));
