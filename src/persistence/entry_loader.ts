@@ -57,8 +57,6 @@ const decoder = new TextDecoder();
 const IDENTITY_INDEXES = Int32Array.from({ length: LOAD_GROUP }, (_, i) => i);
 
 export class EntryLoader implements RecordTarget {
-  /** The number of effects applied. */
-  effects = 0;
   /** The number of effects skipped, as when their key was missing. */
   ignored = 0;
   /** The last database map that was read, or null if there was none. */
@@ -130,7 +128,6 @@ export class EntryLoader implements RecordTarget {
       if (at < 0) return reader.error;
       const problem = this.#apply(reader);
       if (problem !== null) return problem;
-      this.effects++;
     }
     return null;
   }

@@ -39,7 +39,7 @@ export async function helpLoading(options: LoadHelperOptions): Promise<void> {
     options.clockKind,
     options.compressMinBytes,
   );
-  let records = 0, effects = 0, hasWarning = false;
+  let records = 0, hasWarning = false;
   loader.longNames.onWarning = () => hasWarning = true;
   try {
     const file = disk.openToRead(snapshotName(options.snapshotSequence()));
@@ -52,9 +52,8 @@ export async function helpLoading(options: LoadHelperOptions): Promise<void> {
         // Only the WAL thread logs warnings. Flag an error and leave this frame uncounted, so that
         // the WAL thread loads the snapshot again and logs the warning itself.
         if (hasWarning) return parallel.flagError();
-        parallel.addProgress(share.records - records, loader.effects - effects);
+        parallel.addProgress(share.records - records);
         records = share.records;
-        effects = loader.effects;
         await pause();
       }
     } finally {

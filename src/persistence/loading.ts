@@ -58,8 +58,7 @@ export function load(options: LoadingOptions): RecoveryResult {
     if (nowMs - reportedAtMs < PROGRESS_MS) return;
     reportedAtMs = nowMs;
     walState.setNumber("loadPercent", Math.floor((doneBytes / Math.max(1, allBytes)) * 100));
-    const entries = loader.effects + parallel.effects;
-    onProgress({ doneBytes, allBytes, entries, tookMs: nowMs - startMs });
+    onProgress({ doneBytes, allBytes, entries: countEntries(store), tookMs: nowMs - startMs });
   }, { parallel, begin: (sequence) => walState.setNumber("snapshotSequence", sequence) });
   // Release any workers that are still waiting to join.
   parallel.close();
@@ -68,15 +67,15 @@ export function load(options: LoadingOptions): RecoveryResult {
   let expired = 0;
   for (const shard of store.shards) expired += store.sweepAll(shard, clock.nowMs());
   if (loader.table !== null) settings.setDatabaseTable(loader.table);
-  const { ok } = result, tookMs = performance.now() - startMs;
-  walState.setNumber("loadedEntries", loader.effects + parallel.effects);
+  const { ok } = result, tookMs = performance.now() - startMs, entries = countEntries(store);
+  walState.setNumber("loadedEntries", entries);
   walState.setNumber("loadMs", tookMs);
   walState.setNumber("loadPercent", 100);
   walState.setNumber("snapshotSequence", ok.snapshotSequence);
   walState.setNumber("cutBytes", ok.cut?.bytes ?? 0);
   options.log(
     "info",
-    `loaded: ${counted(countEntries(store), "key")} in ${(tookMs / 1000).toFixed(2)} s, from ` +
+    `loaded: ${counted(entries, "key")} in ${(tookMs / 1000).toFixed(2)} s, from ` +
       `${ok.snapshotName ?? "no snapshot"} and ${counted(ok.records, "WAL record")}, ` +
       `${expired} had expired` +
       (loader.ignored > 0 ? `, ${loader.ignored} effects on missing keys were skipped` : ""),

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { DataDirectory } from "../support/servers/data_directory.ts";
 import { connect, plain } from "../support/clients/resp_client.ts";
 import { freePort, runMayfly, startServer } from "../support/servers/server.ts";
+import { infoNumber } from "../support/servers/server_numbers.ts";
 import { until } from "../support/polling.ts";
 import { SNAPSHOT_FRAME_BYTES } from "../../src/limits.ts";
 
@@ -61,6 +62,8 @@ Deno.test("any number of workers load a large snapshot completely", async () => 
     await using server = await startServer({ workers, flags: data.flags("never") });
     await assertFilled(server.port);
     assert.match(server.output().stderr, /loaded: 60502 keys in /);
+    using client = await connect(server.port);
+    assert.equal(await infoNumber(client, "rdb_last_load_keys_loaded"), 60_502);
   }
 });
 

@@ -9,7 +9,6 @@ const NEXT_TURN = 1;
 const JOINED_COUNT = 2;
 const HAS_ERROR = 3;
 const RECORDS = 4;
-const EFFECTS = 5;
 /** The number of shared words needed. */
 export const PARALLEL_LOAD_WORDS = 8;
 
@@ -25,10 +24,6 @@ export class ParallelLoad {
   /** The number of records that the helpers have loaded so far. */
   get records(): number {
     return Atomics.load(this.words, RECORDS) >>> 0;
-  }
-
-  get effects(): number {
-    return Atomics.load(this.words, EFFECTS) >>> 0;
   }
 
   get hasError(): boolean {
@@ -70,10 +65,9 @@ export class ParallelLoad {
     Atomics.notify(this.words, JOINED_COUNT);
   }
 
-  /** Adds to the totals that the helpers have loaded. */
-  addProgress(records: number, effects: number): void {
+  /** Adds to the number of records that the helpers have loaded. */
+  addProgress(records: number): void {
     Atomics.add(this.words, RECORDS, records);
-    Atomics.add(this.words, EFFECTS, effects);
   }
 
   /** Claims the next turn and returns its number, starting at 0. */
