@@ -28,6 +28,11 @@ export class TextBuffer {
   #view: DataView = new DataView(this.bytes.buffer);
   #capacity = 0;
 
+  /** A view of `bytes`. It is readable up to 3 bytes past the text. */
+  get view(): DataView {
+    return this.#view;
+  }
+
   clear(): this {
     this.length = 0;
     if (this.#capacity > KEPT_BYTES_MAX) this.#resize(0);
@@ -104,7 +109,7 @@ export class TextBuffer {
 
 const labels = new TextBuffer();
 
-/** Encodes a constant for `TextBuffer.label()`. Labels are never freed. */
+/** Encodes a constant for `TextBuffer.label()`. Labels are stored back to back, and never freed. */
 export function createLabel(text: string): Label {
   const start = labels.length;
   return { start, end: labels.text(text).length };

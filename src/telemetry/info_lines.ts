@@ -1,4 +1,7 @@
 // INFO's lines for the metric table. A section's field names are encoded on its first use.
+//
+// Most fields are counters of rare events. A group's lines are therefore encoded in advance with all
+// values 0, and the text between two other values is copied in one piece.
 import { createLabel, type Label, type TextBuffer } from "../bytes/text_buffer.ts";
 import type { MetricSource } from "./metric_source.ts";
 import { METRIC_GROUPS } from "./metric_table.ts";
@@ -11,64 +14,82 @@ interface InfoField {
   /** Null if the field shows the same value as the previous one. */
   readonly read: Metric["read"] | null;
   readonly format: Format | null;
-  /** The part of the name before a `#`, which stands for the item's index. */
-  readonly beforeIndex: Label | null;
-  /** The rest of the name, with the `:` or `=` that follows it. */
-  readonly label: Label;
+  /** The field's range in its group's template, and the range of its value. */
+  readonly start: number;
+  readonly valueStart: number;
+  readonly valueEnd: number;
+  readonly end: number;
+  /** The position of a `#` in the name, which stands for the item's index, or −1. */
+  readonly indexAt: number;
 }
 
 interface InfoGroup {
   readonly items: MetricGroup["items"];
   readonly line: MetricGroup["line"];
+  /** The fields' labels are adjacent, and together form the template. */
   readonly fields: readonly InfoField[];
 }
 
 const COLON = createLabel(":");
-const COMMA = createLabel(",");
 const sections = new Map<string, readonly InfoGroup[]>();
 const lineLabels = new Map<string, Label>();
 
-/** Writes a line that is not in the table. Its name is kept, so clients must not choose it. */
-export function writeInfoLine(text: TextBuffer, name: string, value: string | number): void {
-  let label = lineLabels.get(name);
-  if (label === undefined) lineLabels.set(name, label = createLabel(`${name}:`));
-  writeValue(text.label(label), value).crlf();
+/** Writes lines that are not in the table. Their names are kept, so clients must not choose them. */
+export function writeInfoLines(text: TextBuffer, lines: readonly InfoLine[]): void {
+  for (const line of lines) {
+    let label = lineLabels.get(line[0]);
+    if (label === undefined) lineLabels.set(line[0], label = createLabel(`${line[0]}:`));
+    writeValue(text.label(label), line[1]).crlf();
+  }
 }
 
 /** Writes the table's lines for one section. */
 export function writeInfoSection(text: TextBuffer, source: MetricSource, title: string): void {
   let groups = sections.get(title);
   if (groups === undefined) sections.set(title, groups = selectGroups(title));
-  for (const group of groups) {
-    const items = group.items(source);
-    for (let index = 0; index < items.length; index++) {
-      writeItem(text, source, group, items[index], index);
+  for (const { items, line, fields } of groups) {
+    const all = items(source);
+    for (let index = 0; index < all.length; index++) {
+      const item = all[index], lineName = line?.(item, index);
+      if (lineName === null) continue;
+      if (lineName !== undefined) text.text(lineName).label(COLON);
+      const start = text.length;
+      writeFields(text, source, fields, item, index);
+      if (lineName === undefined) continue;
+      // Remove the last field's comma.
+      if (text.length > start) text.length--;
+      text.crlf();
     }
   }
 }
 
-/** Writes one line per field, or a single line if the group names it. */
-function writeItem(
+/** Writes the template with the item's values. Fields without a value are left out. */
+function writeFields(
   text: TextBuffer,
   source: MetricSource,
-  { line, fields }: InfoGroup,
+  fields: readonly InfoField[],
   item: unknown,
   index: number,
 ): void {
-  const lineName = line?.(item, index), isOneLine = lineName !== undefined;
-  if (lineName === null) return;
-  if (isOneLine) text.text(lineName).label(COLON);
-  const start = text.length;
-  let value: string | number | null = null;
-  for (const { read, format, beforeIndex, label } of fields) {
+  let start = fields[0].start, value: string | number | null = null;
+  for (let i = 0; i < fields.length; i++) {
+    const field = fields[i], { read, format, indexAt } = field;
     if (read !== null) value = read(item, source) as string | number | null;
-    if (value === null) continue;
-    if (isOneLine && text.length > start) text.label(COMMA);
-    if (beforeIndex !== null) text.label(beforeIndex).number(index);
-    writeValue(text.label(label), format === null ? value : format(value as number));
-    if (!isOneLine) text.crlf();
+    if (value === null) {
+      text.label({ start, end: field.start });
+      start = field.end;
+      continue;
+    }
+    if (indexAt >= 0) {
+      text.label({ start, end: indexAt }).number(index);
+      start = indexAt + 1;
+    }
+    if (typeof value === "number" && value === 0) continue;
+    text.label({ start, end: field.valueStart });
+    writeValue(text, format === null ? value : format(value as number));
+    start = field.valueEnd;
   }
-  if (isOneLine) text.crlf();
+  text.label({ start, end: fields[fields.length - 1].end });
 }
 
 function writeValue(text: TextBuffer, value: string | number): TextBuffer {
@@ -85,19 +106,22 @@ function selectGroups(title: string): InfoGroup[] {
     items,
     line,
     fields: rows.filter((row) => (row.section ?? section) === title)
-      .flatMap((row) => fieldsOf(row, line === undefined ? ":" : "=")),
+      .flatMap((row) => fieldsOf(row, line !== undefined)),
   })).filter(({ fields }) => fields.length > 0);
 }
 
-function fieldsOf({ info = {}, read }: Metric, separator: string): InfoField[] {
+function fieldsOf({ info = {}, read }: Metric, isOneLine: boolean): InfoField[] {
   const names = typeof info === "string" ? [[info, plain] as const] : Object.entries(info);
   return names.map(([name, format], i) => {
-    const indexAt = name.indexOf("#");
+    const { start, end: valueStart } = createLabel(name + (isOneLine ? "=" : ":"));
     return {
       read: i === 0 ? read : null,
       format: format === plain ? null : format,
-      beforeIndex: indexAt < 0 ? null : createLabel(name.slice(0, indexAt)),
-      label: createLabel(name.slice(indexAt + 1) + separator),
+      start,
+      valueStart,
+      valueEnd: createLabel(`${format(0)}`).end,
+      end: createLabel(isOneLine ? "," : "\r\n").end,
+      indexAt: name.includes("#") ? start + name.indexOf("#") : -1,
     };
   });
 }

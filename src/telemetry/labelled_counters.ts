@@ -58,6 +58,7 @@ export class LabelledCounters<Name extends string = string> {
 
   /** Adds this table's counters to `sums`, by value. */
   addTo(sums: Map<string, Record<Name, number>>): void {
+    if (this.#words[USED_SLOTS] === 0) return;
     const names = this.#names, copy = () => this.#copyCounted();
     const slots = readSequenced(this.#words, SEQUENCE, READ_TRIES_MAX, copy)?.value ?? [];
     for (const { value, cells } of slots) {

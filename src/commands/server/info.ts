@@ -1,8 +1,9 @@
 // INFO: sections of `name:value` lines. Figures come from the metric table, and this file adds the
 // server's settings.
+import { createLabel, type TextBuffer } from "../../bytes/text_buffer.ts";
 import { toWallMs } from "../../clock.ts";
 import { findParameter, withRedisParameters } from "../../config/parameters.ts";
-import { type InfoLine, writeInfoLine, writeInfoSection } from "../../telemetry/info_lines.ts";
+import { type InfoLine, writeInfoLines, writeInfoSection } from "../../telemetry/info_lines.ts";
 import { METRIC_GROUPS } from "../../telemetry/metric_table.ts";
 import { MetricSource } from "../../telemetry/metric_source.ts";
 import { quoted } from "../../telemetry/table/metric_names.ts";
@@ -43,17 +44,16 @@ const SELECTIONS: ReadonlyMap<string, readonly string[]> = new Map<string, reado
 ]);
 const NO_REPLICATION_ID = "0".repeat(40);
 
-/** The lines that precede a section's metrics. */
-const LEADING_LINES: Readonly<Record<string, (c: CommandContext) => InfoLine[]>> = {
-  Server: serverLines,
-  Expiry: expirySettingLines,
-  Replication: replicationLines,
-  Modules: () =>
-    MODULES.map(({ name, version }) => [
-      "module",
-      `name=${name},ver=${version},api=1,filters=0,usedby=[],using=[],options=[]`,
-    ]),
-};
+const HEADINGS = new Map(SECTION_TITLES.map((title) => [title, createLabel(`# ${title}\r\n`)]));
+
+const writeIdentity = constantLines(identityLines);
+const writeStandaloneReplication = constantLines(standaloneReplicationLines);
+const writeModules = constantLines(() =>
+  MODULES.map(({ name, version }) => [
+    "module",
+    `name=${name},ver=${version},api=1,filters=0,usedby=[],using=[],options=[]`,
+  ])
+);
 
 /** INFO [section ...] */
 export function replyInfo(c: CommandContext): void {
@@ -62,8 +62,9 @@ export function replyInfo(c: CommandContext): void {
   const source = currentMetrics(c), text = beginReport();
   for (const title of wantedTitles(requested)) {
     if (title === "Disk" && c.store.disk.status === "off") continue;
-    text.text(text.length === 0 ? "# " : "\r\n# ").text(title).text("\r\n");
-    for (const line of LEADING_LINES[title]?.(c) ?? []) writeInfoLine(text, line[0], line[1]);
+    if (text.length > 0) text.crlf();
+    text.label(HEADINGS.get(title)!);
+    writeLeadingLines(text, c, title);
     writeInfoSection(text, source, title);
   }
   replyReport(c.reply, text);
@@ -89,8 +90,37 @@ export function wantedTitles(requested: readonly string[]): readonly string[] {
   );
 }
 
-function serverLines({ services, nowMs }: CommandContext): InfoLine[] {
-  const { config, settings } = services, hz = parameterOf(services, "hz");
+/** Writes the lines that precede a section's metrics. */
+function writeLeadingLines(text: TextBuffer, c: CommandContext, title: string): void {
+  switch (title) {
+    case "Server":
+      writeIdentity(text, c.services);
+      return writeInfoLines(text, serverLines(c));
+    case "Expiry":
+      return writeInfoLines(text, expirySettingLines(c));
+    case "Replication":
+      if (c.services.cluster === null) return writeStandaloneReplication(text, c.services);
+      return writeInfoLines(text, nodeReplicationLines(c));
+    case "Modules":
+      return writeModules(text, c.services);
+  }
+}
+
+/** Returns a writer of lines that never change while a server runs. They are encoded once. */
+function constantLines(
+  linesOf: (services: Services) => InfoLine[],
+): (text: TextBuffer, services: Services) => void {
+  const encoded = new WeakMap<Services, Uint8Array>();
+  return (text, services) => {
+    const bytes = encoded.get(services), start = text.length;
+    if (bytes !== undefined) return void text.append(bytes);
+    writeInfoLines(text, linesOf(services));
+    encoded.set(services, text.bytes.slice(start, text.length));
+  };
+}
+
+function identityLines(services: Services): InfoLine[] {
+  const { config } = services;
   return [
     ["redis_version", config.redisVersion],
     ["redis_mode", services.cluster === null ? "standalone" : "cluster"],
@@ -100,6 +130,12 @@ function serverLines({ services, nowMs }: CommandContext): InfoLine[] {
     ["process_id", services.processId],
     ["run_id", services.runId],
     ["tcp_port", config.port ?? config.tlsPort ?? 0],
+  ];
+}
+
+function serverLines({ services, nowMs }: CommandContext): InfoLine[] {
+  const { config, settings } = services, hz = parameterOf(services, "hz");
+  return [
     ["server_time_usec", Math.floor(toWallMs(nowMs)) * 1000],
     ["hz", hz],
     ["configured_hz", hz],
@@ -126,13 +162,12 @@ function expirySettingLines({ services }: CommandContext): InfoLine[] {
   ];
 }
 
-function replicationLines(c: CommandContext): InfoLine[] {
-  if (c.services.cluster !== null) return nodeReplicationLines(c);
+function standaloneReplicationLines({ runId }: Services): InfoLine[] {
   return [
     ["role", "master"],
     ["connected_slaves", 0],
     ["master_failover_state", "no-failover"],
-    ["master_replid", c.services.runId],
+    ["master_replid", runId],
     ["master_replid2", NO_REPLICATION_ID],
     ["master_repl_offset", 0],
     ["second_repl_offset", -1],

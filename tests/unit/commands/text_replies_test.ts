@@ -6,7 +6,7 @@ import {
   answerClientList,
 } from "../../../src/commands/connection/client_requests.ts";
 import { TextBuffer } from "../../../src/bytes/text_buffer.ts";
-import { writeInfoLine } from "../../../src/telemetry/info_lines.ts";
+import { writeInfoLines } from "../../../src/telemetry/info_lines.ts";
 import { SECTION_TITLES, wantedTitles } from "../../../src/commands/server/info.ts";
 import { humanBytes } from "../../../src/telemetry/table/metric_names.ts";
 import { latencyStats } from "../../../src/telemetry/stats.ts";
@@ -19,11 +19,11 @@ import {
 
 function infoLine(name: string, value: string | number): string {
   const text = new TextBuffer();
-  writeInfoLine(text, name, value);
+  writeInfoLines(text, [[name, value]]);
   return text.toString();
 }
 
-Deno.test("writeInfoLine() ends in CRLF, and replaces line breaks in a value", () => {
+Deno.test("writeInfoLines() ends in CRLF, and replaces line breaks in a value", () => {
   assert.equal(infoLine("a", 1), "a:1\r\n");
   for (const _ of [1, 2]) assert.equal(infoLine("b", "x\r\ny\u2028z"), "b:x  y z\r\n");
 });
