@@ -268,18 +268,20 @@ export function setParameters(
   parameters: readonly Parameter[],
   pairs: readonly (readonly [name: string, value: string])[],
 ): string | null {
-  const chosen: Parameter[] = [];
-  for (const [name] of pairs) {
-    const parameter = findParameter(parameters, name.toLowerCase());
+  const chosen: Parameter[] = [], earlier: string[] = [];
+  for (let i = 0; i < pairs.length; i++) {
+    const name = pairs[i]![0];
+    const parameter = findParameter(parameters, name) ??
+      findParameter(parameters, name.toLowerCase());
     if (parameter === undefined) {
       return `Unknown option or number of arguments for CONFIG SET - '${name}'`;
     }
     if (parameter.set === undefined) return failed(name, "can't set immutable config");
-    if (chosen.includes(parameter)) return failed(name, "duplicate parameter");
+    if (i > 0 && chosen.includes(parameter)) return failed(name, "duplicate parameter");
     chosen.push(parameter);
   }
   // The last parameter never has to be restored.
-  const earlier = chosen.slice(0, -1).map((parameter) => parameter.get());
+  for (let i = 0; i < chosen.length - 1; i++) earlier.push(chosen[i]!.get());
   for (let i = 0; i < chosen.length; i++) {
     const text = pairs[i]![1],
       reason = chosen[i]!.set!(chosen[i]!.isFree ? text : normalizeWord(text));

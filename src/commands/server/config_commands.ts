@@ -87,16 +87,20 @@ function set(c: CommandContext): void {
   const sizeProblem = sizeError(c);
   if (sizeProblem !== null) return c.reply.error(sizeProblem);
   const pairs: [string, string][] = [];
-  for (let i = 2; i < c.argCount; i += 2) pairs.push([c.argText(i), c.argText(i + 1)]);
+  let setsPassword = false, setsMaxmemory = false, setsEvents = false;
+  for (let i = 2; i < c.argCount; i += 2) {
+    const spelling = c.argText(i), name = spelling.toLowerCase();
+    pairs.push([spelling, c.argText(i + 1)]);
+    setsPassword ||= name === PASSWORD_PARAMETER;
+    setsMaxmemory ||= name === "maxmemory";
+    setsEvents ||= name === "notify-keyspace-events";
+  }
   // The password is set last, because it could not be restored if a later pair were rejected.
-  const isPasswordPair = ([name]: [string, string]) => name.toLowerCase() === PASSWORD_PARAMETER;
-  const setsPassword = pairs.some(isPasswordPair);
   if (setsPassword) pairs.sort((a, b) => Number(isPasswordPair(a)) - Number(isPasswordPair(b)));
   const { parameters, settings } = c.services;
   // Reject a change of maxmemory during loading. The store has no limit then, because the data may
   // exceed maxmemory until loading ends.
-  const isLoading = settings.state === ProcessState.STARTING;
-  if (isLoading && pairs.some(([name]) => name.toLowerCase() === "maxmemory")) {
+  if (setsMaxmemory && settings.state === ProcessState.STARTING) {
     return c.reply.error(MAXMEMORY_WHILE_LOADING);
   }
   const all = withRedisParameters(parameters, settings);
@@ -105,10 +109,10 @@ function set(c: CommandContext): void {
   const reason = setParameters(known, pairs);
   if (reason !== null) return c.reply.error(`ERR ${reason}`);
   // Apply maxmemory to the store, which enforces its own copy of the limit.
-  if (!isLoading && c.store.account.limitBytes !== settings.maxmemoryBytes) {
+  if (setsMaxmemory && c.store.account.limitBytes !== settings.maxmemoryBytes) {
     c.store.account.limitBytes = settings.maxmemoryBytes;
   }
-  c.services.messages.countInterest();
+  if (setsEvents) c.services.messages.countInterest();
   c.runners.announceSettings();
   if (!setsPassword) return c.reply.ok();
   if (c.session.transaction === null) return replyAfterUsersChange(c, (reply) => reply.ok());
@@ -116,6 +120,10 @@ function set(c: CommandContext): void {
   // EXEC cannot wait, so other workers apply the new password a few milliseconds later.
   void c.services.bus.ask("users-changed", c.session.id).catch(() => {});
   c.reply.ok();
+}
+
+function isPasswordPair([name]: [string, string]): boolean {
+  return name.toLowerCase() === PASSWORD_PARAMETER;
 }
 
 /**
