@@ -30,40 +30,54 @@ export interface Receiver {
 
 export class Receivers {
   readonly #all = new Map<number, Receiver>();
+  /** The receivers in BCAST mode. A receiver never changes its mode. */
+  readonly #broadcast = new Set<Receiver>();
+  /** The receivers of other clients' invalidations, by REDIRECT target. */
+  readonly #redirected = new Map<Session, Set<Receiver>>();
   /** The pending invalidations of each receiver. A null key stands for all keys. */
   readonly #pending = new Map<Receiver, (Uint8Array | null)[]>();
 
   add(receiver: Receiver): void {
-    this.#all.set(receiver.number, receiver);
+    const { number, session, readerId, prefixes } = receiver;
+    this.#all.set(number, receiver);
+    if (prefixes !== null) this.#broadcast.add(receiver);
+    if (session.id === readerId) return;
+    this.#redirected.set(
+      session,
+      (this.#redirected.get(session) ?? new Set<Receiver>()).add(receiver),
+    );
   }
 
   get(number: number): Receiver | undefined {
     return this.#all.get(number);
   }
 
-  delete(number: number): boolean {
-    return this.#all.delete(number);
+  delete(receiver: Receiver): void {
+    this.#all.delete(receiver.number);
+    this.#broadcast.delete(receiver);
+    const redirected = this.#redirected.get(receiver.session);
+    if (redirected?.delete(receiver) && redirected.size === 0) {
+      this.#redirected.delete(receiver.session);
+    }
   }
 
-  /** Returns the receivers that deliver to this client. */
-  of(session: Session): Receiver[] {
-    return [...this.#all.values()].filter((receiver) => receiver.session === session);
+  /** Returns the receivers of the other clients that redirect to this one. */
+  redirectedTo(session: Session): Receiver[] {
+    return [...this.#redirected.get(session) ?? []];
   }
 
   /**
-   * Queues an invalidation for these receivers. `writer` is the receiver number of the client that
-   * made the change. A null key stands for all keys.
+   * Queues an invalidation for a receiver, if it still exists. `writer` is the receiver number of
+   * the client that made the change. A null key stands for all keys.
    */
-  notify(numbers: readonly number[], writer: number, key: Uint8Array | null): void {
-    for (const number of numbers) {
-      const receiver = this.#all.get(number);
-      if (receiver !== undefined) this.#notify(receiver, writer, key);
-    }
+  notify(number: number, writer: number, key: Uint8Array | null): void {
+    const receiver = this.#all.get(number);
+    if (receiver !== undefined) this.#notify(receiver, writer, key);
   }
 
   /** Queues an invalidation for the BCAST receivers that have a matching prefix. */
   notifyByPrefix(writer: number, key: Uint8Array): void {
-    for (const receiver of this.#all.values()) {
+    for (const receiver of this.#broadcast) {
       const isAlreadyNotified = receiver.number === writer &&
         receiver.session.id === receiver.readerId;
       if (!isAlreadyNotified && matchesPrefix(receiver, key)) this.#notify(receiver, writer, key);

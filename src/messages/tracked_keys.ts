@@ -14,7 +14,7 @@ import {
 } from "../store/store.ts";
 
 /** The most clients that track one key. Their list is read in place, so it must fit in a record. */
-const CLIENTS_MAX = PLAIN_VALUE_BYTES_MAX / 4;
+export const CLIENTS_MAX = PLAIN_VALUE_BYTES_MAX / 4;
 const NO_STAMP = -1;
 const EMPTY = new ArrayBuffer(0);
 

@@ -10,7 +10,6 @@
 //
 // The file is long because reads, changes and delivery share the worker's receivers and their
 // queues.
-import { pooledCopy, pooledWords } from "../bytes/pooled_arrays.ts";
 import { paddedView } from "./padded_view.ts";
 import type { Settings } from "../config/settings.ts";
 import { TRACKED_KEYS_PER_ROUND, TRACKED_READS_PER_CHECK } from "../limits.ts";
@@ -22,7 +21,7 @@ import type { MessagesMemory } from "./messages_memory.ts";
 import type { ListedName } from "./name_table.ts";
 import type { Outgoing } from "./outgoing.ts";
 import { beginsWith, type Receiver, Receivers } from "./receivers.ts";
-import { TrackedKeys } from "./tracked_keys.ts";
+import { CLIENTS_MAX, TrackedKeys } from "./tracked_keys.ts";
 
 /**
  * The kinds of message: a key that the listed clients have read has changed, a key with a tracked
@@ -110,6 +109,9 @@ export class Tracking implements ChangeListener {
   readonly #keys: TrackedKeys;
   readonly #receivers = new Receivers();
   readonly #counts: Int32Array;
+  /** The data of the message that is being queued: the numbers of the writer and of the readers. */
+  readonly #data = new Int32Array(1 + CLIENTS_MAX);
+  readonly #dataBytes = new Uint8Array(this.#data.buffer);
   /** Shared counters of the invalidations that are sent but not yet delivered, by client. */
   readonly #inTransit: Int32Array;
   #isSendDue = false;
@@ -207,7 +209,7 @@ export class Tracking implements ChangeListener {
   /** Cleans up after a disconnect, and notifies the clients that were redirecting to this one. */
   forget(session: Session): void {
     this.end(session);
-    for (const { number, readerId } of this.#receivers.of(session)) {
+    for (const { number, readerId } of this.#receivers.redirectedTo(session)) {
       this.#endReceiver(number);
       void this.#host.bus.ask("tracking-broken", readerId).catch(() => {});
     }
@@ -234,7 +236,7 @@ export class Tracking implements ChangeListener {
     if (hasCachedKeys) {
       // Deferred, so that the invalidation follows the command's reply.
       queueMicrotask(() => {
-        this.#receivers.notify([number], 0, null);
+        this.#receivers.notify(number, 0, null);
         this.send();
       });
     }
@@ -254,7 +256,7 @@ export class Tracking implements ChangeListener {
   #endReceiver(number: number): void {
     const receiver = this.#receivers.get(number);
     if (receiver === undefined) return;
-    this.#receivers.delete(number);
+    this.#receivers.delete(receiver);
     for (const prefix of receiver.prefixes ?? []) this.#host.countPrefix(prefix, -1);
     this.#host.countTracker(-1);
   }
@@ -388,15 +390,22 @@ export class Tracking implements ChangeListener {
    */
   #notify(key: Uint8Array, number: number, skipsWriter = false): boolean {
     const hadRead = this.#invalidate(key, number, skipsWriter);
-    const counts = this.#counts.fill(0);
+    const counts = this.#clearedCounts();
     let hasListeners = false;
     for (const prefix of this.#host.prefixes()) {
       if (!beginsWith(key, prefix.name)) continue;
       hasListeners = true;
-      prefix.counts.forEach((count, worker) => counts[worker] += count);
+      for (let i = 0; i < counts.length; i++) counts[i] += prefix.counts[i];
     }
-    if (hasListeners) this.#add(PREFIX_CHANGED, key, Int32Array.of(number), counts);
+    if (hasListeners) this.#add(PREFIX_CHANGED, key, number, 0);
     return hadRead;
+  }
+
+  /** Zeroes the number of receivers per worker. For so few, a loop is faster than `fill()`. */
+  #clearedCounts(): Int32Array {
+    const counts = this.#counts;
+    for (let i = 0; i < counts.length; i++) counts[i] = 0;
+    return counts;
   }
 
   /**
@@ -426,31 +435,28 @@ export class Tracking implements ChangeListener {
   }
 
   #send(key: Uint8Array, writer: number, numbers: ArrayLike<number>): void {
-    const counts = this.#counts.fill(0), data = pooledWords(numbers.length + 1);
-    data[0] = writer;
+    const counts = this.#clearedCounts(), data = this.#data;
     for (let i = 0; i < numbers.length; i++) {
       data[i + 1] = numbers[i];
       counts[numbers[i] % counts.length]++;
     }
-    if (!this.#add(CHANGED, key, data, counts)) return;
+    if (!this.#add(CHANGED, key, writer, numbers.length)) return;
     for (let i = 0; i < numbers.length; i++) {
       Atomics.add(this.#inTransit, this.#counterOf(numbers[i]), 1);
     }
   }
 
   /**
-   * Queues an invalidation. It cannot wait, because a shard may be locked. If the queue is full, it
-   * invalidates all keys instead and returns false.
+   * Queues an invalidation for the workers in `#counts` and the readers in `#data`. It cannot wait,
+   * because a shard may be locked. If the queue is full, it invalidates all keys instead and returns
+   * false.
    */
-  #add(kind: number, key: Uint8Array, data: Int32Array, counts: Int32Array): boolean {
+  #add(kind: number, key: Uint8Array, writer: number, readerCount: number): boolean {
     const { outgoing } = this.#host, { isFull } = outgoing;
     if (!isFull) {
-      outgoing.add(
-        kind,
-        key,
-        new Uint8Array(data.buffer, data.byteOffset, data.byteLength),
-        counts,
-      );
+      const end = (1 + readerCount) * 4;
+      this.#data[0] = writer;
+      outgoing.addFrom(kind, key, 0, key.length, this.#dataBytes, 0, end, null, this.#counts);
     } else if (this.#allChangedFrame < outgoing.framesSent) this.#invalidateAll();
     return !isFull;
   }
@@ -474,19 +480,21 @@ export class Tracking implements ChangeListener {
    * Handles an invalidation message from any worker. Returns false if the message is of another
    * kind.
    */
-  take({ kind, bytes, channelStart, dataStart, dataEnd }: MessageReader): boolean {
+  take({ kind, bytes, view, channelStart, dataStart, dataEnd }: MessageReader): boolean {
     if (kind < CHANGED) return false;
     const key = bytes.subarray(channelStart, dataStart);
-    const data = pooledCopy(bytes, dataStart, dataEnd);
-    const [writer, ...numbers] = new Int32Array(data.buffer, data.byteOffset, data.length / 4);
+    const writer = view.getInt32(dataStart, true);
     if (kind === ALL_CHANGED) {
       this.#receivers.notifyAllExcept(writer);
       Atomics.sub(this.#inTransit, ALL_KEYS_COUNTER_INDEX, 1);
     } else if (kind === CHANGED) {
       const { workerCount, workerIndex } = this.#host;
-      const local = numbers.filter((number) => number % workerCount === workerIndex);
-      this.#receivers.notify(local, writer, key);
-      for (const number of local) Atomics.sub(this.#inTransit, this.#counterOf(number), 1);
+      for (let at = dataStart + 4; at < dataEnd; at += 4) {
+        const number = view.getInt32(at, true);
+        if (number % workerCount !== workerIndex) continue;
+        this.#receivers.notify(number, writer, key);
+        Atomics.sub(this.#inTransit, this.#counterOf(number), 1);
+      }
     } else this.#receivers.notifyByPrefix(writer, key);
     return true;
   }
