@@ -2,8 +2,8 @@
 // channels, and those to hash fields on its `__subkey` channels.
 // Each change that this worker makes is reported here while its shard is locked, and the
 // message is sent afterwards.
-import { latin1, latin1Bytes } from "../bytes/latin1.ts";
-import { pooledBytes } from "../bytes/pooled_arrays.ts";
+import { latin1 } from "../bytes/latin1.ts";
+import { createLabel, type Label, TextBuffer } from "../bytes/text_buffer.ts";
 import {
   BY_EVENT,
   BY_KEY,
@@ -117,15 +117,19 @@ const OVERWRITE_CLASSES = OVERWRITE_EVENTS | TYPE_CHANGE_EVENTS;
 const FIELD_CHANNELS = FIELDS_BY_KEY | FIELDS_BY_EVENT | FIELDS_BY_NAME | FIELDS_BY_EVENT_AND_KEY;
 const NEWLINE = 10;
 
-/** Queues a message. It must not block, and must copy both arguments before it returns. */
-export type EventSender = (channel: Uint8Array, data: Uint8Array) => void;
+const KEYSPACE = createLabel("__keyspace@");
+const KEYEVENT = createLabel("__keyevent@");
+const SUBKEYSPACE = createLabel("__subkeyspace@");
+const SUBKEYEVENT = createLabel("__subkeyevent@");
+const SUBKEYSPACE_ITEM = createLabel("__subkeyspaceitem@");
+const SUBKEYSPACE_EVENT = createLabel("__subkeyspaceevent@");
+const AFTER_DATABASE = createLabel("__:");
 
-function joined(parts: readonly (string | Uint8Array)[]): Uint8Array {
-  const pieces = parts.map((part) => typeof part === "string" ? latin1Bytes(part) : part);
-  const all = pooledBytes(pieces.reduce((sum, { length }) => sum + length, 0));
-  pieces.reduce((at, piece) => (all.set(piece, at), at + piece.length), 0);
-  return all;
-}
+/**
+ * Queues a message, which consists of the channel and then the data. It must not block, and must
+ * copy the message before it returns.
+ */
+export type EventSender = (message: TextBuffer, channelBytes: number) => void;
 
 function bytesOf(view: DataView, start: number, end: number): Uint8Array {
   return new Uint8Array(view.buffer, view.byteOffset + start, end - start);
@@ -137,6 +141,7 @@ export class KeyEvents implements ChangeListener {
    * event yet.
    */
   readonly #pendingEvents = new Map<string, "added" | "retyped">();
+  readonly #message = new TextBuffer();
 
   /** `subkeys` holds the fields that the current event concerns. */
   constructor(
@@ -201,20 +206,40 @@ export class KeyEvents implements ChangeListener {
   }
 
   #sendFields(event: string, database: number, key: Uint8Array): void {
-    const { subkeys } = this, classes = this.settings.eventClasses;
-    const at = `@${this.#numberOf(database)}__:`;
-    const list = joined(subkeys.flatMap((name, i) => [`${i > 0 ? "," : ""}${name.length}:`, name]));
-    const send = (channel: (string | Uint8Array)[], data: (string | Uint8Array)[]) =>
-      this.send(joined(channel), joined(data));
-    if (classes & FIELDS_BY_KEY) send([`__subkeyspace${at}`, key], [`${event}|`, list]);
+    const message = this.#message, classes = this.settings.eventClasses;
+    if (classes & FIELDS_BY_KEY) {
+      const { length } = this.#beginChannel(SUBKEYSPACE, database).append(key);
+      message.text(event).text("|");
+      this.#sendWithFields(length);
+    }
     if (classes & FIELDS_BY_EVENT) {
-      send([`__subkeyevent${at}${event}`], [`${key.length}:`, key, "|", list]);
+      const { length } = this.#beginChannel(SUBKEYEVENT, database).text(event);
+      message.number(key.length).text(":").append(key).text("|");
+      this.#sendWithFields(length);
     }
     // A newline in the key would make the channel's name ambiguous.
     if (classes & FIELDS_BY_NAME && !key.includes(NEWLINE)) {
-      for (const name of subkeys) send([`__subkeyspaceitem${at}`, key, "\n", name], [event]);
+      for (const name of this.subkeys) {
+        this.#beginChannel(SUBKEYSPACE_ITEM, database).append(key).text("\n").append(name);
+        const { length } = message;
+        this.send(message.text(event), length);
+      }
     }
-    if (classes & FIELDS_BY_EVENT_AND_KEY) send([`__subkeyspaceevent${at}${event}|`, key], [list]);
+    if (classes & FIELDS_BY_EVENT_AND_KEY) {
+      this.#beginChannel(SUBKEYSPACE_EVENT, database).text(event).text("|").append(key);
+      this.#sendWithFields(message.length);
+    }
+    // Do not keep the buffer of a long list.
+    message.clear();
+  }
+
+  /** Appends the list of fields to the message, and sends it. */
+  #sendWithFields(channelBytes: number): void {
+    const message = this.#message;
+    this.subkeys.forEach((name, i) => {
+      message.text(i > 0 ? "," : "").number(name.length).text(":").append(name);
+    });
+    this.send(message, channelBytes);
   }
 
   /** Whether `missed()` should be called. */
@@ -228,13 +253,20 @@ export class KeyEvents implements ChangeListener {
   }
 
   #send(event: string, database: number, key: Uint8Array): void {
-    const classes = this.settings.eventClasses, number = this.#numberOf(database);
+    const classes = this.settings.eventClasses;
     if ((classes & BY_KEY) !== 0) {
-      this.send(joined([`__keyspace@${number}__:`, key]), latin1Bytes(event));
+      const { length } = this.#beginChannel(KEYSPACE, database).append(key);
+      this.send(this.#message.text(event), length);
     }
     if ((classes & BY_EVENT) !== 0) {
-      this.send(latin1Bytes(`__keyevent@${number}__:${event}`), key);
+      const { length } = this.#beginChannel(KEYEVENT, database).text(event);
+      this.send(this.#message.append(key), length);
     }
+  }
+
+  /** Starts a message with a channel's prefix, such as `__keyspace@0__:`. */
+  #beginChannel(name: Label, database: number): TextBuffer {
+    return this.#message.clear().label(name).number(this.#numberOf(database)).label(AFTER_DATABASE);
   }
 
   replaced(): void {}

@@ -1,9 +1,9 @@
 // The encoding of Pub/Sub messages for subscribers, in each protocol.
-import { latin1Bytes } from "../bytes/latin1.ts";
+import { latin1, latin1Bytes } from "../bytes/latin1.ts";
 import { quotedBytes } from "../bytes/json_text.ts";
-import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
-import { joinBytes } from "../bytes/piecewise_bytes.ts";
+import { writeDigits } from "../bytes/number_format.ts";
 import { copyShort } from "../bytes/short_copy.ts";
+import { SHARED_MESSAGE_BYTES_MIN } from "../limits.ts";
 
 /** The formats in which a client can receive messages. */
 export const RESP2 = 0;
@@ -16,8 +16,7 @@ export type Format = typeof RESP2 | typeof RESP3 | typeof TEXT | typeof JSON_LIN
 export const FORMAT_COUNT = 4;
 
 const encoder = new TextEncoder();
-const SPACE = encoder.encode(" ");
-const CRLF = encoder.encode("\r\n");
+const SPACE = 32;
 const LF = 10;
 /** CRLF as a little-endian 16-bit word. */
 const CR_LF = 0x0a0d;
@@ -26,120 +25,116 @@ const DOLLAR = 36;
 const WORDS_BYTES_MAX = 768;
 /** A word-wise copy may overrun by up to 3 bytes. */
 const COPY_OVERRUN_BYTES = 3;
-const LENGTH_BYTES_MAX = INTEGER_BYTES_MAX + 3;
+/** The most bytes around a bulk string: `$`, the ten digits of an int32, and two line breaks. */
+const FRAMING_BYTES_MAX = 15;
+const POOL_BYTES = 16_384;
 
-/** Consecutive messages of one channel. The data of message `i` is `bytes[starts[i]..ends[i])`. */
+/**
+ * Consecutive messages of one channel, as ranges of `bytes`. The data of message `i` is
+ * `[starts[i], ends[i])`, for `i` below `count`.
+ */
 export interface MessageRun {
-  readonly bytes: Uint8Array;
+  bytes: Uint8Array;
   /** A view of `bytes`. */
-  readonly view: DataView;
-  readonly starts: readonly number[];
-  readonly ends: readonly number[];
+  view: DataView;
+  channelStart: number;
+  channelEnd: number;
+  count: number;
+  readonly starts: number[];
+  readonly ends: number[];
 }
 
-/** A cache, per format, of the encoded prefix of the most recent channel's messages. */
-export class MessagePrefixes {
-  readonly #prefixes:
-    ({ word: string; pattern: unknown; channel: unknown; bytes: Uint8Array } | null)[] = Array(
-      FORMAT_COUNT,
-    ).fill(null);
+/**
+ * Encodes the part of a message that precedes its channel. `word` is "message", "smessage" or
+ * "pmessage", and `pattern` is null except for "pmessage".
+ */
+export function encodeHeader(format: Format, word: string, pattern: Uint8Array | null): Uint8Array {
+  const parts = pattern === null ? [word] : [word, latin1(pattern)];
+  const text = format === TEXT
+    ? `${parts.join(" ")} `
+    : `${format === RESP3 ? ">" : "*"}${parts.length + 2}\r\n` +
+      parts.map((part) => `$${part.length}\r\n${part}\r\n`).join("");
+  return latin1Bytes(text).slice();
+}
 
-  /** `pattern` and `channel` are compared by identity, so their contents must never change. */
-  of(format: Format, word: string, pattern: Uint8Array | null, channel: Uint8Array): Uint8Array {
-    const cached = this.#prefixes[format];
-    if (cached?.channel === channel && cached.pattern === pattern && cached.word === word) {
-      return cached.bytes;
+/** A buffer that messages are appended to. Its bytes are never overwritten. */
+class Output {
+  length = 0;
+  readonly #buffer: ArrayBuffer;
+  readonly #bytes: Uint8Array;
+  readonly #view: DataView;
+
+  constructor(readonly capacity: number) {
+    this.#buffer = new ArrayBuffer(capacity + COPY_OVERRUN_BYTES);
+    this.#bytes = new Uint8Array(this.#buffer);
+    this.#view = new DataView(this.#buffer);
+  }
+
+  /** Appends the messages, and returns a view of them. */
+  append(isText: boolean, header: Uint8Array, run: MessageRun): Uint8Array<ArrayBuffer> {
+    const first = this.length, view = this.#view;
+    this.#bytes.set(header, first);
+    let at = this.#write(first + header.length, run, run.channelStart, run.channelEnd, isText);
+    if (isText) this.#bytes[at++] = SPACE;
+    const prefixEnd = at;
+    for (let i = 0; i < run.count; i++) {
+      if (i > 0) {
+        copyShort(view, first, prefixEnd, view, at);
+        at += prefixEnd - first;
+      }
+      at = this.#write(at, run, run.starts[i], run.ends[i], isText);
+      if (isText) this.#bytes[at++] = LF;
     }
-    const bytes = format === TEXT
-      ? textPrefix(word, pattern, channel)
-      : respPrefix(format === RESP3 ? ">" : "*", word, pattern, channel);
-    this.#prefixes[format] = { word, pattern, channel, bytes };
-    return bytes;
+    this.length = at;
+    return new Uint8Array(this.#buffer, first, at - first);
+  }
+
+  /** Writes a range of the run as text or as a bulk string. Returns the position after it. */
+  #write(at: number, run: MessageRun, start: number, end: number, isText: boolean): number {
+    const bytes = this.#bytes, view = this.#view, length = end - start;
+    if (!isText) {
+      bytes[at] = DOLLAR;
+      at = writeDigits(bytes, at + 1, length);
+      view.setInt16(at, CR_LF, true);
+      at += 2;
+    }
+    if (length <= WORDS_BYTES_MAX && end + COPY_OVERRUN_BYTES <= run.bytes.length) {
+      copyShort(run.view, start, end, view, at);
+    } else bytes.set(run.bytes.subarray(start, end), at);
+    if (isText) return at + length;
+    view.setInt16(at + length, CR_LF, true);
+    return at + length + 2;
   }
 }
 
 /**
- * Encodes a run of messages. `word` is "message", "smessage" or "pmessage", and `pattern` is null
- * except for "pmessage".
+ * The common buffer of short runs, because allocating one takes longer than encoding them. A
+ * connection copies such runs if it must queue them, so a slow client does not keep many pools alive.
  */
+let pool = new Output(0);
+
+/** Encodes a run of messages as text or in RESP. `header` comes from `encodeHeader()`. */
 export function encodeMessages(
-  format: Format,
-  prefixes: MessagePrefixes,
-  word: string,
-  pattern: Uint8Array | null,
-  channel: Uint8Array,
+  isText: boolean,
+  header: Uint8Array,
   run: MessageRun,
 ): Uint8Array<ArrayBuffer> {
-  if (format === JSON_LINE) return jsonLines(pattern, channel, run);
-  const { bytes, view, starts, ends } = run, isText = format === TEXT;
-  const prefix = prefixes.of(format, word, pattern, channel);
-  let bytesMax = COPY_OVERRUN_BYTES;
-  for (let i = 0; i < starts.length; i++) {
-    bytesMax += prefix.length + LENGTH_BYTES_MAX + ends[i] - starts[i] + 2;
-  }
-  const all = new Uint8Array(bytesMax), to = new DataView(all.buffer);
-  let at = 0, prefixAt = 0, prefixBytes = 0, previousLength = -1;
-  for (let i = 0; i < starts.length; i++) {
-    const start = starts[i], end = ends[i], length = end - start;
-    if (length === previousLength && prefixBytes <= WORDS_BYTES_MAX) {
-      // The length is unchanged, so the previous message's prefix can be copied.
-      copyShort(to, prefixAt, prefixAt + prefixBytes, to, at);
-      at += prefixBytes;
-    } else {
-      prefixAt = at;
-      all.set(prefix, at);
-      at += prefix.length;
-      if (!isText) {
-        all[at] = DOLLAR;
-        at = writeInteger(all, at + 1, length);
-        to.setInt16(at, CR_LF, true);
-        at += 2;
-      }
-      prefixBytes = at - prefixAt;
-      previousLength = length;
-    }
-    if (length <= WORDS_BYTES_MAX && end + COPY_OVERRUN_BYTES <= view.byteLength) {
-      copyShort(view, start, end, to, at);
-    } else all.set(bytes.subarray(start, end), at);
-    at += length;
-    if (isText) all[at++] = LF;
-    else {
-      to.setInt16(at, CR_LF, true);
-      at += 2;
-    }
-  }
-  return all.subarray(0, at);
+  const { channelStart, channelEnd, count, starts, ends } = run;
+  let bytesMax = count * (header.length + channelEnd - channelStart + 2 * FRAMING_BYTES_MAX);
+  for (let i = 0; i < count; i++) bytesMax += ends[i] - starts[i];
+  if (bytesMax >= SHARED_MESSAGE_BYTES_MIN) return new Output(bytesMax).append(isText, header, run);
+  if (pool.length + bytesMax > pool.capacity) pool = new Output(POOL_BYTES);
+  return pool.append(isText, header, run);
 }
 
-function respPrefix(
-  type: ">" | "*",
-  word: string,
+/** Encodes a run of messages as lines of JSON. */
+export function encodeJsonMessages(
   pattern: Uint8Array | null,
-  channel: Uint8Array,
-): Uint8Array {
-  const first = `${type}${pattern === null ? 3 : 4}\r\n$${word.length}\r\n${word}\r\n`;
-  const named = (name: Uint8Array) => [latin1Bytes(`$${name.length}\r\n`), name, CRLF];
-  return joinBytes([
-    latin1Bytes(first),
-    ...pattern === null ? [] : named(pattern),
-    ...named(channel),
-  ]);
-}
-
-function textPrefix(word: string, pattern: Uint8Array | null, channel: Uint8Array): Uint8Array {
-  const first = latin1Bytes(`${word} `);
-  return joinBytes([first, ...pattern === null ? [] : [pattern, SPACE], channel, SPACE]);
-}
-
-function jsonLines(
-  pattern: Uint8Array | null,
-  channel: Uint8Array,
-  { bytes, starts, ends }: MessageRun,
+  { bytes, channelStart, channelEnd, count, starts, ends }: MessageRun,
 ): Uint8Array<ArrayBuffer> {
+  const quote = (start: number, end: number) => quotedBytes(bytes.subarray(start, end), false);
   const of = pattern === null ? "" : `"pattern":${quotedBytes(pattern, false)},`;
-  const prefix = `{"message":{"channel":${quotedBytes(channel, false)},${of}"data":`;
-  const lines = starts.map((start, i) =>
-    `${prefix}${quotedBytes(bytes.subarray(start, ends[i]), false)}}}\n`
-  );
+  const prefix = `{"message":{"channel":${quote(channelStart, channelEnd)},${of}"data":`;
+  const lines = starts.slice(0, count).map((start, i) => `${prefix}${quote(start, ends[i])}}}\n`);
   return encoder.encode(lines.join(""));
 }

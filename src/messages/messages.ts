@@ -3,6 +3,7 @@
 import { dataViewOf, pooledBytes } from "../bytes/pooled_arrays.ts";
 import { globMatches } from "../bytes/glob.ts";
 import { latin1, latin1Bytes } from "../bytes/latin1.ts";
+import type { TextBuffer } from "../bytes/text_buffer.ts";
 import type { Settings } from "../config/settings.ts";
 import type { Bus } from "../process/bus.ts";
 import { TOPIC } from "../process/topics.ts";
@@ -254,10 +255,9 @@ export class Messages {
   #addMatching(from: Uint8Array, start: number, end: number, counts: Int32Array): number {
     const patterns = this.#patternNames.current(PATTERN);
     if (patterns.size === 0) return 0;
-    const channel = from.subarray(start, end);
     let sum = 0;
     for (const pattern of patterns.values()) {
-      if (!globMatches(pattern.name, channel)) continue;
+      if (!globMatches(pattern.name, from, false, start, end)) continue;
       for (let i = 0; i < counts.length; i++) {
         counts[i] += pattern.counts[i];
         sum += pattern.counts[i];
@@ -283,7 +283,7 @@ export class Messages {
   listenTo(store: Store, writer: () => Session | null): void {
     this.#store = store;
     this.#writer = writer;
-    const send = (channel: Uint8Array, data: Uint8Array) => this.#publishEvent(channel, data);
+    const send = this.#publishEvent.bind(this);
     this.keyEvents = new KeyEvents(this.#settings, send, store.listeners.subkeys);
     store.listeners.add(this.keyEvents);
     store.listeners.add(this.tracking);
@@ -309,18 +309,15 @@ export class Messages {
    * Publishes a keyspace event. A shard is locked, so it cannot wait, and drops the event if the
    * queue is full.
    */
-  #publishEvent(channel: Uint8Array, data: Uint8Array): void {
+  #publishEvent({ bytes, view, length }: TextBuffer, channelBytes: number): void {
     if (this.isFull) {
       this.#metrics.counters[COUNTER.messagesLeftOut]++;
       return;
     }
-    this.relay(CHANNEL, channel, data);
+    this.#send(CHANNEL, bytes, view, 0, channelBytes, bytes, channelBytes, length);
   }
 
-  /**
-   * Sends a message that no local client published: a keyspace event, or a message from another
-   * node.
-   */
+  /** Sends a message that was published on another node. */
   relay(kind: typeof CHANNEL | typeof SHARD_CHANNEL, channel: Uint8Array, data: Uint8Array): void {
     const padded = pooledBytes(channel.length + 4), view = dataViewOf(padded);
     padded.set(channel);

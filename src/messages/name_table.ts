@@ -118,7 +118,7 @@ export class NameTable {
   #read(shard: Shard): number {
     const { counts } = this, ref = entries.findKey(shard, this.#key);
     if (ref === 0) {
-      counts.fill(0);
+      for (let i = 0; i < counts.length; i++) counts[i] = 0;
       return 0;
     }
     const first = record.valueStartOf(shard, ref) >>> 2, mask = shard.unitMask * 2 + 1;

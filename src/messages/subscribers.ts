@@ -1,26 +1,43 @@
 // One worker's subscribers, indexed by channel and pattern, and the delivery of messages to them.
 import { globMatches } from "../bytes/glob.ts";
-import { latin1, latin1Bytes } from "../bytes/latin1.ts";
+import { latin1, latin1Bytes, shortAscii } from "../bytes/latin1.ts";
 import { DELIVERY_BYTES_MAX, SENDING_BYTES_KEPT_MAX } from "../limits.ts";
 import {
+  encodeHeader,
+  encodeJsonMessages,
   encodeMessages,
   type Format,
   FORMAT_COUNT,
-  MessagePrefixes,
+  JSON_LINE,
   type MessageRun,
+  TEXT,
 } from "./message_formats.ts";
-import { MessageReader } from "./message_frame.ts";
+import { MessageReader, MessageWriter } from "./message_frame.ts";
 import { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL, type Subscriber } from "./subscriber.ts";
+
+/** The type of each kind's messages, indexed by `NameKind`. */
+const MESSAGE_TYPES = ["message", "smessage", "pmessage"];
+/** The encoded headers that all channels share, by kind and format. */
+const channelHeaders: Uint8Array[][] = [[], []];
 
 class Subscription {
   readonly subscribers = new Set<Subscriber>();
   #name: Uint8Array | null = null;
+  #patternHeaders: Uint8Array[] | null = null;
 
-  constructor(readonly text: string) {}
+  constructor(readonly kind: NameKind, readonly text: string) {}
 
   /** The name's bytes. They are allocated on first use, which takes as long as a SUBSCRIBE. */
   get name(): Uint8Array {
     return this.#name ??= new Uint8Array(latin1Bytes(this.text));
+  }
+
+  encode(format: Format, run: MessageRun): Uint8Array<ArrayBuffer> {
+    const { kind } = this, pattern = kind === PATTERN ? this.name : null;
+    if (format === JSON_LINE) return encodeJsonMessages(pattern, run);
+    const headers = kind === PATTERN ? this.#patternHeaders ??= [] : channelHeaders[kind];
+    const header = headers[format] ??= encodeHeader(format, MESSAGE_TYPES[kind], pattern);
+    return encodeMessages(format === TEXT, header, run);
   }
 }
 
@@ -32,10 +49,14 @@ interface OtherMessages {
   take(reader: MessageReader): boolean;
 }
 
+type SubscriberFilter = (subscriber: Subscriber) => boolean;
+
 const NONE: readonly Subscription[] = [];
 const NOTHING = new Uint8Array(0);
 /** A socket may accept this many bytes at once, and those bytes do not count as unread. */
 const SOCKET_BYTES_MAX = 16_777_216;
+/** The longest run whose arrays are kept for the next one. */
+const RUN_RANGES_KEPT_MAX = 4096;
 const NO_VIEW = new DataView(NOTHING.buffer);
 
 export class Subscribers {
@@ -47,15 +68,16 @@ export class Subscribers {
    * buffer.
    */
   #reader = new MessageReader(new Uint8Array(0), 0, 0);
-  /** A cache of the most recent channel, and of the encoded prefix of its messages. */
+  /** A cache of the most recent channel. */
   #last: Subscription | null = null;
-  #lastKind: number = CHANNEL;
-  readonly #prefixes = new MessagePrefixes();
-  readonly #run = {
-    bytes: NOTHING as Uint8Array,
-    view: NO_VIEW as DataView,
-    starts: [] as number[],
-    ends: [] as number[],
+  readonly #run: MessageRun = {
+    bytes: NOTHING,
+    view: NO_VIEW,
+    channelStart: 0,
+    channelEnd: 0,
+    count: 0,
+    starts: [],
+    ends: [],
   };
   /** The current messages in each format, encoded on first use. */
   readonly #encoded: (Uint8Array<ArrayBuffer> | null)[] = Array(FORMAT_COUNT).fill(null);
@@ -82,7 +104,7 @@ export class Subscribers {
   add(kind: NameKind, text: string, subscriber: Subscriber): void {
     const names = this.#byName[kind];
     let subscription = names.get(text);
-    if (subscription === undefined) names.set(text, subscription = new Subscription(text));
+    if (subscription === undefined) names.set(text, subscription = new Subscription(kind, text));
     subscription.subscribers.add(subscriber);
   }
 
@@ -113,7 +135,7 @@ export class Subscribers {
     let count = 0;
     this.#queuedBytesMax = waitingBytesMax + SOCKET_BYTES_MAX;
     this.#bytesLeft = Math.max(DELIVERY_BYTES_MAX, waitingBytesMax * FORMAT_COUNT);
-    while (reader.read()) if (!others.take(reader)) count += this.#deliver(reader);
+    while (reader.read()) if (!others.take(reader)) count += this.#deliver(reader, null);
     for (const subscriber of pending) subscriber.send(waitingBytesMax);
     pending.length = 0;
     return count;
@@ -121,21 +143,17 @@ export class Subscribers {
 
   /** Delivers one message of a channel to those of its subscribers that `accepts` selects. */
   deliverTo(
-    accepts: (subscriber: Subscriber) => boolean,
+    accepts: SubscriberFilter,
     channel: Uint8Array,
     bytes: Uint8Array,
     waitingBytesMax: number,
   ): void {
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    const run = { bytes, view, starts: [0], ends: [bytes.length] };
-    const direct = this.#find(CHANNEL, channel, 0, channel.length);
-    const chosen = ({ subscribers }: Subscription) => new Set(subscribers.values().filter(accepts));
+    const writer = new MessageWriter();
+    writer.add(CHANNEL, channel, bytes);
+    const frame = writer.take(), reader = new MessageReader(frame, 0, frame.length);
     this.#queuedBytesMax = waitingBytesMax + SOCKET_BYTES_MAX;
     this.#bytesLeft = DELIVERY_BYTES_MAX;
-    if (direct !== undefined) this.#enqueue(chosen(direct), "message", null, direct.name, run);
-    for (const each of this.#matching(channel)) {
-      this.#enqueue(chosen(each), "pmessage", each.name, channel, run);
-    }
+    while (reader.read()) this.#deliver(reader, accepts);
     for (const subscriber of this.#pending.splice(0)) subscriber.send(waitingBytesMax);
   }
 
@@ -153,29 +171,25 @@ export class Subscribers {
    * Delivers the current message and the following ones of the same channel. They are encoded once
    * for all subscribers.
    */
-  #deliver(reader: MessageReader): number {
+  #deliver(reader: MessageReader, accepts: SubscriberFilter | null): number {
     const { bytes, kind, channelStart, dataStart } = reader, run = this.#run;
     const direct = this.#find(kind, bytes, channelStart, dataStart);
-    const channel = direct?.name ?? bytes.subarray(channelStart, dataStart);
-    const patterns = kind === SHARD_CHANNEL ? NONE : this.#matching(channel);
+    const patterns = kind === SHARD_CHANNEL ? NONE : this.#matching(bytes, channelStart, dataStart);
     run.bytes = bytes;
     run.view = reader.view;
-    run.starts.length = run.ends.length = 0;
+    run.channelStart = channelStart;
+    run.channelEnd = dataStart;
+    run.count = 0;
     do {
-      run.starts.push(reader.dataStart);
-      run.ends.push(reader.dataEnd);
+      run.starts[run.count] = reader.dataStart;
+      run.ends[run.count++] = reader.dataEnd;
       // If a pattern matches, deliver one at a time, so that a client with both subscriptions gets
       // the messages in order.
     } while (patterns.length === 0 && reader.readSame());
-    let count = 0;
-    if (direct !== undefined) {
-      const word = kind === SHARD_CHANNEL ? "smessage" : "message";
-      count += this.#enqueue(direct.subscribers, word, null, channel, run);
-    }
-    for (const { name, subscribers } of patterns) {
-      count += this.#enqueue(subscribers, "pmessage", name, channel, run);
-    }
-    count *= run.starts.length;
+    let count = direct === undefined ? 0 : this.#enqueue(direct, accepts);
+    for (const pattern of patterns) count += this.#enqueue(pattern, accepts);
+    count *= run.count;
+    if (run.count > RUN_RANGES_KEPT_MAX) run.starts.length = run.ends.length = 0;
     // Do not keep the buffer alive.
     run.bytes = NOTHING;
     run.view = NO_VIEW;
@@ -185,60 +199,50 @@ export class Subscribers {
   /** Returns the subscribers of the channel `bytes[start..end)`. */
   #find(kind: number, bytes: Uint8Array, start: number, end: number): Subscription | undefined {
     const last = this.#last;
-    if (last !== null && kind === this.#lastKind && equalsRange(last.name, bytes, start, end)) {
+    if (last !== null && kind === last.kind && equalsRange(last.name, bytes, start, end)) {
       return last;
     }
-    const found = this.#byName[kind].get(latin1(bytes.subarray(start, end)));
-    if (found !== undefined) {
-      this.#last = found;
-      this.#lastKind = kind;
-    }
+    const names = this.#byName[kind];
+    if (names.size === 0) return undefined;
+    const found = names.get(shortAscii(bytes, start, end) ?? latin1(bytes.subarray(start, end)));
+    if (found !== undefined) this.#last = found;
     return found;
   }
 
-  #matching(channel: Uint8Array): readonly Subscription[] {
+  #matching(bytes: Uint8Array, start: number, end: number): readonly Subscription[] {
     const patterns = this.#byName[PATTERN];
     if (patterns.size === 0) return NONE;
     const matching: Subscription[] = [];
-    for (const each of patterns.values()) if (globMatches(each.name, channel)) matching.push(each);
+    for (const each of patterns.values()) {
+      if (globMatches(each.name, bytes, false, start, end)) matching.push(each);
+    }
     return matching;
   }
 
-  #enqueue(
-    subscribers: ReadonlySet<Subscriber>,
-    word: string,
-    pattern: Uint8Array | null,
-    channel: Uint8Array,
-    run: MessageRun,
-  ): number {
-    const encoded = this.#encoded.fill(null);
+  /** Queues the current run for a subscription's clients, and returns their number. */
+  #enqueue(subscription: Subscription, accepts: SubscriberFilter | null): number {
+    const encoded = this.#encoded, { subscribers } = subscription;
     for (const subscriber of subscribers) {
       const { format, queuedBytes } = subscriber;
-      if (queuedBytes === Infinity) continue;
+      if (queuedBytes === Infinity || accepts?.(subscriber) === false) continue;
       // The message is sent once for each matching pattern.
       const part = queuedBytes > this.#queuedBytesMax
         ? null
-        : encoded[format] ??= this.#encode(format, word, pattern, channel, run);
+        : encoded[format] ??= this.#encode(format, subscription);
       if (subscriber.enqueue(part ?? NOTHING)) this.#pending.push(subscriber);
       if (part !== null) continue;
       subscriber.queuedBytes = Infinity;
       this.#dropped++;
     }
-    encoded.fill(null);
+    for (let format = 0; format < FORMAT_COUNT; format++) encoded[format] = null;
     return subscribers.size;
   }
 
   /** Encodes the messages in one format. Returns null if there is no memory for them. */
-  #encode(
-    format: Format,
-    word: string,
-    pattern: Uint8Array | null,
-    channel: Uint8Array,
-    run: MessageRun,
-  ): Uint8Array<ArrayBuffer> | null {
+  #encode(format: Format, subscription: Subscription): Uint8Array<ArrayBuffer> | null {
     if (this.#bytesLeft < 0) return null;
     try {
-      const part = encodeMessages(format, this.#prefixes, word, pattern, channel, run);
+      const part = subscription.encode(format, this.#run);
       this.#bytesLeft -= part.length;
       return part;
     } catch {

@@ -134,3 +134,16 @@ Deno.test("Subscribers disconnects a client whose patterns multiply a message be
   assert.deepEqual(events, ["greedy is disconnected", "modest receives"]);
   assert.equal(subscribers.takeDropped(), 1);
 });
+
+Deno.test("Subscribers never overwrites a message that a client has yet to send", () => {
+  const { subscribers, publish } = start(), pushes: Uint8Array[] = [], expected: string[] = [];
+  const session = { push: (bytes: Uint8Array) => void pushes.push(bytes), protocolVersion: 3 };
+  subscribers.add(PATTERN, "c*", new Subscriber(session as unknown as Session, false));
+  for (let length = 0; length < 5000; length += 7) {
+    const channel = `c${length}`, data = "x".repeat(length);
+    const parts = ["pmessage", "c*", channel, data].map((part) => `$${part.length}\r\n${part}\r\n`);
+    publish([channel, data]);
+    expected.push(`>4\r\n${parts.join("")}`);
+  }
+  assert.deepEqual(pushes.map(latin1), expected);
+});
