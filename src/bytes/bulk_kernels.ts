@@ -7,7 +7,8 @@ import { instantiate, wasmMemoryOf } from "./shared_copy.ts";
 export interface BulkKernels {
   countOnes(address: number, count: number): number;
   runLength(address: number, count: number, byte: number): number;
-  merge(table: number, to: number, from: number, count: number): void;
+  merge(table: number, to: number, from: number, count: number, isLocal: 0 | 1): void;
+  tally(once: number, seen: number, from: number, count: number): void;
   hashBlocks(state: number, count: number): void;
 }
 

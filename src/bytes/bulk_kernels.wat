@@ -45,33 +45,71 @@
     (local.get $length))
 
   ;; Replaces each bit of `count` bytes at `to`, a multiple of 16, by a function of that bit and the
-  ;; one at `from`. Bit (2 * to + from) of `table` is the function's result.
+  ;; one at `from`. Bit (2 * to + from) of `table` is the function's result. If `isLocal` is 1, `to`
+  ;; is in the thread's memory.
   (func (export "merge") (param $table i32) (param $toAddress f64) (param $fromAddress f64)
-    (param $count i32)
-    (local $to i64) (local $from i64) (local $end i64) (local $bits v128)
-    (local $neither v128) (local $onlyFrom v128) (local $onlyTo v128) (local $both v128)
-    (local.set $neither (call $spread (local.get $table) (i32.const 0)))
-    (local.set $onlyFrom (call $spread (local.get $table) (i32.const 1)))
-    (local.set $onlyTo (call $spread (local.get $table) (i32.const 2)))
-    (local.set $both (call $spread (local.get $table) (i32.const 3)))
-    (local.set $to (i64.trunc_f64_u (local.get $toAddress)))
+    (param $count i32) (param $isLocal i32)
+    (local $to i64) (local $localTo i32) (local $from i64) (local $end i64) (local $bits v128)
+    (local $one v128) (local $fromTerm v128) (local $toTerm v128) (local $bothTerm v128)
+    ;; The algebraic normal form takes two thirds of the instructions of three selections.
+    (local.set $one (call $parity (local.get $table) (i32.const 1)))
+    (local.set $fromTerm (call $parity (local.get $table) (i32.const 3)))
+    (local.set $toTerm (call $parity (local.get $table) (i32.const 5)))
+    (local.set $bothTerm (call $parity (local.get $table) (i32.const 15)))
     (local.set $from (i64.trunc_f64_u (local.get $fromAddress)))
-    (local.set $end (i64.add (local.get $to) (i64.extend_i32_u (local.get $count))))
+    (local.set $end (i64.add (local.get $from) (i64.extend_i32_u (local.get $count))))
+    (if (local.get $isLocal)
+      (then
+        (local.set $localTo (i32.trunc_f64_u (local.get $toAddress)))
+        (loop $next
+          (local.set $bits (v128.load $shared (local.get $from)))
+          (v128.store $own (local.get $localTo)
+            (v128.xor
+              (v128.xor (local.get $one) (v128.and (local.get $fromTerm) (local.get $bits)))
+              (v128.and
+                (v128.xor (local.get $toTerm) (v128.and (local.get $bothTerm) (local.get $bits)))
+                (v128.load $own (local.get $localTo)))))
+          (local.set $localTo (i32.add (local.get $localTo) (i32.const 16)))
+          (br_if $next
+            (i64.lt_u (local.tee $from (i64.add (local.get $from) (i64.const 16))) (local.get $end)))))
+      (else
+        (local.set $to (i64.trunc_f64_u (local.get $toAddress)))
+        (loop $next
+          (local.set $bits (v128.load $shared (local.get $from)))
+          (v128.store $shared (local.get $to)
+            (v128.xor
+              (v128.xor (local.get $one) (v128.and (local.get $fromTerm) (local.get $bits)))
+              (v128.and
+                (v128.xor (local.get $toTerm) (v128.and (local.get $bothTerm) (local.get $bits)))
+                (v128.load $shared (local.get $to)))))
+          (local.set $to (i64.add (local.get $to) (i64.const 16)))
+          (br_if $next
+            (i64.lt_u (local.tee $from (i64.add (local.get $from) (i64.const 16))) (local.get $end)))))))
+
+  ;; Fills a vector with the XOR of the bits of `table` that `mask` selects.
+  (func $parity (param $table i32) (param $mask i32) (result v128)
+    (i32x4.splat
+      (i32.sub (i32.const 0)
+        (i32.and (i32.popcnt (i32.and (local.get $table) (local.get $mask))) (i32.const 1)))))
+
+  ;; Adds `count` bytes at `from`, a multiple of 16, to two bitmaps in the thread's memory: the bits
+  ;; that were set exactly `once`, and those that were `seen` at all.
+  (func (export "tally") (param $once i32) (param $seen i32) (param $fromAddress f64) (param $count i32)
+    (local $from i64) (local $end i64) (local $bits v128) (local $old v128)
+    (local.set $from (i64.trunc_f64_u (local.get $fromAddress)))
+    (local.set $end (i64.add (local.get $from) (i64.extend_i32_u (local.get $count))))
     (loop $next
       (local.set $bits (v128.load $shared (local.get $from)))
-      (v128.store $shared (local.get $to)
-        (v128.bitselect
-          (v128.bitselect (local.get $both) (local.get $onlyTo) (local.get $bits))
-          (v128.bitselect (local.get $onlyFrom) (local.get $neither) (local.get $bits))
-          (v128.load $shared (local.get $to))))
-      (local.set $from (i64.add (local.get $from) (i64.const 16)))
+      (local.set $old (v128.load $own (local.get $seen)))
+      (v128.store $own (local.get $once)
+        (v128.andnot
+          (v128.or (v128.load $own (local.get $once)) (local.get $bits))
+          (v128.and (local.get $old) (local.get $bits))))
+      (v128.store $own (local.get $seen) (v128.or (local.get $old) (local.get $bits)))
+      (local.set $once (i32.add (local.get $once) (i32.const 16)))
+      (local.set $seen (i32.add (local.get $seen) (i32.const 16)))
       (br_if $next
-        (i64.lt_u (local.tee $to (i64.add (local.get $to) (i64.const 16))) (local.get $end)))))
-
-  ;; Fills a vector with one bit of `table`.
-  (func $spread (param $table i32) (param $bit i32) (result v128)
-    (i32x4.splat
-      (i32.sub (i32.const 0) (i32.and (i32.shr_u (local.get $table) (local.get $bit)) (i32.const 1)))))
+        (i64.lt_u (local.tee $from (i64.add (local.get $from) (i64.const 16))) (local.get $end)))))
 
   ;; Adds `count` blocks of 1 KiB to the eight sums of XXH3. In the thread's memory at `state` are
   ;; the sums, then the 192 bytes of the secret, then the blocks.

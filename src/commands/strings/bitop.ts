@@ -1,16 +1,18 @@
 // BITOP: bitwise operations between strings.
 //
-// Short strings are combined with all keys locked. A longer result is computed without locks, from
-// copies and pinned blocks, and then stored under the locks. If a source has changed in between,
-// the result is recomputed under the locks.
+// A result that needs a block is computed without locks, from copies and pinned blocks, and then
+// stored under the locks. If a source has changed in between, the result is recomputed under the
+// locks. Shorter strings are combined with all keys locked, because copying and comparing them
+// would hold the locks about as long.
 import { BITOP_NOT_KEYS, SYNTAX } from "../../protocol/error_replies.ts";
 import { KERNEL_BYTES_MIN, kernelsOf } from "../../bytes/bulk_kernels.ts";
-import { dataViewOf, pooledBytes } from "../../bytes/pooled_arrays.ts";
-import { copyIn } from "../../bytes/shared_copy.ts";
+import { dataViewOf } from "../../bytes/pooled_arrays.ts";
+import { copyIn, copyOut, isFastCopy, localScratch } from "../../bytes/shared_copy.ts";
 import { FlatBytes, locatorOf, startsWith } from "../../bytes/piecewise_bytes.ts";
 import {
   type Block,
   blockIdOf,
+  LONG_VALUE_BYTES_MAX,
   type PinnedBlock,
   type Shard,
   type StringValue,
@@ -26,6 +28,8 @@ type Operation = typeof OPERATIONS[number];
 /** The truth table of each step. Bit number `2 * resultBit + sourceBit` is the new result bit. */
 const SET = 0b1010, NOT = 0b0101, AND = 0b1000, OR = 0b1110, XOR = 0b0110;
 const AND_NOT = 0b0100, NOT_AND = 0b0010;
+/** The step of ONE, which has no truth table because it needs a second bitmap. */
+const TALLY = -1;
 /** The last step of the operations that combine the first source with the union of all others. */
 const LAST_STEPS: ReadonlyMap<Operation, number> = new Map([
   ["DIFF", NOT_AND],
@@ -35,8 +39,8 @@ const LAST_STEPS: ReadonlyMap<Operation, number> = new Map([
 const DESTINATION = 2;
 const FIRST_SOURCE = 3;
 const CHUNK_BYTES = 65_536;
-/** The largest total source size that is combined under the locks. It takes about 50 µs. */
-const LOCKED_BYTES_MAX = 131_072;
+/** The size of each of the two bitmaps of ONE. Together they fill `localScratch()`. */
+const TALLY_BYTES = 8192;
 
 /** A source string. `page` is the first page of its block, or −1 if it is not a block. */
 interface Source {
@@ -50,7 +54,7 @@ interface Source {
 interface Chunk {
   readonly bytes: Uint8Array;
   readonly view: DataView;
-  readonly end: number;
+  end: number;
 }
 
 function chunkOf(bytes: Uint8Array): Chunk {
@@ -64,6 +68,9 @@ const ABSENT: Source = { value: new FlatBytes(new Uint8Array(0)), page: -1, shar
  * worker runs one command at a time.
  */
 let stagedSources: readonly Source[] = [];
+
+/** For ONE: the bits set in exactly one source, and from TALLY_BYTES on, those set in any. */
+let tallies: Chunk | null = null;
 
 /** BITOP operation destkey key [key ...] */
 function bitop(c: CommandContext): void {
@@ -89,7 +96,7 @@ function bitop(c: CommandContext): void {
   const lengthBytes = longest(sources), staged = c.staging.of(DESTINATION);
   if (lengthBytes === 0) {
     if (c.ref !== 0) c.remove(DESTINATION);
-  } else if (totalBytes <= LOCKED_BYTES_MAX) {
+  } else if (lengthBytes <= LONG_VALUE_BYTES_MAX) {
     combine(c, operation, sources, 0, c.string.computed(lengthBytes));
     if (!c.string.putComputed(DESTINATION, c.defaultExpiry(DESTINATION))) return;
     c.notify("set", DESTINATION);
@@ -170,25 +177,34 @@ function combine(
   into: Chunk,
 ): void {
   if (operation === "ONE" && sources.length <= 2) operation = "XOR";
+  if (operation === "ONE") return combineOne(c, sources, offset, into);
   const lastStep = LAST_STEPS.get(operation), first = lastStep === undefined ? 0 : 1;
   apply(operation === "NOT" ? NOT : SET, sources[first], offset, into);
-  // For ONE: `repeated` has the bits set in more than one source, and `shared` the bits that the
-  // current source has in common with earlier ones.
-  const repeated = operation === "ONE" ? chunkOf(pooledBytes(into.end)) : into;
-  const shared = operation === "ONE" ? chunkOf(pooledBytes(into.end)) : into;
   for (let n = first + 1; n < sources.length; n++) {
     const source = sources[n];
     // Send a heartbeat, because combining a thousand sources of 64 MiB takes a minute.
     if (into.end >= KERNEL_BYTES_MIN) c.services.reportAlive();
-    if (operation === "ONE") {
-      merge(SET, shared, 0, into.bytes, into.view, 0, into.end);
-      apply(AND, source, offset, shared);
-      merge(OR, repeated, 0, shared.bytes, shared.view, 0, into.end);
-    }
     apply(operation === "AND" ? AND : operation === "XOR" ? XOR : OR, source, offset, into);
   }
-  if (operation === "ONE") merge(AND_NOT, into, 0, repeated.bytes, repeated.view, 0, into.end);
   if (lastStep !== undefined) apply(lastStep, sources[0], offset, into);
+}
+
+/** Like `combine()`, for the bits that are set in exactly one source. */
+function combineOne(
+  c: CommandContext,
+  sources: readonly Source[],
+  offset: number,
+  into: Chunk,
+): void {
+  tallies ??= chunkOf(localScratch().length > 0 ? localScratch() : new Uint8Array(2 * TALLY_BYTES));
+  for (let at = 0; at < into.end; at += TALLY_BYTES) {
+    const count = tallies.end = Math.min(TALLY_BYTES, into.end - at);
+    if (count === TALLY_BYTES) c.services.reportAlive();
+    apply(SET, sources[0], offset + at, tallies);
+    tallies.bytes.copyWithin(TALLY_BYTES, 0, count);
+    for (let n = 1; n < sources.length; n++) apply(TALLY, sources[n], offset + at, tallies);
+    copyIn(tallies.bytes, 0, count, into.bytes, at);
+  }
 }
 
 /** Merges the value's bytes from `offset` on, padded with zeros, into all of `into`. */
@@ -198,7 +214,8 @@ function apply(table: number, { value, shard }: Source, offset: number, into: Ch
   while (at < end) {
     const count = locator.seek(offset + at, end - at);
     const { memory } = locator, view = memory === shard?.u8 ? shard.view : dataViewOf(memory);
-    merge(table, into, at, memory, view, locator.start, count);
+    if (table === TALLY) tally(into, at, memory, view, locator.start, count);
+    else merge(table, into, at, memory, view, locator.start, count);
     at += count;
   }
   if (at === into.end) return;
@@ -218,10 +235,12 @@ function merge(
 ): void {
   let i = 0;
   if (count >= KERNEL_BYTES_MIN) {
-    if (table === SET) return copyIn(bytes, start, count, into, at);
-    const kernels = into.buffer === bytes.buffer ? kernelsOf(bytes.buffer) : null;
+    const isLocal = isFastCopy(into);
+    if (table === SET) return (isLocal ? copyOut : copyIn)(bytes, start, count, into, at);
+    const kernels = isLocal || into.buffer === bytes.buffer ? kernelsOf(bytes.buffer) : null;
     if (kernels !== null) {
-      kernels.merge(table, into.byteOffset + at, bytes.byteOffset + start, i = count & ~15);
+      i = count & ~15;
+      kernels.merge(table, into.byteOffset + at, bytes.byteOffset + start, i, isLocal ? 1 : 0);
     }
   }
   for (; i + 4 <= count; i += 4) {
@@ -229,6 +248,31 @@ function merge(
     intoView.setInt32(at + i, word, true);
   }
   for (; i < count; i++) into[at + i] = merged(table, into[at + i], bytes[start + i]);
+}
+
+/** Like `merge()`, for both bitmaps of `tallies`. */
+function tally(
+  { bytes: into, view: intoView }: Chunk,
+  at: number,
+  bytes: Uint8Array,
+  view: DataView,
+  start: number,
+  count: number,
+): void {
+  const kernels = count >= KERNEL_BYTES_MIN && isFastCopy(into) ? kernelsOf(bytes.buffer) : null;
+  const seenAt = at + TALLY_BYTES;
+  let i = kernels === null ? 0 : count & ~15;
+  kernels?.tally(into.byteOffset + at, into.byteOffset + seenAt, bytes.byteOffset + start, i);
+  for (; i + 4 <= count; i += 4) {
+    const bits = view.getInt32(start + i, true), seen = intoView.getInt32(seenAt + i, true);
+    intoView.setInt32(at + i, (intoView.getInt32(at + i, true) | bits) & ~(seen & bits), true);
+    intoView.setInt32(seenAt + i, seen | bits, true);
+  }
+  for (; i < count; i++) {
+    const bits = bytes[start + i];
+    into[at + i] = (into[at + i] | bits) & ~(into[seenAt + i] & bits);
+    into[seenAt + i] |= bits;
+  }
 }
 
 function merged(table: number, old: number, bits: number): number {

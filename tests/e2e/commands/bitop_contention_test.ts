@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { connect, type RespClient } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
 
-const BYTES = 200_000;
+/** Long enough for a block, so that the result is computed without locks. */
+const BYTES = 500_000;
 const RUNS = 40;
 const PAIRS_PER_PIPELINE = 20;
 

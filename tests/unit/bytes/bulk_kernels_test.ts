@@ -39,7 +39,7 @@ Deno.test("merge() applies each truth table, and leaves the surrounding bytes un
       expected[to + i] = byte;
     }
     shared.set(local.subarray(0, 2000));
-    kernelsOf(buffer)!.merge(table, piece.start + to, piece.start + from, count);
+    kernelsOf(buffer)!.merge(table, piece.start + to, piece.start + from, count, 0);
     assert.deepEqual(shared.slice(0, 2000), expected);
   }
 });
