@@ -83,7 +83,9 @@ function union(c: CommandContext, sources: Sources): MemberRefs | null {
 
 function difference(c: CommandContext, sources: Sources): MemberRefs | null {
   const first = sources[0];
-  if (first === null) return new MemberRefs(c.store, 0);
+  const isEmpty = first === null ||
+    sources.some((set, i) => i > 0 && set?.ref === first.ref && set.shard === first.shard);
+  if (isEmpty) return new MemberRefs(c.store, 0);
   if (!c.members.mayIterate(first)) return null;
   const found = new MemberRefs(c.store, first.count);
   for (first.rewind(); first.next();) if (!isInAny(sources)) found.addMember(first);
