@@ -9,6 +9,8 @@ import { checkPackedCount } from "./reader.ts";
 
 const HEADER_BYTES = 6;
 const END = 0xff;
+/** The top two bits of the header of a string of up to 63 bytes. */
+const SHORT_STRING = 0b10;
 const NO_BYTES: Uint8Array = new Uint8Array(0), NO_VIEW: DataView = dataViewOf(NO_BYTES);
 
 /**
@@ -115,8 +117,17 @@ export class ListpackCursor {
     return bigIntegerText(this.#view.getBigInt64(start - 8, true));
   }
 
-  /** Like `next()`, and sets `into` to the element's text, which may lack padding. */
+  /** Like `next()`, but sets only `into`, to the element's text, which may lack padding. */
   nextInto(into: ByteRange): boolean {
+    const start = this.#at + 1, first = this.#bytes[start - 1], end = start + (first & 0x3f);
+    if (first >> 6 !== SHORT_STRING || end >= this.#end) return this.#otherInto(into);
+    checkPackedCount(++this.#count);
+    into.refer(this.#bytes, this.#view, start, end);
+    this.#at = end + 1;
+    return true;
+  }
+
+  #otherInto(into: ByteRange): boolean {
     if (!this.next()) return false;
     if (this.isInt32) into.integer(this.int32);
     else if (this.#textBytes < 0) into.copy(textOf(this.value));

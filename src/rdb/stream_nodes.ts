@@ -188,9 +188,9 @@ export class PackedEntries extends EntryCursor {
 
   #readEntry(hasSameFields: boolean): boolean {
     const first = this.#nodeId;
-    if (!this.#readSum(first.msHigh, first.msLow)) return false;
+    if (!this.#readSum(first.msHighBits, first.msLowBits)) return false;
     const msHigh = this.#high, msLow = this.#low;
-    if (!this.#readSum(first.seqHigh, first.seqLow)) return false;
+    if (!this.#readSum(first.seqHighBits, first.seqLowBits)) return false;
     this.id.set(msHigh, msLow, this.#high, this.#low);
     const fields = hasSameFields ? this.#nameCount : this.#readInteger();
     let count = 0;
@@ -198,7 +198,8 @@ export class PackedEntries extends EntryCursor {
       const isShared = hasSameFields && count % 2 === 0;
       const string = isShared ? this.#names[count >> 1] : this.#stored[count] ??= new ByteRange();
       if (!isShared && !this.#listpack.nextInto(string)) return false;
-      this.strings[count] = string;
+      // It is usually the same object, and storing a reference costs a write barrier.
+      if (this.strings[count] !== string) this.strings[count] = string;
     }
     this.stringCount = count;
     return fields >= 0 && this.#readInteger() > 0;
@@ -211,19 +212,22 @@ export class PackedEntries extends EntryCursor {
     return listpack.isInt32 ? listpack.int32 : integerOf(textOf(listpack.value));
   }
 
-  /** Adds the next element to a 64-bit number. Returns false if it is not an integer. */
+  /** Adds the next element to a 64-bit number in two int32s. Returns false if it is not an integer. */
   #readSum(high: number, low: number): boolean {
-    const change = this.#readInteger(), exact = high * WORD_RANGE + low + change;
-    if (change !== change) return false;
-    if (high < 2 ** 20 && isSafe(change) && isSafe(exact) && exact >= 0) {
-      this.#high = exact / WORD_RANGE | 0;
-      this.#low = exact | 0;
-    } else {
-      const text = decoder.decode(textOf(this.#listpack.value));
-      const whole = (BigInt(high) << 32n) + BigInt(low) + BigInt(text);
-      this.#high = Number(whole >> 32n & 0xffffffffn);
-      this.#low = Number(whole & 0xffffffffn);
-    }
+    const listpack = this.#listpack;
+    if (!listpack.next()) return false;
+    if (!listpack.isInt32) return this.#addLong(high, low);
+    const change = listpack.int32, sum = this.#low = low + change | 0;
+    this.#high = high + (change >> 31) + (sum >>> 0 < low >>> 0 ? 1 : 0) | 0;
+    return true;
+  }
+
+  #addLong(high: number, low: number): boolean {
+    const text = decoder.decode(textOf(this.#listpack.value));
+    if (!INTEGER.test(text)) return false;
+    const sum = (BigInt(high) << 32n) + BigInt(low >>> 0) + BigInt(text);
+    this.#high = Number(BigInt.asIntN(32, sum >> 32n));
+    this.#low = Number(BigInt.asIntN(32, sum));
     return true;
   }
 }

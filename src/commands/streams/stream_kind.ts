@@ -131,7 +131,7 @@ function restore(c: CommandContext, value: RestoredStream, expiresAtMs: number):
     for (let i = 0; i < entries.stringCount; i++) {
       content.add(strings[i].bytes, strings[i].start, strings[i].end);
     }
-    if (!stream.add(entries.id, content.bytes, content.end, content.words)) {
+    if (!stream.add(entries.id, content.bytes, content.end, content.words, stream.length > 0)) {
       return access.requestMemory(bytes);
     }
   }

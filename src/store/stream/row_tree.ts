@@ -220,6 +220,16 @@ export class RowTree implements TieBreaker {
     return false;
   }
 
+  /** Like `put()`, usually without a search. `key` must sort after the current row, the tree's last. */
+  append(key: RowKey, bytes: number): boolean {
+    const segment = this.#segment;
+    if (!segment.hasPrefixOf(key) || !segment.hasRoom((bytes + 3) >>> 2)) {
+      return this.put(key, bytes);
+    }
+    this.#insert(segment.count, key, bytes);
+    return true;
+  }
+
   #insert(index: number, key: RowKey, bytes: number): void {
     this.#segment.insert(index, key, bytes);
     this.#tree.changeCount(1);

@@ -340,15 +340,22 @@ export class Stream {
   /**
    * Adds an entry with `content[0..end)`. Returns false and changes nothing if out of memory. The
    * caller updates the last ID and `entriesAdded`. `words` is an optional view of `content`, with
-   * which short entries are copied faster.
+   * which short entries are copied faster. Pass `isNext` if the previous operation has added the
+   * stream's last row, and `id` is greater.
    */
-  add(id: StreamId, content: Uint8Array, end: number, words: Int32Array | null = null): boolean {
+  add(
+    id: StreamId,
+    content: Uint8Array,
+    end: number,
+    words: Int32Array | null = null,
+    isNext = false,
+  ): boolean {
     const rows = this.#rows, { shard } = this;
     to.at(ENTRIES, id);
     let at = 0;
     do {
       const bytes = Math.min(ROW_BYTES_MAX, end - at);
-      if (!rows.put(to, bytes)) {
+      if (!(isNext ? rows.append(to, bytes) : rows.put(to, bytes))) {
         if (at > 0) this.#removeRows(id.clone(), id);
         return false;
       }
