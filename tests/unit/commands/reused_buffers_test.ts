@@ -61,3 +61,28 @@ Deno.test("COPY keeps strings of every form apart", async () => {
     assert.equal(textOf(await client.command("GET", `copy${length}`)), value);
   }
 });
+
+Deno.test("short set, DUMP and SORT results survive later ones in a batch, EXEC or script", async () => {
+  const commandsOf = (script: string) =>
+    ["1", "2"].flatMap((n) => script.replaceAll("#", n).split("; ").map((line) => line.split(" ")));
+  await client.pipeline(commandsOf(
+    "SADD s# #1 #2; SADD t# a# #2; ZADD z# # a# 5 b#; RPUSH l# #3 #1; HSET h# f #; SET v# v#",
+  ));
+  const commands = commandsOf(
+    "SUNION s# t#; SINTER s# t#; SDIFF t# s#; ZUNION 2 z# s# WITHSCORES; ZDIFF 2 z# t#; " +
+      "DUMP s#; DUMP z#; DUMP l#; DUMP h#; DUMP v#; SORT l#; SORT_RO s# DESC; " +
+      "SORT l# STORE sorted#; SORT z# ALPHA; SUNIONSTORE union# s# t#; ZRANGESTORE range# z# 0 -1; " +
+      "DUMP sorted#; DUMP union#; DUMP range#",
+  );
+  const alone = [], aloneInJson = [];
+  for (const words of commands) {
+    alone.push(await client.command(...words));
+    aloneInJson.push(JSON.parse(await client.json(words)).result);
+  }
+  assert.deepEqual(await client.pipeline(commands), alone);
+  assert.deepEqual((await client.pipeline([["MULTI"], ...commands, ["EXEC"]])).at(-1), alone);
+  const calls = commands.map((words) => `redis.call("${words.join('", "')}")`);
+  assert.deepEqual(await client.command("EVAL", `return {${calls}}`, "0"), alone);
+  for (const words of [["MULTI"], ...commands]) await client.json(words);
+  assert.deepEqual(JSON.parse(await client.json(["EXEC"])).result, aloneInJson);
+});
