@@ -28,11 +28,6 @@ export interface Socket {
   /** Reads into several buffers with one system call. The runtime's sockets lack this method. */
   readv?(into: readonly Uint8Array[]): Promise<number>;
   /**
-   * Lets reads wait until `bytes` have arrived or the input has ended, which saves wake-ups. They may
-   * still return less. The default is 1. The runtime's sockets lack this method.
-   */
-  setLowWater?(bytes: number): void;
-  /**
    * Writes one or several buffers. The callbacks never run during the call. The runtime's sockets
    * lack this method.
    */

@@ -7,7 +7,6 @@ import { ECANCELED, type Libc, systemError } from "../libc.ts";
 import type { InputHandler, Socket } from "../socket.ts";
 import type { CompletedSocket, Completions } from "./completions.ts";
 import type { Buffers, PolledSocket, Poller } from "./poller.ts";
-import { setReceiveLowWater } from "./socket_options.ts";
 
 const SHUT_WR = 1, SHUT_RDWR = 2;
 
@@ -38,7 +37,6 @@ export class NativeSocket implements Socket, PolledSocket, CompletedSocket {
    * Reads that were started while another was in flight, which happens only in a lingering close.
    */
   #nextReads: (() => void)[] | null = null;
-  #lowWaterBytes = 1;
   #isClosed = false;
 
   /** Takes ownership of a non-blocking descriptor. Throws if the poller cannot add it. */
@@ -68,12 +66,6 @@ export class NativeSocket implements Socket, PolledSocket, CompletedSocket {
 
   readv(into: readonly Uint8Array[]): Promise<number> {
     return this.read(into);
-  }
-
-  setLowWater(bytes: number): void {
-    if (this.#isClosed || bytes === this.#lowWaterBytes) return;
-    this.#lowWaterBytes = bytes;
-    setReceiveLowWater(this.#loop.libc, this.fd, bytes);
   }
 
   write(bytes: Buffers): Promise<number> {

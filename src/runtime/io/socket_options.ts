@@ -2,8 +2,7 @@
 import { SECONDS_MAX } from "../keepalive.ts";
 import type { Libc } from "../libc.ts";
 
-const SOL_SOCKET = 1, SO_KEEPALIVE = 9, SO_RCVLOWAT = 18;
-const IPPROTO_TCP = 6, TCP_NODELAY = 1, TCP_KEEPIDLE = 4;
+const SOL_SOCKET = 1, SO_KEEPALIVE = 9, IPPROTO_TCP = 6, TCP_NODELAY = 1, TCP_KEEPIDLE = 4;
 
 const value = new Int32Array(new ArrayBuffer(4));
 
@@ -16,11 +15,6 @@ export function setTcpOptions(libc: Libc, fd: number, keepaliveS: number): void 
   setOption(libc, fd, SOL_SOCKET, SO_KEEPALIVE, keepaliveS === 0 ? 0 : 1);
   if (keepaliveS === 0) return;
   setOption(libc, fd, IPPROTO_TCP, TCP_KEEPIDLE, Math.min(keepaliveS, SECONDS_MAX));
-}
-
-/** Sets how much input makes a socket readable. Lowering it reports input that is already there. */
-export function setReceiveLowWater(libc: Libc, fd: number, bytes: number): void {
-  setOption(libc, fd, SOL_SOCKET, SO_RCVLOWAT, bytes);
 }
 
 /**

@@ -405,7 +405,10 @@ export class Connection extends ClientSession
     return requestStart;
   }
 
-  /** Reads the rest of a large value. Returns false if the client has disconnected. */
+  /**
+   * Reads the rest of a large value. Returns false if the client has disconnected. SO_RCVLOWAT would
+   * save wake-ups, but delays the acknowledgments that a client with a small send buffer waits for.
+   */
   async #receive(block: StagedBlock): Promise<boolean> {
     const { turns, round } = this.#host;
     while (this.#receivedBytes < block.lengthBytes) {
@@ -423,7 +426,6 @@ export class Connection extends ClientSession
       await turns.wait();
       if (this.#isClosed) return false;
     }
-    this.#socket.setLowWater?.(1);
     this.#stagedAt = this.#openAt;
     this.#neededBytes = this.#openAt + 2;
     return true;
@@ -435,9 +437,7 @@ export class Connection extends ClientSession
       return this.#read(block.piece(from, VECTORED_IO_BYTES_MAX));
     }
     const pieces: Uint8Array[] = [];
-    const bytes = Math.min(block.lengthBytes - from, VECTORED_IO_BYTES_MAX);
-    gatherPieces(block, from, from + bytes, pieces);
-    socket.setLowWater?.(bytes);
+    gatherPieces(block, from, Math.min(block.lengthBytes, from + VECTORED_IO_BYTES_MAX), pieces);
     return socket.readv(pieces);
   }
 
@@ -657,8 +657,6 @@ export class Connection extends ClientSession
     if (this.#isClosed || this.#dropOverSoft(nowMs)) return;
     // Resume reading ahead, in case it has stopped at a memory limit that is no longer reached.
     this.#ahead?.resume();
-    // Take what a slow upload has sent, so that it does not seem stalled.
-    this.#socket.setLowWater?.(1);
     if (output.isWriting || this.#isReceiving) this.#busyAtMs = nowMs;
     this.#isReceiving = false;
     if (this.#isLargeValuePending && nowMs - this.#busyAtMs >= writeTimeoutMs) {

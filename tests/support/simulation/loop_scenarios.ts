@@ -103,25 +103,6 @@ export const SCENARIOS: Readonly<Record<string, (loop: EventLoop) => Promise<voi
     client.close();
   },
 
-  async "a read waits for the low-water mark, a lower mark, or the end"(loop) {
-    const { client, socket } = await pair(loop), bytes = new Uint8Array(100);
-    const readAfter = async (release: () => unknown) => {
-      socket.setLowWater(10);
-      const read = socket.read(bytes);
-      await pause(20);
-      await client.write(new Uint8Array(4));
-      assert.equal(await Promise.race([read, pause(20)]), undefined);
-      await release();
-      return await read;
-    };
-    await makeBlocking({ client, socket });
-    assert.equal(await readAfter(() => client.write(new Uint8Array(6))), 10);
-    assert.equal(await readAfter(() => socket.setLowWater(1)), 4);
-    assert.equal(await readAfter(() => client.closeWrite()), 4);
-    socket.close();
-    client.close();
-  },
-
   async "scatters into and gathers from shared memory"(loop) {
     const each = await pair(loop), { client, socket } = each;
     const memory = new Uint8Array(new SharedArrayBuffer(100));
