@@ -17,7 +17,12 @@ const ROUND_MS = 6, ROUNDS = 7;
  * The warm-up ends after this many consecutive steps in which V8's compiler took less than
  * COMPILING_SHARE of the CPU time. It lasts at most WARM_STEPS_MAX steps.
  */
-const COMPILED_STEPS = 3, COMPILING_SHARE = 0.05, WARM_STEP_MS = 50, WARM_STEPS_MAX = 20;
+const COMPILED_STEPS = 3, COMPILING_SHARE = 0.05, WARM_STEP_MS = 50, WARM_STEPS_MAX = 30;
+/**
+ * V8's last compiler starts after about 20,000 calls, and is quiet until then. The warm-up includes
+ * this many calls, unless the command is too slow for that.
+ */
+const WARM_CALLS = 25_000;
 /** Matches the errors with which a peer rejects a command or option that it does not have. */
 const UNSUPPORTED = /unknown (?:sub)?command|syntax error/i;
 
@@ -53,10 +58,14 @@ class Contender {
   /** Runs the pipeline in steps of `stepMs`, until V8 has compiled its code. */
   async warm(stepMs: number): Promise<void> {
     const { pid } = this.client.server;
+    let calls = 0;
     for (let step = 0, compiled = 0; step < WARM_STEPS_MAX && compiled < COMPILED_STEPS; step++) {
       const beforeUs = compilerCpuUs(pid), tookMs = await this.run(stepMs);
       const isCompiling = (compilerCpuUs(pid) - beforeUs) / 1000 > tookMs * COMPILING_SHARE;
-      compiled = isCompiling ? 0 : compiled + 1;
+      calls += tookMs * 1000 / this.callUs;
+      const missingMs = (WARM_CALLS - calls) * this.callUs / 1000;
+      const isEarly = missingMs > 0 && missingMs < (WARM_STEPS_MAX - step) * stepMs;
+      compiled = isCompiling || isEarly ? 0 : compiled + 1;
     }
   }
 }
