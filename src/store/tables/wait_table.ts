@@ -153,7 +153,8 @@ export class WaitTable {
 
   /** Whether any client waits for the key, for a value of any type. */
   isAwaited(shard: Shard, key: AwaitedKey): boolean {
-    return AWAITED_TYPES.some((type) => this.first(shard, { ...key, type }) !== 0);
+    return this.mayAwait(shard, key.hash) &&
+      AWAITED_TYPES.some((type) => this.first(shard, { ...key, type }) !== 0);
   }
 
   /** Returns the client that has waited longest for this key and type. */
