@@ -271,9 +271,10 @@ export class Node implements StateActions {
       serverLog("warning", `the previous primary's clock was ${skewS} s ahead: keys expire by it`);
     }
     this.#heartbeats.becomePrimary();
-    store.account.limitBytes = settings.maxmemoryBytes;
     clusterState.leaseEndsAtMs = this.member.leaseEndsAtMs;
     clusterState.role = states.NODE_PRIMARY;
+    // After the role, so that a concurrent CONFIG SET maxmemory is applied here or by its worker.
+    store.account.limitBytes = settings.maxmemoryBytes;
     ring.setWorking();
     onPrimary(true);
     // The member has to finish with its claim before it takes a batch.
@@ -437,7 +438,7 @@ export class Node implements StateActions {
     const { clusterState, store } = this.#options, { member } = this;
     clusterState.showClock(nowMs());
     this.#reloadIfDirty();
-    // CONFIG SET maxmemory takes effect when the node becomes primary.
+    // Undo a CONFIG SET maxmemory that ran while the node stepped down.
     if (this.#isClean) store.account.limitBytes = REPLICA_LIMIT_BYTES;
     member.tick(nowMs());
     this.#sender.resume();

@@ -12,6 +12,7 @@ import {
 } from "../../config/parameters.ts";
 import { MAXMEMORY_WHILE_LOADING, NO_CONFIG_FILE, SYNTAX } from "../../protocol/error_replies.ts";
 import { ProcessState } from "../../config/settings.ts";
+import { NODE_PRIMARY } from "../../process/shared_cluster_state.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
 import {
   type Command,
@@ -97,7 +98,7 @@ function set(c: CommandContext): void {
   }
   // The password is set last, because it could not be restored if a later pair were rejected.
   if (setsPassword) pairs.sort((a, b) => Number(isPasswordPair(a)) - Number(isPasswordPair(b)));
-  const { parameters, settings } = c.services;
+  const { parameters, settings, cluster } = c.services;
   // Reject a change of maxmemory during loading. The store has no limit then, because the data may
   // exceed maxmemory until loading ends.
   if (setsMaxmemory && settings.state === ProcessState.STARTING) {
@@ -108,8 +109,9 @@ function set(c: CommandContext): void {
   const known = setsPassword ? [passwordParameter(c), ...all] : all;
   const reason = setParameters(known, pairs);
   if (reason !== null) return c.reply.error(`ERR ${reason}`);
-  // Apply maxmemory to the store, which enforces its own copy of the limit.
-  if (setsMaxmemory && c.store.account.limitBytes !== settings.maxmemoryBytes) {
+  // Apply maxmemory to the store, which enforces its own copy of the limit. A replica must hold all
+  // of its primary's data, so it applies the limit only when it is promoted.
+  if (setsMaxmemory && (cluster === null || cluster.role === NODE_PRIMARY)) {
     c.store.account.limitBytes = settings.maxmemoryBytes;
   }
   if (setsEvents) c.services.messages.countInterest();
