@@ -207,7 +207,7 @@ class ShardCheck {
     this.#pages = shard.pages;
     this.#kinds = pages.kinds;
     this.#records = pages.records[shard.firstPage >>> shard.banks.pageShift];
-    this.#view = new DataView(shard.u8.buffer);
+    this.#view = shard.view;
   }
 
   run(): void {
