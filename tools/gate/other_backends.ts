@@ -7,7 +7,7 @@ export function findOtherBackends(): string[] {
   if (bindLibc() !== null) return [];
   try {
     new UringPoller(boundLibc()!, boundLibc()!.eventfd(0, O_CLOEXEC));
-    return ["uring", "runtime"];
+    return ["epoll", "runtime"];
   } catch {
     return ["runtime"];
   }

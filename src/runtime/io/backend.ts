@@ -31,8 +31,8 @@ export function openBackend(wanted: BackendName | "auto"): Backend {
   const unbound = bindLibc();
   if (unbound !== null) return { ...fallback, reasons: [unbound] };
   let link: RuntimeLink | null = null;
-  // epoll comes first: io_uring measured no faster, and many systems forbid it.
-  for (const name of wanted === "auto" ? ["epoll", "uring"] as const : [wanted]) {
+  // io_uring is faster for pipelines, but many systems forbid it.
+  for (const name of wanted === "auto" ? ["uring", "epoll"] as const : [wanted]) {
     try {
       link ??= new RuntimeLink(boundLibc()!);
       const poller = new POLLERS[name](boundLibc()!, link.eventFd);

@@ -1,4 +1,4 @@
-// The epoll back end, which is the default. Sockets are edge-triggered.
+// The epoll back end, for systems without io_uring. Sockets are edge-triggered.
 import { EPOLL_EVENTS_MAX } from "../../limits.ts";
 import {
   checked,

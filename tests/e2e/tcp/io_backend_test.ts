@@ -19,7 +19,7 @@ Deno.test("the serve task grants FFI for the C library only", () => {
 });
 
 Deno.test("INFO and the log name the back end", needsLinux("epoll"), async () => {
-  const expected = { auto: /^epoll$/, epoll: /^epoll$/, runtime: /^runtime$/ };
+  const expected = { auto: /^(uring|epoll)$/, epoll: /^epoll$/, runtime: /^runtime$/ };
   for (const [io, pattern] of Object.entries(expected)) {
     await using server = await startServer({ flags: ["--io", io] });
     using client = await connect(server.port);
