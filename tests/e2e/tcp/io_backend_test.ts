@@ -4,6 +4,7 @@ import { LIBC_PATHS } from "../../../src/runtime/libc.ts";
 import { needsLinux } from "../../support/needs.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { serverPermissions } from "../../../tools/build/runtime_flags.ts";
+import { findOtherBackends } from "../../../tools/gate/other_backends.ts";
 import { until } from "../../support/polling.ts";
 import { runMayfly, startServer } from "../../support/servers/server.ts";
 import { readInfo, untilInfo } from "../../support/servers/server_numbers.ts";
@@ -19,12 +20,12 @@ Deno.test("the serve task grants FFI for the C library only", () => {
 });
 
 Deno.test("INFO and the log name the back end", needsLinux("epoll"), async () => {
-  const expected = { auto: /^(uring|epoll)$/, epoll: /^epoll$/, runtime: /^runtime$/ };
-  for (const [io, pattern] of Object.entries(expected)) {
+  const auto = findOtherBackends().includes("epoll") ? "uring" : "epoll";
+  for (const [io, expected] of Object.entries({ auto, epoll: "epoll", runtime: "runtime" })) {
     await using server = await startServer({ flags: ["--io", io] });
     using client = await connect(server.port);
     const name = await backendOf(client);
-    assert.match(name!, pattern);
+    assert.equal(name, expected);
     await until(
       "the line",
       () => server.output().stderr,
