@@ -109,8 +109,8 @@ function set(c: CommandContext): void {
   const known = setsPassword ? [passwordParameter(c), ...all] : all;
   const reason = setParameters(known, pairs);
   if (reason !== null) return c.reply.error(`ERR ${reason}`);
-  // Apply maxmemory to the store, which enforces its own copy of the limit. A replica must hold all
-  // of its primary's data, so it applies the limit only when it is promoted.
+  // The store gets its copy of the limit only now, because evictions could not be rolled back. A
+  // replica must hold all of its primary's data, so it applies the limit when it is promoted.
   if (setsMaxmemory && (cluster === null || cluster.role === NODE_PRIMARY)) {
     c.store.account.limitBytes = settings.maxmemoryBytes;
   }
