@@ -46,6 +46,7 @@ export class Uploads {
    * constantly.
    */
   readonly #listHead: Upload;
+  #scratch = new Uint8Array(0);
 
   constructor(options: UploadsOptions) {
     this.#options = options;
@@ -107,7 +108,7 @@ export class Uploads {
 
   /**
    * Passes each piece of the body to `take`, until `take` refuses a piece. Returns null on success.
-   * `take` must copy what it needs, because the piece is freed when it returns.
+   * `take` must copy what it needs, because the next piece overwrites this one.
    */
   async receive(
     request: Request,
@@ -122,10 +123,7 @@ export class Uploads {
       else if (next.done) return null;
       else {
         counters[COUNTER.bytesIn] += next.value.length;
-        failure = take(next.value);
-        // Free the piece now. The garbage collector sees only small objects, and would let 20 MB of
-        // pieces accumulate.
-        next.value.buffer.transfer(0);
+        failure = take(this.#moveToScratch(next.value));
       }
       if (failure === null) {
         if (turns.isDue) await turns.wait();
@@ -135,6 +133,18 @@ export class Uploads {
       reader.cancel().catch(() => {});
       return failure;
     }
+  }
+
+  /**
+   * Copies a piece and frees it, because the garbage collector would let 20 MB of pieces accumulate.
+   * Callers create views, which a buffer must not have when it is detached; see mapped_bytes.ts.
+   */
+  #moveToScratch(piece: Uint8Array<ArrayBuffer>): Uint8Array {
+    const { length } = piece;
+    if (length > this.#scratch.length) this.#scratch = new Uint8Array(piece.buffer.byteLength);
+    this.#scratch.set(piece);
+    piece.buffer.transfer(0);
+    return this.#scratch.subarray(0, length);
   }
 
   /** Call at regular intervals. Ends uploads that received nothing for `sweepsMax` calls. */

@@ -1,6 +1,6 @@
 // A body that is read piece by piece: a request's, the upstream's, or a cached one.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
-import { type BufferBudget, type Charge, free } from "./buffer_budget.ts";
+import { type BufferBudget, type Charge, freePiece } from "./buffer_budget.ts";
 import { CACHED_BYTES_MAX } from "./proxy_limits.ts";
 
 export type Bytes = Uint8Array<ArrayBuffer>;
@@ -53,7 +53,7 @@ export async function gather(
       if (piece === null) {
         source.close();
         const whole = joinBytes(parts);
-        parts.forEach(free);
+        parts.forEach(freePiece);
         return whole;
       }
       // A short piece may be a view of a long buffer.

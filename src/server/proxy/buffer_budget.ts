@@ -3,18 +3,20 @@
 // A cached batch of embeddings is a megabyte in a hundred values. Allocating that for each hit
 // makes V8 run full collections, which doubles its cost. So hits borrow pooled blocks, and other
 // large buffers are freed explicitly.
+import { freeBuffer } from "../../bytes/mapped_bytes.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 
 export const BLOCK_BYTES = 128 * 1024;
-const POOLED_BLOCKS_MAX = 128;
-const FREED_BYTES_MIN = 4096;
+const POOLED_BYTES_MAX = 16 * 2 ** 20;
+const DETACHED_BYTES_MIN = 4096;
+const RELEASED_BYTES_MIN = 16_384;
 
 type Bytes = Uint8Array<ArrayBuffer>;
 
 export class BufferBudget {
   readonly #counters: Float64Array;
   readonly #bytesMax: number;
-  readonly #pool: Bytes[] = [];
+  readonly #pool = new BlockPool();
 
   constructor(counters: Float64Array, bytesMax: number) {
     this.#counters = counters;
@@ -35,21 +37,48 @@ export class BufferBudget {
 
   /** Frees half of the unused blocks. Call it regularly. */
   trim(): void {
-    this.#pool.splice(this.#pool.length >> 1).forEach(free);
+    this.#pool.trim();
+  }
+}
+
+/** Unused blocks. Their lengths are multiples of BLOCK_BYTES. */
+class BlockPool {
+  readonly #blocks: Bytes[] = [];
+  #bytes = 0;
+
+  take(lengthBytes: number): Bytes {
+    const index = this.#blocks.findLastIndex(({ length }) => length === lengthBytes);
+    if (index < 0) return new Uint8Array(lengthBytes);
+    this.#bytes -= lengthBytes;
+    return this.#blocks.splice(index, 1)[0];
+  }
+
+  add(block: Bytes): void {
+    if (block.length > POOLED_BYTES_MAX) return free(block);
+    this.#blocks.push(block);
+    this.#bytes += block.length;
+    this.trim(POOLED_BYTES_MAX);
+  }
+
+  /** Frees the blocks that have been unused the longest, until at most `bytesMax` remain. */
+  trim(bytesMax: number = this.#bytes / 2): void {
+    while (this.#bytes > bytesMax) {
+      this.#bytes -= this.#blocks[0].length;
+      free(this.#blocks.shift()!);
+    }
   }
 }
 
 /** The bytes that one holder has charged to the budget. */
 export class Charge {
   readonly #counters: Float64Array;
-  readonly #pool: Bytes[];
+  readonly #pool: BlockPool;
   readonly #blocks: Bytes[] = [];
-  readonly #owned: Bytes[] = [];
-  /** The number of bytes that are in use in the last block. */
-  #lastBlockUsedBytes = BLOCK_BYTES;
+  /** The number of unused bytes at the end of the last block. */
+  #spareBytes = 0;
   #bytes = 0;
 
-  constructor(counters: Float64Array, pool: Bytes[]) {
+  constructor(counters: Float64Array, pool: BlockPool) {
     this.#counters = counters;
     this.#pool = pool;
   }
@@ -61,34 +90,35 @@ export class Charge {
 
   /** Returns uninitialized memory, which is valid until `release()`. */
   allocate(lengthBytes: number): Bytes {
-    if (lengthBytes === 0 || lengthBytes > BLOCK_BYTES) {
-      this.add(lengthBytes);
-      this.#owned.push(new Uint8Array(lengthBytes));
-      return this.#owned.at(-1)!;
+    if (lengthBytes === 0) return new Uint8Array(0);
+    if (lengthBytes > this.#spareBytes) {
+      const blockBytes = Math.ceil(lengthBytes / BLOCK_BYTES) * BLOCK_BYTES;
+      this.#blocks.push(this.#pool.take(blockBytes));
+      this.#spareBytes = blockBytes;
+      this.add(blockBytes);
     }
-    if (this.#lastBlockUsedBytes + lengthBytes > BLOCK_BYTES) {
-      this.add(BLOCK_BYTES);
-      this.#blocks.push(this.#pool.pop() ?? new Uint8Array(BLOCK_BYTES));
-      this.#lastBlockUsedBytes = 0;
-    }
-    return this.#blocks.at(-1)!.subarray(
-      this.#lastBlockUsedBytes,
-      this.#lastBlockUsedBytes += lengthBytes,
-    );
+    const block = this.#blocks.at(-1)!, start = block.length - this.#spareBytes;
+    this.#spareBytes -= lengthBytes;
+    return block.subarray(start, start + lengthBytes);
   }
 
   /** Releases all of the holder's memory. Idempotent. */
   release(): void {
     this.add(-this.#bytes);
-    this.#lastBlockUsedBytes = BLOCK_BYTES;
-    while (this.#blocks.length > 0) {
-      (this.#pool.length < POOLED_BLOCKS_MAX ? this.#pool : this.#owned).push(this.#blocks.pop()!);
-    }
-    while (this.#owned.length > 0) free(this.#owned.pop()!);
+    this.#spareBytes = 0;
+    while (this.#blocks.length > 0) this.#pool.add(this.#blocks.pop()!);
   }
 }
 
 /** Frees the whole buffer of `bytes`, unless it is short. */
 export function free(bytes: Bytes): void {
-  if (bytes.length >= FREED_BYTES_MIN) bytes.buffer.transfer(0);
+  if (bytes.length >= RELEASED_BYTES_MIN) freeBuffer(bytes.buffer);
+}
+
+/**
+ * Frees a piece of a body by detaching it. That is cheaper than `free()`, and safe while the runtime
+ * sends the piece, but its buffer must have no other view; see mapped_bytes.ts.
+ */
+export function freePiece(piece: Bytes): void {
+  if (piece.length >= DETACHED_BYTES_MIN) piece.buffer.transfer(0);
 }

@@ -5,7 +5,7 @@ import { awaitInRuntime, noteRuntimeWork } from "../../runtime/runtime_work.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import { AnswerCut } from "../http/http_handler.ts";
 import { type BodySource, type Bytes, partsReader } from "./body_source.ts";
-import { BLOCK_BYTES, type Charge, free } from "./buffer_budget.ts";
+import { BLOCK_BYTES, type Charge, freePiece } from "./buffer_budget.ts";
 import { ProxyError } from "./proxy_error.ts";
 import type { ProxyAnswer } from "./proxy_parts.ts";
 
@@ -121,7 +121,7 @@ export class ClientTransfers {
       pull: () => {
         transfer.idleSweeps = -1;
         // The runtime reads one piece ahead of the one that it sends.
-        if (handed.length > 1) free(handed.shift()!);
+        if (handed.length > 1) freePiece(handed.shift()!);
         return source.read().then(deliver, transfer.end);
       },
       cancel: () => void close(),

@@ -5,7 +5,7 @@
 // claim released, before any client sees the end or a failure. The client's next request therefore
 // hits, or makes a new call.
 import type { BodySource, Bytes } from "../body_source.ts";
-import { free } from "../buffer_budget.ts";
+import { free, freePiece } from "../buffer_budget.ts";
 import { type Cost, decodeAnswer, encodeEntry } from "../cache_entry.ts";
 import type { Claims } from "../claims.ts";
 import { ProxyError } from "../proxy_error.ts";
@@ -193,7 +193,9 @@ export class ModelCall {
         if (hasEvents && !this.isRetired) check.feed(piece);
         if (check.hasFailed) await this.#retire();
         buffer.append(piece);
-        free(piece);
+        // `feed()` has created views of the piece.
+        if (hasEvents) free(piece);
+        else freePiece(piece);
         // The SDKs stop reading at the last event, so that event is held back until the entry is
         // stored.
         if (check.hasLastEvent && !this.isRetired) {
