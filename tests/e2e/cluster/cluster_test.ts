@@ -240,8 +240,9 @@ Deno.test({
         "the new node knows where all slots are",
         async () => (await groupsOf(third)).join() === "1: 3001-16383,2: 0-3000",
       );
-      const moved = await ask(other, "DBSIZE");
-      assert.ok(Number(moved) > 0 && Number(moved) < KEYS, `${moved} keys have moved`);
+      // The pattern leaves out the keys of redis-benchmark, whose number depends on its version.
+      const { length } = await ask(other, "KEYS", "key:[0-9]*") as string[];
+      assert.ok(length > 0 && length < KEYS, `${length} keys have moved`);
     });
     await Deno.remove(directory, { recursive: true });
   },

@@ -143,5 +143,7 @@ Deno.test("CLIENT LIST and INFO show subscribers until they disconnect", async (
     async () => plain(await asker.command("PUBSUB", "CHANNELS")) as unknown[],
     (channels) => channels.length === 0,
   );
+  // The subscriber's worker removes its subscriptions one by one.
+  await until("no pattern is left", async () => await asker.command("PUBSUB", "NUMPAT") === 0);
   assert.equal(await asker.command("PUBLISH", "pa", "x"), 0);
 });
