@@ -25,9 +25,10 @@ import {
   warmUp,
 } from "./level_table.ts";
 import { startRedisPair } from "./redis_pair.ts";
+import { switchOverUnderWrites } from "./switch_over.ts";
 
 const isToy = Deno.env.get("MAYFLY_BENCH_TOY") !== undefined;
-const PARTS = ["levels", "growth", "hash", "snapshot", "large", "chained"];
+const PARTS = ["levels", "growth", "hash", "switch", "snapshot", "large", "chained"];
 const { seconds, runs, keys, only, portBase, checkout, scale } = new Command(
   "deno task bench:cluster",
 )
@@ -141,6 +142,9 @@ try {
     await withNodes([1, 2, 3], (processes, ports) => growUnderLoad(processes, ports, keys));
   }
   if (includes("hash")) await withNodes([1, 2], (_, ports) => moveHashUnderLoad(ports, keys));
+  if (includes("switch")) {
+    await withNodes([1, 1], (_, ports) => switchOverUnderWrites(ports, isToy ? 2 : 20));
+  }
   const root = checkout && `${checkout}/`, plan = { port: portBase, root, scale };
   if (includes("snapshot")) {
     await withNodes([], (processes) => snapshotOverSlowLink({ ...plan, processes }));

@@ -214,7 +214,8 @@ async function replayTrace(): Promise<void> {
     ) => JSON.parse(line));
   const msPerUnit = options.traceSeconds * 1000 / requests.at(-1)!.timestamp;
   console.log(`prefix hits on the trace, with blocks of ${BLOCK_BYTES} bytes`);
-  await Promise.all([mayfly(), ...await installed(REDIS)].map(async (contender) => {
+  const inMemory = { ...mayfly("--persistence off"), name: "mayfly without the disk cache" };
+  await Promise.all([mayfly(), inMemory, ...await installed(REDIS)].map(async (contender) => {
     await using server = await start(contender, newDirectory());
     using client = await ValueClient.open(server, BLOCK_BYTES);
     const startMs = performance.now();

@@ -119,6 +119,7 @@ async function measureStorm(bench: Bench, storm: Storm): Promise<void> {
       p99RatioToAlone: beside.latencyUsP99 / beside.latencyUsP99Warm,
       p99UsAboveAlone: beside.latencyUsP99 - beside.latencyUsP99Warm,
       expiredWithinMs: expiryMs,
+      // Includes requests that were not sent because too many were unanswered.
       errors: beside.errors + beside.stalled,
       unsentLate: beside.late,
       stealPercent: used.stealPercent,
