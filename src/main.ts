@@ -69,7 +69,7 @@ import { acceptsHttpAndTls, acceptsTcp } from "./runtime/shared_port.ts";
 import { VERSION } from "./version.ts";
 import { stopOnSignals } from "./process/stop_signals.ts";
 import { EXIT_BROKEN_INVARIANT, EXIT_ENVIRONMENT, Supervisor } from "./process/supervisor.ts";
-import { revokeFfi } from "./runtime/libc.ts";
+import { bindLibc, revokeFfi } from "./runtime/libc.ts";
 import {
   beginImport,
   endImport,
@@ -549,6 +549,8 @@ addEventListener("error", (event) => {
 
 /** Runs a subcommand other than `serve`, and exits. */
 async function runClientTool(): Promise<void> {
+  // For `setNoDelayOnPort()`.
+  bindLibc();
   revokeFfi();
   const { HELP_COLUMNS, runTool } = await import(
     "./cli/tools.ts"

@@ -56,6 +56,7 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: "mget-100", words: ["MGET", ...Array(100).fill(KEY)], cpuTarget: 0.7 },
   { name: "connect", words: GET, reconnects: true, cpuTarget: 1 },
   { name: "get-tls", words: GET, server: { hasTls: true }, cpuTarget: 1 },
+  { name: "get-20kb-tls", words: GET, valueBytes: 20 * KIB, clients: 8, server: { hasTls: true } },
   { name: "connect-tls", words: GET, reconnects: true, server: { hasTls: true }, cpuTarget: 1.15 },
   {
     name: "hset-pipeline",

@@ -1,4 +1,5 @@
 // The tools' TCP and TLS sockets, and writing requests to them.
+import { setNoDelayOnPort } from "../../runtime/io/socket_options.ts";
 
 export type ClientSocket = Deno.TcpConn | Deno.UnixConn | Deno.TlsConn;
 
@@ -56,6 +57,7 @@ export async function openSecure(
   if (tlsCertFile !== undefined && tlsKeyFile !== undefined) {
     const own = { cert: read(tlsCertFile), key: read(tlsKeyFile) };
     socket = await Deno.connectTls({ ...address, ...roots, ...own });
+    setNoDelayOnPort(socket.localAddr.port);
   } else {
     const plain = await openTcp(address);
     const hostname = tlsServerName ?? address.hostname;

@@ -8,6 +8,7 @@ import type { TlsPem } from "../tls/tls_files.ts";
 import { problem } from "./problem.ts";
 import { AnswerCut, type HandlerLog, type HttpHandler } from "./http_handler.ts";
 import { type ServerState, SteadyServer } from "./steady_server.ts";
+import { setNoDelayOnPort } from "../../runtime/io/socket_options.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../../runtime/runtime_work.ts";
 
 const STATUS_SWITCHING = 101;
@@ -58,7 +59,7 @@ export class HttpServer {
         port,
         reusePort: platform.hasReusePort,
         ...tls === null ? {} : { cert: tls.cert, key: tls.key },
-        onListen: () => {},
+        onListen: (address) => tls !== null && setNoDelayOnPort(address.port),
         onError: (error) => {
           if (!(error instanceof AnswerCut)) this.#logError(error);
           return problem("internal", "see the server log");

@@ -3,6 +3,7 @@
 import { createPublicKey, X509Certificate } from "node:crypto";
 import { createServer, type TLSSocket } from "node:tls";
 import type { Config } from "../../config/config.ts";
+import { setNoDelayOnPort } from "../../runtime/io/socket_options.ts";
 import { SECONDS_MAX } from "../../runtime/keepalive.ts";
 import { platform } from "../../runtime/platform.ts";
 import type { Acceptor } from "./renewed_listener.ts";
@@ -25,8 +26,9 @@ export function listenTls(
   if (authClients !== "no") {
     return listenMutualTls(hostname, port, texts, authClients === "yes", keepaliveS);
   }
-  const options = { hostname, port, cert, key, reusePort: platform.hasReusePort };
-  return Promise.resolve(Deno.listenTls(options));
+  const listener = Deno.listenTls({ hostname, port, cert, key, reusePort: platform.hasReusePort });
+  setNoDelayOnPort(listener.addr.port);
+  return Promise.resolve(listener);
 }
 
 /**
