@@ -97,8 +97,11 @@ export const READ_BUFFER_BYTES_KEPT_MAX = 16_376;
  */
 export const READ_BUFFER_BYTES_LARGE_MAX = 1_048_576;
 export const READ_BUFFERS_LARGE_BYTES = 16 * 1024 * 1024;
-/** The largest read buffer that a worker keeps, for a second or two, as its single spare. */
-export const READ_BUFFER_BYTES_SPARE_MAX = 4_194_304;
+/**
+ * A worker keeps longer read buffers as spares for a second or two. They may total this much, or
+ * what the buffers in use leave of READ_BUFFERS_LARGE_BYTES.
+ */
+export const READ_BUFFERS_SPARE_BYTES = 4_194_304;
 /** A read buffer shrinks after this many consecutive reads that use less than a quarter of it. */
 export const READ_BUFFER_SMALL_READS = 64;
 /**

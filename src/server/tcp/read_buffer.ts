@@ -1,5 +1,5 @@
 // A client's input buffer, which starts small and grows with its requests.
-import { freeMapped, mappedBytes } from "../../bytes/mapped_bytes.ts";
+import { freeMapped, MAPPED_BYTES_MIN, mappedBytes } from "../../bytes/mapped_bytes.ts";
 import { createFastCopyBytes, isFastCopy } from "../../bytes/shared_copy.ts";
 import {
   LONG_REQUEST_BYTES_MIN,
@@ -7,16 +7,18 @@ import {
   READ_BUFFER_BYTES_KEPT_MAX,
   READ_BUFFER_BYTES_LARGE_MAX,
   READ_BUFFER_BYTES_LONG_MAX,
-  READ_BUFFER_BYTES_SPARE_MAX,
   READ_BUFFER_BYTES_START,
   READ_BUFFER_SMALL_READS,
   READ_BUFFERS_FAST_COPY,
   READ_BUFFERS_LARGE_BYTES,
+  READ_BUFFERS_SPARE_BYTES,
   WORD_PADDING_BYTES,
 } from "../../limits.ts";
 
 /** The most free initial buffers: enough for the connections that close in one event loop round. */
 const INITIAL_BUFFERS_KEPT_MAX = 128;
+/** The space beyond the needed bytes that an extended buffer has for the next reads. */
+const EXTENSION_BYTES = 2 ** 20;
 const NO_BYTES = new Uint8Array(WORD_PADDING_BYTES);
 
 /** A worker's spare read buffers, and the total size of the large ones in use. */
@@ -25,10 +27,12 @@ export class ReadBufferPool {
   /** Free buffers of the initial size. Allocating them is a tenth of a short connection's cost. */
   readonly #initial: Uint8Array<ArrayBuffer>[] = [];
   /**
-   * A free buffer that is kept for reuse, because page faults are half the cost of a 1 MB request.
+   * Free mapped buffers, newest last. They are kept because page faults are most of the cost of a
+   * request of several MB. Each view covers all pages of its buffer that may be resident.
    */
-  #spare: ArrayBuffer | null = null;
-  #isSpareNew = false;
+  readonly #spares: Uint8Array<ArrayBuffer>[] = [];
+  /** The number of spares that have not been taken since the last `trim()`. */
+  #idleSpares = 0;
   /** Free buffers of READ_BUFFER_BYTES_LONG_MAX that allow fast copies into the store. */
   readonly #fastCopy: Uint8Array<ArrayBuffer>[] = [];
   #fastCopyCount = 0;
@@ -54,29 +58,30 @@ export class ReadBufferPool {
     this.#fastCopy.push(bytes);
   }
 
+  get hasSpare(): boolean {
+    return this.#spares.length > 0;
+  }
+
+  /** Returns a mapped buffer of at least `length` bytes. */
   take(length: number): Uint8Array<ArrayBuffer> {
-    const spare = this.#spare;
-    if (spare === null || length > spare.byteLength) return mappedBytes(length);
-    this.#spare = null;
-    return new Uint8Array(spare, 0, length);
+    if (!this.hasSpare || length > MAPPED_BYTES_MIN) return mappedBytes(length);
+    const spare = this.#spares.pop()!;
+    this.#idleSpares = Math.min(this.#idleSpares, this.#spares.length);
+    return length <= spare.length ? spare : new Uint8Array(spare.buffer, 0, length);
   }
 
-  /** Keeps a buffer as the spare or frees it. `usedBytes` is how much of it may be resident. */
-  give(buffer: ArrayBuffer, usedBytes: number): void {
-    if (this.#spare !== null || usedBytes > READ_BUFFER_BYTES_SPARE_MAX) {
-      return freeMapped(buffer);
-    }
-    this.#spare = buffer;
-    this.#isSpareNew = true;
+  /** Keeps a mapped buffer as a spare, or frees it. */
+  give(bytes: Uint8Array<ArrayBuffer>): void {
+    const spareBytes = this.#spares.reduce((sum, { length }) => sum + length, bytes.length);
+    const roomBytes = READ_BUFFERS_LARGE_BYTES - this.largeBytes;
+    if (spareBytes > Math.max(roomBytes, READ_BUFFERS_SPARE_BYTES)) freeMapped(bytes.buffer);
+    else this.#spares.push(bytes);
   }
 
-  /** Frees the spare buffer unless it was returned since the last call. Called periodically. */
+  /** Frees the spares that were not used since the last call. Called periodically. */
   trim(): void {
-    if (!this.#isSpareNew && this.#spare !== null) {
-      freeMapped(this.#spare);
-      this.#spare = null;
-    }
-    this.#isSpareNew = false;
+    for (const { buffer } of this.#spares.splice(0, this.#idleSpares)) freeMapped(buffer);
+    this.#idleSpares = this.#spares.length;
   }
 }
 
@@ -132,6 +137,7 @@ export class ReadBuffer {
       ? READ_BUFFER_BYTES_FULL_MAX
       : READ_BUFFER_BYTES_LONG_MAX;
     if (neededBytes > capacity) {
+      if (this.#extend(neededBytes)) return;
       // At least double the buffer, because the request's total length is unknown and each growth
       // copies everything. For a long request, leave space for a second one, or each read would
       // return only one. If two requests are large enough, use the size of the fast-copy buffers.
@@ -161,6 +167,15 @@ export class ReadBuffer {
     this.#allocate(0);
   }
 
+  /** Grows a mapped buffer without copying it. Returns false if that is not possible. */
+  #extend(neededBytes: number): boolean {
+    if (this.#capacity <= READ_BUFFER_BYTES_LARGE_MAX) return false;
+    const { buffer } = this.bytes, length = neededBytes + EXTENSION_BYTES;
+    if (length > buffer.byteLength) return false;
+    this.#use(new Uint8Array(buffer, 0, length));
+    return true;
+  }
+
   #resize(capacity: number): void {
     this.#allocate(capacity, this.filled);
   }
@@ -169,7 +184,10 @@ export class ReadBuffer {
   #allocate(capacity: number, keptBytes = 0): void {
     const old = this.bytes, oldCapacity = this.#capacity;
     const bytes = capacity + WORD_PADDING_BYTES;
-    this.bytes = capacity > READ_BUFFER_BYTES_LARGE_MAX
+    // A spare shows that requests of several MB are arriving, so skip the sizes in between.
+    const isMapped = capacity > READ_BUFFER_BYTES_LARGE_MAX ||
+      capacity > READ_BUFFER_BYTES_LONG_MAX && keptBytes > 0 && this.#pool.hasSpare;
+    const next = isMapped
       ? this.#pool.take(bytes)
       : capacity === READ_BUFFER_BYTES_LONG_MAX
       ? this.#pool.takeFastCopy()
@@ -178,17 +196,23 @@ export class ReadBuffer {
       : capacity === 0
       ? NO_BYTES
       : new Uint8Array(bytes);
-    if (keptBytes > 0) this.bytes.set(old.subarray(0, keptBytes));
-    this.view = new DataView(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length);
-    this.#whole = this.bytes.subarray(0, capacity);
-    this.#capacity = capacity;
+    if (keptBytes > 0) next.set(old.subarray(0, keptBytes));
+    this.#use(next);
     this.filled = keptBytes;
-    this.#smallReads = 0;
-    if (capacity > READ_BUFFER_BYTES_KEPT_MAX) this.#pool.largeBytes += capacity;
-    if (oldCapacity > READ_BUFFER_BYTES_KEPT_MAX) this.#pool.largeBytes -= oldCapacity;
     // Free large buffers now, or hundreds of MB would wait for the garbage collector.
-    if (oldCapacity > READ_BUFFER_BYTES_LARGE_MAX) this.#pool.give(old.buffer, oldCapacity);
+    if (oldCapacity > READ_BUFFER_BYTES_LARGE_MAX) this.#pool.give(old);
     else if (oldCapacity === READ_BUFFER_BYTES_START) this.#pool.releaseInitial(old);
     else if (oldCapacity > 0 && isFastCopy(old)) this.#pool.releaseFastCopy(old);
+  }
+
+  #use(bytes: Uint8Array<ArrayBuffer>): void {
+    const capacity = bytes.length - WORD_PADDING_BYTES;
+    if (capacity > READ_BUFFER_BYTES_KEPT_MAX) this.#pool.largeBytes += capacity;
+    if (this.#capacity > READ_BUFFER_BYTES_KEPT_MAX) this.#pool.largeBytes -= this.#capacity;
+    this.bytes = bytes;
+    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#whole = bytes.subarray(0, capacity);
+    this.#capacity = capacity;
+    this.#smallReads = 0;
   }
 }

@@ -49,6 +49,8 @@ Deno.test("ReadBuffer frees the memory of a very long request as soon as it is c
   buffer.space.set([1, 2, 3]);
   buffer.add(3);
   buffer.prepare(20_000_000, false);
+  assert.ok(buffer.bytes.buffer === first && buffer.capacity >= 20_000_000, "it grows in place");
+  buffer.prepare(40_000_000, false);
   assert.deepEqual([...buffer.bytes.subarray(0, 3)], [1, 2, 3]);
   assert.equal(first.byteLength, 0, "a buffer that became too small");
   const second = buffer.bytes.buffer;
@@ -60,21 +62,22 @@ Deno.test("ReadBuffer frees the memory of a very long request as soon as it is c
   assert.equal(pool.largeBytes, 0);
 });
 
-Deno.test("ReadBufferPool keeps one spare buffer, and frees it after a while without long requests", () => {
-  const pool = new ReadBufferPool(), one = new ReadBuffer(pool), other = new ReadBuffer(pool);
-  for (const buffer of [one, other]) buffer.prepare(2_000_000, false);
-  const kept = one.bytes.buffer, freed = other.bytes.buffer;
-  for (const buffer of [one, other]) buffer.prepare(0, false);
-  assert.deepEqual([kept.byteLength > 2_000_000, freed.byteLength], [true, 0]);
+Deno.test("ReadBufferPool keeps the spares that fit beside the buffers in use, while they are used", () => {
+  const pool = new ReadBufferPool(), buffers = [1, 2, 3].map(() => new ReadBuffer(pool));
+  for (const buffer of buffers) buffer.prepare(6_000_000, false);
+  const memories = buffers.map(({ bytes }) => bytes.buffer), [one] = buffers;
+  const freed = () => memories.map(({ detached }) => detached);
+  for (const buffer of buffers) buffer.prepare(0, false);
   pool.trim();
-  other.prepare(3_000_000, false);
-  assert.equal(other.bytes.buffer, kept);
-  assert.ok(other.capacity >= 3_000_000 && other.bytes.length >= other.capacity + 8);
-  other.release();
+  assert.deepEqual(freed(), [true, false, false]);
+  one.prepare(2_000_000, false);
+  assert.ok(one.bytes.buffer === memories[2]);
+  assert.equal(pool.largeBytes, 6_000_000, "all pages that may be resident are counted");
+  one.release();
   pool.trim();
-  assert.notEqual(kept.byteLength, 0, "it was used a moment ago");
+  assert.deepEqual(freed(), [true, true, false]);
   pool.trim();
-  assert.equal(kept.byteLength, 0);
+  assert.deepEqual(freed(), [true, true, true]);
 });
 
 Deno.test("ReadBuffer keeps its contents when it grows", () => {
