@@ -218,8 +218,8 @@ export class ProxyService implements HttpHandler {
     const cachesSampled = proxyCachesSampled || onlyIfCached || maxAgeS !== Infinity;
     const reason = bypassReason(api, body, fields, cachesSampled);
     if (reason !== null) return reason;
-    if (this.#parts.budget.isSpent) return "memory";
     if (api !== "embeddings") return this.#answers.answer(request);
+    if (this.#parts.budget.isSpent) return "memory";
     const input = fields!.get("input");
     return input === undefined ? "body" : new EmbeddingBatch(this.#parts, request, input).answer();
   }

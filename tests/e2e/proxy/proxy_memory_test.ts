@@ -103,3 +103,21 @@ Deno.test(
     );
   },
 );
+
+Deno.test("short hits are served while slow readers fill the proxy's buffers", async () => {
+  await using setup = await startProxy({ workers: 1 });
+  const { model, proxy } = setup, short = await proxy.post(CHAT, chat("short"));
+  model.behave = (call) =>
+    sendJson(call, wholeAnswer("chat/completions", "id", ["x".repeat(30 * MIB)]));
+  await proxy.post(CHAT, chat("long"));
+  model.reset();
+  const stalled = await Promise.all(times(9, () => proxy.open(CHAT, chat("long"))));
+  const { cache, text } = await proxy.post(CHAT, chat("short"));
+  assert.deepEqual([cache, text, model.calls.length], ["hit", short.text, 0]);
+  for (const [prompt, control] of [["long", ""], ["new", ""], ["short", "no-cache"]]) {
+    const { cache } = await proxy.post(CHAT, chat(prompt), { "cache-control": control });
+    assert.equal(cache, "fwd=bypass; detail=memory", prompt);
+  }
+  for (const { body } of stalled) await body!.cancel();
+  await proxy.untilIdle();
+});

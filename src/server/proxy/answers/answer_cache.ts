@@ -1,5 +1,6 @@
 // Serves the requests whose whole answer is cached: from the store, or from a shared model call.
 import type { BypassReason } from "../../../telemetry/table/proxy_rows.ts";
+import { BLOCK_BYTES } from "../buffer_budget.ts";
 import { ageS, decodeAnswer } from "../cache_entry.ts";
 import { shortValue } from "../json_spans.ts";
 import { withCacheStatus } from "../proxy_headers.ts";
@@ -26,9 +27,14 @@ export class AnswerCache {
 
   /** Returns the answer, or the reason why the request has to pass through. */
   async answer(request: CacheableRequest): Promise<ProxyAnswer | BypassReason | "miss"> {
-    const { client, keys, statistics } = this.#parts;
+    const { budget: { isSpent }, client, keys, statistics } = this.#parts;
     const { upstream, body, model, api, directives } = request;
     const key = keys.ofAnswer(model, upstream, body);
+    if (isSpent) {
+      // Short hits are still served, because they hold no buffer while the client reads.
+      const lengthBytes = await client.read(["STRLEN", key], request.charge);
+      if (!lengthBytes || Number(lengthBytes) > BLOCK_BYTES) return "memory";
+    }
     for (let lookups = 0; lookups < LOOKUPS_MAX; lookups++) {
       const value = directives.refreshes ? null : await client.read(["GET", key], request.charge);
       if (value !== null && !(value instanceof Uint8Array)) break;
@@ -41,6 +47,7 @@ export class AnswerCache {
         return { status: 200, headers, body: [entry.body] };
       }
       if (directives.onlyIfCached) return "miss";
+      if (isSpent) return "memory";
       const n = shortValue(body, request.fields?.get("n"));
       const choices = Math.max(1, typeof n === "number" ? n : 1);
       const following = this.#router.follow({ key, model, api, choices, upstream }, body);
