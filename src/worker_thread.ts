@@ -79,6 +79,7 @@ import { bindLibc, boundLibc } from "./runtime/libc.ts";
 import { configureAllocator, HeapRelease } from "./runtime/heap_release.ts";
 import { MemoryAdvice } from "./runtime/memory_advice.ts";
 import { createLoaderClient } from "./server/loader_client.ts";
+import { transactionBuffers } from "./engine/transactions/transaction.ts";
 import { trimMapped } from "./bytes/mapped_bytes.ts";
 
 const HEARTBEAT_MS = 1000;
@@ -506,6 +507,7 @@ function startPeriodicTasks(
     reportAlive();
     inPlace?.closeOldSegment();
     inProcessChunks.trim();
+    transactionBuffers.trim();
     trimMapped();
     if (settings.state === ProcessState.READY) {
       searches.tend();

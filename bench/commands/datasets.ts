@@ -257,6 +257,20 @@ export const DATASETS: readonly Dataset[] = [{
     "XADD x MAXLEN 10 * f {text}",
   ],
 }, {
+  name: "batches",
+  unit: "vectors",
+  sizes: [10, 500],
+  setup: "MSET [k# {vector}]; HSET h [f# {vector}]",
+  scripts: [
+    "MSET [k# {vector}]",
+    "MGET [k#]",
+    "MULTI; * SET k# {vector} EX 999; EXEC",
+    "MULTI; * GET k#; EXEC",
+    "HSET h [f# {vector}]",
+    "HMGET h [f#]",
+    "RPUSH l [# {vector}]; DEL l",
+  ],
+}, {
   name: "HyperLogLogs",
   unit: "elements",
   sizes: ELEMENTS,

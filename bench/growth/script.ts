@@ -4,11 +4,14 @@
 //   'a b'       one argument with spaces
 //   {n} {mid}   N, and N / 2
 //   {text}      N letters
+//   {vector}    one argument of 6 KiB, the size of an embedding
 //   [f# v]      these arguments N times, with # from 1 to N
 //   <t#|>       the same within one argument
 //   * A         the command N times, with # from 1 to N
 //   & A         another client sends the command, and may block or stay subscribed
 import { encodeCommands } from "../../tests/support/engine/engine_client.ts";
+
+const VECTOR = "v".repeat(6144);
 
 export interface Request {
   /** The request in RESP, with one character per byte. */
@@ -48,5 +51,6 @@ function numbered(text: string, count: number): string[] {
 }
 
 function wordsOf(line: string): string[] {
-  return Array.from(line.matchAll(/'([^']*)'|[^ ]+/g), ([word, quoted]) => quoted ?? word);
+  return Array.from(line.matchAll(/'([^']*)'|[^ ]+/g), ([word, quoted]) => quoted ?? word)
+    .map((word) => word === "{vector}" ? VECTOR : word);
 }

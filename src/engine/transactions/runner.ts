@@ -4,7 +4,6 @@
 // watches, runs the commands, and publishes their effects as one WAL record. Commands that access
 // undeclared keys lock every shard. Nothing is awaited meanwhile: other threads are queried
 // beforehand.
-import { freeIfLarge } from "../../bytes/mapped_bytes.ts";
 import * as errors from "../../protocol/error_replies.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import { GROWTH_LOG_BYTES } from "../../limits.ts";
@@ -110,9 +109,7 @@ export class TransactionRunner implements Transactions {
     }
     this.#outer.restore(c);
     c.staging.discard();
-    const { bytes } = transaction;
     this.queue.end(session);
-    freeIfLarge(bytes);
   }
 
   /**

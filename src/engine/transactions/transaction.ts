@@ -5,6 +5,7 @@ import {
   QUEUED_BYTES_PER_COMMAND,
   WORD_PADDING_BYTES,
 } from "../../limits.ts";
+import { BufferPool } from "../../bytes/buffer_pool.ts";
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
 import type { Command } from "../../commands/command.ts";
@@ -12,19 +13,29 @@ import type { Finish } from "../../commands/context/context.ts";
 import type { Staged } from "../../keyspace/staging.ts";
 import type { WatchedKey, WatchedKeys } from "./watched_keys.ts";
 
-const BYTES_START = 256;
-const NO_BUFFER = new DataView(new ArrayBuffer(0)), NO_BYTES = new Uint8Array(0);
-const NO_WATCHES: readonly WatchedKey[] = [], NO_BLOCKS: Staged[] = [];
-/** A released buffer of size BYTES_START, for reuse. Allocating one costs as much as a few GETs. */
-let spare: { bytes: Uint8Array<ArrayBuffer>; view: DataView<ArrayBuffer> } | null = null;
+/** A buffer with the arguments of whole commands back to back, followed by padding. */
+interface Chunk {
+  readonly bytes: Uint8Array<ArrayBuffer>;
+  readonly view: DataView<ArrayBuffer>;
+}
 
-/** A command that waits for EXEC. Its arguments are in the transaction's buffer. */
+/** Chunks double in size between these two. A longer command gets a multiple of the second. */
+const FIRST_CHUNK_BYTES = 256, FULL_CHUNK_BYTES = 131_072;
+const NO_CHUNK = chunkOf(new Uint8Array(0));
+const NO_WATCHES: readonly WatchedKey[] = [], NO_BLOCKS: Staged[] = [];
+/** A free first chunk. Creating even its view is a noticeable part of a short transaction. */
+let spare: Chunk | null = null;
+/** The thread's other free chunks. */
+export const transactionBuffers: BufferPool = new BufferPool();
+
+/** A command that waits for EXEC. */
 export interface QueuedCommand {
   readonly command: Command;
   readonly style: number;
   /** This command's share of the transaction's `effectBytes`. */
   readonly effectBytes: number;
-  /** The offset of the first argument. */
+  readonly chunk: Chunk;
+  /** The offset of the first argument in the chunk. */
   readonly start: number;
   /** For each argument its end offset, and then its hash if it is a key. */
   readonly endsAndHashes: readonly number[];
@@ -62,11 +73,11 @@ export class Transaction {
   commands: QueuedCommand[] = [];
   /** Null while no key is watched. */
   watched: WatchedKeys | null = null;
-  /** All arguments back to back, followed by padding. */
-  bytes = NO_BYTES;
-  view = NO_BUFFER;
+  /** The memory of the queue, without values in the store's blocks. */
+  queuedBytes = 0;
+  /** The newest chunk, and how much of it is used. */
+  #chunk = NO_CHUNK;
   #filled = 0;
-  #overheadBytes = 0;
 
   get commandCount(): number {
     return this.commands.length;
@@ -80,17 +91,11 @@ export class Transaction {
     return this.watched?.all ?? NO_WATCHES;
   }
 
-  /** The memory of the queue, without values in the store's blocks. */
-  get queuedBytes(): number {
-    return this.bytes.length + this.#overheadBytes;
-  }
-
-  /** Returns a bound on `queuedBytes` after queueing command `index` of the batch. */
+  /** Returns `queuedBytes` after queueing command `index` of the batch. */
   bytesWith(batch: RequestBatch, index: number): number {
     const first = batch.commandArg[index], end = batch.commandArg[index + 1];
-    const needed = this.#filled + lengthOf(batch, first, end) + WORD_PADDING_BYTES;
-    return Math.max(this.bytes.length, needed <= BYTES_START ? BYTES_START : needed * 2) +
-      this.#overheadBytes + overheadOf(end - first);
+    const chunkBytes = this.#nextChunkBytes(lengthOf(batch, first, end));
+    return this.queuedBytes + chunkBytes + overheadOf(end - first);
   }
 
   /**
@@ -104,21 +109,22 @@ export class Transaction {
     database: number,
   ): void {
     const first = batch.commandArg[index], end = batch.commandArg[index + 1];
-    this.#reserve(lengthOf(batch, first, end));
+    const chunk = this.#reserve(lengthOf(batch, first, end));
     const endsAndHashes = new Array<number>((end - first) * 2), start = this.#filled;
     for (let at = first; at < end; at++) {
       const filled = this.#filled, from = batch.argStart[at], to = batch.argEnd[at];
-      if (to - from <= SHORT_COPY_BYTES_MAX) copyShort(batch.view, from, to, this.view, filled);
-      else this.bytes.set(batch.bytes.subarray(from, to), filled);
+      if (to - from <= SHORT_COPY_BYTES_MAX) copyShort(batch.view, from, to, chunk.view, filled);
+      else chunk.bytes.set(batch.bytes.subarray(from, to), filled);
       endsAndHashes[(at - first) * 2] = this.#filled += to - from;
       endsAndHashes[(at - first) * 2 + 1] = batch.argHash[at];
     }
     const isStaged = batch.stagedArg >= first && batch.stagedArg < end;
-    this.#overheadBytes += overheadOf(end - first);
+    this.queuedBytes += overheadOf(end - first);
     this.commands.push({
       command,
       style: batch.commandStyle[index],
       effectBytes,
+      chunk,
       start,
       endsAndHashes,
       database,
@@ -132,7 +138,7 @@ export class Transaction {
   /** Makes a queued command the only command of `batch`, as if it had just been parsed. */
   load(queued: QueuedCommand, batch: RequestBatch): void {
     const { endsAndHashes, staged, stagedArgument } = queued, count = endsAndHashes.length >> 1;
-    batch.reset(this.bytes, this.view);
+    batch.reset(queued.chunk.bytes, queued.chunk.view);
     batch.reserveArguments(count);
     const { argStart, argEnd, argHash, argSlot } = batch;
     for (let i = 0, at = queued.start; i < count; i++) {
@@ -152,16 +158,15 @@ export class Transaction {
 
   /** Frees the staged values and closes the transaction. The watches remain. */
   clear(): void {
-    for (const { staged, blocks } of this.commands) {
+    for (const { chunk, start, staged, blocks } of this.commands) {
+      // Only a chunk's first command starts at 0, because no command name is empty.
+      if (start === 0) releaseChunk(chunk);
       staged?.discard();
       for (let i = 0; i < blocks.length; i++) blocks[i].block.discard();
     }
     this.commands = [];
-    if (this.bytes.length === BYTES_START) spare = { bytes: this.bytes, view: this.view };
-    this.bytes = NO_BYTES;
-    this.view = NO_BUFFER;
-    this.#filled = 0;
-    this.#overheadBytes = 0;
+    this.#chunk = NO_CHUNK;
+    this.#filled = this.queuedBytes = 0;
     this.effectBytes = 0;
     this.mayGrow = false;
     this.referredBytes = this.storedBytes = 0;
@@ -171,19 +176,40 @@ export class Transaction {
     this.hasAsks = this.hasSwap = this.hasLargeArguments = false;
   }
 
-  #reserve(count: number): void {
-    const needed = this.#filled + count + WORD_PADDING_BYTES;
-    if (needed <= this.bytes.length) return;
-    if (needed <= BYTES_START && spare !== null) {
-      ({ bytes: this.bytes, view: this.view } = spare);
-      spare = null;
-      return;
-    }
-    const grown = new Uint8Array(needed <= BYTES_START ? BYTES_START : needed * 2);
-    grown.set(this.bytes.subarray(0, this.#filled));
-    this.bytes = grown;
-    this.view = new DataView(grown.buffer);
+  /** Returns the size of the new chunk that `count` more bytes need, or 0 if they need none. */
+  #nextChunkBytes(count: number): number {
+    const needed = count + WORD_PADDING_BYTES, { length } = this.#chunk.bytes;
+    if (this.#filled + needed <= length) return 0;
+    if (needed > FULL_CHUNK_BYTES) return Math.ceil(needed / FULL_CHUNK_BYTES) * FULL_CHUNK_BYTES;
+    const powerOfTwo = 1 << (32 - Math.clz32(needed - 1));
+    return Math.max(FIRST_CHUNK_BYTES, powerOfTwo, Math.min(2 * length, FULL_CHUNK_BYTES));
   }
+
+  #reserve(count: number): Chunk {
+    const chunkBytes = this.#nextChunkBytes(count);
+    if (chunkBytes > 0) {
+      this.#chunk = takeChunk(chunkBytes);
+      this.#filled = 0;
+      this.queuedBytes += chunkBytes;
+    }
+    return this.#chunk;
+  }
+}
+
+function chunkOf(bytes: Uint8Array<ArrayBuffer>): Chunk {
+  return { bytes, view: new DataView(bytes.buffer) };
+}
+
+function takeChunk(length: number): Chunk {
+  const chunk = spare;
+  if (chunk === null || length > FIRST_CHUNK_BYTES) return chunkOf(transactionBuffers.take(length));
+  spare = null;
+  return chunk;
+}
+
+function releaseChunk(chunk: Chunk): void {
+  if (chunk.bytes.length === FIRST_CHUNK_BYTES) spare = chunk;
+  else transactionBuffers.add(chunk.bytes);
 }
 
 function lengthOf(batch: RequestBatch, first: number, end: number): number {

@@ -3,20 +3,18 @@
 // A cached batch of embeddings is a megabyte in a hundred values. Allocating that for each hit
 // makes V8 run full collections, which doubles its cost. So hits borrow pooled blocks, and other
 // large buffers are freed explicitly.
-import { freeBuffer } from "../../bytes/mapped_bytes.ts";
+import { BufferPool } from "../../bytes/buffer_pool.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 
 export const BLOCK_BYTES = 128 * 1024;
-const POOLED_BYTES_MAX = 16 * 2 ** 20;
 const DETACHED_BYTES_MIN = 4096;
-const RELEASED_BYTES_MIN = 16_384;
 
 type Bytes = Uint8Array<ArrayBuffer>;
 
 export class BufferBudget {
   readonly #counters: Float64Array;
   readonly #bytesMax: number;
-  readonly #pool = new BlockPool();
+  readonly #pool = new BufferPool();
 
   constructor(counters: Float64Array, bytesMax: number) {
     this.#counters = counters;
@@ -41,44 +39,16 @@ export class BufferBudget {
   }
 }
 
-/** Unused blocks. Their lengths are multiples of BLOCK_BYTES. */
-class BlockPool {
-  readonly #blocks: Bytes[] = [];
-  #bytes = 0;
-
-  take(lengthBytes: number): Bytes {
-    const index = this.#blocks.findLastIndex(({ length }) => length === lengthBytes);
-    if (index < 0) return new Uint8Array(lengthBytes);
-    this.#bytes -= lengthBytes;
-    return this.#blocks.splice(index, 1)[0];
-  }
-
-  add(block: Bytes): void {
-    if (block.length > POOLED_BYTES_MAX) return free(block);
-    this.#blocks.push(block);
-    this.#bytes += block.length;
-    this.trim(POOLED_BYTES_MAX);
-  }
-
-  /** Frees the blocks that have been unused the longest, until at most `bytesMax` remain. */
-  trim(bytesMax: number = this.#bytes / 2): void {
-    while (this.#bytes > bytesMax) {
-      this.#bytes -= this.#blocks[0].length;
-      free(this.#blocks.shift()!);
-    }
-  }
-}
-
 /** The bytes that one holder has charged to the budget. */
 export class Charge {
   readonly #counters: Float64Array;
-  readonly #pool: BlockPool;
+  readonly #pool: BufferPool;
   readonly #blocks: Bytes[] = [];
   /** The number of unused bytes at the end of the last block. */
   #spareBytes = 0;
   #bytes = 0;
 
-  constructor(counters: Float64Array, pool: BlockPool) {
+  constructor(counters: Float64Array, pool: BufferPool) {
     this.#counters = counters;
     this.#pool = pool;
   }
@@ -108,11 +78,6 @@ export class Charge {
     this.#spareBytes = 0;
     while (this.#blocks.length > 0) this.#pool.add(this.#blocks.pop()!);
   }
-}
-
-/** Frees the whole buffer of `bytes`, unless it is short. */
-export function free(bytes: Bytes): void {
-  if (bytes.length >= RELEASED_BYTES_MIN) freeBuffer(bytes.buffer);
 }
 
 /**

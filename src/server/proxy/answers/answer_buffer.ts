@@ -3,7 +3,8 @@
 // The buffer keeps everything, so that late clients can start at the beginning and the answer can
 // be stored. After `overflow()` it keeps only what some client has yet to read.
 import type { BodySource, Bytes } from "../body_source.ts";
-import { type BufferBudget, type Charge, free } from "../buffer_budget.ts";
+import { free } from "../../../bytes/buffer_pool.ts";
+import type { BufferBudget, Charge } from "../buffer_budget.ts";
 import { CACHED_BYTES_MAX, PIECE_BYTES_MAX } from "../proxy_limits.ts";
 
 interface Cursor {

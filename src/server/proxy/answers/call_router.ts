@@ -9,7 +9,7 @@
 import type { Bus } from "../../../process/bus.ts";
 import { TOPIC } from "../../../process/topics.ts";
 import type { BodySource, Bytes } from "../body_source.ts";
-import { free } from "../buffer_budget.ts";
+import { free } from "../../../bytes/buffer_pool.ts";
 import type { ProxyParts } from "../proxy_parts.ts";
 import type { CallRequest } from "./model_call.ts";
 import { type Following, type Joined, RunningCalls } from "./running_calls.ts";

@@ -5,7 +5,8 @@
 // claim released, before any client sees the end or a failure. The client's next request therefore
 // hits, or makes a new call.
 import type { BodySource, Bytes } from "../body_source.ts";
-import { free, freePiece } from "../buffer_budget.ts";
+import { free } from "../../../bytes/buffer_pool.ts";
+import { freePiece } from "../buffer_budget.ts";
 import { type Cost, decodeAnswer, encodeEntry } from "../cache_entry.ts";
 import type { Claims } from "../claims.ts";
 import { ProxyError } from "../proxy_error.ts";

@@ -2,6 +2,7 @@
 // MULTI, EXEC, DISCARD and WATCH on one worker: replies, WAL records, and what aborts an EXEC.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../../support/engine/engine_path.ts";
+import { encodeCommands } from "../../../support/engine/engine_client.ts";
 import { EffectLines } from "../../../support/engine/effect_lines.ts";
 
 function queued(count: number): string {
@@ -256,9 +257,29 @@ Deno.test("a transaction that is too large is refused and forgotten", () => {
     reply = "-ERR transaction is too large: more than 67108864 bytes are queued\r\n";
   let refused = 0;
   for (let i = 0; i < 1200; i++) if (path.replies(`SET k${i} ${value}\r\n`) === reply) refused++;
-  assert.ok(refused > 0 && refused < 1000, `${refused} refused`);
+  assert.ok(refused > 0 && refused < 200, `${refused} refused`);
   assert.match(path.replies("EXEC\r\n"), /^-EXECABORT /);
   assert.equal(path.replies("DBSIZE\r\n"), ":0\r\n");
+});
+
+Deno.test("interleaved transactions keep their arguments while buffers are reused", () => {
+  const paths = [new EnginePath(), new EnginePath()];
+  const lengths = [1, 240, 243, 6000, 131_059, 131_060, 300_000, 60_000, 70_000, 0];
+  const valueOf = (client: number, i: number) => "ab"[client].repeat(lengths[i]);
+  for (let round = 0; round < lengths.length; round++) {
+    for (const path of paths) path.replies("MULTI\r\n");
+    for (const i of lengths.keys()) {
+      paths.forEach((path, n) => path.replies(encodeCommands([["SET", `k${i}`, valueOf(n, i)]])));
+    }
+    paths.forEach((path, n) => {
+      path.replies("EXEC\r\n");
+      for (const i of lengths.keys()) {
+        const removal = encodeCommands([["DELEX", `k${i}`, "IFEQ", valueOf(n, i)]]);
+        assert.equal(path.replies(removal), ":1\r\n", `${lengths[i]} bytes`);
+      }
+    });
+    lengths.push(lengths.shift()!);
+  }
 });
 
 /** Watches over all shards. */
