@@ -264,7 +264,7 @@ Deno.test("a transaction that is too large is refused and forgotten", () => {
 
 Deno.test("interleaved transactions keep their arguments while buffers are reused", () => {
   const paths = [new EnginePath(), new EnginePath()];
-  const lengths = [1, 240, 243, 6000, 131_059, 131_060, 300_000, 60_000, 70_000, 0];
+  const lengths = [1, 240, 243, 6000, 131_059, 131_060, 262_144, 60_000, 70_000, 0];
   const valueOf = (client: number, i: number) => "ab"[client].repeat(lengths[i]);
   for (let round = 0; round < lengths.length; round++) {
     for (const path of paths) path.replies("MULTI\r\n");
