@@ -77,6 +77,17 @@ Deno.test("a WAL record that arrives in parts is applied with its last part, or 
   assert.deepEqual([get("c"), get("d")], [null, "4"]);
 });
 
+Deno.test("a new primary's parts do not continue the previous primary's incomplete record", () => {
+  const lost = groupOf(put("lost", "1".repeat(100))), kept = groupOf(put("kept", "2"));
+  for (const epoch of [{ ...NO_RECORD.epoch, number: 1 }, { ...NO_RECORD.epoch, id: 1n }]) {
+    const { applier, get } = createNode();
+    assert.equal(applier.apply(batchOf(lost.slice(0, 40), BATCH_PART, 0)), null);
+    assert.equal(applier.apply({ ...batchOf(kept.slice(0, 9), BATCH_PART, 0), epoch }), null);
+    assert.equal(applier.apply({ ...batchOf(kept.slice(9), BATCH_PART, 1), epoch }), null);
+    assert.deepEqual([get("lost"), get("kept")], [null, "2"]);
+  }
+});
+
 Deno.test("parts that do not match the length in their record's header are rejected", () => {
   const bytes = groupOf(put("a", "1".repeat(100)));
   for (const last of [bytes.slice(16, 40), new Uint8Array([...bytes.slice(16), ...bytes])]) {
