@@ -11,6 +11,7 @@ import { documentedCommands } from "./documented_commands.ts";
 import { CallGenerator, DATA_GROUPS, KEYS, NOT_GENERATED } from "./generated_calls.ts";
 import { isEquivalent, KNOWN_DIFFERENCES } from "./generated_differences.ts";
 import { type Observation, ObservedServer, type Step } from "./observed_server.ts";
+import { startStopwatch } from "./timed_replies.ts";
 import { isUnsupported } from "./unsupported.ts";
 
 const words = (text: string) => text.split(" ");
@@ -75,14 +76,18 @@ async function differences(
     // In a transaction nothing blocks.
     path: call[0] === "client" ? "direct" : "multi",
   }));
+  const stopwatch = startStopwatch();
   const [expected, actual] = await Promise.all(servers.map((server) => server.run(steps)));
+  const elapsedMs = stopwatch();
   let at = -1;
   return cases.flatMap((calls) => {
     const call = calls.at(-1)!,
       [wanted, found] = [expected, actual].map((all) => all[at + calls.length]);
     at += calls.length;
-    if (isSame(call, wanted, found) || isExcepted(call, wanted)) return [];
-    if (KNOWN_DIFFERENCES.some(({ explains }) => explains(call, wanted, found, []))) return [];
+    if (isSame(call, wanted, found, elapsedMs) || isExcepted(call, wanted)) return [];
+    if (KNOWN_DIFFERENCES.some(({ explains }) => explains(call, wanted, found, [], elapsedMs))) {
+      return [];
+    }
     const [theirs, ours] = [wanted, found].map((each) => JSON.stringify(each.reply).slice(0, 150));
     return [`${JSON.stringify(calls.slice(-2))}\n  redis  ${theirs}\n  mayfly ${ours}`];
   });
@@ -231,8 +236,8 @@ Deno.test({
         ])
       );
       // For a rule with several faults, the servers may name different ones.
-      const isSame: typeof isEquivalent = (call, wanted, found) =>
-        isError(wanted) ? isError(found) : isEquivalent(call, wanted, found);
+      const isSame: typeof isEquivalent = (call, wanted, found, elapsedMs) =>
+        isError(wanted) ? isError(found) : isEquivalent(call, wanted, found, elapsedMs);
       assertNone(await differences(servers, cases, isSame));
     });
   },

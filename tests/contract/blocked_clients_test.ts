@@ -3,7 +3,9 @@
 import assert from "node:assert/strict";
 import { needsReference, startReference } from "../support/servers/redis_server.ts";
 import { connect, encodeCommand, plain, type RespClient } from "../support/clients/resp_client.ts";
+import { until } from "../support/polling.ts";
 import { startServer } from "../support/servers/server.ts";
+import { untilInfo } from "../support/servers/server_numbers.ts";
 
 const STREAM = "XADD k 1 f v; XGROUP CREATE k g $";
 /** A blocking command, and the commands that prepare its key. */
@@ -22,7 +24,7 @@ const WAITS: readonly (readonly [call: string, setUp?: string])[] = [
 const CHANGES = [
   "DEL k",
   "PEXPIRE k 0",
-  "PEXPIRE k 1; SLEEP; EXISTS k",
+  "PEXPIRE k 1; UNTIL-EXPIRED",
   "SET k text",
   "SET k text; DEL k; RPUSH k a b",
   "DEL k; ZADD k 0.95 a",
@@ -37,22 +39,19 @@ const CHANGES = [
   "XGROUP DESTROY k g",
   "XADD k 2 f w",
 ];
-/** Some changes are noticed in a later turn of the event loop. */
+/** Time for a wrong wake-up to show. No condition says that a client will stay blocked. */
 const SETTLE_MS = 3;
-
-const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 async function run(client: RespClient, script: string): Promise<void> {
   for (const line of script.split("; ")) {
-    await (line === "SLEEP" ? sleep(5) : client.command(...line.split(" ")));
+    if (line !== "UNTIL-EXPIRED") await client.command(...line.split(" "));
+    else await until("k has expired", async () => await client.command("EXISTS", "k") === 0);
   }
 }
 
 async function block(waiter: RespClient, other: RespClient, call: string): Promise<void> {
   await waiter.send(encodeCommand(call.split(" ")));
-  while (!String(plain(await other.command("INFO", "clients"))).includes("blocked_clients:1")) {
-    await sleep(1);
-  }
+  await untilInfo(other, "blocked_clients", 1);
 }
 
 /** The reply to `call` after `change`. A client that is still blocked is released with an error. */
@@ -69,7 +68,7 @@ async function outcome(
   await block(waiter, other, call);
   await run(other, change);
   if (!isServed) {
-    await sleep(SETTLE_MS);
+    await new Promise((resolve) => setTimeout(resolve, SETTLE_MS));
     await other.command("CLIENT", "UNBLOCK", id, "ERROR");
   }
   return plain(await waiter.reply().catch(() => null));
@@ -112,6 +111,7 @@ Deno.test("XREADGROUP CLAIM unblocks when an entry becomes idle or is released",
   assert.deepEqual([id, deliveries], ["2-0", 1]);
   assert.ok(Number(idleMs) >= 250, `${idleMs} ms`);
   await waiter.send(encodeCommand(claim("900000")));
-  await run(other, "SLEEP; XNACK k g FAIL IDS 1 2");
+  await untilInfo(other, "blocked_clients", 2);
+  await run(other, "XNACK k g FAIL IDS 1 2");
   assert.equal(entryOf(plain(await waiter.reply()))[3], 2);
 });

@@ -46,7 +46,7 @@ export const HYPERLOGLOG_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> 
     "GET new",
     "EXPIRE grows 1000",
     "PFADD grows yet another",
-    "~TTL grows",
+    "TTL grows",
     "TYPE grows",
     "CONFIG SET hll-sparse-max-bytes 40",
     `PFADD short ${elements(5)}`,

@@ -199,7 +199,7 @@ export const SERVER_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     "SAVE x",
     "LASTSAVE x",
     "SAVE",
-    "~LASTSAVE",
+    "LASTSAVE",
     "CONFIG GET appendfsync",
     "CONFIG SET appendonly yes",
     "BGREWRITEAOF",

@@ -457,7 +457,7 @@ export const SORTED_SET_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> =
     "COPY l s REPLACE",
     "ZRANGE s 0 -1 WITHSCORES",
     ...["RENAME s t", "ZCARD t", "RENAMENX copied t", "RENAMENX copied u", "MOVE u 3", "SELECT 3"],
-    ...["ZRANGE u 0 -1", "SELECT 0", "EXPIRE t 100", "ZADD t 1 more", "~TTL t", "PERSIST t"],
+    ...["ZRANGE u 0 -1", "SELECT 0", "EXPIRE t 100", "ZADD t 1 more", "TTL t", "PERSIST t"],
     ...["SCAN 0 TYPE zset COUNT 1000 MATCH t", "SCAN 0 TYPE hash COUNT 1000", "TOUCH t"],
     ...["DEL t", "UNLINK l", "EXISTS t l", "ZADD s 1 a", "SET s v", "GET s"],
     `ZADD long 1 ${LONG}`,
@@ -474,7 +474,7 @@ export const SORTED_SET_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> =
       "DEL r",
     ]),
     `RESTORE r 100000 ${PAYLOADS[1]}`,
-    "~TTL r",
+    "TTL r",
     `RESTORE r 0 ${PAYLOADS[1]}`,
   ],
 };

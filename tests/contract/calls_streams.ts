@@ -260,7 +260,7 @@ export const STREAM_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     "OBJECT REFCOUNT s",
     "EXPIRE s 1000",
     "XADD s 4-1 f v",
-    "~TTL s",
+    "TTL s",
     "PERSIST s",
     "COPY s t",
     "XRANGE t - +",

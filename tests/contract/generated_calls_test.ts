@@ -11,6 +11,7 @@ import { documentedCommands } from "./documented_commands.ts";
 import { CallGenerator, DATA_GROUPS, FINAL_READS, NOT_GENERATED } from "./generated_calls.ts";
 import { isEquivalent, KNOWN_DIFFERENCES } from "./generated_differences.ts";
 import { ObservedServer, type Step } from "./observed_server.ts";
+import { startStopwatch } from "./timed_replies.ts";
 import { isUnsupported } from "./unsupported.ts";
 
 const SEQUENCES = Number(Deno.env.get("MAYFLY_FUZZ_RUNS") ?? 400);
@@ -61,15 +62,18 @@ Deno.test({
         direct,
       );
       const generated = stepsOf(generator), steps = [...generated, ...FINAL_READS.map(direct)];
+      const stopwatch = startStopwatch();
       const [expected, actual] = await Promise.all([theirs, ours].map(async (server) => {
         await server.run(setUp);
         return run % TRACKED_EVERY === 0 ? server.runTracked(steps) : server.run(steps);
       }));
+      const elapsedMs = stopwatch();
       for (const [i, step] of steps.entries()) {
         if (i < generated.length) compared++;
-        if (isEquivalent(step.call, expected[i], actual[i])) continue;
+        if (isEquivalent(step.call, expected[i], actual[i], elapsedMs)) continue;
+        const names = steps.slice(0, i).map(({ call }) => call[0]);
         const difference = KNOWN_DIFFERENCES.find(({ explains }) =>
-          explains(step.call, expected[i], actual[i], steps.slice(0, i).map(({ call }) => call[0]))
+          explains(step.call, expected[i], actual[i], names, elapsedMs)
         );
         if (difference !== undefined) {
           known.set(difference.calls, (known.get(difference.calls) ?? 0) + 1);

@@ -1,16 +1,16 @@
 // The rules for comparing the results of a generated call, and the known differences from Redis
 // 8.8.
 import type { Observation } from "./observed_server.ts";
+import { hasSameTimes, isSameTime } from "./timed_replies.ts";
 
 type Call = readonly string[];
 
 /** Replies without a defined order, and replies that are drawn at random. */
 const UNORDERED = /^(?:keys|[hs]?scan|smembers|sinter|sunion|sdiff|hgetall|hkeys|hvals)$/;
 const RANDOM = /^(?:randomkey|spop|srandmember|hrandfield|zrandmember)$/;
-/** Replies with times, which may differ by the duration of a sequence. */
-const TIMES = /ttl$|expiretime$|^x(?:pending|info|readgroup)$/;
-const TIME_SLACK_MS = 20_000;
-const IDLE_FIELDS = /^(?:idle|inactive)$/;
+/** Replies that have times in milliseconds among other integers, and the names of those times. */
+const STREAM_STATES = /^x(?:pending|info|readgroup)$/;
+const TIME_FIELDS = /^(?:idle|inactive|seen-time|active-time)$/;
 
 /** Replaces the stream IDs that `*` generates from the clock. */
 function withoutClockIds(text: string): string {
@@ -35,29 +35,35 @@ function shapeOf(tree: unknown): unknown {
   return Object.entries(tree).map(([type, value]) => [type, shapeOf(value)]);
 }
 
-/** Equal except for numbers that can be times. `isIdle` says that even a small number is one. */
-function isClose(expected: unknown, actual: unknown, isIdle: boolean): boolean {
-  if (typeof expected === "number" && typeof actual === "number") {
-    const isTime = Math.min(expected, actual) >= (isIdle ? 0 : 40);
-    return Math.abs(expected - actual) <= (isTime ? TIME_SLACK_MS : 0);
+/** Whether two replies about a stream are equal, except that times may differ by `elapsedMs`. */
+function isClose(expected: unknown, actual: unknown, elapsedMs: number, isTime = false): boolean {
+  if (isTime && typeof expected === "number" && typeof actual === "number") {
+    return isSameTime(expected, actual, 1, elapsedMs);
   }
   if (
     typeof expected !== "object" || typeof actual !== "object" || expected === null ||
     actual === null
   ) return expected === actual;
   const wanted = Object.entries(expected), found = Object.entries(actual);
-  // Rows of XPENDING and of XREADGROUP CLAIM have the idle time third.
-  const isRow = wanted.length === 4 && typeof wanted[3][1] !== "string" &&
+  // The row of a pending entry starts with its ID, and ends with a time and the delivery count.
+  const isRow = (wanted.length === 3 || wanted.length === 4) &&
+    typeof wanted.at(-1)![1] !== "string" &&
     /^(?:\d+-\d+|now)$/.test(wanted[0][1]);
   return wanted.length === found.length && wanted.every(([key, value], i) => {
     const label = typeof wanted[i - 1]?.[1] === "string" ? wanted[i - 1][1] : "";
+    const isTime = isRow && i === wanted.length - 2 || TIME_FIELDS.test(label);
     return key === found[i][0] &&
       (label.startsWith("radix-tree") ||
-        isClose(value, found[i][1], isRow && i === 2 || IDLE_FIELDS.test(label)));
+        isClose(value, found[i][1], elapsedMs, isTime));
   });
 }
 
-function hasSameReply(call: Call, expected: Observation, actual: Observation): boolean {
+function hasSameReply(
+  call: Call,
+  expected: Observation,
+  actual: Observation,
+  elapsedMs: number,
+): boolean {
   const name = call[0].toLowerCase();
   const normalize = RANDOM.test(name)
     ? shapeOf
@@ -68,11 +74,19 @@ function hasSameReply(call: Call, expected: Observation, actual: Observation): b
     withoutClockIds(JSON.stringify(normalize(reply)))
   );
   return wanted === found ||
-    TIMES.test(name) && isClose(JSON.parse(wanted), JSON.parse(found), false);
+    hasSameTimes(name, expected.reply, actual.reply, elapsedMs) ||
+    STREAM_STATES.test(name) && isClose(JSON.parse(wanted), JSON.parse(found), elapsedMs);
 }
 
-export function isEquivalent(call: Call, expected: Observation, actual: Observation): boolean {
-  return hasSameReply(call, expected, actual) && `${expected.events}` === `${actual.events}` &&
+/** `elapsedMs` spans from before the keys were created until both servers have replied. */
+export function isEquivalent(
+  call: Call,
+  expected: Observation,
+  actual: Observation,
+  elapsedMs: number,
+): boolean {
+  return hasSameReply(call, expected, actual, elapsedMs) &&
+    `${expected.events}` === `${actual.events}` &&
     `${expected.invalidated}` === `${actual.invalidated}`;
 }
 
@@ -86,6 +100,7 @@ export interface KnownDifference {
     expected: Observation,
     actual: Observation,
     earlier: readonly string[],
+    elapsedMs: number,
   ) => boolean;
 }
 
@@ -98,8 +113,9 @@ function differsOnlyIn(
   call: Call,
   expected: Observation,
   actual: Observation,
+  elapsedMs = 0,
 ): boolean {
-  return isEquivalent(call, expected, { ...actual, [field]: expected[field] });
+  return isEquivalent(call, expected, { ...actual, [field]: expected[field] }, elapsedMs);
 }
 
 export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
@@ -143,16 +159,16 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     calls: "Commands that create or change a consumer group or a consumer",
     reason:
       "They invalidate the stream for client-side caches and WATCH, because XINFO changes. Redis does not.",
-    explains: (call, expected, actual) =>
+    explains: (call, expected, actual, _earlier, elapsedMs) =>
       actual.events.some((event) => /xgroup-|xsetid/.test(event)) &&
-      differsOnlyIn("invalidated", call, expected, actual),
+      differsOnlyIn("invalidated", call, expected, actual, elapsedMs),
   },
   {
     calls: "A write with an expiry time in the past",
     reason: "The key is deleted immediately. Redis may store it and report it as expired later.",
-    explains: (call, expected, actual) =>
+    explains: (call, expected, actual, _earlier, elapsedMs) =>
       [...expected.events, ...actual.events].some((event) => event.includes(":expired ")) &&
-      hasSameReply(call, expected, actual),
+      hasSameReply(call, expected, actual, elapsedMs),
   },
   {
     calls: "MSETEX",

@@ -17,7 +17,7 @@ import { REDIS_8_CALL_GROUPS } from "./calls_redis_8.ts";
 
 /**
  * One call, with arguments separated by spaces. `""` is an empty argument, and `\xHH` a byte. A
- * leading `~` compares integers with a tolerance of 5 s, and a leading `?` compares arrays as sets.
+ * leading `?` compares arrays as sets.
  */
 export type Call = string;
 
@@ -251,13 +251,13 @@ export const CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     "SET c 2 NX GET",
     "SET c 3 GET",
     "SET c 4 GET XX PX 100000",
-    "~PTTL c",
+    "PTTL c",
     "GET c",
     "SET d 1 KEEPTTL",
     "TTL d",
     "SET e 1 EXAT 4102444800",
     "SET e 1 PXAT 4102444800000",
-    "~PTTL e",
+    "PTTL e",
     "SET e 1 EXAT 1000",
     "GET e",
     "EXISTS e",
@@ -277,7 +277,7 @@ export const CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     "SETEX s 9223372036854775807 v",
     "SETEX s",
     "PSETEX s 100000 w",
-    "~PTTL s",
+    "PTTL s",
     "GET s",
     "PSETEX s 0 w",
     "PSETEX s abc w",
@@ -412,7 +412,7 @@ export const CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     "PTTL nosuch",
     "EXPIRE a 100",
     "TTL a",
-    "~PTTL a",
+    "PTTL a",
     "PERSIST a",
     "PERSIST a",
     "PERSIST nosuch",
@@ -547,7 +547,7 @@ function explained(reason: string, ...calls: Call[]): Record<Call, string> {
 
 /** Returns a call's arguments as bytes. */
 export function wordsOf(call: Call): Uint8Array[] {
-  return call.replace(/^[~?]/, "").split(" ").map((word) => {
+  return call.replace(/^\?/, "").split(" ").map((word) => {
     const text = word === '""' ? "" : word;
     const latin1 = text.replace(
       /\\x([0-9a-f]{2})|\\r|\\n/gi,

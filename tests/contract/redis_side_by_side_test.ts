@@ -1,6 +1,7 @@
 // suite: long
 // Sends the same calls to redis-server and to mayfly and compares the replies byte for byte.
 import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
 import { DataDirectory } from "../support/servers/data_directory.ts";
 import {
   MapReply,
@@ -15,16 +16,14 @@ import { needsReference, startReference } from "../support/servers/redis_server.
 import { startServer } from "../support/servers/server.ts";
 import { NOT_IN_TRANSACTIONS, type Transaction, TRANSACTIONS } from "./calls_transactions.ts";
 import { type Call, CALL_GROUPS, DIFFERENCES, wordsOf } from "./redis_calls.ts";
-import { withoutElapsed } from "../support/clients/ttl_replies.ts";
+import { hasSameTimes, startStopwatch } from "./timed_replies.ts";
 
 const END_MARK = "end-of-reply-5b7c";
 const END_BYTES = `$${END_MARK.length}\r\n${END_MARK}\r\n`;
-const ABOUT = 5000;
 
-/** Whether these are replies to TTL or HTTL that differ only because one server was delayed. */
-function areSameTtls(call: Call, a: Reply, b: Reply): boolean {
-  return /^H?TTL /i.test(call) &&
-    isSame(withoutElapsed(a, b) as Reply, withoutElapsed(b, a) as Reply);
+/** Whether the replies differ only by elapsed time. The expiry times of these calls are absolute. */
+function differsByElapsed(call: Call, a: Reply, b: Reply, elapsedMs: number): boolean {
+  return !/EXPIRETIME /i.test(call) && hasSameTimes(call, a, b, elapsedMs);
 }
 
 /** Returns the raw reply as Latin-1. An ECHO sent after the call marks its end. */
@@ -78,7 +77,7 @@ function comparable(call: Call, raw: string): unknown {
 
 /** Whether a call can be compared as the only command of a transaction. */
 function mayBeQueued(call: Call): boolean {
-  const words = call.replace(/^[~?]/, "").toUpperCase();
+  const words = call.replace(/^\?/, "").toUpperCase();
   return !isDump(call) &&
     !Object.keys(NOT_IN_TRANSACTIONS).some((each) => words.startsWith(each)) &&
     !/^(?:RESET|QUIT|MULTI|EXEC|DISCARD|WATCH)\b/.test(words);
@@ -110,7 +109,11 @@ async function differences(
     await client.command("FLUSHALL");
     await client.command("HELLO", version);
   }
-  const wrong: string[] = [];
+  const wrong: string[] = [], queued: Call[] = [], elapsedMs = startStopwatch();
+  // SAVE cannot be queued, and without it LASTSAVE is the time at which each server started.
+  if (transactions.flat().includes("LASTSAVE")) {
+    for (const client of [redis, mayfly]) await client.command("SAVE");
+  }
   for (const transaction of transactions) {
     for (const [step, call] of transaction.entries()) {
       const isOther = call.startsWith("@ "), words = wordsOf(call.replace(/^@ /, ""));
@@ -118,11 +121,14 @@ async function differences(
         (isOther ? redisOther : redis).command(...words),
         (isOther ? mayflyOther : mayfly).command(...words),
       ]);
-      const isLoose = transaction.some((each) => /^[~?]/.test(each));
-      if (isLoose ? isAlike(actual, expected) : isSame(actual, expected)) continue;
-      if (areSameTtls(transaction[call === "EXEC" && step === 2 ? 1 : step], actual, expected)) {
-        continue;
-      }
+      const isEqual = call === "EXEC" && Array.isArray(actual) && Array.isArray(expected)
+        ? actual.length === expected.length &&
+          actual.every((each, i) => isSameReply(queued[i] ?? call, each, expected[i], elapsedMs()))
+        : isSameReply(call, actual, expected, elapsedMs());
+      const status = expected instanceof Status ? expected.text : null;
+      if (call === "MULTI" && status === "OK") queued.length = 0;
+      if (!isOther && status === "QUEUED") queued.push(call);
+      if (isEqual) continue;
       wrong.push(
         `${transaction.join(" ;; ")} at ${step}\n  redis  ${Deno.inspect(expected)}\n` +
           `  mayfly ${Deno.inspect(actual)}`,
@@ -132,15 +138,14 @@ async function differences(
   return wrong;
 }
 
+function isSameReply(call: Call, actual: Reply, expected: Reply, elapsedMs: number): boolean {
+  if (call.startsWith("?")) return isAlike(actual, expected);
+  return isSame(actual, expected) || differsByElapsed(call, actual, expected, elapsedMs);
+}
+
 /** Whether the replies are equal, ignoring the order within sets. */
 function isSame(actual: Reply, expected: Reply): boolean {
-  try {
-    assert.deepEqual(inOrder(actual), inOrder(expected));
-    return true;
-  } catch (error) {
-    if (error instanceof assert.AssertionError) return false;
-    throw error;
-  }
+  return isDeepStrictEqual(inOrder(actual), inOrder(expected));
 }
 
 function inOrder(reply: Reply): unknown {
@@ -149,11 +154,8 @@ function inOrder(reply: Reply): unknown {
   return Array.isArray(reply) ? reply.map(inOrder) : reply;
 }
 
-/** A loose comparison for TTLs and unordered arrays: the same types and the same lengths. */
+/** Whether the replies are equal, ignoring the order within arrays and maps too. */
 function isAlike(actual: Reply, expected: Reply): boolean {
-  if (typeof actual === "number" && typeof expected === "number") {
-    return Math.abs(actual - expected) <= ABOUT;
-  }
   if (actual instanceof MapReply && expected instanceof MapReply) {
     return isSame(new SetReply(pairsOf(actual)), new SetReply(pairsOf(expected)));
   }
@@ -187,24 +189,14 @@ async function compareGroup(
     await rawReply(client, "FLUSHALL");
     await rawReply(client, `HELLO ${version}`);
   }
-  const wrong: string[] = [];
+  const wrong: string[] = [], elapsedMs = startStopwatch();
   for (const [index, call] of calls.entries()) {
     const [expected, actual] = await Promise.all([
       rawReply(expectedFrom, call),
       rawReply(actualFrom, call),
     ]);
-    if (call.startsWith("~")) {
-      const away = Math.abs(Number(parsed(expected)) - Number(parsed(actual)));
-      if (away <= ABOUT) continue;
-    } else {
-      try {
-        assert.deepEqual(comparable(call, actual), comparable(call, expected));
-        continue;
-      } catch (error) {
-        if (!(error instanceof assert.AssertionError)) throw error;
-      }
-    }
-    if (areSameTtls(call, parsed(actual), parsed(expected))) continue;
+    if (isDeepStrictEqual(comparable(call, actual), comparable(call, expected))) continue;
+    if (differsByElapsed(call, parsed(actual), parsed(expected), elapsedMs())) continue;
     wrong.push(
       `${index} ${call}\n  redis  ${JSON.stringify(expected)}\n` +
         `  mayfly ${JSON.stringify(actual)}`,
@@ -244,7 +236,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "[long] mayfly replies as redis-server does to transactions, and to each call within one",
+  name: "mayfly replies as redis-server does to transactions, and to each call within one",
   ...needsReference(),
   fn: async (t) => {
     using data = new DataDirectory();
