@@ -1,4 +1,4 @@
-// suite: long
+// suite: long, alone
 // A full cache whose value sizes keep changing: it rejects no write, has the latest values, and
 // stays within its memory.
 import assert from "node:assert/strict";
@@ -9,22 +9,16 @@ import { startServer } from "../../support/servers/server.ts";
 import { anySize, checkSizedValue, sizedValue } from "../../support/data/sized_values.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
 import { SEED } from "../../support/seed.ts";
-import { until } from "../../support/polling.ts";
+import { anonymousPeakMib, resetPeak, statusMib } from "../../support/servers/process_memory.ts";
 
 const MIB = 2 ** 20, MAXMEMORY_MIB = 128;
 /** With and without the log, what each phase stores; 0: values of any size. */
 const PHASES = { on: [1_000, 8_000_000, 17_000, 0], off: [8_000_000, 0] };
 const BATCH_BYTES = MIB;
-/**
- * Of the process's anonymous memory beside that of the empty server, as a part of `maxmemory`. It was 1.15 to 1.26, of which
- * up to 0.2 are compiled code and garbage, and of that a busy machine has more.
- */
+/** The limit on the peak of anonymous memory above the empty server's, in units of `maxmemory`. */
 const TIMES_MAX = 1.35;
-
-function anonymousBytes(pid: number): number {
-  const status = Deno.readTextFileSync(`/proc/${pid}/status`);
-  return Number(/^RssAnon:\s+(\d+) kB$/m.exec(status)![1]) * 1024;
-}
+/** The optimizing compiler's temporary memory depends on scheduling, and not on the values. */
+const WITHOUT_OPTIMIZER = { DENO_V8_FLAGS: "--no-turbofan" };
 
 for (const log of ["on", "off"] as const) {
   Deno.test({
@@ -46,12 +40,12 @@ async function changeSizes(log: keyof typeof PHASES): Promise<void> {
     "--persistence",
     log,
   ];
-  await using server = await startServer({ workers: 1, flags });
+  await using server = await startServer({ workers: 1, flags, env: WITHOUT_OPTIMIZER });
   using client = await connect(server.port, { timeoutMs: 60_000 });
   // The snapshot thread belongs to the baseline.
   if (log === "on") await client.command("SAVE");
-  const emptyBytes = anonymousBytes(server.pid);
-  const times = () => (anonymousBytes(server.pid) - emptyBytes) / (MAXMEMORY_MIB * MIB);
+  const emptyMib = statusMib(server, "RssAnon");
+  resetPeak(server);
   let number = 0;
   for (const [phase, sizeBytes] of PHASES[log].entries()) {
     const stored: { command: string[]; bytes: number }[] = [];
@@ -73,8 +67,10 @@ async function changeSizes(log: keyof typeof PHASES): Promise<void> {
       }
       bytes += batch.reduce((sum, words) => sum + words.at(-1)!.length, 0);
     }
-    // The compiler and the WAL hold more for a moment. `memory_envelope_test.ts` bounds the peak.
-    await until(`${label}, phase ${phase}: memory`, times, (found) => found < TIMES_MAX);
+    const times = (anonymousPeakMib(server) - emptyMib) / MAXMEMORY_MIB;
+    const peak = `${label}, phase ${phase}: a peak of ${times.toFixed(2)} times maxmemory`;
+    console.log(peak);
+    assert.ok(times < TIMES_MAX, peak);
     // Those of the last third of `maxmemory`: by their bytes they fit, and all others are older. Of six large ones eviction
     // may take one or two.
     let askedBytes = 0, foundBytes = 0;
